@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 use std::fmt;
 use std::time::Duration;
 
-use journal::figures::{BUCKETS_MICROS, Histogram, Station, Stretch};
+use journal::figures::{Station, Stretch};
 use journal::{DutyRole, Figures};
 use prometheus_client::collector::Collector;
 use prometheus_client::encoding::{DescriptorEncoder, EncodeLabelSet, EncodeMetric, NoLabelSet};
@@ -15,6 +15,7 @@ use prometheus_client::metrics::MetricType;
 use prometheus_client::metrics::counter::ConstCounter;
 use prometheus_client::registry::{Registry, Unit};
 use types::RunnerRole;
+use types::timings::{BUCKETS_MICROS, Timings};
 
 /// Has the figures written with whatever else is in the registry.
 pub(crate) fn register(registry: &mut Registry, figures: Figures) {
@@ -156,7 +157,7 @@ fn histograms<'a, L: EncodeLabelSet>(
     encoder: &mut DescriptorEncoder<'_>,
     name: &str,
     help: &str,
-    rows: impl Iterator<Item = (L, &'a Histogram)>,
+    rows: impl Iterator<Item = (L, &'a Timings)>,
 ) -> Result<(), fmt::Error> {
     let mut metric = encoder.encode_descriptor(name, help, Some(&Unit::Seconds), MetricType::Histogram)?;
     let seconds = |micros: u64| Duration::from_micros(micros).as_secs_f64();

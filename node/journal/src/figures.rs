@@ -3,44 +3,15 @@
 //! Labels come from closed sets only: roles, outcomes, reasons, warnings, stations, and rounds up to the last one that any role has.
 
 use std::collections::BTreeMap;
+use std::time::Duration;
 
+use types::timings::Timings;
 use types::{Round, RunnerRole};
 
 use crate::record::{DutyRecord, DutyRole, Outcome};
 
-/// Upper bounds of the buckets, microseconds. Those of the reference, so that one dashboard serves both.
-pub const BUCKETS_MICROS: [u64; 16] = [
-    0, 1_000, 5_000, 10_000, 25_000, 50_000, 75_000, 100_000, 250_000, 500_000, 750_000, 1_000_000,
-    2_500_000, 5_000_000, 7_500_000, 10_000_000,
-];
-
 /// The last round that has a label of its own; what is later is counted there.
 const LAST_ROUND: u64 = 16;
-
-/// How often something took how long.
-#[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub struct Histogram {
-    /// How many fell into each bucket and no earlier one; the last count is of those beyond all bounds.
-    pub counts: [u64; BUCKETS_MICROS.len() + 1],
-    /// All together, microseconds.
-    pub sum_micros: u64,
-}
-
-impl Histogram {
-    fn observe(&mut self, micros: u64) {
-        let place = BUCKETS_MICROS.partition_point(|bound| *bound < micros);
-        if let Some(count) = self.counts.get_mut(place) {
-            *count = count.saturating_add(1);
-        }
-        self.sum_micros = self.sum_micros.saturating_add(micros);
-    }
-
-    /// How many there are.
-    #[must_use]
-    pub fn count(&self) -> u64 {
-        self.counts.iter().fold(0, |sum, count| sum.saturating_add(*count))
-    }
-}
 
 /// A part of a duty whose length is measured.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -162,9 +133,9 @@ pub struct Figures {
     /// Warnings, by their names.
     pub warned: BTreeMap<(DutyRole, String), u64>,
     /// How long parts of duties took, once a machine: by part, runner and the round that decided.
-    pub stretches: BTreeMap<(Stretch, RunnerRole, u64), Histogram>,
+    pub stretches: BTreeMap<(Stretch, RunnerRole, u64), Timings>,
     /// When in the slot stations were passed, once a machine.
-    pub stations: BTreeMap<(Station, RunnerRole), Histogram>,
+    pub stations: BTreeMap<(Station, RunnerRole), Timings>,
 }
 
 impl Figures {
@@ -191,12 +162,15 @@ impl Figures {
         let round = record.round.map_or(1, Round::get).min(LAST_ROUND);
         for stretch in Stretch::ALL {
             if let Some(micros) = stretch.of(record) {
-                self.stretches.entry((stretch, runner, round)).or_default().observe(micros);
+                self.stretches
+                    .entry((stretch, runner, round))
+                    .or_default()
+                    .observe(Duration::from_micros(micros));
             }
         }
         for station in Station::ALL {
             if let Some(micros) = station.of(record) {
-                self.stations.entry((station, runner)).or_default().observe(micros);
+                self.stations.entry((station, runner)).or_default().observe(Duration::from_micros(micros));
             }
         }
     }
@@ -280,8 +254,5 @@ mod tests {
         figures.end(&record);
         let of = |outcome, reason: &str| End { role: DutyRole::Attester, outcome, reason: reason.to_owned() };
         assert_eq!(figures.ended, [(of("failed", "not_decided"), 1), (of("submitted", ""), 2)].into());
-        let mut slow = Histogram::default();
-        slow.observe(u64::MAX);
-        assert_eq!(slow.counts[BUCKETS_MICROS.len()], 1);
     }
 }

@@ -4,11 +4,12 @@
 
 use std::collections::BTreeMap;
 
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use types::{OperatorId, Root, Round, Slot};
 
 /// What made a duty start.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "snake_case")]
 pub enum StartCause {
     /// The head event of its slot came.
@@ -18,7 +19,7 @@ pub enum StartCause {
 }
 
 /// When a duty passed each station; `None` if it did not. In the order of the walk.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct Micros {
     /// The duty was scheduled; 0 if that was before its slot.
@@ -60,7 +61,7 @@ pub fn quorum_time(times: &Times, quorum: usize) -> Option<u64> {
 }
 
 /// When each operator was heard, the own one included. Consensus messages are those of [`Heard::round`].
-#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct Heard {
     /// The round that is told of: the one that decided, or the last one of which anything is known.
@@ -96,7 +97,7 @@ impl Heard {
 }
 
 /// When a round of consensus began and ends for this node.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct RoundSpan {
     /// The node entered it.
     pub start: u64,
@@ -116,11 +117,12 @@ impl RoundSpan {
 }
 
 /// The block that holds what was signed, and whether the signed vote was right.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Inclusion {
     /// The slot of the block.
     pub slot: Slot,
     /// The root of the block.
+    #[schemars(with = "String")]
     pub block_root: Root,
     /// Whether the vote's head is the block of the canonical chain at its slot; `None` where there is no such vote, or where that
     /// block is not known here.

@@ -11,11 +11,13 @@
 //! * [`rules`]: one network with its forks, times and limits;
 //! * [`refusal`]: the one numbered list of reasons to say no;
 //! * [`mod@leader`]: who proposes in a round;
+//! * [`timings`]: a histogram of durations;
 //! * [`list`]: SSZ lists that cannot hold more than their limit; [`progressive`]: those that have none.
 
 #![cfg_attr(not(test), deny(clippy::arithmetic_side_effects))]
 
 mod open_enum;
+mod schema;
 
 pub mod beacon;
 pub mod committee;
@@ -32,6 +34,7 @@ pub mod role;
 pub mod rules;
 pub mod share;
 pub mod signing;
+pub mod timings;
 pub mod vote;
 
 pub use alloy_primitives::{Address, B256, Bytes};
