@@ -10,15 +10,15 @@ use std::collections::{BTreeMap, BTreeSet};
 
 const WORDS: &[&str] = &["contracts-abi", "types"];
 const RULES: &[&str] = &["crypto", "qbft", "duty", "validation", "dkg"];
-const ROOMS: &[&str] = &["store", "vault", "registry", "beacon", "network", "journal"];
+const ROOMS: &[&str] = &["store", "vault", "registry", "beacon", "network", "journal", "events"];
 /// Never in the release tree: only dev-dependencies of `app` and each other may name them.
 const SIDE: &[&str] = &["testkit", "conformance", "bench", "fuzz"];
 
 /// Who may depend on whom.
 fn table() -> BTreeMap<&'static str, Vec<&'static str>> {
     let conductor: Vec<&str> =
-        [WORDS, RULES, ROOMS].concat().into_iter().filter(|name| !["store", "dkg"].contains(name)).collect();
-    let api = [conductor.as_slice(), &["operator"]].concat();
+        [WORDS, RULES, ROOMS].concat().into_iter().filter(|name| !["store", "dkg", "events"].contains(name)).collect();
+    let api = [conductor.as_slice(), &["operator", "events"]].concat();
     let testkit = [WORDS, RULES, ROOMS, &["migrations", "operator"]].concat();
     let everything = [testkit.as_slice(), &["api", "testkit"]].concat();
     BTreeMap::from([
@@ -37,6 +37,7 @@ fn table() -> BTreeMap<&'static str, Vec<&'static str>> {
         ("futures-timer", vec![]),
         ("network", vec!["types"]),
         ("journal", vec!["types", "store"]),
+        ("events", vec!["types", "store", "registry", "journal"]),
         ("operator", conductor),
         ("api", api),
         ("app", everything.clone()),
