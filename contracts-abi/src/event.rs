@@ -4,7 +4,7 @@ use alloy_primitives::{Address, U256};
 
 use crate::cluster::Cluster;
 
-/// What the registry told. The first eight are what a node acts upon; the next four it ignores, but a tool reads the
+/// What the registry told. The first nine are what a node acts upon or reports; the next four it ignores, but a tool reads the
 /// cluster's state from them.
 ///
 /// Fields are as the log has them: lengths, order and uniqueness are not checked, because the rules for that belong
@@ -26,6 +26,15 @@ pub enum RegistryEvent {
     OperatorRemoved {
         /// Which one.
         operator_id: u64,
+    },
+    /// An operator's new fee took effect.
+    OperatorFeeExecuted {
+        /// Which operator.
+        operator_id: u64,
+        /// Its owner.
+        owner: Address,
+        /// Per block and validator.
+        fee: U256,
     },
     /// A validator was assigned to operators; one event each, also in bulk calls.
     ValidatorAdded {
@@ -121,7 +130,7 @@ pub enum RegistryEvent {
         /// State of the cluster afterwards.
         cluster: Cluster,
     },
-    /// Another event of the contract: fees, whitelists, administration. Not looked into.
+    /// Another event of the contract: fee declarations, whitelists, administration. Not looked into.
     Ignored {
         /// Its name.
         name: &'static str,
@@ -145,6 +154,7 @@ impl RegistryEvent {
             }
             Self::OperatorAdded { .. }
             | Self::OperatorRemoved { .. }
+            | Self::OperatorFeeExecuted { .. }
             | Self::ValidatorExited { .. }
             | Self::FeeRecipientAddressUpdated { .. }
             | Self::Ignored { .. } => None,

@@ -143,6 +143,7 @@ pub(crate) fn apply(state: &State, event: &RegistryEvent, judge: &Judge<'_>) -> 
         | RegistryEvent::ClusterWithdrawn { .. }
         | RegistryEvent::ClusterMigratedToEth { .. }
         | RegistryEvent::ClusterBalanceUpdated { .. }
+        | RegistryEvent::OperatorFeeExecuted { .. }
         | RegistryEvent::Ignored { .. } => Ok(Outcome::Ignored),
     };
     Applied { changes, outcome: outcome.unwrap_or_else(Outcome::Skipped), secret }

@@ -103,6 +103,7 @@ fn apply<'e>(keys: &mut BTreeMap<u64, Option<&'e [u8]>>, event: &'e RegistryEven
         | RegistryEvent::ClusterWithdrawn { .. }
         | RegistryEvent::ClusterMigratedToEth { .. }
         | RegistryEvent::ClusterBalanceUpdated { .. }
+        | RegistryEvent::OperatorFeeExecuted { .. }
         | RegistryEvent::Ignored { .. } => {}
     }
 }
