@@ -45,6 +45,14 @@ fn validator_added_topics() -> Vec<B256> {
 }
 
 #[test]
+fn reads_a_new_operator_fee() {
+    let topics = [topic("OperatorFeeExecuted").unwrap(), address_topic(OWNER), number_topic(7)];
+    let data = ethabi::encode(&[Token::Uint(1234.into()), Token::Uint(70.into())]);
+    let event = RegistryEvent::OperatorFeeExecuted { operator_id: 7, owner: OWNER, fee: U256::from(70) };
+    assert_eq!(decode(&topics, &data), Ok(Some(event)));
+}
+
+#[test]
 fn reads_a_validator_added() {
     let event = decode(&validator_added_topics(), &validator_added_data()).unwrap().unwrap();
     assert_eq!(event.cluster(), Some((OWNER, &[1, 2, 3, 4][..], CLUSTER)));
