@@ -16,8 +16,11 @@ const SIDE: &[&str] = &["testkit", "conformance", "bench", "fuzz"];
 
 /// Who may depend on whom.
 fn table() -> BTreeMap<&'static str, Vec<&'static str>> {
-    let conductor: Vec<&str> =
-        [WORDS, RULES, ROOMS].concat().into_iter().filter(|name| !["store", "dkg", "events"].contains(name)).collect();
+    let conductor: Vec<&str> = [WORDS, RULES, ROOMS]
+        .concat()
+        .into_iter()
+        .filter(|name| !["store", "dkg", "events"].contains(name))
+        .collect();
     let api = [conductor.as_slice(), &["operator", "events"]].concat();
     let testkit = [WORDS, RULES, ROOMS, &["migrations", "operator"]].concat();
     let everything = [testkit.as_slice(), &["api", "testkit"]].concat();

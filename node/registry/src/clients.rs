@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use url::Url;
 
+use crate::counts::Counter;
 use crate::execution::{CallError, Client, Limits, redacted};
 
 /// Failures that are remembered of a client.
@@ -25,6 +26,7 @@ struct Endpoint {
 pub(crate) struct Clients {
     endpoints: Vec<Endpoint>,
     timeout: Duration,
+    pub counter: Counter,
 }
 
 impl Clients {
@@ -38,7 +40,7 @@ impl Clients {
             let name = if *count > 1 { format!("{shown} ({count})") } else { shown };
             Endpoint { url: url.clone(), name: name.into(), limits: Arc::default(), failures: 0 }
         });
-        Self { endpoints: endpoints.collect(), timeout }
+        Self { endpoints: endpoints.collect(), timeout, counter: Counter::default() }
     }
 
     pub(crate) const fn count(&self) -> usize {
@@ -61,7 +63,7 @@ impl Clients {
         let endpoint = self.endpoints.get(place);
         let endpoint = endpoint.ok_or_else(|| CallError::Lost("it is not configured".to_owned()))?;
         let (name, limits) = (Arc::clone(&endpoint.name), Arc::clone(&endpoint.limits));
-        Client::connect(&endpoint.url, name, limits, self.timeout).await
+        Client::connect(&endpoint.url, name, limits, self.counter.clone(), self.timeout).await
     }
 
     fn endpoint(&mut self, name: &str) -> Option<&mut Endpoint> {

@@ -330,6 +330,7 @@ impl Follower {
 
     fn note(&mut self, report: &Report) {
         self.unpublished |= report.changed;
+        self.clients.counter.events(&report.tally);
         self.skipped = self.skipped.saturating_add(report.skipped);
         let (cursor, skipped, live) = (self.cursor(), self.skipped, self.live);
         let proven = self.keeper.as_ref().filter(|keeper| keeper.is_proven()).and_then(Keeper::cursor);

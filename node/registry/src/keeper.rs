@@ -262,6 +262,8 @@ impl Keeper {
     }
 
     fn note(&self, outcome: Outcome, block: &EventBlock, at: &EventAt, work: &mut Work) {
+        let count = work.report.tally.entry((at.topic, matches!(outcome, Outcome::Skipped(_)))).or_default();
+        *count = count.saturating_add(1);
         match outcome {
             Outcome::Skipped(reason) => {
                 let number = block.block.number;

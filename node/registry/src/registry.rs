@@ -9,6 +9,7 @@ use types::rules::NetworkRules;
 use url::Url;
 
 use crate::clients::Clients;
+use crate::counts::{Counter, Counts};
 use crate::error::{RegistryError, check_urls};
 use crate::follower::{Follower, Outlets};
 use crate::keeper::{Keeper, KeeperSetup};
@@ -85,6 +86,7 @@ pub struct Registry {
     completeness: watch::Receiver<Completeness>,
     exits: broadcast::Sender<ExitRequest>,
     recipients: broadcast::Sender<RecipientChange>,
+    counter: Counter,
 }
 
 impl Registry {
@@ -127,8 +129,9 @@ impl Registry {
             exits: exits.clone(),
             recipients: recipients.clone(),
         };
+        let counter = clients.counter.clone();
         let follower = Follower::new(setup, keeper, clients, config.timing, outlets);
-        Ok((Self { set, status, completeness, exits, recipients }, follower))
+        Ok((Self { set, status, completeness, exits, recipients, counter }, follower))
     }
 
     /// The present set.
@@ -153,6 +156,12 @@ impl Registry {
     #[must_use]
     pub fn statuses(&self) -> watch::Receiver<RegistryStatus> {
         self.status.clone()
+    }
+
+    /// Contract events and requests since the process began.
+    #[must_use]
+    pub fn counts(&self) -> Counts {
+        self.counter.counts()
     }
 
     /// How complete what was read is, and its changes.

@@ -2,7 +2,7 @@
 
 use std::fmt::Debug;
 use std::sync::Arc;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use alloy_primitives::{Bytes, U64};
 use jsonrpsee::core::client::{BatchResponse, ClientT, Subscription, SubscriptionClientT};
@@ -20,6 +20,7 @@ use super::error::CallError;
 use super::limits::Limits;
 use super::query::Query;
 use super::wire::{Header, RawLog, Receipt, SyncProgress};
+use crate::counts::Counter;
 
 /// The largest answer that is read, bytes: the logs of a range.
 const MAX_RESPONSE_BYTES: u32 = 64 * 1024 * 1024;
@@ -79,6 +80,7 @@ pub(crate) struct Client {
     pub name: Arc<str>,
     /// What it takes.
     pub limits: Arc<Limits>,
+    counter: Counter,
 }
 
 impl Client {
@@ -87,6 +89,7 @@ impl Client {
         url: &Url,
         name: Arc<str>,
         limits: Arc<Limits>,
+        counter: Counter,
         timeout: Duration,
     ) -> Result<Self, CallError> {
         let transport = if matches!(url.scheme(), "ws" | "wss") {
@@ -101,20 +104,22 @@ impl Client {
                 HttpClientBuilder::default().request_timeout(timeout).max_response_size(MAX_RESPONSE_BYTES);
             Transport::Http(builder.build(url.as_str())?)
         };
-        Ok(Self { transport, name, limits })
+        Ok(Self { transport, name, limits, counter })
     }
 
     async fn call<R: DeserializeOwned>(
         &self,
-        method: &str,
+        method: &'static str,
         parameters: impl ToRpcParams + Clone + Send,
     ) -> Result<R, CallError> {
         let mut patience = Patience::default();
         loop {
+            let began = Instant::now();
             let answer = match &self.transport {
                 Transport::Http(client) => client.request(method, parameters.clone()).await,
                 Transport::Ws(client) => client.request(method, parameters.clone()).await,
             };
+            self.counter.request(method, began);
             match answer.map_err(CallError::from) {
                 Err(CallError::Throttled) if patience.is_left().await => {}
                 answer => return answer,
@@ -125,7 +130,7 @@ impl Client {
     /// Many calls of one method in one request; the answers stand in the order of the questions.
     pub(super) async fn batch<R: DeserializeOwned + Debug + Send + 'static>(
         &self,
-        method: &str,
+        method: &'static str,
         questions: Vec<ArrayParams>,
     ) -> Result<Vec<R>, CallError> {
         if let [question] = questions.as_slice() {
@@ -133,7 +138,10 @@ impl Client {
         }
         let mut patience = Patience::default();
         loop {
-            match self.batch_once(method, &questions).await {
+            let began = Instant::now();
+            let answers = self.batch_once(method, &questions).await;
+            self.counter.request(method, began);
+            match answers {
                 Err(CallError::Throttled) if patience.is_left().await => {}
                 answer => return answer,
             }

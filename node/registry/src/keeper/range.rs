@@ -4,6 +4,7 @@ use contracts_abi::RegistryEvent;
 use store::StoreError;
 use types::Root;
 
+use crate::counts::Tally;
 use crate::error::RegistryError;
 use crate::ports::ArmFailed;
 use crate::set::{BlockRef, ExitRequest, RecipientChange};
@@ -43,6 +44,7 @@ pub(crate) struct Range {
 pub(crate) struct Report {
     pub changed: bool,
     pub skipped: u64,
+    pub tally: Tally,
     pub exits: Vec<ExitRequest>,
     /// Owners of validators of ours whose fees go elsewhere now.
     pub recipients: Vec<RecipientChange>,

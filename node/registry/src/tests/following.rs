@@ -145,6 +145,10 @@ async fn history_then_live_over_http_and_websocket_give_one_digest() {
     for node in [&first, &second] {
         assert_eq!(node.registry.set().own_active().count(), 4);
         assert_eq!(node.registry.set().block.number, backend.script().chain.head());
+        let counts = node.registry.counts();
+        let applied = [("OperatorAdded", 5), ("ValidatorAdded", 5), ("ValidatorRemoved", 1)];
+        assert_eq!((counts.applied, counts.skipped), (applied.into(), [].into()));
+        assert!(counts.requests["eth_getLogs"].count() >= 2);
     }
 }
 

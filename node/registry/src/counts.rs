@@ -1,0 +1,54 @@
+//! What the registry has done since the process began, for metrics.
+//!
+//! **Bound**: one entry for each event of the contract and for each JSON-RPC method in use.
+
+use std::collections::BTreeMap;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::time::Instant;
+
+use types::Root;
+use types::timings::Timings;
+
+/// Counts since the process began.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Counts {
+    /// Committed contract events that were in order, by the contract's name for them.
+    pub applied: BTreeMap<&'static str, u64>,
+    /// Committed contract events that broke a rule, likewise.
+    pub skipped: BTreeMap<&'static str, u64>,
+    /// Durations of the requests to execution clients, by JSON-RPC method. A batch is one request.
+    pub requests: BTreeMap<&'static str, Timings>,
+}
+
+/// Events of a range, by first topic and whether they were skipped.
+pub(crate) type Tally = BTreeMap<(Root, bool), u64>;
+
+/// Shared [`Counts`].
+#[derive(Clone, Default)]
+pub(crate) struct Counter(Arc<Mutex<Counts>>);
+
+impl Counter {
+    fn lock(&self) -> MutexGuard<'_, Counts> {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    pub(crate) fn counts(&self) -> Counts {
+        self.lock().clone()
+    }
+
+    pub(crate) fn request(&self, method: &'static str, began: Instant) {
+        self.lock().requests.entry(method).or_default().observe(began.elapsed());
+    }
+
+    pub(crate) fn events(&self, tally: &Tally) {
+        let mut counts = self.lock();
+        for ((topic, is_skipped), more) in tally {
+            let Some((_, name)) = contracts_abi::known_topics().find(|(known, _)| known == topic) else {
+                continue;
+            };
+            let by_name = if *is_skipped { &mut counts.skipped } else { &mut counts.applied };
+            let count = by_name.entry(name).or_default();
+            *count = count.saturating_add(*more);
+        }
+    }
+}
