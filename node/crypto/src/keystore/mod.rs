@@ -5,13 +5,17 @@
 //! A validator keystore holds the three modules under `crypto` and a 32-byte secret; an operator key file holds them at
 //! top level and the text of an RSA private key (see [`OperatorKeyFile`]).
 //!
+//! [`decrypt_account_key`] opens the older format of Ethereum accounts.
+//!
 //! Nothing here touches a file: callers read and write them (mode 0600, atomically).
 
+mod account;
 mod module;
 mod operator_file;
 mod password;
 mod validator;
 
+pub use account::decrypt_account_key;
 pub use module::{Encrypted, Kdf};
 pub use operator_file::{EncryptedOperatorKey, OperatorKeyFile, encrypt_operator_key};
 pub use password::Password;

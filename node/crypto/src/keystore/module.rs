@@ -51,7 +51,7 @@ struct KdfModule {
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(tag = "function", content = "params", rename_all = "lowercase")]
-enum KdfFunction {
+pub(super) enum KdfFunction {
     Pbkdf2 { c: u32, dklen: usize, prf: String, salt: HexBytes },
     Scrypt { n: u64, r: u32, p: u32, dklen: usize, salt: HexBytes },
 }
@@ -72,8 +72,8 @@ struct CipherModule {
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-struct CipherParams {
-    iv: HexBytes,
+pub(super) struct CipherParams {
+    pub iv: HexBytes,
 }
 
 /// Tools write `null` for a member that they leave empty.
@@ -91,7 +91,7 @@ struct Empty {}
 
 /// Bytes as lower-case hex without prefix.
 #[derive(Debug, Clone, PartialEq, Eq)]
-struct HexBytes(Vec<u8>);
+pub(super) struct HexBytes(pub Vec<u8>);
 
 impl Serialize for HexBytes {
     fn serialize<S: serde::Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
@@ -165,7 +165,7 @@ impl Encrypted {
     }
 }
 
-fn expect(what: &'static str, found: &str, expected: &'static str) -> Result<(), KeystoreError> {
+pub(super) fn expect(what: &'static str, found: &str, expected: &'static str) -> Result<(), KeystoreError> {
     if found == expected {
         Ok(())
     } else {
@@ -174,7 +174,10 @@ fn expect(what: &'static str, found: &str, expected: &'static str) -> Result<(),
 }
 
 /// The first 32 bytes of the derived key. Both functions give the same prefix for any longer length.
-fn derive(function: &KdfFunction, password: &[u8]) -> Result<Zeroizing<[u8; KEY_LEN]>, KeystoreError> {
+pub(super) fn derive(
+    function: &KdfFunction,
+    password: &[u8],
+) -> Result<Zeroizing<[u8; KEY_LEN]>, KeystoreError> {
     let mut key = Zeroizing::new([0; KEY_LEN]);
     match function {
         KdfFunction::Pbkdf2 { c, dklen, prf, salt } => {
@@ -222,7 +225,11 @@ fn checksum(key: &[u8; KEY_LEN], ciphertext: &[u8]) -> digest::Digest {
 }
 
 /// AES-128-CTR with the first half of the key; encryption and decryption are the same.
-fn apply_cipher(key: &[u8; KEY_LEN], iv: [u8; 16], text: &[u8]) -> Result<Zeroizing<Vec<u8>>, KeystoreError> {
+pub(super) fn apply_cipher(
+    key: &[u8; KEY_LEN],
+    iv: [u8; 16],
+    text: &[u8],
+) -> Result<Zeroizing<Vec<u8>>, KeystoreError> {
     let mut out = Zeroizing::new(text.to_vec());
     UnboundCipherKey::new(&AES_128, &key[..16])
         .and_then(EncryptingKey::ctr)
