@@ -44,7 +44,7 @@ pub struct Call {
 }
 
 impl Call {
-    fn unpaid(call: impl AbiEncode) -> Self {
+    pub(crate) fn unpaid(call: impl AbiEncode) -> Self {
         Self { calldata: call.encode(), value: U256::ZERO }
     }
 

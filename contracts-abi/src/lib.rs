@@ -24,8 +24,10 @@ mod event;
 pub mod operator_key;
 mod read;
 mod revert;
+pub mod token;
 mod transaction;
 pub mod view;
+pub mod whitelist;
 
 pub use call::{Call, ClusterRef, Generation};
 pub use cluster::{Cluster, cluster_id};

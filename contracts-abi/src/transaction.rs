@@ -4,7 +4,8 @@ use std::fmt;
 
 use alloy_primitives::{Address, B256, U256, keccak256};
 use ethers_core::types::transaction::eip2718::TypedTransaction;
-use ethers_core::types::{Eip1559TransactionRequest, NameOrAddress, TransactionRequest};
+use ethers_core::types::{Eip1559TransactionRequest, NameOrAddress, Signature, TransactionRequest};
+use ethers_core::utils::rlp::Rlp;
 use ethers_signers::{LocalWallet, Signer as _};
 
 use crate::call::Call;
@@ -51,6 +52,30 @@ pub struct SignedTransaction {
     pub raw: Vec<u8>,
     /// Its hash, under which it is found on chain.
     pub hash: B256,
+}
+
+impl Transaction {
+    /// Takes what another program signed, if it is exactly this transaction and signed by `account`.
+    #[must_use]
+    pub fn signed_by(&self, account: Address, raw: &[u8]) -> Option<SignedTransaction> {
+        let fields = Rlp::new(raw.strip_prefix(&[2]).unwrap_or(raw));
+        let v = fields.item_count().ok()?.checked_sub(3)?;
+        let signature = Signature {
+            v: fields.val_at(v).ok()?,
+            r: fields.val_at(v + 1).ok()?,
+            s: fields.val_at(v + 2).ok()?,
+        };
+        // Any other `v` is for another chain, and the library does not check it before it calculates with it.
+        let even = match self.fees {
+            Fees::Legacy { .. } => self.chain_id.checked_mul(2)?.checked_add(35)?,
+            Fees::Dynamic { .. } => 0,
+        };
+        let typed = typed(self);
+        let is_ours = matches!(signature.v.checked_sub(even), Some(0 | 1))
+            && signature.verify(typed.sighash(), to_ethers_address(account)).is_ok()
+            && *typed.rlp_signed(&signature) == *raw;
+        is_ours.then(|| SignedTransaction { hash: keccak256(raw), raw: raw.to_vec() })
+    }
 }
 
 /// A key that cannot sign.
@@ -138,8 +163,6 @@ fn typed(transaction: &Transaction) -> TypedTransaction {
 mod tests {
     use alloy_primitives::address;
     use ethers_core::types::Bytes;
-    use ethers_core::types::Signature;
-    use ethers_core::utils::rlp::Rlp;
 
     use super::*;
 
@@ -179,6 +202,28 @@ mod tests {
         assert_eq!(from_ethers_address(signature.recover(decoded.sighash()).unwrap()), signer.address());
         assert_eq!(decoded.data(), Some(&Bytes::from(vec![1, 2, 3])));
         assert_eq!(decoded.nonce(), Some(&9.into()));
+    }
+
+    #[test]
+    fn takes_a_foreign_signature_only_for_the_same_transaction_and_account() {
+        let signer = Signer::from_key(&[0x46; 32]).unwrap();
+        for fees in
+            [Fees::Legacy { gas_price_wei: 7 }, Fees::Dynamic { max_fee_wei: 7, max_priority_fee_wei: 1 }]
+        {
+            let (asked, account) = (transfer(fees), signer.address());
+            let signed = signer.sign(&asked).unwrap();
+            assert_eq!(asked.signed_by(account, &signed.raw).as_ref(), Some(&signed));
+            assert_eq!(asked.signed_by(Address::ZERO, &signed.raw), None);
+            for other in [
+                Transaction { to: Some(account), ..asked.clone() },
+                Transaction { chain_id: 2, ..asked.clone() },
+            ] {
+                assert_eq!(asked.signed_by(account, &signer.sign(&other).unwrap().raw), None);
+            }
+            for length in 0..signed.raw.len() {
+                assert_eq!(asked.signed_by(account, &signed.raw[..length]), None);
+            }
+        }
     }
 
     #[test]

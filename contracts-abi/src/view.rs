@@ -1,5 +1,7 @@
 //! Questions to the contract, asked by `eth_call`, and how to read the answers.
 
+pub mod accounting;
+
 use alloy_primitives::{Address, U256};
 use ethers_core::abi::{AbiEncode, ParamType, Token};
 
@@ -17,6 +19,8 @@ pub struct OperatorView {
     pub fee: U256,
     /// Validators it has now.
     pub validator_count: u32,
+    /// The contract that admits accounts besides the whitelist; for operators from before v1.2.0 possibly a plain account.
+    pub whitelisting_contract: Option<Address>,
     /// Only whitelisted accounts may assign validators.
     pub is_private: bool,
     /// With v1: registered and not removed. With v2 each view speaks of its own kind of clusters, so an operator of v1 that no
@@ -80,13 +84,14 @@ pub fn read_operator(answer: &[u8]) -> Result<OperatorView, Fault> {
             Token::Address(owner),
             Token::Uint(fee),
             Token::Uint(count),
-            _,
+            Token::Address(contract),
             Token::Bool(private),
             Token::Bool(active),
         ] => Ok(OperatorView {
             owner: from_ethers_address(*owner),
             fee: from_ethers_u256(*fee),
             validator_count: count.low_u32(),
+            whitelisting_contract: (!contract.is_zero()).then(|| from_ethers_address(*contract)),
             is_private: *private,
             is_active: *active,
         }),

@@ -8,7 +8,16 @@ import {Cluster} from "./Words.sol";
 /// calls that are new in v2.0.0 and whose events a node ignores.
 abstract contract Clusters is State {
     function liquidate(address owner, uint64[] calldata operatorIds, Cluster memory cluster) external {
+        stop(owner, operatorIds, cluster, false);
+    }
+
+    function liquidateSSV(address owner, uint64[] calldata operatorIds, Cluster memory cluster) external {
+        stop(owner, operatorIds, cluster, true);
+    }
+
+    function stop(address owner, uint64[] calldata operatorIds, Cluster memory cluster, bool legacy) private {
         bytes32 id = knownCluster(owner, operatorIds, cluster);
+        if (isLegacyCluster(id) != legacy) revert IncorrectClusterVersion();
         if (!cluster.active) revert ClusterIsLiquidated();
         settle(operatorIds, cluster);
         if (msg.sender != owner && !liquidatable(operatorIds, cluster)) revert ClusterNotLiquidatable();
@@ -34,6 +43,7 @@ abstract contract Clusters is State {
         activate(ids, cluster, cluster.balance + value);
         if (liquidatable(ids, cluster)) revert InsufficientBalance();
         store(id, cluster);
+        collect(id, value);
         emit ClusterReactivated(msg.sender, ids, cluster);
     }
 
@@ -58,11 +68,13 @@ abstract contract Clusters is State {
         bytes32 id = knownCluster(owner, ids, cluster);
         cluster.balance += value;
         store(id, cluster);
+        collect(id, value);
         emit ClusterDeposited(owner, ids, value, cluster);
     }
 
     function withdraw(uint64[] calldata operatorIds, uint256 amount, Cluster memory cluster) external {
         bytes32 id = knownCluster(msg.sender, operatorIds, cluster);
+        if (isLegacyCluster(id)) revert IncorrectClusterVersion();
         if (cluster.active) settle(operatorIds, cluster);
         if (cluster.balance < amount) revert InsufficientBalance();
         cluster.balance -= amount;
@@ -75,6 +87,7 @@ abstract contract Clusters is State {
     /// Accepts any cluster of the caller; the balance becomes what is paid now.
     function migrateClusterToETH(uint64[] calldata operatorIds, Cluster memory cluster) external payable {
         bytes32 id = knownCluster(msg.sender, operatorIds, cluster);
+        delete paysInTokens[id];
         uint256 refunded = cluster.balance;
         bool wasActive = cluster.active;
         if (wasActive) {

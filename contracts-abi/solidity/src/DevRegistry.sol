@@ -3,14 +3,15 @@ pragma solidity 0.8.30;
 
 import {Clusters} from "./Clusters.sol";
 import {Operators} from "./Operators.sol";
+import {Token} from "./Token.sol";
 import {Validators} from "./Validators.sol";
 import {Views} from "./Views.sol";
 
 /// The SSV registry of a local network: to nodes, tools and automation the same as the real one as far
-/// as calls, events, checks and errors go; without tokens, oracles, staking, owner or upgrades.
+/// as calls, events, checks and errors go; without token transfers, oracles, staking, owner or upgrades.
 ///
 /// What follows here exists on development chains only. Anyone may call it.
-contract DevRegistry is Operators, Validators, Clusters, Views {
+contract DevRegistry is Operators, Validators, Clusters, Views, Token {
     function updateMinimumLiquidationCollateral(uint256 amount) external {
         minimumCollateral = amount;
         emit MinimumLiquidationCollateralUpdated(amount);

@@ -120,6 +120,24 @@ abstract contract Operators is State {
         emit OperatorMultipleWhitelistRemoved(operatorIds, whitelistAddresses);
     }
 
+    function setOperatorsWhitelistingContract(uint64[] calldata operatorIds, address whitelistingContract) external {
+        if (!isWhitelistingContract(whitelistingContract)) revert InvalidWhitelistingContract(whitelistingContract);
+        setWhitelistingContract(operatorIds, whitelistingContract);
+    }
+
+    function removeOperatorsWhitelistingContract(uint64[] calldata operatorIds) external {
+        setWhitelistingContract(operatorIds, address(0));
+    }
+
+    function setWhitelistingContract(uint64[] calldata operatorIds, address whitelistingContract) private {
+        if (operatorIds.length == 0) revert InvalidOperatorIdsLength();
+        for (uint256 i; i < operatorIds.length; ++i) {
+            owned(operatorIds[i]);
+            whitelistingContracts[operatorIds[i]] = whitelistingContract;
+        }
+        emit OperatorWhitelistingContractUpdated(operatorIds, whitelistingContract);
+    }
+
     function setWhitelists(uint64[] calldata operatorIds, address[] calldata addresses, bool admit) private {
         if (addresses.length == 0) revert InvalidWhitelistAddressesLength();
         if (operatorIds.length == 0) revert InvalidOperatorIdsLength();

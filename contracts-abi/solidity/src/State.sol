@@ -32,6 +32,8 @@ abstract contract State is Errors, Events {
     /// Fees are counted in units of this many base units, as the real registry packs them.
     uint256 internal constant PACKING = 10_000_000;
     uint32 internal constant DEFAULT_VALIDATORS_PER_OPERATOR = 3000;
+    /// Selector of `isWhitelisted(address,uint256)`, and the ERC-165 id of whitelisting contracts.
+    bytes4 private constant IS_WHITELISTED = 0x830639ac;
 
     uint64 internal lastOperatorId;
     mapping(uint64 => Operator) internal operators;
@@ -56,6 +58,13 @@ abstract contract State is Errors, Events {
     uint64 internal networkFeeIndexBlock;
     uint256 internal networkFee;
 
+    mapping(uint64 => address) internal whitelistingContracts;
+
+    /// See `Token`.
+    bool internal isFirstGeneration;
+    mapping(bytes32 => bool) internal paysInTokens;
+    mapping(address => mapping(address => uint256)) public allowance;
+
     // ---- operators -------------------------------------------------------------------------------
 
     function existing(uint64 id) internal view returns (Operator storage operator) {
@@ -69,7 +78,18 @@ abstract contract State is Errors, Events {
     }
 
     function isWhitelisted(address who, uint64 id) internal view returns (bool) {
-        return whitelist[who][id >> 8] & (uint256(1) << (id & 0xff)) != 0;
+        if (whitelist[who][id >> 8] & (uint256(1) << (id & 0xff)) != 0) return true;
+        address judge = whitelistingContracts[id];
+        return judge != address(0) && saysYes(judge, abi.encodeWithSelector(IS_WHITELISTED, who, id));
+    }
+
+    function isWhitelistingContract(address candidate) public view returns (bool) {
+        return saysYes(candidate, abi.encodeWithSignature("supportsInterface(bytes4)", IS_WHITELISTED));
+    }
+
+    function saysYes(address asked, bytes memory question) private view returns (bool) {
+        (bool ok, bytes memory answer) = asked.staticcall(question);
+        return ok && answer.length == 32 && bytes32(answer) != 0;
     }
 
     function validatorsLimit() internal view returns (uint32) {
@@ -112,6 +132,20 @@ abstract contract State is Errors, Events {
         bytes32 stored = clusters[id];
         if (stored == 0) revert ClusterDoesNotExist();
         if (stored != clusterHash(c)) revert IncorrectClusterState();
+    }
+
+    /// Opened under v1.2.0, and not migrated since the upgrade.
+    function isLegacyCluster(bytes32 id) internal view returns (bool) {
+        return paysInTokens[id] && !isFirstGeneration;
+    }
+
+    /// The last step of every call that pays into a cluster.
+    function collect(bytes32 id, uint256 amount) internal {
+        if (isLegacyCluster(id)) revert IncorrectClusterVersion();
+        if (!isFirstGeneration) return;
+        paysInTokens[id] = true;
+        require(allowance[msg.sender][address(this)] >= amount, "ERC20: insufficient allowance");
+        allowance[msg.sender][address(this)] -= amount;
     }
 
     function store(bytes32 id, Cluster memory c) internal {

@@ -72,6 +72,7 @@ abstract contract Validators is State {
         cluster.validatorCount += added;
         if (liquidatable(ids, cluster)) revert InsufficientBalance();
         store(id, cluster);
+        collect(id, value);
         for (uint256 i; i < publicKeys.length; ++i) {
             emit ValidatorAdded(msg.sender, ids, publicKeys[i], sharesData[i], cluster);
         }

@@ -6,22 +6,21 @@ import {Cluster} from "./Words.sol";
 
 /// What anyone may ask. Cluster views revert on a wrong tuple, as the calls do.
 abstract contract Views is State {
-    function getVersion() external pure returns (string memory) {
-        return "v2.0.0-dev";
+    function getVersion() external view returns (string memory) {
+        return isFirstGeneration ? "v1.2.0-dev" : "v2.0.0-dev";
     }
 
     function getValidator(address owner, bytes calldata publicKey) external view returns (bool) {
         return validatorPKs[validatorKey(publicKey, owner)] != 0;
     }
 
-    /// The fourth word, the whitelisting address, is always zero here: the bitmap is the only whitelist.
-    /// The last one tells whether clusters that pay in ether have used the operator, or may: a legacy operator
+    /// The last word tells whether clusters that pay in ether have used the operator, or may: a legacy operator
     /// is inactive until then, though it is registered.
     function getOperatorById(
         uint64 operatorId
     ) external view returns (address, uint256, uint32, address, bool, bool) {
         Operator storage o = operators[operatorId];
-        return (o.owner, o.fee, o.validatorCount, address(0), o.isPrivate, o.exists && !o.awaitsEther);
+        return (o.owner, o.fee, o.validatorCount, whitelistingContracts[operatorId], o.isPrivate, o.exists && !o.awaitsEther);
     }
 
     /// The same of the token generation: only legacy operators are active there.
@@ -29,7 +28,7 @@ abstract contract Views is State {
         uint64 operatorId
     ) external view returns (address, uint256, uint32, address, bool, bool) {
         Operator storage o = operators[operatorId];
-        return (o.owner, o.isLegacy ? o.fee : 0, 0, address(0), o.isPrivate, o.exists && o.isLegacy);
+        return (o.owner, o.isLegacy ? o.fee : 0, 0, whitelistingContracts[operatorId], o.isPrivate, o.exists && o.isLegacy);
     }
 
     function getOperatorFee(uint64 operatorId) external view returns (uint256) {
@@ -38,6 +37,16 @@ abstract contract Views is State {
 
     function getOperatorEarnings(uint64) external pure returns (uint256) {
         return 0;
+    }
+
+    function getOperatorEarningsSSV(uint64) external pure returns (uint256) {
+        return 0;
+    }
+
+    /// A declared fee can be executed at any time here.
+    function getOperatorDeclaredFee(uint64 operatorId) external view returns (bool, uint256, uint64, uint64) {
+        DeclaredFee memory declared = declaredFees[operatorId];
+        return (declared.open, declared.fee, 0, declared.open ? type(uint32).max : 0);
     }
 
     function getWhitelistedOperators(
@@ -53,29 +62,46 @@ abstract contract Views is State {
         for (uint256 i; i < count; ++i) found[i] = admitted[i];
     }
 
-    function isWhitelistingContract(address) external pure returns (bool) {
-        return false;
+    /// 0 for SSV, 1 for ether.
+    function getClusterAssetType(address owner, uint64[] calldata ids) external view returns (uint8) {
+        bytes32 id = clusterId(owner, ids);
+        if (clusters[id] == 0) revert ClusterDoesNotExist();
+        return paysInTokens[id] ? 0 : 1;
     }
 
-    function getBalance(
-        address owner,
-        uint64[] calldata operatorIds,
-        Cluster memory cluster
-    ) external view returns (uint256) {
-        knownCluster(owner, operatorIds, cluster);
-        if (!cluster.active) revert ClusterIsLiquidated();
-        settle(operatorIds, cluster);
-        return cluster.balance;
+    function getEffectiveBalance(address owner, uint64[] calldata ids, Cluster memory c) external view returns (uint256) {
+        knownCluster(owner, ids, c);
+        if (!c.active) revert ClusterIsLiquidated();
+        return 32 * c.validatorCount;
     }
 
-    function getBurnRate(
-        address owner,
-        uint64[] calldata operatorIds,
-        Cluster memory cluster
-    ) external view returns (uint256) {
-        knownCluster(owner, operatorIds, cluster);
+    // Each of the next four says 0 of a cluster that pays in the other asset.
+
+    function getBalance(address owner, uint64[] calldata ids, Cluster memory c) external view returns (uint256) {
+        return isLegacyCluster(knownCluster(owner, ids, c)) ? 0 : settledBalance(ids, c);
+    }
+
+    function getBalanceSSV(address owner, uint64[] calldata ids, Cluster memory c) external view returns (uint256) {
+        return isLegacyCluster(knownCluster(owner, ids, c)) ? settledBalance(ids, c) : 0;
+    }
+
+    function getBurnRate(address owner, uint64[] calldata ids, Cluster memory c) external view returns (uint256) {
+        return isLegacyCluster(knownCluster(owner, ids, c)) ? 0 : clusterBurnRate(ids, c);
+    }
+
+    function getBurnRateSSV(address owner, uint64[] calldata ids, Cluster memory c) external view returns (uint256) {
+        return isLegacyCluster(knownCluster(owner, ids, c)) ? clusterBurnRate(ids, c) : 0;
+    }
+
+    function settledBalance(uint64[] calldata ids, Cluster memory c) private view returns (uint256) {
+        if (!c.active) revert ClusterIsLiquidated();
+        settle(ids, c);
+        return c.balance;
+    }
+
+    function clusterBurnRate(uint64[] calldata ids, Cluster memory c) private view returns (uint256) {
         if (!accounting) return 0;
-        return (burnRate(operatorIds) + networkFee / PACKING) * cluster.validatorCount * PACKING;
+        return (burnRate(ids) + networkFee / PACKING) * c.validatorCount * PACKING;
     }
 
     function isLiquidatable(
@@ -115,6 +141,14 @@ abstract contract Views is State {
     }
 
     function getLiquidationThresholdPeriod() external view returns (uint64) {
+        return minimumBlocksBeforeLiquidation;
+    }
+
+    function getMinimumLiquidationCollateralSSV() external view returns (uint256) {
+        return minimumCollateral;
+    }
+
+    function getLiquidationThresholdPeriodSSV() external view returns (uint64) {
         return minimumBlocksBeforeLiquidation;
     }
 

@@ -23,11 +23,13 @@ abstract contract Errors {
     error ExceedValidatorLimitWithData(uint64 operatorId);
     error FeeIncreaseNotAllowed();
     error IncorrectClusterState();
+    error IncorrectClusterVersion();
     error IncorrectValidatorStateWithData(bytes publicKey);
     error InsufficientBalance();
     error InvalidOperatorIdsLength();
     error InvalidPublicKeyLength();
     error InvalidWhitelistAddressesLength();
+    error InvalidWhitelistingContract(address contractAddress);
     error NoFeeDeclared();
     error OperatorAlreadyExists();
     error OperatorDoesNotExist();
@@ -53,6 +55,7 @@ abstract contract Events {
     event OperatorPrivacyStatusUpdated(uint64[] operatorIds, bool toPrivate);
     event OperatorMultipleWhitelistUpdated(uint64[] operatorIds, address[] whitelistAddresses);
     event OperatorMultipleWhitelistRemoved(uint64[] operatorIds, address[] whitelistAddresses);
+    event OperatorWhitelistingContractUpdated(uint64[] operatorIds, address whitelistingContract);
 
     event ValidatorAdded(address indexed owner, uint64[] operatorIds, bytes publicKey, bytes shares, Cluster cluster);
     event ValidatorRemoved(address indexed owner, uint64[] operatorIds, bytes publicKey, Cluster cluster);

@@ -1,6 +1,6 @@
 //! What stakers call for a cluster as a whole.
 
-use alloy_primitives::{Address, U256};
+use alloy_primitives::{Address, B256, U256};
 
 use super::{Call, ClusterRef, Generation};
 use crate::abi::{shared, v1, v2};
@@ -50,4 +50,37 @@ pub fn reactivate(generation: Generation, what: ClusterRef, amount: U256) -> Cal
             Call::paying(amount, v2::ReactivateCall { operator_ids, cluster })
         }
     }
+}
+
+/// v2 only: [`liquidate`] for a cluster that still pays in SSV.
+#[must_use]
+pub fn liquidate_legacy(owner: Address, what: ClusterRef) -> Call {
+    let (cluster_owner, cluster) = (to_ethers_address(owner), (&what.cluster).into());
+    Call::unpaid(v2::LiquidateSSVCall { cluster_owner, operator_ids: what.operator_ids, cluster })
+}
+
+/// v2 only: the caller's cluster pays in ether from now on, starting with `amount`. Its SSV balance is refunded.
+#[must_use]
+pub fn migrate(what: ClusterRef, amount: U256) -> Call {
+    let cluster = (&what.cluster).into();
+    Call::paying(amount, v2::MigrateClusterToETHCall { operator_ids: what.operator_ids, cluster })
+}
+
+/// v2 only: sets the effective balance (whole ether) that a cluster is charged for, by a proof against the oracles' root of `block`.
+#[must_use]
+pub fn update_balance(
+    owner: Address,
+    of: ClusterRef,
+    block: u64,
+    effective_balance: u32,
+    proof: &[B256],
+) -> Call {
+    Call::unpaid(v2::UpdateClusterBalanceCall {
+        block_num: block,
+        cluster_owner: to_ethers_address(owner),
+        cluster: (&of.cluster).into(),
+        operator_ids: of.operator_ids,
+        effective_balance,
+        merkle_proof: proof.iter().map(|hash| hash.0).collect(),
+    })
 }

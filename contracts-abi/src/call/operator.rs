@@ -1,9 +1,9 @@
-//! What operators call. The same in both generations.
+//! What operators call. The same in both generations, unless a function says otherwise.
 
 use alloy_primitives::{Address, U256};
 
 use super::Call;
-use crate::abi::shared;
+use crate::abi::{shared, v2};
 use crate::convert::{to_ethers_address, to_ethers_u256};
 use crate::operator_key;
 
@@ -57,6 +57,21 @@ pub fn withdraw_earnings(operator_id: u64, amount: Option<U256>) -> Call {
     }
 }
 
+/// v2 only: [`withdraw_earnings`] for what was earned in SSV.
+#[must_use]
+pub fn withdraw_legacy_earnings(operator_id: u64, amount: Option<U256>) -> Call {
+    match amount.map(to_ethers_u256) {
+        Some(amount) => Call::unpaid(v2::WithdrawOperatorEarningsSSVCall { operator_id, amount }),
+        None => Call::unpaid(v2::WithdrawAllOperatorEarningsSSVCall { operator_id }),
+    }
+}
+
+/// v2 only: takes all earnings, in ether and in SSV.
+#[must_use]
+pub fn withdraw_both_earnings(operator_id: u64) -> Call {
+    Call::unpaid(v2::WithdrawAllVersionOperatorEarningsCall { operator_id })
+}
+
 /// Makes the operators private, or public again.
 #[must_use]
 pub fn set_privacy(operator_ids: Vec<u64>, private: bool) -> Call {
@@ -79,4 +94,15 @@ pub fn set_whitelists(operator_ids: Vec<u64>, addresses: &[Address]) -> Call {
 pub fn remove_whitelists(operator_ids: Vec<u64>, addresses: &[Address]) -> Call {
     let whitelist_addresses = addresses.iter().copied().map(to_ethers_address).collect();
     Call::unpaid(shared::RemoveOperatorsWhitelistsCall { operator_ids, whitelist_addresses })
+}
+
+/// Lets a contract admit accounts besides the whitelist; `None` ends that.
+#[must_use]
+pub fn set_whitelisting_contract(operator_ids: Vec<u64>, contract: Option<Address>) -> Call {
+    match contract.map(to_ethers_address) {
+        Some(whitelisting_contract) => {
+            Call::unpaid(shared::SetOperatorsWhitelistingContractCall { operator_ids, whitelisting_contract })
+        }
+        None => Call::unpaid(shared::RemoveOperatorsWhitelistingContractCall { operator_ids }),
+    }
 }

@@ -6,7 +6,11 @@ pub(super) fn of(name: &str) -> Option<&'static str> {
 }
 
 pub(super) const TABLE: &[(&str, &str)] = &[
-    ("ApprovalNotWithinTimeframe", "a declared fee can be executed only within its window; declare it again"),
+    ("AddressIsWhitelistingContract", "this is a whitelisting contract; set it as such, not as an account"),
+    (
+        "ApprovalNotWithinTimeframe",
+        "a declared fee can be executed only within its window; wait for it, or declare the fee again if it has passed",
+    ),
     ("CallerNotOwner", "the signing account does not own this"),
     (
         "CallerNotOwnerWithData",
@@ -40,10 +44,19 @@ pub(super) const TABLE: &[(&str, &str)] = &[
         "IncorrectValidatorStateWithData",
         "this validator is not registered by the signing account with these operators",
     ),
-    ("InsufficientBalance", "the cluster's balance would be too small; pay in a larger amount"),
+    ("InsufficientBalance", "the balance is too small for this; pay in more, or take out less"),
     ("InvalidOperatorIdsLength", "a committee has 4, 7, 10 or 13 operators"),
+    ("InvalidProof", "the proof does not lead from this cluster and balance to the oracles' root"),
     ("InvalidPublicKeyLength", "a validator's public key has 48 bytes"),
-    ("MaxPrecisionExceeded", "the amount must be a multiple of the contract's unit"),
+    ("InvalidWhitelistingContract", "this address does not implement ISSVWhitelistingContract"),
+    (
+        "LegacyOperatorFeeDeclarationInvalid",
+        "the fee was declared before the upgrade to v2; declare it again",
+    ),
+    (
+        "MaxPrecisionExceeded",
+        "the amount must be a multiple of the contract's unit: 100000 wei, or 10000000 base units of SSV",
+    ),
     ("MaxValueExceeded", "the amount is too big"),
     ("NoFeeDeclared", "there is no declared fee to execute or cancel"),
     (
@@ -53,6 +66,7 @@ pub(super) const TABLE: &[(&str, &str)] = &[
     ("OperatorDoesNotExist", "one of the operators is unknown or was removed; check the ids"),
     ("OperatorsListNotUnique", "an operator stands twice in the list"),
     ("PublicKeysSharesLengthMismatch", "there must be as many shares as public keys"),
+    ("RootNotFound", "the oracles have committed no root for this block"),
     ("SameFeeChangeNotAllowed", "this fee is already the operator's fee"),
     ("TokenTransferFailed", "the token transfer failed; approve the amount for the registry first"),
     ("UnsortedOperatorsList", "the operator ids must be in ascending order"),

@@ -1,0 +1,33 @@
+//! The SSV token (ERC-20), from which a v1 registry draws deposits.
+
+use alloy_primitives::{Address, U256, keccak256};
+use ethers_core::abi::AbiEncode;
+
+use crate::abi::erc_20;
+use crate::call::Call;
+use crate::convert::{to_ethers_address, to_ethers_u256};
+
+/// The registry's storage slot that holds the token's address. No view returns it.
+#[must_use]
+pub fn address_slot() -> U256 {
+    // The main storage starts one below this hash, and seven mappings precede the token.
+    U256::from_be_bytes(keccak256("ssv.network.storage.main").0).wrapping_add(U256::from(6))
+}
+
+/// Lets `spender` draw up to `amount` from the caller. Replaces an earlier approval.
+#[must_use]
+pub fn approve(spender: Address, amount: U256) -> Call {
+    Call::unpaid(erc_20::ApproveCall { spender: to_ethers_address(spender), amount: to_ethers_u256(amount) })
+}
+
+/// Calldata of `allowance(address,address)`, which returns a number.
+#[must_use]
+pub fn allowance_call(owner: Address, spender: Address) -> Vec<u8> {
+    erc_20::AllowanceCall { owner: to_ethers_address(owner), spender: to_ethers_address(spender) }.encode()
+}
+
+/// Calldata of `balanceOf(address)`, which returns a number.
+#[must_use]
+pub fn balance_call(account: Address) -> Vec<u8> {
+    erc_20::BalanceOfCall { account: to_ethers_address(account) }.encode()
+}

@@ -1,0 +1,142 @@
+//! Views of fees, balances and limits. Each returns one number ([`read_number`]) unless it says otherwise.
+
+use alloy_primitives::{Address, U256};
+use ethers_core::abi::{AbiEncode, ParamType, Token};
+
+use super::one;
+use crate::abi::{shared, v2};
+use crate::call::ClusterRef;
+use crate::convert::{from_ethers_u256, to_ethers_address};
+use crate::read::{self, Fault};
+
+/// Which of the registry's two sets of balances and fees is meant.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Books {
+    /// Those of the generation's own asset: SSV in v1, ether in v2.
+    Current,
+    /// Those that v2 keeps in SSV for clusters that have not migrated.
+    Legacy,
+}
+
+/// Calldata of a view that takes an owner, operator ids and a tuple.
+macro_rules! of_cluster {
+    ($module:ident :: $view:ident, $owner:expr, $of:expr) => {
+        $module::$view {
+            owner: to_ethers_address($owner),
+            operator_ids: $of.operator_ids.clone(),
+            cluster: (&$of.cluster).into(),
+        }
+        .encode()
+    };
+}
+
+impl Books {
+    /// A cluster's balance after the fees up to now. Reverts for a liquidated cluster.
+    #[must_use]
+    pub fn balance_call(self, owner: Address, of: &ClusterRef) -> Vec<u8> {
+        match self {
+            Self::Current => of_cluster!(shared::GetBalanceCall, owner, of),
+            Self::Legacy => of_cluster!(v2::GetBalanceSSVCall, owner, of),
+        }
+    }
+
+    /// What the whole cluster pays per block while it is active.
+    #[must_use]
+    pub fn burn_rate_call(self, owner: Address, of: &ClusterRef) -> Vec<u8> {
+        match self {
+            Self::Current => of_cluster!(shared::GetBurnRateCall, owner, of),
+            Self::Legacy => of_cluster!(v2::GetBurnRateSSVCall, owner, of),
+        }
+    }
+
+    /// The number of blocks whose fees a cluster must hold as collateral.
+    #[must_use]
+    pub fn threshold_period_call(self) -> Vec<u8> {
+        match self {
+            Self::Current => shared::GetLiquidationThresholdPeriodCall.encode(),
+            Self::Legacy => v2::GetLiquidationThresholdPeriodSSVCall.encode(),
+        }
+    }
+
+    /// The smallest collateral of any cluster with validators.
+    #[must_use]
+    pub fn minimum_collateral_call(self) -> Vec<u8> {
+        match self {
+            Self::Current => shared::GetMinimumLiquidationCollateralCall.encode(),
+            Self::Legacy => v2::GetMinimumLiquidationCollateralSSVCall.encode(),
+        }
+    }
+
+    /// What an operator can withdraw.
+    #[must_use]
+    pub fn earnings_call(self, operator_id: u64) -> Vec<u8> {
+        match self {
+            Self::Current => shared::GetOperatorEarningsCall { operator_id }.encode(),
+            Self::Legacy => v2::GetOperatorEarningsSSVCall { operator_id }.encode(),
+        }
+    }
+}
+
+/// The network's fee per block and validator.
+#[must_use]
+pub fn network_fee_call() -> Vec<u8> {
+    shared::GetNetworkFeeCall.encode()
+}
+
+/// The most validators that one operator may have.
+#[must_use]
+pub fn validator_limit_call() -> Vec<u8> {
+    shared::GetValidatorsPerOperatorLimitCall.encode()
+}
+
+/// v2 only: 0 if the cluster pays in SSV, 1 if in ether. Reverts for a cluster that does not exist.
+#[must_use]
+pub fn asset_type_call(owner: Address, operator_ids: Vec<u64>) -> Vec<u8> {
+    v2::GetClusterAssetTypeCall { owner: to_ethers_address(owner), operator_ids }.encode()
+}
+
+/// v2 only: the effective balance that an active cluster is charged for, in whole ether.
+#[must_use]
+pub fn effective_balance_call(owner: Address, of: &ClusterRef) -> Vec<u8> {
+    of_cluster!(v2::GetEffectiveBalanceCall, owner, of)
+}
+
+/// The answer of a view that returns one number.
+///
+/// # Errors
+/// The answer is something else.
+pub fn read_number(answer: &[u8]) -> Result<U256, Fault> {
+    one(ParamType::Uint(256), answer)?.into_uint().map(from_ethers_u256).ok_or(Fault::UnknownType)
+}
+
+/// A fee change that was declared and is not executed yet.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct DeclaredFee {
+    /// The new fee per block and validator.
+    pub fee: U256,
+    /// Start of the window in which it can be executed, in Unix seconds.
+    pub from: u64,
+    /// End of that window.
+    pub until: u64,
+}
+
+/// An operator's open fee declaration; see [`read_declared_fee`].
+#[must_use]
+pub fn declared_fee_call(operator_id: u64) -> Vec<u8> {
+    shared::GetOperatorDeclaredFeeCall { operator_id }.encode()
+}
+
+/// The answer of [`declared_fee_call`].
+///
+/// # Errors
+/// The answer is something else.
+pub fn read_declared_fee(answer: &[u8]) -> Result<Option<DeclaredFee>, Fault> {
+    let kinds = [ParamType::Bool, ParamType::Uint(256), ParamType::Uint(64), ParamType::Uint(64)];
+    match read::values(&kinds, answer)?.as_slice() {
+        [Token::Bool(is_declared), Token::Uint(fee), Token::Uint(from), Token::Uint(until)] => {
+            let (fee, from, until) = (from_ethers_u256(*fee), from.low_u64(), until.low_u64());
+            Ok(is_declared.then_some(DeclaredFee { fee, from, until }))
+        }
+        _ => Err(Fault::UnknownType),
+    }
+}
