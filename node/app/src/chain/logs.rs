@@ -18,16 +18,29 @@ pub async fn all(
     blocks: RangeInclusive<u64>,
     mut progress: impl FnMut(u64),
 ) -> Result<Vec<Log>, ChainError> {
+    let mut found = Vec::new();
+    let take = |done, logs| {
+        found.extend(logs);
+        progress(done);
+    };
+    each(|from, to| fetch(from, to), blocks, take).await?;
+    Ok(found)
+}
+
+/// As [`all`], but keeps nothing: `take` gets the number of blocks done and the logs of each answer.
+pub async fn each<F: Future<Output = Result<Vec<Log>, ChainError>>>(
+    fetch: impl Fn(u64, u64) -> F,
+    blocks: RangeInclusive<u64>,
+    mut take: impl FnMut(u64, Vec<Log>),
+) -> Result<(), ChainError> {
     let (first, last) = blocks.into_inner();
     let mut from = first;
     let (mut size, mut answers) = (MAX_BLOCKS, 0);
-    let mut found = Vec::new();
     while from <= last {
         let to = from.saturating_add(size.saturating_sub(1)).min(last);
         match fetch(from, to).await {
             Ok(logs) => {
-                found.extend(logs.into_iter().filter(|log| !log.removed));
-                progress(to.saturating_sub(first));
+                take(to.saturating_sub(first), logs.into_iter().filter(|log| !log.removed).collect());
                 from = to.saturating_add(1);
                 answers += 1;
                 if answers == FORGIVEN_AFTER {
@@ -40,7 +53,7 @@ pub async fn all(
             Err(error) => return Err(error),
         }
     }
-    Ok(found)
+    Ok(())
 }
 
 #[cfg(test)]

@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use alloy_primitives::Address;
-use contracts_abi::{Generation, view};
+use alloy_primitives::{Address, U256};
+use contracts_abi::{Fault, Generation, view};
 use registry::ContractLogs;
 use types::NetworkRules;
 use url::Url;
@@ -88,9 +88,32 @@ impl Registry {
     /// # Errors
     /// [`ChainError`]
     pub async fn has_validator(&self, owner: Address, public_key: &[u8]) -> Result<bool, ChainError> {
-        let answer = self.rpc.view(self.address, view::validator_call(owner, public_key)).await?;
-        view::read_validator(&answer)
-            .map_err(|_| ChainError::Answer { method: "eth_call", what: "getValidator returns no boolean" })
+        self.view(view::validator_call(owner, public_key), view::read_validator).await
+    }
+
+    /// The number of the latest block.
+    ///
+    /// # Errors
+    /// [`ChainError`]
+    pub async fn block_number(&self) -> Result<u64, ChainError> {
+        self.rpc.block_number().await
+    }
+
+    /// Calls a view and decodes its answer.
+    pub(super) async fn view<T>(
+        &self,
+        calldata: Vec<u8>,
+        read: fn(&[u8]) -> Result<T, Fault>,
+    ) -> Result<T, ChainError> {
+        read(&self.rpc.view(self.address, calldata).await?).map_err(|_| ChainError::Answer {
+            method: "eth_call",
+            what: "not what the registry's view returns",
+        })
+    }
+
+    /// Calls a view that returns one number.
+    pub(super) async fn number(&self, calldata: Vec<u8>) -> Result<U256, ChainError> {
+        self.view(calldata, view::accounting::read_number).await
     }
 
     /// All logs with these topics from the contract's first block to the latest. What takes long shows on `out` how far it is.

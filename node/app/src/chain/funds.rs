@@ -1,0 +1,151 @@
+//! What a cluster holds and pays, by the registry's views.
+
+use std::collections::BTreeMap;
+use std::ops::RangeInclusive;
+
+use alloy_primitives::{Address, U256};
+use contracts_abi::view::accounting::{self, Books};
+use contracts_abi::{ClusterRef, Generation, decode, topics_with_cluster};
+use serde::Serialize;
+
+use super::error::ChainError;
+use super::eth::Log;
+use super::logs;
+use super::registry::Registry;
+
+/// Owners in one log filter. Geth takes 1,000 values for a topic.
+const OWNERS_AT_ONCE: usize = 500;
+
+/// What fees are paid in. Both have 18 decimals.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, clap::ValueEnum)]
+#[serde(rename_all = "UPPERCASE")]
+pub enum Asset {
+    /// Ether
+    Eth,
+    /// The SSV token
+    Ssv,
+}
+
+impl Asset {
+    /// `ETH` or `SSV`.
+    #[must_use]
+    pub const fn name(self) -> &'static str {
+        match self {
+            Self::Eth => "ETH",
+            Self::Ssv => "SSV",
+        }
+    }
+}
+
+/// A cluster's money at the latest block, in base units of its asset.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Funds {
+    /// What it pays in.
+    pub asset: Asset,
+    /// After the fees up to now.
+    pub balance: U256,
+    /// What the whole cluster pays per block while it is active.
+    pub burn_rate: U256,
+    /// Anyone may liquidate it when the balance is below this.
+    pub collateral: U256,
+    /// Its operators have stopped, and nothing is charged.
+    pub is_liquidated: bool,
+}
+
+impl Funds {
+    /// Blocks until it can be liquidated: 0 if it can be or has been, otherwise `None` if nothing is charged.
+    #[must_use]
+    pub fn runway_blocks(&self) -> Option<u64> {
+        match self.balance.checked_sub(self.collateral) {
+            Some(spare) if !self.is_liquidated => {
+                spare.checked_div(self.burn_rate).map(|blocks| blocks.saturating_to())
+            }
+            _ => Some(0),
+        }
+    }
+
+    /// What must be paid in for a runway of so many blocks.
+    #[must_use]
+    pub fn deposit_for(&self, blocks: u64) -> U256 {
+        let fees = self.burn_rate.saturating_mul(U256::from(blocks));
+        self.collateral.saturating_add(fees).saturating_sub(self.balance)
+    }
+}
+
+impl Registry {
+    /// What new clusters pay in.
+    #[must_use]
+    pub const fn asset(&self) -> Asset {
+        match self.generation {
+            Generation::V1 => Asset::Ssv,
+            Generation::V2 => Asset::Eth,
+        }
+    }
+
+    /// The books in which this asset is kept.
+    #[must_use]
+    pub fn books(&self, asset: Asset) -> Books {
+        if asset == self.asset() { Books::Current } else { Books::Legacy }
+    }
+
+    /// The funds of an existing cluster.
+    ///
+    /// # Errors
+    /// [`ChainError::Reverted`] if the tuple is not the cluster's latest; any other [`ChainError`].
+    pub async fn funds(&self, owner: Address, cluster: &ClusterRef) -> Result<Funds, ChainError> {
+        let pays_ether = self.generation == Generation::V2
+            && !self
+                .number(accounting::asset_type_call(owner, cluster.operator_ids.clone()))
+                .await?
+                .is_zero();
+        let asset = if pays_ether { Asset::Eth } else { Asset::Ssv };
+        let (books, tuple) = (self.books(asset), cluster.cluster);
+        let burn_rate = self.number(books.burn_rate_call(owner, cluster)).await?;
+        let balance =
+            if tuple.active { self.number(books.balance_call(owner, cluster)).await? } else { tuple.balance };
+        let collateral = self.collateral(books, burn_rate, tuple.validator_count).await?;
+        Ok(Funds { asset, balance, burn_rate, collateral, is_liquidated: !tuple.active })
+    }
+
+    /// The balance below which a cluster of this burn rate and size can be liquidated.
+    pub(super) async fn collateral(
+        &self,
+        books: Books,
+        burn_rate: U256,
+        validators: u32,
+    ) -> Result<U256, ChainError> {
+        if validators == 0 {
+            return Ok(U256::ZERO);
+        }
+        let blocks = self.number(books.threshold_period_call()).await?;
+        Ok(self.number(books.minimum_collateral_call()).await?.max(burn_rate.saturating_mul(blocks)))
+    }
+
+    /// The latest tuple within these blocks of each cluster of these owners. The logs are not proven complete: [`Self::funds`] refuses a
+    /// stale tuple.
+    ///
+    /// # Errors
+    /// [`ChainError`]
+    pub async fn cluster_changes(
+        &self,
+        owners: &[Address],
+        blocks: RangeInclusive<u64>,
+    ) -> Result<Vec<(Address, ClusterRef)>, ChainError> {
+        let mut latest = BTreeMap::new();
+        for owners in owners.chunks(OWNERS_AT_ONCE) {
+            let topics = vec![topics_with_cluster(), owners.iter().map(Address::into_word).collect()];
+            let keep = |_, mut logs: Vec<Log>| {
+                logs.sort_by_key(Log::place);
+                for event in logs.iter().filter_map(|log| decode(&log.topics, &log.data).ok().flatten()) {
+                    latest.extend(
+                        event.cluster().map(|(owner, ids, cluster)| ((owner, ids.to_vec()), cluster)),
+                    );
+                }
+            };
+            logs::each(|from, to| self.rpc.logs(self.address, &topics, from, to), blocks.clone(), keep)
+                .await?;
+        }
+        let named = |((owner, operator_ids), cluster)| (owner, ClusterRef { operator_ids, cluster });
+        Ok(latest.into_iter().map(named).collect())
+    }
+}
