@@ -67,7 +67,7 @@ impl<T: Table> RedbFile<T> {
         let database = contained(file, || {
             builder().create_with_backend(disk).map_err(|error| open_failed(file, error))
         })?;
-        Self::adopt(database, None, T::LINEAGE)
+        contained(file, || Self::adopt(database, None, T::LINEAGE))
     }
 
     pub(crate) fn open_with(folder: &Path, lineage: &'static Lineage) -> Result<Self, StoreError> {
@@ -77,7 +77,8 @@ impl<T: Table> RedbFile<T> {
         let path = folder.join(format!("{file}.redb"));
         let database = contained(file, || builder().create(&path).map_err(|error| open_failed(file, error)))?;
         sync_folder(folder, file)?;
-        Self::adopt(database, Some(lock), lineage)
+        // Closing a file that was found damaged may panic too.
+        contained(file, || Self::adopt(database, Some(lock), lineage))
     }
 
     fn adopt(
