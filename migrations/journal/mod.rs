@@ -4,11 +4,14 @@ use crate::lineage::{DatabaseFile, Lineage, Table};
 
 #[path = "0001_ledger.rs"]
 mod step_0001;
+#[path = "0002_events.rs"]
+mod step_0002;
 
 /// The steps of the journal file.
-pub static LINEAGE: Lineage = Lineage { file: DatabaseFile::Journal, steps: &[step_0001::STEP] };
+pub static LINEAGE: Lineage =
+    Lineage { file: DatabaseFile::Journal, steps: &[step_0001::STEP, step_0002::STEP] };
 
-/// Tables of the journal file; the newest step tells their layout.
+/// Tables of the journal file; the steps tell their layout.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum JournalTable {
     /// Ended duties.
@@ -19,11 +22,28 @@ pub enum JournalTable {
     Cursors,
     /// What is remembered about peers.
     Peers,
+    /// The place of each event, by its id.
+    Ids,
+    /// Contract events that the event log knows to be in the chain.
+    Logs,
+    /// States whose changes are events.
+    States,
+    /// Events that a subscriber refused.
+    Letters,
 }
 
 impl Table for JournalTable {
     const LINEAGE: &'static Lineage = &LINEAGE;
-    const ALL: &'static [Self] = &[Self::Duties, Self::Events, Self::Cursors, Self::Peers];
+    const ALL: &'static [Self] = &[
+        Self::Duties,
+        Self::Events,
+        Self::Cursors,
+        Self::Peers,
+        Self::Ids,
+        Self::Logs,
+        Self::States,
+        Self::Letters,
+    ];
 
     fn name(self) -> &'static str {
         match self {
@@ -31,6 +51,10 @@ impl Table for JournalTable {
             Self::Events => "events",
             Self::Cursors => "cursors",
             Self::Peers => "peers",
+            Self::Ids => "ids",
+            Self::Logs => "logs",
+            Self::States => "states",
+            Self::Letters => "letters",
         }
     }
 }

@@ -4,11 +4,14 @@ use crate::lineage::{DatabaseFile, Lineage, Table};
 
 #[path = "0001_rows.rs"]
 mod step_0001;
+#[path = "0002_activity.rs"]
+mod step_0002;
 
 /// The steps of the registry file.
-pub static LINEAGE: Lineage = Lineage { file: DatabaseFile::Registry, steps: &[step_0001::STEP] };
+pub static LINEAGE: Lineage =
+    Lineage { file: DatabaseFile::Registry, steps: &[step_0001::STEP, step_0002::STEP] };
 
-/// Tables of the registry file; the newest step tells their layout.
+/// Tables of the registry file; the steps tell their layout.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum RegistryTable {
     /// Facts that bind the file to one chain, contract and operator key.
@@ -28,6 +31,8 @@ pub enum RegistryTable {
     Undo,
     /// Events that were skipped, with the reason.
     Skipped,
+    /// The newest events that took effect.
+    Activity,
 }
 
 impl Table for RegistryTable {
@@ -41,6 +46,7 @@ impl Table for RegistryTable {
         Self::Owners,
         Self::Undo,
         Self::Skipped,
+        Self::Activity,
     ];
 
     fn name(self) -> &'static str {
@@ -53,6 +59,7 @@ impl Table for RegistryTable {
             Self::Owners => "owners",
             Self::Undo => "undo",
             Self::Skipped => "skipped",
+            Self::Activity => "activity",
         }
     }
 }

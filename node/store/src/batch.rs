@@ -33,6 +33,12 @@ impl<T: Table + Ord> Batch<T> {
         self.changes.insert((table, key.into()), None);
     }
 
+    /// What this batch does to a row: `None` if nothing, `Some(None)` if it removes it.
+    #[must_use]
+    pub fn change(&self, table: T, key: &[u8]) -> Option<Option<&[u8]>> {
+        self.changes.get(&(table, key.to_vec())).map(Option::as_deref)
+    }
+
     /// Rows touched.
     #[must_use]
     pub fn len(&self) -> usize {

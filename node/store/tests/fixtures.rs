@@ -62,7 +62,7 @@ const fn history_since(table: HistoryTable) -> u32 {
 fn every_registry_schema_opens() {
     every_schema_opens::<RegistryTable>(
         &samples::registry(),
-        |_| 1,
+        |table| if table == RegistryTable::Activity { 2 } else { 1 },
         |folder| {
             let db = RegistryDb::open_existing(folder)?;
             let tables =
@@ -76,7 +76,7 @@ fn every_registry_schema_opens() {
 fn every_journal_schema_opens() {
     every_schema_opens::<JournalTable>(
         &samples::journal(),
-        |_| 1,
+        |table| if table > JournalTable::Peers { 2 } else { 1 },
         |folder| {
             let db = JournalDb::open_existing(folder)?;
             let tables =

@@ -17,7 +17,7 @@ fn a_sled_file_keeps_its_rows_generation_and_identity() {
     let folder = tempfile::tempdir().unwrap();
     let db = RegistryDb::open(folder.path()).unwrap();
     let (id, first) = (db.id(), db.generation());
-    assert_eq!(db.schema(), 1);
+    assert_eq!(db.schema(), 2);
     let second = db.commit(batch(&[(b"ab", b"1"), (b"aa", b"2"), (b"b", b"")])).unwrap();
     assert_eq!(second, Generation(first.0 + 1));
     assert_eq!(db.commit(Batch::new()).unwrap(), second, "an empty batch is no commit");

@@ -38,6 +38,7 @@ pub fn registry() -> Vec<Sample<RegistryTable>> {
         (RegistryTable::Validators, validator.clone(), validator_row),
         (RegistryTable::Shares, validator, [vec![1], offset(5), vec![0xf5; 256]].concat()),
         (RegistryTable::Owners, owner.clone(), [owner.clone(), owner, vec![1, 0]].concat()),
+        (RegistryTable::Activity, [be(120), be(0)].concat(), br#"{"time":7}"#.to_vec()),
         (RegistryTable::Undo, be(120), undo),
         (RegistryTable::Skipped, [be(119), be(3)].concat(), [vec![1], vec![0x77; 32]].concat()),
     ]
@@ -64,6 +65,10 @@ pub fn journal() -> Vec<Sample<JournalTable>> {
         (JournalTable::Duties, duty, br#"{"slot":81,"outcome":"submitted"}"#.to_vec()),
         (JournalTable::Events, be(1), br#"{"kind":"duty"}"#.to_vec()),
         (JournalTable::Cursors, b"page".to_vec(), b"1".to_vec()),
+        (JournalTable::Ids, b"31337:test".to_vec(), b"1".to_vec()),
+        (JournalTable::Logs, [be(120), be(0)].concat(), br#"{"time":7}"#.to_vec()),
+        (JournalTable::States, b"node".to_vec(), b"true".to_vec()),
+        (JournalTable::Letters, [b"page/".to_vec(), be(1)].concat(), br#"{"attempts":8}"#.to_vec()),
         (JournalTable::Peers, vec![0x12; 38], b"{}".to_vec()),
     ]
 }
