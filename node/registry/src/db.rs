@@ -260,13 +260,24 @@ pub(crate) fn remove_undo(batch: &mut Batch<RegistryTable>, number: u64) {
 
 /// Where an event stands in the log.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) struct LogPlace {
+pub struct LogPlace {
+    /// The number of its block.
     pub block: u64,
+    /// Its log index there.
     pub index: u64,
 }
 
 impl LogPlace {
-    fn key(self) -> Vec<u8> {
+    /// Reads what [`LogPlace::key`] wrote.
+    #[must_use]
+    pub fn from_key(key: &[u8]) -> Option<Self> {
+        let (block, index) = key.split_first_chunk::<8>()?;
+        Some(Self { block: u64::from_be_bytes(*block), index: u64::from_be_bytes(index.try_into().ok()?) })
+    }
+
+    /// As a database key, in the order of the chain.
+    #[must_use]
+    pub fn key(self) -> Vec<u8> {
         [self.block.to_be_bytes(), self.index.to_be_bytes()].concat()
     }
 }
@@ -286,9 +297,7 @@ pub(crate) fn remove_skipped(batch: &mut Batch<RegistryTable>, place: LogPlace) 
 pub(crate) fn load_skipped(db: &RegistryDb) -> Result<Vec<LogPlace>, RegistryError> {
     let mut places = Vec::new();
     each(db, RegistryTable::Skipped, |key, _| {
-        let (block, index) = key.split_first_chunk::<8>().ok_or_else(|| layout("skipped"))?;
-        let index = <[u8; 8]>::try_from(index).map_err(|_| layout("skipped"))?;
-        places.push(LogPlace { block: u64::from_be_bytes(*block), index: u64::from_be_bytes(index) });
+        places.push(LogPlace::from_key(key).ok_or_else(|| layout("skipped"))?);
         Ok(())
     })?;
     Ok(places)

@@ -5,6 +5,7 @@
 
 mod branches;
 mod choice;
+mod finality;
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -14,6 +15,7 @@ use tokio::sync::{broadcast, watch};
 
 use self::branches::Second;
 use self::choice::Choice;
+use crate::activity::Activity;
 use crate::clients::Clients;
 use crate::error::RegistryError;
 use crate::execution::{CallError, Client, Header, Heads};
@@ -31,6 +33,7 @@ pub(crate) struct Outlets {
     pub set: watch::Sender<Arc<ValidatorSet>>,
     pub status: watch::Sender<RegistryStatus>,
     pub completeness: watch::Sender<Completeness>,
+    pub activity: watch::Sender<Option<Activity>>,
     pub exits: broadcast::Sender<ExitRequest>,
     pub recipients: broadcast::Sender<RecipientChange>,
 }
@@ -73,6 +76,7 @@ pub struct Follower {
     second: Second,
     skipped: u64,
     ahead: Option<Ahead>,
+    finality_asked_at: Option<BlockRef>,
 }
 
 /// What was read of the client in use, and verified, while the blocks before it were written.
@@ -111,6 +115,7 @@ impl Follower {
             second: Second::None,
             skipped: 0,
             ahead: None,
+            finality_asked_at: None,
         }
     }
 
@@ -377,6 +382,7 @@ impl Follower {
                 Ok((set, keeper.cursor(), keeper.digest()))
             })
             .await?;
+        self.publish_activity();
         if let Some(set) = set {
             self.outlets.set.send_replace(set);
             self.unpublished = false;
@@ -393,7 +399,18 @@ impl Follower {
             status.block_time = Some(time);
             *status != before
         });
+        self.follow_finality(client).await;
         proven.map(|()| staleness(client, head, self.timing.leave_after).is_some())
+    }
+
+    /// Events on top of a snapshot are not published: they are judged by a state that may be wrong.
+    fn publish_activity(&self) {
+        let Some(keeper) = self.keeper.as_ref().filter(|keeper| !keeper.is_borrowed()) else { return };
+        self.outlets.activity.send_if_modified(|published| {
+            let finalized = published.as_ref().and_then(|activity| activity.finalized);
+            let before = published.replace(Activity { finalized, ..keeper.activity().clone() });
+            before != *published
+        });
     }
 
     /// Our own database or vault failed: a failed database is opened anew, the rest is tried again.

@@ -30,6 +30,7 @@ use types::rules::NetworkRules;
 use types::{PublicKeyBytes, Root};
 
 use self::work::Work;
+use crate::activity::{Action, Activity, Entry};
 use crate::apply::{Judge, Malformed, Outcome, apply};
 use crate::binding;
 use crate::db::{self, LogPlace, UndoBlock};
@@ -72,6 +73,7 @@ pub(crate) struct Keeper {
     cursor: Option<BlockRef>,
     undo: BTreeMap<u64, Root>,
     skipped: VecDeque<LogPlace>,
+    activity: Activity,
     shares: Shares,
     rows_digest: Option<RowsDigest>,
     /// The chain is read for the first time: what owners asked for in it is not of the present.
@@ -90,10 +92,12 @@ impl Keeper {
     pub(crate) fn open(setup: &KeeperSetup) -> Result<Self, RegistryError> {
         let db = RegistryDb::open(&setup.folder)?;
         binding::check(&db, &setup.rules, &setup.own_text)?;
+        let cursor = db::load_cursor(&db)?;
         let mut keeper = Self {
             setup: setup.clone(),
             state: db::load_state(&db)?,
-            cursor: db::load_cursor(&db)?,
+            cursor,
+            activity: Activity::load(&db, cursor)?,
             undo: db::load_undo_index(&db)?,
             skipped: db::load_skipped(&db)?.into(),
             shares: Shares::new(Arc::clone(&setup.armer)),
@@ -175,6 +179,11 @@ impl Keeper {
     /// The shares that should be able to sign.
     pub(crate) const fn ours(&self) -> &BTreeSet<SharePlace> {
         self.shares.ours()
+    }
+
+    /// The newest events as of the cursor.
+    pub(crate) const fn activity(&self) -> &Activity {
+        &self.activity
     }
 
     /// The set as of the cursor.
@@ -264,6 +273,10 @@ impl Keeper {
     fn note(&self, outcome: Outcome, block: &EventBlock, at: &EventAt, work: &mut Work) {
         let count = work.report.tally.entry((at.topic, matches!(outcome, Outcome::Skipped(_)))).or_default();
         *count = count.saturating_add(1);
+        if let Some(action) = at.event.as_ref().and_then(|event| Action::of(event, outcome)) {
+            let entry = Entry { block_hash: block.block.hash, time: block.timestamp, action };
+            work.entries.push((LogPlace { block: block.block.number, index: at.index }, Arc::new(entry)));
+        }
         match outcome {
             Outcome::Skipped(reason) => {
                 let number = block.block.number;

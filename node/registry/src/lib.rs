@@ -37,6 +37,7 @@
 //!   when it is read.
 //! * Contract address and chain id are stored and compared, not the network's name alone.
 
+mod activity;
 mod apply;
 mod binding;
 mod blob;
@@ -65,10 +66,12 @@ mod snapshot;
 mod state;
 mod status;
 
+pub use activity::{Action, Activity, Entry, Finalized, Repair};
 pub use apply::{Malformed, Outcome};
 pub use blob::{SHARES_PREFIX_LEN, ShareBlob};
 pub use contract_logs::{CompleteLogs, ContractLog, ContractLogs, LogsError, Progress};
 pub use counts::Counts;
+pub use db::LogPlace;
 pub use error::RegistryError;
 pub use execution::refusal;
 pub use faults::ShareFault;

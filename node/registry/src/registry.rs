@@ -8,6 +8,7 @@ use tokio::sync::{broadcast, watch};
 use types::rules::NetworkRules;
 use url::Url;
 
+use crate::activity::Activity;
 use crate::clients::Clients;
 use crate::counts::{Counter, Counts};
 use crate::error::{RegistryError, check_urls};
@@ -87,6 +88,7 @@ pub struct Registry {
     exits: broadcast::Sender<ExitRequest>,
     recipients: broadcast::Sender<RecipientChange>,
     counter: Counter,
+    activity: watch::Sender<Option<Activity>>,
 }
 
 impl Registry {
@@ -122,7 +124,9 @@ impl Registry {
         });
         let (exits, _) = broadcast::channel(EXITS_WAITING);
         let (recipients, _) = broadcast::channel(RECIPIENTS_WAITING);
+        let (activity, _) = watch::channel(None);
         let outlets = Outlets {
+            activity: activity.clone(),
             set: set_outlet,
             status: status_outlet,
             completeness: completeness_outlet,
@@ -131,7 +135,7 @@ impl Registry {
         };
         let counter = clients.counter.clone();
         let follower = Follower::new(setup, keeper, clients, config.timing, outlets);
-        Ok((Self { set, status, completeness, exits, recipients, counter }, follower))
+        Ok((Self { set, status, completeness, exits, recipients, counter, activity }, follower))
     }
 
     /// The present set.
@@ -156,6 +160,13 @@ impl Registry {
     #[must_use]
     pub fn statuses(&self) -> watch::Receiver<RegistryStatus> {
         self.status.clone()
+    }
+
+    /// The newest contract events and their changes; `None` until the contract was read to its head in this process. Finality is followed only while
+    /// somebody holds a receiver.
+    #[must_use]
+    pub fn activity(&self) -> watch::Receiver<Option<Activity>> {
+        self.activity.subscribe()
     }
 
     /// Contract events and requests since the process began.

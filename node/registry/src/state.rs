@@ -137,3 +137,18 @@ fn set<K: Ord + Copy, V: Clone>(map: &mut BTreeMap<K, V>, changed: &Changed<K, V
         None => map.remove(&changed.key),
     };
 }
+
+/// What leads from one map to another.
+pub(crate) fn changes<K: Ord + Copy, V: Clone + PartialEq>(
+    before: &Arc<BTreeMap<K, V>>,
+    after: &Arc<BTreeMap<K, V>>,
+) -> Vec<Changed<K, V>> {
+    let gone = before.iter().filter(|(key, _)| !after.contains_key(key));
+    let gone = gone.map(|(key, value)| Changed { key: *key, before: Some(value.clone()), after: None });
+    let come = after.iter().filter_map(|(key, value)| {
+        let found = before.get(key);
+        let is_other = found != Some(value);
+        is_other.then(|| Changed { key: *key, before: found.cloned(), after: Some(value.clone()) })
+    });
+    gone.chain(come).collect()
+}

@@ -200,6 +200,11 @@ impl Client {
         header.ok_or_else(|| CallError::Unreadable("it has no newest block".to_owned()))
     }
 
+    /// The newest finalized block; `None` when there is none yet.
+    pub(crate) async fn finalized(&self) -> Result<Option<Header>, CallError> {
+        self.call("eth_getBlockByNumber", rpc_params!["finalized", false]).await
+    }
+
     /// A block by number; `None` when there is none yet.
     pub(crate) async fn header(&self, number: u64) -> Result<Option<Header>, CallError> {
         self.call("eth_getBlockByNumber", rpc_params![U64::from(number), false]).await

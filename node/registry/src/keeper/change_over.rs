@@ -1,14 +1,14 @@
 //! From the state in use to that of another reading of the chain, in one commit.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::Arc;
 
 use types::PublicKeyBytes;
 
 use super::work::Work;
 use super::{Keeper, KeeperError, Report};
+use crate::activity::Repair;
 use crate::db;
-use crate::state::{Change, Changed};
+use crate::state::{Change, Changed, changes};
 
 /// Another reading of the chain.
 pub(crate) struct Other<'a> {
@@ -52,6 +52,18 @@ impl Keeper {
         let origin = self.origin.map(|origin| origin.held_against(other.keeper.milestone));
         let mut work =
             Work { changes, removal, origin, returned: other.since, again: other.again, ..Work::default() };
+        // No events were published of a snapshot's state, so there is nothing to correct.
+        let repair = (!difference.is_none() && !self.is_borrowed()).then(|| Repair {
+            block: end.number,
+            block_hash: end.hash,
+            validators: [&difference.added, &difference.removed, &difference.changed]
+                .map(Vec::len)
+                .iter()
+                .sum(),
+            operators: difference.operators,
+            owners: difference.owners,
+        });
+        work.activity = Some(self.activity.replaced_by(&other.keeper.activity, repair));
         for number in other.keeper.undo.keys() {
             work.undo.insert(*number, db::load_undo(&other.keeper.db, *number)?);
         }
@@ -93,19 +105,4 @@ impl Keeper {
         all.extend(owners.into_iter().map(Change::Owner));
         (all, difference)
     }
-}
-
-/// What leads from one map to another.
-fn changes<K: Ord + Copy, V: Clone + PartialEq>(
-    before: &Arc<BTreeMap<K, V>>,
-    after: &Arc<BTreeMap<K, V>>,
-) -> Vec<Changed<K, V>> {
-    let gone = before.iter().filter(|(key, _)| !after.contains_key(key));
-    let gone = gone.map(|(key, value)| Changed { key: *key, before: Some(value.clone()), after: None });
-    let come = after.iter().filter_map(|(key, value)| {
-        let found = before.get(key);
-        let is_other = found != Some(value);
-        is_other.then(|| Changed { key: *key, before: found.cloned(), after: Some(value.clone()) })
-    });
-    gone.chain(come).collect()
 }

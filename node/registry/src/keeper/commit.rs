@@ -78,8 +78,12 @@ impl Keeper {
             let digest = RowsDigest::of(&self.state).at(end.number);
             work.milestone = Some(Milestone { block: end, digest });
         }
-        let batch = self.batch(work, end, !ours.is_empty());
+        let mut batch = self.batch(work, end, !ours.is_empty());
+        let mut activity = work.activity.take().unwrap_or_else(|| self.activity.clone());
+        activity.move_to(end.number, std::mem::take(&mut work.entries));
+        activity.put(&self.activity, &mut batch)?;
         self.db.commit(batch)?;
+        self.activity = activity;
         Ok(())
     }
 

@@ -1,11 +1,13 @@
 //! Changes on their way to the disk.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 
 use crypto::bls::SecretKey;
 use types::{PublicKeyBytes, Root};
 
 use super::Report;
+use crate::activity::{Activity, Entry};
 use crate::apply::Malformed;
 use crate::db::{LogPlace, UndoBlock};
 use crate::origin::{Milestone, Origin};
@@ -32,6 +34,10 @@ pub(super) struct Work {
     pub origin: Option<Origin>,
     /// The block that is to be remembered is reached.
     pub milestone: Option<Milestone>,
+    /// The events that took effect.
+    pub entries: Vec<(LogPlace, Arc<Entry>)>,
+    /// The events of another reading, which replace ours.
+    pub activity: Option<Activity>,
     pub report: Report,
 }
 

@@ -1,6 +1,7 @@
 //! Helpers: registrations that are not in order, and an armer that remembers.
 
 mod abi;
+mod activity;
 mod applying;
 mod beginning;
 mod binding;

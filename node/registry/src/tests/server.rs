@@ -83,6 +83,7 @@ impl Script {
     fn block(&self, parameters: &Value) -> Value {
         let number = match parameters[0].as_str().unwrap() {
             "latest" => self.head(),
+            "finalized" => self.head().saturating_sub(64),
             number => number.parse::<U64>().unwrap().to(),
         };
         if number > self.head() { Value::Null } else { self.chain.header(number) }

@@ -1,0 +1,224 @@
+//! The newest contract events that took effect on the present branch, for the event log.
+//!
+//! They are committed with the rows and the cursor, leave with a block that is undone, and are replaced by those of a second reading. The event log
+//! compares itself with them, so no crash between the two databases loses or doubles an event.
+//!
+//! **Bound**: [`KEPT`] events; the oldest blocks leave first, and [`Activity::first_block`] says so.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use alloy_primitives::U256;
+use contracts_abi::RegistryEvent;
+use serde::de::DeserializeOwned;
+use serde::{Deserialize, Serialize};
+use store::{Batch, RegistryDb, RegistryTable};
+use types::{Address, OperatorId, PublicKeyBytes, Root};
+
+use crate::apply::{Malformed, Outcome};
+use crate::db::LogPlace;
+use crate::error::RegistryError;
+use crate::set::BlockRef;
+use crate::state::changes;
+
+/// Events that are kept.
+pub(crate) const KEPT: usize = 20_000;
+/// Rows of the cursor table.
+const SPAN: &[u8] = b"activity";
+const REPAIR: &[u8] = b"repair";
+const LAYOUT: RegistryError = RegistryError::Layout { table: "activity" };
+
+/// The newest contract events. Cheap to clone.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Activity {
+    /// Events of earlier blocks are not kept.
+    pub first_block: u64,
+    /// The highest block that was ever read, on any branch. An event from `first_block` up to here that is not in `entries` is not in the chain.
+    pub highest_block: u64,
+    /// The events, in the order of the chain.
+    pub entries: Arc<BTreeMap<LogPlace, Arc<Entry>>>,
+    /// The last time that a second reading corrected the state.
+    pub repair: Option<Arc<Repair>>,
+    /// How far this branch is finalized; `None` until an execution client has said so in this process.
+    pub finalized: Option<Finalized>,
+}
+
+/// How far the chain is finalized.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub struct Finalized {
+    /// The newest block that is both read and finalized.
+    pub block: u64,
+    /// Its time, in Unix seconds.
+    pub time: u64,
+}
+
+/// One contract event.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Entry {
+    /// The hash of its block.
+    pub block_hash: Root,
+    /// The time of its block in Unix seconds; an upper limit while the history is not proven.
+    pub time: u64,
+    /// What it did.
+    pub action: Action,
+}
+
+/// What a contract event did.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+#[allow(missing_docs, reason = "names and fields are those of `RegistryEvent`")]
+pub enum Action {
+    OperatorAdded { operator: OperatorId, owner: Address, fee: U256 },
+    OperatorRemoved { operator: OperatorId },
+    OperatorFeeExecuted { operator: OperatorId, owner: Address, fee: U256 },
+    ValidatorAdded { validator: PublicKeyBytes, owner: Address, operators: Vec<OperatorId> },
+    ValidatorRemoved { validator: PublicKeyBytes, owner: Address, operators: Vec<OperatorId> },
+    ValidatorExited { validator: PublicKeyBytes, owner: Address, operators: Vec<OperatorId> },
+    ClusterLiquidated { owner: Address, operators: Vec<OperatorId> },
+    ClusterReactivated { owner: Address, operators: Vec<OperatorId> },
+    FeeRecipientUpdated { owner: Address, recipient: Address },
+}
+
+/// What a second reading corrected. Its cause may be older than [`Activity::first_block`].
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Repair {
+    /// The block at which it took over.
+    pub block: u64,
+    /// Its hash.
+    pub block_hash: Root,
+    /// Validators that were missing, gone or different.
+    pub validators: usize,
+    /// Operators, likewise.
+    pub operators: usize,
+    /// Owners with another fee recipient or nonce.
+    pub owners: usize,
+}
+
+impl Action {
+    /// What an event did, if anything. The answer is the same at every operator: a share that only we cannot use is registered all the same.
+    pub(crate) fn of(event: &RegistryEvent, outcome: Outcome) -> Option<Self> {
+        if matches!(outcome, Outcome::Skipped(why) if why != Malformed::OwnShare) {
+            return None;
+        }
+        let ids = |ids: &[u64]| ids.iter().copied().map(OperatorId).collect();
+        let key = |key: &[u8]| PublicKeyBytes::try_from(key).ok();
+        Some(match event {
+            // A cluster without validators has no row that could change.
+            RegistryEvent::ClusterLiquidated { owner, operator_ids, .. } => {
+                Self::ClusterLiquidated { owner: *owner, operators: ids(operator_ids) }
+            }
+            RegistryEvent::ClusterReactivated { owner, operator_ids, .. } => {
+                Self::ClusterReactivated { owner: *owner, operators: ids(operator_ids) }
+            }
+            _ if outcome == Outcome::Unchanged => return None,
+            RegistryEvent::OperatorAdded { operator_id, owner, fee, .. } => {
+                Self::OperatorAdded { operator: OperatorId(*operator_id), owner: *owner, fee: *fee }
+            }
+            RegistryEvent::OperatorRemoved { operator_id } => {
+                Self::OperatorRemoved { operator: OperatorId(*operator_id) }
+            }
+            RegistryEvent::OperatorFeeExecuted { operator_id, owner, fee } => {
+                Self::OperatorFeeExecuted { operator: OperatorId(*operator_id), owner: *owner, fee: *fee }
+            }
+            RegistryEvent::ValidatorAdded { owner, operator_ids, public_key, .. } => Self::ValidatorAdded {
+                validator: key(public_key)?,
+                owner: *owner,
+                operators: ids(operator_ids),
+            },
+            RegistryEvent::ValidatorRemoved { owner, operator_ids, public_key, .. } => {
+                Self::ValidatorRemoved {
+                    validator: key(public_key)?,
+                    owner: *owner,
+                    operators: ids(operator_ids),
+                }
+            }
+            RegistryEvent::ValidatorExited { owner, operator_ids, public_key } => Self::ValidatorExited {
+                validator: key(public_key)?,
+                owner: *owner,
+                operators: ids(operator_ids),
+            },
+            RegistryEvent::FeeRecipientAddressUpdated { owner, recipient } => {
+                Self::FeeRecipientUpdated { owner: *owner, recipient: *recipient }
+            }
+            RegistryEvent::ClusterDeposited { .. }
+            | RegistryEvent::ClusterWithdrawn { .. }
+            | RegistryEvent::ClusterMigratedToEth { .. }
+            | RegistryEvent::ClusterBalanceUpdated { .. }
+            | RegistryEvent::Ignored { .. } => return None,
+        })
+    }
+}
+
+impl Activity {
+    /// Reads what is stored. A registry of an older version, or from a snapshot, has no events up to its cursor.
+    pub(crate) fn load(db: &RegistryDb, cursor: Option<BlockRef>) -> Result<Self, RegistryError> {
+        let (first_block, highest_block) = match db.get(RegistryTable::Cursor, SPAN)? {
+            Some(bytes) => decode(&bytes)?,
+            None => cursor.map_or((0, 0), |cursor| (cursor.number.saturating_add(1), cursor.number)),
+        };
+        let repair = db.get(RegistryTable::Cursor, REPAIR)?.map(|bytes| decode(&bytes)).transpose()?;
+        let mut entries = BTreeMap::new();
+        db.visit::<RegistryError>(RegistryTable::Activity, &[], |key, value| {
+            entries.insert(LogPlace::from_key(key).ok_or(LAYOUT)?, Arc::new(decode(value)?));
+            Ok(())
+        })?;
+        Ok(Self {
+            first_block,
+            highest_block,
+            entries: Arc::new(entries),
+            repair: repair.map(Arc::new),
+            finalized: None,
+        })
+    }
+
+    /// Takes the events of another reading in place of these.
+    pub(crate) fn replaced_by(&self, other: &Self, repair: Option<Repair>) -> Self {
+        Self {
+            highest_block: self.highest_block,
+            repair: repair.map(Arc::new).or_else(|| self.repair.clone()),
+            ..other.clone()
+        }
+    }
+
+    /// Moves to block `end`, forwards with `new` events or backwards.
+    pub(crate) fn move_to(&mut self, end: u64, new: Vec<(LogPlace, Arc<Entry>)>) {
+        self.highest_block = self.highest_block.max(end);
+        self.first_block = self.first_block.min(end.saturating_add(1));
+        if new.is_empty() && self.entries.last_key_value().is_none_or(|(last, _)| last.block <= end) {
+            return;
+        }
+        let entries = Arc::make_mut(&mut self.entries);
+        entries.retain(|place, _| place.block <= end);
+        entries.extend(new);
+        if let Some(surplus) = entries.keys().nth_back(KEPT) {
+            self.first_block = surplus.block.saturating_add(1);
+            entries.retain(|place, _| place.block >= self.first_block);
+        }
+    }
+
+    /// Writes what differs from the `stored` state.
+    pub(crate) fn put(&self, stored: &Self, batch: &mut Batch<RegistryTable>) -> Result<(), RegistryError> {
+        batch.put(RegistryTable::Cursor, SPAN, encode(&(self.first_block, self.highest_block))?);
+        if let Some(repair) = self.repair.as_deref().filter(|_| self.repair != stored.repair) {
+            batch.put(RegistryTable::Cursor, REPAIR, encode(repair)?);
+        }
+        if Arc::ptr_eq(&self.entries, &stored.entries) {
+            return Ok(());
+        }
+        for changed in changes(&stored.entries, &self.entries) {
+            match changed.after {
+                Some(entry) => batch.put(RegistryTable::Activity, changed.key.key(), encode(&*entry)?),
+                None => batch.remove(RegistryTable::Activity, changed.key.key()),
+            }
+        }
+        Ok(())
+    }
+}
+
+fn encode(value: &impl Serialize) -> Result<Vec<u8>, RegistryError> {
+    serde_json::to_vec(value).map_err(|_| LAYOUT)
+}
+
+fn decode<T: DeserializeOwned>(bytes: &[u8]) -> Result<T, RegistryError> {
+    serde_json::from_slice(bytes).map_err(|_| LAYOUT)
+}

@@ -1,0 +1,40 @@
+//! How far the branch that was read is finalized. Only the event log needs it, so no failure here counts against a client.
+
+use super::Follower;
+use crate::activity::Finalized;
+use crate::execution::{CallError, Client};
+use crate::set::BlockRef;
+
+impl Follower {
+    /// Asks once for each new block, if anybody listens.
+    pub(super) async fn follow_finality(&mut self, client: &Client) {
+        let Some(cursor) = self.cursor() else { return };
+        if self.outlets.activity.is_closed() || self.finality_asked_at.replace(cursor) == Some(cursor) {
+            return;
+        }
+        let known = self.outlets.activity.borrow().as_ref().and_then(|activity| activity.finalized);
+        // The next block must not wait for it.
+        match tokio::time::timeout(self.timing.request / 5, newly_finalized(client, cursor, known)).await {
+            Ok(Ok(None)) => {}
+            Ok(Ok(finalized)) => self.outlets.activity.send_modify(|published| {
+                published.iter_mut().for_each(|activity| activity.finalized = finalized);
+            }),
+            failed => tracing::debug!(client = %client.name, ?failed, "the finalized block is not known"),
+        }
+    }
+}
+
+async fn newly_finalized(
+    client: &Client,
+    cursor: BlockRef,
+    known: Option<Finalized>,
+) -> Result<Option<Finalized>, CallError> {
+    let Some(header) = client.finalized().await? else { return Ok(None) };
+    let block = header.number().min(cursor.number);
+    if known.is_some_and(|known| known.block >= block) {
+        return Ok(None);
+    }
+    // The client may have changed branches since the cursor was read.
+    let ours = client.header(cursor.number).await?.filter(|found| found.hash == cursor.hash);
+    Ok(ours.map(|ours| Finalized { block, time: header.timestamp().min(ours.timestamp()) }))
+}

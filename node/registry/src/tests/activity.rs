@@ -1,0 +1,99 @@
+//! The newest events are those of the present branch, whatever happened on the way.
+
+use std::time::Duration;
+
+use super::chain::Chain;
+use super::following::Node;
+use super::keeping::{at, events, setup, with_one_validator};
+use super::server::{Backend, Running};
+use super::*;
+use crate::activity::{Action, Activity, KEPT};
+use crate::db::LogPlace;
+use crate::keeper::{Keeper, Other};
+
+/// The places after the four operators.
+fn places(activity: &Activity) -> Vec<(u64, u64)> {
+    activity.entries.keys().skip(4).map(|place| (place.block, place.index)).collect()
+}
+
+#[test]
+fn events_are_committed_and_undone_with_their_blocks() {
+    let (folder, spy) = (tempfile::tempdir().unwrap(), Spy::new());
+    let mut keeper = with_one_validator(folder.path(), &spy);
+    let third = vec![
+        registration(owner(1), 9, &FOUR, 51),
+        with_bad_ciphertext(registration(owner(1), 2, &FOUR, 52), 0),
+        registration(owner(1), 3, &FOUR, 53),
+        redirection(owner(1), 7),
+        redirection(owner(1), 7),
+    ];
+    spy.fail(true);
+    keeper.apply(&events(3, third.clone())).unwrap_err();
+    assert_eq!(places(keeper.activity()), [(2, 0)]);
+    spy.fail(false);
+    keeper.apply(&events(3, third)).unwrap();
+    let before = keeper.activity().clone();
+    assert_eq!(
+        places(&before),
+        [(2, 0), (3, 1), (3, 2), (3, 3)],
+        "not the wrong nonce, nor the same recipient again"
+    );
+    drop(keeper);
+
+    let mut keeper = Keeper::open(&setup(folder.path(), 1, &spy)).unwrap();
+    assert_eq!(*keeper.activity(), before);
+    keeper.roll_back(at(2)).unwrap();
+    drop(keeper);
+    let keeper = Keeper::open(&setup(folder.path(), 1, &spy)).unwrap();
+    assert_eq!((places(keeper.activity()), keeper.activity().highest_block), (vec![(2, 0)], 3));
+}
+
+#[test]
+fn a_repaired_hole_brings_its_events() {
+    let (folders, spy) = ([(); 2].map(|()| tempfile::tempdir().unwrap()), Spy::new());
+    let [mut keeper, mut whole] = [0, 1].map(|one| with_one_validator(folders[one].path(), &spy));
+    keeper.apply(&events(3, vec![])).unwrap();
+    whole.apply(&events(3, vec![removal(owner(1), &FOUR, 50)])).unwrap();
+    keeper.change_over(Other { keeper: &whole, since: [].into(), again: [].into() }).unwrap();
+    drop(keeper);
+    let keeper = Keeper::open(&setup(folders[0].path(), 1, &spy)).unwrap();
+    assert_eq!(places(keeper.activity()), [(2, 0), (3, 0)]);
+    assert_eq!(keeper.activity().repair.as_ref().map(|repair| repair.validators), Some(1));
+}
+
+#[test]
+fn the_oldest_blocks_leave_whole() {
+    let action = Action::OperatorRemoved { operator: OperatorId(1) };
+    let entry = Arc::new(crate::Entry { block_hash: at(1).hash, time: 1, action });
+    let block = |block, count| {
+        (0..).take(count).map(|index| (LogPlace { block, index }, Arc::clone(&entry))).collect()
+    };
+    let mut activity = Activity::default();
+    activity.move_to(5, block(5, 3));
+    activity.move_to(8, block(8, KEPT - 3));
+    assert_eq!((activity.first_block, activity.entries.len()), (0, KEPT));
+    activity.move_to(9, block(9, 1));
+    assert_eq!((activity.first_block, activity.entries.len()), (6, KEPT - 2));
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_published_events_follow_branch_and_finality() {
+    let mut chain = Chain::new();
+    chain.mine(&operators(4));
+    chain.mine(&[operator_added(5)]);
+    let backend = Backend::new(chain);
+    let (server, folder) = (Running::start(&backend).await, tempfile::tempdir().unwrap());
+    let node = Node::start(folder.path(), 1, vec![server.http()], &Spy::new());
+    let mut activity = node.registry.activity();
+    node.at_head(&backend).await;
+    assert_eq!(places(activity.borrow().as_ref().unwrap()), [(2, 0)]);
+    backend.change(|chain| {
+        chain.fork(1);
+        chain.mine_empty(1);
+        chain.mine(&[operator_added(5)]);
+        chain.mine_empty(64);
+    });
+    let finalized = activity.wait_for(|now| now.as_ref().unwrap().finalized.is_some_and(|to| to.block == 3));
+    let found = tokio::time::timeout(Duration::from_secs(120), finalized).await.unwrap().unwrap();
+    assert_eq!(places(found.as_ref().unwrap()), [(3, 0)]);
+}
