@@ -14,6 +14,6 @@ mod record;
 mod steps;
 
 pub use figures::Figures;
-pub use log::{DutyLog, LogError};
+pub use log::{Committer, DutyLog, LogError};
 pub use record::{DutyRecord, DutyRole, Outcome};
 pub use steps::{Heard, Inclusion, MAX_OPERATORS, Micros, RoundSpan, StartCause, Times, quorum_time};

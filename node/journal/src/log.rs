@@ -28,6 +28,15 @@ pub enum LogError {
     },
 }
 
+/// Commits records together with what follows from them: the event log adds its events.
+pub trait Committer: Send + Sync {
+    /// Commits `batch`, which writes `records`, to the journal.
+    ///
+    /// # Errors
+    /// [`LogError`]; nothing is written then.
+    fn commit(&self, batch: Batch<JournalTable>, records: &[&DutyRecord]) -> Result<(), LogError>;
+}
+
 /// Duties by slot, in the journal file.
 #[derive(Clone)]
 pub struct DutyLog {
@@ -35,6 +44,7 @@ pub struct DutyLog {
     /// Bytes of all records; counted at the first write.
     size: Arc<Mutex<Option<u64>>>,
     keep_bytes: u64,
+    committer: Option<Arc<dyn Committer>>,
 }
 
 impl DutyLog {
@@ -51,7 +61,13 @@ impl DutyLog {
     }
 
     fn bounded(journal: Arc<JournalDb>, keep_bytes: u64) -> Self {
-        Self { journal, size: Arc::default(), keep_bytes }
+        Self { journal, size: Arc::default(), keep_bytes, committer: None }
+    }
+
+    /// Has every write of records committed by `committer`.
+    #[must_use]
+    pub fn committed_by(self, committer: Arc<dyn Committer>) -> Self {
+        Self { committer: Some(committer), ..self }
     }
 
     /// The log in the journal of this folder, for whoever needs nothing else of the journal.
@@ -84,7 +100,8 @@ impl DutyLog {
         // What fails on the way is counted again at the next write.
         *known = None;
         let mut rows = BTreeMap::new();
-        for record in records {
+        let records: Vec<&DutyRecord> = records.into_iter().collect();
+        for record in &records {
             rows.insert(key(record), serde_json::to_vec(record).map_err(LogError::Encode)?);
         }
         let newest = rows.last_key_value().and_then(|(key, _)| slot_of(key));
@@ -98,7 +115,10 @@ impl DutyLog {
             // One slot leaves for each that comes: a visit of one slot's keys.
             size = self.drop_slot(Slot(old), size, &mut batch)?;
         }
-        self.journal.commit(batch)?;
+        match &self.committer {
+            Some(committer) => committer.commit(batch, &records)?,
+            None => drop(self.journal.commit(batch)?),
+        }
         *known = Some(self.drop_beyond(size)?);
         Ok(())
     }

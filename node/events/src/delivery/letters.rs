@@ -1,0 +1,119 @@
+//! Dead letters: events that a subscriber refused. Each holds its event, and so outlives the log's retention.
+//!
+//! **Bound**: [`KEPT`] for each subscriber; the oldest leaves first and counts as left out.
+
+use schemars::JsonSchema;
+use serde::de::IgnoredAny;
+use serde::{Deserialize, Serialize};
+use store::JournalTable;
+
+use super::{Deliveries, Progress};
+use crate::{Event, EventLog, EventsError};
+
+const KEPT: u64 = 1_000;
+
+/// An event that a subscriber refused.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct DeadLetter {
+    /// Who refused it.
+    pub subscriber: String,
+    /// The last answer.
+    pub reason: String,
+    /// When that was.
+    #[schemars(extend("format" = "date-time"))]
+    pub refused_at: String,
+    /// Whether it waits to be sent again.
+    pub queued: bool,
+    /// The event.
+    pub event: Event,
+}
+
+impl DeadLetter {
+    fn key(&self) -> Vec<u8> {
+        [self.subscriber.as_bytes(), b"/", &self.event.cursor.sequence.to_be_bytes()].concat()
+    }
+
+    /// Those of one subscriber, oldest first.
+    pub(super) fn all(log: &EventLog, subscriber: &str) -> Result<Vec<Self>, EventsError> {
+        let rows = log.rows(JournalTable::Letters, &format!("{subscriber}/"))?;
+        Ok(rows.into_iter().map(|(_, letter)| letter).collect())
+    }
+
+    /// Stores it in one commit with the subscriber's progress, which it returns with the new counts.
+    pub(super) fn store(&self, log: &EventLog, mut progress: Progress) -> Result<Progress, EventsError> {
+        log.transact(|transaction| {
+            let is_new = transaction.get::<IgnoredAny>(JournalTable::Letters, &self.key())?.is_none();
+            if is_new && progress.dead_letters < KEPT {
+                progress.dead_letters = progress.dead_letters.saturating_add(1);
+            } else if is_new && let Some(oldest) = Self::all(log, &self.subscriber)?.first() {
+                transaction.remove(JournalTable::Letters, &oldest.key());
+                progress.left_out = progress.left_out.saturating_add(1);
+            }
+            transaction.put(JournalTable::Letters, &self.key(), self)?;
+            transaction.put(JournalTable::Cursors, self.subscriber.as_bytes(), &progress)?;
+            Ok(progress)
+        })
+    }
+
+    /// Removes it, likewise.
+    pub(super) fn remove(&self, log: &EventLog, mut progress: Progress) -> Result<Progress, EventsError> {
+        log.transact(|transaction| {
+            progress.dead_letters = progress.dead_letters.saturating_sub(1);
+            transaction.remove(JournalTable::Letters, &self.key());
+            transaction.put(JournalTable::Cursors, self.subscriber.as_bytes(), &progress)?;
+            Ok(progress)
+        })
+    }
+}
+
+impl Deliveries {
+    /// The dead letters of one subscriber or of all. Blocks.
+    ///
+    /// # Errors
+    /// [`EventsError::UnknownSubscriber`], or the journal failed.
+    pub fn dead_letters(&self, subscriber: Option<&str>) -> Result<Vec<DeadLetter>, EventsError> {
+        let mut letters = Vec::new();
+        for subscription in self.named(subscriber)? {
+            letters.extend(DeadLetter::all(&self.log, &subscription.subscriber.name)?);
+        }
+        Ok(letters)
+    }
+
+    /// Queues dead letters to be sent again, all or those of the event `id`, and returns how many. Blocks.
+    ///
+    /// # Errors
+    /// As [`Deliveries::dead_letters`].
+    pub fn resend(&self, subscriber: Option<&str>, id: Option<&str>) -> Result<usize, EventsError> {
+        let count = self.log.transact(|transaction| {
+            let mut letters = self.dead_letters(subscriber)?;
+            letters.retain(|letter| id.is_none_or(|id| id == letter.event.id));
+            for letter in &mut letters {
+                letter.queued = true;
+                transaction.put(JournalTable::Letters, &letter.key(), letter)?;
+            }
+            Ok(letters.len())
+        })?;
+        self.named(subscriber)?.iter().for_each(|subscription| subscription.resend.notify_one());
+        Ok(count)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::tests::Journal;
+
+    #[test]
+    fn at_the_bound_the_oldest_letter_leaves_and_is_counted() {
+        let journal = Journal::new();
+        journal.append(2);
+        let mut progress = Progress { dead_letters: KEPT - 1, ..Progress::default() };
+        for event in journal.all() {
+            let (reason, refused_at) = Default::default();
+            let letter = DeadLetter { subscriber: "a".into(), reason, refused_at, queued: false, event };
+            progress = letter.store(&journal.log, progress).unwrap();
+            assert_eq!(DeadLetter::all(&journal.log, "a").unwrap(), [letter]);
+        }
+        assert_eq!((progress.dead_letters, progress.left_out), (KEPT, 1));
+    }
+}

@@ -1,0 +1,193 @@
+//! Serves one subscriber: one event at a time, so that order holds, and the cursor moves only past events that were accepted or are dead letters.
+
+use std::time::{Duration, Instant};
+
+use futures::FutureExt as _;
+use store::JournalTable;
+
+use super::nats::Connection;
+use super::{DeadLetter, Failure, Progress, Subscription, Target};
+use crate::event::{rfc3339, unix_millis};
+use crate::{Event, EventLog, EventsError};
+
+/// Events that are read at once.
+const PAGE: usize = 100;
+/// The cursor is stored after each page and at least this often: what was sent since is sent again after a crash.
+const STORE_EVERY: Duration = Duration::from_secs(1);
+const LONGEST_PAUSE: Duration = Duration::from_secs(60);
+
+pub(super) struct Worker<'a> {
+    log: &'a EventLog,
+    subscription: &'a Subscription,
+    progress: Progress,
+    connection: Option<Connection>,
+    /// Failures in a row.
+    failures: u32,
+    /// Refusals of the event after the cursor.
+    refusals: u32,
+    /// Dead letters may be queued.
+    has_queued: bool,
+}
+
+/// Why a step ended early.
+#[derive(Debug, thiserror::Error)]
+enum Setback {
+    #[error(transparent)]
+    Target(#[from] Failure),
+    #[error(transparent)]
+    Log(#[from] EventsError),
+}
+
+impl<'a> Worker<'a> {
+    pub(super) fn new(log: &'a EventLog, subscription: &'a Subscription) -> Self {
+        let progress = subscription.state().progress;
+        Self { log, subscription, progress, connection: None, failures: 0, refusals: 0, has_queued: true }
+    }
+
+    pub(super) async fn run(mut self) {
+        loop {
+            if let Err(setback) = Box::pin(self.step()).await {
+                self.publish(Some(setback.to_string()));
+                self.connection = None;
+                let pause =
+                    self.subscription.subscriber.retry.saturating_mul(2_u32.saturating_pow(self.failures));
+                self.failures = self.failures.saturating_add(1);
+                tokio::time::sleep(pause.min(LONGEST_PAUSE)).await;
+            }
+        }
+    }
+
+    async fn step(&mut self) -> Result<(), Setback> {
+        let Subscription { subscriber, resend, .. } = self.subscription;
+        if let (Target::Nats(nats), None) = (&subscriber.target, &self.connection) {
+            self.connection =
+                Some(Box::pin(nats.connect(self.log, &subscriber.name, &mut self.progress)).await?);
+            if self.progress.cursor.sequence == self.log.status().written {
+                self.publish(None);
+            }
+        }
+        self.has_queued |= resend.notified().now_or_never().is_some();
+        if self.has_queued {
+            self.resend().await?;
+            self.has_queued = false;
+        }
+        let page = tokio::select! {
+            page = self.log.follow(self.progress.cursor, &subscriber.filter, PAGE) => page?,
+            () = resend.notified() => {
+                self.has_queued = true;
+                return Ok(());
+            }
+        };
+        let began = Instant::now();
+        for event in page.events {
+            self.deliver(event).await?;
+            if began.elapsed() > STORE_EVERY {
+                return self.store().await;
+            }
+        }
+        self.progress.cursor = page.next;
+        self.store().await
+    }
+
+    /// Moves the cursor past one event, or fails.
+    async fn deliver(&mut self, event: Event) -> Result<(), Setback> {
+        let subscriber = &self.subscription.subscriber;
+        if event.kind == "log.test"
+            && event.data["subscriber"].as_str().is_some_and(|name| name != subscriber.name)
+        {
+            return Ok(());
+        }
+        let answer = self.send(&event).await;
+        self.refusals = self.refusals.saturating_add(matches!(answer, Err(Failure::Refused(_))).into());
+        let lost = event.data["left_out"].as_u64().unwrap_or(0);
+        let after = Progress {
+            cursor: event.cursor,
+            left_out: self.progress.left_out.saturating_add(lost),
+            ..self.progress
+        };
+        match answer {
+            Ok(()) => {
+                self.progress = after;
+                self.publish(None);
+            }
+            Err(Failure::Refused(reason)) if self.refusals >= subscriber.attempts => {
+                self.give_up(event, reason, after).await?;
+            }
+            Err(failure) => {
+                // The pause may be long: a restart in it must not repeat what was accepted before.
+                self.store().await?;
+                return Err(failure.into());
+            }
+        }
+        (self.failures, self.refusals) = (0, 0);
+        Ok(())
+    }
+
+    /// Offers each queued dead letter until the target answers.
+    async fn resend(&mut self) -> Result<(), Setback> {
+        let name = self.subscription.subscriber.name.clone();
+        let letters = self.log.blocking(move |log| DeadLetter::all(log, &name)).await?;
+        for letter in letters.into_iter().filter(|letter| letter.queued) {
+            match self.send(&letter.event).await {
+                Ok(()) => {
+                    let progress = self.progress;
+                    self.progress = self.log.blocking(move |log| letter.remove(log, progress)).await?;
+                    self.publish(None);
+                }
+                Err(Failure::Refused(reason)) => self.give_up(letter.event, reason, self.progress).await?,
+                Err(failure) => return Err(failure.into()),
+            }
+        }
+        Ok(())
+    }
+
+    async fn send(&mut self, event: &Event) -> Result<(), Failure> {
+        let body = serde_json::to_vec(event).map_err(|error| Failure::Refused(error.to_string()))?;
+        match (&self.subscription.subscriber.target, &self.connection) {
+            (Target::Webhook(webhook), _) => webhook.send(&event.id, body).await?,
+            (Target::Nats(_), Some(connection)) => {
+                connection.publish(event, body, &mut self.progress).await?;
+            }
+            (Target::Nats(_), None) => return Err(Failure::Unavailable("not connected".to_owned())),
+        }
+        self.progress.delivered = self.progress.delivered.saturating_add(1);
+        Ok(())
+    }
+
+    async fn give_up(&mut self, event: Event, reason: String, progress: Progress) -> Result<(), EventsError> {
+        let letter = DeadLetter {
+            subscriber: self.subscription.subscriber.name.clone(),
+            reason: reason.clone(),
+            refused_at: rfc3339(unix_millis() / 1000),
+            queued: false,
+            event,
+        };
+        self.progress = self.log.blocking(move |log| letter.store(log, progress)).await?;
+        self.publish(Some(reason));
+        Ok(())
+    }
+
+    async fn store(&self) -> Result<(), Setback> {
+        let (key, progress) = (self.subscription.subscriber.name.clone().into_bytes(), self.progress);
+        let store = move |log: &EventLog| {
+            if log.get(JournalTable::Cursors, &key)? == Some(progress) {
+                return Ok(());
+            }
+            log.transact(|transaction| transaction.put(JournalTable::Cursors, &key, &progress))
+        };
+        self.log.blocking(store).await?;
+        self.subscription.state().progress = progress;
+        Ok(())
+    }
+
+    /// Shows progress and problem in the status, and logs when a problem begins or ends.
+    fn publish(&self, problem: Option<String>) {
+        let (subscriber, mut state) = (&self.subscription.subscriber.name, self.subscription.state());
+        match (&state.problem, &problem) {
+            (None, Some(problem)) => tracing::warn!(subscriber, problem, "events cannot be delivered"),
+            (Some(_), None) => tracing::info!(subscriber, "events are delivered again"),
+            (None, None) | (Some(_), Some(_)) => {}
+        }
+        (state.progress, state.problem) = (self.progress, problem);
+    }
+}

@@ -1,0 +1,32 @@
+//! What can go wrong.
+
+use store::StoreError;
+
+use crate::Cursor;
+
+/// Why the log could not be read or written.
+#[derive(Debug, thiserror::Error)]
+pub enum EventsError {
+    /// The journal failed.
+    #[error(transparent)]
+    Store(#[from] StoreError),
+    /// A row is not laid out as this version expects.
+    #[error("a row of the event log is not readable: {0}")]
+    Row(#[from] serde_json::Error),
+    /// The cursor was not issued by this log.
+    #[error(
+        "cursor {0} is from another node, or this node's journal was replaced: read again without a cursor and skip the ids that you know"
+    )]
+    ForeignCursor(Cursor),
+    /// No subscriber has this name.
+    #[error("there is no subscriber {0:?} in events.subscribers_file")]
+    UnknownSubscriber(String),
+    /// The thread that did the work is gone.
+    #[error("the node is stopping")]
+    Stopping,
+}
+
+/// Input that cannot be used: cause and remedy.
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+#[error("{0}")]
+pub struct Invalid(pub String);

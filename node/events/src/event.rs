@@ -1,0 +1,127 @@
+//! An event, as it is stored and as subscribers see it.
+
+use std::time::{SystemTime, UNIX_EPOCH};
+
+use registry::Finalized;
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+use serde_json::Value;
+use time::OffsetDateTime;
+use time::format_description::well_known::Rfc3339;
+
+use crate::Cursor;
+use crate::facts::Fact;
+
+/// An event in the JSON format of CloudEvents 1.0.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct Event {
+    /// The version of CloudEvents.
+    #[schemars(extend("const" = "1.0"))]
+    pub specversion: String,
+    /// Identifies the event across restarts, and across the nodes that saw the same.
+    pub id: String,
+    /// `urn:ssv:` and the name of the network.
+    pub source: String,
+    /// What happened.
+    #[serde(rename = "type")]
+    pub kind: String,
+    /// The time of the block for contract events, otherwise when the node noticed it.
+    #[schemars(extend("format" = "date-time"))]
+    pub time: String,
+    /// The media type of `data`.
+    #[schemars(extend("const" = "application/json"))]
+    pub datacontenttype: String,
+    /// Where to continue in this node's log after this event.
+    pub cursor: Cursor,
+    /// False while a reorganisation can revert it, and after one did. As of the moment of reading.
+    #[serde(rename = "final")]
+    pub is_final: bool,
+    /// The details; each type has its schema.
+    #[schemars(with = "serde_json::Map<String, Value>")]
+    pub data: Value,
+}
+
+/// The media type of one [`Event`].
+pub(crate) const MEDIA_TYPE: &str = "application/cloudevents+json";
+
+/// What the chain must have finalized for an event to be final.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub(crate) enum FinalAt {
+    /// This execution block.
+    Block(u64),
+    /// A block of this time or later, in Unix seconds.
+    Time(u64),
+}
+
+/// A row of the log.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+pub(crate) struct Stored {
+    pub id: String,
+    pub kind: String,
+    /// Unix seconds.
+    pub time: u64,
+    /// When it was written, in Unix milliseconds.
+    pub written: u64,
+    pub final_at: Option<FinalAt>,
+    /// It was reverted, or it reverts or restores an event that was not final: readers of final events never see it.
+    pub is_void: bool,
+    pub data: Value,
+}
+
+impl Stored {
+    /// An event that happens now and is final at once.
+    pub(crate) fn new(id: String, fact: &Fact) -> Result<Self, serde_json::Error> {
+        let (written, data) = (unix_millis(), serde_json::to_value(fact)?);
+        Ok(Self {
+            id,
+            kind: fact.kind().to_owned(),
+            time: written / 1000,
+            written,
+            final_at: None,
+            is_void: false,
+            data,
+        })
+    }
+
+    pub(crate) fn cursor(&self, sequence: u64) -> Cursor {
+        Cursor {
+            sequence,
+            check: crc32fast::hash(&[self.id.as_bytes(), &self.written.to_le_bytes()].concat()),
+        }
+    }
+
+    /// Whether a reorganisation can still revert or restore it.
+    pub(crate) fn is_pending(&self, finalized: Finalized) -> bool {
+        self.final_at.is_some_and(|at| match at {
+            FinalAt::Block(block) => block > finalized.block,
+            FinalAt::Time(time) => time > finalized.time,
+        })
+    }
+
+    pub(crate) fn into_event(self, source: &str, cursor: Cursor, finalized: Finalized) -> Event {
+        Event {
+            is_final: !self.is_void && !self.is_pending(finalized),
+            specversion: "1.0".to_owned(),
+            id: self.id,
+            source: source.to_owned(),
+            kind: self.kind,
+            time: rfc3339(self.time),
+            datacontenttype: "application/json".to_owned(),
+            cursor,
+            data: self.data,
+        }
+    }
+}
+
+pub(crate) fn unix_millis() -> u64 {
+    let since = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
+    u64::try_from(since.as_millis()).unwrap_or(u64::MAX)
+}
+
+/// Times beyond the year 9999 are written as its end.
+pub(crate) fn rfc3339(unix_seconds: u64) -> String {
+    let write =
+        || OffsetDateTime::from_unix_timestamp(unix_seconds.try_into().ok()?).ok()?.format(&Rfc3339).ok();
+    write().unwrap_or_else(|| "9999-12-31T23:59:59Z".to_owned())
+}

@@ -1,0 +1,241 @@
+//! Every type of event, with its data. The comments here are the descriptions in the schemas.
+
+use journal::DutyRole;
+use schemars::{JsonSchema, Schema, SchemaGenerator};
+use serde::Serialize;
+use serde_json::Value;
+use types::{Address, CommitteeId, Epoch, OperatorId, PublicKeyBytes, Root, Slot, ValidatorIndex};
+
+macro_rules! facts {
+    ($($kind:literal $variant:ident($data:ty) $meaning:literal)+) => {
+        /// What an event says. It serializes as its data.
+        #[derive(Serialize)]
+        #[serde(untagged)]
+        pub(crate) enum Fact {
+            $($variant($data),)+
+        }
+
+        /// The types of events.
+        pub const TYPES: &[&str] = &[$($kind),+];
+
+        impl Fact {
+            pub(crate) const fn kind(&self) -> &'static str {
+                match self {
+                    $(Self::$variant(_) => $kind,)+
+                }
+            }
+
+            /// Each type with its meaning and the schema of its data.
+            pub(crate) fn describe(generator: &mut SchemaGenerator) -> Vec<(&'static str, &'static str, Schema)> {
+                vec![$(($kind, $meaning, generator.subschema_for::<$data>())),+]
+            }
+        }
+    };
+}
+
+facts! {
+    "operator.registered" OperatorRegistered(OperatorFee) "An operator was registered in the contract."
+    "operator.removed" OperatorRemoved(OperatorRemoval) "An operator was removed from the contract."
+    "operator.fee_changed" OperatorFeeChanged(OperatorFee) "An operator's new fee took effect."
+    "validator.assigned" ValidatorAssigned(Assignment) "A validator was registered with these operators."
+    "validator.removed" ValidatorRemoved(Assignment) "A validator was removed from these operators."
+    "validator.exit_requested" ValidatorExitRequested(Assignment) "The owner asked the operators for a voluntary exit."
+    "cluster.liquidated" ClusterLiquidated(ClusterChange) "A cluster was liquidated; its duties stop."
+    "cluster.reactivated" ClusterReactivated(ClusterChange) "A liquidated cluster was reactivated."
+    "fee_recipient.changed" FeeRecipientChanged(FeeRecipient) "An owner set a new fee recipient."
+    "validator.ready" ValidatorReady(ValidatorChange) "A validator is active and this node's share can sign."
+    "validator.share_unusable" ValidatorShareUnusable(ValidatorChange) "This node's share of a validator cannot sign."
+    "validator.exiting" ValidatorExiting(ValidatorChange) "The beacon chain has scheduled a validator's exit."
+    "validator.exited" ValidatorExited(ValidatorChange) "A validator has left the beacon chain, or was slashed."
+    "cluster.runway_low" ClusterRunwayLow(LowRunway) "A cluster's balance lasts less than 30 days, 7 days or 1 day."
+    "duty.missed" DutyMissed(MissedDuty) "A duty failed at this node, or its result did not reach the chain."
+    "proposal.made" ProposalMade(Duty) "A beacon node accepted a validator's block."
+    "operator.silent" OperatorSilent(Attendance) "An operator missed its committee's last votes: at least two, over 8 slots or more."
+    "operator.back" OperatorBack(Attendance) "A silent operator takes part again."
+    "quorum.at_risk" QuorumAtRisk(Quorum) "A committee has no operator to spare, or has too few; again whenever their number changes."
+    "quorum.restored" QuorumRestored(Quorum) "A committee has an operator to spare again."
+    "fork.ahead" ForkAhead(Fork) "A fork of Ethereum or SSV is scheduled; again if this node cannot follow it."
+    "node.not_ready" NodeNotReady(Readiness) "This node cannot do its duties; also after every start."
+    "node.ready" NodeReady(Readiness) "This node can do its duties."
+    "event.reverted" EventReverted(Revision) "An earlier event is no longer in the chain."
+    "event.restored" EventRestored(Revision) "A reverted event is in the chain again."
+    "registry.repaired" RegistryRepaired(Repair) "Reading the contract's history again corrected the registry: compare your state with the API's."
+    "log.gap" LogGap(Gap) "Events were left out here: compare your state with the API's."
+    "log.test" LogTest(Test) "Somebody asked for a test event."
+}
+
+#[derive(Serialize, JsonSchema)]
+pub(crate) struct Account(#[schemars(pattern("^0x[0-9a-f]{40}$"))] String);
+
+impl From<Address> for Account {
+    fn from(address: Address) -> Self {
+        Self(format!("{address:#x}"))
+    }
+}
+
+#[derive(Serialize, JsonSchema)]
+pub(crate) struct ContractLog {
+    /// The execution block.
+    pub block: u64,
+    #[schemars(with = "String", pattern("^0x[0-9a-f]{64}$"))]
+    pub block_hash: Root,
+    pub log_index: u64,
+}
+
+#[derive(Serialize, JsonSchema)]
+pub(crate) struct OperatorFee {
+    pub operator: OperatorId,
+    pub owner: Account,
+    /// Per block and validator, in the smallest unit of the contract's currency.
+    #[schemars(pattern("^[0-9]+$"))]
+    pub fee: String,
+    #[serde(flatten)]
+    pub log: ContractLog,
+}
+
+#[derive(Serialize, JsonSchema)]
+pub(crate) struct OperatorRemoval {
+    pub operator: OperatorId,
+    #[serde(flatten)]
+    pub log: ContractLog,
+}
+
+#[derive(Serialize, JsonSchema)]
+pub(crate) struct Assignment {
+    pub validator: PublicKeyBytes,
+    #[serde(flatten)]
+    pub cluster: ClusterChange,
+}
+
+#[derive(Serialize, JsonSchema)]
+pub(crate) struct ClusterChange {
+    pub owner: Account,
+    pub operators: Vec<OperatorId>,
+    #[serde(flatten)]
+    pub log: ContractLog,
+}
+
+#[derive(Serialize, JsonSchema)]
+pub(crate) struct FeeRecipient {
+    pub owner: Account,
+    pub recipient: Account,
+    /// The operators of the owner's validators when the node wrote the event.
+    pub operators: Vec<OperatorId>,
+    #[serde(flatten)]
+    pub log: ContractLog,
+}
+
+#[derive(Serialize, JsonSchema)]
+pub(crate) struct ValidatorChange {
+    pub validator: PublicKeyBytes,
+    /// Null until the beacon chain knows the validator.
+    pub validator_index: Option<ValidatorIndex>,
+    pub owner: Account,
+    pub operators: Vec<OperatorId>,
+    /// The cause, for people.
+    pub because: String,
+}
+
+#[derive(Serialize, JsonSchema)]
+pub(crate) struct LowRunway {
+    pub owner: Account,
+    pub operators: Vec<OperatorId>,
+    /// Whole days until the cluster can be liquidated.
+    pub runway_days: u64,
+    /// The threshold that was crossed.
+    pub below_days: u64,
+}
+
+#[derive(Serialize, JsonSchema)]
+pub(crate) struct Duty {
+    pub slot: Slot,
+    pub validator: PublicKeyBytes,
+    pub validator_index: ValidatorIndex,
+    /// Null if the validator is no longer registered.
+    pub owner: Option<Account>,
+    pub committee_id: CommitteeId,
+    pub operators: Vec<OperatorId>,
+}
+
+#[derive(Serialize, JsonSchema)]
+pub(crate) struct MissedDuty {
+    #[serde(flatten)]
+    pub duty: Duty,
+    pub role: DutyRole,
+    /// A reason or warning of REASONS.md.
+    pub reason: String,
+    /// The operator that reports it. The rest of the committee may have done the duty.
+    pub operator: Option<OperatorId>,
+}
+
+#[derive(Serialize, JsonSchema)]
+pub(crate) struct Attendance {
+    pub operator: OperatorId,
+    pub committee_id: CommitteeId,
+    pub operators: Vec<OperatorId>,
+    /// The first vote that it missed, or in which it took part again.
+    pub slot: Slot,
+}
+
+#[derive(Serialize, JsonSchema)]
+pub(crate) struct Quorum {
+    pub committee_id: CommitteeId,
+    pub operators: Vec<OperatorId>,
+    pub silent: Vec<OperatorId>,
+    /// Operators that take part beyond the quorum. Below 0 no duty succeeds.
+    pub spare: i64,
+    pub slot: Slot,
+}
+
+#[derive(Serialize, JsonSchema)]
+pub(crate) struct Fork {
+    pub fork: String,
+    pub epoch: Epoch,
+    #[schemars(extend("format" = "date-time"))]
+    pub begins_at: String,
+    /// Why this node cannot follow it, and what to do; null if it can.
+    pub problem: Option<String>,
+}
+
+#[derive(Serialize, JsonSchema)]
+pub(crate) struct Readiness {
+    /// This node's operator; null while it has none.
+    pub operator: Option<OperatorId>,
+    /// What keeps it from its duties, for people.
+    pub because: Vec<String>,
+}
+
+#[derive(Serialize, JsonSchema)]
+pub(crate) struct Revision {
+    /// The id of the earlier event.
+    pub id: String,
+    /// Its type.
+    #[serde(rename = "type")]
+    pub kind: String,
+    /// Its data.
+    #[schemars(with = "serde_json::Map<String, Value>")]
+    pub data: Value,
+}
+
+#[derive(Serialize, JsonSchema)]
+pub(crate) struct Repair {
+    /// The execution block at which it was corrected.
+    pub block: u64,
+    pub validators_changed: usize,
+    pub operators_changed: usize,
+    pub owners_changed: usize,
+}
+
+#[derive(Serialize, JsonSchema)]
+pub(crate) struct Gap {
+    /// How many events of any type; null if that is not known.
+    pub left_out: Option<u64>,
+    /// The cause, for people.
+    pub because: String,
+}
+
+#[derive(Serialize, JsonSchema)]
+pub(crate) struct Test {
+    /// The only webhook or NATS subscriber that gets it; null if all do.
+    pub subscriber: Option<String>,
+}

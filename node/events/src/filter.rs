@@ -1,0 +1,105 @@
+//! Which events a reader wants.
+
+use serde_json::Value;
+
+use crate::event::Stored;
+use crate::{Invalid, TYPES};
+
+/// Values of one condition, at most.
+const MAX_VALUES: usize = 1_000;
+
+/// A [`Filter`] as people write it: each condition is a list separated by commas, and an empty one takes everything.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct FilterText {
+    /// Types, or groups such as `validator` or `validator.*`.
+    pub types: String,
+    /// Public keys.
+    pub validators: String,
+    /// Operator ids.
+    pub operators: String,
+    /// Addresses.
+    pub owners: String,
+    /// Wait for each event to become final, and leave out those that were reverted before.
+    pub final_only: bool,
+}
+
+/// Which events a reader wants: those that meet every condition.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct Filter {
+    types: Vec<&'static str>,
+    validators: Vec<Value>,
+    operators: Vec<Value>,
+    owners: Vec<Value>,
+    pub(crate) final_only: bool,
+}
+
+impl FilterText {
+    /// The filter that this text means.
+    ///
+    /// # Errors
+    /// A value that no event could have: a typing mistake must not look like silence.
+    pub fn parse(&self) -> Result<Filter, Invalid> {
+        let known = format!("a type of event; there are {}", TYPES.join(", "));
+        Ok(Filter {
+            types: list(&self.types, &known, types)?.concat(),
+            validators: list(&self.validators, "a validator's public key (96 hex digits)", |text| {
+                hex(text, 96)
+            })?,
+            operators: list(&self.operators, "an operator id", |text| {
+                text.parse::<u64>().ok().map(Value::from)
+            })?,
+            owners: list(&self.owners, "an address (40 hex digits)", |text| hex(text, 40))?,
+            final_only: self.final_only,
+        })
+    }
+}
+
+fn list<T>(text: &str, expected: &str, parse: impl Fn(&str) -> Option<T>) -> Result<Vec<T>, Invalid> {
+    let items = text.split(',').map(str::trim).filter(|item| !item.is_empty());
+    if items.clone().count() > MAX_VALUES {
+        return Err(Invalid(format!("a filter takes {MAX_VALUES} values of a kind at most")));
+    }
+    items
+        .map(|item| {
+            parse(&item.to_ascii_lowercase())
+                .ok_or_else(|| Invalid(format!("`{item:.100}` is not {expected}")))
+        })
+        .collect()
+}
+
+fn types(text: &str) -> Option<Vec<&'static str>> {
+    let group = text.strip_suffix(".*").unwrap_or(text);
+    let is_meant = |kind: &&str| text == "*" || *kind == text || kind.split('.').next() == Some(group);
+    Some(TYPES.iter().copied().filter(is_meant).collect::<Vec<_>>()).filter(|found| !found.is_empty())
+}
+
+fn hex(text: &str, length: usize) -> Option<Value> {
+    let digits = text.strip_prefix("0x").unwrap_or(text);
+    (digits.len() == length && digits.bytes().all(|digit| digit.is_ascii_hexdigit()))
+        .then(|| format!("0x{digits}").into())
+}
+
+impl Filter {
+    /// Notices about the log's completeness pass every filter, and whoever gets an event also gets its reversal.
+    pub(crate) fn takes(&self, event: &Stored) -> bool {
+        let is_wanted = |kind: &str| self.types.is_empty() || self.types.contains(&kind);
+        match event.kind.as_str() {
+            "log.gap" | "log.test" | "registry.repaired" => true,
+            kind @ ("event.reverted" | "event.restored") => {
+                (is_wanted(kind) || event.data["type"].as_str().is_some_and(is_wanted))
+                    && self.concerns(&event.data["data"])
+            }
+            // These concern all of the node's validators, owners and operators.
+            kind @ ("node.ready" | "node.not_ready" | "fork.ahead") => is_wanted(kind),
+            kind => is_wanted(kind) && self.concerns(&event.data),
+        }
+    }
+
+    fn concerns(&self, data: &Value) -> bool {
+        let meets = |wanted: &[Value], found: &Value| wanted.is_empty() || wanted.contains(found);
+        let mut operators = data["operators"].as_array().into_iter().flatten().chain([&data["operator"]]);
+        meets(&self.validators, &data["validator"])
+            && meets(&self.owners, &data["owner"])
+            && operators.any(|operator| meets(&self.operators, operator))
+    }
+}

@@ -1,0 +1,171 @@
+//! The log in the journal (layout: `migrations/journal`).
+
+mod read;
+mod write;
+
+use std::fmt::Display;
+use std::path::Path;
+use std::sync::{Arc, Mutex};
+use std::time::Duration;
+
+use registry::Finalized;
+use schemars::JsonSchema;
+use serde::de::DeserializeOwned;
+use serde::{Deserialize, Serialize};
+use store::{JournalDb, JournalTable};
+use tokio::sync::watch;
+use types::rules::NetworkRules;
+
+pub use self::read::Page;
+pub(crate) use self::write::Transaction;
+use crate::{Cursor, EventsError};
+
+const HEAD: &[u8] = b"head";
+/// Chain id and source, for readers of a stopped node.
+const NETWORK: &[u8] = b"network";
+
+/// How much the log keeps. The oldest events leave first, delivered or not.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Retention {
+    /// Since an event was written.
+    pub age: Duration,
+    /// Of all events.
+    pub bytes: u64,
+}
+
+/// The bounds of the log. It holds the sequences after `expired`, up to that of `newest`.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+struct Head {
+    expired: Cursor,
+    newest: Cursor,
+    bytes: u64,
+    finalized: Finalized,
+}
+
+/// What the log holds.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct LogStatus {
+    /// Events ever written.
+    pub written: u64,
+    /// Of those, removed for age or size.
+    pub expired: u64,
+    /// Size of the rest.
+    pub bytes: u64,
+    /// Contract events up to this execution block are final.
+    pub finalized_block: u64,
+}
+
+/// The event log. Cheap to clone.
+#[derive(Clone)]
+pub struct EventLog(Arc<Shared>);
+
+struct Shared {
+    journal: Arc<JournalDb>,
+    chain_id: u64,
+    source: String,
+    retention: Retention,
+    writing: Mutex<()>,
+    /// Changes after a commit. The engine shows rows before they are durable, so readers go by this.
+    head: watch::Sender<Head>,
+}
+
+impl EventLog {
+    /// The log in this journal.
+    ///
+    /// # Errors
+    /// The journal cannot be read.
+    pub fn open(
+        journal: Arc<JournalDb>,
+        rules: &NetworkRules,
+        retention: Retention,
+    ) -> Result<Self, EventsError> {
+        Self::load(journal, (rules.chain_id, format!("urn:ssv:{}", rules.name)), retention)
+    }
+
+    /// The log of a stopped node, for reading.
+    ///
+    /// # Errors
+    /// There is no journal in `folder`, it is in use, or it cannot be read.
+    pub fn open_existing(folder: &Path) -> Result<Self, EventsError> {
+        let journal = Arc::new(JournalDb::open_existing(folder)?);
+        let network = journal
+            .get(JournalTable::States, NETWORK)?
+            .map(|row| serde_json::from_slice(&row))
+            .transpose()?;
+        Self::load(journal, network.unwrap_or_default(), Retention { age: Duration::MAX, bytes: u64::MAX })
+    }
+
+    fn load(
+        journal: Arc<JournalDb>,
+        (chain_id, source): (u64, String),
+        retention: Retention,
+    ) -> Result<Self, EventsError> {
+        let log = Self(Arc::new(Shared {
+            journal,
+            chain_id,
+            source,
+            retention,
+            writing: Mutex::default(),
+            head: watch::Sender::default(),
+        }));
+        log.0.head.send_replace(log.get(JournalTable::States, HEAD)?.unwrap_or_default());
+        Ok(log)
+    }
+
+    /// What the log holds.
+    #[must_use]
+    pub fn status(&self) -> LogStatus {
+        let Head { expired, newest, bytes, finalized } = self.head();
+        LogStatus {
+            written: newest.sequence,
+            expired: expired.sequence,
+            bytes,
+            finalized_block: finalized.block,
+        }
+    }
+
+    /// Runs work that touches the disk off the I/O threads.
+    ///
+    /// # Errors
+    /// Those of `work`.
+    pub async fn blocking<R: Send + 'static>(
+        &self,
+        work: impl FnOnce(&Self) -> Result<R, EventsError> + Send + 'static,
+    ) -> Result<R, EventsError> {
+        let log = self.clone();
+        tokio::task::spawn_blocking(move || work(&log)).await.map_err(|_| EventsError::Stopping)?
+    }
+
+    fn head(&self) -> Head {
+        *self.0.head.borrow()
+    }
+
+    /// An id: the chain id and `parts`. Only characters that a header may hold, and no full stop, which separates the parts of a webhook's signature.
+    pub(crate) fn id(&self, parts: impl Display) -> String {
+        let is_other = |letter: char| !letter.is_ascii_alphanumeric() && !"_:".contains(letter);
+        format!("{}:{parts}", self.0.chain_id).replace(is_other, "-")
+    }
+
+    /// Distinguishes the ids of events that only this node can have.
+    pub(crate) fn name(&self) -> String {
+        format!("{:016x}", u128::from_be_bytes(self.0.journal.id().0) >> 64)
+    }
+
+    pub(crate) fn get<T: DeserializeOwned>(
+        &self,
+        table: JournalTable,
+        key: &[u8],
+    ) -> Result<Option<T>, EventsError> {
+        Ok(self.0.journal.get(table, key)?.map(|row| serde_json::from_slice(&row)).transpose()?)
+    }
+
+    /// The committed rows whose keys begin with `prefix`, in key order.
+    pub(crate) fn rows<T: DeserializeOwned>(
+        &self,
+        table: JournalTable,
+        prefix: &str,
+    ) -> Result<Vec<(Vec<u8>, T)>, EventsError> {
+        let rows = self.0.journal.rows(table, prefix.as_bytes())?;
+        rows.into_iter().map(|(key, row)| Ok((key, serde_json::from_slice(&row)?))).collect()
+    }
+}

@@ -1,0 +1,170 @@
+//! Writing: events, the states that they follow from, and the log's bounds change in one commit.
+
+use std::fmt::Display;
+use std::sync::PoisonError;
+
+use registry::Finalized;
+use serde::Serialize;
+use serde::de::DeserializeOwned;
+use store::{Batch, JournalTable};
+
+use super::{EventLog, HEAD, Head, NETWORK};
+use crate::EventsError;
+use crate::event::{Stored, unix_millis};
+use crate::facts::{Fact, Revision};
+
+/// Events that one commit removes beyond as many as it adds: a backlog must not hold up the duty records.
+const EXPIRED_AT_ONCE: u64 = 2_000;
+
+/// Changes that become durable together. Reads see them.
+pub(crate) struct Transaction<'a> {
+    log: &'a EventLog,
+    batch: Batch<JournalTable>,
+    head: Head,
+}
+
+impl EventLog {
+    /// Commits what `work` does, or nothing if it fails. Blocks.
+    pub(crate) fn transact<R>(
+        &self,
+        work: impl FnOnce(&mut Transaction<'_>) -> Result<R, EventsError>,
+    ) -> Result<R, EventsError> {
+        self.transact_with(Batch::new(), work)
+    }
+
+    /// As [`EventLog::transact`], in one commit with `batch`.
+    pub(crate) fn transact_with<R>(
+        &self,
+        batch: Batch<JournalTable>,
+        work: impl FnOnce(&mut Transaction<'_>) -> Result<R, EventsError>,
+    ) -> Result<R, EventsError> {
+        let _writing = self.0.writing.lock().unwrap_or_else(PoisonError::into_inner);
+        let before = self.head();
+        let mut transaction = Transaction { log: self, batch, head: before };
+        let answer = work(&mut transaction)?;
+        let added = transaction.head.newest.sequence.saturating_sub(before.newest.sequence);
+        transaction.expire(added.saturating_add(EXPIRED_AT_ONCE))?;
+        let head = transaction.head;
+        if head != before {
+            transaction.put(JournalTable::States, HEAD, &head)?;
+            transaction.put(JournalTable::States, NETWORK, &(self.0.chain_id, &self.0.source))?;
+        }
+        self.0.journal.commit(transaction.batch)?;
+        self.0.head.send_if_modified(|published| std::mem::replace(published, head) != head);
+        Ok(answer)
+    }
+}
+
+impl Transaction<'_> {
+    pub(crate) fn get<T: DeserializeOwned>(
+        &self,
+        table: JournalTable,
+        key: &[u8],
+    ) -> Result<Option<T>, EventsError> {
+        match self.batch.change(table, key) {
+            Some(row) => Ok(row.map(serde_json::from_slice).transpose()?),
+            None => self.log.get(table, key),
+        }
+    }
+
+    pub(crate) fn put(
+        &mut self,
+        table: JournalTable,
+        key: &[u8],
+        row: &impl Serialize,
+    ) -> Result<(), EventsError> {
+        self.batch.put(table, key, serde_json::to_vec(row)?);
+        Ok(())
+    }
+
+    pub(crate) fn remove(&mut self, table: JournalTable, key: &[u8]) {
+        self.batch.remove(table, key);
+    }
+
+    /// Appends an event, unless the log has its id. Returns whether it did.
+    pub(crate) fn append(&mut self, event: &Stored) -> Result<bool, EventsError> {
+        if self.sequence_of(&event.id)?.is_some() {
+            return Ok(false);
+        }
+        let sequence = self.head.newest.sequence.saturating_add(1);
+        self.put(JournalTable::Events, &sequence.to_be_bytes(), event)?;
+        self.put(JournalTable::Ids, event.id.as_bytes(), &sequence)?;
+        self.head.newest = event.cursor(sequence);
+        self.head.bytes = self.head.bytes.saturating_add(size(event));
+        Ok(true)
+    }
+
+    /// Appends an event that may have happened before: from the second time on its id ends with a count. Returns the id.
+    fn append_again(&mut self, mut event: Stored) -> Result<String, EventsError> {
+        let id = event.id.clone();
+        let mut count = 1_u64;
+        while !self.append(&event)? {
+            count = count.saturating_add(1);
+            event.id = format!("{id}:{count}");
+        }
+        Ok(event.id)
+    }
+
+    /// Reports a change that the node observes now. Returns its id, which is made of its type and `parts`.
+    pub(crate) fn report(&mut self, parts: impl Display, fact: &Fact) -> Result<String, EventsError> {
+        self.append_again(Stored::new(self.log.id(format_args!("{}:{parts}", fact.kind())), fact)?)
+    }
+
+    /// Reports something of this node alone.
+    pub(crate) fn report_local(&mut self, fact: &Fact) -> Result<String, EventsError> {
+        self.report(format!("{}:{}", self.log.name(), unix_millis()), fact)
+    }
+
+    /// Reverts or restores an event, if the log has it and says otherwise.
+    pub(crate) fn set_reverted(&mut self, id: &str, is_reverted: bool) -> Result<(), EventsError> {
+        let Some(key) = self.sequence_of(id)?.map(u64::to_be_bytes) else { return Ok(()) };
+        let found = self.get::<Stored>(JournalTable::Events, &key)?;
+        let Some(mut event) = found.filter(|event| event.is_void != is_reverted) else { return Ok(()) };
+        event.is_void = is_reverted;
+        self.put(JournalTable::Events, &key, &event)?;
+        let is_void = event.is_pending(self.head.finalized);
+        let revision = Revision { id: event.id, kind: event.kind, data: event.data };
+        let notice = match is_reverted {
+            true => Stored::new(format!("{id}:reverted"), &Fact::EventReverted(revision))?,
+            false => Stored::new(format!("{id}:restored"), &Fact::EventRestored(revision))?,
+        };
+        self.append_again(Stored { is_void, ..notice }).map(drop)
+    }
+
+    /// Finality never goes back.
+    pub(crate) fn finalize(&mut self, finalized: Finalized) {
+        self.head.finalized = self.head.finalized.max(finalized);
+    }
+
+    fn sequence_of(&self, id: &str) -> Result<Option<u64>, EventsError> {
+        self.get(JournalTable::Ids, id.as_bytes())
+    }
+
+    fn expire(&mut self, at_most: u64) -> Result<(), EventsError> {
+        let (retention, now) = (self.log.0.retention, unix_millis());
+        let expired = self.head.expired.sequence;
+        for sequence in
+            expired.saturating_add(1)..=self.head.newest.sequence.min(expired.saturating_add(at_most))
+        {
+            let key = sequence.to_be_bytes();
+            let Some(oldest) = self.get::<Stored>(JournalTable::Events, &key)? else { break };
+            let is_old = u128::from(now.saturating_sub(oldest.written)) > retention.age.as_millis();
+            if !is_old && self.head.bytes <= retention.bytes {
+                break;
+            }
+            self.remove(JournalTable::Events, &key);
+            self.remove(JournalTable::Ids, oldest.id.as_bytes());
+            self.head.expired = oldest.cursor(sequence);
+            self.head.bytes = self.head.bytes.saturating_sub(size(&oldest));
+        }
+        Ok(())
+    }
+}
+
+/// Bytes of an event's two rows, a little generously, and the same whether it is reverted or not.
+fn size(event: &Stored) -> u64 {
+    const KEYS_AND_OTHER_FIELDS: usize = 192;
+    let bytes: usize =
+        [KEYS_AND_OTHER_FIELDS, event.id.len(), event.id.len(), event.data.to_string().len()].iter().sum();
+    u64::try_from(bytes).unwrap_or(u64::MAX)
+}

@@ -1,0 +1,13 @@
+//! Where events come from. Each source commits an event together with the fact that it was reported, so a crash neither loses nor doubles it.
+//! All calls block.
+
+mod attendance;
+mod contract;
+mod duties;
+mod states;
+mod validators;
+
+pub use attendance::{Absences, Vote};
+pub use duties::DutyEvents;
+pub use states::{ClusterRunway, ScheduledFork};
+pub use validators::{OwnValidator, ValidatorState};

@@ -1,0 +1,193 @@
+//! Contract events. Registry and journal are two databases without a common commit, so the log is compared with the registry's newest events: what it
+//! lacks is appended, and what the registry no longer has is reverted. That covers crashes, reorganisations, repaired holes and a rebuilt registry alike.
+
+use std::cell::LazyCell;
+use std::collections::{BTreeMap, BTreeSet};
+
+use registry::{Action, Activity, Entry, LogPlace, ValidatorSet};
+use serde::{Deserialize, Serialize};
+use store::JournalTable;
+use types::{Address, OperatorId, Root};
+
+use crate::event::{FinalAt, Stored, unix_millis};
+use crate::facts::{
+    Assignment, ClusterChange, ContractLog, Fact, FeeRecipient, Gap, OperatorFee, OperatorRemoval, Repair,
+};
+use crate::log::Transaction;
+use crate::{EventLog, EventsError};
+
+const MARK: &[u8] = b"contract";
+/// A new log begins with the contract events of so many seconds, not with years of them.
+const LOOK_BACK: u64 = 24 * 3600;
+/// Seconds before the first comparison that a reorganisation may reach.
+const REORGANISED: u64 = 15 * 60;
+
+/// The last comparison.
+#[derive(Serialize, Deserialize)]
+struct Mark {
+    /// When the first one was, in Unix seconds.
+    began: u64,
+    first_block: u64,
+    highest_block: u64,
+    repair: Option<Root>,
+}
+
+impl EventLog {
+    /// Brings the log up to date with the registry. `last` is what the last successful call of this process was given, and saves work.
+    ///
+    /// # Errors
+    /// The journal failed; nothing is written then.
+    pub fn report_contract(
+        &self,
+        activity: &Activity,
+        last: Option<&Activity>,
+        set: &ValidatorSet,
+    ) -> Result<(), EventsError> {
+        self.transact(|transaction| {
+            let mark: Option<Mark> = transaction.get(JournalTable::States, MARK)?;
+            let is_same = last.is_some_and(|last| {
+                // A rebuilt registry says nothing of blocks that it has not reached, so those are compared when it has.
+                let was_behind = mark.as_ref().is_some_and(|mark| last.highest_block < mark.highest_block);
+                !was_behind && (&last.entries, &last.repair) == (&activity.entries, &activity.repair)
+            });
+            if !is_same {
+                self.compare(transaction, activity, mark.as_ref(), set)?;
+            }
+            transaction.finalize(activity.finalized.unwrap_or_default());
+            Ok(())
+        })
+    }
+
+    fn compare(
+        &self,
+        transaction: &mut Transaction<'_>,
+        activity: &Activity,
+        mark: Option<&Mark>,
+        set: &ValidatorSet,
+    ) -> Result<(), EventsError> {
+        let now = unix_millis() / 1000;
+        let known = self.revert_missing(transaction, activity)?;
+        if let Some(from) =
+            mark.map(|mark| mark.highest_block.saturating_add(1)).filter(|from| *from < activity.first_block)
+        {
+            let to = activity.first_block.saturating_sub(1);
+            let because = format!("the registry no longer has the contract events of blocks {from} to {to}");
+            transaction.report_local(&Fact::LogGap(Gap { left_out: None, because }))?;
+        }
+        let is_news = |place: &LogPlace, entry: &Entry| match mark {
+            None => entry.time >= now.saturating_sub(LOOK_BACK),
+            // A second reading reaches further back than an upgraded registry did.
+            Some(mark) => {
+                place.block >= mark.first_block || entry.time >= mark.began.saturating_sub(REORGANISED)
+            }
+        };
+        let owners = LazyCell::new(|| operators_by_owner(set));
+        let operators_of = |owner: &Address| owners.get(owner).into_iter().flatten().copied().collect();
+        for (place, entry) in activity.entries.iter().filter(|(place, _)| !known.contains(place)) {
+            transaction.put(JournalTable::Logs, &place.key(), &entry.block_hash)?;
+            if !is_news(place, entry) {
+                continue;
+            }
+            let event =
+                Stored::new(self.id(log_name(entry.block_hash, *place)), &fact(*place, entry, operators_of))?;
+            let event = Stored { time: entry.time, final_at: Some(FinalAt::Block(place.block)), ..event };
+            if !transaction.append(&event)? {
+                transaction.set_reverted(&event.id, false)?;
+            }
+        }
+        let repair = activity.repair.as_deref();
+        if let Some(repair) =
+            repair.filter(|repair| mark.is_some_and(|mark| mark.repair != Some(repair.block_hash)))
+        {
+            transaction.report_local(&Fact::RegistryRepaired(Repair {
+                block: repair.block,
+                validators_changed: repair.validators,
+                operators_changed: repair.operators,
+                owners_changed: repair.owners,
+            }))?;
+        }
+        let mark = Mark {
+            began: mark.map_or(now, |mark| mark.began),
+            first_block: activity.first_block,
+            highest_block: activity.highest_block.max(mark.map_or(0, |mark| mark.highest_block)),
+            repair: repair.map(|repair| repair.block_hash),
+        };
+        transaction.put(JournalTable::States, MARK, &mark)
+    }
+
+    /// Reverts what has left the chain, newest first. Returns the places of what is still in it.
+    fn revert_missing(
+        &self,
+        transaction: &mut Transaction<'_>,
+        activity: &Activity,
+    ) -> Result<BTreeSet<LogPlace>, EventsError> {
+        let mut known = BTreeSet::new();
+        for (key, hash) in self.rows::<Root>(JournalTable::Logs, "")?.into_iter().rev() {
+            let Some(place) = LogPlace::from_key(&key).filter(|place| place.block <= activity.highest_block)
+            else {
+                continue;
+            };
+            if activity.entries.get(&place).is_some_and(|entry| entry.block_hash == hash) {
+                known.insert(place);
+                continue;
+            }
+            transaction.remove(JournalTable::Logs, &key);
+            if place.block >= activity.first_block {
+                transaction.set_reverted(&self.id(log_name(hash, place)), true)?;
+            }
+        }
+        Ok(known)
+    }
+}
+
+/// A contract log in ids.
+pub(super) fn log_name(block_hash: Root, place: LogPlace) -> String {
+    format!("{block_hash:#x}:{}", place.index)
+}
+
+fn operators_by_owner(set: &ValidatorSet) -> BTreeMap<Address, BTreeSet<OperatorId>> {
+    let mut owners: BTreeMap<Address, BTreeSet<OperatorId>> = BTreeMap::new();
+    for row in set.validators().values() {
+        owners.entry(row.owner).or_default().extend(row.committee.iter().map(|member| member.operator));
+    }
+    owners
+}
+
+fn fact(place: LogPlace, entry: &Entry, operators_of: impl Fn(&Address) -> Vec<OperatorId>) -> Fact {
+    let log = || ContractLog { block: place.block, block_hash: entry.block_hash, log_index: place.index };
+    let priced =
+        |operator, owner: Address, fee| OperatorFee { operator, owner: owner.into(), fee, log: log() };
+    let cluster = |owner: Address, operators| ClusterChange { owner: owner.into(), operators, log: log() };
+    let assignment =
+        |validator, owner, operators| Assignment { validator, cluster: cluster(owner, operators) };
+    match entry.action.clone() {
+        Action::OperatorAdded { operator, owner, fee } => {
+            Fact::OperatorRegistered(priced(operator, owner, fee.to_string()))
+        }
+        Action::OperatorRemoved { operator } => {
+            Fact::OperatorRemoved(OperatorRemoval { operator, log: log() })
+        }
+        Action::OperatorFeeExecuted { operator, owner, fee } => {
+            Fact::OperatorFeeChanged(priced(operator, owner, fee.to_string()))
+        }
+        Action::ValidatorAdded { validator, owner, operators } => {
+            Fact::ValidatorAssigned(assignment(validator, owner, operators))
+        }
+        Action::ValidatorRemoved { validator, owner, operators } => {
+            Fact::ValidatorRemoved(assignment(validator, owner, operators))
+        }
+        Action::ValidatorExited { validator, owner, operators } => {
+            Fact::ValidatorExitRequested(assignment(validator, owner, operators))
+        }
+        Action::ClusterLiquidated { owner, operators } => Fact::ClusterLiquidated(cluster(owner, operators)),
+        Action::ClusterReactivated { owner, operators } => {
+            Fact::ClusterReactivated(cluster(owner, operators))
+        }
+        Action::FeeRecipientUpdated { owner, recipient } => Fact::FeeRecipientChanged(FeeRecipient {
+            owner: owner.into(),
+            recipient: recipient.into(),
+            operators: operators_of(&owner),
+            log: log(),
+        }),
+    }
+}

@@ -1,0 +1,84 @@
+//! Events of duties, written in the same commit as their records. A record is written several times; the id keeps its event single.
+
+use std::sync::Arc;
+
+use journal::{Committer, DutyRecord, DutyRole, LogError, Outcome};
+use registry::ValidatorSet;
+use store::{Batch, JournalTable};
+use tokio::sync::watch;
+
+use crate::event::{FinalAt, Stored};
+use crate::facts::{Duty, Fact, MissedDuty};
+use crate::log::Transaction;
+use crate::{EventLog, EventsError};
+
+/// Adds events to the commits of a [`journal::DutyLog`].
+pub struct DutyEvents {
+    /// The log in the same journal.
+    pub log: EventLog,
+    /// For the owners of validators.
+    pub sets: watch::Receiver<Arc<ValidatorSet>>,
+    /// The names of the warnings which say that a submitted duty did not reach the chain.
+    pub lost: Vec<&'static str>,
+}
+
+impl Committer for DutyEvents {
+    fn commit(&self, batch: Batch<JournalTable>, records: &[&DutyRecord]) -> Result<(), LogError> {
+        let done = self.log.transact_with(batch, |transaction| {
+            records.iter().try_for_each(|record| self.report(transaction, record))
+        });
+        match done {
+            Ok(()) => Ok(()),
+            Err(EventsError::Store(error)) => Err(error.into()),
+            Err(error) => Err(LogError::Encode(serde::ser::Error::custom(error))),
+        }
+    }
+}
+
+impl DutyEvents {
+    fn report(&self, transaction: &mut Transaction<'_>, record: &DutyRecord) -> Result<(), EventsError> {
+        let DutyRecord { slot, role, committee_id, validator_index, .. } = *record;
+        let missed = match record.outcome {
+            Outcome::Running | Outcome::NotSelected => return Ok(()),
+            Outcome::Failed => record.reason.as_ref(),
+            Outcome::Submitted => {
+                record.warnings.iter().find(|warning| self.lost.contains(&warning.as_str()))
+            }
+        };
+        if (role, record.outcome) == (DutyRole::Proposer, Outcome::Submitted) {
+            let made = Fact::ProposalMade(self.duty(record));
+            let id = self.log.id(format_args!("{}:{slot}:{committee_id}:{validator_index}", made.kind()));
+            let event = Stored::new(id.clone(), &made)?;
+            // The block is older than its record, so it is settled when a block of this time is.
+            transaction.append(&Stored { final_at: Some(FinalAt::Time(event.time)), ..event })?;
+            transaction.set_reverted(&id, missed.is_some())?;
+        }
+        if let Some(reason) = missed.cloned() {
+            let operator = record.own_operator.or_else(|| self.sets.borrow().own_operator);
+            let fact = Fact::DutyMissed(MissedDuty { duty: self.duty(record), role, reason, operator });
+            let reporter = operator.unwrap_or_default();
+            let id = self.log.id(format_args!(
+                "{}:{reporter}:{}:{slot}:{committee_id}:{validator_index}",
+                fact.kind(),
+                role.name()
+            ));
+            transaction.append(&Stored::new(id, &fact)?)?;
+        }
+        Ok(())
+    }
+
+    fn duty(&self, record: &DutyRecord) -> Duty {
+        let row = self.sets.borrow().validator(&record.public_key).cloned();
+        Duty {
+            slot: record.slot,
+            validator: record.public_key,
+            validator_index: record.validator_index,
+            owner: row.as_ref().map(|row| row.owner.into()),
+            committee_id: record.committee_id,
+            // A duty that never began has not noted its committee.
+            operators: row
+                .filter(|_| record.operators.is_empty())
+                .map_or_else(|| record.operators.clone(), |row| row.operators()),
+        }
+    }
+}

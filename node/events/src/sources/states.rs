@@ -1,0 +1,144 @@
+//! Events that are changes of a state: the state that was reported last is stored, and compared with the present one.
+
+use std::collections::BTreeMap;
+use std::fmt::Display;
+
+use serde::Serialize;
+use serde::de::DeserializeOwned;
+use store::JournalTable;
+use types::{Address, CommitteeId, Epoch, OperatorId};
+
+use crate::event::{rfc3339, unix_millis};
+use crate::facts::{Fact, Fork, LowRunway, Readiness};
+use crate::log::Transaction;
+use crate::{EventLog, EventsError};
+
+/// Runways that are reported, in days.
+const LOW_RUNWAYS: [u64; 3] = [1, 7, 30];
+const DAY_MILLIS: u64 = 24 * 3600 * 1000;
+
+/// How long a cluster's balance lasts.
+#[derive(Debug, Clone)]
+pub struct ClusterRunway {
+    /// Its owner.
+    pub owner: Address,
+    /// Its operators.
+    pub operators: Vec<OperatorId>,
+    /// Whole days until it can be liquidated; `None` if that is not known.
+    pub days: Option<u64>,
+}
+
+/// A fork that has not begun.
+#[derive(Debug, Clone)]
+pub struct ScheduledFork {
+    /// Its name.
+    pub name: String,
+    /// Its first epoch.
+    pub epoch: Epoch,
+    /// When that begins, in Unix seconds.
+    pub begins_at: u64,
+    /// Why this node cannot follow it.
+    pub problem: Option<String>,
+}
+
+impl EventLog {
+    /// Lets `update` change the stored state of each of the `present` things of one kind, and forgets all others: that bounds the table.
+    pub(super) fn update_states<T, S: Serialize + DeserializeOwned + Default + Clone + PartialEq>(
+        &self,
+        kind: &str,
+        present: impl IntoIterator<Item = (impl Display, T)>,
+        mut update: impl FnMut(&mut Transaction<'_>, &str, T, &mut S) -> Result<(), EventsError>,
+    ) -> Result<(), EventsError> {
+        self.transact(|transaction| {
+            let mut stored: BTreeMap<Vec<u8>, S> =
+                self.rows(JournalTable::States, &format!("{kind}/"))?.into_iter().collect();
+            let present: BTreeMap<String, T> =
+                present.into_iter().map(|(name, thing)| (name.to_string(), thing)).collect();
+            for (name, thing) in present {
+                let key = format!("{kind}/{name}").into_bytes();
+                let before = stored.remove(&key).unwrap_or_default();
+                let mut state = before.clone();
+                update(transaction, &name, thing, &mut state)?;
+                if state != before {
+                    transaction.put(JournalTable::States, &key, &state)?;
+                }
+            }
+            stored.keys().for_each(|key| transaction.remove(JournalTable::States, key));
+            Ok(())
+        })
+    }
+
+    /// Reports a change of the node's readiness; it is ready without `obstacles`.
+    ///
+    /// # Errors
+    /// The journal failed; nothing is written then.
+    pub fn report_readiness(
+        &self,
+        operator: Option<OperatorId>,
+        obstacles: Vec<String>,
+    ) -> Result<(), EventsError> {
+        type Reported = (Option<bool>, Option<OperatorId>);
+        self.update_states(
+            "node",
+            [("ready", obstacles)],
+            |transaction, _, because, (was_ready, known): &mut Reported| {
+                // A node that starts has not opened its registry yet.
+                *known = operator.or(*known);
+                let is_ready = because.is_empty();
+                if was_ready.replace(is_ready) != Some(is_ready) {
+                    let fact = if is_ready { Fact::NodeReady } else { Fact::NodeNotReady };
+                    transaction.report_local(&fact(Readiness { operator: *known, because }))?;
+                }
+                Ok(())
+            },
+        )
+    }
+
+    /// Reports the clusters whose runway has fallen below a threshold.
+    ///
+    /// # Errors
+    /// The journal failed; nothing is written then.
+    pub fn report_runways(&self, clusters: Vec<ClusterRunway>) -> Result<(), EventsError> {
+        let named = clusters
+            .into_iter()
+            .map(|one| (format!("{:#x}:{}", one.owner, CommitteeId::of(&one.operators)), one));
+        self.update_states("cluster", named, |transaction, name, cluster, reported: &mut Option<u64>| {
+            let Some(runway_days) = cluster.days else { return Ok(()) };
+            let below = LOW_RUNWAYS.into_iter().find(|threshold| runway_days < *threshold);
+            let before = std::mem::replace(reported, below);
+            if let Some(below_days) = below.filter(|below| before.is_none_or(|before| *below < before)) {
+                let low = LowRunway {
+                    owner: cluster.owner.into(),
+                    operators: cluster.operators,
+                    runway_days,
+                    below_days,
+                };
+                let day = unix_millis() / DAY_MILLIS;
+                transaction
+                    .report(format_args!("{name}:{below_days}:{day}"), &Fact::ClusterRunwayLow(low))?;
+            }
+            Ok(())
+        })
+    }
+
+    /// Reports the forks that were not reported yet.
+    ///
+    /// # Errors
+    /// The journal failed; nothing is written then.
+    pub fn report_forks(&self, forks: Vec<ScheduledFork>) -> Result<(), EventsError> {
+        let named = forks.into_iter().map(|fork| {
+            let problem = if fork.problem.is_some() { ":problem" } else { "" };
+            (format!("{}:{}{problem}", fork.name, fork.epoch), fork)
+        });
+        self.update_states("fork", named, |transaction, name, fork, is_reported: &mut bool| {
+            if !std::mem::replace(is_reported, true) {
+                let ScheduledFork { name: fork, epoch, begins_at, problem } = fork;
+                transaction.report(
+                    name,
+                    &Fact::ForkAhead(Fork { fork, epoch, begins_at: rfc3339(begins_at), problem }),
+                )?;
+            }
+            Ok(())
+        })
+    }
+}

@@ -1,0 +1,121 @@
+//! Events of this operator's validators: ready, share unusable, exiting, exited.
+//!
+//! Their ids name the contract log that last assigned or reactivated the validator. So all operators agree on them, and a validator that was removed and
+//! registered again while the node was off is reported again.
+
+use std::collections::HashMap;
+
+use registry::{Action, Activity};
+use serde::{Deserialize, Serialize};
+use types::{Address, OperatorId, PublicKeyBytes, ValidatorIndex};
+
+use super::contract::log_name;
+use crate::facts::{Fact, ValidatorChange};
+use crate::{EventLog, EventsError};
+
+/// The state of a validator of this operator.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum ValidatorState {
+    /// Not active yet, liquidated, or not known at the moment: the reported state stands.
+    #[default]
+    Idle,
+    /// Active, and its share can sign.
+    Ready,
+    /// Its share cannot sign.
+    ShareUnusable,
+    /// Its exit is scheduled.
+    Exiting,
+    /// It has left.
+    Exited,
+}
+
+/// A validator of this operator.
+#[derive(Debug, Clone)]
+pub struct OwnValidator {
+    /// Its key.
+    pub key: PublicKeyBytes,
+    /// Its index, if the beacon chain knows it.
+    pub index: Option<ValidatorIndex>,
+    /// Its owner.
+    pub owner: Address,
+    /// Its committee.
+    pub operators: Vec<OperatorId>,
+    /// Its state.
+    pub state: ValidatorState,
+    /// The cause, for people.
+    pub because: String,
+}
+
+#[derive(Clone, Default, PartialEq, Serialize, Deserialize)]
+struct Reported {
+    state: ValidatorState,
+    /// The contract log that gave it duties, if the registry still had it.
+    origin: Option<String>,
+    /// The block at which the validator was first seen.
+    seen_at: u64,
+}
+
+impl EventLog {
+    /// Reports the validators of operator `own` whose state has changed.
+    ///
+    /// # Errors
+    /// The journal failed; nothing is written then.
+    pub fn report_validators(
+        &self,
+        own: OperatorId,
+        validators: &[OwnValidator],
+        activity: &Activity,
+    ) -> Result<(), EventsError> {
+        let (mut assigned, mut reactivated) = (HashMap::new(), HashMap::new());
+        for (place, entry) in activity.entries.iter() {
+            if let Action::ValidatorAdded { validator, operators, .. } = &entry.action
+                && operators.contains(&own)
+            {
+                assigned.insert(validator, (*place, entry.block_hash));
+            } else if let Action::ClusterReactivated { owner, operators } = &entry.action {
+                reactivated.insert((owner, operators), (*place, entry.block_hash));
+            }
+        }
+        let named = validators.iter().map(|one| (one.key, one));
+        self.update_states("validator", named, |transaction, key, one, reported: &mut Reported| {
+            let origin = assigned.get(&one.key).max(reactivated.get(&(&one.owner, &one.operators)));
+            // An old log that only a second reading found is no new assignment.
+            let origin =
+                origin.filter(|(place, _)| reported.origin.is_some() || place.block > reported.seen_at);
+            let origin = origin.map(|(place, hash)| log_name(*hash, *place));
+            if *reported == Reported::default() || (origin.is_some() && origin != reported.origin) {
+                // Whatever the contract says, a validator leaves the beacon chain once.
+                let has_left = matches!(reported.state, ValidatorState::Exiting | ValidatorState::Exited);
+                let state = if has_left { reported.state } else { ValidatorState::Idle };
+                *reported = Reported { state, origin, seen_at: activity.highest_block };
+            }
+            let name =
+                reported.origin.as_ref().map_or_else(|| key.to_owned(), |origin| format!("{key}:{origin}"));
+            let (fact, name): (fn(_) -> _, _) = match one.state {
+                // A validator that was liquidated comes back with a new origin.
+                ValidatorState::Idle => return Ok(()),
+                ValidatorState::Ready => (Fact::ValidatorReady, name),
+                ValidatorState::ShareUnusable => (Fact::ValidatorShareUnusable, format!("{own}:{name}")),
+                ValidatorState::Exiting => (Fact::ValidatorExiting, key.to_owned()),
+                ValidatorState::Exited => (Fact::ValidatorExited, key.to_owned()),
+            };
+            if std::mem::replace(&mut reported.state, one.state) != one.state {
+                let OwnValidator {
+                    key: validator, index: validator_index, owner, operators, because, ..
+                } = one.clone();
+                transaction.report(
+                    name,
+                    &fact(ValidatorChange {
+                        validator,
+                        validator_index,
+                        owner: owner.into(),
+                        operators,
+                        because,
+                    }),
+                )?;
+            }
+            Ok(())
+        })
+    }
+}

@@ -1,0 +1,113 @@
+//! The log follows the registry through crashes, reorganisations and repairs.
+
+use registry::{Action, Activity, Entry, Finalized, LogPlace, Repair, ValidatorSet};
+use types::{Address, OperatorId, PublicKeyBytes, Root};
+
+use super::*;
+use crate::event::unix_millis;
+
+/// A registry that has read up to block 100, with one registration of one validator in each of these blocks: number and hash.
+pub(super) fn activity(blocks: &[(u64, u8)]) -> Activity {
+    let entry = |&(block, hash): &(u64, u8)| {
+        let operators = [1, 2, 3, 4].map(OperatorId).into();
+        let action = Action::ValidatorAdded {
+            validator: PublicKeyBytes([2; 48]),
+            owner: Address::repeat_byte(0xab),
+            operators,
+        };
+        // Block 1 is years old.
+        let time = if block == 1 { 1 } else { unix_millis() / 1000 };
+        (LogPlace { block, index: 0 }, Arc::new(Entry { block_hash: Root::repeat_byte(hash), time, action }))
+    };
+    Activity {
+        highest_block: 100,
+        entries: Arc::new(blocks.iter().map(entry).collect()),
+        ..Activity::default()
+    }
+}
+
+fn report(journal: &Journal, activity: &Activity) {
+    journal.log.report_contract(activity, None, &ValidatorSet::empty()).unwrap();
+}
+
+/// Ids with the hash cut to its last byte.
+fn short(events: &[Event]) -> Vec<&str> {
+    events.iter().map(|event| &event.id["31337:0x".len() + 62..]).collect()
+}
+
+#[test]
+fn what_the_registry_committed_before_a_crash_is_reported_once() {
+    let journal = Journal::new();
+    report(&journal, &activity(&[(1, 0xa1), (2, 0xa2)]));
+    let journal = journal.restarted();
+    let later = activity(&[(1, 0xa1), (2, 0xa2), (3, 0xa3)]);
+    report(&journal, &later);
+    report(&journal, &later);
+    assert_eq!(short(&journal.all()), ["a2:0", "a3:0"], "without the distant past");
+    let other = Journal::new();
+    report(&other, &later);
+    assert_eq!(other.ids(), journal.ids());
+}
+
+#[test]
+fn a_reorganisation_reverts_newest_first_and_final_readers_see_only_the_winner() {
+    let journal = Journal::new();
+    let (first, second) = (activity(&[(2, 0xa2), (3, 0xa3)]), activity(&[(2, 0xb2)]));
+    for branch in [&first, &second, &activity(&[(2, 0xa2)]), &second] {
+        report(&journal, branch);
+    }
+    let all = [
+        "a2:0",
+        "a3:0",
+        "a3:0:reverted",
+        "a2:0:reverted",
+        "b2:0",
+        "b2:0:reverted",
+        "a2:0:restored",
+        "a2:0:reverted:2",
+        "b2:0:restored",
+    ];
+    let ours = FilterText {
+        types: "validator".into(),
+        operators: "9,4".into(),
+        owners: "AB".repeat(20),
+        ..FilterText::default()
+    };
+    assert_eq!(short(&journal.matching(&ours)), all);
+    assert_eq!(journal.matching(&FilterText { operators: "9".into(), ..ours.clone() }), []);
+    assert!(journal.all().iter().all(|event| !event.is_final));
+
+    let final_only = FilterText { final_only: true, ..ours };
+    assert_eq!(journal.matching(&final_only), []);
+    report(&journal, &Activity { finalized: Some(Finalized { block: 3, time: 0 }), ..second });
+    let journal = journal.restarted();
+    let winners = journal.matching(&final_only);
+    assert_eq!((short(&winners), winners[0].is_final), (vec!["b2:0"], true));
+    // Whoever acted on a final event must hear that it was wrong.
+    report(&journal, &activity(&[]));
+    assert_eq!(short(&journal.matching(&final_only)), ["b2:0:reverted:2"]);
+}
+
+#[test]
+fn a_repaired_hole_is_reported_however_old() {
+    let journal = Journal::new();
+    report(&journal, &activity(&[(5, 0xa5)]));
+    let repair = Repair { block: 100, block_hash: Root::ZERO, validators: 1, operators: 0, owners: 1 };
+    let repaired = Activity { repair: Some(Arc::new(repair)), ..activity(&[(1, 0xa1), (5, 0xa5)]) };
+    report(&journal, &repaired);
+    report(&journal, &repaired);
+    assert_eq!(journal.kinds(), ["validator.assigned", "validator.assigned", "registry.repaired"]);
+}
+
+#[test]
+fn blocks_that_the_registry_does_not_cover_revert_nothing() {
+    let journal = Journal::new();
+    report(&journal, &Activity { first_block: 40, ..activity(&[(50, 0xa5)]) });
+    // Rebuilt, behind a client that is not up to date.
+    report(&journal, &Activity { highest_block: 45, ..activity(&[(1, 0xa1)]) });
+    report(&journal, &activity(&[(1, 0xa1), (50, 0xa5)]));
+    report(&journal, &Activity { first_block: 101, ..activity(&[]) });
+    assert_eq!(journal.kinds(), ["validator.assigned"]);
+    report(&journal, &Activity { first_block: 150, highest_block: 200, ..activity(&[]) });
+    assert!(journal.all()[1].data["because"].as_str().unwrap().ends_with("blocks 101 to 149"));
+}

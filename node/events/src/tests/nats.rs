@@ -1,0 +1,117 @@
+//! Against a real `nats-server`; `scripts/setup` installs it.
+
+use std::process::Stdio;
+
+use async_nats::jetstream::{self, Context, stream};
+use store::JournalTable;
+use tokio::process::{Child, Command};
+
+use super::*;
+use crate::delivery::{Nats, NatsLogin};
+
+const TOKEN: &str = "a-token-for-tests";
+
+struct Server {
+    folder: TempDir,
+    port: u16,
+}
+
+impl Server {
+    fn new() -> Self {
+        install_tls();
+        let port = std::net::TcpListener::bind("127.0.0.1:0").unwrap().local_addr().unwrap().port();
+        Self { folder: tempfile::tempdir().unwrap(), port }
+    }
+
+    fn url(&self) -> String {
+        format!("nats://127.0.0.1:{}", self.port)
+    }
+
+    fn start(&self) -> Child {
+        let mut command = Command::new("nats-server");
+        command.env("PATH", format!("{}:/usr/sbin", std::env::var("PATH").unwrap()));
+        command
+            .args(["-js", "-a", "127.0.0.1", "--auth", TOKEN, "-p", &self.port.to_string(), "-sd"])
+            .arg(self.folder.path());
+        command.stderr(Stdio::null()).kill_on_drop(true).spawn().expect("nats-server: run scripts/setup")
+    }
+
+    fn target(&self) -> Target {
+        let login = Some(NatsLogin::Token(TOKEN.to_owned().into()));
+        let (url, timeout) = (self.url().parse().unwrap(), Duration::from_secs(3));
+        Target::Nats(Nats { url, stream: "SSV".into(), subject: "ssv".into(), login, ca_file: None, timeout })
+    }
+
+    async fn context(&self) -> Context {
+        let options = async_nats::ConnectOptions::with_token(TOKEN.into()).retry_on_initial_connect();
+        let mut context = jetstream::new(options.connect(self.url()).await.unwrap());
+        context.set_timeout(PATIENCE);
+        context
+    }
+
+    async fn ids(&self) -> Vec<String> {
+        let stream = self.context().await.get_stream("SSV").await.unwrap();
+        let mut ids = Vec::new();
+        for sequence in 1..=stream.cached_info().state.last_sequence {
+            let message = stream.get_raw_message(sequence).await.unwrap();
+            assert_eq!(message.subject.as_str(), "ssv.log.test");
+            ids.push(serde_json::from_slice::<Event>(&message.payload).unwrap().id);
+        }
+        ids
+    }
+}
+
+#[tokio::test]
+async fn a_server_that_is_killed_in_the_middle_has_every_event_once() {
+    let (server, journal) = (Server::new(), Journal::new());
+    let mut process = server.start();
+    journal.append(300);
+    // Two publishers of the same events, as two operators are.
+    let deliveries = journal.deliveries([("one", server.target()), ("two", server.target())]);
+    while_delivering(&deliveries, async {
+        until(&deliveries, |all| all[0].delivered >= 150).await;
+        process.kill().await.unwrap();
+        journal.append(100);
+        process = server.start();
+        until(&deliveries, |all| all.iter().all(|one| one.backlog == 0)).await;
+    })
+    .await;
+    assert_eq!(server.ids().await, journal.ids());
+}
+
+#[tokio::test]
+async fn the_stream_says_where_to_continue_when_its_duplicate_window_has_passed() {
+    let (server, journal) = (Server::new(), Journal::new());
+    let _process = server.start();
+    let duplicate_window = Duration::from_millis(100);
+    let config = stream::Config {
+        name: "SSV".into(),
+        subjects: vec!["ssv.>".into()],
+        duplicate_window,
+        ..Default::default()
+    };
+    server.context().await.create_stream(config).await.unwrap();
+    let deliver_more = async || {
+        journal.append(5);
+        let deliveries = journal.deliveries([("one", server.target())]);
+        while_delivering(&deliveries, async {
+            until(&deliveries, |all| all[0].backlog == 0).await;
+            let stored =
+                || journal.log.get::<serde_json::Value>(JournalTable::Cursors, b"one").unwrap().unwrap();
+            until(&deliveries, |_| stored()["cursor"] == journal.log.locate(Start::Now).unwrap().to_string())
+                .await;
+        })
+        .await;
+        assert_eq!(server.ids().await, journal.ids());
+    };
+    deliver_more().await;
+    // As if the node had been killed before it stored its cursor.
+    let mut batch = store::Batch::new();
+    batch.remove(JournalTable::Cursors, b"one");
+    journal.db.commit(batch).unwrap();
+    tokio::time::sleep(duplicate_window * 5).await;
+    deliver_more().await;
+    // A server that has lost its stream gets everything again.
+    server.context().await.delete_stream("SSV").await.unwrap();
+    deliver_more().await;
+}

@@ -1,0 +1,122 @@
+//! Duties and changes of state.
+
+use journal::{DutyLog, DutyRecord, Outcome};
+use registry::ValidatorSet;
+use serde_json::json;
+use types::{Address, CommitteeId, Epoch, OperatorId, PublicKeyBytes, Slot};
+
+use super::contract::activity;
+use super::*;
+use crate::sources::{
+    Absences, ClusterRunway, DutyEvents, OwnValidator, ScheduledFork, ValidatorState, Vote,
+};
+
+const COMMITTEE: CommitteeId = CommitteeId([3; 32]);
+
+fn record(slot: u64, role: &str, outcome: &str) -> DutyRecord {
+    let record = json!({
+        "slot": slot, "epoch": 0, "role": role, "outcome": outcome, "validator_index": 7, "public_key": PublicKeyBytes([2; 48]),
+        "committee_id": COMMITTEE, "committee_index": 0, "micros": {}, "operators": [1, 2, 3, 4], "own_operator": 1,
+    });
+    serde_json::from_str(&record.to_string()).unwrap()
+}
+
+#[test]
+fn a_duty_and_its_event_are_one_commit() {
+    let journal = Journal::new();
+    let (_, sets) = tokio::sync::watch::channel(Arc::new(ValidatorSet::empty()));
+    let events = DutyEvents { log: journal.log.clone(), sets, lost: vec!["not_canonical"] };
+    let duties = DutyLog::new(Arc::clone(&journal.db)).committed_by(Arc::new(events));
+    let (mut block, before) = (record(5, "proposer", "submitted"), journal.db.generation());
+    duties
+        .write(&[block.clone(), record(5, "attester", "submitted"), record(6, "attester", "running")])
+        .unwrap();
+    assert_eq!((journal.db.generation().0, journal.all().len()), (before.0 + 1, 1));
+    duties.write([&block]).unwrap();
+    duties
+        .close_open(|left| (left.outcome, left.reason) = (Outcome::Failed, Some("node_stopped".into())))
+        .unwrap();
+    block.warnings.push("not_canonical".into());
+    duties.write([&block]).unwrap();
+    duties.write([&block]).unwrap();
+    assert_eq!(journal.kinds(), ["proposal.made", "duty.missed", "event.reverted", "duty.missed"]);
+    let missed = &journal.all()[1];
+    assert_eq!(missed.id, format!("31337:duty-missed:1:attester:6:{COMMITTEE}:7"));
+    assert_eq!(missed.data["reason"], "node_stopped");
+}
+
+#[test]
+fn a_validator_is_ready_once_for_each_registration() {
+    use ValidatorState::{Exited, Exiting, Idle, Ready, ShareUnusable};
+    let report = |journal: &Journal, own, state, blocks: &[(u64, u8)]| {
+        let one = OwnValidator {
+            key: PublicKeyBytes([2; 48]),
+            index: None,
+            owner: Address::ZERO,
+            operators: vec![],
+            state,
+            because: String::new(),
+        };
+        journal.log.report_validators(OperatorId(own), &[one], &activity(blocks)).unwrap();
+    };
+    let (journal, other) = (Journal::new(), Journal::new());
+    report(&journal, 1, Idle, &[(2, 2)]);
+    report(&journal, 1, Ready, &[]);
+    report(&other, 2, Ready, &[(2, 2)]);
+    let journal = journal.restarted();
+    report(&journal, 1, Idle, &[]);
+    report(&journal, 1, Ready, &[]);
+    assert_eq!(journal.ids(), other.ids());
+    for state in [Ready, ShareUnusable, Ready, Exiting, Exited] {
+        report(&journal, 1, state, &[(9, 9)]);
+    }
+    report(&journal, 1, Exited, &[(12, 12)]);
+    let expected = ["ready", "ready", "share_unusable", "ready", "exiting", "exited"];
+    assert_eq!(journal.kinds(), expected.map(|kind| format!("validator.{kind}")));
+}
+
+#[test]
+fn an_operator_falls_silent_and_comes_back_across_a_restart() {
+    let votes = |journal: &Journal, votes: &[(u64, &[u64])]| {
+        let mut absences = Absences::default();
+        for (slot, heard) in votes {
+            let mut record = record(*slot, "attester", "submitted");
+            record.heard.commits = heard.iter().map(|one| (OperatorId(*one), 1)).collect();
+            absences.report(&journal.log, &[COMMITTEE].into(), &Vote::among(&[record])).unwrap();
+        }
+    };
+    let journal = Journal::new();
+    votes(&journal, &[(1, &[2, 3]), (8, &[2, 3]), (9, &[]), (10, &[2, 3, 4]), (40, &[2, 3])]);
+    assert_eq!(journal.all(), []);
+    votes(&journal, &[(50, &[2, 3]), (58, &[2]), (66, &[2])]);
+    let journal = journal.restarted();
+    votes(&journal, &[(70, &[2]), (80, &[2]), (81, &[2, 3, 4])]);
+    let (silent, risk, back) = ("operator.silent", "quorum.at_risk", "operator.back");
+    assert_eq!(journal.kinds(), [silent, risk, silent, risk, back, back, "quorum.restored"]);
+    let all = journal.all();
+    assert_eq!(all[0].data["slot"], json!(Slot(50)));
+    assert_eq!([1, 3, 6].map(|at| all[at].data["spare"].clone()), [0, -1, 1]);
+}
+
+#[test]
+fn runways_forks_and_readiness_are_reported_when_they_change() {
+    let journal = Journal::new();
+    for days in [Some(30), Some(29), None, Some(28), Some(0), Some(20), Some(6)] {
+        journal
+            .log
+            .report_runways(vec![ClusterRunway { owner: Address::ZERO, operators: vec![], days }])
+            .unwrap();
+    }
+    assert_eq!(
+        journal.all().iter().map(|event| event.data["below_days"].clone()).collect::<Vec<_>>(),
+        [30, 1, 7]
+    );
+    for obstacles in [vec!["starting".into()], vec!["no peers".into()], vec![], vec![]] {
+        let fork =
+            ScheduledFork { name: "a\r\nfork".into(), epoch: Epoch(9), begins_at: u64::MAX, problem: None };
+        journal.log.report_forks(vec![fork]).unwrap();
+        journal.log.report_readiness(None, obstacles).unwrap();
+    }
+    assert_eq!(journal.kinds()[3..], ["fork.ahead", "node.not_ready", "node.ready"]);
+    assert_eq!(journal.ids()[3], "31337:fork-ahead:a--fork:9");
+}

@@ -1,0 +1,139 @@
+//! Webhooks against servers on the loopback interface.
+
+use std::sync::Mutex;
+use std::sync::atomic::{AtomicU16, Ordering};
+
+use axum::body::Bytes;
+use axum::http::{HeaderMap, StatusCode};
+
+use super::*;
+use crate::delivery::{AddressPolicy, SigningKey, Webhook};
+
+/// In place of a status: it never answers.
+const HANGS: u16 = 0;
+
+fn key() -> SigningKey {
+    SigningKey::parse(&"abcd".repeat(8)).unwrap()
+}
+
+struct Receiver {
+    port: u16,
+    status: AtomicU16,
+    /// The ids of the requests that were signed correctly.
+    received: Mutex<Vec<String>>,
+}
+
+impl Receiver {
+    async fn start(status: u16) -> Arc<Self> {
+        install_tls();
+        let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
+        let port = listener.local_addr().unwrap().port();
+        let receiver = Arc::new(Self { port, status: status.into(), received: Mutex::default() });
+        let this = Arc::clone(&receiver);
+        let answer = move |headers: HeaderMap, body: Bytes| async move {
+            let [id, time, signature] = ["id", "timestamp", "signature"]
+                .map(|name| headers[format!("webhook-{name}")].to_str().unwrap());
+            assert_eq!(signature, key().sign(id, time.parse().unwrap(), &body));
+            this.received.lock().unwrap().push(serde_json::from_slice::<Event>(&body).unwrap().id);
+            match this.status.load(Ordering::SeqCst) {
+                HANGS => std::future::pending().await,
+                status => (StatusCode::from_u16(status).unwrap(), [("location", "/elsewhere")]),
+            }
+        };
+        tokio::spawn(axum::serve(listener, axum::Router::new().fallback(answer)).into_future());
+        receiver
+    }
+
+    fn reached(&self, host: &str, allowed: &[String]) -> Result<Target, crate::Invalid> {
+        let url = format!("http://{host}:{}/token", self.port).parse().unwrap();
+        Webhook::new(url, vec![key()], AddressPolicy::allowing(allowed)?, PATIENCE).map(Target::Webhook)
+    }
+
+    fn target(&self) -> Target {
+        self.reached("localhost", &["127.0.0.1".into()]).unwrap()
+    }
+
+    fn take(&self) -> Vec<String> {
+        std::mem::take(&mut self.received.lock().unwrap())
+    }
+}
+
+#[tokio::test]
+async fn bad_targets_hold_up_nobody_and_lose_nothing() {
+    let (good, slow, down, lying) = tokio::join!(
+        Receiver::start(204),
+        Receiver::start(HANGS),
+        Receiver::start(503),
+        Receiver::start(307)
+    );
+    let journal = Journal::new();
+    journal.append(3);
+    let open = || {
+        journal.deliveries([
+            ("good", good.target()),
+            ("slow", slow.target()),
+            ("down", down.target()),
+            ("lying", lying.target()),
+        ])
+    };
+    let deliveries = open();
+    let is_settled = |all: &[SubscriberStatus]| {
+        all[0].backlog == 0 && all[3].backlog == 0 && down.received.lock().unwrap().len() > 3
+    };
+    while_delivering(&deliveries, until(&deliveries, is_settled)).await;
+    assert_eq!(good.take(), journal.ids());
+    assert_eq!(lying.take().len(), 3 * 2, "two attempts each, and no redirect followed");
+
+    let deliveries = open();
+    let letters = deliveries.dead_letters(None).unwrap();
+    assert!(letters.iter().all(|letter| letter.subscriber == "lying" && letter.reason.contains("307")));
+    assert_eq!(letters.into_iter().map(|letter| letter.event).collect::<Vec<_>>(), journal.all());
+    down.status.store(200, Ordering::SeqCst);
+    lying.status.store(200, Ordering::SeqCst);
+    let ids = journal.ids();
+    while_delivering(&deliveries, async {
+        assert_eq!(deliveries.resend(Some("lying"), Some(&ids[1])).unwrap(), 1);
+        until(&deliveries, |all| all[3].dead_letters == 2).await;
+        assert_eq!(deliveries.resend(None, None).unwrap(), 2);
+        until(&deliveries, |all| all[3].dead_letters == 0).await;
+        deliveries.test(Some("down")).unwrap();
+        until(&deliveries, |all| all[2].backlog == 0 && all[3].backlog == 0).await;
+    })
+    .await;
+    assert_eq!(lying.take(), [1, 0, 2].map(|at| ids[at].clone()));
+    let mut received = down.take();
+    received.dedup();
+    assert_eq!(received, journal.ids());
+    assert_eq!(
+        (deliveries.dead_letters(None).unwrap(), deliveries.status().subscribers[1].backlog),
+        (vec![], 4)
+    );
+}
+
+#[tokio::test]
+async fn an_unlisted_private_address_is_not_reached_by_any_spelling() {
+    let receiver = Receiver::start(200).await;
+    for host in ["127.0.0.1", "2130706433", "0x7f.1", "[::ffff:127.0.0.1]"] {
+        assert!(receiver.reached(host, &[]).is_err(), "{host}");
+    }
+    let journal = Journal::new();
+    journal.append(1);
+    let deliveries = journal.deliveries([("named", receiver.reached("localhost", &[]).unwrap())]);
+    while_delivering(&deliveries, until(&deliveries, |all| all[0].problem.is_some())).await;
+    let problem = deliveries.status().subscribers.remove(0).problem.unwrap();
+    assert!(problem.contains("allow_private") && !problem.contains("token"), "{problem}");
+    assert!(receiver.take().is_empty());
+}
+
+#[tokio::test]
+async fn a_subscriber_that_was_away_too_long_is_told_what_it_lost() {
+    let (receiver, journal) =
+        (Receiver::start(200).await, Journal::keeping(Retention { bytes: 1_000, ..EVERYTHING }));
+    let deliveries = journal.deliveries([("late", receiver.target())]);
+    journal.append(20);
+    let left_out = || deliveries.status().subscribers[0].left_out;
+    let before = left_out();
+    while_delivering(&deliveries, until(&deliveries, |all| all[0].backlog == 0)).await;
+    assert!(receiver.take()[0].starts_with("31337:log-gap"));
+    assert_eq!([before, left_out()], [journal.log.status().expired; 2]);
+}
