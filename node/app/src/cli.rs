@@ -3,15 +3,23 @@
 use anyhow::Context;
 use clap::{Parser, Subcommand};
 
+use crate::chain::bulk::Work;
+use crate::commands::account::{self, AccountCommand};
+use crate::commands::cluster::{self, ClusterCommand};
 use crate::commands::dkg::{self, DkgCommand};
 use crate::commands::duty::{self, DutiesArgs, DutyArgs};
 use crate::commands::history::{self, HistoryCommand};
 use crate::commands::network_key::{self, NetworkKeyCommand};
 use crate::commands::operator_key::{self, OperatorKeyCommand};
+use crate::commands::operator_manage::{self, ManageCommand};
 use crate::commands::operator_register::{self, OperatorRegisterArgs};
+use crate::commands::operator_show::{self, OperatorShowArgs};
+use crate::commands::operators::{self, OperatorsArgs};
 use crate::commands::registry::{self, RegistryCommand};
 use crate::commands::run::{self, RunArgs};
+use crate::commands::staking_help;
 use crate::commands::status::{self, StatusArgs};
+use crate::commands::validator_ready::{self, ValidatorReadyArgs};
 use crate::commands::validator_register::{self, ValidatorRegisterArgs};
 use crate::commands::validator_remove::{self, ValidatorRemoveArgs};
 use crate::commands::validator_split::{self, ValidatorSplitArgs};
@@ -51,12 +59,21 @@ pub struct Cli {
 pub enum Command {
     /// Run the operator node
     Run(Box<RunArgs>),
-    /// The operator: its key and its registration
+    /// The operator: its key, registration, fee, earnings and whitelist
     #[command(subcommand)]
     Operator(OperatorCommand),
-    /// Validators: split keys, register and remove clusters
+    /// List the network's operators: fee, privacy, load, participation
+    #[command(after_long_help = staking_help::OPERATORS)]
+    Operators(Box<OperatorsArgs>),
+    /// Validators: split keys, register, check, exit and remove
     #[command(subcommand)]
     Validator(ValidatorCommand),
+    /// Clusters: costs, balance, liquidation, migration
+    #[command(subcommand)]
+    Cluster(ClusterCommand),
+    /// An owner's account: fee recipient, token approval
+    #[command(subcommand)]
+    Account(Box<AccountCommand>),
     /// Key ceremonies: validator keys that no machine ever has
     #[command(subcommand)]
     Dkg(DkgCommand),
@@ -88,6 +105,12 @@ pub enum OperatorCommand {
     /// Register the operator on chain
     #[command(after_long_help = examples::OPERATOR_REGISTER)]
     Register(Box<OperatorRegisterArgs>),
+    /// An operator's fee, earnings and whitelist
+    #[command(after_long_help = staking_help::OPERATOR_SHOW)]
+    Show(OperatorShowArgs),
+    /// The other calls of its owner.
+    #[command(flatten)]
+    Manage(Box<ManageCommand>),
 }
 
 /// `capstan validator ...`
@@ -99,6 +122,12 @@ pub enum ValidatorCommand {
     /// Register split validators on chain
     #[command(after_long_help = examples::VALIDATOR_REGISTER)]
     Register(Box<ValidatorRegisterArgs>),
+    /// Whether registered validators are ready for their deposit
+    #[command(after_long_help = staking_help::VALIDATOR_READY)]
+    Ready(Box<ValidatorReadyArgs>),
+    /// Have the operators exit validators from the beacon chain
+    #[command(after_long_help = staking_help::VALIDATOR_EXIT)]
+    Exit(Box<ValidatorRemoveArgs>),
     /// Remove validators from their operators on chain
     #[command(after_long_help = examples::VALIDATOR_REMOVE)]
     Remove(Box<ValidatorRemoveArgs>),
@@ -123,9 +152,20 @@ impl Cli {
             Command::Run(args) => run::run(&args, out),
             Command::Operator(OperatorCommand::Key(command)) => operator_key::run(command, out),
             Command::Operator(OperatorCommand::Register(args)) => wait(operator_register::run(&args, out)),
+            Command::Operator(OperatorCommand::Show(args)) => wait(operator_show::run(&args, out)),
+            Command::Operator(OperatorCommand::Manage(command)) => wait(operator_manage::run(&command, out)),
+            Command::Operators(args) => wait(operators::run(&args, out)),
             Command::Validator(ValidatorCommand::Split(args)) => wait(validator_split::run(&args, out)),
             Command::Validator(ValidatorCommand::Register(args)) => wait(validator_register::run(&args, out)),
-            Command::Validator(ValidatorCommand::Remove(args)) => wait(validator_remove::run(&args, out)),
+            Command::Validator(ValidatorCommand::Remove(args)) => {
+                wait(validator_remove::run(Work::Remove, &args, out))
+            }
+            Command::Validator(ValidatorCommand::Exit(args)) => {
+                wait(validator_remove::run(Work::Exit, &args, out))
+            }
+            Command::Validator(ValidatorCommand::Ready(args)) => wait(validator_ready::run(&args, out)),
+            Command::Cluster(command) => wait(cluster::run(&command, out)),
+            Command::Account(command) => wait(account::run(&command, out)),
             Command::Dkg(command) => wait(Box::pin(dkg::run(command, out))),
             Command::Network(NetworkCommand::Key(command)) => network_key::run(command, out),
             Command::Status(args) => wait(status::tell(&args, out)),

@@ -36,10 +36,12 @@ Examples:
 
 pub(crate) const VALIDATOR_REGISTER: &str = "\
 Several validators of one cluster go into as few transactions as fit: up to 80 with 4 operators, 40
-with 7, 30 with 10, 20 with 13. The cluster's current state is read from the chain. With --calldata,
-what takes more than one transaction is shown step by step, since each call names the cluster as the
-one before it leaves it: run the command again, without --amount, when the calls it showed are in a
-block.
+with 7, 30 with 10, 20 with 13. After an interruption run the same command again: it skips what is
+registered, and pays --amount only with each cluster's first batch.
+
+--calldata and --safe-batch prepare one call for each cluster. A second one carries the state that
+the first leaves, which depends on its block: run the command again when they are executed. For a
+single round, give each batch its own cluster with `capstan validator split --spread`.
 
 Before anything is sent or shown, the header of every block since the contract's deployment is
 read, since a registration of the owner that the execution client leaves out of its logs would
@@ -48,15 +50,18 @@ questions. --trust-logs goes without it.
 
 Examples:
   capstan validator register --network mainnet --execution-url http://127.0.0.1:8545 \\
-      --keyshares keyshares.json --amount 1000000000000000000 --signer-key-file owner.key
+      --keyshares keyshares.json --days 365 --signer-key-file owner.key
   capstan validator register --network mainnet --execution-url http://127.0.0.1:8545 \\
-      --keyshares keyshares.json --calldata --json";
+      --keyshares keyshares.json --amount 1.5eth --safe-batch register.json";
 
 pub(crate) const VALIDATOR_REMOVE: &str = "\
 The operators stop signing for a removed validator; it stays active on the beacon chain and is
-penalised until another client signs for it or it has exited.
+penalised until another client signs for it or it has exited. After an interruption run the same
+command again.
 
-Example:
+Examples:
+  capstan validator remove --network mainnet --execution-url http://127.0.0.1:8545 \\
+      --keyshares keyshares.json --safe-batch remove.json
   capstan validator remove --network mainnet --execution-url http://127.0.0.1:8545 \\
       --public-key 0xa99a... --operators 1,2,3,4 --signer-key-file owner.key";
 

@@ -3,13 +3,16 @@
 use std::path::PathBuf;
 use std::time::Duration;
 
-use clap::Args;
+use alloy_primitives::{Address, U256};
+use clap::{ArgGroup, Args};
 use types::OperatorId;
 
+use super::amount::{Amount, Money};
 use super::error::ChainError;
+use super::funds::Funds;
 use super::registry::Registry;
 use crate::exit::usage;
-use crate::networks;
+use crate::{address, networks};
 
 /// Which registry, and through which execution client.
 #[derive(Debug, Clone, Args)]
@@ -36,15 +39,31 @@ impl ChainArgs {
     }
 }
 
-/// What to do with the call: send it, or show it to whoever signs.
-#[derive(Debug, Clone, Args)]
+/// What to do with the call: send it, or hand it to whoever signs.
+#[derive(Debug, Clone, Default, Args)]
+#[command(next_help_heading = "Signing", group = ArgGroup::new("way").required(true))]
 pub struct SendArgs {
     /// File with the secret key of the signing account: 32 bytes in hex, mode 0600
-    #[arg(long, value_name = "FILE", required_unless_present = "calldata", conflicts_with = "calldata")]
+    #[arg(long, value_name = "FILE", group = "way")]
     pub signer_key_file: Option<PathBuf>,
+    /// Keystore of the signing account, as geth and wallets write it
+    #[arg(long, value_name = "FILE", group = "way")]
+    pub signer_keystore: Option<PathBuf>,
+    /// File with that keystore's password; asked for if absent
+    #[arg(long, value_name = "FILE", requires = "signer_keystore")]
+    pub signer_password_file: Option<PathBuf>,
+    /// JSON-RPC address of a remote signer with eth_signTransaction
+    #[arg(long, value_name = "URL", group = "way")]
+    pub signer_url: Option<String>,
     /// Send nothing; print the contract address, the value and the calldata
-    #[arg(long)]
+    #[arg(long, group = "way")]
     pub calldata: bool,
+    /// Send nothing; write a file for Safe's Transaction Builder, or numbered ones for several calls
+    #[arg(long, value_name = "FILE", group = "way")]
+    pub safe_batch: Option<PathBuf>,
+    /// The calling account, where no key tells it and it is not the owner
+    #[arg(long, value_name = "ADDRESS", value_parser = address::parse)]
+    pub from: Option<Address>,
     /// How long to wait for a transaction to get into a block
     #[arg(long, value_name = "SECONDS", default_value_t = 180)]
     pub wait_seconds: u64,
@@ -56,6 +75,44 @@ impl SendArgs {
     pub const fn wait(&self) -> Duration {
         Duration::from_secs(self.wait_seconds)
     }
+}
+
+/// Where and how to make a call.
+#[derive(Debug, Clone, Args)]
+pub struct CallArgs {
+    /// Network and execution client.
+    #[command(flatten)]
+    pub chain: ChainArgs,
+    /// How to send the call.
+    #[command(flatten)]
+    pub send: SendArgs,
+}
+
+/// What to pay into a cluster.
+#[derive(Debug, Clone, Default, Args)]
+pub struct FundingArgs {
+    /// What to pay into the cluster: base units, or such as 1.5eth (registry v2) or 300ssv (v1)
+    #[arg(long, value_name = "AMOUNT", conflicts_with = "days")]
+    pub amount: Option<Amount>,
+    /// Pay what the cluster lacks for a runway of so many days
+    #[arg(long, value_name = "N", value_parser = clap::value_parser!(u32).range(1..))]
+    pub days: Option<u32>,
+}
+
+impl FundingArgs {
+    /// The deposit for a cluster with these funds; 0 if none was asked for.
+    ///
+    /// # Errors
+    /// The amount is in the other asset (exit code 2).
+    pub fn deposit(&self, registry: &Registry, funds: &Funds) -> anyhow::Result<Money> {
+        let for_days = self.days.map_or(U256::ZERO, |days| funds.deposit_for(registry.blocks_in(days)));
+        self.amount.unwrap_or(for_days.into()).of(funds.asset)
+    }
+}
+
+/// A list as the command line takes it.
+pub fn listed(items: &[impl ToString]) -> String {
+    items.iter().map(ToString::to_string).collect::<Vec<_>>().join(",")
 }
 
 /// A committee on the command line: operator ids in any order, made ascending.

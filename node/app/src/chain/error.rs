@@ -123,6 +123,27 @@ pub enum ChainError {
         #[source]
         last: Option<Box<ChainError>>,
     },
+    /// An earlier transaction of the account is in no block yet.
+    #[error(
+        "{account} has a pending transaction (nonce {nonce}) that may change what is to be done: wait longer with --wait-seconds, or replace it"
+    )]
+    Pending {
+        /// The signing account.
+        account: Address,
+        /// The first pending transaction's.
+        nonce: u64,
+    },
+    /// Something else sends from the account at the same time.
+    #[error(
+        "{0} has sent another transaction meanwhile, which may change what is to be done: run the command again"
+    )]
+    AccountInUse(Address),
+    /// The signer did not sign.
+    #[error("the signer failed: {0}")]
+    Signer(String),
+    /// The registry has no token.
+    #[error("the registry of this network has no SSV token")]
+    NoToken,
     /// What the registry logged cannot be read completely.
     #[error(
         "what the registry logged cannot be read completely: {0}. Give a client that keeps all receipts with --execution-url"
@@ -188,6 +209,10 @@ impl ChainError {
             | Self::NotTaken { .. }
             | Self::Failed { .. }
             | Self::NotMined { .. }
+            | Self::Pending { .. }
+            | Self::AccountInUse(_)
+            | Self::Signer(_)
+            | Self::NoToken
             | Self::Logs(_)
             | Self::UnknownOperator { .. }
             | Self::RemovedOperator { .. }

@@ -57,6 +57,7 @@ impl Log {
 #[serde(rename_all = "camelCase")]
 struct Header {
     base_fee_per_gas: Option<U128>,
+    gas_limit: U64,
 }
 
 /// Topics to look for, by position: any of the listed ones.
@@ -111,6 +112,29 @@ impl Rpc {
         self.ask("eth_call", rpc_params![request(from, to, call), U64::from(block)]).await
     }
 
+    /// Runs a call on the latest block without sending it.
+    pub async fn simulate(&self, from: Address, to: Address, call: &Call) -> Result<(), ChainError> {
+        self.ask::<Bytes>("eth_call", rpc_params![request(from, to, call), "latest"]).await.map(drop)
+    }
+
+    pub async fn balance(&self, of: Address) -> Result<U256, ChainError> {
+        self.ask("eth_getBalance", rpc_params![of, "latest"]).await
+    }
+
+    pub async fn storage(&self, of: Address, slot: U256) -> Result<U256, ChainError> {
+        self.ask("eth_getStorageAt", rpc_params![of, slot, "latest"]).await
+    }
+
+    pub async fn gas_limit(&self) -> Result<u64, ChainError> {
+        let header: Header = self.ask("eth_getBlockByNumber", rpc_params!["latest", false]).await?;
+        Ok(header.gas_limit.to())
+    }
+
+    /// The number of the account's transactions that are in blocks.
+    pub async fn mined_nonce(&self, of: Address) -> Result<u64, ChainError> {
+        self.number("eth_getTransactionCount", rpc_params![of, "latest"]).await
+    }
+
     pub async fn estimate_gas(&self, from: Address, to: Address, call: &Call) -> Result<u64, ChainError> {
         self.number("eth_estimateGas", rpc_params![request(from, to, call)]).await
     }
@@ -150,6 +174,6 @@ impl Rpc {
     }
 }
 
-fn request(from: Address, to: Address, call: &Call) -> serde_json::Value {
+pub fn request(from: Address, to: Address, call: &Call) -> serde_json::Value {
     json!({ "from": from, "to": to, "data": Bytes::from(call.calldata.clone()), "value": call.value })
 }

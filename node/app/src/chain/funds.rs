@@ -70,6 +70,15 @@ impl Funds {
         let fees = self.burn_rate.saturating_mul(U256::from(blocks));
         self.collateral.saturating_add(fees).saturating_sub(self.balance)
     }
+
+    /// The registry's objection to a deposit that does not cover the collateral.
+    #[must_use]
+    pub fn shortfall(&self, deposit: U256) -> Option<String> {
+        let (smallest, deposit) = (self.asset.money(self.deposit_for(0)), self.asset.money(deposit));
+        (deposit.units < smallest.units).then(|| {
+            format!("InsufficientBalance: the smallest deposit is {smallest}, not {deposit}, and that leaves no runway. --days N pays for N days")
+        })
+    }
 }
 
 impl Registry {
@@ -79,6 +88,15 @@ impl Registry {
         match self.generation {
             Generation::V1 => Asset::Ssv,
             Generation::V2 => Asset::Eth,
+        }
+    }
+
+    /// All that its clusters may pay in.
+    #[must_use]
+    pub const fn assets(&self) -> &'static [Asset] {
+        match self.generation {
+            Generation::V1 => &[Asset::Ssv],
+            Generation::V2 => &[Asset::Eth, Asset::Ssv],
         }
     }
 

@@ -3,10 +3,12 @@
 use alloy_primitives::{Address, B256};
 use contracts_abi::{Cluster, ClusterRef, RegistryEvent, cluster_id, decode, topic, topics_with_cluster};
 use crypto::rsa::OperatorPublicKey;
-use std::collections::BTreeMap;
-use types::OperatorId;
+use std::collections::{BTreeMap, BTreeSet};
+use types::{OperatorId, PublicKeyBytes};
 
 use super::error::ChainError;
+use super::eth::Log;
+use super::keyshares::Item;
 use super::nonce;
 use super::registry::{Found, Proof, Registry};
 use crate::output::Output;
@@ -16,6 +18,8 @@ use crate::output::Output;
 pub struct History {
     owner: Address,
     events: Vec<RegistryEvent>,
+    /// The block of each event.
+    blocks: Vec<u64>,
     /// Blocks in which the execution client may have left something out.
     pub unchecked_blocks: u64,
 }
@@ -40,8 +44,47 @@ impl History {
         }
         let Found { logs, unchecked } = registry.logs(&vec![kinds, about], proof, out).await?;
         // What does not decode has no effect anywhere, so it does not count here either.
-        let events = logs.iter().filter_map(|log| decode(&log.topics, &log.data).ok().flatten()).collect();
-        Ok(Self { owner, events, unchecked_blocks: unchecked })
+        let decoded = |log: &Log| Some((log.block_number.to::<u64>(), decode(&log.topics, &log.data).ok()??));
+        let (blocks, events) = logs.iter().filter_map(decoded).unzip();
+        Ok(Self { owner, events, blocks, unchecked_blocks: unchecked })
+    }
+
+    /// Adds the events of a transaction that was sent since.
+    pub(super) fn extend(&mut self, block: u64, events: Vec<RegistryEvent>) {
+        self.events.extend(events);
+        self.blocks.resize(self.events.len(), block);
+    }
+
+    /// The owner's validators that are registered now.
+    #[must_use]
+    pub fn registrations(&self) -> BTreeMap<PublicKeyBytes, Registration<'_>> {
+        let (mut found, mut nonce) = (BTreeMap::new(), 0);
+        for (event, &block) in self.events.iter().zip(&self.blocks) {
+            if let RegistryEvent::ValidatorAdded { owner, operator_ids, public_key, shares, .. } = event
+                && *owner == self.owner
+            {
+                let operators = operator_ids.iter().copied().map(OperatorId).collect();
+                found.insert(public_key.as_slice(), Registration { block, nonce, operators, shares });
+                nonce = nonce::later(nonce, 1);
+            } else if let Some(key) = self.removal(event) {
+                found.remove(key);
+            }
+        }
+        found
+            .into_iter()
+            .filter_map(|(key, registration)| Some((key.try_into().ok()?, registration)))
+            .collect()
+    }
+
+    /// The keys that the owner has removed at some time.
+    #[must_use]
+    pub fn removed(&self) -> BTreeSet<&[u8]> {
+        self.events.iter().filter_map(|event| self.removal(event)).collect()
+    }
+
+    fn removal<'e>(&self, event: &'e RegistryEvent) -> Option<&'e [u8]> {
+        let RegistryEvent::ValidatorRemoved { owner, public_key, .. } = event else { return None };
+        (*owner == self.owner).then_some(public_key)
     }
 
     /// The nonce that the owner's next registration must be signed for: the number of ValidatorAdded events so far,
@@ -73,6 +116,27 @@ impl History {
     }
 }
 
+/// A validator as it was registered.
+#[derive(Debug, Clone)]
+pub struct Registration<'a> {
+    /// The block of the registration.
+    pub block: u64,
+    /// The owner's nonce that nodes check its signature with.
+    pub nonce: u64,
+    /// The committee.
+    pub operators: Vec<OperatorId>,
+    /// Signature, share keys and encrypted shares.
+    pub shares: &'a [u8],
+}
+
+impl Registration<'_> {
+    /// Whether it was made from this entry of a keyshares file.
+    #[must_use]
+    pub fn is_of(&self, item: &Item) -> bool {
+        self.operators == item.payload.operator_ids && self.shares == &item.payload.shares_data[..]
+    }
+}
+
 /// An operator as the chain knows it.
 #[derive(Debug, Clone)]
 pub struct RegisteredOperator {
@@ -82,6 +146,14 @@ pub struct RegisteredOperator {
     pub key: OperatorPublicKey,
     /// The key as it was registered: base64 of PEM. Other tools compare operators by this text.
     pub text: String,
+}
+
+impl RegisteredOperator {
+    /// Whether this text is its key, in whatever wrapping.
+    #[must_use]
+    pub fn has_key(&self, text: &str) -> bool {
+        text == self.text || OperatorPublicKey::from_base64(text).is_ok_and(|key| key == self.key)
+    }
 }
 
 /// The first registration of an id counts; a removal ends it for good.

@@ -1,12 +1,21 @@
 //! The terms on which operators take validators, by the registry's views.
 
+use std::collections::BTreeSet;
+
 use alloy_primitives::{Address, U256};
-use contracts_abi::{Generation, view};
+use contracts_abi::view::accounting::{self, DeclaredFee};
+use contracts_abi::{Generation, topic, view, whitelist};
+use futures::{StreamExt, TryStreamExt, stream};
 use types::OperatorId;
 
+use super::amount::Money;
 use super::error::ChainError;
 use super::funds::Asset;
-use super::registry::Registry;
+use super::registry::{Proof, Registry, VIEWS_AT_ONCE};
+use crate::output::Output;
+
+/// Far more than any network has.
+const MAX_OPERATORS: u64 = 1_000_000;
 
 /// An operator at the latest block.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -58,5 +67,108 @@ impl Registry {
             legacy_validators: legacy.as_ref().map_or(0, |legacy| legacy.validator_count),
             is_removed: !current.is_registered(legacy.as_ref()),
         })
+    }
+
+    /// The terms of these operators, in their order.
+    ///
+    /// # Errors
+    /// As [`Self::operator_terms`].
+    pub async fn terms_of(&self, ids: &[OperatorId]) -> Result<Vec<OperatorTerms>, ChainError> {
+        stream::iter(ids).map(|id| self.operator_terms(*id)).buffered(VIEWS_AT_ONCE).try_collect().await
+    }
+
+    /// All operators that are not removed. Ids are consecutive, so no logs are needed.
+    ///
+    /// # Errors
+    /// [`ChainError`]
+    pub async fn operators(&self) -> Result<Vec<OperatorTerms>, ChainError> {
+        let mut answers = stream::iter(1..=MAX_OPERATORS)
+            .map(|id| self.operator_terms(OperatorId(id)))
+            .buffered(VIEWS_AT_ONCE);
+        let mut found = Vec::new();
+        while let Some(answer) = answers.next().await {
+            match answer {
+                Err(ChainError::UnknownOperator { .. }) => return Ok(found),
+                Ok(terms) if terms.is_removed => {}
+                terms => found.push(terms?),
+            }
+        }
+        Err(ChainError::Answer { method: "eth_call", what: "a list of operators that does not end" })
+    }
+
+    /// The most validators that one operator may have.
+    ///
+    /// # Errors
+    /// [`ChainError`]
+    pub async fn validator_limit(&self) -> Result<u32, ChainError> {
+        Ok(self.number(accounting::validator_limit_call()).await?.saturating_to())
+    }
+
+    /// Whether an operator takes validators of this account. Each is asked alone: one whitelisting contract that reverts would spoil the
+    /// answer for all.
+    pub(super) async fn admits(
+        &self,
+        operator: &OperatorTerms,
+        account: Address,
+    ) -> Result<bool, ChainError> {
+        if !operator.is_private {
+            return Ok(true);
+        }
+        match self
+            .view(whitelist::admitting_call(vec![operator.id.get()], account), whitelist::read_admitting)
+            .await
+        {
+            Err(ChainError::Reverted(_)) => Ok(false),
+            ids => Ok(ids?.contains(&operator.id.get())),
+        }
+    }
+
+    /// Those of these operators that take validators of this account.
+    ///
+    /// # Errors
+    /// [`ChainError`]
+    pub async fn admitting(
+        &self,
+        operators: Vec<OperatorTerms>,
+        account: Address,
+    ) -> Result<Vec<OperatorTerms>, ChainError> {
+        let answers = stream::iter(&operators).map(|one| self.admits(one, account)).buffered(VIEWS_AT_ONCE);
+        let answers: Vec<_> = answers.try_collect().await?;
+        Ok(operators.into_iter().zip(answers).filter_map(|(one, admits)| admits.then_some(one)).collect())
+    }
+
+    /// The accounts on an operator's whitelist, by the registry's events.
+    ///
+    /// # Errors
+    /// [`ChainError`]
+    pub async fn whitelist(&self, id: OperatorId, out: Output) -> Result<Vec<Address>, ChainError> {
+        let (added, removed) =
+            (topic("OperatorMultipleWhitelistUpdated"), topic("OperatorMultipleWhitelistRemoved"));
+        let mut listed = BTreeSet::new();
+        for log in self.logs(&vec![added.into_iter().chain(removed).collect()], Proof::None, out).await?.logs
+        {
+            match whitelist::read_change(&log.data).ok().filter(|(ids, _)| ids.contains(&id.get())) {
+                Some((_, accounts)) if log.topics.first() == added.as_ref() => listed.extend(accounts),
+                Some((_, accounts)) => listed.retain(|account| !accounts.contains(account)),
+                None => {}
+            }
+        }
+        Ok(listed.into_iter().collect())
+    }
+
+    /// What an operator can withdraw of one of [`Self::assets`].
+    ///
+    /// # Errors
+    /// [`ChainError`]
+    pub async fn earnings(&self, id: OperatorId, asset: Asset) -> Result<Money, ChainError> {
+        Ok(asset.money(self.number(self.books(asset).earnings_call(id.get())).await?))
+    }
+
+    /// An operator's open fee declaration.
+    ///
+    /// # Errors
+    /// [`ChainError`]
+    pub async fn declared_fee(&self, id: OperatorId) -> Result<Option<DeclaredFee>, ChainError> {
+        self.view(accounting::declared_fee_call(id.get()), accounting::read_declared_fee).await
     }
 }

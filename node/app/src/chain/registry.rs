@@ -6,8 +6,9 @@ use std::time::{Duration, Instant};
 
 use alloy_primitives::{Address, U256};
 use contracts_abi::{Fault, Generation, view};
+use futures::{StreamExt, TryStreamExt, stream};
 use registry::ContractLogs;
-use types::NetworkRules;
+use types::{NetworkRules, PublicKeyBytes};
 use url::Url;
 
 use super::error::ChainError;
@@ -18,6 +19,8 @@ use crate::output::Output;
 
 /// An answer that takes longer is given up.
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(30);
+/// Views that are under way at the same time.
+pub(super) const VIEWS_AT_ONCE: usize = 8;
 /// Whoever waits longer wants to know how far it is.
 const SOON: Duration = Duration::from_secs(3);
 
@@ -60,7 +63,7 @@ pub struct Registry {
     /// Which calls it takes.
     pub generation: Generation,
     url: Url,
-    rules: Arc<NetworkRules>,
+    pub(crate) rules: Arc<NetworkRules>,
 }
 
 impl Registry {
@@ -83,12 +86,17 @@ impl Registry {
         Ok(Self { rpc, address, chain_id: found, generation, url, rules: Arc::new(network.clone()) })
     }
 
-    /// Whether `owner` has this validator registered now.
+    /// For each of these validators, whether `owner` has it registered now.
     ///
     /// # Errors
     /// [`ChainError`]
-    pub async fn has_validator(&self, owner: Address, public_key: &[u8]) -> Result<bool, ChainError> {
-        self.view(view::validator_call(owner, public_key), view::read_validator).await
+    pub async fn has_validators(
+        &self,
+        owner: Address,
+        keys: impl Iterator<Item = PublicKeyBytes>,
+    ) -> Result<Vec<bool>, ChainError> {
+        let views = keys.map(|key| self.view(view::validator_call(owner, &key.0), view::read_validator));
+        stream::iter(views).buffered(VIEWS_AT_ONCE).try_collect().await
     }
 
     /// The number of the latest block.

@@ -1,16 +1,16 @@
 //! Signs a call, sends it, and waits until it is in a block.
 
+use std::cell::Cell;
 use std::time::Duration;
 
 use alloy_primitives::{Address, B256};
-use contracts_abi::{Call, Fees, RegistryEvent, Revert, Signer, Transaction, decode};
-use std::path::Path;
+use contracts_abi::{Call, Fees, RegistryEvent, Revert, Transaction, decode};
 use tokio::time::{Instant, sleep};
 
 use super::error::ChainError;
 use super::eth::Receipt;
 use super::registry::Registry;
-use super::signer_key;
+use super::wallet::Wallet;
 use crate::output::Output;
 
 /// How often the receipt is asked for, and how seldom while the client does not answer as it should.
@@ -18,11 +18,16 @@ const POLL: Duration = Duration::from_millis(250);
 const POLL_AT_LEAST: Duration = Duration::from_secs(4);
 /// The tip where the client does not suggest one, in wei.
 const DEFAULT_TIP_WEI: u128 = 1_000_000_000;
+/// An estimate on the block that last settled the operators lacks the writes that settle them again.
+const SETTLEMENT_GAS: u64 = 100_000;
 
 /// An account that calls the registry.
-pub struct Sender<'a> {
+pub(super) struct Sender<'a> {
     registry: &'a Registry,
-    signer: Signer,
+    wallet: Wallet,
+    /// A progress bar is shown instead of a line for each transaction.
+    pub is_quiet: bool,
+    next_nonce: Cell<Option<u64>>,
     wait: Duration,
     out: Output,
 }
@@ -40,6 +45,7 @@ pub struct Mined {
 
 /// A signed transaction that nobody else has seen.
 pub(super) struct Prepared {
+    to: Address,
     call: Call,
     raw: Vec<u8>,
     hash: B256,
@@ -47,6 +53,7 @@ pub(super) struct Prepared {
 
 /// A transaction that the execution client has, or may have.
 pub(super) struct Sent {
+    to: Address,
     call: Call,
     hash: B256,
     /// Without an answer it may have arrived all the same: it is handed over again until the client has it.
@@ -54,53 +61,77 @@ pub(super) struct Sent {
 }
 
 impl<'a> Sender<'a> {
-    /// Reads the signer key file; `wait` is how long to wait for each transaction. Each is named on `out` when it is sent.
-    ///
-    /// # Errors
-    /// The file cannot be used.
-    pub fn new(registry: &'a Registry, key_file: &Path, wait: Duration, out: Output) -> anyhow::Result<Self> {
-        Ok(Self { registry, signer: signer_key::read(key_file)?, wait, out })
+    /// `wait` is how long to wait for each transaction. Each is named on `out` when it is sent.
+    pub const fn new(registry: &'a Registry, wallet: Wallet, wait: Duration, out: Output) -> Self {
+        Self { registry, wallet, wait, out, is_quiet: false, next_nonce: Cell::new(None) }
     }
 
-    /// The account.
-    #[must_use]
-    pub fn address(&self) -> Address {
-        self.signer.address()
+    fn address(&self) -> Address {
+        self.wallet.address()
+    }
+
+    /// Waits until the account has no pending transaction, such as one of an interrupted run.
+    pub async fn wait_for_pending(&self) -> Result<(), ChainError> {
+        let (rpc, account, began) = (&self.registry.rpc, self.address(), Instant::now());
+        let mut is_told = false;
+        loop {
+            let (next, nonce) = (rpc.next_nonce(account).await?, rpc.mined_nonce(account).await?);
+            if nonce >= next {
+                self.next_nonce.set(Some(nonce));
+                return Ok(());
+            }
+            if began.elapsed() >= self.wait {
+                return Err(ChainError::Pending { account, nonce });
+            }
+            if !std::mem::replace(&mut is_told, true) {
+                self.out.note(format_args!("waiting for a pending transaction of {account}"));
+            }
+            sleep(POLL).await;
+        }
+    }
+
+    /// The nonce of the next transaction. A gap means that the account did something which this run has not read, perhaps a registration
+    /// that used up the owner's next nonce.
+    async fn take_nonce(&self) -> Result<u64, ChainError> {
+        let told = self.registry.rpc.next_nonce(self.address()).await?;
+        let nonce = self.next_nonce.get().unwrap_or(told);
+        if told > nonce {
+            return Err(ChainError::AccountInUse(self.address()));
+        }
+        self.next_nonce.set(Some(nonce.saturating_add(1)));
+        Ok(nonce)
     }
 
     /// Sends a call and waits for it. A call that the contract would refuse is not sent: the estimate tells.
     ///
     /// # Errors
     /// [`ChainError`]
-    pub async fn send(&self, call: Call) -> Result<Mined, ChainError> {
-        let prepared = self.prepare(call).await?;
+    pub async fn send(&self, to: Address, call: Call) -> Result<Mined, ChainError> {
+        let prepared = self.prepare(to, call).await?;
         let sent = self.hand_over(prepared).await?;
         self.outcome(&sent).await
     }
 
     /// Asks what the call needs and signs it. Nothing is sent yet.
-    pub(super) async fn prepare(&self, call: Call) -> Result<Prepared, ChainError> {
-        let (rpc, to, from) = (&self.registry.rpc, self.registry.address, self.address());
+    pub(super) async fn prepare(&self, to: Address, call: Call) -> Result<Prepared, ChainError> {
+        let (rpc, from) = (&self.registry.rpc, self.address());
         let estimate = rpc.estimate_gas(from, to, &call).await?;
         let transaction = Transaction {
             chain_id: self.registry.chain_id,
-            nonce: rpc.next_nonce(from).await?,
+            nonce: self.take_nonce().await?,
             to: Some(to),
             call: call.clone(),
             // An eighth more: the state may change a little before the transaction is mined.
-            gas_limit: estimate.saturating_add(estimate / 8),
+            gas_limit: estimate.saturating_add((estimate / 8).max(SETTLEMENT_GAS)),
             fees: self.fees().await?,
         };
-        let signed = self.signer.sign(&transaction).map_err(|_| ChainError::Answer {
-            method: "eth_sendRawTransaction",
-            what: "the transaction could not be signed",
-        })?;
-        Ok(Prepared { call, raw: signed.raw, hash: signed.hash })
+        let signed = self.wallet.sign(&transaction).await?;
+        Ok(Prepared { to, call, raw: signed.raw, hash: signed.hash })
     }
 
     /// Gives the transaction to the execution client: from here on it may be mined, whatever happens to us or to the answer.
     pub(super) async fn hand_over(&self, prepared: Prepared) -> Result<Sent, ChainError> {
-        let Prepared { call, raw, hash } = prepared;
+        let Prepared { to, call, raw, hash } = prepared;
         let unanswered = match self.registry.rpc.send_raw(&raw).await {
             Ok(_) => None,
             Err(error) if is_known(&error) => None,
@@ -109,8 +140,10 @@ impl<'a> Sender<'a> {
             }
             Err(_) => Some(raw),
         };
-        self.out.note(format_args!("transaction {hash} is sent, waiting for its block"));
-        Ok(Sent { call, hash, unanswered })
+        if !self.is_quiet {
+            self.out.note(format_args!("transaction {hash} is sent, waiting for its block"));
+        }
+        Ok(Sent { to, call, hash, unanswered })
     }
 
     /// Waits until the transaction is in a block and tells what it did there.
@@ -118,7 +151,7 @@ impl<'a> Sender<'a> {
         let receipt = self.wait_for(sent).await?;
         let (hash, block) = (sent.hash, receipt.block_number.to());
         if receipt.status.is_zero() {
-            return Err(ChainError::Failed { hash, reason: self.reason(&sent.call, block).await });
+            return Err(ChainError::Failed { hash, reason: self.reason(sent, block).await });
         }
         let events =
             receipt.logs.iter().filter_map(|log| decode(&log.topics, &log.data).ok().flatten()).collect();
@@ -171,8 +204,8 @@ impl<'a> Sender<'a> {
     }
 
     /// Why a mined transaction was reverted: a receipt does not say, so the call is run again on its block.
-    async fn reason(&self, call: &Call, block: u64) -> Revert {
-        match self.registry.rpc.try_call(self.address(), self.registry.address, call, block).await {
+    async fn reason(&self, sent: &Sent, block: u64) -> Revert {
+        match self.registry.rpc.try_call(self.address(), sent.to, &sent.call, block).await {
             Err(ChainError::Reverted(reason)) => reason,
             _ => Revert::Silent,
         }

@@ -3,16 +3,23 @@
 //! Every module has its arguments (`clap`) and `run(args, out)`, which does the work and speaks through
 //! [`crate::output::Output`]. `crate::cli` holds the tree; a command that does not work yet is not in it.
 
+pub mod account;
 pub mod check;
+pub mod cluster;
 pub mod dkg;
 pub mod duty;
 pub mod history;
 pub mod network_key;
 pub mod operator_key;
+pub mod operator_manage;
 pub mod operator_register;
+pub mod operator_show;
+pub mod operators;
 pub mod registry;
 pub mod run;
+pub(crate) mod staking_help;
 pub mod status;
+pub mod validator_ready;
 pub mod validator_register;
 pub mod validator_remove;
 pub mod validator_split;

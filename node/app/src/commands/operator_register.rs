@@ -13,7 +13,7 @@ use serde::Serialize;
 
 use super::operator_key;
 use crate::chain::args::{ChainArgs, SendArgs};
-use crate::chain::{Sender, ShownCall};
+use crate::chain::{Action, Amount, Caller, Outcome, ShownCall};
 use crate::exit::usage;
 use crate::output::Output;
 use crate::password;
@@ -33,7 +33,7 @@ pub struct OperatorRegisterArgs {
     /// Fee per block and validator: wei per 32 ether with registry v2, SSV base units with v1. 0 if left out, and an operator with
     /// fee 0 can never raise it
     #[arg(long, value_name = "AMOUNT")]
-    pub fee: Option<U256>,
+    pub fee: Option<Amount>,
     /// Take validators of whitelisted accounts only
     #[arg(long)]
     pub private: bool,
@@ -57,6 +57,8 @@ pub enum OperatorRegistered {
     },
     /// Nothing was sent.
     Shown(ShownCall),
+    /// Nothing was sent; the call is in a file for a Safe.
+    Written(Outcome),
 }
 
 impl fmt::Display for OperatorRegistered {
@@ -69,6 +71,7 @@ impl fmt::Display for OperatorRegistered {
                 )
             }
             Self::Shown(call) => call.fmt(f),
+            Self::Written(outcome) => outcome.fmt(f),
         }
     }
 }
@@ -89,29 +92,38 @@ pub async fn run(args: &OperatorRegisterArgs, out: Output) -> anyhow::Result<()>
 pub async fn register(args: &OperatorRegisterArgs, out: Output) -> anyhow::Result<OperatorRegistered> {
     let key = public_key(args, out)?.to_base64();
     let registry = args.chain.open().await?;
-    let fee = fee(args, out)?;
-    let call = call::operator::register(&key, fee, args.private);
-    let Some(signer) = &args.send.signer_key_file else {
-        // Whoever makes the call becomes the owner, and the registry takes any account.
-        return Ok(OperatorRegistered::Shown(registry.show(Address::ZERO, &call, out).await));
+    // Whoever makes the call becomes the owner, and the registry takes any account.
+    let mut caller =
+        Caller::open(&registry, &args.send, args.send.calldata.then_some(Address::ZERO), out).await?;
+    let fee = match args.fee {
+        Some(fee) => fee.of(registry.asset())?.units,
+        None => no_fee(caller.sends(), out)?,
     };
-    let mined = Sender::new(&registry, signer, args.send.wait(), out)?.send(call).await?;
-    let Some(operator_id) = mined.events.iter().find_map(|event| id_of(event, &key)) else {
-        bail!("transaction {} is in a block, but the contract did not tell the operator's id", mined.hash);
-    };
-    Ok(OperatorRegistered::Sent { operator_id, transaction_hash: mined.hash, block: mined.block })
+    let (outcome, events) = caller
+        .make(Action::new("register an operator", call::operator::register(&key, fee, args.private)))
+        .await?;
+    caller.finish()?;
+    match outcome {
+        Outcome::Sent { transaction_hash, block } => {
+            let Some(operator_id) = events.iter().find_map(|event| id_of(event, &key)) else {
+                bail!(
+                    "transaction {transaction_hash} is in a block, but the contract did not tell the operator's id"
+                );
+            };
+            Ok(OperatorRegistered::Sent { operator_id, transaction_hash, block })
+        }
+        Outcome::Shown(call) => Ok(OperatorRegistered::Shown(call)),
+        Outcome::Written { .. } => Ok(OperatorRegistered::Written(outcome)),
+    }
 }
 
-/// The fee; none was given, it is 0 for ever, which a person at a terminal is asked about before it is sent.
-fn fee(args: &OperatorRegisterArgs, out: Output) -> anyhow::Result<U256> {
-    if let Some(fee) = args.fee {
-        return Ok(fee);
-    }
+/// Without a fee it is 0 for ever, which a person at a terminal is asked about before it is sent.
+fn no_fee(is_sent: bool, out: Output) -> anyhow::Result<U256> {
     out.note(
         "warning: without --fee the operator is registered with fee 0. The registry never lets a fee of 0 be raised: to earn \
          anything later takes a new key and a new registration. Give --fee AMOUNT, or --fee 0 if that is meant",
     );
-    let is_asked = args.send.signer_key_file.is_some() && out.is_for_a_person();
+    let is_asked = is_sent && out.is_for_a_person();
     if is_asked && !out.confirm("Register with fee 0?")? {
         return Err(usage("nothing was sent: give the fee with --fee"));
     }

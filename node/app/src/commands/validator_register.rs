@@ -4,21 +4,22 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use std::path::PathBuf;
 
-use alloy_primitives::{Address, B256, U256};
-use anyhow::{Context, bail, ensure};
+use alloy_primitives::{Address, U256};
+use anyhow::{Context, anyhow, bail, ensure};
 use clap::Args;
 use contracts_abi::call::validator::{Assignment, bulk_register, register};
-use contracts_abi::{Call, Cluster, ClusterRef, Generation};
-use crypto::rsa::OperatorPublicKey;
+use contracts_abi::view::accounting::asset_type_call;
+use contracts_abi::{Call, ClusterRef, Generation};
 use serde::Serialize;
-use types::{OperatorId, PublicKeyBytes};
+use types::OperatorId;
 
-use crate::chain::args::{ChainArgs, SendArgs};
+use crate::chain::args::{ChainArgs, FundingArgs, SendArgs, listed};
+use crate::chain::bulk::{Batch, Bulk, Work};
 use crate::chain::history::History;
 use crate::chain::keyshares::batches::batches;
 use crate::chain::keyshares::{Item, Keyshares};
-use crate::chain::{Mined, Proof, Registry, Sender, ShownCall, nonce};
-use crate::output::{Output, Progress};
+use crate::chain::{Action, Caller, Proof, Quote, Registry, nonce};
+use crate::output::Output;
 
 /// Register the validators of a keyshares file
 #[derive(Debug, Args)]
@@ -29,9 +30,9 @@ pub struct ValidatorRegisterArgs {
     /// The keyshares file
     #[arg(long, value_name = "FILE")]
     pub keyshares: PathBuf,
-    /// What to pay into each cluster, with its first transaction: wei with registry v2, SSV base units with v1
-    #[arg(long, value_name = "WEI", default_value = "0")]
-    pub amount: U256,
+    /// What to pay into each cluster.
+    #[command(flatten)]
+    pub funding: FundingArgs,
     /// Do not hold the owner's registrations against the blocks of the chain. One that the execution client leaves out then makes
     /// nodes refuse the validators, which are paid for all the same
     #[arg(long)]
@@ -48,75 +49,14 @@ pub struct ValidatorsRegistered {
     pub owner: Address,
     /// Validators of the file that had been registered before.
     pub already_registered: usize,
-    /// One per transaction, in order.
-    pub transactions: Vec<Registration>,
-    /// Transactions that the validators which were not registered before take in all.
-    pub batches: usize,
-    /// Validators of the file whose calls cannot be shown yet: each call names the cluster as the one before it leaves it.
-    pub remaining: usize,
-}
-
-/// One transaction, sent or to be sent.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
-pub struct Registration {
-    /// The committee.
-    pub operators: Vec<OperatorId>,
-    /// The validators, in order.
-    pub validators: Vec<PublicKeyBytes>,
-    /// What became of it.
+    /// What became of the others.
     #[serde(flatten)]
-    pub outcome: Outcome,
-}
-
-/// What became of a call.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
-#[serde(untagged)]
-pub enum Outcome {
-    /// It is in a block.
-    Sent {
-        /// The transaction.
-        transaction_hash: B256,
-        /// Its block.
-        block: u64,
-    },
-    /// Nothing was sent.
-    Shown(ShownCall),
-}
-
-impl From<&Mined> for Outcome {
-    fn from(mined: &Mined) -> Self {
-        Self::Sent { transaction_hash: mined.hash, block: mined.block }
-    }
-}
-
-impl fmt::Display for Outcome {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Self::Sent { transaction_hash, block } => {
-                write!(f, "block {block}, transaction {transaction_hash}")
-            }
-            Self::Shown(call) => write!(f, "\n{call}"),
-        }
-    }
+    pub bulk: Bulk,
 }
 
 impl fmt::Display for ValidatorsRegistered {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        for (number, Registration { operators, validators, outcome }) in (1..).zip(&self.transactions) {
-            let ids: Vec<_> = operators.iter().map(ToString::to_string).collect();
-            if self.batches > 1 {
-                write!(f, "batch {number} of {}: ", self.batches)?;
-            }
-            writeln!(f, "{} validators to operators {}: {outcome}", validators.len(), ids.join(", "))?;
-        }
-        if self.remaining > 0 {
-            let remaining = self.remaining;
-            writeln!(
-                f,
-                "{remaining} validators are left. When the calls above are in a block, in this order, run the same command again, without \
-                 --amount: it shows the next ones"
-            )?;
-        }
+        self.bulk.tell(Work::Register, f)?;
         if self.already_registered > 0 {
             writeln!(f, "{} validators had been registered before", self.already_registered)?;
         }
@@ -144,29 +84,77 @@ pub async fn register_all(args: &ValidatorRegisterArgs, out: Output) -> anyhow::
     let owner = check(&file.shares).with_context(named)?;
     let registry = args.chain.open().await?;
     let proof = if args.trust_logs { Proof::None } else { Proof::Whole };
-    let done = registered_before(&registry, owner, &file.shares).await?;
-    let items = file.shares.get(done..).unwrap_or_default();
+    let caller = Caller::open(&registry, &args.send, Some(owner), out).await?;
+    caller.must_be(owner).with_context(named)?;
+    let known = registry.has_validators(owner, file.shares.iter().map(|item| item.data.public_key)).await?;
+    let (done, items) = file.shares.split_at(known.iter().take_while(|is_known| **is_known).count());
     let operators = operators_in(items);
-    let ids: Vec<_> = operators.keys().copied().collect();
+    let ids: Vec<_> = operators.iter().map(|(id, _)| *id).collect();
     let history = History::read(&registry, owner, &ids, proof, out).await?;
     check_operators(&operators, &history).with_context(named)?;
     check_nonce(items, &history).with_context(named)?;
+    check_registered(&file.shares, &history).with_context(named)?;
 
-    let batches = batches(items);
-    let transactions = match &args.send.signer_key_file {
-        None => show(args, &registry, &history, &batches, owner, out).await,
-        Some(key_file) => {
-            let sender = Sender::new(&registry, key_file, args.send.wait(), out)?;
-            let (signer, file) = (sender.address(), args.keyshares.display());
-            ensure!(signer == owner, "{file} is for owner {owner}, but the signer key is that of {signer}");
-            let progress = out.progress("registering", u64::try_from(batches.len())?);
-            send(args.amount, &registry, &history, &sender, &batches, progress).await?
+    let parts = batches(items, registry.gas_for_validators().await?);
+    let batches: Vec<_> = parts.iter().map(|part| batch(part)).collect();
+    let deposits = deposits(&args.funding, &registry, &caller, &history, done, &batches, out).await?;
+    let action = |n: usize, to| {
+        let what = format!(
+            "{}, paying {}",
+            Work::Register.describe(&batches[n]),
+            registry.asset().money(deposits[n])
+        );
+        let action =
+            Action::new(what, call(registry.generation, parts[n], to, deposits[n])).paying(deposits[n]);
+        // Out of turn a batch would spoil all nonces. This view reverts while the cluster of the batch before it does not exist.
+        let before = batches[..n].last().filter(|_| registry.generation == Generation::V2);
+        Action {
+            guard: before
+                .map(|before| asset_type_call(owner, before.operators.iter().map(|id| id.get()).collect())),
+            ..action
         }
     };
-    let covered: usize = transactions.iter().map(|transaction| transaction.validators.len()).sum();
-    let remaining = items.len().saturating_sub(covered);
-    let batches = batches.len();
-    Ok(ValidatorsRegistered { owner, already_registered: done, transactions, batches, remaining })
+    let bulk = Bulk::run(Work::Register, caller, history, &batches, action).await?;
+    Ok(ValidatorsRegistered { owner, already_registered: done.len(), bulk })
+}
+
+/// What each batch pays: a cluster's first pays for all of its validators. Also refuses now what the registry would refuse halfway.
+async fn deposits(
+    funding: &FundingArgs,
+    registry: &Registry,
+    caller: &Caller<'_>,
+    history: &History,
+    done: &[Item],
+    batches: &[Batch],
+    out: Output,
+) -> anyhow::Result<Vec<U256>> {
+    let (mut by_cluster, mut by_operator) = (BTreeMap::<_, u32>::new(), BTreeMap::<_, u32>::new());
+    for Batch { operators, validators } in batches {
+        let count = u32::try_from(validators.len())?;
+        *by_cluster.entry(operators).or_default() += count;
+        operators.iter().for_each(|id| *by_operator.entry(*id).or_default() += count);
+    }
+    let (mut obstacles, mut deposits) =
+        (registry.objections(caller.account, &by_operator).await?, BTreeMap::new());
+    for (ids, added) in by_cluster {
+        let Quote { funds, obstacle } = registry.quote(caller.account, &history.cluster(ids), added).await?;
+        let (cluster, mut deposit) = (listed(ids), funding.deposit(registry, &funds)?);
+        if funding.amount.is_some() && done.iter().any(|item| item.payload.operator_ids == *ids) {
+            out.note(format_args!(
+                "cluster {cluster}: --amount goes with its first batch only, which is registered already"
+            ));
+            deposit.units = U256::ZERO;
+        } else if !deposit.units.is_zero() {
+            out.note(format_args!("cluster {cluster}: a deposit of {deposit}"));
+        }
+        let obstacle = obstacle.map(str::to_owned).or_else(|| funds.shortfall(deposit.units));
+        obstacles.extend(obstacle.map(|why| format!("cluster {cluster}: {why}")));
+        deposits.insert(ids, deposit.units);
+    }
+    if !obstacles.is_empty() {
+        caller.refuse(anyhow!("the registry would refuse these validators: {}", obstacles.join("; ")))?;
+    }
+    Ok(batches.iter().map(|batch| deposits.remove(&batch.operators).unwrap_or_default()).collect())
 }
 
 /// Every entry is good by itself, they have one owner, and nonces and keys follow each other without a gap or a repeat.
@@ -184,31 +172,33 @@ fn check(items: &[Item]) -> anyhow::Result<Address> {
     Ok(owner)
 }
 
-/// How many validators at the start of the file the chain knows already.
-async fn registered_before(registry: &Registry, owner: Address, items: &[Item]) -> anyhow::Result<usize> {
-    let mut count = 0;
+/// A validator counts as done only if it is registered with this file's shares.
+fn check_registered(items: &[Item], history: &History) -> anyhow::Result<()> {
+    let registrations = history.registrations();
     for item in items {
-        if !registry.has_validator(owner, &item.data.public_key.0).await? {
-            break;
+        let key = item.data.public_key;
+        if let Some(other) = registrations.get(&key).filter(|registration| !registration.is_of(item)) {
+            bail!(
+                "validator {key} is registered with other shares (operators {}): remove it first",
+                listed(&other.operators)
+            );
         }
-        count += 1;
     }
-    Ok(count)
+    Ok(())
 }
 
 /// The operators of these validators, with the keys that the file has of them.
-fn operators_in(items: &[Item]) -> BTreeMap<OperatorId, &str> {
+fn operators_in(items: &[Item]) -> BTreeSet<(OperatorId, &str)> {
     let all = items.iter().flat_map(|item| &item.data.operators);
     all.map(|operator| (operator.id, operator.operator_key.as_str())).collect()
 }
 
 /// A share that was encrypted to another key than the operator's own is lost, and the registration is paid for all the same.
-fn check_operators(operators: &BTreeMap<OperatorId, &str>, history: &History) -> anyhow::Result<()> {
-    let ids: Vec<_> = operators.keys().copied().collect();
-    for (registered, text) in history.operators(&ids)?.iter().zip(operators.values()) {
-        let is_same = OperatorPublicKey::from_base64(text).is_ok_and(|key| key == registered.key);
+fn check_operators(operators: &BTreeSet<(OperatorId, &str)>, history: &History) -> anyhow::Result<()> {
+    let ids: Vec<_> = operators.iter().map(|(id, _)| *id).collect();
+    for (registered, (_, text)) in history.operators(&ids)?.iter().zip(operators) {
         ensure!(
-            is_same,
+            registered.has_key(text),
             "has another key for operator {} than the contract: that operator could not read its shares. Make the shares again, for the registered key",
             registered.id
         );
@@ -232,8 +222,9 @@ fn check_nonce(items: &[Item], history: &History) -> anyhow::Result<()> {
     }
 }
 
-fn operators_of(batch: &[Item]) -> Vec<OperatorId> {
-    batch.first().map(|item| item.payload.operator_ids.clone()).unwrap_or_default()
+fn batch(items: &[Item]) -> Batch {
+    let operators = items.first().map(|item| item.payload.operator_ids.clone()).unwrap_or_default();
+    Batch { operators, validators: items.iter().map(|item| item.data.public_key).collect() }
 }
 
 fn call(generation: Generation, batch: &[Item], to: ClusterRef, amount: U256) -> Call {
@@ -245,61 +236,4 @@ fn call(generation: Generation, batch: &[Item], to: ClusterRef, amount: U256) ->
         [one] => register(generation, assignment(one), to, amount),
         several => bulk_register(generation, several.iter().map(assignment).collect(), to, amount),
     }
-}
-
-fn report(batch: &[Item], outcome: Outcome) -> Registration {
-    let validators = batch.iter().map(|item| item.data.public_key).collect();
-    Registration { operators: operators_of(batch), validators, outcome }
-}
-
-async fn send(
-    amount: U256,
-    registry: &Registry,
-    history: &History,
-    sender: &Sender<'_>,
-    batches: &[&[Item]],
-    mut progress: Progress,
-) -> anyhow::Result<Vec<Registration>> {
-    let mut clusters: Vec<(Vec<OperatorId>, Cluster)> = Vec::new();
-    let mut done = Vec::with_capacity(batches.len());
-    for batch in batches {
-        let operators = operators_of(batch);
-        let mut to = history.cluster(&operators);
-        let known = clusters.iter().position(|(ids, _)| *ids == operators);
-        let amount = if known.is_some() { U256::ZERO } else { amount };
-        if let Some(i) = known {
-            to.cluster = clusters[i].1;
-        }
-        let mined = sender.send(call(registry.generation, batch, to, amount)).await?;
-        let after =
-            mined.events.iter().rev().find_map(|event| event.cluster().map(|(_, _, cluster)| cluster));
-        let Some(after) = after else {
-            bail!("transaction {} is in a block, but the contract told nothing of the cluster", mined.hash);
-        };
-        match known {
-            Some(i) => clusters[i].1 = after,
-            None => clusters.push((operators, after)),
-        }
-        progress.advance();
-        done.push(report(batch, Outcome::from(&mined)));
-    }
-    Ok(done)
-}
-
-/// The calls that can be made now, in order. A second call to the same cluster needs the state that the first leaves, which nobody
-/// knows before; and none can be passed over, as the shares are signed for the order of the file.
-async fn show(
-    args: &ValidatorRegisterArgs,
-    registry: &Registry,
-    history: &History,
-    batches: &[&[Item]],
-    owner: Address,
-    out: Output,
-) -> Vec<Registration> {
-    let (mut seen, mut shown) = (BTreeSet::new(), Vec::new());
-    for batch in batches.iter().take_while(|batch| seen.insert(operators_of(batch))) {
-        let call = call(registry.generation, batch, history.cluster(&operators_of(batch)), args.amount);
-        shown.push(report(batch, Outcome::Shown(registry.show(owner, &call, out).await)));
-    }
-    shown
 }

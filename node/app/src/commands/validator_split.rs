@@ -4,7 +4,7 @@ use std::fmt;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Mutex, PoisonError};
-use std::time::{Duration, SystemTime, UNIX_EPOCH};
+use std::time::Duration;
 
 use alloy_primitives::Address;
 use anyhow::{Context, anyhow, bail};
@@ -16,9 +16,10 @@ use types::{OperatorId, PublicKeyBytes};
 use crate::address;
 use crate::chain::args::{ChainArgs, committee};
 use crate::chain::history::History;
-use crate::chain::keyshares::Item;
 use crate::chain::keyshares::batches::{self, BatchFile};
+use crate::chain::keyshares::file::VERSION;
 use crate::chain::keyshares::split::Committee;
+use crate::chain::keyshares::{Item, time};
 use crate::chain::{Proof, Registry, nonce};
 use crate::exit::usage;
 use crate::files::read_secret;
@@ -41,6 +42,9 @@ pub struct ValidatorSplitArgs {
     /// Ids of 4, 7, 10 or 13 operators
     #[arg(long, value_name = "ID,ID,..", value_delimiter = ',', required = true)]
     pub operators: Vec<OperatorId>,
+    /// A further committee; may be repeated. The validators are divided evenly among all committees
+    #[arg(long, value_name = "ID,ID,..")]
+    pub spread: Vec<String>,
     /// EIP-2335 keystores, or folders of them (by name); they take consecutive nonces in this order
     #[arg(long, value_name = "FILE|FOLDER", num_args = 1.., required = true)]
     pub keystore: Vec<PathBuf>,
@@ -51,6 +55,9 @@ pub struct ValidatorSplitArgs {
     /// left out
     #[arg(long, value_name = "N")]
     pub first_nonce: Option<u16>,
+    /// The version that the file states. The layout is the same, but each release of ssv-keys reads only its own
+    #[arg(long, value_name = "VERSION", default_value = VERSION, value_parser = ["v1.1.0", VERSION])]
+    pub file_version: String,
     /// The keyshares file to write. What takes more than one transaction is also written in numbered files beside it, one for each
     #[arg(long, value_name = "FILE")]
     pub out: PathBuf,
@@ -65,7 +72,7 @@ pub struct ValidatorsSplit {
     pub batches: Vec<BatchFile>,
     /// Who must register them.
     pub owner: Address,
-    /// The committee.
+    /// The first committee.
     pub operators: Vec<OperatorId>,
     /// What is in the file, in the order of registration.
     pub validators: Vec<SplitValidator>,
@@ -82,6 +89,8 @@ pub struct SplitValidator {
     pub public_key: PublicKeyBytes,
     /// The nonce it must be registered with.
     pub owner_nonce: u64,
+    /// Its committee.
+    pub operators: Vec<OperatorId>,
 }
 
 impl fmt::Display for ValidatorsSplit {
@@ -125,9 +134,12 @@ pub async fn run(args: &ValidatorSplitArgs, out: Output) -> anyhow::Result<()> {
 /// # Errors
 /// As [`run`].
 pub async fn split(args: &ValidatorSplitArgs, out: Output) -> anyhow::Result<ValidatorsSplit> {
-    let ids = committee(&args.operators)?;
+    let committees = committees(args)?;
     let paths = keystore_files(&args.keystore, out)?;
-    let parts = batches::file_names(&args.out, paths.len(), ids.len());
+    // For each keystore, the place of its committee.
+    let places: Vec<_> = (0..paths.len()).map(|n| n * committees.len() / paths.len()).collect();
+    let counts = places.chunk_by(usize::eq).map(|run| batches::count(run.len(), committees[run[0]].len()));
+    let parts = batches::numbered(&args.out, counts.sum());
     if let Some(taken) = std::iter::once(&args.out).chain(&parts).find(|file| file.exists()) {
         return Err(usage(format!(
             "{} is there already: move it away or give another --out",
@@ -136,7 +148,8 @@ pub async fn split(args: &ValidatorSplitArgs, out: Output) -> anyhow::Result<Val
     }
     let password = password::from_file(&args.password_file, out)?;
     let registry = args.chain.open().await?;
-    let history = History::read(&registry, args.owner, &ids, Proof::Within(PATIENCE), out).await?;
+    let history =
+        History::read(&registry, args.owner, &committees.concat(), Proof::Within(PATIENCE), out).await?;
     let unchecked_blocks = history.unchecked_blocks;
     if unchecked_blocks > 0 {
         out.note(format_args!(
@@ -146,7 +159,7 @@ pub async fn split(args: &ValidatorSplitArgs, out: Output) -> anyhow::Result<Val
             PATIENCE.as_secs()
         ));
     }
-    let operators = history.operators(&ids)?;
+    let operators = committees.iter().map(|ids| history.operators(ids)).collect::<Result<Vec<_>, _>>()?;
     let next_nonce = history.next_nonce();
     let first_nonce = args.first_nonce.map_or(next_nonce, u64::from);
     let registrations_before = nonce::registrations_before(next_nonce, first_nonce).with_context(|| {
@@ -156,36 +169,55 @@ pub async fn split(args: &ValidatorSplitArgs, out: Output) -> anyhow::Result<Val
     let owner = args.owner;
     let progress = out.progress("splitting", u64::try_from(paths.len())?);
     let items = tokio::task::spawn_blocking(move || {
-        let committee = Committee { owner, operators: &operators };
-        split_all(&paths, &password, committee, first_nonce, Mutex::new(progress))
+        let committees: Vec<_> =
+            places.iter().map(|place| Committee { owner, operators: &operators[*place] }).collect();
+        split_all(&paths, &password, &committees, first_nonce, Mutex::new(progress))
     });
     let items = items.await.context("a splitting thread failed")??;
     refuse_known(&registry, owner, &items).await?;
 
-    let validators = items
-        .iter()
-        .map(|item| SplitValidator { public_key: item.data.public_key, owner_nonce: item.data.owner_nonce });
+    let validators = items.iter().map(|item| SplitValidator {
+        public_key: item.data.public_key,
+        owner_nonce: item.data.owner_nonce,
+        operators: item.payload.operator_ids.clone(),
+    });
     let validators = validators.collect();
-    let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
-    let now = u64::try_from(now.as_millis()).unwrap_or(u64::MAX);
-    let batches = batches::write(items, now, &args.out, &parts)?;
+    let batches = batches::write(items, &args.file_version, time::now_millis(), &args.out, &parts)?;
     let file = args.out.clone();
     Ok(ValidatorsSplit {
         file,
         batches,
         owner,
-        operators: ids,
+        operators: committees.into_iter().next().unwrap_or_default(),
         validators,
         registrations_before,
         unchecked_blocks,
     })
 }
 
-/// Splits all keystores, on every core: opening one is slow by design. The n-th takes `first_nonce + n`.
+/// That of `--operators`, then those of `--spread`.
+fn committees(args: &ValidatorSplitArgs) -> anyhow::Result<Vec<Vec<OperatorId>>> {
+    let mut all = vec![committee(&args.operators)?];
+    for text in &args.spread {
+        let ids: Result<Vec<_>, _> = text.split(',').map(|id| id.trim().parse()).collect();
+        let ids = committee(&ids.map_err(|_| {
+            usage(format!("--spread {text} is not a list of operator ids, such as 1,2,3,5"))
+        })?)?;
+        if all.contains(&ids) {
+            return Err(usage(format!(
+                "committee {text} is named twice: each must differ in at least one operator"
+            )));
+        }
+        all.push(ids);
+    }
+    Ok(all)
+}
+
+/// Splits all keystores, on every core: opening one is slow by design. The n-th takes the n-th committee and `first_nonce + n`.
 fn split_all(
     paths: &[PathBuf],
     password: &Password,
-    committee: Committee<'_>,
+    committees: &[Committee<'_>],
     first_nonce: u64,
     progress: Mutex<Progress>,
 ) -> anyhow::Result<Vec<Item>> {
@@ -194,7 +226,7 @@ fn split_all(
         let mut done = Vec::new();
         loop {
             let i = next.fetch_add(1, Ordering::Relaxed);
-            let Some(path) = paths.get(i) else { return Ok(done) };
+            let Some((path, &committee)) = paths.get(i).zip(committees.get(i)) else { return Ok(done) };
             let nonce = nonce::later(first_nonce, u64::try_from(i)?);
             let item = split_one(path, password, nonce, committee)
                 .with_context(|| format!("keystore {}", path.display()))?;
@@ -239,9 +271,9 @@ fn refuse_repeated(items: &[Item], paths: &[PathBuf]) -> anyhow::Result<()> {
 }
 
 async fn refuse_known(registry: &Registry, owner: Address, items: &[Item]) -> anyhow::Result<()> {
-    for item in items {
-        let key = item.data.public_key;
-        if registry.has_validator(owner, &key.0).await? {
+    let keys = items.iter().map(|item| item.data.public_key);
+    for (key, is_known) in keys.clone().zip(registry.has_validators(owner, keys).await?) {
+        if is_known {
             bail!(
                 "validator {key} is already registered by {owner}: leave its keystore out, or remove it first"
             );

@@ -10,5 +10,6 @@ mod keys;
 mod node;
 mod registry;
 mod run;
+mod staking;
 mod start;
 mod support;

@@ -4,7 +4,7 @@ use std::path::{Path, PathBuf};
 
 use serde::Serialize;
 
-use super::{Item, Keyshares};
+use super::{Item, Keyshares, layout};
 
 /// Validators in one transaction, by committee size: the public tools' limits, which keep it below the size that clients accept.
 const fn limit(operators: usize) -> usize {
@@ -16,12 +16,18 @@ const fn limit(operators: usize) -> usize {
     }
 }
 
-/// Consecutive validators of one committee, as many as fit into one transaction. The order stays: it is that of the nonces.
-pub fn batches(items: &[Item]) -> Vec<&[Item]> {
+/// The same where their gas is limited. One takes at most 64 gas for each byte of its shares (calldata, memory, log) and 35,000 besides.
+fn limit_within(operators: usize, gas: u64) -> usize {
+    let each = layout::len(operators).saturating_mul(64).saturating_add(35_000);
+    (usize::try_from(gas).unwrap_or(usize::MAX) / each).clamp(1, limit(operators))
+}
+
+/// Consecutive validators of one committee, as many as fit into one transaction and into `gas`. The order stays: it is that of the nonces.
+pub fn batches(items: &[Item], gas: u64) -> Vec<&[Item]> {
     let same_committee = |a: &Item, b: &Item| a.payload.operator_ids == b.payload.operator_ids;
     items
         .chunk_by(same_committee)
-        .flat_map(|run| run.chunks(limit(run[0].payload.operator_ids.len())))
+        .flat_map(|run| run.chunks(limit_within(run[0].payload.operator_ids.len(), gas)))
         .collect()
 }
 
@@ -36,10 +42,15 @@ pub struct BatchFile {
     pub first_nonce: u64,
 }
 
-/// The names of the files for the batches of so many validators, in the order of registration; none if one transaction takes them all.
-/// `keyshares.json` has `keyshares-1.json` and so on beside it, with as many digits as sort them.
-pub fn file_names(whole: &Path, validators: usize, operators: usize) -> Vec<PathBuf> {
-    let count = validators.div_ceil(limit(operators));
+/// The transactions that so many validators of one committee take.
+#[must_use]
+pub const fn count(validators: usize, operators: usize) -> usize {
+    validators.div_ceil(limit(operators))
+}
+
+/// The names of the files for so many batches, in order; none for a single one. `keyshares.json` has `keyshares-1.json` and so on beside
+/// it, with as many digits as sort them.
+pub fn numbered(whole: &Path, count: usize) -> Vec<PathBuf> {
     if count < 2 {
         return Vec::new();
     }
@@ -49,23 +60,24 @@ pub fn file_names(whole: &Path, validators: usize, operators: usize) -> Vec<Path
     (1..=count).map(|number| whole.with_file_name(format!("{stem}-{number:0width$}{extension}"))).collect()
 }
 
-/// Writes validators of one committee to a new file, and each batch to the file of that place in `parts`. The whole comes last: when it is
+/// Writes validators to a new file, and each batch to the file of that place in `parts`. The whole comes last: when it is
 /// there, all are.
 ///
 /// # Errors
 /// A name is taken, or the file system refuses.
 pub fn write(
     items: Vec<Item>,
+    version: &str,
     unix_millis: u64,
     whole: &Path,
     parts: &[PathBuf],
 ) -> anyhow::Result<Vec<BatchFile>> {
     let mut written = Vec::with_capacity(parts.len());
-    for (batch, file) in batches(&items).into_iter().zip(parts) {
-        Keyshares::new(batch.to_vec(), unix_millis).write(file)?;
+    for (batch, file) in batches(&items, u64::MAX).into_iter().zip(parts) {
+        Keyshares::new(batch.to_vec(), unix_millis).with_version(version).write(file)?;
         let first_nonce = batch.first().map_or(0, |item| item.data.owner_nonce);
         written.push(BatchFile { file: file.clone(), validators: batch.len(), first_nonce });
     }
-    Keyshares::new(items, unix_millis).write(whole)?;
+    Keyshares::new(items, unix_millis).with_version(version).write(whole)?;
     Ok(written)
 }

@@ -11,8 +11,8 @@ use super::time;
 use crate::files::write_new_secret;
 use crate::{spoiled, text};
 
-/// The version that is written.
-const VERSION: &str = "v1.2.0";
+/// The version that is written unless another is asked for.
+pub const VERSION: &str = "v1.2.0";
 /// The versions that are read; their layout is the same.
 const READ: [&str; 2] = ["v1.1.", "v1.2."];
 /// The largest file that is read: some 30,000 validators of 13 operators.
@@ -120,6 +120,12 @@ impl Keyshares {
     #[must_use]
     pub fn new(shares: Vec<Item>, unix_millis: u64) -> Self {
         Self { version: VERSION.to_owned(), created_at: time::iso8601(unix_millis), shares }
+    }
+
+    /// The same under another version number.
+    #[must_use]
+    pub fn with_version(self, version: &str) -> Self {
+        Self { version: version.to_owned(), ..self }
     }
 
     /// Reads a file and checks its version, nothing else.

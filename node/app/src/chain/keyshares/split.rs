@@ -6,8 +6,8 @@ use crypto::owner_nonce;
 use crypto::rsa::{RsaError, encrypt_share};
 use crypto::shamir::{self, ShamirError};
 use rand::CryptoRng;
-use types::OperatorId;
 use types::committee::Thresholds;
+use types::{OperatorId, PublicKeyBytes};
 
 use super::file::{Data, Item, OperatorEntry, Payload};
 use super::layout;
@@ -64,13 +64,18 @@ impl Committee<'_> {
             })
             .collect::<Result<_, _>>()?;
         let signature = owner_nonce::sign(key, &self.owner, nonce);
-        let item = self.item(key, nonce, layout::join(&signature, &share_keys, &encrypted).into());
+        let item = self.item(
+            key.public_key().to_bytes(),
+            nonce,
+            layout::join(&signature, &share_keys, &encrypted).into(),
+        );
         item.verify()?;
         Ok(item)
     }
 
-    fn item(&self, key: &SecretKey, nonce: u64, shares_data: Bytes) -> Item {
-        let public_key = key.public_key().to_bytes();
+    /// The entry that holds these shares. It is not checked.
+    #[must_use]
+    pub fn item(&self, public_key: PublicKeyBytes, nonce: u64, shares_data: Bytes) -> Item {
         let entry = |operator: &RegisteredOperator| OperatorEntry {
             id: operator.id,
             operator_key: operator.text.clone(),

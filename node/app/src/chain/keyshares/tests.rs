@@ -218,8 +218,8 @@ fn what_takes_several_transactions_is_in_numbered_files_too() {
     let items: Vec<_> = (1..=81).map(item).collect();
     let dir = tempfile::tempdir().unwrap();
     let whole = dir.path().join("keyshares.json");
-    let parts = batches::file_names(&whole, items.len(), 4);
-    let written = batches::write(items.clone(), 0, &whole, &parts).unwrap();
+    let parts = batches::numbered(&whole, batches::count(items.len(), 4));
+    let written = batches::write(items.clone(), super::file::VERSION, 0, &whole, &parts).unwrap();
     let named = |batch: &batches::BatchFile| {
         let name = batch.file.file_name().unwrap().to_string_lossy().into_owned();
         (name, batch.validators, batch.first_nonce)
@@ -234,7 +234,7 @@ fn what_takes_several_transactions_is_in_numbered_files_too() {
 #[test]
 fn numbered_files_sort_in_the_order_of_their_nonces() {
     let names = |validators, operators| {
-        let files = batches::file_names(Path::new("out/shares"), validators, operators);
+        let files = batches::numbered(Path::new("out/shares"), batches::count(validators, operators));
         files.into_iter().map(|file| file.display().to_string()).collect::<Vec<_>>()
     };
     assert_eq!(names(80, 4), Vec::<String>::new());

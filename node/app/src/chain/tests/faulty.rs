@@ -12,12 +12,13 @@ use serde_json::{Value, json};
 use super::super::rpc::Rpc;
 
 /// What the contract commands ask.
-const METHODS: [&str; 14] = [
+const METHODS: [&str; 15] = [
     "eth_blockNumber",
     "eth_call",
     "eth_chainId",
     "eth_estimateGas",
     "eth_gasPrice",
+    "eth_getBalance",
     "eth_getBlockByNumber",
     "eth_getBlockReceipts",
     "eth_getCode",

@@ -25,9 +25,11 @@ use types::OperatorId;
 
 use self::anvil::{Anvil, KEYS};
 use self::faulty::Faulty;
-use super::args::{ChainArgs, SendArgs};
+use super::args::{ChainArgs, FundingArgs, SendArgs};
 use super::registry::Registry;
 use super::rpc::Rpc;
+use super::sender::Sender;
+use super::wallet::Wallet;
 use crate::commands::operator_register::{self, OperatorRegisterArgs, OperatorRegistered};
 use crate::commands::validator_register::{self, ValidatorRegisterArgs, ValidatorsRegistered};
 use crate::commands::validator_split::{self, ValidatorSplitArgs, ValidatorsSplit};
@@ -111,7 +113,12 @@ impl World {
 
     fn signed_by(&self, account: usize) -> SendArgs {
         let signer_key_file = Some(self.path(&format!("signer-{account}")));
-        SendArgs { signer_key_file, calldata: false, wait_seconds: 60 }
+        SendArgs { signer_key_file, wait_seconds: 60, ..SendArgs::default() }
+    }
+
+    fn sender<'a>(&self, registry: &'a Registry, account: usize, wait: std::time::Duration) -> Sender<'a> {
+        let key = super::signer_key::read(&self.path(&format!("signer-{account}"))).unwrap();
+        Sender::new(registry, Wallet::Local(key), wait, OUT)
     }
 
     fn operator_args(&self, i: usize) -> OperatorRegisterArgs {
@@ -148,6 +155,8 @@ impl World {
             keystore: keystores.iter().map(|name| self.path(name)).collect(),
             password_file: self.path("password"),
             first_nonce: None,
+            file_version: "v1.2.0".to_owned(),
+            spread: Vec::new(),
             out: self.path(out),
         }
     }
@@ -165,7 +174,7 @@ impl World {
         ValidatorRegisterArgs {
             chain: self.chain(),
             keyshares: self.path(file),
-            amount: alloy_primitives::U256::ZERO,
+            funding: FundingArgs::default(),
             trust_logs: false,
             send: self.signed_by(1),
         }

@@ -123,9 +123,9 @@ async fn operators_that_left_or_never_had_a_key_are_named() {
     let Some(world) = World::with_operators(4).await else { return };
     let registry = world.registry().await;
     let wait = std::time::Duration::from_secs(60);
-    let owner = crate::chain::Sender::new(&registry, &world.path("signer-0"), wait, OUT).unwrap();
-    owner.send(operator::register("no key", alloy_primitives::U256::ZERO, false)).await.unwrap();
-    owner.send(operator::remove(2)).await.unwrap();
+    let owner = world.sender(&registry, 0, wait);
+    owner.send(CONTRACT, operator::register("no key", alloy_primitives::U256::ZERO, false)).await.unwrap();
+    owner.send(CONTRACT, operator::remove(2)).await.unwrap();
     world.keystore("1.json", 1);
     let split = |ids: &'static [u64]| world.split(&["1.json"], ids, "out.json");
     expect(split(&[1, 2, 3, 4]).await, "operator 2 was removed", Exit::Failed);
@@ -163,8 +163,8 @@ async fn shares_of_another_owner_or_nonce_are_not_registered() {
 async fn a_call_that_is_only_shown_was_tried() {
     let Some(world) = World::with_operators(1).await else { return };
     let mut args = world.operator_args(0);
-    args.fee = Some(alloy_primitives::U256::ZERO);
-    args.send = SendArgs { signer_key_file: None, calldata: true, wait_seconds: 0 };
+    args.fee = Some(alloy_primitives::U256::ZERO.into());
+    args.send = SendArgs { calldata: true, ..SendArgs::default() };
     let OperatorRegistered::Shown(again) = operator_register::register(&args, OUT).await.unwrap() else {
         panic!("nothing is to be sent")
     };

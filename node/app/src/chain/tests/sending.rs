@@ -7,14 +7,14 @@ use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use super::*;
-use crate::chain::{ChainError, Sender};
+use crate::chain::ChainError;
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_transaction_that_is_not_mined_is_named() {
     let Some(world) = World::start(&["--no-mining"]).await else { return };
     let registry = world.registry().await;
-    let sender = Sender::new(&registry, &world.path("signer-0"), Duration::ZERO, OUT).unwrap();
-    let error = sender.send(operator::register("key", U256::ZERO, false)).await.unwrap_err();
+    let sender = world.sender(&registry, 0, Duration::ZERO);
+    let error = sender.send(CONTRACT, operator::register("key", U256::ZERO, false)).await.unwrap_err();
     let ChainError::NotMined { hash, seconds: 0, last: None } = error else { panic!("{error}") };
     world.rpc().await.ask::<Value>("evm_mine", rpc_params![]).await.unwrap();
     let receipt = world.rpc().await.receipt(hash).await.unwrap();
@@ -57,11 +57,11 @@ async fn a_revert_in_the_block_is_told_in_words() {
     let Some(world) = World::start(&["--no-mining"]).await else { return };
     let registry = world.registry().await;
     // One block is mined after both are handed over, so the receipts are there at the first look.
-    let sender =
-        |i| Sender::new(&registry, &world.path(&format!("signer-{i}")), Duration::ZERO, OUT).unwrap();
+    let sender = |i| world.sender(&registry, i, Duration::ZERO);
     let (one, two) = (sender(0), sender(1));
     let call = || operator::register("the same key", U256::ZERO, false);
-    let (first, second) = (one.prepare(call()).await.unwrap(), two.prepare(call()).await.unwrap());
+    let (first, second) =
+        (one.prepare(CONTRACT, call()).await.unwrap(), two.prepare(CONTRACT, call()).await.unwrap());
     let (first, second) = (one.hand_over(first).await.unwrap(), two.hand_over(second).await.unwrap());
     world.rpc().await.ask::<Value>("evm_mine", rpc_params![]).await.unwrap();
 
@@ -79,12 +79,27 @@ async fn a_revert_in_the_block_is_told_in_words() {
 async fn what_waits_in_the_pool_is_refused_before_it_is_sent() {
     let Some(world) = World::start(&["--no-mining"]).await else { return };
     let registry = world.registry().await;
-    let sender =
-        |i| Sender::new(&registry, &world.path(&format!("signer-{i}")), Duration::ZERO, OUT).unwrap();
+    let sender = |i| world.sender(&registry, i, Duration::ZERO);
     let (one, two) = (sender(0), sender(1));
     let call = || operator::register("the same key", U256::ZERO, false);
-    one.hand_over(one.prepare(call()).await.unwrap()).await.map(drop).unwrap();
-    let error = two.prepare(call()).await.map(drop).unwrap_err();
+    one.hand_over(one.prepare(CONTRACT, call()).await.unwrap()).await.map(drop).unwrap();
+    let error = two.prepare(CONTRACT, call()).await.map(drop).unwrap_err();
     assert!(matches!(error, ChainError::Reverted(_)), "{error}");
     assert!(error.to_string().contains("OperatorAlreadyExists()"), "{error}");
+}
+
+/// Either could be a registration, after which the shares at hand would be signed for a used nonce.
+#[tokio::test(flavor = "multi_thread")]
+async fn nothing_is_sent_behind_a_transaction_that_the_command_has_not_seen() {
+    let Some(world) = World::start(&["--no-mining"]).await else { return };
+    let registry = world.registry().await;
+    let sender = || world.sender(&registry, 0, Duration::ZERO);
+    let call = |key| operator::register(key, U256::ZERO, false);
+    let (early, other) = (sender(), sender());
+    early.wait_for_pending().await.unwrap();
+    other.hand_over(other.prepare(CONTRACT, call("one")).await.unwrap()).await.map(drop).unwrap();
+    assert!(matches!(sender().wait_for_pending().await, Err(ChainError::Pending { nonce: 0, .. })));
+    world.rpc().await.ask::<Value>("evm_mine", rpc_params![]).await.unwrap();
+    sender().wait_for_pending().await.unwrap();
+    assert!(matches!(early.send(CONTRACT, call("two")).await, Err(ChainError::AccountInUse(_))));
 }

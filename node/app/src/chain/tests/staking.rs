@@ -10,9 +10,10 @@ use types::{PublicKeyBytes, SignatureBytes};
 use std::sync::atomic::Ordering;
 
 use super::*;
+use crate::chain::bulk::{BatchOutcome, Work};
 use crate::chain::history::History;
-use crate::chain::{Proof, ShownCall};
-use crate::commands::validator_register::{Outcome, Registration};
+use crate::chain::selection::SelectionArgs;
+use crate::chain::{Outcome, Proof, ShownCall};
 use crate::commands::validator_remove::{self, ValidatorRemoveArgs};
 
 const FOUR: [u64; 4] = [1, 2, 3, 4];
@@ -50,11 +51,10 @@ async fn operators_can_sign_for_what_was_split_and_registered() {
 
     let registered = world.register("keyshares.json").await.unwrap();
     assert_eq!((registered.owner, registered.already_registered), (account(1), 0));
-    let [Registration { validators, outcome: Outcome::Sent { .. }, .. }] = &registered.transactions[..]
-    else {
+    let [BatchOutcome { batch, outcome: Outcome::Sent { .. } }] = &registered.bulk.transactions[..] else {
         panic!("one transaction for all: {registered:?}");
     };
-    assert_eq!(validators, &[key(3), key(1), key(2)]);
+    assert_eq!(batch.validators, [key(3), key(1), key(2)]);
 
     for (nonce, (public_key, shares)) in (0..).zip(added(&world).await) {
         let validator = PublicKeyBytes::try_from(public_key.as_slice()).unwrap();
@@ -78,18 +78,17 @@ async fn nonces_go_on_after_removals_and_finished_work_is_passed_over() {
     world.split(&["1.json"], &FOUR, "first.json").await.unwrap();
     world.register("first.json").await.unwrap();
     let again = world.register("first.json").await.unwrap();
-    assert_eq!((again.already_registered, again.transactions.len()), (1, 0));
+    assert_eq!((again.already_registered, again.bulk.transactions.len()), (1, 0));
 
     let remove = ValidatorRemoveArgs {
         chain: world.chain(),
-        public_key: vec![key(1)],
+        selection: SelectionArgs { public_key: vec![key(1)], ..SelectionArgs::default() },
         operators: FOUR.map(OperatorId).to_vec(),
-        owner: None,
         send: world.signed_by(1),
     };
-    let removed = validator_remove::remove(&remove, OUT).await.unwrap();
-    assert!(matches!(removed.outcome, Outcome::Sent { .. }));
-    let unknown = validator_remove::remove(&remove, OUT).await.unwrap_err().to_string();
+    let removed = validator_remove::leave(Work::Remove, &remove, OUT).await.unwrap();
+    assert!(matches!(removed.outcome, Some(Outcome::Sent { .. })));
+    let unknown = validator_remove::leave(Work::Remove, &remove, OUT).await.unwrap_err().to_string();
     assert!(unknown.contains("is not registered by"), "{unknown}");
 
     let split = world.split(&["1.json", "2.json"], &FOUR, "second.json").await.unwrap();
@@ -122,18 +121,18 @@ async fn clusters_may_alternate_in_one_file() {
     }
     crate::chain::keyshares::Keyshares::new(items, 0).write(&world.path("keyshares.json")).unwrap();
     let mut args = world.register_args("keyshares.json");
-    args.amount = U256::from(1000);
+    args.funding.amount = Some(U256::from(1000).into());
 
     let mut shown = world.register_args("keyshares.json");
-    shown.send = SendArgs { signer_key_file: None, calldata: true, wait_seconds: 0 };
+    shown.send = SendArgs { calldata: true, ..SendArgs::default() };
     // The fourth validator is for a cluster that the first call changes.
     let first = validator_register::register_all(&shown, OUT).await.unwrap();
-    let sizes: Vec<_> = first.transactions.iter().map(|t| t.validators.len()).collect();
-    assert_eq!((sizes, first.remaining), (vec![2, 1], 1));
+    let sizes: Vec<_> = first.bulk.transactions.iter().map(|t| t.batch.validators.len()).collect();
+    assert_eq!((sizes, first.bulk.remaining), (vec![2, 1], 1));
     assert!(first.to_string().contains("1 validators are left"), "{first}");
 
     let done = validator_register::register_all(&args, OUT).await.unwrap();
-    let sizes: Vec<_> = done.transactions.iter().map(|t| t.validators.len()).collect();
+    let sizes: Vec<_> = done.bulk.transactions.iter().map(|t| t.batch.validators.len()).collect();
     assert_eq!(sizes, [2, 1, 1]);
     let history = History::read(&registry, account(1), &[], Proof::Whole, OUT).await.unwrap();
     let state = |ids: [u64; 4]| {
@@ -182,7 +181,9 @@ async fn a_registration_that_the_client_leaves_out_is_counted() {
     world.split(&["1.json"], &FOUR, "first.json").await.unwrap();
     world.split(&["2.json"], &FOUR, "too-early.json").await.unwrap();
     let registered = world.register("first.json").await.unwrap();
-    let Outcome::Sent { block, .. } = registered.transactions[0].outcome else { panic!("{registered:?}") };
+    let Outcome::Sent { block, .. } = registered.bulk.transactions[0].outcome else {
+        panic!("{registered:?}")
+    };
     let faulty = world.behind_a_faulty_client().await;
     faulty.faults.omitted.store(u32::try_from(block).unwrap(), Ordering::SeqCst);
     let early = format!("{:#}", world.register("too-early.json").await.unwrap_err());
@@ -205,13 +206,13 @@ async fn shown_calls_do_what_sent_calls_do() {
     world.keystore("1.json", 1);
     world.split(&["1.json"], &FOUR, "keyshares.json").await.unwrap();
     let mut args = world.register_args("keyshares.json");
-    args.send = SendArgs { signer_key_file: None, calldata: true, wait_seconds: 0 };
-    args.amount = U256::from(77);
+    args.send = SendArgs { calldata: true, ..SendArgs::default() };
+    args.funding.amount = Some(U256::from(77).into());
     let shown = validator_register::register_all(&args, OUT).await.unwrap();
-    let [Registration { outcome: Outcome::Shown(call), .. }] = &shown.transactions[..] else {
+    let [BatchOutcome { outcome: Outcome::Shown(call), .. }] = &shown.bulk.transactions[..] else {
         panic!("{shown:?}")
     };
-    let ShownCall { chain_id, to, value, calldata, refused_now } = call;
+    let ShownCall { chain_id, to, value, calldata, refused_now, .. } = call;
     assert_eq!(*refused_now, None);
     assert_eq!((*chain_id, *to, value.as_str()), (31337, CONTRACT, "77"));
     assert!(added(&world).await.is_empty(), "nothing was sent");
@@ -235,7 +236,7 @@ async fn an_operator_registers_from_an_encrypted_key_file() {
     let mut args = world.operator_args(0);
     args.key = world.path("encrypted.json");
     args.password_file = Some(world.path("password"));
-    args.fee = Some(U256::from(500));
+    args.fee = Some(U256::from(500).into());
     args.private = true;
     let done = operator_register::register(&args, OUT).await.unwrap();
     assert!(matches!(done, OperatorRegistered::Sent { operator_id: 1, .. }));
@@ -247,4 +248,20 @@ async fn an_operator_registers_from_an_encrypted_key_file() {
     let json = serde_json::to_value(&done).unwrap();
     assert_eq!(json["operator_id"], 1);
     assert!(json["transaction_hash"].as_str().unwrap().starts_with("0x") && json["block"].is_u64(), "{json}");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn validators_are_spread_over_committees_with_consecutive_nonces() {
+    let Some(world) = World::with_operators(5).await else { return };
+    (1..=3).for_each(|number| world.keystore(&number.to_string(), number));
+    let mut args = world.split_args(&["1", "2", "3"], &FOUR, "all.json");
+    args.spread = vec!["4,3,2,1".to_owned()];
+    assert!(validator_split::split(&args, OUT).await.unwrap_err().to_string().contains("named twice"));
+    (args.spread, args.file_version) = (vec!["5,1,2,3".to_owned()], "v1.1.0".to_owned());
+    let split = validator_split::split(&args, OUT).await.unwrap();
+    let places: Vec<_> =
+        split.validators.iter().map(|one| (one.owner_nonce, one.operators[3].get())).collect();
+    assert_eq!(places, [(0, 4), (1, 4), (2, 5)]);
+    assert!(std::fs::read_to_string(world.path("all-2.json")).unwrap().contains("v1.1.0"));
+    assert_eq!(world.register("all.json").await.unwrap().bulk.batches, 2);
 }

@@ -1,0 +1,164 @@
+//! Calls for many validators, in batches of one transaction each.
+
+use std::collections::BTreeSet;
+use std::fmt;
+
+use anyhow::Context;
+use contracts_abi::ClusterRef;
+use serde::Serialize;
+use types::{OperatorId, PublicKeyBytes};
+
+use super::args::listed;
+use super::caller::{Action, Caller};
+use super::error::ChainError;
+use super::history::History;
+use super::outcome::Outcome;
+use super::registry::Registry;
+
+/// The most gas that one transaction may use (EIP-7825).
+const TRANSACTION_GAS_CAP: u64 = 1 << 24;
+/// Gas of a call without its validators, at most: 13 operators, a new cluster, a Safe around it.
+const BASE_GAS: u64 = 1_000_000;
+
+/// Validators of one cluster that share a transaction.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+pub struct Batch {
+    /// The committee.
+    pub operators: Vec<OperatorId>,
+    /// The validators, in order.
+    pub validators: Vec<PublicKeyBytes>,
+}
+
+/// One transaction, sent or to be sent.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+pub struct BatchOutcome {
+    /// What is in it.
+    #[serde(flatten)]
+    pub batch: Batch,
+    /// What became of it.
+    #[serde(flatten)]
+    pub outcome: Outcome,
+}
+
+/// What became of all batches.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+pub struct Bulk {
+    /// One per transaction, in order.
+    pub transactions: Vec<BatchOutcome>,
+    /// The transactions that the work takes in all.
+    pub batches: usize,
+    /// Validators whose calls cannot be prepared before the others are in a block.
+    pub remaining: usize,
+}
+
+/// What the calls do.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Work {
+    /// Registrations.
+    Register,
+    /// Removals.
+    Remove,
+    /// Requests for voluntary exits. They carry no cluster tuple, so any number can be prepared ahead.
+    Exit,
+}
+
+impl Work {
+    const fn verb(self) -> &'static str {
+        match self {
+            Self::Register => "register",
+            Self::Remove => "remove",
+            Self::Exit => "exit",
+        }
+    }
+
+    /// What a batch of it does, for people.
+    #[must_use]
+    pub fn describe(self, Batch { operators, validators }: &Batch) -> String {
+        format!("{} {} validators of operators {}", self.verb(), validators.len(), listed(operators))
+    }
+}
+
+impl Registry {
+    /// The gas that the validators of one transaction may use on this chain.
+    ///
+    /// # Errors
+    /// [`ChainError`]
+    pub async fn gas_for_validators(&self) -> Result<u64, ChainError> {
+        Ok(self.rpc.gas_limit().await?.min(TRANSACTION_GAS_CAP).saturating_sub(BASE_GAS))
+    }
+}
+
+impl Bulk {
+    /// Makes the calls in order; `action` builds that of the n-th batch from its cluster's latest tuple. Calls that are not sent stop
+    /// before the second one to any cluster, whose tuple nobody knows yet (decision 0070).
+    ///
+    /// # Errors
+    /// As [`Caller::make`]. The batches before the failed one stay done.
+    pub async fn run(
+        work: Work,
+        mut caller: Caller<'_>,
+        mut history: History,
+        batches: &[Batch],
+        action: impl Fn(usize, ClusterRef) -> Action,
+    ) -> anyhow::Result<Self> {
+        let (mut seen, total) = (BTreeSet::new(), batches.len());
+        let takes_all = caller.sends() || work == Work::Exit;
+        let possible = batches.iter().take_while(|batch| takes_all || seen.insert(&batch.operators)).count();
+        let (now, later) = batches.split_at(possible);
+        caller.plan("batches", possible);
+        let mut transactions = Vec::with_capacity(possible);
+        for (index, batch) in now.iter().enumerate() {
+            let place = format!("batch {} of {total}", index + 1);
+            let mut action = action(index, history.cluster(&batch.operators));
+            action.what = format!("{place}: {}", action.what);
+            let (outcome, events) = match caller.make(action).await {
+                Err(error) if index > 0 && caller.sends() => Err(error)
+                    .context(format!("{place} did not complete. Those before it are in blocks; the same command continues the work")),
+                made => made,
+            }?;
+            if let Outcome::Sent { block, .. } = outcome {
+                history.extend(block, events);
+            }
+            transactions.push(BatchOutcome { batch: batch.clone(), outcome });
+        }
+        caller.finish()?;
+        Ok(Self {
+            transactions,
+            batches: total,
+            remaining: later.iter().map(|batch| batch.validators.len()).sum(),
+        })
+    }
+
+    /// A line for each transaction, and what is left to do.
+    pub(crate) fn tell(&self, work: Work, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        for (number, BatchOutcome { batch, outcome }) in (1..).zip(&self.transactions) {
+            if self.batches > 1 {
+                write!(f, "batch {number} of {}: ", self.batches)?;
+            }
+            writeln!(f, "{}: {outcome}", work.describe(batch))?;
+        }
+        let is_prepared_ahead =
+            self.transactions.iter().skip(1).any(|one| !matches!(one.outcome, Outcome::Sent { .. }));
+        if work == Work::Register && is_prepared_ahead {
+            writeln!(
+                f,
+                "Execute them in this order and skip none: the shares are signed for the owner's nonces."
+            )?;
+        }
+        if self.remaining > 0 {
+            writeln!(
+                f,
+                "{} validators are left. Their calls cannot be prepared ahead: a call carries its cluster's state, which depends on the \
+                 block that takes the call before it. When the calls above are in a block, run the same command again.",
+                self.remaining
+            )?;
+            if work == Work::Register {
+                writeln!(
+                    f,
+                    "For a single round, give each batch a cluster of its own: `capstan validator split --spread`."
+                )?;
+            }
+        }
+        Ok(())
+    }
+}

@@ -1,0 +1,268 @@
+//! The way of every call: it is simulated, and then sent, shown, or written for a Safe.
+
+use std::io::{IsTerminal, stderr};
+use std::path::PathBuf;
+
+use alloy_primitives::{Address, U256};
+use anyhow::{Context, ensure};
+use contracts_abi::{Call, RegistryEvent, token};
+use serde::Serialize;
+use serde_json::Value;
+
+use super::args::SendArgs;
+use super::error::ChainError;
+use super::funds::Asset;
+use super::keyshares::{batches, time};
+use super::outcome::{Outcome, ShownCall};
+use super::registry::Registry;
+use super::safe;
+use super::sender::{Mined, Sender};
+use super::token::lacks_approval;
+use super::wallet::Wallet;
+use crate::exit::usage;
+use crate::files::write_new_secret;
+use crate::output::{Output, Progress};
+
+/// A call that is to be made.
+#[derive(Debug, Clone)]
+pub struct Action {
+    /// What it does, for people.
+    pub what: String,
+    /// Calldata and value.
+    pub call: Call,
+    /// The contract, if it is not the registry.
+    pub to: Option<Address>,
+    /// What it pays into a cluster, in the registry's asset.
+    pub deposit: U256,
+    /// A view of the registry that reverts until the call's turn has come. A Safe batch begins with it.
+    pub guard: Option<Vec<u8>>,
+}
+
+impl Action {
+    /// A call to the registry that pays nothing.
+    pub fn new(what: impl Into<String>, call: Call) -> Self {
+        Self { what: what.into(), call, to: None, deposit: U256::ZERO, guard: None }
+    }
+
+    /// The same, paying this into a cluster.
+    #[must_use]
+    pub fn paying(self, deposit: U256) -> Self {
+        Self { deposit, ..self }
+    }
+}
+
+/// The result of a command that makes one call.
+#[derive(Serialize)]
+struct Done {
+    action: String,
+    from: Address,
+    #[serde(flatten)]
+    outcome: Outcome,
+}
+
+enum Way<'a> {
+    Send(Box<Sender<'a>>),
+    Show,
+    /// Files are written last, so that a refused call leaves none.
+    Safe {
+        files: Vec<PathBuf>,
+        batches: Vec<Value>,
+    },
+}
+
+/// An account that makes calls in the way the command line asks for.
+pub struct Caller<'a> {
+    registry: &'a Registry,
+    /// The account.
+    pub account: Address,
+    way: Way<'a>,
+    /// Deposits of calls that were prepared but not sent: the account must cover them all.
+    promised: U256,
+    progress: Option<Progress>,
+    out: Output,
+}
+
+impl<'a> Caller<'a> {
+    /// Opens the signer, if there is one, and waits for its pending transactions: read the chain after this. `usual` is the account to
+    /// assume where neither a key nor `--from` names one.
+    ///
+    /// # Errors
+    /// The signer cannot be used, or no account is named.
+    pub async fn open(
+        registry: &'a Registry,
+        args: &SendArgs,
+        usual: Option<Address>,
+        out: Output,
+    ) -> anyhow::Result<Self> {
+        let named = args.from.or(usual);
+        let (account, way) = if let Some(wallet) = Wallet::open(args, named, out).await? {
+            let signer = wallet.address();
+            if let Some(from) = args.from.filter(|from| *from != signer) {
+                return Err(usage(format!("--from is {from}, but the signer key is that of {signer}")));
+            }
+            let sender = Box::new(Sender::new(registry, wallet, args.wait(), out));
+            sender.wait_for_pending().await?;
+            (signer, Way::Send(sender))
+        } else {
+            let account =
+                named.ok_or_else(|| usage("name the account that will make the call with --from"))?;
+            let safe = |file| Way::Safe { files: vec![file], batches: Vec::new() };
+            (account, args.safe_batch.clone().map_or(Way::Show, safe))
+        };
+        Ok(Self { registry, account, way, promised: U256::ZERO, progress: None, out })
+    }
+
+    /// Whether calls are sent, so that each is in a block before the next is built.
+    #[must_use]
+    pub const fn sends(&self) -> bool {
+        matches!(self.way, Way::Send(_))
+    }
+
+    /// For calls that act on the caller's own validators or cluster.
+    ///
+    /// # Errors
+    /// The caller is another account.
+    pub fn must_be(&self, owner: Address) -> anyhow::Result<()> {
+        let who = if self.sends() { "the signer key is that of" } else { "--from is" };
+        ensure!(self.account == owner, "the owner is {owner}, but {who} {}", self.account);
+        Ok(())
+    }
+
+    /// Warns of what cannot be undone, and asks a person at a terminal before it is sent.
+    ///
+    /// # Errors
+    /// The answer is no (exit code 2).
+    pub fn confirm(&self, warning: &str) -> anyhow::Result<()> {
+        self.out.note(format_args!("warning: {warning}"));
+        if self.sends() && self.out.is_for_a_person() && !self.out.confirm("Send it?")? {
+            return Err(usage("nothing was sent"));
+        }
+        Ok(())
+    }
+
+    /// Stops on a reason for which the registry will refuse. Calldata is shown all the same, with a warning: its user may remove the
+    /// obstacle first.
+    ///
+    /// # Errors
+    /// The reason, unless calls are only shown.
+    pub fn refuse(&self, reason: anyhow::Error) -> anyhow::Result<()> {
+        if !matches!(self.way, Way::Show) {
+            return Err(reason);
+        }
+        self.out.note(format_args!("warning: as things stand, {reason:#}"));
+        Ok(())
+    }
+
+    /// Announces several calls: they share a progress bar, or get numbered files.
+    pub fn plan(&mut self, what: &'static str, calls: usize) {
+        match &mut self.way {
+            Way::Send(sender) if calls > 1 => {
+                sender.is_quiet = stderr().is_terminal();
+                self.progress = Some(self.out.progress(what, u64::try_from(calls).unwrap_or(u64::MAX)));
+            }
+            Way::Safe { files, .. } if calls > 1 => {
+                *files = files.iter().flat_map(|file| batches::numbered(file, calls)).collect();
+            }
+            Way::Send(_) | Way::Show | Way::Safe { .. } => {}
+        }
+    }
+
+    /// Makes one call, after the token approval that it needs. Returns the registry's events too, if it was sent.
+    ///
+    /// # Errors
+    /// The account cannot pay, the contract refuses, or the transaction does not get into a block.
+    pub async fn make(&mut self, action: Action) -> anyhow::Result<(Outcome, Vec<RegistryEvent>)> {
+        let Action { what, call, to, deposit, guard } = action;
+        let (to, chain_id) = (to.unwrap_or(self.registry.address), self.registry.chain_id);
+        let approval = self.cover(deposit).await?;
+        let refused_now = match self.registry.rpc.simulate(self.account, to, &call).await {
+            Ok(()) => None,
+            Err(ChainError::Reverted(reason)) if approval.is_some() && lacks_approval(&reason) => None,
+            Err(error) => {
+                let reason =
+                    if let ChainError::Reverted(reason) = &error { Some(reason.to_string()) } else { None };
+                self.refuse(error.into())?;
+                reason
+            }
+        };
+        let outcome = match &mut self.way {
+            Way::Send(sender) => {
+                if let Some((token, approve)) = approval {
+                    sender.send(token, approve).await.context("approving the SSV tokens")?;
+                }
+                let Mined { hash, block, events } = sender.send(to, call).await?;
+                self.progress.iter_mut().for_each(Progress::advance);
+                return Ok((Outcome::Sent { transaction_hash: hash, block }, events));
+            }
+            Way::Show => {
+                let approval =
+                    approval.map(|(token, approve)| Box::new(ShownCall::new(chain_id, token, &approve)));
+                Outcome::Shown(ShownCall { refused_now, approval, ..ShownCall::new(chain_id, to, &call) })
+            }
+            Way::Safe { files, batches } => {
+                let safe_batch = files.get(batches.len()).context("more calls than were planned")?.clone();
+                if safe_batch.exists() {
+                    return Err(usage(format!(
+                        "{} is there already: give another --safe-batch",
+                        safe_batch.display()
+                    )));
+                }
+                let guard =
+                    guard.map(|calldata| (self.registry.address, Call { calldata, value: U256::ZERO }));
+                let calls: Vec<_> = guard.into_iter().chain(approval).chain([(to, call)]).collect();
+                batches.push(safe::batch(chain_id, self.account, &what, &calls, time::now_millis()));
+                Outcome::Written { safe_batch }
+            }
+        };
+        self.promised = self.promised.saturating_add(deposit);
+        Ok((outcome, Vec::new()))
+    }
+
+    /// Checks that the account holds a deposit. Returns the token and the approval, if the registry may not draw it yet.
+    async fn cover(&self, deposit: U256) -> anyhow::Result<Option<(Address, Call)>> {
+        if deposit.is_zero() {
+            return Ok(None);
+        }
+        let (asset, needed) = (self.registry.asset(), self.promised.saturating_add(deposit));
+        let (held, approval) = match asset {
+            Asset::Eth => (self.registry.rpc.balance(self.account).await?, None),
+            Asset::Ssv => {
+                let tokens = self.registry.tokens_of(self.account).await?;
+                let approval = (tokens.address, token::approve(self.registry.address, deposit));
+                (tokens.balance, (tokens.allowance < needed).then_some(approval))
+            }
+        };
+        if held < needed {
+            let (held, needed) = (asset.money(held), asset.money(needed));
+            self.refuse(anyhow::anyhow!(
+                "{} holds {held} and is to pay {needed}: fund it first",
+                self.account
+            ))?;
+        }
+        Ok(approval)
+    }
+
+    /// Writes the files for a Safe, if that is the way.
+    ///
+    /// # Errors
+    /// The file system refuses.
+    pub fn finish(self) -> anyhow::Result<()> {
+        let Way::Safe { files, batches } = &self.way else { return Ok(()) };
+        files
+            .iter()
+            .zip(batches)
+            .try_for_each(|(file, batch)| write_new_secret(file, format!("{batch:#}\n").as_bytes()))
+    }
+
+    /// Makes a command's only call and prints the result.
+    ///
+    /// # Errors
+    /// As [`Self::make`] and [`Self::finish`].
+    pub async fn conclude(mut self, action: Action) -> anyhow::Result<()> {
+        let (what, from, out) = (action.what.clone(), self.account, self.out);
+        let (outcome, _) = self.make(action).await?;
+        self.finish()?;
+        let done = Done { action: what, from, outcome };
+        out.result(&done, format_args!("{}: {}", done.action, done.outcome))
+    }
+}

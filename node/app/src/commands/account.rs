@@ -1,0 +1,65 @@
+//! `capstan account`: calls that concern an owner's account as a whole.
+
+use alloy_primitives::Address;
+use clap::Subcommand;
+use contracts_abi::call::validator;
+use contracts_abi::token;
+
+use super::staking_help as help;
+use crate::address;
+use crate::chain::args::CallArgs;
+use crate::chain::{Action, Amount, Asset, Caller};
+use crate::exit::usage;
+use crate::output::Output;
+
+/// `capstan account ...`
+#[derive(Debug, Subcommand)]
+pub enum AccountCommand {
+    /// Set where the block rewards of all of the account's validators go
+    #[command(after_long_help = help::FEE_RECIPIENT)]
+    FeeRecipient {
+        /// The account that receives them
+        #[arg(long, value_name = "ADDRESS", value_parser = address::parse)]
+        recipient: Address,
+        /// Where and how to call.
+        #[command(flatten)]
+        call: CallArgs,
+    },
+    /// Let the registry draw SSV tokens from the account
+    #[command(after_long_help = help::APPROVE)]
+    Approve {
+        /// The most that it may draw, such as 300ssv; 0 revokes the approval
+        #[arg(long, value_name = "AMOUNT")]
+        amount: Amount,
+        /// Where and how to call.
+        #[command(flatten)]
+        call: CallArgs,
+    },
+}
+
+/// Runs the command.
+///
+/// # Errors
+/// Wrong network, contract or signer; the transaction does not get into a block.
+pub async fn run(command: &AccountCommand, out: Output) -> anyhow::Result<()> {
+    let (AccountCommand::FeeRecipient { call, .. } | AccountCommand::Approve { call, .. }) = command;
+    let registry = call.chain.open().await?;
+    let action = match command {
+        AccountCommand::FeeRecipient { recipient, .. } if recipient.is_zero() => {
+            return Err(usage("rewards that go to the zero address are lost: give another --recipient"));
+        }
+        AccountCommand::FeeRecipient { recipient, .. } => Action::new(
+            format!("set the fee recipient to {recipient}"),
+            validator::set_fee_recipient(*recipient),
+        ),
+        AccountCommand::Approve { amount, .. } => {
+            let amount = amount.of(Asset::Ssv)?;
+            let action = Action::new(
+                format!("approve {amount} for the registry"),
+                token::approve(registry.address, amount.units),
+            );
+            Action { to: Some(registry.token().await?), ..action }
+        }
+    };
+    Caller::open(&registry, &call.send, None, out).await?.conclude(action).await
+}

@@ -1,0 +1,109 @@
+//! `capstan cluster check`: whether an owner can use some operators, and what it costs.
+
+use std::fmt;
+
+use alloy_primitives::Address;
+use clap::Args;
+use serde::Serialize;
+use types::OperatorId;
+
+use crate::address;
+use crate::chain::args::{ChainArgs, committee, listed};
+use crate::chain::history::History;
+use crate::chain::nodes::{Answer, ListenerArgs};
+use crate::chain::{Money, Proof, Quote};
+use crate::commands::operators::OperatorList;
+use crate::exit::{Exit, told};
+use crate::output::Output;
+
+#[derive(Debug, Args)]
+pub struct CheckArgs {
+    /// Ids of 4, 7, 10 or 13 operators
+    #[arg(long, value_name = "ID,ID,..", value_delimiter = ',', required = true)]
+    operators: Vec<OperatorId>,
+    /// The account that will register the validators
+    #[arg(long, value_name = "ADDRESS", value_parser = address::parse)]
+    owner: Address,
+    /// How many validators it will add
+    #[arg(long, value_name = "N", default_value_t = 1)]
+    validators: u32,
+    /// The runway to quote a deposit for
+    #[arg(long, value_name = "N", default_value_t = 365)]
+    days: u32,
+    #[command(flatten)]
+    chain: ChainArgs,
+    #[command(flatten)]
+    listener: ListenerArgs,
+}
+
+#[derive(Serialize)]
+struct Checked {
+    usable: bool,
+    obstacles: Vec<String>,
+    silent: Vec<OperatorId>,
+    /// Those that the cluster has, and the new ones.
+    validators: u32,
+    network_fee_per_year: Money,
+    cost_per_year: Money,
+    balance: Money,
+    collateral: Money,
+    smallest_deposit: Money,
+    days: u32,
+    deposit_for_days: Money,
+    #[serde(flatten)]
+    list: OperatorList,
+}
+
+impl fmt::Display for Checked {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        writeln!(f, "{}", self.list)?;
+        writeln!(f, "usable            {}", if self.usable { "yes" } else { "NO" })?;
+        self.obstacles.iter().try_for_each(|why| writeln!(f, "                  {why}"))?;
+        if !self.silent.is_empty() {
+            writeln!(f, "silent            operators {}", listed(&self.silent))?;
+        }
+        writeln!(f, "network fee       {} a year for each validator", self.network_fee_per_year)?;
+        writeln!(f, "total cost        {} a year for {} validators", self.cost_per_year, self.validators)?;
+        writeln!(f, "balance           {}", self.balance)?;
+        writeln!(f, "smallest deposit  {} (covers the collateral, but no runway)", self.smallest_deposit)?;
+        write!(f, "deposit           {} for {} days", self.deposit_for_days, self.days)
+    }
+}
+
+pub async fn run(args: &CheckArgs, out: Output) -> anyhow::Result<()> {
+    let ids = committee(&args.operators)?;
+    let registry = args.chain.open().await?;
+    let terms = registry.terms_of(&ids).await?;
+    let history = History::read(&registry, args.owner, &ids, Proof::None, out).await?;
+    let cluster = history.cluster(&ids);
+    let Quote { funds, obstacle } = registry.quote(args.owner, &cluster, args.validators).await?;
+    let mut obstacles =
+        registry.objections(args.owner, &ids.iter().map(|id| (*id, args.validators)).collect()).await?;
+    obstacles.extend(obstacle.map(str::to_owned));
+    let bad_keys =
+        terms.iter().filter(|one| !one.is_removed).filter_map(|one| history.operators(&[one.id]).err());
+    obstacles.extend(bad_keys.map(|error| error.to_string()));
+    let list = OperatorList::of(&registry, &args.listener, &terms).await?;
+    let money = |units| funds.asset.money(units);
+    let checked = Checked {
+        usable: obstacles.is_empty(),
+        obstacles,
+        silent: list
+            .operators
+            .iter()
+            .filter(|one| one.activity.heard == Answer::No)
+            .map(|one| one.id)
+            .collect(),
+        validators: cluster.cluster.validator_count.saturating_add(args.validators),
+        network_fee_per_year: registry.per_year(registry.network_fee().await?),
+        cost_per_year: registry.per_year(money(funds.burn_rate)),
+        balance: money(funds.balance),
+        collateral: money(funds.collateral),
+        smallest_deposit: money(funds.deposit_for(0)),
+        days: args.days,
+        deposit_for_days: money(funds.deposit_for(registry.blocks_in(args.days))),
+        list,
+    };
+    out.result(&checked, &checked)?;
+    if checked.usable { Ok(()) } else { Err(told(Exit::Failed, "this owner cannot use these operators")) }
+}

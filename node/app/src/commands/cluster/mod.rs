@@ -1,0 +1,36 @@
+//! `capstan cluster`: an owner's validators with one set of operators, and the balance that pays them.
+
+mod calls;
+mod check;
+mod list;
+
+use clap::Subcommand;
+
+use super::staking_help as help;
+use crate::output::Output;
+
+/// `capstan cluster ...`
+#[derive(Debug, Subcommand)]
+pub enum ClusterCommand {
+    /// Whether an owner can use these operators, and what it costs
+    #[command(after_long_help = help::CLUSTER_CHECK)]
+    Check(Box<check::CheckArgs>),
+    /// The clusters of some owners, with balance and runway
+    #[command(after_long_help = help::CLUSTER_LIST)]
+    List(list::ListArgs),
+    /// The commands that call the contract.
+    #[command(flatten)]
+    Call(Box<calls::CallCommand>),
+}
+
+/// Runs the command.
+///
+/// # Errors
+/// Wrong network, contract or signer; the contract refuses; the transaction does not get into a block.
+pub async fn run(command: &ClusterCommand, out: Output) -> anyhow::Result<()> {
+    match command {
+        ClusterCommand::Check(args) => check::run(args, out).await,
+        ClusterCommand::List(args) => list::run(args, out).await,
+        ClusterCommand::Call(command) => calls::run(command, out).await,
+    }
+}

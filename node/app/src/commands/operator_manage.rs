@@ -1,0 +1,264 @@
+//! What the owner of a registered operator calls: fee, earnings, privacy, whitelists, removal.
+
+use alloy_primitives::Address;
+use anyhow::ensure;
+use clap::{Args, Subcommand};
+use contracts_abi::call::operator;
+use contracts_abi::view::accounting::Books;
+use types::OperatorId;
+
+use super::staking_help as help;
+use crate::address;
+use crate::chain::args::{CallArgs, listed};
+use crate::chain::{Action, Amount, Asset, Caller, Registry};
+use crate::exit::usage;
+use crate::output::Output;
+
+/// The calls of `capstan operator ...`
+#[derive(Debug, Subcommand)]
+pub enum ManageCommand {
+    /// Change the operator's fee
+    #[command(subcommand)]
+    Fee(FeeCommand),
+    /// Withdraw the operator's earnings
+    #[command(after_long_help = help::OPERATOR_WITHDRAW)]
+    Withdraw(WithdrawArgs),
+    /// Take new validators of whitelisted accounts only
+    #[command(after_long_help = help::OPERATOR_PRIVACY)]
+    Private(Several),
+    /// Take validators of any account
+    #[command(after_long_help = help::OPERATOR_PRIVACY)]
+    Public(Several),
+    /// Choose the accounts that private operators admit
+    #[command(subcommand)]
+    Whitelist(WhitelistCommand),
+    /// Remove the operator from the registry for good
+    #[command(after_long_help = help::OPERATOR_REMOVE)]
+    Remove(One),
+}
+
+/// `capstan operator fee ...`
+#[derive(Debug, Subcommand)]
+pub enum FeeCommand {
+    /// Announce a new fee, to be executed after the waiting period
+    #[command(after_long_help = help::OPERATOR_FEE)]
+    Declare(FeeArgs),
+    /// Put the declared fee into effect
+    #[command(after_long_help = help::OPERATOR_FEE)]
+    Execute(One),
+    /// Drop the declared fee
+    #[command(after_long_help = help::OPERATOR_FEE)]
+    Cancel(One),
+    /// Lower the fee at once
+    #[command(after_long_help = help::OPERATOR_FEE)]
+    Reduce(FeeArgs),
+}
+
+/// `capstan operator whitelist ...`
+#[derive(Debug, Subcommand)]
+pub enum WhitelistCommand {
+    /// Admit accounts
+    #[command(after_long_help = help::OPERATOR_WHITELIST)]
+    Add(AccountsArgs),
+    /// Stop admitting accounts
+    #[command(after_long_help = help::OPERATOR_WHITELIST)]
+    Remove(AccountsArgs),
+    /// Let a contract admit further accounts
+    #[command(after_long_help = help::OPERATOR_WHITELIST)]
+    SetContract(ContractArgs),
+    /// Stop asking the whitelisting contract
+    #[command(after_long_help = help::OPERATOR_WHITELIST)]
+    RemoveContract(Several),
+}
+
+/// A call for one operator.
+#[derive(Debug, Args)]
+pub struct One {
+    /// The operator's id
+    #[arg(long, value_name = "ID")]
+    id: OperatorId,
+    #[command(flatten)]
+    call: CallArgs,
+}
+
+/// A call for operators of one owner.
+#[derive(Debug, Args)]
+pub struct Several {
+    /// Ids of operators of one owner
+    #[arg(long, value_name = "ID,ID,..", value_delimiter = ',', required = true)]
+    id: Vec<OperatorId>,
+    #[command(flatten)]
+    call: CallArgs,
+}
+
+/// A new fee.
+#[derive(Debug, Args)]
+pub struct FeeArgs {
+    /// Fee per block and validator, in base units or such as 1.9gwei
+    #[arg(long, value_name = "AMOUNT")]
+    fee: Amount,
+    #[command(flatten)]
+    of: One,
+}
+
+/// Earnings to withdraw.
+#[derive(Debug, Args)]
+pub struct WithdrawArgs {
+    /// How much, such as 0.5eth or 20ssv; everything if left out
+    #[arg(long, value_name = "AMOUNT")]
+    amount: Option<Amount>,
+    /// Only the earnings in this asset
+    #[arg(long, ignore_case = true)]
+    asset: Option<Asset>,
+    #[command(flatten)]
+    of: One,
+}
+
+/// Accounts on a whitelist.
+#[derive(Debug, Args)]
+pub struct AccountsArgs {
+    /// The accounts
+    #[arg(long, value_name = "ADDRESS,..", value_delimiter = ',', required = true, value_parser = address::parse)]
+    accounts: Vec<Address>,
+    #[command(flatten)]
+    of: Several,
+}
+
+/// A whitelisting contract.
+#[derive(Debug, Args)]
+pub struct ContractArgs {
+    /// A contract that implements ISSVWhitelistingContract
+    #[arg(long, value_name = "ADDRESS", value_parser = address::parse)]
+    contract: Address,
+    #[command(flatten)]
+    of: Several,
+}
+
+impl ManageCommand {
+    /// The operators, and where and how to call.
+    fn target(&self) -> (&[OperatorId], &CallArgs) {
+        match self {
+            Self::Fee(
+                FeeCommand::Declare(FeeArgs { of, .. })
+                | FeeCommand::Reduce(FeeArgs { of, .. })
+                | FeeCommand::Execute(of)
+                | FeeCommand::Cancel(of),
+            )
+            | Self::Withdraw(WithdrawArgs { of, .. })
+            | Self::Remove(of) => (std::slice::from_ref(&of.id), &of.call),
+            Self::Private(of)
+            | Self::Public(of)
+            | Self::Whitelist(
+                WhitelistCommand::Add(AccountsArgs { of, .. })
+                | WhitelistCommand::Remove(AccountsArgs { of, .. })
+                | WhitelistCommand::SetContract(ContractArgs { of, .. })
+                | WhitelistCommand::RemoveContract(of),
+            ) => (&of.id, &of.call),
+        }
+    }
+}
+
+/// Runs the command.
+///
+/// # Errors
+/// Wrong network, contract or signer; the contract refuses; the transaction does not get into a block.
+pub async fn run(command: &ManageCommand, out: Output) -> anyhow::Result<()> {
+    let (named, call) = command.target();
+    let mut ids: Vec<_> = named.iter().map(|id| id.get()).collect();
+    ids.sort_unstable();
+    ids.dedup();
+    let registry = call.chain.open().await?;
+    let first =
+        registry.operator_terms(*named.first().ok_or_else(|| usage("name the operator with --id"))?).await?;
+    let caller = Caller::open(&registry, &call.send, Some(first.owner), out).await?;
+    let whose = format!("operator {}", listed(&ids));
+    let mut action = match command {
+        ManageCommand::Fee(command) => fee(command, &registry, &caller)?,
+        ManageCommand::Withdraw(args) => withdraw(args, &registry).await?,
+        ManageCommand::Private(_) => Action::new("make private", operator::set_privacy(ids, true)),
+        ManageCommand::Public(_) => Action::new("make public", operator::set_privacy(ids, false)),
+        ManageCommand::Whitelist(command) => whitelist(command, ids),
+        ManageCommand::Remove(of) => {
+            let validators = first.validators.saturating_add(first.legacy_validators);
+            caller.confirm(&format!(
+                "{validators} validators lose this operator, and its key can never be registered again"
+            ))?;
+            Action::new("remove", operator::remove(of.id.get()))
+        }
+    };
+    action.what = format!("{whose}: {}", action.what);
+    caller.conclude(action).await
+}
+
+fn fee(command: &FeeCommand, registry: &Registry, caller: &Caller<'_>) -> anyhow::Result<Action> {
+    let change = |args: &FeeArgs, verb: &str, encode: fn(_, _) -> _| {
+        let fee = args.fee.of(registry.asset())?;
+        if fee.units.is_zero() {
+            caller.confirm("a fee of 0 can never be raised again")?;
+        }
+        Ok(Action::new(
+            format!("{verb} {} a year", registry.per_year(fee)),
+            encode(args.of.id.get(), fee.units),
+        ))
+    };
+    match command {
+        FeeCommand::Declare(args) => change(args, "declare a fee of", operator::declare_fee),
+        FeeCommand::Reduce(args) => change(args, "reduce the fee to", operator::reduce_fee),
+        FeeCommand::Execute(of) => {
+            Ok(Action::new("execute the declared fee", operator::execute_fee(of.id.get())))
+        }
+        FeeCommand::Cancel(of) => {
+            Ok(Action::new("cancel the declared fee", operator::cancel_fee(of.id.get())))
+        }
+    }
+}
+
+async fn withdraw(args: &WithdrawArgs, registry: &Registry) -> anyhow::Result<Action> {
+    let (id, named) = (args.of.id, args.asset.or(args.amount.and_then(|amount| amount.asset)));
+    let asset = named.unwrap_or(registry.asset());
+    if !registry.assets().contains(&asset) {
+        return Err(usage("this registry (v1) pays operators in SSV only"));
+    }
+    if named.is_none() && args.amount.is_none() && asset == Asset::Eth {
+        // This call succeeds even if there is nothing to pay out.
+        let (ether, tokens) =
+            (registry.earnings(id, Asset::Eth).await?, registry.earnings(id, Asset::Ssv).await?);
+        ensure!(
+            !ether.units.is_zero() || !tokens.units.is_zero(),
+            "operator {id} has no earnings to withdraw"
+        );
+        return Ok(Action::new("withdraw all earnings", operator::withdraw_both_earnings(id.get())));
+    }
+    let amount = args.amount.map(|amount| amount.of(asset)).transpose()?;
+    let what = match amount {
+        Some(amount) if amount.units.is_zero() => {
+            return Err(usage("the registry takes 0 for everything: leave --amount out if that is meant"));
+        }
+        Some(amount) => format!("withdraw {amount}"),
+        None => format!("withdraw all earnings in {}", asset.name()),
+    };
+    let encode = match registry.books(asset) {
+        Books::Current => operator::withdraw_earnings,
+        Books::Legacy => operator::withdraw_legacy_earnings,
+    };
+    Ok(Action::new(what, encode(id.get(), amount.map(|amount| amount.units))))
+}
+
+fn whitelist(command: &WhitelistCommand, ids: Vec<u64>) -> Action {
+    match command {
+        WhitelistCommand::Add(AccountsArgs { accounts, .. }) => {
+            Action::new(format!("admit {}", listed(accounts)), operator::set_whitelists(ids, accounts))
+        }
+        WhitelistCommand::Remove(AccountsArgs { accounts, .. }) => Action::new(
+            format!("stop admitting {}", listed(accounts)),
+            operator::remove_whitelists(ids, accounts),
+        ),
+        WhitelistCommand::SetContract(ContractArgs { contract, .. }) => Action::new(
+            format!("set the whitelisting contract {contract}"),
+            operator::set_whitelisting_contract(ids, Some(*contract)),
+        ),
+        WhitelistCommand::RemoveContract(_) => {
+            Action::new("remove the whitelisting contract", operator::set_whitelisting_contract(ids, None))
+        }
+    }
+}

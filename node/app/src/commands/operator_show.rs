@@ -1,0 +1,107 @@
+//! `capstan operator show`: everything that the registry keeps of one operator.
+
+use std::collections::BTreeMap;
+use std::fmt;
+
+use alloy_primitives::Address;
+use clap::Args;
+use serde::Serialize;
+use types::OperatorId;
+
+use crate::chain::args::ChainArgs;
+use crate::chain::keyshares::time::iso8601;
+use crate::chain::{Asset, Money};
+use crate::output::Output;
+
+/// `capstan operator show`
+#[derive(Debug, Args)]
+pub struct OperatorShowArgs {
+    /// The operator's id
+    #[arg(long, value_name = "ID")]
+    id: OperatorId,
+    #[command(flatten)]
+    chain: ChainArgs,
+}
+
+#[derive(Serialize)]
+struct Shown {
+    id: OperatorId,
+    owner: Address,
+    is_removed: bool,
+    asset: Asset,
+    fee: Money,
+    fee_per_year: Money,
+    declared_fee: Option<Declared>,
+    earnings: BTreeMap<&'static str, Money>,
+    validators: u32,
+    legacy_validators: u32,
+    is_private: bool,
+    whitelist: Vec<Address>,
+    whitelisting_contract: Option<Address>,
+}
+
+#[derive(Serialize)]
+struct Declared {
+    fee: Money,
+    execute_from: String,
+    execute_until: String,
+}
+
+impl fmt::Display for Shown {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        writeln!(f, "operator    {}{}", self.id, if self.is_removed { ", removed" } else { "" })?;
+        writeln!(f, "owner       {}", self.owner)?;
+        writeln!(f, "fee         {} a block, {} a year", self.fee, self.fee_per_year)?;
+        if let Some(Declared { fee, execute_from, execute_until }) = &self.declared_fee {
+            writeln!(
+                f,
+                "declared    {fee} a block, to be executed between {execute_from} and {execute_until}"
+            )?;
+        }
+        self.earnings.values().try_for_each(|earned| writeln!(f, "earnings    {earned}"))?;
+        writeln!(f, "validators  {}", self.validators)?;
+        if self.legacy_validators > 0 {
+            writeln!(f, "            and {} that still pay in SSV", self.legacy_validators)?;
+        }
+        writeln!(f, "access      {}", if self.is_private { "private" } else { "public" })?;
+        self.whitelist.iter().try_for_each(|account| writeln!(f, "whitelist   {account}"))?;
+        self.whitelisting_contract
+            .iter()
+            .try_for_each(|contract| writeln!(f, "whitelist   by contract {contract}"))
+    }
+}
+
+/// Runs the command.
+///
+/// # Errors
+/// Wrong network or contract; an id that was never given out.
+pub async fn run(args: &OperatorShowArgs, out: Output) -> anyhow::Result<()> {
+    let (registry, id) = (args.chain.open().await?, args.id);
+    let terms = registry.operator_terms(id).await?;
+    let fee = terms.asset.money(terms.fee);
+    let mut earnings = BTreeMap::new();
+    for asset in registry.assets() {
+        earnings.insert(asset.name(), registry.earnings(id, *asset).await?);
+    }
+    let date = |seconds: u64| iso8601(seconds.min(u32::MAX.into()) * 1000);
+    let shown = Shown {
+        id,
+        owner: terms.owner,
+        is_removed: terms.is_removed,
+        asset: terms.asset,
+        fee,
+        fee_per_year: registry.per_year(fee),
+        declared_fee: registry.declared_fee(id).await?.map(|declared| Declared {
+            fee: terms.asset.money(declared.fee),
+            execute_from: date(declared.from),
+            execute_until: date(declared.until),
+        }),
+        earnings,
+        validators: terms.validators,
+        legacy_validators: terms.legacy_validators,
+        is_private: terms.is_private,
+        whitelist: registry.whitelist(id, out).await?,
+        whitelisting_contract: terms.whitelisting_contract,
+    };
+    out.result(&shown, &shown)
+}

@@ -1,0 +1,193 @@
+//! `capstan operators`: the operators of a network, to choose from.
+
+use std::cmp::Reverse;
+use std::collections::BTreeSet;
+use std::fmt;
+
+use alloy_primitives::Address;
+use clap::{Args, ValueEnum};
+use serde::Serialize;
+use types::OperatorId;
+
+use crate::address;
+use crate::chain::args::ChainArgs;
+use crate::chain::nodes::{Activity, Answer, ListenerArgs};
+use crate::chain::{Amount, Asset, Money, OperatorTerms, Registry};
+use crate::output::Output;
+
+/// `capstan operators`
+#[derive(Debug, Args)]
+pub struct OperatorsArgs {
+    #[command(flatten)]
+    chain: ChainArgs,
+    #[command(flatten)]
+    listener: ListenerArgs,
+    /// The order of the list
+    #[arg(long, value_enum, default_value_t = Order::Id)]
+    sort: Order,
+    /// Only these, also if they were removed
+    #[arg(long, value_name = "ID,ID,..", value_delimiter = ',', help_heading = "Filters")]
+    ids: Vec<OperatorId>,
+    /// Only operators that this account registered
+    #[arg(long, value_name = "ADDRESS", value_parser = address::parse, help_heading = "Filters")]
+    owned_by: Option<Address>,
+    /// Only public operators
+    #[arg(long, help_heading = "Filters")]
+    public: bool,
+    /// Only public operators and private ones that admit this account
+    #[arg(long, value_name = "ADDRESS", value_parser = address::parse, help_heading = "Filters")]
+    usable_by: Option<Address>,
+    /// Only those that charge at most this for a validator and year, such as 0.005eth
+    #[arg(long, value_name = "AMOUNT", help_heading = "Filters")]
+    max_yearly_fee: Option<Amount>,
+    /// Only those with room for so many more validators
+    #[arg(long, value_name = "N", help_heading = "Filters")]
+    room: Option<u32>,
+    /// Only those that were heard within the last epoch
+    #[arg(long, requires = "api_url", help_heading = "Filters")]
+    heard: bool,
+    /// Only those that took part in at least this share of their recent duties
+    #[arg(long, value_name = "PERCENT", requires = "api_url", help_heading = "Filters", value_parser = clap::value_parser!(u64).range(..=100))]
+    min_participation: Option<u64>,
+}
+
+#[derive(Debug, Clone, Copy, ValueEnum)]
+enum Order {
+    Id,
+    Fee,
+    Validators,
+    Participation,
+}
+
+/// Operators with their terms and what was heard of them.
+#[derive(Debug, Serialize)]
+pub struct OperatorList {
+    asset: Asset,
+    validator_limit: u32,
+    /// In the order of the list.
+    pub operators: Vec<ListedOperator>,
+}
+
+/// One line of the list.
+#[derive(Debug, Serialize)]
+pub struct ListedOperator {
+    /// Its id.
+    pub id: OperatorId,
+    owner: Address,
+    fee: Money,
+    fee_per_year: Money,
+    is_private: bool,
+    whitelisting_contract: Option<Address>,
+    validators: u32,
+    legacy_validators: u32,
+    is_removed: bool,
+    /// What a node has heard of it.
+    #[serde(flatten)]
+    pub activity: Activity,
+}
+
+impl OperatorList {
+    /// Adds to the operators' terms what the listener has heard.
+    pub(super) async fn of(
+        registry: &Registry,
+        listener: &ListenerArgs,
+        terms: &[OperatorTerms],
+    ) -> anyhow::Result<Self> {
+        let ids: Vec<_> = terms.iter().map(|terms| terms.id).collect();
+        let line = |(terms, activity): (&OperatorTerms, _)| ListedOperator {
+            id: terms.id,
+            owner: terms.owner,
+            fee: terms.asset.money(terms.fee),
+            fee_per_year: registry.per_year(terms.asset.money(terms.fee)),
+            is_private: terms.is_private,
+            whitelisting_contract: terms.whitelisting_contract,
+            validators: terms.validators,
+            legacy_validators: terms.legacy_validators,
+            is_removed: terms.is_removed,
+            activity,
+        };
+        let operators = terms.iter().zip(listener.activity(registry, &ids).await).map(line).collect();
+        Ok(Self { asset: registry.asset(), validator_limit: registry.validator_limit().await?, operators })
+    }
+
+    /// Why it is unknown whether some were heard, each reason once.
+    fn unknown_because(&self) -> BTreeSet<&str> {
+        let unknown = self.operators.iter().filter(|one| one.activity.heard == Answer::Unknown);
+        unknown.map(|one| one.activity.heard_because.as_str()).collect()
+    }
+}
+
+impl fmt::Display for OperatorList {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        if self.operators.is_empty() {
+            return writeln!(f, "no operator matches");
+        }
+        writeln!(
+            f,
+            "{:>6}  {:<20}  {:<8}  {:>13}  took part  last heard",
+            "id", "fee a year", "access", "validators"
+        )?;
+        for one in &self.operators {
+            let access = match (one.is_removed, one.is_private) {
+                (true, _) => "removed",
+                (false, true) => "private",
+                (false, false) => "public",
+            };
+            let load = format!("{} of {}", one.validators, self.validator_limit);
+            let Activity { heard, heard_because, participation_percent, .. } = &one.activity;
+            let part =
+                participation_percent.map_or_else(|| "unknown".to_owned(), |percent| format!("{percent}%"));
+            let heard = if *heard == Answer::Unknown { "unknown" } else { heard_because };
+            writeln!(
+                f,
+                "{:>6}  {:<20}  {access:<8}  {load:>13}  {part:>9}  {heard}",
+                one.id.get(),
+                one.fee_per_year
+            )?;
+        }
+        self.unknown_because().iter().try_for_each(|why| writeln!(f, "unknown: {why}"))
+    }
+}
+
+/// Runs the command.
+///
+/// # Errors
+/// Wrong network or contract; an id that was never given out.
+pub async fn run(args: &OperatorsArgs, out: Output) -> anyhow::Result<()> {
+    let registry = args.chain.open().await?;
+    let mut list = OperatorList::of(&registry, &args.listener, &matching(args, &registry).await?).await?;
+    if args.heard || args.min_participation.is_some() {
+        list.unknown_because()
+            .iter()
+            .for_each(|why| out.note(format_args!("warning: operators are left out as unknown: {why}")));
+    }
+    list.operators.retain(|ListedOperator { activity, .. }| {
+        (!args.heard || activity.heard == Answer::Yes)
+            && activity.participation_percent >= args.min_participation
+    });
+    match args.sort {
+        Order::Id => list.operators.sort_by_key(|one| one.id),
+        Order::Fee => list.operators.sort_by_key(|one| one.fee.units),
+        Order::Validators => list.operators.sort_by_key(|one| Reverse(one.validators)),
+        Order::Participation => list.operators.sort_by_key(|one| Reverse(one.activity.participation_percent)),
+    }
+    out.result(&list, &list)
+}
+
+/// The operators that pass the filters which the chain can answer.
+async fn matching(args: &OperatorsArgs, registry: &Registry) -> anyhow::Result<Vec<OperatorTerms>> {
+    let max_fee = args.max_yearly_fee.map(|fee| fee.of(registry.asset())).transpose()?;
+    let limit = registry.validator_limit().await?;
+    let mut all =
+        if args.ids.is_empty() { registry.operators().await? } else { registry.terms_of(&args.ids).await? };
+    all.retain(|one| {
+        args.owned_by.is_none_or(|owner| owner == one.owner)
+            && !(args.public && one.is_private)
+            && max_fee.is_none_or(|max| registry.per_year(one.asset.money(one.fee)).units <= max.units)
+            && args.room.is_none_or(|room| room <= limit.saturating_sub(one.validators))
+    });
+    match args.usable_by {
+        Some(account) => Ok(registry.admitting(all, account).await?),
+        None => Ok(all),
+    }
+}

@@ -1,0 +1,150 @@
+//! The long help of the commands for stakers and operators' owners, at most 98 columns wide.
+
+pub(crate) const OPERATORS: &str = "\
+Fees, privacy and load come from the contract. Who was heard comes from the node or observer at
+--api-url, for the committees that it follows. `capstan operator show` lists a whitelist.
+
+Example:
+  capstan operators --network mainnet --execution-url http://127.0.0.1:8545 \\
+      --usable-by 0x0123456789abcdef0123456789abcdef01234567 --room 500 --sort fee";
+
+pub(crate) const OPERATOR_SHOW: &str = "\
+Example:
+  capstan operator show --network mainnet --execution-url http://127.0.0.1:8545 \\
+      --id 7";
+
+pub(crate) const OPERATOR_FEE: &str = "\
+A higher fee is declared, and executed within a window that opens after a waiting period; `capstan
+operator show` tells the window. The registry limits each increase. A lower fee needs no waiting.
+
+Examples:
+  capstan operator fee declare --network mainnet --execution-url http://127.0.0.1:8545 \\
+      --id 7 --fee 1.9gwei --signer-key-file owner.key
+  capstan operator fee execute --network mainnet --execution-url http://127.0.0.1:8545 \\
+      --id 7 --signer-key-file owner.key";
+
+pub(crate) const OPERATOR_WITHDRAW: &str = "\
+The earnings go to the operator's owner. Without --amount and --asset, registry v2 pays out both
+ETH and SSV.
+
+Example:
+  capstan operator withdraw --network mainnet --execution-url http://127.0.0.1:8545 \\
+      --id 7 --signer-key-file owner.key";
+
+pub(crate) const OPERATOR_PRIVACY: &str = "\
+Validators that are registered already stay.
+
+Example:
+  capstan operator private --network mainnet --execution-url http://127.0.0.1:8545 \\
+      --id 7,8 --signer-key-file owner.key";
+
+pub(crate) const OPERATOR_WHITELIST: &str = "\
+A whitelist counts only while the operator is private, and only for new registrations.
+
+Example:
+  capstan operator whitelist add --network mainnet --execution-url http://127.0.0.1:8545 \\
+      --id 7,8 --accounts 0x0123456789abcdef0123456789abcdef01234567 --signer-key-file owner.key";
+
+pub(crate) const OPERATOR_REMOVE: &str = "\
+Its earnings are paid out. Its clusters go on with one operator less. Its id and key cannot be
+used again.
+
+Example:
+  capstan operator remove --network mainnet --execution-url http://127.0.0.1:8545 \\
+      --id 7 --signer-key-file owner.key";
+
+pub(crate) const CLUSTER_CHECK: &str = "\
+Costs are for the whole cluster at today's fees, with 32 ETH for each new validator. The exit code
+is 1 if the owner cannot register with these operators; silent operators do not change it.
+
+Example:
+  capstan cluster check --network mainnet --execution-url http://127.0.0.1:8545 \\
+      --operators 1,2,3,4 --owner 0x0123456789abcdef0123456789abcdef01234567 --validators 80";
+
+pub(crate) const CLUSTER_LIST: &str = "\
+The runway is the time until anyone may liquidate the cluster, at today's fees.
+
+Example:
+  capstan cluster list --network mainnet --execution-url http://127.0.0.1:8545 \\
+      --owner 0x0123456789abcdef0123456789abcdef01234567";
+
+pub(crate) const CLUSTER_DEPOSIT: &str = "\
+With --days nothing is sent if the runway is long enough already.
+
+Example:
+  capstan cluster deposit --network mainnet --execution-url http://127.0.0.1:8545 \\
+      --operators 1,2,3,4 --days 365 --signer-key-file owner.key";
+
+pub(crate) const CLUSTER_WITHDRAW: &str = "\
+A cluster with validators must keep its collateral.
+
+Example:
+  capstan cluster withdraw --network mainnet --execution-url http://127.0.0.1:8545 \\
+      --operators 1,2,3,4 --keep-days 90 --signer-key-file owner.key";
+
+pub(crate) const CLUSTER_LIQUIDATE: &str = "\
+The owner may do this at any time, anyone else when the balance is below the collateral. The
+operators stop signing, and the balance goes to the caller.
+
+Example:
+  capstan cluster liquidate --network mainnet --execution-url http://127.0.0.1:8545 \\
+      --operators 1,2,3,4 --signer-key-file owner.key";
+
+pub(crate) const CLUSTER_REACTIVATE: &str = "\
+The operators sign again: make sure that no other client runs these validators.
+
+Example:
+  capstan cluster reactivate --network mainnet --execution-url http://127.0.0.1:8545 \\
+      --operators 1,2,3,4 --days 365 --signer-key-file owner.key";
+
+pub(crate) const CLUSTER_MIGRATE: &str = "\
+Registry v2 only. The SSV balance is refunded, and a liquidated cluster is reactivated. There is
+no way back.
+
+Example:
+  capstan cluster migrate --network mainnet --execution-url http://127.0.0.1:8545 \\
+      --operators 1,2,3,4 --days 365 --signer-key-file owner.key";
+
+pub(crate) const CLUSTER_UPDATE_BALANCE: &str = "\
+Registry v2 only. Anyone may call it with a proof against a root that the oracles have committed.
+A cluster that cannot pay for its new balance is liquidated.
+
+Example:
+  capstan cluster update-balance --network mainnet --execution-url http://127.0.0.1:8545 \\
+      --operators 1,2,3,4 --block 24000000 --effective-balance 96 --proof 0x5c1e...,0x90ab... \\
+      --signer-key-file owner.key";
+
+pub(crate) const FEE_RECIPIENT: &str = "\
+Until it is set, the rewards go to the owner's account.
+
+Example:
+  capstan account fee-recipient --network mainnet --execution-url http://127.0.0.1:8545 \\
+      --recipient 0x0123456789abcdef0123456789abcdef01234567 --signer-key-file owner.key";
+
+pub(crate) const APPROVE: &str = "\
+Seldom needed: a command that pays SSV approves its own amount where the allowance is too small.
+
+Example:
+  capstan account approve --network mainnet --execution-url http://127.0.0.1:8545 \\
+      --amount 300ssv --signer-key-file owner.key";
+
+pub(crate) const VALIDATOR_EXIT: &str = "\
+Asks the operators to sign voluntary exits. Keep the validators registered and funded until the
+beacon chain shows them as exited; then remove them. A request may be repeated.
+
+Example:
+  capstan validator exit --network mainnet --execution-url http://127.0.0.1:8545 \\
+      --keyshares keyshares.json --safe-batch exit.json";
+
+pub(crate) const VALIDATOR_READY: &str = "\
+Checks that each validator is registered with shares that nodes accept, that its cluster is
+funded, and that each operator is heard, has read the registry and can use its share. What cannot
+be checked is unknown, never yes.
+
+Exit codes: 0 all are ready, 1 some are not, 2 command line, 3 something is unknown
+
+Example:
+  capstan validator ready --network mainnet --execution-url http://127.0.0.1:8545 \\
+      --keyshares keyshares.json --deposit-data deposit_data.json \\
+      --withdrawal 0x0123456789abcdef0123456789abcdef01234567 \\
+      --api-url http://127.0.0.1:16000 --operator-api 1=https://one.example";

@@ -1,0 +1,114 @@
+//! What running nodes say: is each operator heard, at the registry's head, and able to use its shares?
+
+use std::collections::BTreeMap;
+
+use anyhow::{Context, ensure};
+use futures::future::join_all;
+use types::{OperatorId, PublicKeyBytes};
+
+use super::ValidatorReadyArgs;
+use super::report::{Candidate, Verdict};
+use crate::chain::Registry;
+use crate::chain::nodes::{Activity, Answer, Node, NodeStatus, NodeValidator};
+
+/// Blocks that a node may lag beyond the follow distance: it polls, and its execution client is not ours.
+const LAG_BLOCKS: u64 = 8;
+
+type Known = BTreeMap<PublicKeyBytes, NodeValidator>;
+
+/// Adds the findings about each registered validator's operators.
+pub async fn check(
+    registry: &Registry,
+    args: &ValidatorReadyArgs,
+    validators: &mut [Candidate],
+) -> anyhow::Result<()> {
+    let mut keys = BTreeMap::<_, Vec<_>>::new();
+    for one in validators.iter() {
+        one.operators.iter().for_each(|id| keys.entry(*id).or_default().push(one.public_key));
+    }
+    let ids: Vec<_> = keys.keys().copied().collect();
+    let readable = registry.block_number().await?.saturating_sub(registry.rules.follow_distance);
+    let own_nodes = join_all(keys.iter().map(|(id, keys)| ask_operator(registry, args, *id, keys))).await;
+    let activities = args.listener.activity(registry, &ids).await;
+    for ((id, own), activity) in ids.into_iter().zip(own_nodes).zip(activities) {
+        let named = |(answer, words): Verdict| (answer, format!("operator {id}: {words}"));
+        let heard = named(heard(activity, own.as_ref().ok().map(|(status, _)| status)));
+        for one in validators.iter_mut().filter(|one| one.operators.contains(&id)) {
+            let (at_head, share) = match &own {
+                Ok((status, known)) => (at_head(status, readable), share(one, known)),
+                Err(error) => ((Answer::Unknown, error.to_string()), (Answer::Unknown, error.to_string())),
+            };
+            one.record("operator_heard", heard.clone());
+            one.record("operator_synced", named(at_head));
+            one.record("operator_share", named(share));
+        }
+    }
+    ask_listener(registry, args, validators).await;
+    Ok(())
+}
+
+async fn ask_operator(
+    registry: &Registry,
+    args: &ValidatorReadyArgs,
+    id: OperatorId,
+    keys: &[PublicKeyBytes],
+) -> anyhow::Result<(NodeStatus, Known)> {
+    let given = args.operator_api.iter().find(|(of, _)| *of == id);
+    let (_, url) =
+        given.with_context(|| format!("only its own node knows; name it with --operator-api {id}=URL"))?;
+    let (node, status) = Node::open(url, registry).await?;
+    ensure!(
+        status.operator.id == Some(id.get()),
+        "the node given with --operator-api is not this operator's"
+    );
+    Ok((status, node.validators(keys).await?))
+}
+
+/// An observer cannot vouch for shares, but it knows of an earlier deposit. If it does not answer, `operator_heard` says so.
+async fn ask_listener(registry: &Registry, args: &ValidatorReadyArgs, validators: &mut [Candidate]) {
+    let Some(url) = &args.listener.api_url else { return };
+    let Ok((node, _)) = Node::open(url, registry).await else { return };
+    let keys: Vec<_> = validators.iter().map(|one| one.public_key).collect();
+    let known = node.validators(&keys).await.unwrap_or_default();
+    for one in validators {
+        one.index = one.index.or(known.get(&one.public_key).and_then(|known| known.index));
+    }
+}
+
+/// An operator without duties sends no messages, so its own node's connections stand in for them.
+fn heard(activity: Activity, own: Option<&NodeStatus>) -> Verdict {
+    let is_idle =
+        |status: &&NodeStatus| status.validators.by_state.get("ready").is_none_or(|count| *count == 0);
+    match own.filter(is_idle).filter(|_| activity.heard != Answer::Yes).map(|status| status.peers.connected) {
+        Some(0) => (Answer::No, "its node has no peers".to_owned()),
+        Some(peers) => (Answer::Yes, format!("it has no duties yet; its node answers and has {peers} peers")),
+        None => (activity.heard, activity.heard_because),
+    }
+}
+
+fn at_head(status: &NodeStatus, readable: u64) -> Verdict {
+    match status.registry.block {
+        None => (Answer::No, "it has not read the registry yet".to_owned()),
+        Some(block) if block.saturating_add(LAG_BLOCKS) < readable => {
+            (Answer::No, format!("it has read the registry to block {block} of {readable}"))
+        }
+        Some(_) if !status.ready => {
+            (Answer::No, format!("its node is not ready: {}", status.not_ready_because.join("; ")))
+        }
+        Some(block) => (Answer::Yes, format!("ready, and at the registry's head (block {block})")),
+    }
+}
+
+fn share(one: &mut Candidate, known: &Known) -> Verdict {
+    let Some(NodeValidator { index, owner, state, because, .. }) = known.get(&one.public_key) else {
+        return (Answer::No, "its node has no share of this validator".to_owned());
+    };
+    one.index = one.index.or(*index);
+    match state.as_str() {
+        "ready" | "not_yet_active" if Some(*owner) != one.owner => {
+            (Answer::No, format!("it runs this validator for {owner}, who registered it first"))
+        }
+        "ready" | "not_yet_active" => (Answer::Yes, "its share can sign".to_owned()),
+        _ => (Answer::No, format!("{state}: {because}")),
+    }
+}

@@ -1,0 +1,115 @@
+//! Findings about validators, and their sum.
+
+use std::collections::BTreeMap;
+use std::fmt;
+
+use alloy_primitives::Address;
+use serde::Serialize;
+use types::{OperatorId, PublicKeyBytes};
+
+use crate::chain::nodes::Answer;
+
+/// Validators that the text names under one fault. JSON has all.
+const NAMED: usize = 3;
+/// Characters kept of a reason, which may quote a stranger's node.
+const MAX_REASON: usize = 400;
+
+/// An answer with its reason.
+pub type Verdict = (Answer, String);
+
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Serialize)]
+struct Finding {
+    answer: Answer,
+    check: &'static str,
+    because: String,
+}
+
+/// A validator under examination.
+#[derive(Serialize)]
+pub struct Candidate {
+    pub public_key: PublicKeyBytes,
+    pub owner: Option<Address>,
+    /// As registered; none if it is not.
+    pub operators: Vec<OperatorId>,
+    /// The block of its registration.
+    pub block: Option<u64>,
+    /// Its index on the beacon chain, if a node knows one.
+    pub index: Option<u64>,
+    ready: Answer,
+    /// In the report, only the findings that are not a yes.
+    causes: Vec<Finding>,
+}
+
+impl Candidate {
+    pub const fn new(public_key: PublicKeyBytes, owner: Option<Address>) -> Self {
+        Self {
+            public_key,
+            owner,
+            operators: Vec::new(),
+            block: None,
+            index: None,
+            ready: Answer::Yes,
+            causes: Vec::new(),
+        }
+    }
+
+    pub fn record(&mut self, check: &'static str, (answer, because): Verdict) {
+        let because = because.chars().filter(|letter| !letter.is_control()).take(MAX_REASON).collect();
+        self.ready = self.ready.max(answer);
+        self.causes.push(Finding { answer, check, because });
+    }
+}
+
+/// A finding, and how many validators share it.
+#[derive(Serialize)]
+struct Shared {
+    #[serde(flatten)]
+    finding: Finding,
+    validators: usize,
+    #[serde(skip)]
+    examples: Vec<PublicKeyBytes>,
+}
+
+#[derive(Serialize)]
+pub struct Report {
+    pub ready: Answer,
+    /// The worst last, where the eye ends.
+    checks: Vec<Shared>,
+    validators: Vec<Candidate>,
+}
+
+impl Report {
+    pub fn of(mut validators: Vec<Candidate>) -> Self {
+        let mut shared = BTreeMap::<_, Vec<_>>::new();
+        for one in &mut validators {
+            for finding in &one.causes {
+                shared.entry(finding.clone()).or_default().push(one.public_key);
+            }
+            one.causes.retain(|finding| finding.answer != Answer::Yes);
+        }
+        let sum = |(finding, keys): (_, Vec<_>)| Shared {
+            finding,
+            validators: keys.len(),
+            examples: keys.into_iter().take(NAMED).collect(),
+        };
+        let ready = validators.iter().map(|one| one.ready).max().unwrap_or(Answer::Unknown);
+        Self { ready, checks: shared.into_iter().map(sum).collect(), validators }
+    }
+}
+
+impl fmt::Display for Report {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        for Shared { finding: Finding { answer, check, because }, validators, examples } in &self.checks {
+            writeln!(f, "{:<8} {check:<15} {validators:>5} validators  {because}", answer.name())?;
+            if *answer == Answer::No && *validators < self.validators.len() {
+                examples.iter().try_for_each(|key| writeln!(f, "           {key}"))?;
+                if *validators > NAMED {
+                    writeln!(f, "           and {} more, which --json lists", validators - NAMED)?;
+                }
+            }
+        }
+        let [yes, unknown, no] = [Answer::Yes, Answer::Unknown, Answer::No]
+            .map(|answer| self.validators.iter().filter(|one| one.ready == answer).count());
+        write!(f, "ready: {} ({yes} yes, {unknown} unknown, {no} no)", self.ready.name())
+    }
+}

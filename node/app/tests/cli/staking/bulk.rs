@@ -1,0 +1,88 @@
+//! Many validators: interrupted runs, and batches that are prepared ahead.
+
+use std::io::{BufRead, BufReader};
+use std::process::Stdio;
+
+use rand::Rng;
+
+use super::*;
+
+/// Blocks that take two validators each.
+const SMALL_BLOCKS: [&str; 2] = ["--gas-limit", "1300000"];
+
+/// Validators 0 to `count - 1` were each registered once, in the order of their nonces.
+fn assert_registered(chain: &Chain, count: u64) {
+    let added = |event| {
+        if let RegistryEvent::ValidatorAdded { public_key, .. } = event { Some(public_key) } else { None }
+    };
+    let expected: Vec<_> = (0..count).map(|n| secret(n).public_key().to_bytes().0.to_vec()).collect();
+    assert_eq!(chain.events().into_iter().filter_map(added).collect::<Vec<_>>(), expected);
+}
+
+/// Blocks are made by the test, so that every kill falls into unfinished work, with or without a transaction in the pool.
+#[test]
+fn a_registration_that_is_killed_twenty_times_ends_complete_and_pays_once() {
+    let Some(chain) = Chain::start(&SMALL_BLOCKS) else { return };
+    chain.keyshares("keys", &[FOUR; 44]);
+    let register = "validator register --keyshares keys --amount 1eth --signer-key-file owner";
+    let mine = || chain.rpc.call("evm_mine", &json!([]));
+    chain.rpc.call("evm_setAutomine", &json!([false]));
+    for round in 0..20 {
+        let mut run = chain.command(register).stdout(Stdio::null()).stderr(Stdio::piped()).spawn().unwrap();
+        let mut notes = BufReader::new(run.stderr.take().unwrap()).lines();
+        assert!(notes.any(|line| line.unwrap().contains("waiting for")), "run {round} gave up");
+        if round % 4 != 0 {
+            mine();
+        }
+        std::thread::sleep(Duration::from_millis(rand::rng().random_range(0..400)));
+        run.kill().unwrap();
+        run.wait().unwrap();
+    }
+    mine();
+    chain.rpc.call("evm_setAutomine", &json!([true]));
+    let last = chain.ok(register);
+    assert!((2..44).contains(&last["already_registered"].as_u64().unwrap()), "{last}");
+    assert_registered(&chain, 44);
+    assert_eq!(chain.rpc.number("eth_getBalance", &json!([CONTRACT, "latest"])), 10u64.pow(18));
+    assert_eq!(
+        chain.rpc.number("eth_getTransactionCount", &json!([OWNER, "latest"])),
+        22,
+        "no transaction was wasted"
+    );
+
+    let exits = chain.ok("validator exit --keyshares keys --safe-batch exit");
+    assert_eq!((&exits["batches"], &exits["remaining"]), (&json!(5), &json!(0)));
+    assert!((1..=5).all(|n| chain.execute(&format!("exit-{n}"))));
+    assert_eq!(chain.ok("validator remove --keyshares keys --calldata")["remaining"], 34);
+    chain.ok("validator remove --keyshares keys --signer-key-file owner");
+    assert_eq!(chain.cluster()["validators"], 0);
+}
+
+#[test]
+fn batches_for_a_safe_execute_later_and_only_in_order() {
+    let Some(chain) = Chain::start(&SMALL_BLOCKS) else { return };
+    let other = [1, 2, 3, 5];
+    chain.keyshares("keys", &[FOUR, FOUR, other, other, other]);
+    let prepare =
+        |file: &str| format!("validator register --keyshares keys --amount 1eth --safe-batch {file}");
+    chain.set("setValidatorsPerOperatorLimit(uint32)", 4);
+    chain.refused(&prepare("first.json"), "operator 1 has room for 4 validators, not 5");
+    chain.set("setValidatorsPerOperatorLimit(uint32)", 5);
+    chain.refused(&prepare("first.json").replace("1eth", "6000eth"), "is to pay 12000 ETH");
+
+    assert_eq!(chain.ok(&prepare("first.json"))["remaining"], 1);
+    chain.rpc.call("anvil_mine", &json!([5]));
+    assert!(!chain.execute("first-2.json"));
+    assert!(chain.execute("first-1.json") && chain.execute("first-2.json"));
+    assert_eq!(chain.ok(&prepare("second.json"))["remaining"], 0);
+    assert!(chain.execute("second.json"));
+    assert_registered(&chain, 5);
+    assert_eq!(chain.rpc.number("eth_getBalance", &json!([CONTRACT, "latest"])), 2 * 10u64.pow(18));
+
+    chain.keyshares("moved", &[other]);
+    chain.refused(
+        "validator register --keyshares moved --signer-key-file owner",
+        "registered with other shares",
+    );
+    chain.refused("validator remove --keyshares moved --signer-key-file owner", "IncorrectValidatorState");
+}

@@ -1,0 +1,171 @@
+//! Each call has its effect, or is refused with the contract's reason before anything is sent.
+
+use super::*;
+
+fn by_owner(words: &str) -> String {
+    format!("{words} --signer-key-file owner")
+}
+
+fn of_cluster(words: &str) -> String {
+    by_owner(&format!("cluster {words} --operators 4,3,2,1"))
+}
+
+fn of_operator(words: &str) -> String {
+    format!("operator {words} --id 2 --signer-key-file operator")
+}
+
+#[test]
+fn a_cluster_is_funded_stopped_and_emptied_in_both_generations() {
+    for (is_first, asset, other) in [(1, "SSV", "eth"), (0, "ETH", "ssv")] {
+        let Some(chain) = Chain::start(&[]) else { return };
+        chain.set("setFirstGeneration(bool)", is_first);
+        chain.keyshares("keys", &[FOUR; 2]);
+        chain.refused(&of_cluster("deposit --days 1"), "ClusterDoesNotExist");
+        let quote = chain.ok(&format!("cluster check --operators 1,2,3,4 --owner {OWNER} --validators 2"));
+        assert_eq!(units(&quote["cost_per_year"]), U256::from(10 * FEE * 7200 * 365));
+        let register = |amount| format!("validator register --keyshares keys --amount {amount}");
+        let smallest = units(&quote["smallest_deposit"]);
+        let too_little = register(smallest - U256::from(1));
+        chain.refused(&by_owner(&too_little), &format!("the smallest deposit is 0.00001 {asset}"));
+        let shown = chain.ok(&format!("{too_little} --calldata"))["transactions"][0].take();
+        assert!(shown["refused_now"].to_string().contains("InsufficientBalance"), "the contract agrees");
+        assert_eq!(shown["approval"].is_object(), is_first == 1);
+        chain.ok(&by_owner(&register(smallest)));
+        assert_eq!(chain.cluster()["asset"], asset);
+
+        chain.ends(2, &of_cluster(&format!("deposit --amount 1{other}")));
+        chain.refused(&of_cluster(&format!("deposit --amount 2000000{asset}")), "fund it first");
+        chain.ok(&of_cluster("deposit --days 100"));
+        assert_eq!(chain.cluster()["runway_days"], 99);
+        assert_eq!(chain.ok(&of_cluster("deposit --days 50"))["action"], Value::Null);
+        chain.refused(&of_cluster("withdraw --all"), "InsufficientBalance");
+        chain.ok(&of_cluster("withdraw --keep-days 10"));
+        assert_eq!(chain.cluster()["runway_days"], 9);
+
+        let stranger = format!("--operators 1,2,3,4 --owner {OWNER} --signer-key-file operator");
+        chain.refused(&format!("cluster liquidate {stranger}"), "ClusterNotLiquidatable");
+        chain.refused(&format!("cluster withdraw --amount 1 {stranger}"), "the signer key is that of");
+        chain.refused(&of_cluster("reactivate --days 20"), "ClusterAlreadyEnabled");
+        chain.ok(&of_cluster("liquidate"));
+        assert_eq!(chain.cluster()["is_liquidated"], true);
+        chain.refused(&of_cluster("reactivate"), "the smallest deposit is");
+        chain.ok(&format!(
+            "cluster reactivate --operators 1,2,3,4 --owner {OWNER} --days 20 --safe-batch safe"
+        ));
+        assert!(chain.execute("safe"));
+        assert_eq!(chain.cluster()["runway_days"], 20);
+
+        chain.ok(&by_owner("validator exit --keyshares keys"));
+        assert_eq!(
+            chain
+                .events()
+                .iter()
+                .filter(|event| matches!(event, RegistryEvent::ValidatorExited { .. }))
+                .count(),
+            2
+        );
+        chain.ok(&by_owner(&format!("validator remove --public-key {}", secret(0).public_key().to_bytes())));
+        chain.refused(&by_owner("validator exit --keyshares keys"), "is not registered");
+        assert_eq!(chain.ok(&by_owner("validator remove --keyshares keys"))["not_registered"], 1);
+        chain.ok(&of_cluster("withdraw --all"));
+        assert_eq!(chain.cluster()["balance"], "0");
+    }
+}
+
+#[test]
+fn a_cluster_of_the_first_generation_is_read_and_migrated_after_the_upgrade() {
+    let Some(chain) = Chain::start(&[]) else { return };
+    chain.set("setFirstGeneration(bool)", 1);
+    chain.keyshares("keys", &[FOUR]);
+    chain.ok(&by_owner("account approve --amount 5ssv"));
+    let before = chain.block();
+    chain.ok(&by_owner("validator register --keyshares keys --days 30"));
+    assert_eq!(chain.block(), before + 1, "no second approval");
+    chain.refused(&of_cluster("migrate --days 5"), "it came with v2");
+    chain.set("setFirstGeneration(bool)", 0);
+    let state = || ["asset", "runway_days"].map(|field| chain.cluster()[field].take());
+    assert_eq!(state(), [json!("SSV"), json!(29)]);
+    chain.refused(&of_cluster("deposit --days 60"), "capstan cluster migrate");
+    chain.ok(&of_cluster("liquidate"));
+    chain.ok(&of_cluster("migrate --days 5"));
+    assert_eq!(state(), [json!("ETH"), json!(5)]);
+    chain.ok(&of_cluster("update-balance --block 3 --effective-balance 64"));
+    assert!(matches!(chain.events().last(), Some(RegistryEvent::ClusterBalanceUpdated { .. })));
+}
+
+#[test]
+fn an_operators_terms_change_and_show_in_the_list() {
+    let Some(chain) = Chain::start(&[]) else { return };
+    let shown = |field: &str| chain.ok("operator show --id 2")[field].take();
+    let listed = |filter: &str| -> Vec<_> {
+        chain.ok(&format!("operators {filter}"))["operators"]
+            .as_array()
+            .unwrap()
+            .iter()
+            .map(|one| one["id"].as_u64().unwrap())
+            .collect()
+    };
+    chain.refused(&by_owner("operator private --id 2"), "CallerNotOwnerWithData");
+    chain.ok(&of_operator("fee declare --fee 1.1gwei"));
+    assert_eq!(shown("declared_fee")["fee"], "1100000000");
+    chain.ok(&of_operator("fee cancel"));
+    chain.refused(&of_operator("fee execute"), "NoFeeDeclared");
+    chain.ok(&of_operator("fee declare --fee 1.1gwei"));
+    chain.ok(&of_operator("fee execute"));
+    assert_eq!(listed("--max-yearly-fee 0.002628eth"), [1, 3, 4, 5]);
+    chain.ok(&of_operator("fee reduce --fee 0.5gwei"));
+    assert_eq!(listed("--sort fee"), [2, 1, 3, 4, 5]);
+    chain.refused(&of_operator("withdraw"), "no earnings");
+    chain.refused(&of_operator("withdraw --amount 1ssv"), "InsufficientBalance");
+
+    let is_usable = || listed(&format!("--usable-by {OWNER}")).contains(&2);
+    chain.ok(&of_operator("private"));
+    chain.refused(&format!("cluster check --operators 1,2,3,4 --owner {OWNER}"), "operator 2 is private");
+    chain.ok(&of_operator(&format!("whitelist add --accounts {OWNER},{OPERATOR}")));
+    assert!(is_usable() && listed("--public") == [1, 3, 4, 5]);
+    chain.ok(&of_operator(&format!("whitelist remove --accounts {OWNER}")));
+    assert!(!is_usable() && shown("whitelist") == json!([OPERATOR]));
+    let judge = Address::repeat_byte(0x77);
+    let set_contract = of_operator(&format!("whitelist set-contract --contract {judge}"));
+    chain.refused(&set_contract, "InvalidWhitelistingContract");
+    // Returns true to every call.
+    chain.rpc.call("anvil_setCode", &json!([judge, "0x60015f5260205ff3"]));
+    chain.ok(&set_contract);
+    assert!(is_usable());
+    chain.ok(&of_operator("whitelist remove-contract"));
+    assert!(!is_usable());
+    chain.ok(&of_operator("public"));
+    assert!(is_usable());
+    chain.ok(&of_operator("remove"));
+    assert_eq!((listed("--room 3000"), listed("--room 3001")), (vec![1, 3, 4, 5], vec![]));
+}
+
+/// The keystore was written by ethers.js. The execution client holds its accounts' keys, so it serves as the remote signer.
+#[test]
+fn a_keystore_and_a_remote_signer_sign() {
+    let Some(chain) = Chain::start(&[]) else { return };
+    chain.place.write("keystore", include_str!("owner-keystore.json"), 0o600);
+    chain.place.write("right", "Köln am Rhein\n", 0o600);
+    chain.place.write("wrong", "Bonn am Rhein\n", 0o600);
+    let (keystore, remote) =
+        ("--signer-keystore keystore --signer-password-file", format!("--signer-url {}", chain.url));
+    for (recipient, signer) in
+        [(CONTRACT, format!("{keystore} right")), (OPERATOR, format!("{remote} --from {OWNER}"))]
+    {
+        chain.ok(&format!("account fee-recipient --recipient {recipient} {signer}"));
+        assert_eq!(
+            chain.events().pop(),
+            Some(RegistryEvent::FeeRecipientAddressUpdated { owner: OWNER, recipient })
+        );
+    }
+    for (signer, reason) in [
+        (format!("{keystore} wrong"), "wrong password"),
+        (format!("{keystore} right --from {OPERATOR}"), "but the signer key is that of"),
+        (format!("{remote} --from {CONTRACT}"), "has no key of"),
+        (remote, "name one with --from"),
+        ("--safe-batch safe".to_owned(), "with --from"),
+    ] {
+        let told = chain.ends(2, &format!("account fee-recipient --recipient {OWNER} {signer}")).to_string();
+        assert!(told.contains(reason), "{told}");
+    }
+}

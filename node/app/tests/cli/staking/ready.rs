@@ -1,0 +1,159 @@
+//! `validator ready` says yes only when everything was checked, and names each fault. The nodes here are made up; the part `pool` of the
+//! local network asks real ones.
+
+use std::sync::{Arc, Mutex};
+
+use axum::extract::Path;
+use contracts_abi::call::validator::{Assignment, register};
+use contracts_abi::{Cluster, ClusterRef, Generation};
+use dkg::terms::Terms;
+use types::ForkVersion;
+
+use super::*;
+
+const READY: &str = "validator ready --keyshares keys";
+
+/// The command ends with this code, and a check that is not a yes has this reason.
+#[track_caller]
+fn expect(chain: &Chain, code: i32, words: &str, reason: &str) {
+    let told = chain.ends(code, words);
+    let answer = if code == 1 { "no" } else { "unknown" };
+    let fits = |check: &Value| check["answer"] == answer && check["because"].to_string().contains(reason);
+    assert!(
+        told["ready"] == answer && told["checks"].as_array().unwrap().iter().any(fits),
+        "{reason}: {told}"
+    );
+}
+
+fn registered() -> Option<Chain> {
+    let chain = Chain::start(&[])?;
+    chain.keyshares("keys", &[FOUR]);
+    expect(&chain, 1, READY, "not registered");
+    chain.ok("validator register --keyshares keys --days 40 --signer-key-file owner");
+    Some(chain)
+}
+
+#[test]
+fn faults_on_chain_are_named() {
+    let Some(chain) = registered() else { return };
+    expect(&chain, 3, READY, "--operator-api 4=URL");
+    expect(&chain, 1, &format!("{READY} --days 41"), "has a runway of 40 days");
+    chain.keyshares("other", &[[1, 2, 3, 5]; 3]);
+    expect(&chain, 1, "validator ready --keyshares other", "other shares");
+
+    // Another tool registers the shares for nonce 2 as the owner's second.
+    let early = Keyshares::read(&chain.place.path("other")).unwrap().shares.remove(2).payload;
+    let validator =
+        Assignment { public_key: early.public_key.0.to_vec(), shares: early.shares_data.to_vec() };
+    let to = ClusterRef { operator_ids: vec![1, 2, 3, 5], cluster: Cluster::NEW };
+    let call = register(Generation::V2, validator, to, U256::from(10u64.pow(18)));
+    assert!(chain.transact(json!({ "from": OWNER, "to": CONTRACT, "data": hex::encode_prefixed(call.calldata), "value": call.value })));
+    expect(
+        &chain,
+        1,
+        &format!("validator ready --owner {OWNER} --public-key {}", early.public_key),
+        "not signed for the nonce",
+    );
+
+    chain.ok("cluster liquidate --operators 1,2,3,4 --signer-key-file owner");
+    expect(&chain, 1, READY, "is liquidated");
+    chain.ok("operator remove --id 4 --signer-key-file operator");
+    expect(&chain, 1, READY, "operator 4 was removed");
+}
+
+#[test]
+fn deposit_data_must_fit_the_validators_the_chain_and_the_withdrawal_address() {
+    let Some(chain) = registered() else { return };
+    let deposit = |validator, signer, fork, to| {
+        let withdrawal_credentials = Terms::credentials(to, false);
+        let terms = Terms {
+            fork: ForkVersion([0, 0, 0, fork]),
+            withdrawal_credentials,
+            owner: OWNER,
+            nonce: 0,
+            amount: 32_000_000_000,
+        };
+        let key = secret(validator).public_key().to_bytes();
+        terms.deposit(key, crypto::bls::sign(&secret(signer), terms.deposit_signing_root(key)), "local")
+    };
+    let good = deposit(0, 0, 1, OWNER);
+    for (deposits, code, reason) in [
+        (json!([good]), 3, "--api-url"),
+        (json!([]), 1, "0 deposits"),
+        (json!([good, good]), 1, "2 deposits"),
+        (json!([good, deposit(1, 1, 1, OWNER)]), 1, "not among the validators"),
+        (json!([deposit(0, 1, 1, OWNER)]), 1, "the signature is not the validator's"),
+        (json!([deposit(0, 0, 2, OWNER)]), 1, "another chain"),
+        (json!([deposit(0, 0, 1, OPERATOR)]), 1, "withdraws to 0xf39F"),
+    ] {
+        chain.place.write("deposits", &deposits.to_string(), 0o600);
+        expect(
+            &chain,
+            code,
+            &format!("{READY} --deposit-data deposits --withdrawal {OWNER} --fork-version 0x00000001"),
+            reason,
+        );
+    }
+}
+
+/// The answers of a healthy node, by route.
+fn node(id: u64, block: u64) -> Value {
+    let mut status = api::Status { network: "local".to_owned(), ready: true, ..api::Status::default() };
+    (status.operator.id, status.registry.block, status.peers.connected) = (Some(id), Some(block), 3);
+    status.validators.by_state.insert("ready".to_owned(), 1);
+    let operators = FOUR.map(|id| json!({ "id": id, "last_heard_slot": 92, "duties": 4, "took_part": 3 }));
+    let validator = json!({ "public_key": secret(0).public_key().to_bytes(), "owner": OWNER, "state": "not_yet_active", "because": "" });
+    json!({
+        "status": status,
+        "operators": { "slot": 100, "slots_per_epoch": 8, "operators": operators },
+        "validators": { "validators": [validator] },
+    })
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn every_operator_must_be_heard_synced_and_able_to_sign() {
+    let Some(chain) = registered() else { return };
+    chain.rpc.call("anvil_mine", &json!([5]));
+    let healthy: Value = (0..=4).map(|id| node(id, chain.block())).collect();
+    let answers = Arc::new(Mutex::new(healthy.clone()));
+    let served = Arc::clone(&answers);
+    let answer = move |Path((id, route)): Path<(usize, String)>| {
+        std::future::ready(served.lock().unwrap()[id][route].to_string())
+    };
+    let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
+    let url = format!("http://{}", listener.local_addr().unwrap());
+    tokio::spawn(
+        axum::serve(listener, axum::Router::new().route("/{id}/v1/{route}", axum::routing::get(answer)))
+            .into_future(),
+    );
+
+    let words = format!(
+        "{READY} --api-url {url}/0 {}",
+        FOUR.map(|id| format!("--operator-api {id}={url}/{id}")).join(" ")
+    );
+    assert_eq!(chain.ok(&words)["ready"], "yes");
+    let listed = |percent| {
+        chain.ok(&format!("operators --api-url {url}/0 --min-participation {percent}"))["operators"]
+            .as_array()
+            .unwrap()
+            .len()
+    };
+    assert_eq!((listed(75), listed(76)), (4, 0));
+    for (field, value, code, reason) in [
+        ("/0/operators/operators/1/last_heard_slot", json!(91), 1, "operator 2: silent since slot 91"),
+        ("/0/status/peers/connected", json!(0), 3, "hears nobody"),
+        ("/0/status/network", json!("hoodi"), 3, "hoodi"),
+        ("/3/status/registry/block", json!(1), 1, "operator 3: it has read the registry to block 1"),
+        ("/3/status/ready", json!(false), 1, "not ready"),
+        ("/3/status/operator/id", json!(4), 3, "not this operator's"),
+        ("/3/validators/validators", json!([]), 1, "has no share"),
+        ("/3/validators/validators/0/state", json!("share_unusable"), 1, "share_unusable"),
+        ("/3/validators/validators/0/owner", json!(OPERATOR), 1, "registered it first"),
+        ("/3/validators", json!("x".repeat(5 << 20)), 3, "too large"),
+    ] {
+        let mut faulty = healthy.clone();
+        *faulty.pointer_mut(field).unwrap() = value;
+        *answers.lock().unwrap() = faulty;
+        expect(&chain, code, &words, reason);
+    }
+}
