@@ -1,4 +1,4 @@
-// Calls to the registry contract that `capstan` has no command for, sent from the development accounts, which the execution client holds.
+// Calls to the registry contract that are made without `capstan`, sent from the development accounts, which the execution client holds.
 import { rpc } from "../lib/http.mjs";
 import { waitFor } from "../lib/wait.mjs";
 /** @import { Network } from "../judge/network.mjs" */
@@ -7,7 +7,7 @@ import { waitFor } from "../lib/wait.mjs";
 const RECEIPT_DEADLINE_MILLIS = 20_000;
 const GAS = "0x7a120";
 /** As the registry contract names them: see the crate `contracts-abi`. */
-const SELECTORS = { exitValidator: "3877322b", liquidate: "bf0f2fb2", removeOperator: "2e168e0e" };
+const SELECTORS = { exitValidator: "3877322b", liquidate: "bf0f2fb2", removeOperator: "2e168e0e", setAccounting: "db0b2be2", updateNetworkFee: "1f1f9fd5", updateLiquidationThresholdPeriod: "6512447d" };
 /** Topic 0 of `ValidatorAdded`. */
 const VALIDATOR_ADDED = "0x48a3ea0796746043948f6341d17ff8200937b99262a0b48c2663b951ed7114e5";
 const WORD_DIGITS = 64;
@@ -57,10 +57,10 @@ export const clusterIn = (data) => data.slice(2 + OFFSETS_BEFORE_CLUSTER * WORD_
 /**
  * Sends a call from a development account; returns the receipt.
  * @param {Network} net
- * @param {{ account: number, data: string, name: string }} input
+ * @param {{ account: number, data: string, name: string, to?: string, value?: string, gas?: string }} input
  */
-export async function send({ layout, state }, { account, data, name }) {
-  const transaction = { from: state.accounts[account], to: state.contract.address, data, gas: GAS };
+export async function send({ layout, state }, { account, name, ...call }) {
+  const transaction = { from: state.accounts[account], to: state.contract.address, gas: GAS, ...call };
   /** @type {string} */
   const hash = await rpc(layout.executionUrl, "eth_sendTransaction", [transaction]);
   /** @type {Receipt} */
@@ -83,4 +83,13 @@ export async function liquidate(net, { account, operators }) {
   const last = added.at(-1);
   if (last === undefined) throw new Error(`${owner} has no cluster`);
   return send(net, { account, data: liquidateCalldata(owner, operators, clusterIn(last.data)), name: "liquidation" });
+}
+
+/**
+ * From now on the registry charges mainnet's network fee and asks for its collateral.
+ * @param {Network} net
+ */
+export async function chargeFees(net) {
+  const calls = [SELECTORS.setAccounting + word(1), SELECTORS.updateNetworkFee + word(3_360_000_000), SELECTORS.updateLiquidationThresholdPeriod + word(50_120)];
+  for (const call of calls) await send(net, { account: 0, data: `0x${call}`, name: "change of fees" });
 }

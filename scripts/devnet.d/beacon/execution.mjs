@@ -2,6 +2,7 @@
 // on anvil, which has no engine API.
 import { getExecutionEngineFromBackend } from "../node_modules/@lodestar/beacon-node/lib/execution/engine/index.js";
 import { ExecutionEngineMockBackend } from "../node_modules/@lodestar/beacon-node/lib/execution/engine/mock.js";
+import { includesDeposits } from "./deposits.mjs";
 /** @import { ExecutionEngineModules } from "../node_modules/@lodestar/beacon-node/lib/execution/engine/http.js" */
 /** @import { ExecutionEngineMockOpts } from "../node_modules/@lodestar/beacon-node/lib/execution/engine/mock.js" */
 
@@ -46,5 +47,6 @@ export function mockExecution(options, modules) {
   // private to the mock
   Object.assign(backend, { validBlocks: new StepsOfFour(backend["validBlocks"]) });
   paysWithdrawals(backend);
+  includesDeposits(backend);
   return getExecutionEngineFromBackend(backend, modules);
 }

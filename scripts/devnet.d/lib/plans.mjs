@@ -116,6 +116,24 @@ export const CEREMONY = {
 };
 
 /**
+ * What the part `pool` runs: five operators at work for another owner, and a sixth without validators. The pool's validators come after genesis.
+ * @satisfies {Plan}
+ */
+export const POOL = {
+  name: "pool",
+  operators: range({ first: 1, last: 6 }),
+  validators: 64,
+  helper: { first: 16, last: 63 },
+  clusters: [
+    { account: 0, operators: [1, 2, 3, 4], first: 0, last: 7 },
+    { account: 0, operators: [2, 3, 4, 5], first: 8, last: 15 },
+  ],
+  beacons: ["beacon"],
+  ...ONE_SET_OF_RULES,
+  shardCommitteePeriod: 1,
+};
+
+/**
  * The side of `operator`, in a plan that has sides.
  * @param {Plan} plan
  * @param {number} operator

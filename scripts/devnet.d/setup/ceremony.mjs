@@ -12,7 +12,7 @@ import { accepts } from "./consensus.mjs";
 /** In an operator's folder: what its server for ceremonies shows. */
 export const CERTIFICATE = { certificate: "tls.crt", secret: "tls.key" };
 /** The genesis fork version of every local network. */
-const FORK_VERSION = "0x00000001";
+export const FORK_VERSION = "0x00000001";
 
 /**
  * Whether operators of this plan take part in ceremonies.

@@ -14,6 +14,24 @@ const publicKeyOf = (index) => SecretKey.fromBytes(interopSecret(index)).toPubli
 export const publicKeyHex = (index) => `0x${Buffer.from(publicKeyOf(index)).toString("hex")}`;
 
 /**
+ * Writes the keystores of interop validators to the folder `keystores` in `dir`, and the file `password` beside it.
+ * @param {string} dir
+ * @param {number[]} indices
+ */
+export function writeKeystores(dir, indices) {
+  const keystores = `${dir}/keystores`;
+  mkdirSync(keystores, { recursive: true, mode: 0o700 });
+  const password = randomBytes(16).toString("hex");
+  const passwordFile = `${dir}/password`;
+  writeFileSync(passwordFile, `${password}\n`, { mode: 0o600 });
+  for (const index of indices) {
+    const keystore = encryptKeystore({ secret: interopSecret(index), publicKey: publicKeyOf(index), password });
+    writeFileSync(`${keystores}/keystore-${String(index).padStart(3, "0")}.json`, JSON.stringify(keystore), { mode: 0o600 });
+  }
+  return { keystores, passwordFile };
+}
+
+/**
  * Registers the interop validators `indices` for the owner `address` (development account number `account`) in the
  * cluster of `operators`. Returns the transactions: `{ transaction_hash, block, count }`. `alter` may change the file with the key shares
  * before it is sent.
@@ -23,16 +41,8 @@ export const publicKeyHex = (index) => `0x${Buffer.from(publicKeyOf(index)).toSt
  */
 export async function assignValidators(layout, capstan, { account, address, indices, operators, alter }) {
   const dir = layout.path("staking", `${account}-${indices[0]}`);
-  const keystores = `${dir}/keystores`;
-  mkdirSync(keystores, { recursive: true, mode: 0o700 });
   try {
-    const password = randomBytes(16).toString("hex");
-    const passwordFile = `${dir}/password`;
-    writeFileSync(passwordFile, `${password}\n`, { mode: 0o600 });
-    for (const index of indices) {
-      const keystore = encryptKeystore({ secret: interopSecret(index), publicKey: publicKeyOf(index), password });
-      writeFileSync(`${keystores}/keystore-${String(index).padStart(3, "0")}.json`, JSON.stringify(keystore), { mode: 0o600 });
-    }
+    const { keystores, passwordFile } = writeKeystores(dir, indices);
     const keyshares = `${dir}/keyshares.json`;
     const { networkFile, executionUrl } = layout;
     await capstan.splitValidators({ networkFile, executionUrl, owner: address, operators, keystores, passwordFile, out: keyshares });
