@@ -8,7 +8,7 @@ use serde::de::DeserializeOwned;
 use store::JournalTable;
 use types::{Address, CommitteeId, Epoch, OperatorId};
 
-use crate::event::{rfc3339, unix_millis};
+use crate::event::{Stored, rfc3339, unix_millis};
 use crate::facts::{Fact, Fork, LowRunway, Readiness};
 use crate::log::Transaction;
 use crate::{EventLog, EventsError};
@@ -133,10 +133,9 @@ impl EventLog {
         self.update_states("fork", named, |transaction, name, fork, is_reported: &mut bool| {
             if !std::mem::replace(is_reported, true) {
                 let ScheduledFork { name: fork, epoch, begins_at, problem } = fork;
-                transaction.report(
-                    name,
-                    &Fact::ForkAhead(Fork { fork, epoch, begins_at: rfc3339(begins_at), problem }),
-                )?;
+                let fact = Fact::ForkAhead(Fork { fork, epoch, begins_at: rfc3339(begins_at), problem });
+                // A problem may come and go with the beacon nodes that answer; once is enough.
+                transaction.append(&Stored::new(self.id(format_args!("{}:{name}", fact.kind())), &fact)?)?;
             }
             Ok(())
         })

@@ -57,20 +57,20 @@ struct Reported {
 }
 
 impl EventLog {
-    /// Reports the validators of operator `own` whose state has changed.
+    /// Reports the validators whose state has changed. `own` is this node's operator, if it has one.
     ///
     /// # Errors
     /// The journal failed; nothing is written then.
     pub fn report_validators(
         &self,
-        own: OperatorId,
+        own: Option<OperatorId>,
         validators: &[OwnValidator],
         activity: &Activity,
     ) -> Result<(), EventsError> {
         let (mut assigned, mut reactivated) = (HashMap::new(), HashMap::new());
         for (place, entry) in activity.entries.iter() {
             if let Action::ValidatorAdded { validator, operators, .. } = &entry.action
-                && operators.contains(&own)
+                && own.is_none_or(|own| operators.contains(&own))
             {
                 assigned.insert(validator, (*place, entry.block_hash));
             } else if let Action::ClusterReactivated { owner, operators } = &entry.action {
@@ -96,7 +96,9 @@ impl EventLog {
                 // A validator that was liquidated comes back with a new origin.
                 ValidatorState::Idle => return Ok(()),
                 ValidatorState::Ready => (Fact::ValidatorReady, name),
-                ValidatorState::ShareUnusable => (Fact::ValidatorShareUnusable, format!("{own}:{name}")),
+                ValidatorState::ShareUnusable => {
+                    (Fact::ValidatorShareUnusable, format!("{}:{name}", own.unwrap_or_default()))
+                }
                 ValidatorState::Exiting => (Fact::ValidatorExiting, key.to_owned()),
                 ValidatorState::Exited => (Fact::ValidatorExited, key.to_owned()),
             };

@@ -57,7 +57,7 @@ fn a_validator_is_ready_once_for_each_registration() {
             state,
             because: String::new(),
         };
-        journal.log.report_validators(OperatorId(own), &[one], &activity(blocks)).unwrap();
+        journal.log.report_validators(Some(OperatorId(own)), &[one], &activity(blocks)).unwrap();
     };
     let (journal, other) = (Journal::new(), Journal::new());
     report(&journal, 1, Idle, &[(2, 2)]);
