@@ -1,4 +1,5 @@
 // `check --all-duties`: each part brings its own network up from nothing and down again.
+import { natsServer } from "../events/nats.mjs";
 import { Network } from "../judge/network.mjs";
 import { Report } from "../judge/report.mjs";
 import { Layout } from "../lib/layout.mjs";
@@ -10,6 +11,7 @@ import { runBlinded } from "./blinded.mjs";
 import { runCeremony } from "./ceremony.mjs";
 import { runChain } from "./chain.mjs";
 import { runCopies } from "./copies.mjs";
+import { EVENTS, runEvents } from "./events.mjs";
 import { runFaults } from "./faults.mjs";
 import { FORKS as GLOAS_FORKS, runGloas } from "./gloas.mjs";
 import { buildTool, faketimeLibrary } from "./liars.mjs";
@@ -47,6 +49,7 @@ const settled = (name, forks) => ({ ...ALL_DUTIES, name, forks, doppelganger: []
  * @property {(net: Network, secondsPerSlot: number) => Promise<unknown>} [before]
  * @property {(layout: Layout) => BeaconOptions} [beaconOptions]
  * @property {number} [secondsPerSlot]
+ * @property {boolean} [isOnRequest] it runs only when it is named
  */
 
 /** @type {Record<string, Part>} */
@@ -61,6 +64,7 @@ export const PARTS = {
   copies: { plan: settled("copies", { fulu: 0, boole: 1 }), run: runCopies },
   statuses: { plan: STATUSES, run: runStatuses },
   ceremony: { plan: CEREMONY, run: runCeremony },
+  events: { plan: EVENTS, needs: natsServer, run: runEvents, isOnRequest: true },
 };
 
 /** @type {Part} */
@@ -97,7 +101,7 @@ export async function runAllDuties({ parts, isSlow, ...options }) {
   const report = new Report();
   const step = stepPrinter();
   /** @type {[string, Part][]} */
-  const chosen = isSlow ? [["slow", SLOW]] : Object.entries(PARTS).filter(([name]) => parts.length === 0 || parts.includes(name));
+  const chosen = isSlow ? [["slow", SLOW]] : Object.entries(PARTS).filter(([name, part]) => (parts.length === 0 ? !part.isOnRequest : parts.includes(name)));
   const running = new Processes(new Layout({ dir: options.dir })).running();
   if (running.length > 0) throw new Error(`a network is running in this folder (${running.join(", ")}): scripts/devnet down ends it`);
   for (const [, part] of chosen) part.needs?.();

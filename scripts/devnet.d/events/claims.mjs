@@ -1,0 +1,78 @@
+// The operators' event logs, held against the chain, their ledgers, each other and the published schemas.
+import { readFileSync } from "node:fs";
+import path from "node:path";
+import { Ajv2020 } from "ajv/dist/2020.js";
+import { repository } from "../lib/layout.mjs";
+import { ledgerRows } from "../lib/ledger.mjs";
+import { clusterValidators } from "../lib/plans.mjs";
+import { eventsOnChain } from "./contract.mjs";
+import { claimSame, eventsOf, idsOf } from "./log.mjs";
+/** @import { Network } from "../judge/network.mjs" */
+/** @import { NodeEvent } from "./log.mjs" */
+
+/** @param {{ id: string, type?: string }} event */
+const named = ({ id, type }) => `${id} ${type}`;
+/** @param {NodeEvent} event */
+const isOfContract = ({ data }) => "log_index" in data;
+
+/** @param {Network} net */
+export async function claimContractEvents(net) {
+  const expected = (await eventsOnChain(net)).map(named);
+  for (const operator of net.plan.operators) {
+    const events = await eventsOf(net, operator);
+    const reverted = new Set(events.filter(({ type }) => type === "event.reverted").map(({ data }) => data.id));
+    const told = events.filter(isOfContract);
+    const found = told.filter(({ id }) => !reverted.has(id)).map(named);
+    claimSame(net, `operator ${operator} has the chain's logs with their ids, in order, after reverting ${told.length - found.length}`, { found, expected });
+  }
+}
+
+/**
+ * @param {Network} net
+ * @param {number} operator
+ */
+export async function claimFinal(net, operator) {
+  const found = (await eventsOf(net, operator, "&final=true&type=operator,validator,cluster,fee_recipient")).filter((event) => isOfContract(event) && event.final);
+  claimSame(net, "a reader of final events gets the chain's logs and nothing that was reverted", { found: found.map(named), expected: (await eventsOnChain(net)).map(named) });
+}
+
+/**
+ * @param {Network} net
+ * @param {number} operator
+ * @param {number} to the last slot; the accounts of its duties are closed
+ */
+export async function claimDuties(net, operator, to) {
+  const rows = await ledgerRows(net.layout, operator, { from: 0, to });
+  const missed = rows.filter(({ outcome, warnings }) => outcome === "failed" || warnings?.some((one) => ["not_included", "not_canonical"].includes(one)));
+  const made = rows.filter(({ role, outcome }) => role === "proposer" && outcome === "submitted");
+  const expected = [...missed.map((row) => `${row.role} ${row.slot} ${row.validator_index}`), ...made.map((row) => `made ${row.slot} ${row.validator_index}`)];
+  const events = (await eventsOf(net, operator, "&type=duty,proposal")).filter(({ data }) => Number(data.slot) <= to);
+  const found = events.map(({ data }) => `${data.role ?? "made"} ${data.slot} ${data.validator_index}`);
+  claimSame(net, `operator ${operator} has one event for each of the ${missed.length} missed duties and ${made.length} blocks in its ledger`, { found: found.sort(), expected: expected.sort() });
+}
+
+/**
+ * @param {Network} net
+ * @param {{ steady: number[], killed: number, from: number }} input `from` is the first slot in which the steady ones all ran
+ */
+export async function claimAgreement(net, { steady, killed, from }) {
+  const types = ["validator.ready", "validator.exiting", "validator.exited", "proposal.made", "operator.silent", "operator.back", "quorum.at_risk", "quorum.restored", "fork.ahead"];
+  const logs = await Promise.all(steady.map((operator) => eventsOf(net, operator)));
+  for (const type of types) {
+    const ids = logs.map((events) => idsOf(events.filter((event) => event.type === type && Number(event.data.slot ?? from) >= from)).sort());
+    net.report.check(`operators ${steady.join(" ")} have the same ids for ${type}`, ids[0].length > 0 && new Set(ids.map(String)).size === 1, ids.map(({ length }) => length).join(", "));
+  }
+  const ready = (await eventsOf(net, killed)).filter(({ type }) => type === "validator.ready").length;
+  const validators = clusterValidators(net.plan).length;
+  net.report.check("the killed node calls each validator ready once", ready === validators, `${ready} of ${validators}`);
+}
+
+/** @param {Network} net */
+export async function claimSchemas(net) {
+  const events = (await Promise.all(net.plan.operators.map((operator) => eventsOf(net, operator)))).flat();
+  const ajv = new Ajv2020({ formats: { "date-time": /^\d{4}-\d\d-\d\dT\d\d:\d\d:\d\dZ$/, uint64: true, int64: true, uint: true } });
+  const types = new Set(events.map(({ type }) => type));
+  for (const type of types) ajv.addSchema(JSON.parse(readFileSync(path.join(repository, `deploy/events/${type}.json`), "utf8")), type);
+  const wrong = events.find((event) => !ajv.validate(event.type, event));
+  net.report.check("every event fits the schema of its type", !wrong, wrong ? `${wrong.id}: ${ajv.errorsText()}` : `${events.length} events of ${types.size} types`);
+}
