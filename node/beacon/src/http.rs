@@ -118,6 +118,11 @@ impl Request {
         Self::new(path, Some((Encoding::Ssz, body)))
     }
 
+    /// The HTTP method.
+    pub const fn method(&self) -> &'static str {
+        if self.body.is_some() { "POST" } else { "GET" }
+    }
+
     /// Asks for SSZ where the node has it.
     pub const fn prefer_ssz(mut self) -> Self {
         self.prefer_ssz = true;

@@ -44,6 +44,7 @@ pub use http::error::{BeaconError, CallError, ChainError, ItemFailure, NodeName,
 pub use http::event::{BeaconEvent, EventKind, Finalized, Head, NodeId, Reorg};
 pub use node::agreement::Expectations;
 pub use node::forks::{ForkNotice, ForkProblem, LAST_KNOWN_FORK};
+pub use node::requests::RequestKind;
 pub use node::score::Score;
 pub use node::settings::{MAX_NODES, Settings};
 pub use node::status::{NodeStatus, Status};

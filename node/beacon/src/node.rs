@@ -5,6 +5,7 @@ pub(crate) mod chain;
 pub(crate) mod forks;
 pub(crate) mod heads;
 pub(crate) mod health;
+pub(crate) mod requests;
 pub(crate) mod score;
 pub(crate) mod settings;
 pub(crate) mod state;
@@ -18,6 +19,7 @@ use crate::http::error::{CallError, NodeName};
 use crate::http::event::NodeId;
 use crate::http::{Http, Reply, Request};
 use crate::node::health::{Health, Identity};
+use crate::node::requests::{RequestKind, Requests};
 use crate::node::score::Score;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use tokio::sync::{Notify, watch};
@@ -30,6 +32,7 @@ pub(crate) struct Node {
     pub id: NodeId,
     pub name: NodeName,
     pub http: Http,
+    pub requests: Requests,
     health: Mutex<Health>,
     usable: watch::Sender<bool>,
     /// Rung when a call failed through the node's fault: its supervisor looks at once instead of at the next probe.
@@ -39,7 +42,15 @@ pub(crate) struct Node {
 impl Node {
     pub fn new(id: NodeId, name: NodeName, http: Http) -> Self {
         let health = Mutex::new(Health::default());
-        Self { id, name, http, health, usable: watch::Sender::new(false), trouble: Notify::new() }
+        Self {
+            id,
+            name,
+            http,
+            requests: Requests::default(),
+            health,
+            usable: watch::Sender::new(false),
+            trouble: Notify::new(),
+        }
     }
 
     /// The condition. Held for a few instructions only, never across an await.
@@ -79,6 +90,14 @@ impl Node {
             Ok(reply) => read(&reply),
             Err(error) => Err(error),
         };
+        let status =
+            |error: &CallError| if let CallError::Status { status, .. } = error { *status } else { 0 };
+        let kind = RequestKind {
+            call: call.name(),
+            method: request.method(),
+            failure: result.as_ref().err().map(status),
+        };
+        self.requests.note(kind, started.elapsed());
         match &result {
             Ok(_) => self.health().note_answer(call.tells_latency().then(|| started.elapsed())),
             Err(error) => self.note_failure(call, error),

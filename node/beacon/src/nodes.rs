@@ -13,6 +13,7 @@ use crate::node::Node;
 use crate::node::agreement::{Agreement, Expectations};
 use crate::node::forks::{self, ForkNotice, watch_forks};
 use crate::node::heads::Heads;
+use crate::node::requests::RequestKind;
 use crate::node::settings::{Settings, build_nodes};
 use crate::node::status::{NodeStatus, Status};
 use crate::node::stream::{Sink, follow};
@@ -26,6 +27,7 @@ use std::time::Instant;
 use tokio::sync::{mpsc, watch};
 use tokio::task::AbortHandle;
 use types::rules::BeaconSpec;
+use types::timings::Timings;
 use types::{BeaconFork, Epoch, PresetName, Root, Slot};
 
 /// Why [`BeaconNodes::connect`] gave up.
@@ -148,6 +150,16 @@ impl BeaconNodes {
             .map(|node| NodeStatus::of(&node, best_head))
             .collect();
         Status { nodes, events_dropped: self.inner.events_dropped.load(Ordering::Relaxed) }
+    }
+
+    /// How long requests took since the start, by node and kind.
+    #[must_use]
+    pub fn requests(&self) -> Vec<(NodeName, RequestKind, Timings)> {
+        let mut all = Vec::new();
+        for node in &self.inner.nodes {
+            all.extend(node.requests.all().into_iter().map(|(kind, took)| (node.name.clone(), kind, took)));
+        }
+        all
     }
 
     /// A node does not do what it was told of duties to come, so all are to be told again.

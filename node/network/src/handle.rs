@@ -16,6 +16,7 @@ use crate::peers::table::PeerRecord;
 use crate::record;
 use crate::subnets::SubnetBits;
 use crate::topic::Topic;
+use crate::traffic::Traffic;
 
 /// Messages waiting to be published. Beyond it [`NetworkHandle::publish`] fails at once.
 pub const PUBLISH_QUEUE: usize = 1024;
@@ -86,6 +87,7 @@ pub(crate) enum Command {
     Fork(SsvFork, oneshot::Sender<Result<(), CommandError>>),
     Dial(PeerId, Multiaddr),
     Peers(oneshot::Sender<Vec<PeerRecord>>),
+    Traffic(oneshot::Sender<Traffic>),
     Known(oneshot::Sender<Vec<String>>),
     Meet(Vec<String>),
     Withdraw,
@@ -179,6 +181,16 @@ impl NetworkHandle {
     pub async fn peers(&self) -> Result<Vec<PeerRecord>, CommandError> {
         let (reply, answer) = oneshot::channel();
         self.send(Command::Peers(reply)).await?;
+        answer.await.map_err(|_| CommandError::Stopped)
+    }
+
+    /// What the network task did since its start.
+    ///
+    /// # Errors
+    /// [`CommandError::Stopped`].
+    pub async fn traffic(&self) -> Result<Traffic, CommandError> {
+        let (reply, answer) = oneshot::channel();
+        self.send(Command::Traffic(reply)).await?;
         answer.await.map_err(|_| CommandError::Stopped)
     }
 

@@ -28,6 +28,7 @@ mod start;
 pub mod strangers;
 mod subnets;
 mod topic;
+mod traffic;
 mod transport;
 
 pub use libp2p::{Multiaddr, PeerId};
@@ -48,3 +49,4 @@ pub use record::{RecordContent, RecordDomains, RecordError};
 pub use start::Network;
 pub use subnets::{SubnetBits, SubnetBitsError};
 pub use topic::Topic;
+pub use traffic::{ByDirection, Traffic};

@@ -38,19 +38,26 @@ pub enum ValidatorStatus {
 }
 
 impl ValidatorStatus {
+    const NAMES: [(Self, &'static str); 9] = [
+        (Self::PendingInitialized, "pending_initialized"),
+        (Self::PendingQueued, "pending_queued"),
+        (Self::ActiveOngoing, "active_ongoing"),
+        (Self::ActiveExiting, "active_exiting"),
+        (Self::ActiveSlashed, "active_slashed"),
+        (Self::ExitedUnslashed, "exited_unslashed"),
+        (Self::ExitedSlashed, "exited_slashed"),
+        (Self::WithdrawalPossible, "withdrawal_possible"),
+        (Self::WithdrawalDone, "withdrawal_done"),
+    ];
+
     fn read(text: &str) -> Self {
-        match text {
-            "pending_initialized" => Self::PendingInitialized,
-            "pending_queued" => Self::PendingQueued,
-            "active_ongoing" => Self::ActiveOngoing,
-            "active_exiting" => Self::ActiveExiting,
-            "active_slashed" => Self::ActiveSlashed,
-            "exited_unslashed" => Self::ExitedUnslashed,
-            "exited_slashed" => Self::ExitedSlashed,
-            "withdrawal_possible" => Self::WithdrawalPossible,
-            "withdrawal_done" => Self::WithdrawalDone,
-            _ => Self::Unrecognised,
-        }
+        Self::NAMES.iter().find(|(_, name)| *name == text).map_or(Self::Unrecognised, |(status, _)| *status)
+    }
+
+    /// Its name in the Beacon API.
+    #[must_use]
+    pub fn name(self) -> &'static str {
+        Self::NAMES.iter().find(|(status, _)| *status == self).map_or("unknown", |(_, name)| name)
     }
 }
 

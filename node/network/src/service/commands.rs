@@ -19,6 +19,7 @@ use crate::handle::{Command, CommandError, MAX_KNOWN, Publication, PublishError}
 use crate::peers::candidates::Sighting;
 use crate::peers::table::DisconnectReason;
 use crate::topic::Topic;
+use crate::traffic::count;
 
 impl Service {
     pub(super) fn publish(&mut self, publication: Publication) {
@@ -39,6 +40,8 @@ impl Service {
         let outcome = sent.map(|_| id).map_err(|error| publish_error(&error));
         if outcome == Err(PublishError::NoPeers) {
             self.unsent.keep(topic, data, since);
+        } else if outcome.is_ok() {
+            count(&mut self.traffic.messages_out);
         }
         outcome
     }
@@ -68,6 +71,9 @@ impl Service {
             Command::Dial(peer, address) => self.dial(peer, address),
             Command::Peers(reply) => {
                 let _ = reply.send(self.peers.records(self.gossip_view()));
+            }
+            Command::Traffic(reply) => {
+                let _ = reply.send(self.traffic);
             }
             Command::Known(reply) => {
                 let _ =

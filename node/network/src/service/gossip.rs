@@ -13,6 +13,7 @@ use crate::drops::DropReason;
 use crate::event::{InboundMessage, NetworkEvent, Receipt};
 use crate::peers::table::{DisconnectReason, GossipView};
 use crate::subnets::SubnetBits;
+use crate::traffic::count;
 
 impl Service {
     pub(super) fn gossip_event(&mut self, event: Event) {
@@ -42,6 +43,7 @@ impl Service {
             warn!(%from, topic = %message.topic, "a message without topic or author came through");
             return self.ignore(&from, &id);
         };
+        count(&mut self.traffic.messages_in);
         let Ok(slot) = self.ports.events.try_reserve() else {
             self.drops.count(DropReason::EventQueueFull);
             return self.ignore(&from, &id);

@@ -12,6 +12,7 @@ use crate::event::NetworkEvent;
 use crate::handshake::envelope;
 use crate::handshake::info::{Metadata, NodeInfo, network_id};
 use crate::peers::table::{Direction, DisconnectReason};
+use crate::traffic::count;
 
 /// A peer of another network is left alone this long.
 const OTHER_NETWORK_REST: Duration = Duration::from_secs(5 * 60);
@@ -42,6 +43,7 @@ impl Service {
         match self.sealed() {
             Some(bytes) => {
                 self.swarm.behaviour_mut().handshake.send_request(&peer, bytes);
+                count(&mut self.traffic.requests_sent);
             }
             None => self.part(peer, DisconnectReason::HandshakeFailed),
         }
@@ -50,9 +52,11 @@ impl Service {
     pub(super) fn handshake_event(&mut self, event: HandshakeEvent) {
         match event {
             Event::Message { peer, message: Message::Request { request, channel, .. }, .. } => {
+                count(&mut self.traffic.requests_received);
                 self.greeted(peer, &request, channel);
             }
             Event::Message { peer, message: Message::Response { response, .. }, .. } => {
+                count(&mut self.traffic.responses_received);
                 if response.is_empty() {
                     self.part_unless_settled(peer, DisconnectReason::HandshakeFailed);
                 } else if let Some(reason) = self.judge(peer, &response) {
@@ -84,7 +88,7 @@ impl Service {
                     InboundFailure::ConnectionClosed => {}
                 }
             }
-            Event::ResponseSent { .. } => {}
+            Event::ResponseSent { .. } => count(&mut self.traffic.responses_sent),
         }
     }
 
@@ -157,6 +161,7 @@ impl Service {
         known.info = Some(info);
         self.candidates.connected(&peer);
         if first {
+            self.traffic.connected.count(known.direction);
             debug!(%peer, "handshake done");
             self.report(NetworkEvent::PeerConnected { peer });
             self.count_connected();

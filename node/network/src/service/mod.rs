@@ -37,6 +37,7 @@ use crate::record::RecordDomains;
 use crate::rules::WireRules;
 use crate::subnets::SubnetBits;
 use crate::topic::Topic;
+use crate::traffic::Traffic;
 
 const UPKEEP_INTERVAL: Duration = Duration::from_secs(1);
 
@@ -80,6 +81,7 @@ pub(crate) struct Service {
     barred_for: Duration,
     /// Own messages that nobody was there to take.
     unsent: Unsent,
+    traffic: Traffic,
     upkeeps: u64,
     last_upkeep: Instant,
     stopping: Option<oneshot::Sender<()>>,
@@ -132,6 +134,7 @@ impl Service {
             max_peers,
             barred_for,
             unsent: Unsent::default(),
+            traffic: Traffic::default(),
             upkeeps: 0,
             last_upkeep: Instant::now(),
             stopping: None,

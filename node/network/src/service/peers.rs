@@ -79,7 +79,10 @@ impl Service {
 
     fn gone(&mut self, peer: PeerId) {
         let score = self.swarm.behaviour().gossip.peer_score(&peer).unwrap_or(0.0);
+        let Some(direction) = self.peers.get(&peer).map(|known| known.direction) else { return };
         let Some((reason, settled)) = self.peers.disconnected(&peer, score) else { return };
+        let left = if settled { &mut self.traffic.disconnected } else { &mut self.traffic.refused };
+        left.count(direction);
         if reason.bars() {
             let until = Instant::now() + self.barred_for;
             self.swarm.behaviour_mut().gate.bar(peer, until);

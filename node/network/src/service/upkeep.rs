@@ -14,6 +14,7 @@ use crate::peers::candidates::{Found, Room, Sighting};
 use crate::peers::table::{Direction, DisconnectReason, Peer};
 use crate::peers::trim::{self, Crowding, Standing};
 use crate::record;
+use crate::traffic::count;
 
 /// Ticks between two trims.
 const TRIM_EVERY: u64 = 30;
@@ -118,12 +119,15 @@ impl Service {
     pub(super) fn node_found(&mut self, enr: &Enr, how: Sighting) {
         let entries = record::entries(enr);
         if !entries.ssv || entries.domain != Some(self.domain()) {
-            return;
+            return count(&mut self.traffic.records_of_other_networks);
         }
-        let (Some(peer), Some(address)) = (record::peer_id(enr), record::tcp_address(enr)) else { return };
+        let (Some(peer), Some(address)) = (record::peer_id(enr), record::tcp_address(enr)) else {
+            return count(&mut self.traffic.records_without_address);
+        };
         if peer == self.identity.peer_id {
             return;
         }
+        count(&mut self.traffic.records_accepted);
         let subnets = entries.subnets.unwrap_or_default();
         if self.candidates.found(Found { peer, address, subnets, how }, Instant::now()) {
             self.discovery.found_newcomer();

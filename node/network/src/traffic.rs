@@ -1,0 +1,52 @@
+//! Counts of what the network task did since its start, for metrics.
+
+/// A count by who opened the connection.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub struct ByDirection {
+    /// The peer did.
+    pub inbound: u64,
+    /// This node did.
+    pub outbound: u64,
+}
+
+impl ByDirection {
+    pub(crate) const fn count(&mut self, direction: crate::Direction) {
+        count(match direction {
+            crate::Direction::Inbound => &mut self.inbound,
+            crate::Direction::Outbound => &mut self.outbound,
+        });
+    }
+}
+
+/// What the network task did since its start.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub struct Traffic {
+    /// Peers that finished the handshake.
+    pub connected: ByDirection,
+    /// Of those, peers that left again.
+    pub disconnected: ByDirection,
+    /// Peers that left, or were sent away, before that.
+    pub refused: ByDirection,
+    /// Node records that became candidates for dialling.
+    pub records_accepted: u64,
+    /// Node records of another network or fork.
+    pub records_of_other_networks: u64,
+    /// Node records without a TCP address.
+    pub records_without_address: u64,
+    /// Gossip messages received, duplicates not counted.
+    pub messages_in: u64,
+    /// Own messages published.
+    pub messages_out: u64,
+    /// Handshakes that this node began.
+    pub requests_sent: u64,
+    /// Handshakes that peers began.
+    pub requests_received: u64,
+    /// Handshakes that this node answered.
+    pub responses_sent: u64,
+    /// Handshakes that peers answered.
+    pub responses_received: u64,
+}
+
+pub(crate) const fn count(counter: &mut u64) {
+    *counter = counter.saturating_add(1);
+}
