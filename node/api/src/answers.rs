@@ -2,13 +2,14 @@
 
 use std::collections::BTreeMap;
 
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use crate::forks::Fork;
 use crate::safety::Safety;
 
 /// `GET /v1/status`.
-#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Status {
     /// The version of the node.
     pub version: String,
@@ -47,10 +48,13 @@ pub struct Status {
     pub forks: Vec<Fork>,
     /// The current slot.
     pub slot: u64,
+    /// Slots of an epoch on this network.
+    #[serde(default)]
+    pub slots_per_epoch: u64,
 }
 
 /// Who the node is.
-#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct OperatorStatus {
     /// Its number; none before it is registered.
     pub id: Option<u64>,
@@ -59,7 +63,7 @@ pub struct OperatorStatus {
 }
 
 /// How far the contract is read.
-#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct RegistryStatus {
     /// The last block read.
     pub block: Option<u64>,
@@ -68,8 +72,14 @@ pub struct RegistryStatus {
     /// When it was made, in Unix seconds; none until the contract was read to its head.
     #[serde(default)]
     pub block_time: Option<u64>,
-    /// The newest block that may be read.
+    /// The execution client's head. The registry stays the network's follow distance behind it.
     pub head_block: Option<u64>,
+    /// Blocks that should have been read by now and are not; estimated by the time where no client tells.
+    #[serde(default)]
+    pub blocks_behind: u64,
+    /// The execution client in use.
+    #[serde(default)]
+    pub client: Option<String>,
     /// The digest of the state after the last block read, 0x-hex.
     pub digest: Option<String>,
     /// How complete what was read is.
@@ -78,7 +88,7 @@ pub struct RegistryStatus {
 }
 
 /// Whether the registry's history is proven, and what was found missing.
-#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Completeness {
     /// Whether every block up to the last one read was held against its header: then nothing is missing.
     pub is_proven: bool,
@@ -94,7 +104,7 @@ pub struct Completeness {
 }
 
 /// The snapshot that a registry began from.
-#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Snapshot {
     /// Its block.
     pub block: u64,
@@ -105,7 +115,7 @@ pub struct Snapshot {
 }
 
 /// The beacon node.
-#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct BeaconStatus {
     /// The newest head seen.
     pub head_slot: Option<u64>,
@@ -118,14 +128,14 @@ pub struct BeaconStatus {
 }
 
 /// The other operators' nodes.
-#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct PeersStatus {
     /// How many have finished the handshake.
     pub connected: usize,
 }
 
 /// Validators.
-#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct ValidatorsStatus {
     /// On the network.
     pub known: usize,
@@ -139,7 +149,7 @@ pub struct ValidatorsStatus {
 }
 
 /// The sums of the ledger: scheduled = submitted + failed + running, over the duties that were to be done.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Balance {
     /// Duties that were to be done.
     pub scheduled: u64,
@@ -155,14 +165,14 @@ pub struct Balance {
 }
 
 /// `GET /v1/peers`.
-#[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct Peers {
     /// Connected and recently seen ones.
     pub peers: Vec<Peer>,
 }
 
 /// One peer.
-#[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct Peer {
     /// Its libp2p id.
     pub id: String,

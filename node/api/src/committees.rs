@@ -7,6 +7,7 @@ use journal::{DutyRecord, Outcome};
 use prometheus_client::metrics::family::Family;
 use prometheus_client::metrics::gauge::Gauge;
 use prometheus_client::registry::Registry;
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use types::{CommitteeId, OperatorId, Slot, Thresholds, ValidatorIndex};
 
@@ -14,7 +15,7 @@ use types::{CommitteeId, OperatorId, Slot, Thresholds, ValidatorIndex};
 pub(crate) const SLOTS: u64 = 64;
 
 /// `GET /v1/committees`.
-#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Committees {
     /// The first slot that was looked at.
     pub from_slot: u64,
@@ -25,7 +26,7 @@ pub struct Committees {
 }
 
 /// One committee.
-#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Committee {
     /// Its id, 0x-hex.
     pub committee_id: String,
@@ -41,7 +42,7 @@ pub struct Committee {
 }
 
 /// One operator of a committee.
-#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Member {
     /// Its number.
     pub operator: u64,

@@ -1,10 +1,18 @@
 //! `GET /v1/duties`: the records of duties, filtered and in pages.
 
-use journal::DutyRecord;
+use std::ops::RangeInclusive;
+
+use journal::{DutyRecord, DutyRole, Outcome};
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use types::Slot;
 
 use crate::answers::Balance;
+use crate::http::answer::Refusal;
+use crate::http::node::Node;
+use crate::http::question::Question;
+use crate::http::stream::{Listing, Streamed};
+use crate::view::{NodeView, ViewError};
 
 /// Slots that one question about duties may span.
 pub const MAX_SLOTS: u64 = 64;
@@ -12,7 +20,7 @@ pub const MAX_SLOTS: u64 = 64;
 pub const MAX_RECORDS: usize = 10_000;
 
 /// `GET /v1/duties`.
-#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Duties {
     /// In the order of slots.
     pub duties: Vec<DutyRecord>,
@@ -24,22 +32,27 @@ pub struct Duties {
 }
 
 /// What is asked for.
-#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct DutiesQuery {
     /// The first slot.
+    #[schemars(required)]
     pub from_slot: Option<u64>,
-    /// The last one; it belongs to the question.
+    /// The last one, included: from `from_slot` to 63 slots later.
+    #[schemars(required)]
     pub to_slot: Option<u64>,
     /// Only those of this validator, by its number or its key.
     pub validator: Option<String>,
     /// Only those of this kind, by the name that records have.
+    #[schemars(extend("enum" = DutyRole::ALL))]
     pub role: Option<String>,
     /// Only those with this outcome.
+    #[schemars(extend("enum" = Outcome::ALL))]
     pub outcome: Option<String>,
     /// Only those of this committee, by its id.
     pub committee: Option<String>,
     /// How many at most; all if nothing is said.
+    #[schemars(range(min = 1, max = MAX_RECORDS))]
     pub limit: Option<usize>,
     /// `next` of the page before.
     pub after: Option<String>,
@@ -61,7 +74,7 @@ fn plain(text: &str) -> String {
 }
 
 /// The slots of a question, both ends included.
-pub(crate) fn span(from: Option<u64>, to: Option<u64>) -> Result<(Slot, Slot), String> {
+pub(crate) fn span(from: Option<u64>, to: Option<u64>) -> Result<RangeInclusive<u64>, String> {
     let (Some(from), Some(to)) = (from, to) else {
         return Err("from_slot and to_slot are needed, both inclusive".to_owned());
     };
@@ -71,14 +84,16 @@ pub(crate) fn span(from: Option<u64>, to: Option<u64>) -> Result<(Slot, Slot), S
     if to.saturating_sub(from) >= MAX_SLOTS {
         return Err(format!("at most {MAX_SLOTS} slots a question: ask in parts"));
     }
-    Ok((Slot(from), Slot(to)))
+    Ok(from..=to)
 }
 
-impl DutiesQuery {
-    /// What is wrong with the filters, if anything.
-    pub(crate) fn problem(&self) -> Option<String> {
-        let roles = journal::DutyRole::ALL.map(journal::DutyRole::name);
-        let outcomes = journal::Outcome::ALL.map(journal::Outcome::name);
+impl Question for DutiesQuery {
+    const HINT: &'static str = "from_slot and to_slot are slot numbers, each given once; there are also validator, role, outcome, committee, \
+                                limit (a number) and after";
+
+    fn problem(&self) -> Option<String> {
+        let roles = DutyRole::ALL.map(DutyRole::name);
+        let outcomes = Outcome::ALL.map(Outcome::name);
         if let Some(role) = self.role.as_deref().filter(|role| !roles.contains(role)) {
             return Some(format!("there is no role {role}; there are {}", roles.join(", ")));
         }
@@ -91,14 +106,16 @@ impl DutiesQuery {
         let is_too_much = self.limit.is_some_and(|limit| limit == 0 || limit > MAX_RECORDS);
         is_too_much.then(|| format!("limit is 1 to {MAX_RECORDS}; `next` leads to the next page"))
     }
+}
 
+impl DutiesQuery {
     fn after_place(&self) -> Option<(u64, u64, String)> {
         let mut parts = self.after.as_deref()?.splitn(3, '-');
         let (slot, validator) = (parts.next()?.parse().ok()?, parts.next()?.parse().ok()?);
         Some((slot, validator, parts.next()?.to_owned()))
     }
 
-    pub(crate) fn fits(&self, record: &DutyRecord) -> bool {
+    fn fits(&self, record: &DutyRecord) -> bool {
         let is_named = |name: &String| {
             *name == record.validator_index.get().to_string()
                 || plain(name) == plain(&record.public_key.to_string())
@@ -108,20 +125,63 @@ impl DutiesQuery {
             && self.validator.as_ref().is_none_or(is_named)
             && self.committee.as_ref().is_none_or(|id| plain(id) == plain(&record.committee_id.to_string()))
     }
+}
 
-    /// The page that is asked for, of the records that fit.
-    pub(crate) fn page(&self, mut all: Vec<DutyRecord>, balance: Balance) -> Duties {
-        let mut next = None;
-        if self.limit.is_some() || self.after.is_some() {
-            all.sort_by_key(place);
-            if let Some((slot, validator, role)) = self.after_place() {
-                all.retain(|record| place(record) > (slot, validator, role.as_str()));
+pub(crate) async fn answer<V: NodeView>(
+    node: Node<V>,
+    asked: DutiesQuery,
+) -> Result<Streamed<Duties>, Refusal> {
+    let slots = span(asked.from_slot, asked.to_slot).map_err(Refusal::bad_request)?;
+    let first = asked.after_place().map_or(0, |(slot, ..)| slot).max(*slots.start());
+    let page = Page {
+        slots: first..=*slots.end(),
+        room: asked.limit.or(asked.after.as_ref().map(|_| MAX_RECORDS)),
+        asked,
+        last: None,
+        has_more: false,
+        balance: node.view.status().await.duties,
+    };
+    Streamed::of(node, page).await
+}
+
+/// An answer under way.
+struct Page {
+    asked: DutiesQuery,
+    slots: RangeInclusive<u64>,
+    /// Records that still fit; `None` for an answer without pages.
+    room: Option<usize>,
+    last: Option<Place>,
+    has_more: bool,
+    balance: Balance,
+}
+
+impl<V: NodeView> Listing<V> for Page {
+    type Answer = Duties;
+    type Item = DutyRecord;
+    const FIELD: &'static str = "duties";
+
+    fn batch(&mut self, view: &V) -> Result<Option<Vec<DutyRecord>>, ViewError> {
+        let Some(slot) = self.slots.next().filter(|_| !self.has_more) else { return Ok(None) };
+        let mut records = view.duties(Slot(slot))?;
+        records.retain(|record| self.asked.fits(record));
+        if let Some(room) = &mut self.room {
+            records.sort_by_key(place);
+            if let Some((slot, validator, role)) = self.asked.after_place() {
+                records.retain(|record| place(record) > (slot, validator, role.as_str()));
             }
-            let limit = self.limit.unwrap_or(MAX_RECORDS);
-            let is_last = all.len() <= limit;
-            all.truncate(limit);
-            next = all.last().filter(|_| !is_last).map(|last| cursor(place(last)));
+            self.has_more = records.len() > *room;
+            records.truncate(*room);
+            *room = room.saturating_sub(records.len());
+            self.last = records.last().map(place).or(self.last);
         }
-        Duties { duties: all, balance, next }
+        Ok(Some(records))
+    }
+
+    fn rest(self) -> Duties {
+        Duties {
+            duties: Vec::new(),
+            balance: self.balance,
+            next: self.last.filter(|_| self.has_more).map(cursor),
+        }
     }
 }

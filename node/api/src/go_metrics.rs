@@ -1,44 +1,23 @@
 //! Metrics of the Go node whose meaning is the same here, with its names and labels, so that its dashboards and alerts serve both clients.
 
 use std::collections::BTreeMap;
-use std::sync::atomic::AtomicU64;
 
 use journal::{DutyRecord, DutyRole, Outcome};
-use prometheus_client::metrics::family::Family;
-use prometheus_client::metrics::gauge::Gauge;
 use prometheus_client::registry::Registry;
 use types::Epoch;
 
 use crate::answers::{Peers, Status};
+use crate::decideds::role_name;
 use crate::go_node::{Problems, is_connected, is_inbound};
+use crate::series::{Labels, by, count, gauge, gauges};
 
-type Labels = Vec<(&'static str, String)>;
-type Number = Gauge<u64, AtomicU64>;
-
-fn count(number: usize) -> u64 {
-    u64::try_from(number).unwrap_or(u64::MAX)
-}
-
-fn single(registry: &mut Registry, name: &str, help: &str, value: u64) {
-    let gauge = Number::default();
-    gauge.set(value);
-    registry.register(name, help, gauge);
-}
-
-fn family(registry: &mut Registry, name: &str, help: &str, rows: impl IntoIterator<Item = (Labels, u64)>) {
-    let family = Family::<Labels, Number>::default();
-    for (labels, value) in rows {
-        family.get_or_create(&labels).set(value);
-    }
-    registry.register(name, help, family);
-}
-
-/// One row for each state, of which the current one is 1.
-fn states(label: &'static str, all: [&str; 3], now: &str) -> Vec<(Labels, u64)> {
-    all.map(|state| (vec![(label, state.to_owned())], u64::from(state == now))).into()
-}
+/// Characters of a peer's version that become a label.
+const VERSION_LENGTH: usize = 64;
 
 pub(crate) fn register(registry: &mut Registry, status: &Status, peers: &Peers, problems: &Problems) {
+    // The published dashboard finds its nodes by this series.
+    let rows = by("otel_scope_name", [("github.com/ssvlabs/ssv", 1)]);
+    gauges(registry, "otel_scope_info", "Whose definitions the ssv_ series follow", rows);
     register_peers(registry, peers);
     register_clients(registry, status, problems);
     register_validators(registry, status);
@@ -46,61 +25,54 @@ pub(crate) fn register(registry: &mut Registry, status: &Status, peers: &Peers, 
 
 fn register_peers(registry: &mut Registry, peers: &Peers) {
     let connected = || peers.peers.iter().filter(|peer| is_connected(peer));
-    single(registry, "ssv_p2p_peers_connected", "Connected peers", count(connected().count()));
+    gauge(registry, "ssv_p2p_peers_connected", "Connected peers", count(connected().count()));
     let inbound = connected().filter(|peer| is_inbound(peer)).count();
     let outbound = connected().count().saturating_sub(inbound);
-    let direction = |name: &str| vec![("ssv_p2p_connection_direction", name.to_owned())];
-    let rows = [(direction("inbound"), count(inbound)), (direction("outbound"), count(outbound))];
-    family(registry, "ssv_p2p_connections_active", "Connections, by who opened them", rows);
-    let (mut by_version, mut by_topic) = (BTreeMap::<&str, u64>::new(), BTreeMap::<u8, u64>::new());
-    for peer in connected() {
-        let of_version = by_version.entry(peer.node_version.as_deref().unwrap_or("unknown")).or_default();
-        *of_version = of_version.saturating_add(1);
-        for subnet in &peer.mesh {
-            let of_topic = by_topic.entry(*subnet).or_default();
-            *of_topic = of_topic.saturating_add(1);
-        }
-    }
-    let rows = by_version
-        .into_iter()
-        .map(|(version, peers)| (vec![("ssv_node_version", version.to_owned())], peers));
-    family(registry, "ssv_p2p_peers_per_version", "Connected peers, by the version they state", rows);
     let rows =
-        by_topic.into_iter().map(|(topic, peers)| (vec![("ssv_p2p_topic_name", topic.to_string())], peers));
-    family(registry, "ssv_p2p_peers_per_topic", "Peers in the mesh of a subnet", rows);
+        by("ssv_p2p_connection_direction", [("inbound", count(inbound)), ("outbound", count(outbound))]);
+    gauges(registry, "ssv_p2p_connections_active", "Connections, by who opened them", rows);
+    // A stranger wrote it.
+    let label =
+        |version: &str| version.chars().filter(|c| !c.is_control()).take(VERSION_LENGTH).collect::<String>();
+    let versions = connected().map(|peer| (label(peer.node_version.as_deref().unwrap_or("unknown")), 1));
+    let help = "Connected peers, by the version they state";
+    gauges(registry, "ssv_p2p_peers_per_version", help, by("ssv_node_version", versions));
+    let rows = by("ssv_p2p_topic_name", connected().flat_map(|peer| &peer.mesh).map(|subnet| (subnet, 1)));
+    gauges(registry, "ssv_p2p_peers_per_topic", "Peers in the mesh of a subnet", rows);
+}
+
+/// One row for each state of a client, 1 where it holds.
+fn states(label: &'static str, address: Option<&str>, all: &[(&str, bool)]) -> Vec<(Labels, u64)> {
+    let mut rows = by(label, all.iter().map(|(state, holds)| (state, u64::from(*holds))));
+    for (labels, _) in &mut rows {
+        labels.extend(address.map(|address| ("server_address", address.to_owned())));
+    }
+    rows
 }
 
 fn register_clients(registry: &mut Registry, status: &Status, problems: &Problems) {
-    let beacon = match (status.beacon.syncing, &problems.beacon) {
-        (Some(true), _) => "syncing",
-        (Some(false), None) => "synced",
-        (Some(false) | None, _) => "unknown",
-    };
-    let rows = states("ssv_cl_sync_status", ["synced", "syncing", "unknown"], beacon);
-    family(registry, "ssv_cl_sync_status", "The state of the beacon node", rows);
+    let is_syncing = status.beacon.syncing == Some(true);
+    let is_synced = status.beacon.syncing == Some(false) && problems.beacon.is_none();
+    let is_away = !is_syncing && !is_synced;
+    let all = [("synced", is_synced), ("syncing", is_syncing), ("unknown", is_away)];
+    let mut rows = states("ssv_cl_sync_status", status.beacon.node.as_deref(), &all);
+    // The published alert rules know `unknown` as `inactive`. It has no address, so that the alert holds while several nodes are tried in turn.
+    rows.extend(states("ssv_cl_sync_status", None, &[("inactive", is_away)]));
+    gauges(registry, "ssv_cl_sync_status", "The state of the beacon node", rows);
     let behind = status.beacon.head_slot.map_or(0, |head| status.slot.saturating_sub(head));
-    single(registry, "ssv_cl_sync_distance", "Slots from the beacon node's head to the current one", behind);
+    gauge(registry, "ssv_cl_sync_distance", "Slots from the beacon node's head to the current one", behind);
     let contract = &status.registry;
-    let behind = contract.head_block.unwrap_or(0).saturating_sub(contract.block.unwrap_or(0));
-    let execution = if problems.execution.is_some() {
-        "failure"
-    } else if behind > 0 {
-        "syncing"
-    } else {
-        "ready"
-    };
-    let rows = states("ssv_el_status", ["ready", "syncing", "failure"], execution);
-    family(registry, "ssv_el_sync_status", "The state of the execution client", rows);
-    single(
-        registry,
-        "ssv_el_sync_distance",
-        "Blocks of the contract's chain that are still to be read",
-        behind,
-    );
+    let has_failed = problems.execution.is_some();
+    let is_syncing = !has_failed && problems.registry.is_some();
+    let all = [("ready", !has_failed && !is_syncing), ("syncing", is_syncing), ("failure", has_failed)];
+    let rows = states("ssv_el_status", contract.client.as_deref(), &all);
+    gauges(registry, "ssv_el_sync_status", "The state of the execution client", rows);
+    let help = "Blocks of the contract's chain that should have been read and are not";
+    gauge(registry, "ssv_el_sync_distance", help, contract.blocks_behind);
     let help = "The last block read of the contract's chain";
     let block = contract.block.unwrap_or(0);
-    single(registry, "ssv_el_sync_last_processed_block", help, block);
-    single(registry, "ssv_event_syncer_handler_last_processed_block", help, block);
+    gauge(registry, "ssv_el_sync_last_processed_block", help, block);
+    gauge(registry, "ssv_event_syncer_handler_last_processed_block", help, block);
 }
 
 /// Duties that beacon nodes took, by epoch and role.
@@ -115,14 +87,16 @@ impl Submissions {
         }
     }
 
-    /// As there, those of the epoch before the last one with any.
-    pub(crate) fn register(&self, registry: &mut Registry) {
-        let last = self.0.last_key_value().map_or(Epoch(0), |((epoch, _), _)| *epoch);
-        let before = self.0.iter().filter(|((epoch, _), _)| epoch.next() == last);
-        let rows = before.map(|((_, role), submitted)| {
-            (vec![("ssv_beacon_role", role.name().to_uppercase())], *submitted)
-        });
-        family(registry, "ssv_runner_submissions", "Submissions in the epoch before this one", rows);
+    /// Those of the last whole epoch. Attestations have a row also when there were none: that is when an alert must fire.
+    pub(crate) fn register(&self, registry: &mut Registry, status: &Status) {
+        let now = Epoch(status.slot.checked_div(status.slots_per_epoch).unwrap_or(0));
+        let before = self.0.iter().filter(|((epoch, _), _)| epoch.next() == now);
+        let rows = before.map(|((_, role), submitted)| (*role, *submitted)).chain([(DutyRole::Attester, 0)]);
+        let rows = by("ssv_beacon_role", rows.map(|(role, submitted)| (role_name(role), submitted)));
+        // The dashboard reads the first name, the alert rules the second.
+        for name in ["ssv_runner_submissions", "ssv_validator_submissions"] {
+            gauges(registry, name, "Submissions in the epoch before this one", rows.clone());
+        }
     }
 }
 
@@ -137,13 +111,13 @@ fn register_validators(registry: &mut Registry, status: &Status) {
         ("exiting", of("exiting")),
     ];
     let rows = rows.map(|(name, validators)| (vec![("ssv_validator_status", name.to_owned())], validators));
-    family(registry, "ssv_validator_validators_per_status", "Validators of this operator, by status", rows);
+    gauges(registry, "ssv_validator_validators_per_status", "Validators of this operator, by status", rows);
     if let Some(open) = &status.safety.doppelganger {
         let watched = count(open.under_observation);
         let safe = of("ready").saturating_sub(watched);
         let label = |is_unsafe: &str| vec![("ssv_doppelganger_validators_unsafe", is_unsafe.to_owned())];
         let rows = [(label("true"), watched), (label("false"), safe)];
         let help = "Validators that may run elsewhere too, and the others";
-        family(registry, "ssv_doppelganger_validators_state", help, rows);
+        gauges(registry, "ssv_doppelganger_validators_state", help, rows);
     }
 }

@@ -1,5 +1,6 @@
 //! The routes `/v1/node/...` of the Go node, with its names and shapes: the tools that operators have read both clients.
 
+use schemars::JsonSchema;
 use serde::Serialize;
 
 use crate::answers::{Peer, Peers};
@@ -34,7 +35,7 @@ pub struct Problems {
 }
 
 /// `GET /v1/node/identity`.
-#[derive(Debug, Serialize)]
+#[derive(Debug, Serialize, JsonSchema)]
 pub(crate) struct IdentityAnswer {
     peer_id: String,
     addresses: Vec<String>,
@@ -49,14 +50,14 @@ impl From<Identity> for IdentityAnswer {
     }
 }
 
-#[derive(Debug, Serialize)]
+#[derive(Debug, Serialize, JsonSchema)]
 struct Connection {
     address: String,
     direction: &'static str,
 }
 
 /// One of `GET /v1/node/peers`.
-#[derive(Debug, Serialize)]
+#[derive(Debug, Serialize, JsonSchema)]
 pub(crate) struct PeerAnswer {
     id: String,
     addresses: Vec<String>,
@@ -102,14 +103,14 @@ fn bits(subnets: &[u8]) -> String {
     bytes.iter().map(|byte| format!("{byte:02x}")).collect()
 }
 
-#[derive(Debug, Serialize)]
+#[derive(Debug, Serialize, JsonSchema)]
 struct TopicPeers {
     topic: String,
     peers: Vec<String>,
 }
 
 /// `GET /v1/node/topics`.
-#[derive(Debug, Serialize)]
+#[derive(Debug, Serialize, JsonSchema)]
 pub(crate) struct TopicsAnswer {
     all_peers: Vec<String>,
     peers_by_topic: Vec<TopicPeers>,
@@ -129,7 +130,7 @@ pub(crate) fn topics(all: &Peers) -> TopicsAnswer {
     }
 }
 
-#[derive(Debug, Serialize)]
+#[derive(Debug, Serialize, JsonSchema)]
 struct Advanced {
     peers: usize,
     inbound_conns: usize,
@@ -138,7 +139,7 @@ struct Advanced {
 }
 
 /// `GET /v1/node/health`.
-#[derive(Debug, Serialize)]
+#[derive(Debug, Serialize, JsonSchema)]
 pub(crate) struct HealthAnswer {
     p2p: String,
     beacon_node: String,

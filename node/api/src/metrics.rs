@@ -1,53 +1,60 @@
-//! The sums of the status and the figures of the ledger as Prometheus text.
+//! `GET /metrics`: everything that the node counts, as OpenMetrics text.
 
-use std::fmt;
-use std::sync::atomic::AtomicU64;
-
-use journal::Figures;
-use prometheus_client::encoding::EncodeLabelSet;
+use axum::http::header;
+use axum::response::{IntoResponse, Response};
 use prometheus_client::encoding::text::encode;
-use prometheus_client::metrics::family::Family;
-use prometheus_client::metrics::gauge::Gauge;
 use prometheus_client::registry::Registry;
+use schemars::SchemaGenerator;
+use serde_json::{Value, json};
 
-use crate::answers::{Peers, Status};
-use crate::committees::Committees;
-use crate::go_metrics::Submissions;
-use crate::go_node::Problems;
-use crate::validators::{self, Validator};
-use crate::{committees, figures, forks, go_metrics, safety};
+use crate::answers::Status;
+use crate::http::answer::{Answer, Refusal};
+use crate::http::node::Node;
+use crate::series::{by, count, gauge, gauges};
+use crate::view::NodeView;
+use crate::{clusters, committees, counters, figures, forks, go_metrics, safety, validators};
 
-#[derive(Debug, Clone, PartialEq, Eq, Hash, EncodeLabelSet)]
-struct Outcome {
-    outcome: &'static str,
+const CONTENT_TYPE: &str = "application/openmetrics-text; version=1.0.0; charset=utf-8";
+
+pub(crate) struct Metrics(String);
+
+impl IntoResponse for Metrics {
+    fn into_response(self) -> Response {
+        ([(header::CONTENT_TYPE, CONTENT_TYPE)], self.0).into_response()
+    }
 }
 
-#[derive(Debug, Clone, PartialEq, Eq, Hash, EncodeLabelSet)]
-struct Reason {
-    reason: String,
+impl Answer for Metrics {
+    fn responses(_: &mut SchemaGenerator) -> Vec<(&'static str, Value)> {
+        vec![("200", json!({ "description": "The metrics", "content": { CONTENT_TYPE: {} } }))]
+    }
 }
-
-type Number = Gauge<u64, AtomicU64>;
 
 /// The metrics of this moment.
-pub(crate) fn text(
-    status: &Status,
-    validators: &[Validator],
-    (committees, submissions): &(Committees, Submissions),
-    ledger: Figures,
-    (peers, problems): (&Peers, &Problems),
-) -> Result<String, fmt::Error> {
-    let mut all = Registry::default();
-    figures::register(&mut all, ledger);
-    go_metrics::register(&mut all, status, peers, problems);
-    submissions.register(&mut all);
-    let registry = all.sub_registry_with_prefix("capstan");
-    let duties = Family::<Outcome, Number>::default();
-    registry.register(
-        "duties",
-        "Duties since the node started; scheduled = submitted + failed + running, and not_selected beside them",
-        duties.clone(),
-    );
+pub(crate) async fn answer<V: NodeView>(node: Node<V>) -> Result<Metrics, Refusal> {
+    let (status, peers, counted) =
+        (node.view.status().await, node.view.peers().await, node.view.counters().await);
+    // Without them the rest is worth having.
+    let recent = node.recent(status.slot).await.unwrap_or_default();
+    node.read(move |view| {
+        let mut all = Registry::default();
+        figures::register(&mut all, &view.figures());
+        counters::register(&mut all, &counted);
+        go_metrics::register(&mut all, &status, &peers, &view.problems());
+        recent.submissions.register(&mut all, &status);
+        let registry = all.sub_registry_with_prefix("capstan");
+        register_status(registry, &status);
+        validators::register(registry, &view.validators());
+        clusters::register(registry, &view.clusters());
+        committees::register(registry, &recent.committees);
+        let mut text = String::new();
+        encode(&mut text, &all).map_err(|_| Refusal::internal("the metrics cannot be written"))?;
+        Ok(Metrics(text))
+    })
+    .await
+}
+
+fn register_status(registry: &mut Registry, status: &Status) {
     let sums = [
         ("scheduled", status.duties.scheduled),
         ("submitted", status.duties.submitted),
@@ -55,21 +62,15 @@ pub(crate) fn text(
         ("running", status.duties.running),
         ("not_selected", status.duties.not_selected),
     ];
-    for (outcome, sum) in sums {
-        duties.get_or_create(&Outcome { outcome }).set(sum);
-    }
+    let help = "Duties since the node started; scheduled = submitted + failed + running, and not_selected beside them";
+    gauges(registry, "duties", help, by("outcome", sums));
     let by_reason = [
         ("gossip_refused", "Gossip messages refused, by the rule that refused them", &status.refused),
         ("dropped", "What was dropped at a bound, by room and reason", &status.dropped),
     ];
     for (name, help, counts) in by_reason {
-        let family = Family::<Reason, Number>::default();
-        for (reason, count) in counts {
-            family.get_or_create(&Reason { reason: reason.clone() }).set(*count);
-        }
-        registry.register(name, help, family);
+        gauges(registry, name, help, by("reason", counts.clone()));
     }
-    let size = |count: usize| u64::try_from(count).unwrap_or(u64::MAX);
     let completeness = &status.registry.completeness;
     let single = [
         ("ready", "Whether the node can do its duties", u64::from(status.ready)),
@@ -94,21 +95,14 @@ pub(crate) fn text(
             completeness.repaired,
         ),
         ("beacon_head_slot", "The newest head seen", status.beacon.head_slot.unwrap_or(0)),
-        ("peers_connected", "Peers that have finished the handshake", size(status.peers.connected)),
-        ("validators_mine", "Validators with a share of this operator", size(status.validators.mine)),
-        ("shares_ready", "Shares that can sign", size(status.validators.ready)),
+        ("peers_connected", "Peers that have finished the handshake", count(status.peers.connected)),
+        ("validators_mine", "Validators with a share of this operator", count(status.validators.mine)),
+        ("shares_ready", "Shares that can sign", count(status.validators.ready)),
         ("slot", "The current slot", status.slot),
     ];
     for (name, help, value) in single {
-        let gauge = Number::default();
-        gauge.set(value);
-        registry.register(name, help, gauge);
+        gauge(registry, name, help, value);
     }
     safety::register(registry, &status.safety);
     forks::register(registry, &status.forks);
-    validators::register(registry, validators);
-    committees::register(registry, committees);
-    let mut text = String::new();
-    encode(&mut text, &all)?;
-    Ok(text)
 }

@@ -6,10 +6,11 @@ use prometheus_client::encoding::EncodeLabelSet;
 use prometheus_client::metrics::family::Family;
 use prometheus_client::metrics::gauge::Gauge;
 use prometheus_client::registry::Registry;
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 /// What the guards have found.
-#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Safety {
     /// Our clock against that of the beacon nodes.
     pub clock: Clock,
@@ -26,7 +27,7 @@ pub struct Safety {
 }
 
 /// Our clock.
-#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Clock {
     /// How far it is ahead of the beacon nodes' clocks, in milliseconds; negative when it is behind. None while too little is known.
     pub ahead_millis: Option<i64>,
@@ -37,7 +38,7 @@ pub struct Clock {
 }
 
 /// How old the registry is: a validator may have moved to other operators since.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct RegistryAge {
     /// Seconds since the last block that was read; none until the contract was read to its head.
     pub seconds: Option<u64>,
@@ -48,7 +49,7 @@ pub struct RegistryAge {
 }
 
 /// Doppelganger protection.
-#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Doppelganger {
     /// Validators that sign nothing slashable yet.
     pub under_observation: usize,
@@ -57,7 +58,7 @@ pub struct Doppelganger {
 }
 
 /// An operator whose registrations have another root than ours.
-#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct RegistrationDifference {
     /// Who.
     pub operator: u64,

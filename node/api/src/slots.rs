@@ -1,20 +1,29 @@
 //! `GET /v1/slots`: how the duties of each slot ended, in numbers.
 
 use std::collections::BTreeMap;
+use std::ops::RangeInclusive;
 
 use journal::{DutyRecord, Outcome};
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use types::Slot;
 
+use crate::duties::span;
+use crate::http::answer::Refusal;
+use crate::http::node::Node;
+use crate::http::question::Question;
+use crate::http::stream::{Listing, Streamed};
+use crate::view::{NodeView, ViewError};
+
 /// `GET /v1/slots`.
-#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Slots {
     /// Every slot that was asked for, in order.
     pub slots: Vec<SlotSummary>,
 }
 
 /// The duties of one slot.
-#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct SlotSummary {
     /// Its number.
     pub slot: u64,
@@ -37,7 +46,7 @@ fn add(count: &mut u64) {
 }
 
 impl SlotSummary {
-    pub(crate) fn of(slot: Slot, records: &[DutyRecord]) -> Self {
+    fn of(slot: Slot, records: &[DutyRecord]) -> Self {
         let epoch = records.first().map(|record| record.epoch.get());
         let mut summary = Self { slot: slot.get(), epoch, ..Self::default() };
         for record in records {
@@ -52,5 +61,45 @@ impl SlotSummary {
             }
         }
         summary
+    }
+}
+
+#[derive(Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct SlotsQuery {
+    /// The first slot.
+    #[schemars(required)]
+    from_slot: Option<u64>,
+    /// The last one, included: from `from_slot` to 63 slots later.
+    #[schemars(required)]
+    to_slot: Option<u64>,
+}
+
+impl Question for SlotsQuery {
+    const HINT: &'static str = "from_slot and to_slot are slot numbers, each given once";
+}
+
+pub(crate) async fn answer<V: NodeView>(
+    node: Node<V>,
+    asked: SlotsQuery,
+) -> Result<Streamed<Slots>, Refusal> {
+    let slots = span(asked.from_slot, asked.to_slot).map_err(Refusal::bad_request)?;
+    Streamed::of(node, Summaries(slots)).await
+}
+
+struct Summaries(RangeInclusive<u64>);
+
+impl<V: NodeView> Listing<V> for Summaries {
+    type Answer = Slots;
+    type Item = SlotSummary;
+    const FIELD: &'static str = "slots";
+
+    fn batch(&mut self, view: &V) -> Result<Option<Vec<SlotSummary>>, ViewError> {
+        let Some(slot) = self.0.next().map(Slot) else { return Ok(None) };
+        Ok(Some(vec![SlotSummary::of(slot, &view.duties(slot)?)]))
+    }
+
+    fn rest(self) -> Slots {
+        Slots::default()
     }
 }

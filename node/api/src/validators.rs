@@ -1,17 +1,26 @@
 //! The validators of this operator one by one: `GET /v1/validators`, page by page, and the same as metrics.
 
-use std::sync::atomic::AtomicU64;
+use std::collections::BTreeSet;
 
-use prometheus_client::encoding::EncodeLabelSet;
-use prometheus_client::metrics::family::Family;
-use prometheus_client::metrics::gauge::Gauge;
 use prometheus_client::registry::Registry;
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
+
+use crate::go_validators::{GoValidator, RegisteredValidator};
+use crate::http::answer::Refusal;
+use crate::http::node::Node;
+use crate::http::question::Question;
+use crate::http::stream::{Listing, Streamed};
+use crate::http::values::{AnyOf, Value};
+use crate::series::{count, gauges};
+use crate::view::{NodeView, ViewError};
 
 /// Validators of one answer, if the question does not say how many.
 const USUAL_PAGE: usize = 100;
 /// Validators of one answer at most.
 pub const MAX_VALIDATORS: usize = 1_000;
+/// Validators of the contract that are looked at in one batch.
+const BATCH: usize = 256;
 /// Validators that the metrics name at most.
 const NAMED: usize = 100;
 /// The states, that of a validator which has its duties first.
@@ -19,7 +28,7 @@ pub const VALIDATOR_STATES: [&str; 6] =
     ["ready", "share_unusable", "liquidated", "not_yet_active", "exiting", "removed"];
 
 /// One validator.
-#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Validator {
     /// Its key, 0x-hex.
     pub public_key: String,
@@ -27,14 +36,23 @@ pub struct Validator {
     pub index: Option<u64>,
     /// Who runs it, 0x-hex.
     pub committee_id: String,
-    /// One of [`VALIDATOR_STATES`].
+    /// `ready`, `share_unusable`, `liquidated`, `not_yet_active`, `exiting` or `removed`.
     pub state: String,
     /// Why, in words.
     pub because: String,
+    /// The account that registered it, 0x-hex; none after its removal.
+    #[serde(default)]
+    pub owner: Option<String>,
+    /// Its operators; none after its removal.
+    #[serde(default)]
+    pub operators: Vec<u64>,
+    /// Whether its cluster is liquidated.
+    #[serde(default)]
+    pub liquidated: bool,
 }
 
 /// `GET /v1/validators`.
-#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Validators {
     /// In the order of their keys.
     pub validators: Vec<Validator>,
@@ -45,27 +63,64 @@ pub struct Validators {
 }
 
 /// What is asked for; everything if nothing is said.
-#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(deny_unknown_fields)]
-pub struct ValidatorsQuery {
+#[derive(Default, Deserialize, JsonSchema)]
+#[serde(default, deny_unknown_fields)]
+pub(crate) struct ValidatorsQuery {
     /// Only those in this state.
-    pub state: Option<String>,
+    #[schemars(extend("enum" = VALIDATOR_STATES))]
+    state: Option<String>,
     /// Only this one, by its number or its key.
-    pub validator: Option<String>,
+    validator: Option<String>,
     /// Only those with a greater key than this one.
-    pub after: Option<String>,
+    after: Option<String>,
     /// How many at most.
-    pub limit: Option<usize>,
+    #[schemars(range(min = 1, max = MAX_VALIDATORS))]
+    limit: Option<usize>,
+    /// Only those of these owners.
+    owners: AnyOf<[u8; 20]>,
+    /// Only those that one of these operators runs.
+    operators: AnyOf<u64>,
+    /// Only those whose committee is one of these, as in `1,2,3,4 5,6,7,8`.
+    clusters: AnyOf<BTreeSet<u64>>,
+    /// Only those whose committee has all operators of one of these groups.
+    subclusters: AnyOf<BTreeSet<u64>>,
+    /// Only those with these keys.
+    pubkeys: AnyOf<[u8; 48]>,
+    /// Only those with these indices.
+    indices: AnyOf<u64>,
 }
 
-impl ValidatorsQuery {
-    /// What is wrong with the question, if anything.
-    pub(crate) fn problem(&self) -> Option<String> {
+impl Question for ValidatorsQuery {
+    const HINT: &'static str = "there are state, validator, after, limit, owners, operators, clusters, subclusters, pubkeys and indices, each \
+                                given once; lists are separated by commas";
+
+    fn problem(&self) -> Option<String> {
         if let Some(state) = self.state.as_deref().filter(|state| !VALIDATOR_STATES.contains(state)) {
             return Some(format!("there is no state {state}; there are {}", VALIDATOR_STATES.join(", ")));
         }
         let is_too_much = self.limit.is_some_and(|limit| limit == 0 || limit > MAX_VALIDATORS);
         is_too_much.then(|| format!("limit is 1 to {MAX_VALIDATORS}; `next` leads to the next page"))
+    }
+}
+
+impl ValidatorsQuery {
+    /// Whether a tool of the Go node may have asked.
+    const fn has_only_go_filters(&self) -> bool {
+        self.state.is_none() && self.validator.is_none() && self.after.is_none() && self.limit.is_none()
+    }
+
+    fn fits_committee(&self, operators: &[u64]) -> bool {
+        let is_within = |group: &BTreeSet<u64>| group.iter().all(|one| operators.contains(one));
+        self.operators.admits_any(operators)
+            && self.clusters.admits_with(|| Some(operators.iter().copied().collect()))
+            && (self.subclusters.0.is_empty() || self.subclusters.0.iter().any(is_within))
+    }
+
+    fn fits_registered(&self, validator: &RegisteredValidator) -> bool {
+        self.owners.admits(&validator.owner.into_array())
+            && self.pubkeys.admits(&validator.public_key.0)
+            && self.indices.admits_with(|| Some(validator.on_chain?.index))
+            && self.fits_committee(&validator.operators)
     }
 
     fn fits(&self, validator: &Validator) -> bool {
@@ -76,10 +131,14 @@ impl ValidatorsQuery {
         };
         self.state.as_ref().is_none_or(|state| *state == validator.state)
             && self.validator.as_ref().is_none_or(is_named)
+            && self.owners.admits_with(|| Value::read(validator.owner.as_ref()?).ok())
+            && self.pubkeys.admits_with(|| Value::read(&validator.public_key).ok())
+            && self.indices.admits_with(|| validator.index)
+            && self.fits_committee(&validator.operators)
     }
 
     /// The page that is asked for.
-    pub(crate) fn page(&self, mut all: Vec<Validator>) -> Validators {
+    fn page(&self, mut all: Vec<Validator>) -> Validators {
         all.retain(|validator| self.fits(validator));
         all.sort_unstable_by(|one, other| one.public_key.cmp(&other.public_key));
         let total = all.len();
@@ -93,30 +152,59 @@ impl ValidatorsQuery {
     }
 }
 
-#[derive(Debug, Clone, PartialEq, Eq, Hash, EncodeLabelSet)]
-struct State {
-    state: &'static str,
+/// This node's validators, and those of the whole contract in the Go node's form.
+#[derive(Serialize, JsonSchema)]
+pub(crate) struct ValidatorLists {
+    #[serde(flatten)]
+    own: Validators,
+    /// Every validator on the contract that fits. Left out when `state`, `validator`, `after` or `limit` is given.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    data: Option<Vec<GoValidator>>,
 }
 
-#[derive(Debug, Clone, PartialEq, Eq, Hash, EncodeLabelSet)]
-struct Named {
-    validator: String,
-    state: String,
+pub(crate) async fn answer<V: NodeView>(
+    node: Node<V>,
+    asked: ValidatorsQuery,
+) -> Result<Streamed<ValidatorLists>, Refusal> {
+    let (own, asked) = node.read(move |view| Ok((asked.page(view.validators()), asked))).await?;
+    if !asked.has_only_go_filters() {
+        return Streamed::whole(&ValidatorLists { own, data: None });
+    }
+    let all = node.view.registered();
+    Streamed::of(node, Search { asked, all, own }).await
+}
+
+struct Search {
+    asked: ValidatorsQuery,
+    all: Box<dyn Iterator<Item = RegisteredValidator> + Send>,
+    own: Validators,
+}
+
+impl<V> Listing<V> for Search {
+    type Answer = ValidatorLists;
+    type Item = GoValidator;
+    const FIELD: &'static str = "data";
+
+    fn batch(&mut self, _: &V) -> Result<Option<Vec<GoValidator>>, ViewError> {
+        let mut batch = self.all.by_ref().take(BATCH).peekable();
+        let has_any = batch.peek().is_some();
+        Ok(has_any.then(|| batch.filter(|one| self.asked.fits_registered(one)).map(Into::into).collect()))
+    }
+
+    fn rest(self) -> ValidatorLists {
+        ValidatorLists { own: self.own, data: None }
+    }
 }
 
 /// How many are in each state, and who is not ready.
 pub(crate) fn register(registry: &mut Registry, all: &[Validator]) {
-    let counts = Family::<State, Gauge<u64, AtomicU64>>::default();
-    for state in VALIDATOR_STATES {
-        let count = all.iter().filter(|one| one.state == state).count();
-        counts.get_or_create(&State { state }).set(u64::try_from(count).unwrap_or(u64::MAX));
-    }
-    registry.register("validators", "Validators of this operator, by state", counts);
-    let named = Family::<Named, Gauge<u64, AtomicU64>>::default();
-    for one in all.iter().filter(|one| one.state != VALIDATOR_STATES[0]).take(NAMED) {
-        let labels = Named { validator: one.public_key.clone(), state: one.state.clone() };
-        named.get_or_create(&labels).set(1);
-    }
+    let in_state = |state: &str| {
+        (vec![("state", state.to_owned())], count(all.iter().filter(|one| one.state == state).count()))
+    };
+    gauges(registry, "validators", "Validators of this operator, by state", VALIDATOR_STATES.map(in_state));
+    let not_ready = all.iter().filter(|one| one.state != VALIDATOR_STATES[0]).take(NAMED);
+    let rows =
+        not_ready.map(|one| (vec![("validator", one.public_key.clone()), ("state", one.state.clone())], 1));
     let help = "Validators of this operator that are not ready, the first hundred of them";
-    registry.register("validator_not_ready", help, named);
+    gauges(registry, "validator_not_ready", help, rows);
 }

@@ -299,7 +299,7 @@ mod tests {
     fn what_the_configuration_can_mend_is_no_decision() {
         assert_eq!(Exit::of(&anyhow::Error::from(RegistryError::Urls("none"))), Exit::Usage);
         let (address, source) = (([127, 0, 0, 1], 1).into(), std::io::Error::other("taken"));
-        let taken = api::ServerError::Listen { address, source };
+        let taken = api::ServerError::Listen { address, section: "api", source };
         assert_eq!(Exit::of(&anyhow::Error::from(taken)), Exit::Usage);
     }
 
@@ -309,7 +309,11 @@ mod tests {
         let unit = include_str!("../../../deploy/capstan.service");
         let never = unit.lines().find_map(|line| line.strip_prefix("RestartPreventExitStatus=")).unwrap();
         for kind in [io::ErrorKind::AddrNotAvailable, io::ErrorKind::AddrInUse] {
-            let listen = api::ServerError::Listen { address: ([10, 8, 0, 2], 1).into(), source: kind.into() };
+            let listen = api::ServerError::Listen {
+                address: ([10, 8, 0, 2], 1).into(),
+                section: "api",
+                source: kind.into(),
+            };
             let code = Exit::of(&anyhow::Error::from(listen)).code().to_string();
             assert!(!never.split(' ').any(|status| status == code), "{kind}: {code}");
         }

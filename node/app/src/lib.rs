@@ -4,6 +4,7 @@
 //! chain, and [`ledger`] for what became of duties, [`dkg`] for key ceremonies), [`output`] speaks, [`exit`] says how it ended. For the node itself, [`config`] puts the layers of configuration together, [`setup`] opens what they point to,
 //! [`wire`] connects the rooms in the order of the walk, and [`lifecycle`] keeps them until the node stops.
 
+mod accounting;
 mod address;
 pub mod chain;
 pub mod cli;

@@ -9,7 +9,9 @@ use beacon::BeaconNodes;
 use crypto::rsa::OperatorPrivateKey;
 use journal::DutyLog;
 use network::{NetworkConfig, NetworkEvent, NetworkHandle};
-use operator::{Conductor, CryptoPool, Directory, Identity, Parts, Proposals, Safety, SecondCopy, Surveyor};
+use operator::{
+    Conductor, CryptoPool, Directory, Identity, Overview, Parts, Proposals, Safety, SecondCopy, Surveyor,
+};
 use registry::{Registry, RegistryStatus, ValidatorSet};
 use tokio::sync::{mpsc, watch};
 use tokio::task::spawn_blocking;
@@ -37,15 +39,17 @@ pub(crate) struct OperatorParts {
 }
 
 /// Starts the conductor when this operator is registered, and tells it of every change of the registry until the node stops. While
-/// it runs it is in `place`.
+/// it runs its overview is in `place`.
 pub(crate) async fn run_operator(
     parts: OperatorParts,
-    place: Arc<ArcSwapOption<Conductor>>,
+    place: Arc<ArcSwapOption<Overview>>,
     stop: CancellationToken,
 ) -> anyhow::Result<()> {
     let mut sets = parts.registry.sets();
-    let outcome = stop.run_until_cancelled(follow_registry(parts, &mut sets, &place)).await;
-    if let Some(conductor) = place.swap(None) {
+    let mut running = None;
+    let outcome = stop.run_until_cancelled(follow_registry(parts, &mut sets, &place, &mut running)).await;
+    place.store(None);
+    if let Some(conductor) = running {
         conductor.close().await;
     }
     until_closed(outcome, &stop).await
@@ -67,7 +71,8 @@ async fn until_closed(outcome: Option<anyhow::Result<()>>, stop: &CancellationTo
 async fn follow_registry(
     parts: OperatorParts,
     sets: &mut watch::Receiver<Arc<ValidatorSet>>,
-    place: &ArcSwapOption<Conductor>,
+    place: &ArcSwapOption<Overview>,
+    running: &mut Option<Conductor>,
 ) -> anyhow::Result<()> {
     // From before the blocks are read that were made while the node was away.
     let (exits, recipient_changes) = (parts.registry.exits(), parts.registry.recipient_changes());
@@ -99,9 +104,9 @@ async fn follow_registry(
         recipient_changes,
     };
     let mut fork = std::pin::pin!(schedule_change::changed(&beacon, &chain, id));
-    let conductor = Arc::new(start(parts).await?);
+    let conductor = running.insert(start(parts).await?);
     let mut copies = conductor.second_copy();
-    place.store(Some(Arc::clone(&conductor)));
+    place.store(Some(conductor.overview()));
     loop {
         tokio::select! {
             biased;

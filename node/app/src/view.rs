@@ -3,6 +3,9 @@
 //! The interface answers from the start on. What is only known once a beacon node told its chain stands in [`Known`]; until then
 //! those answers are empty, the slot is 0, and the status says what is waited for.
 
+mod contract;
+mod counters;
+
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
@@ -16,11 +19,12 @@ use beacon::{BeaconNodes, ForkNotice};
 use duty::FailureReason;
 use journal::{DutyLog, DutyRecord, Figures};
 use network::{NetworkHandle, PeerRecord, PeerState, SubnetBits};
-use operator::{AssignedValidator, Conductor, RegistryAge, SlotClock};
-use registry::Registry;
+use operator::{AssignedValidator, Overview, RegistryAge, SlotClock};
+use registry::{Problem, Registry, ValidatorSet};
 use tokio_util::sync::CancellationToken;
 use types::{OperatorId, Slot, SubnetId, ValidatorIndex};
 
+use crate::accounting::{Accounting, operator_ids};
 use crate::readiness::{self, Registration};
 
 /// The rooms of a running node.
@@ -35,8 +39,8 @@ pub struct View {
     pub log: DutyLog,
     /// The rooms that need the chain, once it is known.
     pub known: ArcSwapOption<Known>,
-    /// The conductor, once the operator is registered.
-    pub conductor: Arc<ArcSwapOption<Conductor>>,
+    /// Validators, duties and gossip, once the operator is registered.
+    pub overview: Arc<ArcSwapOption<Overview>>,
     /// Cancelled when the node stops.
     pub stop: CancellationToken,
 }
@@ -51,10 +55,14 @@ pub struct Known {
     pub network: NetworkHandle,
     /// This node's name among them.
     pub peer_id: String,
+    /// Funds and fees.
+    pub accounting: Accounting,
+    /// The text of own blocks.
+    pub graffiti: String,
 }
 
 fn hex(bytes: &[u8]) -> String {
-    format!("0x{}", hex::encode(bytes))
+    alloy_primitives::hex::encode_prefixed(bytes)
 }
 
 impl Known {
@@ -75,6 +83,12 @@ impl Known {
             block_hash: status.block.map(|block| hex(block.hash.as_slice())),
             block_time: status.block_time,
             head_block: status.head_block,
+            blocks_behind: contract::blocks_behind(
+                &status,
+                &self.clock.rules().network,
+                operator::unix_millis() / 1_000,
+            ),
+            client: status.endpoint,
             digest: status.digest.map(|digest| hex(digest.as_slice())),
             completeness: Completeness {
                 is_proven: block.is_some() && known.proven >= block,
@@ -166,7 +180,7 @@ impl View {
 
 impl NodeView for View {
     async fn status(&self) -> Status {
-        let (known, conductor) = (self.known.load_full(), self.conductor.load_full());
+        let (known, conductor) = (self.known.load_full(), self.overview.load_full());
         let (known, conductor) = (known.as_deref(), conductor.map(|conductor| conductor.status()));
         let why = self.obstacles(known, conductor.as_ref());
         let validators = self.validators();
@@ -210,17 +224,41 @@ impl NodeView for View {
             safety: safety(&told),
             forks: self.beacon.fork_notices().iter().map(fork).collect(),
             slot: known.map(|known| known.clock.slot().get()).unwrap_or_default(),
+            slots_per_epoch: known.map_or(0, |known| known.clock.rules().network.slots_per_epoch()),
         }
     }
 
     fn validators(&self) -> Vec<Validator> {
-        let conductor = self.conductor.load_full();
-        conductor.iter().flat_map(|conductor| conductor.validators()).map(validator).collect()
+        let (Some(known), Some(overview)) = (self.known.load_full(), self.overview.load_full()) else {
+            return Vec::new();
+        };
+        let set = known.registry.set();
+        overview.validators().into_iter().map(|one| validator(one, &set)).collect()
+    }
+
+    fn registered(&self) -> Box<dyn Iterator<Item = api::RegisteredValidator> + Send> {
+        let all = self.known.load_full().map(|known| known.registered(self.overview.load().as_deref()));
+        Box::new(all.into_iter().flatten())
+    }
+
+    fn clusters(&self) -> Vec<api::Cluster> {
+        self.known.load_full().map(|known| known.clusters()).unwrap_or_default()
+    }
+
+    fn operators(&self) -> Vec<api::Operator> {
+        self.known
+            .load_full()
+            .map(|known| known.operators(self.overview.load().as_deref()))
+            .unwrap_or_default()
+    }
+
+    async fn counters(&self) -> api::Counters {
+        counters::collect(self).await
     }
 
     fn duties(&self, slot: Slot) -> Result<Vec<DutyRecord>, ViewError> {
-        let answer = match self.conductor.load_full() {
-            Some(conductor) => conductor.duties(slot),
+        let answer = match self.overview.load_full() {
+            Some(overview) => overview.duties(slot),
             None => self.log.of_slot(slot),
         };
         answer.map_err(|error| ViewError(error.into()))
@@ -239,7 +277,7 @@ impl NodeView for View {
     }
 
     fn figures(&self) -> Figures {
-        self.conductor.load_full().map(|conductor| conductor.figures()).unwrap_or_default()
+        self.overview.load_full().map(|overview| overview.figures()).unwrap_or_default()
     }
 
     fn identity(&self) -> Identity {
@@ -254,12 +292,16 @@ impl NodeView for View {
     }
 
     fn problems(&self) -> Problems {
-        let problem = |known: &Known| known.registry.status().problem.map(|problem| problem.to_string());
-        let execution = match self.known.load_full() {
-            Some(known) => problem(&known),
-            None => Some("its chain is not known yet".to_owned()),
+        let problem =
+            self.known.load_full().map_or(Some(Problem::Starting), |known| known.registry.status().problem);
+        let is_of_client = |problem: &&Problem| {
+            !matches!(problem, Problem::Syncing | Problem::FromSnapshot | Problem::Internal { .. })
         };
-        Problems { beacon: self.beacon_obstacle(), registry: execution.clone(), execution }
+        Problems {
+            beacon: self.beacon_obstacle(),
+            execution: problem.as_ref().filter(is_of_client).map(ToString::to_string),
+            registry: problem.as_ref().map(ToString::to_string),
+        }
     }
 
     async fn peers(&self) -> Peers {
@@ -277,13 +319,18 @@ fn snapshot(origin: &registry::Origin) -> api::Snapshot {
     }
 }
 
-fn validator(one: AssignedValidator) -> Validator {
+fn validator(one: AssignedValidator, set: &ValidatorSet) -> Validator {
+    let row =
+        set.validator(&one.public_key).filter(|_| one.cause.condition() != operator::Condition::Removed);
     Validator {
         public_key: one.public_key.to_string(),
         index: one.index.map(ValidatorIndex::get),
         committee_id: hex(&one.committee.0),
         state: one.cause.condition().name().to_owned(),
         because: one.cause.to_string(),
+        owner: row.map(|row| hex(row.owner.as_slice())),
+        operators: row.map(|row| operator_ids(row)).unwrap_or_default(),
+        liquidated: row.is_some_and(|row| row.liquidated),
     }
 }
 

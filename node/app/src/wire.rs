@@ -12,7 +12,7 @@ use arc_swap::ArcSwapOption;
 use beacon::BeaconNodes;
 use journal::DutyLog;
 use network::Network;
-use operator::{Armory, ChainWitness, Conductor, Justified, SlotClock};
+use operator::{Armory, ChainWitness, Justified, SlotClock};
 use registry::{Registry, RegistryConfig, Timing};
 use store::{HistoryDb, JournalDb};
 use tokio::task::spawn_blocking;
@@ -20,6 +20,7 @@ use types::{ChainRules, Root};
 use url::Url;
 use vault::{Vault, interchange};
 
+use crate::accounting::Accounting;
 use crate::commands::history;
 use crate::dkg::endpoint;
 use crate::exit::usage;
@@ -55,20 +56,26 @@ async fn start_tasks(setup: Setup, tasks: &mut Tasks) -> anyhow::Result<()> {
     tracing::info!(address = %server.address(), "answering");
     let beacon = BeaconNodes::start(&setup.beacon(), setup.expectations(chain))?;
 
-    let conductor = Arc::new(ArcSwapOption::<Conductor>::empty());
+    let overview = Arc::new(ArcSwapOption::empty());
     let view = Arc::new(View {
         network_name: setup.rules.name.clone(),
         fingerprint: key.public_key().fingerprint(),
         beacon: beacon.clone(),
         log: log.clone(),
         known: ArcSwapOption::empty(),
-        conductor: Arc::clone(&conductor),
+        overview: Arc::clone(&overview),
         stop: stop.clone(),
     });
-    tasks.open("api", CLOSING, |stop| {
-        let view = Arc::clone(&view);
-        async move { server.serve(view, stop.cancelled_owned()).await.map_err(Into::into) }
-    });
+    let mut servers = vec![("api", server)];
+    if let Some(address) = setup.config.metrics.address() {
+        servers.push(("metrics", Server::bind_for_metrics(address).await?));
+    }
+    for (name, server) in servers {
+        tasks.open(name, CLOSING, |stop| {
+            let view = Arc::clone(&view);
+            async move { server.serve(view, stop.cancelled_owned()).await.map_err(Into::into) }
+        });
+    }
 
     let Some(spec) = stop.run_until_cancelled(beacon.chain()).await else { return Ok(()) };
     let chain = Arc::new(ChainRules::new(Arc::clone(&setup.rules), spec?)?);
@@ -92,15 +99,27 @@ async fn start_tasks(setup: Setup, tasks: &mut Tasks) -> anyhow::Result<()> {
     let (network, events) = Network::start(config, Arc::clone(&setup.rules)).await?;
     tracing::info!(peer_id = %network.peer_id(), enr = network.local_enr(), "listening for other operators");
     let peer_id = network.peer_id().to_string();
+    let accounting = Accounting::default();
     view.known.store(Some(Arc::new(Known {
         clock,
         registry: registry.clone(),
         network: network.clone(),
         peer_id,
+        accounting: accounting.clone(),
+        graffiti: setup.config.proposals.graffiti.clone(),
     })));
 
     tasks.open("registry", CLOSING, |stop| async move {
         Box::pin(stop.run_until_cancelled(follower.run())).await.unwrap_or(Ok(())).map_err(Into::into)
+    });
+    tasks.open("accounting", CLOSING, |stop| {
+        let (urls, rules) = (setup.config.execution.urls.clone(), Arc::clone(&setup.rules));
+        let follow =
+            accounting.follow(urls, rules, registry.clone(), |set, row| set.own_share(&row.key).is_some());
+        async move {
+            stop.run_until_cancelled(follow).await;
+            Ok(())
+        }
     });
     tasks.open("justified epoch", CLOSING, |stop| {
         let (beacon, chain) = (beacon.clone(), Arc::clone(&chain));
@@ -137,7 +156,7 @@ async fn start_tasks(setup: Setup, tasks: &mut Tasks) -> anyhow::Result<()> {
         safety,
         proposals,
     };
-    tasks.open("conductor", CLOSING, |stop| run_operator(parts, conductor, stop));
+    tasks.open("conductor", CLOSING, |stop| run_operator(parts, overview, stop));
     Ok(())
 }
 

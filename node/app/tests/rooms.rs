@@ -18,7 +18,7 @@ const OPERATOR: Floors = &[
     &["safety"],
     &["committee"],
     &["intake"],
-    &["schedule"],
+    &["overview", "schedule"],
     &["conductor"],
 ];
 

@@ -65,6 +65,8 @@ impl Stretch {
 /// A station of a duty whose moment in the slot is measured.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Station {
+    /// The duty was scheduled.
+    Scheduled,
     /// The duty was started.
     Start,
     /// The own value was there.
@@ -81,13 +83,21 @@ pub enum Station {
 
 impl Station {
     /// Every one of them.
-    pub const ALL: [Self; 6] =
-        [Self::Start, Self::Data, Self::Proposal, Self::Decided, Self::PostQuorum, Self::Submitted];
+    pub const ALL: [Self; 7] = [
+        Self::Scheduled,
+        Self::Start,
+        Self::Data,
+        Self::Proposal,
+        Self::Decided,
+        Self::PostQuorum,
+        Self::Submitted,
+    ];
 
     /// The name used in metrics.
     #[must_use]
     pub const fn name(self) -> &'static str {
         match self {
+            Self::Scheduled => "scheduled",
             Self::Start => "start",
             Self::Data => "data",
             Self::Proposal => "proposal",
@@ -102,6 +112,7 @@ impl Station {
     pub const fn of(self, record: &DutyRecord) -> Option<u64> {
         let micros = &record.micros;
         match self {
+            Self::Scheduled => micros.scheduled,
             Self::Start => micros.start,
             Self::Data => micros.data,
             Self::Proposal => micros.proposal,

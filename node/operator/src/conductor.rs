@@ -1,11 +1,11 @@
-//! Starts the tasks of the conductor and tells how they go.
+//! Starts the tasks of the conductor.
 
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use arc_swap::ArcSwap;
 use beacon::BeaconNodes;
-use journal::{DutyLog, DutyRecord, Figures, LogError};
+use journal::{DutyLog, LogError};
 use network::{CommandError, NetworkConfig, NetworkEvent, NetworkHandle};
 use registry::{ExitRequest, RecipientChange, RegistryStatus};
 use tokio::sync::{Notify, broadcast, mpsc, watch};
@@ -25,25 +25,23 @@ use crate::committee::routes::Routes;
 use crate::committee::signer::Signer;
 use crate::committee::views::Views;
 use crate::drops::Drops;
+use crate::intake::Intake;
 use crate::intake::newcomer::Newcomer;
-use crate::intake::{Intake, Refusals};
+use crate::intake::verdicts::Verdicts;
 use crate::ledger::inclusion_tracker::InclusionTracker;
 use crate::ledger::journal_writer::JournalWriter;
-use crate::ledger::{Balance, Ledger, settle};
+use crate::ledger::{Ledger, settle};
+use crate::overview::Overview;
 use crate::pool::CryptoPool;
-use crate::safety::clock_offset::ClockState;
-use crate::safety::doppelganger::{Observation, Watch};
-use crate::safety::freshness::{Freshness, RegistryAge};
+use crate::safety::doppelganger::Watch;
+use crate::safety::freshness::Freshness;
 use crate::safety::guards::{Guards, Monitors};
 use crate::safety::identity::Identity;
-use crate::safety::quorum_watch::Shortage;
-use crate::safety::registration_mismatch::Disagreement;
 use crate::safety::second_copy::{Presence, SecondCopy};
 use crate::schedule::Schedule;
 use crate::schedule::begun_preferences::BegunPreferences;
 use crate::schedule::fee_recipient_changes::FeeRecipientChanges;
 use crate::schedule::head_events::HeadEvents;
-use crate::state::condition::{self, Assigned};
 use crate::state::directory::Directory;
 use crate::state::duty_cache::DutyCache;
 use crate::state::duty_fetcher::DutyFetcher;
@@ -110,51 +108,10 @@ pub enum StartError {
     Exits(#[from] vault::HistoryError),
 }
 
-/// How the conductor stands.
-#[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub struct Status {
-    /// Validators on the network.
-    pub known_validators: usize,
-    /// Validators that this operator has a share of, liquidated ones included.
-    pub own_validators: usize,
-    /// Peers through which another copy of this operator is searched for; `None` when that is over, and duties are done.
-    pub searching: Option<usize>,
-    /// That takes longer than it should, and duties are left out for it.
-    pub searches_in_vain: bool,
-    /// Shares that can sign.
-    pub ready_shares: usize,
-    /// Committees of ours without a quorum at work.
-    pub shortages: Vec<Shortage>,
-    /// Shares that stopped because their record could not be written.
-    pub stopped_shares: usize,
-    /// Duties of our validators are known for the current epoch.
-    pub duties_known: bool,
-    /// The sums of the ledger.
-    pub balance: Balance,
-    /// Journal writes that were left out.
-    pub journal_writes_left_out: u64,
-    /// Gossip messages refused, by rule.
-    pub refusals: Vec<(&'static str, u64)>,
-    /// Believed messages dropped at a bound, by reason.
-    pub drops: Vec<(&'static str, u64)>,
-    /// Validators under observation; `None` without doppelganger protection.
-    pub observation: Option<Observation>,
-    /// How old the registry is.
-    pub registry_age: RegistryAge,
-    /// Our clock against the beacon nodes'.
-    pub clock: ClockState,
-    /// Operators that register validators with builders in another way than we do.
-    pub disagreements: Vec<Disagreement>,
-    /// Blocks of the own beacon node whose fees go to another address than the owner's.
-    pub strange_blocks: u64,
-}
-
 /// The running conductor. Its tasks end when it is dropped.
 pub struct Conductor {
     context: Arc<Context>,
-    duty_cache: Arc<DutyCache>,
-    refusals: Refusals,
-    log: DutyLog,
+    overview: Arc<Overview>,
     tasks: Tasks,
 }
 
@@ -207,6 +164,7 @@ impl Conductor {
         let exits = Arc::new(Exits::open(Arc::clone(&vault), Arc::clone(&clock))?);
         let statuses = ValidatorStatuses::default();
         let ledger = Arc::new(Ledger::new(identity.id, Arc::clone(&directory), Arc::clone(&clock)));
+        ledger.continue_after(&log);
         let watch = Watch::new(safety.doppelganger);
         let guards = Arc::new(Guards::new(watch.clone()));
         let freshness = Freshness::new(Arc::clone(&clock), registry, safety.registry_max_age);
@@ -244,10 +202,10 @@ impl Conductor {
             runtime: tokio::runtime::Handle::current(),
         });
         let (duty_cache, routes) = (Arc::new(DutyCache::default()), Arc::new(Routes::default()));
-        let (registry_view, bell, refusals) = (
+        let (registry_view, bell, verdicts) = (
             Arc::new(ArcSwap::from_pointee(DirectoryView::default())),
             Arc::new(Notify::new()),
-            Refusals::default(),
+            Verdicts::default(),
         );
         let (heads, seen_heads) = watch::channel(None);
         let tracker = InclusionTracker::new(
@@ -280,7 +238,7 @@ impl Conductor {
             registry_view,
             routes: Arc::clone(&routes),
             seen,
-            refusals: refusals.clone(),
+            verdicts: verdicts.clone(),
         };
         let newcomer = Newcomer { context: Arc::clone(&context), intake: intake.apart(), stranger, spoken };
         let schedule = Schedule {
@@ -312,7 +270,21 @@ impl Conductor {
         tasks.start("inclusion tracker", tracker);
         tasks.start("monitors", monitors.run());
         tasks.start("exits", exits.run(requests));
-        Ok(Self { context, duty_cache, refusals, log, tasks })
+        let overview = Arc::new(Overview {
+            clock: Arc::clone(&context.clock),
+            directory: Arc::clone(&context.directory),
+            statuses: context.statuses.clone(),
+            duty_cache,
+            ledger: Arc::clone(&context.ledger),
+            journal: context.journal.clone(),
+            log,
+            guards: Arc::clone(&context.guards),
+            freshness: context.freshness.clone(),
+            verdicts,
+            drops: context.drops.clone(),
+            signing: Some(Arc::clone(&context)),
+        });
+        Ok(Self { context, overview, tasks })
     }
 
     /// Waits until one of the conductor's tasks ends, which none does while the node runs; says which. It is a defect, or the room that
@@ -333,66 +305,10 @@ impl Conductor {
         self.context.identity.voice().listen()
     }
 
-    /// How it goes.
+    /// What it knows of validators, duties and gossip.
     #[must_use]
-    pub fn status(&self) -> Status {
-        let (directory, epoch) = (self.context.directory.load(), self.context.clock.epoch());
-        let guards = &self.context.guards;
-        let searching = match *self.context.identity.voice().presence().borrow() {
-            Presence::Hidden { peers } => Some(peers),
-            Presence::Silent => Some(0),
-            Presence::AtWork => None,
-        };
-        let asked = self.context.statuses.own(&directory, |validator| validator.attests_in(epoch));
-        Status {
-            known_validators: directory.known_validators(),
-            own_validators: directory.own_validators().count(),
-            searching,
-            searches_in_vain: self.context.identity.voice().searches_in_vain(),
-            ready_shares: self.context.signer.ready(),
-            shortages: guards.quorums.shortages(&directory, self.slot()),
-            stopped_shares: self.context.signer.stopped().len(),
-            duties_known: asked.is_empty() || self.duty_cache.has_epoch(epoch, &asked),
-            balance: self.context.ledger.balance(),
-            journal_writes_left_out: self.context.journal.left_out(),
-            refusals: self.refusals.all(),
-            drops: self.context.drops.all(),
-            observation: guards.watch.observation(),
-            registry_age: self.context.freshness.age(),
-            clock: guards.clock(),
-            disagreements: guards.disagreements.all(),
-            strange_blocks: guards.strange_blocks(),
-        }
-    }
-
-    /// Every validator that this operator has a share of, in the order of their keys, and then those that were removed since the start.
-    #[must_use]
-    pub fn validators(&self) -> Vec<Assigned> {
-        let context = &self.context;
-        let mut all =
-            condition::survey(&context.directory.load(), &context.statuses, &context.signer.stopped());
-        all.extend(self.context.guards.conditions.removed());
-        all
-    }
-
-    /// The current slot.
-    #[must_use]
-    pub fn slot(&self) -> Slot {
-        self.context.clock.slot()
-    }
-
-    /// How duties ended and how long they took since the node started.
-    #[must_use]
-    pub fn figures(&self) -> Figures {
-        self.context.ledger.figures()
-    }
-
-    /// The duties of one slot, from memory and, for older ones, from the journal.
-    ///
-    /// # Errors
-    /// [`LogError`] if the journal is not readable.
-    pub fn duties(&self, slot: Slot) -> Result<Vec<DutyRecord>, LogError> {
-        self.context.ledger.with_journal(slot, &self.log)
+    pub fn overview(&self) -> Arc<Overview> {
+        Arc::clone(&self.overview)
     }
 }
 

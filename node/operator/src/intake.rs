@@ -10,6 +10,7 @@
 
 pub(crate) mod call;
 pub(crate) mod newcomer;
+pub(crate) mod verdicts;
 
 mod believe;
 mod gate;
@@ -18,9 +19,8 @@ mod queue;
 mod tests;
 mod waiting;
 
-use std::collections::HashMap;
-use std::sync::{Arc, Mutex, PoisonError};
-use std::time::UNIX_EPOCH;
+use std::sync::{Arc, Mutex};
+use std::time::{Instant, UNIX_EPOCH};
 
 use arc_swap::ArcSwap;
 use network::{InboundMessage, NetworkEvent, Verdict};
@@ -37,6 +37,7 @@ use crate::committee::routes::Routes;
 use crate::committee::run::RunId;
 use crate::drops::DropReason;
 use crate::intake::call::{Call, Kind};
+use crate::intake::verdicts::Verdicts;
 use crate::safety::second_copy::{Presence, said_from};
 use crate::state::directory::Directory;
 use crate::state::duty_cache::DutyCache;
@@ -50,25 +51,7 @@ pub(crate) struct Intake {
     pub registry_view: Arc<ArcSwap<DirectoryView>>,
     pub routes: Arc<Routes>,
     pub seen: Arc<Mutex<SeenState>>,
-    pub refusals: Refusals,
-}
-
-/// How often each rule refused a message.
-#[derive(Clone, Default)]
-pub(crate) struct Refusals(Arc<Mutex<HashMap<Refusal, u64>>>);
-
-impl Refusals {
-    fn count(&self, refusal: Refusal) {
-        let mut counts = self.0.lock().unwrap_or_else(PoisonError::into_inner);
-        let count = counts.entry(refusal).or_default();
-        *count = count.saturating_add(1);
-    }
-
-    /// All counts, by the name of the rule.
-    pub(crate) fn all(&self) -> Vec<(&'static str, u64)> {
-        let counts = self.0.lock().unwrap_or_else(PoisonError::into_inner);
-        counts.iter().map(|(refusal, count)| (refusal.name(), *count)).collect()
-    }
+    pub verdicts: Verdicts,
 }
 
 impl Intake {
@@ -101,7 +84,7 @@ impl Intake {
             registry_view: Arc::clone(&self.registry_view),
             routes: Arc::clone(&self.routes),
             seen: Arc::new(Mutex::new(SeenState::new(slots_per_epoch))),
-            refusals: Refusals::default(),
+            verdicts: Verdicts::default(),
         }
     }
 
@@ -173,8 +156,10 @@ impl MessageHandler for Intake {
     }
 
     fn take_in(&self, message: InboundMessage) {
+        let began = Instant::now();
         match self.believe(&message) {
             Ok(candidate) => {
+                self.verdicts.accepted(&candidate, self.context.clock.slot(), began.elapsed());
                 self.context.network.verdict(message.receipt, Verdict::Accept);
                 let is_call = Call::of(&candidate.message.ssv_message).is_some();
                 if !self.is_second_copy(&candidate, &message.from) && !is_call {
@@ -183,9 +168,9 @@ impl MessageHandler for Intake {
             }
             Err(refusal) => {
                 tracing::debug!(rule = refusal.rule(), %refusal, from = %message.from, "message refused");
-                self.refusals.count(refusal);
-                let about = claimed_id(&message.data);
-                self.context.network.verdict(message.receipt, verdict(refusal, about));
+                let verdict = verdict(refusal, claimed_id(&message.data));
+                self.verdicts.refused(refusal, verdict, began.elapsed());
+                self.context.network.verdict(message.receipt, verdict);
             }
         }
     }

@@ -66,6 +66,8 @@ struct Inner {
     records: usize,
     /// Older slots were dropped, but for those in which something ran.
     first_kept: Slot,
+    /// From this slot on, a slot in memory has all records that the journal has; `None` if that is not known.
+    whole_from: Option<Slot>,
     balance: Balance,
     figures: Figures,
     /// Committees of which something was noted after their last word was written.
@@ -99,6 +101,18 @@ impl Ledger {
     #[must_use]
     pub fn new(own: OperatorId, directory: Arc<ArcSwap<Directory>>, clock: Arc<SlotClock>) -> Self {
         Self { inner: Mutex::default(), own: Some(own), directory, clock: Some(clock) }
+    }
+
+    /// Finds the last slot that an earlier run has records of, so that later slots are answered from memory alone.
+    pub(crate) fn continue_after(&self, log: &DutyLog) {
+        let Some(clock) = &self.clock else { return };
+        // Proposer preferences are recorded up to two epochs ahead.
+        let (now, ahead) = (clock.slot(), clock.rules().network.slots_per_epoch().saturating_mul(2));
+        let mut last = now.saturating_add(ahead);
+        while last > now && log.of_slot(last).is_ok_and(|records| records.is_empty()) {
+            last = last.saturating_sub(1);
+        }
+        self.lock().whole_from = Some(last.next());
     }
 
     /// Opens the records of a committee's duties. Duties of kinds that are not recorded are left out, and those that stand here
@@ -195,6 +209,9 @@ impl Ledger {
     /// [`LogError`] if the journal is not readable.
     pub(crate) fn with_journal(&self, slot: Slot, log: &DutyLog) -> Result<Vec<DutyRecord>, LogError> {
         let mut records = self.of_slot(slot).unwrap_or_default();
+        if !records.is_empty() && self.lock().whole_from.is_some_and(|first| slot >= first) {
+            return Ok(records);
+        }
         let name = |record: &DutyRecord| (record.validator_index, record.role);
         let known: HashSet<_> = records.iter().map(name).collect();
         let older = log.of_slot(slot)?;
@@ -356,6 +373,7 @@ impl Inner {
 
     /// Duties of it that run leave the sums, as nobody can end them any more.
     fn drop_slot(&mut self, slot: Slot) {
+        self.whole_from = self.whole_from.map(|first| first.max(slot.next()));
         let entries = self.slots.remove(&slot).unwrap_or_default();
         self.records = self.records.saturating_sub(entries.len());
         let running = entries.iter().filter(|entry| entry.record.outcome == Outcome::Running).count();

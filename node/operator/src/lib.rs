@@ -13,7 +13,7 @@
 //! committee/interpret: durable -> sign -> publish -> timers -> submit
 //! ```
 //!
-//! [`Conductor::start`] starts all of it; [`Conductor::status`] and [`Conductor::duties`] tell how it goes.
+//! [`Conductor::start`] starts all of it; its [`Overview`] tells how it goes.
 
 mod batching;
 mod clock;
@@ -22,6 +22,7 @@ mod conductor;
 mod drops;
 mod intake;
 mod ledger;
+mod overview;
 mod pool;
 mod safety;
 mod schedule;
@@ -30,9 +31,11 @@ mod tasks;
 
 pub use clock::{SlotClock, unix_micros, unix_millis};
 pub use committee::proposals::Proposals;
-pub use conductor::{Conductor, Parts, Safety, StartError, Status};
+pub use conductor::{Conductor, Parts, Safety, StartError};
+pub use intake::verdicts::GossipCounts;
 pub use intake::{Gate, MessageHandler, ReachedBound, SignerKeys, believe};
 pub use ledger::{Balance, Ledger};
+pub use overview::{Overview, Status};
 pub use pool::{CryptoPool, PoolClosed, PoolError};
 pub use safety::arming::{Armory, Justified};
 pub use safety::clock_check::ChainWitness;

@@ -155,6 +155,9 @@ fn ports(config: &NodeConfig) -> Vec<Finding> {
         taken("p2p udp port", "p2p.udp_port", udp, UdpSocket::bind(udp).map(drop)),
         taken("api port", "api.port", api, TcpListener::bind(api).map(drop)),
     ];
+    if let Some(metrics) = config.metrics.address() {
+        findings.push(taken("metrics port", "metrics.port", metrics, TcpListener::bind(metrics).map(drop)));
+    }
     if config.dkg.enabled {
         let dkg = SocketAddr::new(config.dkg.listen, config.dkg.port);
         findings.push(taken("key ceremonies port", "dkg.port", dkg, TcpListener::bind(dkg).map(drop)));

@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-use api::{Completeness, RegistryStatus, Status};
+use api::{Cluster, Clusters, Completeness, LOW_RUNWAY_DAYS, RegistryStatus, Status};
 use clap::Args;
 
 use crate::ledger::source::{PlaceArgs, Source};
@@ -31,8 +31,66 @@ pub struct StatusArgs {
 /// # Errors
 /// No node can be asked.
 pub async fn tell(args: &StatusArgs, out: Output) -> anyhow::Result<()> {
-    let status = Source::open(&args.place, out).await?.status().await?;
-    out.result(&status, Told(&status))
+    let source = Source::open(&args.place, out).await?;
+    let status = source.status().await?;
+    // A node of an older version has no such route.
+    let clusters = source.ask::<Clusters>("/v1/clusters").await.unwrap_or_default();
+    out.result(&status, format!("{}{}", Told(&status), Health(&clusters.clusters)))
+}
+
+/// Clusters that are named; `/v1/clusters` has all.
+const NAMED: usize = 10;
+
+pub(super) fn ids(operators: &[u64]) -> String {
+    operators.iter().map(u64::to_string).collect::<Vec<_>>().join(",")
+}
+
+/// The clusters that need attention.
+struct Health<'a>(&'a [Cluster]);
+
+impl fmt::Display for Health<'_> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        if self.0.is_empty() {
+            return Ok(());
+        }
+        let troubled: Vec<_> =
+            self.0.iter().map(|one| (one, troubles(one))).filter(|(_, found)| !found.is_empty()).collect();
+        write!(f, "\nclusters    {}, {} in need of attention", self.0.len(), troubled.len())?;
+        for (cluster, found) in troubled.iter().take(NAMED) {
+            write!(
+                f,
+                "\n            {} with {}: {}",
+                cluster.owner,
+                ids(&cluster.operators),
+                found.join("; ")
+            )?;
+        }
+        Ok(())
+    }
+}
+
+fn troubles(cluster: &Cluster) -> Vec<String> {
+    if cluster.liquidated {
+        return vec!["liquidated".to_owned()];
+    }
+    let runway = cluster.runway_days.filter(|days| *days < LOW_RUNWAY_DAYS);
+    let mut found: Vec<_> = runway.map(|days| format!("{days} days of runway")).into_iter().collect();
+    found.extend(cluster.problem.as_ref().map(|problem| format!("funds not read: {problem}")));
+    if let Some(committee) = &cluster.committee {
+        match committee.taking_part.checked_sub(committee.quorum) {
+            None => found.push("no quorum".to_owned()),
+            Some(0) => found.push("no operator to spare".to_owned()),
+            Some(_) => {}
+        }
+        let missing = committee
+            .operators
+            .iter()
+            .filter(|one| one.took_part.saturating_mul(10) < one.duties.saturating_mul(9));
+        found.extend(missing.map(|one| {
+            format!("operator {} took part in {} of {} duties", one.operator, one.took_part, one.duties)
+        }));
+    }
+    found
 }
 
 struct Told<'a>(&'a Status);
@@ -111,6 +169,28 @@ mod tests {
 
     fn read(completeness: Completeness) -> String {
         Read(&RegistryStatus { block: Some(90), completeness, ..RegistryStatus::default() }).to_string()
+    }
+
+    #[test]
+    fn clusters_that_need_attention_are_named_with_the_cause() {
+        let well = Cluster {
+            owner: "0xa1".into(),
+            operators: vec![1, 2],
+            runway_days: Some(30),
+            ..Cluster::default()
+        };
+        let absent = api::Member { operator: 2, duties: 10, took_part: 1, ..api::Member::default() };
+        let committee = api::Committee {
+            quorum: 3,
+            taking_part: 3,
+            operators: vec![absent],
+            ..api::Committee::default()
+        };
+        let ill = Cluster { runway_days: Some(29), committee: Some(committee), ..well.clone() };
+        let text = Health(&[well, ill]).to_string();
+        let expected =
+            "0xa1 with 1,2: 29 days of runway; no operator to spare; operator 2 took part in 1 of 10 duties";
+        assert!(text.contains("2, 1 in need") && text.ends_with(expected), "{text}");
     }
 
     #[test]

@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-use api::{VALIDATOR_STATES, ValidatorsQuery};
+use api::VALIDATOR_STATES;
 use clap::Args;
 use clap::builder::PossibleValuesParser;
 
@@ -35,6 +35,12 @@ pub struct ValidatorsArgs {
     /// Only this one, by number or public key
     #[arg(long, value_name = "INDEX|0xKEY")]
     pub validator: Option<String>,
+    /// Only those of this owner
+    #[arg(long, value_name = "0xADDRESS")]
+    pub owner: Option<String>,
+    /// Only those whose committee has all of these operators
+    #[arg(long, value_name = "1,2,..")]
+    pub operators: Option<String>,
     /// Only those with a greater key than this one: the `next` of the page before
     #[arg(long, value_name = "0xKEY")]
     pub after: Option<String>,
@@ -52,12 +58,14 @@ pub struct ValidatorsArgs {
 /// No node can be asked, or the question is none.
 pub async fn list(args: &ValidatorsArgs, out: Output) -> anyhow::Result<()> {
     let source = Source::open(&args.place, out).await?;
-    let query = ValidatorsQuery {
-        state: args.state.clone(),
-        validator: args.validator.clone(),
-        after: args.after.clone(),
-        limit: Some(args.limit),
-    };
+    let query = [
+        ("state", args.state.clone()),
+        ("validator", args.validator.clone()),
+        ("owners", args.owner.clone()),
+        ("subclusters", args.operators.clone()),
+        ("after", args.after.clone()),
+        ("limit", Some(args.limit.to_string())),
+    ];
     let found = source.validators(&query).await?;
     out.result(&found, Listed(&found))
 }
@@ -71,6 +79,9 @@ impl fmt::Display for Listed<'_> {
         for one in validators {
             let index = one.index.map_or_else(|| "-".to_owned(), |index| index.to_string());
             write!(f, "\n{}  {index:>8}  {:<14}  {}", one.public_key, one.state, one.because)?;
+            if let Some(owner) = &one.owner {
+                write!(f, " (owner {owner}, operators {})", super::status::ids(&one.operators))?;
+            }
         }
         match next {
             Some(next) => write!(f, "\nmore: --after {next}"),

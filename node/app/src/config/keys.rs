@@ -125,6 +125,8 @@ pub const KEYS: &[Key] = &[
     Key::new("p2p.max_peers", Kind::Number(4, 500)).or("60"),
     Key::new("api.listen", Kind::Ip).or("127.0.0.1"),
     Key::new("api.port", PORT).or("16000").flag("api-port"),
+    Key::new("metrics.listen", Kind::Ip).or("127.0.0.1"),
+    Key::new("metrics.port", PORT),
     Key::new("dkg.enabled", YES_NO).or("false"),
     Key::new("dkg.listen", Kind::Ip).or("0.0.0.0"),
     Key::new("dkg.port", PORT).or("3030"),

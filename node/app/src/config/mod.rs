@@ -11,7 +11,7 @@ mod layers;
 mod problem;
 mod relations;
 
-use std::net::IpAddr;
+use std::net::{IpAddr, SocketAddr};
 use std::path::PathBuf;
 
 use serde::Deserialize;
@@ -44,6 +44,8 @@ pub struct NodeConfig {
     pub p2p: P2pSection,
     /// The read-only HTTP interface.
     pub api: ApiSection,
+    /// A second address for the metrics.
+    pub metrics: MetricsSection,
     /// Key ceremonies.
     pub dkg: DkgSection,
     /// What is logged.
@@ -146,6 +148,24 @@ pub struct ApiSection {
     pub listen: IpAddr,
     /// Port.
     pub port: u16,
+}
+
+/// `[metrics]`: `/metrics`, `/livez` and `/readyz` on an address of their own, besides that of the API.
+#[derive(Debug, Clone, PartialEq, Eq, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct MetricsSection {
+    /// Address to listen on.
+    pub listen: IpAddr,
+    /// Port; off when absent.
+    pub port: Option<u16>,
+}
+
+impl MetricsSection {
+    /// Where to listen, if anywhere.
+    #[must_use]
+    pub fn address(&self) -> Option<SocketAddr> {
+        Some((self.listen, self.port?).into())
+    }
 }
 
 /// `[dkg]`

@@ -53,8 +53,8 @@ pub(super) enum Fault {
     TooLong { given: usize, limit: usize },
     #[error("is true: give dkg.tls_cert_file and dkg.tls_key_file too, initiators use HTTPS alone")]
     NoCertificate,
-    #[error("is {port}, and so is {other}: key ceremonies need a port of their own")]
-    SharedPort { port: u16, other: &'static str },
+    #[error("is {port}, and so is {other}: {user} need a port of their own")]
+    SharedPort { port: u16, other: &'static str, user: &'static str },
     #[error("is the address of no machine: give the one others reach, or leave it out")]
     Unspecified,
     #[error("is no filter: {why}; use a level such as info, or pairs such as info,beacon=debug")]

@@ -85,16 +85,19 @@ pub(super) fn check(config: &NodeConfig, rows: &[Row]) -> Result<(), Vec<Problem
     if config.p2p.external_address.is_some_and(|address| address.is_unspecified()) {
         problems.push(value("p2p.external_address", Fault::Unspecified));
     }
-    if config.dkg.enabled {
-        if config.dkg.tls_cert_file.is_none() || config.dkg.tls_key_file.is_none() {
-            problems.push(value("dkg.enabled", Fault::NoCertificate));
+    if config.dkg.enabled && (config.dkg.tls_cert_file.is_none() || config.dkg.tls_key_file.is_none()) {
+        problems.push(value("dkg.enabled", Fault::NoCertificate));
+    }
+    let mut taken = vec![("p2p.tcp_port", config.p2p.tcp_port), ("api.port", config.api.port)];
+    for (key, user, port) in [
+        ("dkg.port", "key ceremonies", config.dkg.enabled.then_some(config.dkg.port)),
+        ("metrics.port", "metrics", config.metrics.port),
+    ] {
+        let Some(port) = port else { continue };
+        for (other, _) in taken.iter().filter(|(_, taken)| *taken == port) {
+            problems.push(value(key, Fault::SharedPort { port, other, user }));
         }
-        let port = config.dkg.port;
-        for (other, taken) in [("p2p.tcp_port", config.p2p.tcp_port), ("api.port", config.api.port)] {
-            if taken == port {
-                problems.push(value("dkg.port", Fault::SharedPort { port, other }));
-            }
-        }
+        taken.push((key, port));
     }
     let graffiti = config.proposals.graffiti.len();
     if graffiti > MAX_GRAFFITI {

@@ -158,11 +158,11 @@ impl Source {
         Ok(records)
     }
 
-    /// The validators that fit a question.
+    /// The validators that fit these parameters of `/v1/validators`.
     ///
     /// # Errors
     /// The node does not answer, or does not run.
-    pub async fn validators(&self, query: &api::ValidatorsQuery) -> anyhow::Result<api::Validators> {
+    pub async fn validators(&self, query: &[(&str, Option<String>)]) -> anyhow::Result<api::Validators> {
         let Self::Node { url, .. } = self else {
             return Err(usage(
                 "only a running node knows how its validators stand: start it, or name it with --api-url",
@@ -170,13 +170,7 @@ impl Source {
         };
         let mut path = url.clone();
         path.set_path("/v1/validators");
-        let pairs = [
-            ("state", query.state.clone()),
-            ("validator", query.validator.clone()),
-            ("after", query.after.clone()),
-            ("limit", query.limit.map(|limit| limit.to_string())),
-        ];
-        let given = pairs.into_iter().filter_map(|(name, value)| Some((name, value?)));
+        let given = query.iter().filter_map(|(name, value)| Some((name, value.as_ref()?)));
         path.query_pairs_mut().extend_pairs(given);
         self.ask(&format!("/v1/validators?{}", path.query().unwrap_or_default())).await
     }
@@ -192,7 +186,8 @@ impl Source {
         self.ask("/v1/status").await
     }
 
-    async fn ask<T: DeserializeOwned>(&self, path: &str) -> anyhow::Result<T> {
+    /// Any route of a running node.
+    pub(crate) async fn ask<T: DeserializeOwned>(&self, path: &str) -> anyhow::Result<T> {
         let Self::Node { url, client } = self else { anyhow::bail!("a journal answers no questions") };
         let shown = url.as_str().trim_end_matches('/');
         let answer = client.get(format!("{shown}{path}")).send().await;

@@ -80,8 +80,8 @@ impl MessageTimes {
 
     /// Notes that this node entered a round.
     pub(crate) fn enter(&mut self, round: Round, span: RoundSpan) {
-        if let Some(duty_cache) = self.round(round) {
-            duty_cache.span.get_or_insert(span);
+        if let Some(book) = self.round(round) {
+            book.span.get_or_insert(span);
         }
     }
 
@@ -105,23 +105,23 @@ impl MessageTimes {
     pub(crate) fn tell(&self, record: &mut DutyRecord) {
         let round =
             record.round.filter(|round| self.rounds.contains_key(round)).or_else(|| self.last_round());
-        let duty_cache = round.and_then(|round| self.rounds.get(&round)).cloned().unwrap_or_default();
+        let book = round.and_then(|round| self.rounds.get(&round)).cloned().unwrap_or_default();
         record.heard = Heard {
             round,
-            proposals: duty_cache.proposals,
-            prepares: duty_cache.prepares,
-            commits: duty_cache.commits,
-            round_changes: duty_cache.round_changes,
+            proposals: book.proposals,
+            prepares: book.prepares,
+            commits: book.commits,
+            round_changes: book.round_changes,
             pre_signatures: self.pre_signatures.clone(),
             post_signatures: self.post_signatures.clone(),
         };
-        let spans = self.rounds.iter().filter_map(|(round, duty_cache)| Some((*round, duty_cache.span?)));
+        let spans = self.rounds.iter().filter_map(|(round, book)| Some((*round, book.span?)));
         record.rounds = spans.collect();
     }
 
     /// The last round that this node entered, or else that anybody spoke in.
     fn last_round(&self) -> Option<Round> {
-        let entered = self.rounds.iter().rev().find(|(_, duty_cache)| duty_cache.span.is_some());
+        let entered = self.rounds.iter().rev().find(|(_, book)| book.span.is_some());
         entered.or_else(|| self.rounds.last_key_value()).map(|(round, _)| *round)
     }
 }

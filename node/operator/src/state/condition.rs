@@ -227,6 +227,7 @@ pub(crate) fn survey(
 struct Seen {
     last: BTreeMap<PublicKeyBytes, Assigned>,
     removed: VecDeque<Assigned>,
+    entered: BTreeMap<Condition, u64>,
 }
 
 /// What was seen of our validators last, and those that were removed since the start.
@@ -255,11 +256,20 @@ impl Conditions {
         };
         let news: Vec<_> = now.values().filter(is_news).chain(&gone).copied().collect();
         tell(&news);
+        for one in &news {
+            let entered = seen.entered.entry(one.cause.condition()).or_default();
+            *entered = entered.saturating_add(1);
+        }
         seen.removed.retain(|one| !assigned.contains(&one.public_key));
         seen.removed.extend(gone);
         let surplus = seen.removed.len().saturating_sub(REMOVED_KEPT);
         seen.removed.drain(..surplus);
         seen.last = now;
+    }
+
+    /// How often a validator entered this condition since the start.
+    pub(crate) fn entered(&self, condition: Condition) -> u64 {
+        self.seen().entered.get(&condition).copied().unwrap_or(0)
     }
 
     /// Those that were removed since the start.

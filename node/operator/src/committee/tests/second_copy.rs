@@ -12,7 +12,8 @@ use crate::committee::routes::Routes;
 use crate::intake::call::tests::question;
 use crate::intake::call::{Call, Kind};
 use crate::intake::newcomer::{Found, Newcomer};
-use crate::intake::{Intake, MessageHandler, Refusals};
+use crate::intake::verdicts::Verdicts;
+use crate::intake::{Intake, MessageHandler};
 use crate::safety::identity::SignError;
 use crate::safety::second_copy::Presence;
 use crate::state::directory::Registered;
@@ -43,7 +44,7 @@ fn intake(world: &World) -> Intake {
         registry_view: Arc::new(arc_swap::ArcSwap::from_pointee(registry_view)),
         routes: Arc::new(routes),
         seen: Arc::new(std::sync::Mutex::new(SeenState::new(8))),
-        refusals: Refusals::default(),
+        verdicts: Verdicts::default(),
     }
 }
 
@@ -114,13 +115,13 @@ async fn another_live_copy_is_recognised_and_nothing_more_is_said() {
     // What this node said itself may come back.
     let own = identity.sign(step(&world, QbftMessageType::Prepare)).unwrap();
     bring(&mut world, &other, &intake, &own).await;
-    assert_eq!(intake.refusals.all(), []);
+    assert_eq!(intake.verdicts.refusals(), []);
     assert_eq!(delivered(&mut world), [QbftMessageType::Prepare]);
     assert!(!identity.voice().is_doubled());
 
     let foreign = made_elsewhere(&world, step(&world, QbftMessageType::Commit));
     bring(&mut world, &other, &intake, &foreign).await;
-    assert_eq!(intake.refusals.all(), []);
+    assert_eq!(intake.verdicts.refusals(), []);
     assert!(delivered(&mut world).is_empty(), "nobody acts on it");
     let told = identity.voice().listen().borrow().clone().unwrap();
     assert_eq!((told.operator, told.slot, told.role), (world.own, world.slot, RunnerRole::Committee));
@@ -147,10 +148,10 @@ async fn what_was_said_before_the_start_and_what_others_say_is_nobodys_second_co
     let signature = ByteList::new(signature.to_vec()).unwrap();
     let theirs = unsigned.clone().signed(next, signature.clone());
     bring(&mut world, &other, &intake, &theirs).await;
-    assert_eq!(intake.refusals.all(), []);
+    assert_eq!(intake.verdicts.refusals(), []);
     let forged = unsigned.signed(world.own, signature);
     bring(&mut world, &other, &intake, &forged).await;
-    assert_eq!(intake.refusals.all().len(), 1, "a signature that does not hold");
+    assert_eq!(intake.verdicts.refusals().len(), 1, "a signature that does not hold");
     assert!(!identity.voice().is_doubled());
     assert_eq!(delivered(&mut world), [QbftMessageType::Prepare, QbftMessageType::Commit]);
 }
@@ -192,7 +193,7 @@ async fn preferences_are_a_second_copys_if_they_cannot_be_from_before_the_start(
         identity.voice().begin(last_of(epoch.get() - epochs_at_work));
         let preferences = wishes_made_elsewhere(&world, last_of(epoch.get() + 1));
         bring(&mut world, &other, &intake, &preferences).await;
-        assert_eq!(intake.refusals.all(), []);
+        assert_eq!(intake.verdicts.refusals(), []);
         assert_eq!(identity.voice().is_doubled(), is_doubled, "{epochs_at_work} epochs at work");
     }
 }
@@ -220,7 +221,7 @@ async fn who_is_at_work_answers_a_newcomer_and_goes_on() {
     let asked = question(world.id().message_id, world.slot, Round(1));
     let asked = made_elsewhere(&world, asked);
     bring(&mut world, &other, &intake, &asked).await;
-    assert_eq!(intake.refusals.all(), []);
+    assert_eq!(intake.verdicts.refusals(), []);
     let answer = next_call(&mut other).await;
     assert_eq!(answer, Call { kind: Kind::Answer, slot: world.slot, round: Round(2) });
     assert!(!voice.is_doubled() && delivered(&mut world).is_empty());

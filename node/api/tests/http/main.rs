@@ -2,6 +2,8 @@
 
 #![allow(clippy::unwrap_used, reason = "a test fails by panicking")]
 
+mod contract;
+
 use std::sync::Arc;
 
 use api::{
@@ -162,11 +164,15 @@ impl NodeView for Node {
 }
 
 async fn start() -> String {
+    serve(Node).await
+}
+
+async fn serve(node: impl NodeView) -> String {
     // The client is built without a default; the process chooses, as the binary does.
     let _ = rustls::crypto::aws_lc_rs::default_provider().install_default();
     let server = Server::bind("127.0.0.1:0".parse().unwrap()).await.unwrap();
     let base = format!("http://{}", server.address());
-    tokio::spawn(server.serve(Arc::new(Node), std::future::pending()));
+    tokio::spawn(server.serve(Arc::new(node), std::future::pending()));
     base
 }
 
@@ -471,4 +477,37 @@ async fn a_stopped_server_gives_its_port_back_and_a_taken_port_is_named() {
     stop.send(()).unwrap();
     serving.await.unwrap().unwrap();
     assert!(tokio::net::TcpStream::connect(address).await.is_err());
+}
+
+/// After a change of the API: `UPDATE_OPENAPI=1 cargo test -p api`.
+#[tokio::test]
+async fn the_openapi_document_on_file_is_the_one_of_the_code_and_unknown_parameters_are_refused() {
+    let base = start().await;
+    let (_, text) = get(format!("{base}/openapi.json")).await;
+    let file = concat!(env!("CARGO_MANIFEST_DIR"), "/../../deploy/openapi.json");
+    if std::env::var_os("UPDATE_OPENAPI").is_some() {
+        std::fs::write(file, &text).unwrap();
+    }
+    assert!(text == std::fs::read_to_string(file).unwrap(), "stale; run UPDATE_OPENAPI=1 cargo test -p api");
+    let document: serde_json::Value = serde_json::from_str(&text).unwrap();
+    let paths = document["paths"].as_object().unwrap();
+    assert!(paths.len() > 15);
+    for (path, _) in
+        paths.iter().filter(|(path, methods)| path.starts_with("/v1/") && methods["get"].is_object())
+    {
+        let (code, body) = get(format!("{base}{path}?colour=red")).await;
+        assert!(code == 400 && body.contains("colour"), "{path}: {body}");
+    }
+}
+
+#[tokio::test]
+async fn the_address_of_the_metrics_has_nothing_else() {
+    let api = start().await;
+    let server = Server::bind_for_metrics("127.0.0.1:0".parse().unwrap()).await.unwrap();
+    let base = format!("http://{}", server.address());
+    tokio::spawn(server.serve(Arc::new(Node), std::future::pending()));
+    assert_eq!(get(format!("{base}/metrics")).await, get(format!("{api}/metrics")).await);
+    for (path, code) in [("/livez", 200), ("/readyz", 503), ("/v1/status", 404), ("/", 404)] {
+        assert_eq!(get(format!("{base}{path}")).await.0, code, "{path}");
+    }
 }

@@ -1,0 +1,148 @@
+//! What the node's parts have counted since the start, under the Go node's names.
+
+use std::collections::BTreeMap;
+
+use prometheus_client::registry::Registry;
+use types::RunnerRole;
+use types::timings::Timings;
+
+use crate::figures::role;
+use crate::series::{by, counter, counters, histograms};
+
+/// Counts by a name from a closed set.
+pub type Counts = BTreeMap<&'static str, u64>;
+
+/// What the node's parts have counted since the start.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct Counters {
+    /// Peers that finished the handshake, by direction.
+    pub connected: Counts,
+    /// Those that left again.
+    pub disconnected: Counts,
+    /// Those that left, or were sent away, before it.
+    pub refused: Counts,
+    /// Node records that became candidates for dialling.
+    pub records_accepted: u64,
+    /// The others, by reason.
+    pub records_skipped: Counts,
+    /// Gossip messages.
+    pub messages: Exchanged,
+    /// Handshakes that were begun.
+    pub requests: Exchanged,
+    /// Handshakes that were answered.
+    pub responses: Exchanged,
+    /// Gossip messages accepted, by role.
+    pub accepted: BTreeMap<RunnerRole, u64>,
+    /// Those ignored, by rule.
+    pub ignored: Counts,
+    /// Those rejected, by rule.
+    pub rejected: Counts,
+    /// How long their validation took.
+    pub validations: Timings,
+    /// Requests to beacon nodes.
+    pub beacon_requests: Vec<BeaconRequests>,
+    /// Requests to execution clients, by method.
+    pub execution_requests: BTreeMap<&'static str, Timings>,
+    /// Contract events that were applied, by name.
+    pub events_applied: Counts,
+    /// Those that were skipped as malformed.
+    pub events_skipped: Counts,
+    /// Validators of this node that were removed.
+    pub validators_removed: u64,
+    /// Validators of this node whose share turned out to be unusable.
+    pub shares_unusable: u64,
+}
+
+/// How many went each way.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub struct Exchanged {
+    /// From this node.
+    pub sent: u64,
+    /// To it.
+    pub received: u64,
+}
+
+/// Requests of one kind to one beacon node.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct BeaconRequests {
+    /// The node, without credentials.
+    pub node: String,
+    /// The name of the call.
+    pub call: &'static str,
+    /// The HTTP method.
+    pub method: &'static str,
+    /// The HTTP status of a failure, 0 if it had none; `None` for a success.
+    pub failure: Option<u16>,
+    /// How long they took.
+    pub took: Timings,
+}
+
+pub(crate) fn register(registry: &mut Registry, all: &Counters) {
+    register_network(registry.sub_registry_with_prefix("ssv_p2p"), all);
+    let rows = all.beacon_requests.iter().map(|one| {
+        let mut labels = vec![
+            ("server_address", one.node.clone()),
+            ("http_request_method", one.method.to_owned()),
+            ("http_route_name", one.call.to_owned()),
+        ];
+        labels.extend(one.failure.map(|status| ("http_response_error_status_code", status.to_string())));
+        (labels, &one.took)
+    });
+    histograms(registry, "ssv_cl_request_duration", "Requests to beacon nodes", rows);
+    let rows = by("rpc_route_name", &all.execution_requests);
+    histograms(registry, "ssv_el_request_duration", "Requests to execution clients", rows);
+    let event = "ssv_event_syncer_event_name";
+    let rows = by(event, all.events_applied.clone());
+    counters(
+        registry,
+        "ssv_event_syncer_handler_events_processed",
+        "Contract events that were applied",
+        rows,
+    );
+    // With a zero before it, `rate` sees the first failure too.
+    let rows = by(event, all.events_applied.keys().map(|name| (*name, 0)).chain(all.events_skipped.clone()));
+    counters(registry, "ssv_event_syncer_handler_events_failed", "Contract events that were malformed", rows);
+    counter(
+        registry,
+        "ssv_validator_validators_removed",
+        "Validators that were removed",
+        all.validators_removed,
+    );
+    counter(registry, "ssv_validator_errors", "Validators whose share cannot sign", all.shares_unusable);
+}
+
+fn register_network(registry: &mut Registry, all: &Counters) {
+    let (direction, rule) = ("ssv_p2p_connection_direction", "ssv_p2p_message_validation_discard_reason");
+    for (name, help, label, counts) in [
+        ("connections_connected", "Peers that finished the handshake", direction, &all.connected),
+        ("connections_disconnected", "Peers that left after it", direction, &all.disconnected),
+        ("connections_filtered", "Peers that left or were sent away before it", direction, &all.refused),
+        (
+            "discovery_peers_skipped",
+            "Node records of no use",
+            "ssv_p2p_discovery_skip_reason",
+            &all.records_skipped,
+        ),
+        ("message_validations_ignored", "Gossip messages ignored, by rule", rule, &all.ignored),
+        ("message_validations_rejected", "Gossip messages rejected, by rule", rule, &all.rejected),
+    ] {
+        counters(registry, name, help, by(label, counts.clone()));
+    }
+    let records = all.records_skipped.values().copied().fold(all.records_accepted, u64::saturating_add);
+    for (name, help, value) in [
+        ("discovery_peers", "Node records found", records),
+        ("discovery_peers_accepted", "Node records worth dialling", all.records_accepted),
+        ("messages_in", "Gossip messages received", all.messages.received),
+        ("messages_out", "Gossip messages published", all.messages.sent),
+        ("stream_requests_sent", "Handshakes that this node began", all.requests.sent),
+        ("stream_requests_received", "Handshakes that peers began", all.requests.received),
+        ("stream_responses_sent", "Handshakes that this node answered", all.responses.sent),
+        ("stream_responses_received", "Handshakes that peers answered", all.responses.received),
+    ] {
+        counter(registry, name, help, value);
+    }
+    let rows = all.accepted.iter().map(|(runner, count)| (vec![role(*runner)], *count));
+    counters(registry, "message_validations_accepted", "Gossip messages accepted", rows);
+    let help = "How long the validation of a gossip message took";
+    histograms(registry, "message_validations_duration", help, [(Vec::new(), &all.validations)]);
+}

@@ -1,0 +1,66 @@
+//! What a route answers with.
+
+use axum::Json;
+use axum::http::StatusCode;
+use axum::response::{IntoResponse, Response};
+use schemars::{JsonSchema, SchemaGenerator};
+use serde::Serialize;
+use serde_json::{Value, json};
+
+use crate::view::ViewError;
+
+/// An answer that can describe itself.
+pub(crate) trait Answer: IntoResponse + Send + 'static {
+    /// Its OpenAPI responses, by status code.
+    fn responses(schemas: &mut SchemaGenerator) -> Vec<(&'static str, Value)>;
+}
+
+impl<T: Serialize + JsonSchema + Send + 'static> Answer for Json<T> {
+    fn responses(schemas: &mut SchemaGenerator) -> Vec<(&'static str, Value)> {
+        vec![("200", json_response::<T>("The answer", schemas))]
+    }
+}
+
+/// The OpenAPI response of a JSON body.
+pub(crate) fn json_response<T: JsonSchema>(description: &str, schemas: &mut SchemaGenerator) -> Value {
+    let schema = schemas.subschema_for::<T>();
+    json!({ "description": description, "content": { "application/json": { "schema": schema } } })
+}
+
+/// Why a request is not answered.
+#[derive(Debug, Serialize, JsonSchema, thiserror::Error)]
+#[error("{error}")]
+pub(crate) struct Refusal {
+    #[serde(skip)]
+    code: StatusCode,
+    /// The text of the HTTP status.
+    status: &'static str,
+    /// What is wrong and what to do.
+    error: String,
+}
+
+impl Refusal {
+    pub(crate) fn new(code: StatusCode, why: impl Into<String>) -> Self {
+        Self { code, status: code.canonical_reason().unwrap_or_default(), error: why.into() }
+    }
+
+    pub(crate) fn bad_request(why: impl Into<String>) -> Self {
+        Self::new(StatusCode::BAD_REQUEST, why)
+    }
+
+    pub(crate) fn internal(error: impl std::fmt::Display) -> Self {
+        Self::new(StatusCode::INTERNAL_SERVER_ERROR, error.to_string())
+    }
+}
+
+impl From<ViewError> for Refusal {
+    fn from(error: ViewError) -> Self {
+        Self::internal(error)
+    }
+}
+
+impl IntoResponse for Refusal {
+    fn into_response(self) -> Response {
+        (self.code, Json(self)).into_response()
+    }
+}

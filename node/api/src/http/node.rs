@@ -1,0 +1,76 @@
+//! The node as handlers see it.
+//!
+//! **Bound**: one piece of work at a time reads the journal or writes a long answer; further ones wait their turn. So the API cannot take
+//! the processors from the duties.
+
+use std::sync::Arc;
+
+use axum::http::StatusCode;
+use tokio::sync::Mutex;
+use types::Slot;
+
+use crate::committees::{self, Accounts, Committees};
+use crate::go_metrics::Submissions;
+use crate::http::answer::Refusal;
+use crate::view::{NodeView, ViewError};
+
+pub(crate) struct Node<V> {
+    pub view: Arc<V>,
+    turn: Arc<Mutex<()>>,
+    recent: Arc<Mutex<Option<Arc<Recent>>>>,
+}
+
+/// What the records of the last slots say together.
+#[derive(Default)]
+pub(crate) struct Recent {
+    pub committees: Committees,
+    pub submissions: Submissions,
+}
+
+impl<V> Clone for Node<V> {
+    fn clone(&self) -> Self {
+        Self { view: Arc::clone(&self.view), turn: Arc::clone(&self.turn), recent: Arc::clone(&self.recent) }
+    }
+}
+
+impl<V: NodeView> Node<V> {
+    pub(crate) fn new(view: Arc<V>) -> Self {
+        Self { view, turn: Arc::default(), recent: Arc::default() }
+    }
+
+    /// Does `work` off the I/O threads.
+    pub(crate) async fn read<T: Send + 'static>(
+        &self,
+        work: impl FnOnce(&V) -> Result<T, Refusal> + Send + 'static,
+    ) -> Result<T, Refusal> {
+        let (view, turn) = (Arc::clone(&self.view), Arc::clone(&self.turn).lock_owned().await);
+        let done = tokio::task::spawn_blocking(move || {
+            // Held here, since the work goes on when the client hangs up.
+            let _turn = turn;
+            work(&view)
+        });
+        done.await.map_err(|_| Refusal::new(StatusCode::SERVICE_UNAVAILABLE, "the node is stopping"))?
+    }
+
+    /// The sums up to `slot`. They take thousands of records, so they are made once a slot, whoever asks how often.
+    pub(crate) async fn recent(&self, slot: u64) -> Result<Arc<Recent>, Refusal> {
+        let mut last = self.recent.lock().await;
+        if let Some(recent) = last.as_ref().filter(|recent| recent.committees.to_slot == slot) {
+            return Ok(Arc::clone(recent));
+        }
+        let recent = self.read(move |view| Ok(recent_until(view, Slot(slot))?)).await?;
+        Ok(Arc::clone(last.insert(Arc::new(recent))))
+    }
+}
+
+fn recent_until(view: &impl NodeView, to: Slot) -> Result<Recent, ViewError> {
+    let from = to.saturating_sub(committees::SLOTS.saturating_sub(1));
+    let newer = to.saturating_sub(committees::SLOTS / 2);
+    let (mut accounts, mut submissions) = (Accounts::default(), Submissions::default());
+    for slot in (from.get()..=to.get()).map(Slot) {
+        let records = view.duties(slot)?;
+        accounts.take(slot, &records, slot > newer);
+        submissions.take(&records);
+    }
+    Ok(Recent { committees: accounts.answer(from, to), submissions })
+}

@@ -1,0 +1,98 @@
+//! The OpenAPI 3.1 document, made of the JSON Schemas of questions and answers.
+
+use std::collections::BTreeMap;
+
+use schemars::generate::SchemaSettings;
+use schemars::transform::RecursiveTransform;
+use schemars::{JsonSchema, Schema, SchemaGenerator};
+use serde_json::{Value, json};
+
+use crate::http::answer::{Answer, Refusal, json_response};
+
+pub(crate) struct Document {
+    /// Operations by path and method.
+    paths: BTreeMap<&'static str, BTreeMap<&'static str, Value>>,
+    answers: SchemaGenerator,
+}
+
+impl Document {
+    pub(crate) fn new() -> Self {
+        let mut settings = SchemaSettings::draft2020_12().for_serialize();
+        settings.definitions_path = "/components/schemas".into();
+        Self { paths: BTreeMap::new(), answers: settings.into_generator() }
+    }
+
+    pub(crate) fn get<Q: JsonSchema, A: Answer>(&mut self, path: &'static str, summary: &str) {
+        self.add::<A>(path, "get", summary, ("parameters", parameters(&question::<Q>())));
+    }
+
+    pub(crate) fn post<Q: JsonSchema, A: Answer>(&mut self, path: &'static str, summary: &str) {
+        let body =
+            json!({ "required": true, "content": { "application/json": { "schema": question::<Q>() } } });
+        self.add::<A>(path, "post", summary, ("requestBody", body));
+    }
+
+    fn add<A: Answer>(
+        &mut self,
+        path: &'static str,
+        method: &'static str,
+        summary: &str,
+        (field, question): (&str, Value),
+    ) {
+        let mut responses: BTreeMap<_, _> = A::responses(&mut self.answers).into_iter().collect();
+        responses.insert("default", json_response::<Refusal>("A refusal", &mut self.answers));
+        let id = format!("{method}{}", path.trim_start_matches("/v1").replace(['/', '-'], "_"));
+        let operation =
+            json!({ "operationId": id, "summary": summary, field: question, "responses": responses });
+        self.paths.entry(path).or_default().insert(method, operation);
+    }
+
+    pub(crate) fn paths(&self) -> Vec<&'static str> {
+        self.paths.keys().copied().collect()
+    }
+
+    pub(crate) fn to_json(&self) -> Value {
+        let mut document = json!({
+            "openapi": "3.1.0",
+            "info": { "title": "Capstan", "version": env!("CARGO_PKG_VERSION") },
+            "paths": self.paths,
+            "components": { "schemas": self.answers.definitions() },
+        });
+        document.sort_all_objects();
+        document
+    }
+}
+
+/// The schema of a question, without references.
+fn question<Q: JsonSchema>() -> Schema {
+    let limit = RecursiveTransform(|schema: &mut Schema| {
+        if schema.get("format").is_some_and(|format| format == "uint64") {
+            schema.ensure_object().entry("maximum").or_insert(u64::MAX.into());
+        }
+    });
+    let mut settings = SchemaSettings::draft2020_12().with_transform(limit);
+    (settings.inline_subschemas, settings.meta_schema) = (true, None);
+    settings.into_generator().into_root_schema_for::<Q>()
+}
+
+/// Each field of a question as a query parameter.
+fn parameters(question: &Schema) -> Value {
+    let required = question.get("required").and_then(Value::as_array);
+    let parameter = |(name, schema): (&String, &Value)| {
+        let mut schema = schema.as_object().cloned().unwrap_or_default();
+        let description = schema.remove("description").unwrap_or_else(|| "".into());
+        // A query has no null: an optional parameter is left out.
+        schema.retain(|_, value| !value.is_null());
+        if let Some(only) = schema.get("type").and_then(|types| types.get(0)).cloned() {
+            schema.insert("type".to_owned(), only);
+        }
+        if let Some(Value::Array(words)) = schema.get_mut("enum") {
+            words.retain(|word| !word.is_null());
+        }
+        let is_required = required.is_some_and(|all| all.iter().any(|one| one == name));
+        json!({ "name": name, "in": "query", "required": is_required, "description": description, "schema": schema })
+    };
+    let fields: BTreeMap<_, _> =
+        question.get("properties").and_then(Value::as_object).into_iter().flatten().collect();
+    fields.into_iter().map(parameter).collect()
+}

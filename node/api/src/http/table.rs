@@ -1,0 +1,83 @@
+//! A table of routes. The types of a handler are its entry in the OpenAPI document, so the two cannot differ.
+
+use std::sync::Arc;
+
+use axum::extract::rejection::{JsonRejection, QueryRejection};
+use axum::extract::{DefaultBodyLimit, Query, State};
+use axum::http::{StatusCode, header};
+use axum::routing::{get, post};
+use axum::{Json, Router};
+
+use crate::http::answer::{Answer, Refusal};
+use crate::http::node::Node;
+use crate::http::openapi::Document;
+use crate::http::question::{Nothing, Question, checked};
+use crate::page;
+use crate::view::NodeView;
+
+/// Bytes of a request's body: some ten thousand validator keys.
+const MAX_BODY: usize = 1024 * 1024;
+
+pub(crate) struct Table<V> {
+    router: Router<Node<V>>,
+    document: Document,
+}
+
+impl<V: NodeView> Table<V> {
+    pub(crate) fn new() -> Self {
+        Self { router: Router::new(), document: Document::new() }
+    }
+
+    /// A route whose question is in the query.
+    pub(crate) fn get<Q: Question, A: Answer, F: Future<Output = Result<A, Refusal>> + Send>(
+        mut self,
+        path: &'static str,
+        summary: &str,
+        handler: impl FnOnce(Node<V>, Q) -> F + Clone + Send + Sync + 'static,
+    ) -> Self {
+        self.document.get::<Q, A>(path, summary);
+        let answer = move |State(node), asked: Result<Query<Q>, QueryRejection>| async move {
+            handler(node, checked(asked.map(|Query(asked)| asked))?).await
+        };
+        self.router = self.router.route(path, get(answer));
+        self
+    }
+
+    /// A route whose question is a JSON body.
+    pub(crate) fn post<Q: Question, A: Answer, F: Future<Output = Result<A, Refusal>> + Send>(
+        mut self,
+        path: &'static str,
+        summary: &str,
+        handler: impl FnOnce(Node<V>, Q) -> F + Clone + Send + Sync + 'static,
+    ) -> Self {
+        self.document.post::<Q, A>(path, summary);
+        let answer = move |State(node),
+                           query: Result<Query<Nothing>, QueryRejection>,
+                           asked: Result<Json<Q>, JsonRejection>| async move {
+            checked(query.map(|Query(query)| query))?;
+            handler(node, checked(asked.map(|Json(asked)| asked))?).await
+        };
+        self.router = self.router.route(path, post(answer));
+        self
+    }
+
+    /// Adds the operator's page, and the OpenAPI document of the routes so far.
+    pub(crate) fn with_page_and_document(mut self) -> Self {
+        let text = axum::body::Bytes::from(format!("{:#}\n", self.document.to_json()));
+        let answer = move || async move { ([(header::CONTENT_TYPE, "application/json")], text) };
+        self.router = page::serve(self.router).route("/openapi.json", get(answer));
+        self
+    }
+
+    pub(crate) fn into_router(self, view: Arc<V>) -> Router {
+        let known = format!("there is no such route; there are {}", self.document.paths().join(", "));
+        let wrong_method = "routes are read with GET; the Allow header has the methods of this one";
+        self.router
+            .fallback(move || async move { Refusal::new(StatusCode::NOT_FOUND, known) })
+            .method_not_allowed_fallback(move || async move {
+                Refusal::new(StatusCode::METHOD_NOT_ALLOWED, wrong_method)
+            })
+            .layer(DefaultBodyLimit::max(MAX_BODY))
+            .with_state(Node::new(view))
+    }
+}

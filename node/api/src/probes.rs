@@ -1,0 +1,49 @@
+//! `GET /livez` and `GET /readyz`, for service managers and load balancers: the status code is the answer.
+
+use axum::Json;
+use axum::http::StatusCode;
+use axum::response::{IntoResponse, Response};
+use schemars::{JsonSchema, SchemaGenerator};
+use serde::Serialize;
+
+use crate::answers::Status;
+use crate::http::answer::{Answer, Refusal, json_response};
+use crate::http::node::Node;
+use crate::http::question::Anything;
+use crate::view::NodeView;
+
+#[derive(Serialize, JsonSchema)]
+pub(crate) struct Liveness {
+    alive: bool,
+}
+
+#[derive(Serialize, JsonSchema)]
+pub(crate) struct Readiness {
+    ready: bool,
+    not_ready_because: Vec<String>,
+}
+
+pub(crate) async fn liveness<V>(_: Node<V>, _: Anything) -> Result<Json<Liveness>, Refusal> {
+    Ok(Json(Liveness { alive: true }))
+}
+
+pub(crate) async fn readiness<V: NodeView>(node: Node<V>, _: Anything) -> Result<Readiness, Refusal> {
+    let Status { ready, not_ready_because, .. } = node.view.status().await;
+    Ok(Readiness { ready, not_ready_because })
+}
+
+impl IntoResponse for Readiness {
+    fn into_response(self) -> Response {
+        let code = if self.ready { StatusCode::OK } else { StatusCode::SERVICE_UNAVAILABLE };
+        (code, Json(self)).into_response()
+    }
+}
+
+impl Answer for Readiness {
+    fn responses(schemas: &mut SchemaGenerator) -> Vec<(&'static str, serde_json::Value)> {
+        vec![
+            ("200", json_response::<Self>("Ready", schemas)),
+            ("503", json_response::<Self>("Not ready", schemas)),
+        ]
+    }
+}

@@ -1,0 +1,68 @@
+//! What the API asks of the node.
+
+use journal::{DutyRecord, Figures};
+use types::Slot;
+
+use crate::answers::{Peers, Status};
+use crate::clusters::Cluster;
+use crate::counters::Counters;
+use crate::go_node::{Identity, Problems};
+use crate::go_validators::RegisteredValidator;
+use crate::operators::Operator;
+use crate::reasons::Reasons;
+use crate::validators::Validator;
+
+/// What the node tells. Asked on every request; answers come from memory, or from the journal for older duties.
+pub trait NodeView: Send + Sync + 'static {
+    /// How the node is.
+    fn status(&self) -> impl Future<Output = Status> + Send;
+
+    /// The validators of this operator.
+    fn validators(&self) -> Vec<Validator>;
+
+    /// The duties of one slot. May read the disk.
+    ///
+    /// # Errors
+    /// [`ViewError`].
+    fn duties(&self, slot: Slot) -> Result<Vec<DutyRecord>, ViewError>;
+
+    /// What the reasons mean for which duties fail.
+    fn reasons(&self) -> Reasons;
+
+    /// How duties ended and how long their steps took, since the node started.
+    fn figures(&self) -> Figures;
+
+    /// The peers.
+    fn peers(&self) -> impl Future<Output = Peers> + Send;
+
+    /// Who the node is among them.
+    fn identity(&self) -> Identity;
+
+    /// What is wrong with what the node depends on.
+    fn problems(&self) -> Problems;
+
+    /// Every validator on the contract, in the order of their keys.
+    fn registered(&self) -> Box<dyn Iterator<Item = RegisteredValidator> + Send> {
+        Box::new(std::iter::empty())
+    }
+
+    /// The clusters of this node's validators, without their `committee`.
+    fn clusters(&self) -> Vec<Cluster> {
+        Vec::new()
+    }
+
+    /// Every operator on the contract, by id, without `duties` and `took_part`.
+    fn operators(&self) -> Vec<Operator> {
+        Vec::new()
+    }
+
+    /// What the node's parts have counted since the start.
+    fn counters(&self) -> impl Future<Output = Counters> + Send {
+        async { Counters::default() }
+    }
+}
+
+/// The node could not answer.
+#[derive(Debug, thiserror::Error)]
+#[error("the duty journal cannot be read: {0}")]
+pub struct ViewError(#[source] pub Box<dyn std::error::Error + Send + Sync>);

@@ -1,0 +1,236 @@
+//! What the contract's views say of this node's clusters and of all operators: funds, fees, privacy. No duty depends on it.
+//!
+//! The contract keeps only a hash of a cluster's tuple, and its views refuse any other than the latest. So a tuple is taken from the logs, searching
+//! back from the head, and used until it is refused: a wrong answer of a client cannot become a wrong balance.
+//!
+//! **Bounds**: one entry for each cluster of this node and each operator. In a slot, [`NEW_AT_ONCE`] that were never read are asked about, and one that
+//! was, if that is an epoch ago.
+
+use std::collections::BTreeMap;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::time::Duration;
+
+use contracts_abi::ClusterRef;
+use registry::{ValidatorRow, ValidatorSet};
+use types::{Address, NetworkRules, OperatorId};
+
+use crate::chain::{self, ChainError, Funds, OperatorTerms};
+
+const NEW_AT_ONCE: usize = 64;
+/// Blocks of the first step back from the head; each further step is four times as long.
+const FIRST_STEP: u64 = 1_000;
+
+/// A cluster's owner and operators.
+pub(crate) type ClusterKey = (Address, Vec<u64>);
+
+/// What the registry knows of a cluster. When it changes, the funds have changed too.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub(crate) struct Membership {
+    pub validators: usize,
+    pub liquidated: bool,
+}
+
+/// The clusters of the validators that `is_own` picks.
+pub(crate) fn clusters_of(
+    set: &ValidatorSet,
+    is_own: impl Fn(&ValidatorRow) -> bool,
+) -> BTreeMap<ClusterKey, Membership> {
+    let mut clusters = BTreeMap::<_, Membership>::new();
+    for row in set.validators().values().filter(|row| is_own(row)) {
+        let cluster = clusters.entry((row.owner, operator_ids(row))).or_default();
+        *cluster =
+            Membership { validators: cluster.validators.saturating_add(1), liquidated: row.liquidated };
+    }
+    clusters
+}
+
+pub(crate) fn operator_ids(row: &ValidatorRow) -> Vec<u64> {
+    row.committee.iter().map(|member| member.operator.get()).collect()
+}
+
+/// What was read of a cluster.
+#[derive(Debug, Clone, Default)]
+pub(crate) struct ClusterAccount {
+    membership: Membership,
+    tuple: Option<ClusterRef>,
+    /// The round in which it is read again; 0 if it never was.
+    due: u64,
+    /// Searches in a row that found no tuple which the contract takes.
+    misses: u32,
+    /// With the block at which they were read.
+    pub funds: Option<(u64, Funds)>,
+    pub problem: Option<String>,
+}
+
+#[derive(Default)]
+struct OperatorAccount {
+    due: u64,
+    terms: Option<(u64, OperatorTerms)>,
+}
+
+#[derive(Default)]
+struct Accounts {
+    clusters: BTreeMap<ClusterKey, ClusterAccount>,
+    operators: BTreeMap<OperatorId, OperatorAccount>,
+}
+
+/// What was read so far. Cheap to clone.
+#[derive(Clone, Default)]
+pub struct Accounting(Arc<Mutex<Accounts>>);
+
+impl Accounting {
+    pub(crate) fn cluster(&self, key: &ClusterKey) -> ClusterAccount {
+        self.lock().clusters.get(key).cloned().unwrap_or_default()
+    }
+
+    /// With the block at which they were read.
+    pub(crate) fn terms(&self, id: OperatorId) -> Option<(u64, OperatorTerms)> {
+        self.lock().operators.get(&id).and_then(|account| account.terms.to_owned())
+    }
+
+    /// Reads a round in each slot, for ever. After a failure the next execution client is asked, after a pause that grows to an epoch.
+    pub(crate) async fn follow(
+        self,
+        urls: Vec<String>,
+        rules: Arc<NetworkRules>,
+        registry: registry::Registry,
+        is_own: impl Fn(&ValidatorSet, &ValidatorRow) -> bool,
+    ) {
+        let (mut urls, mut client, mut sets) = (urls.iter().cycle(), None, registry.sets());
+        let (mut resume, mut pause) = (0, 1);
+        sets.mark_changed();
+        for round in 1_u64.. {
+            tokio::time::sleep(Duration::from_millis(rules.slot_millis())).await;
+            // Clients that are busy with the contract's history are left to that.
+            if round < resume || registry.status().block_time.is_none() {
+                continue;
+            }
+            if sets.has_changed().unwrap_or(false) {
+                let set = sets.borrow_and_update().clone();
+                self.keep(clusters_of(&set, |row| is_own(&set, row)), set.operators().keys().copied());
+            }
+            let read = async {
+                let open = match client.take() {
+                    Some(open) => open,
+                    None => chain::Registry::open(urls.next().map_or("", String::as_str), &rules).await?,
+                };
+                self.read(&open, &rules, round).await.map(|()| open)
+            };
+            match Box::pin(read).await {
+                Ok(open) => (client, pause) = (Some(open), 1),
+                Err(error) => {
+                    tracing::debug!(%error, "balances and fees could not be read");
+                    for account in self.lock().clusters.values_mut().filter(|account| account.due <= round) {
+                        account.problem = Some(error.to_string());
+                    }
+                    (resume, pause) = (round.saturating_add(pause), rules.slots_per_epoch().min(pause * 2));
+                }
+            }
+        }
+    }
+
+    /// Keeps accounts of these and no others.
+    pub(crate) fn keep(
+        &self,
+        clusters: BTreeMap<ClusterKey, Membership>,
+        operators: impl Iterator<Item = OperatorId>,
+    ) {
+        let mut accounts = self.lock();
+        let mut before = std::mem::take(&mut *accounts);
+        for (key, membership) in clusters {
+            let account = before.clusters.remove(&key).unwrap_or_default();
+            let due = if account.membership == membership { account.due } else { 0 };
+            accounts.clusters.insert(key, ClusterAccount { membership, due, ..account });
+        }
+        accounts.operators =
+            operators.map(|id| (id, before.operators.remove(&id).unwrap_or_default())).collect();
+    }
+
+    /// Reads what is due in this round.
+    pub(crate) async fn read(
+        &self,
+        client: &chain::Registry,
+        rules: &NetworkRules,
+        round: u64,
+    ) -> Result<(), ChainError> {
+        let operators = due(&self.lock().operators, round, |account| account.due);
+        let clusters = due(&self.lock().clusters, round, |account| account.due);
+        if operators.is_empty() && clusters.is_empty() {
+            return Ok(());
+        }
+        let (head, epoch) = (client.block_number().await?, rules.slots_per_epoch());
+        for id in operators {
+            let terms = Some((head, client.operator_terms(id).await?));
+            self.lock().operators.insert(id, OperatorAccount { due: round.saturating_add(epoch), terms });
+        }
+        let read_funds = async |key: ClusterKey, tuple: ClusterRef| {
+            let funds = match client.funds(key.0, &tuple).await {
+                Ok(funds) => Some((head, funds)),
+                Err(ChainError::Reverted(_)) => return Ok(false),
+                Err(error) => return Err(error),
+            };
+            let (membership, due) = (self.cluster(&key).membership, round.saturating_add(epoch));
+            let account =
+                ClusterAccount { membership, tuple: Some(tuple), due, misses: 0, funds, problem: None };
+            self.lock().clusters.insert(key, account);
+            Ok(true)
+        };
+        let mut wanted = Vec::new();
+        for key in clusters {
+            match self.cluster(&key).tuple {
+                Some(tuple) if read_funds(key.clone(), tuple.clone()).await? => {}
+                Some(_) | None => wanted.push(key),
+            }
+        }
+        let (mut end, mut step, mut refused) = (head.saturating_add(1), FIRST_STEP, Vec::new());
+        while !wanted.is_empty() && end > rules.deploy_block {
+            let first = end.saturating_sub(step).max(rules.deploy_block);
+            let owners: Vec<_> = wanted.iter().map(|(owner, _)| *owner).collect();
+            for (owner, tuple) in client.cluster_changes(&owners, first..=end.saturating_sub(1)).await? {
+                let key = (owner, tuple.operator_ids.clone());
+                let Some(place) = wanted.iter().position(|one| *one == key) else { continue };
+                if !read_funds(wanted.swap_remove(place), tuple).await? {
+                    refused.push(key);
+                }
+            }
+            (end, step) = (first, step.saturating_mul(4));
+        }
+        for key in wanted.iter().chain(&refused) {
+            self.lock().clusters.get_mut(key).into_iter().for_each(|account| account.miss(round));
+        }
+        Ok(())
+    }
+
+    fn lock(&self) -> MutexGuard<'_, Accounts> {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+impl ClusterAccount {
+    /// The cluster changed during the search, or the client's logs have a hole. A search may cover the whole chain, so the pause grows to 4,096 slots.
+    fn miss(&mut self, round: u64) {
+        self.due = round.saturating_add(4_u64.pow(self.misses.min(6)));
+        self.misses = self.misses.saturating_add(1);
+        self.problem = Some("the execution client's logs lack the cluster's latest change".to_owned());
+    }
+}
+
+/// Those that were never read, and the one that has been due the longest.
+fn due<K: Clone, A>(accounts: &BTreeMap<K, A>, round: u64, due: impl Fn(&A) -> u64) -> Vec<K> {
+    let new = accounts.iter().filter(|(_, account)| due(account) == 0).take(NEW_AT_ONCE);
+    let old = accounts.iter().filter(|(_, account)| (1..=round).contains(&due(account)));
+    new.chain(old.min_by_key(|(_, account)| due(account))).map(|(key, _)| key.clone()).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_round_asks_about_a_bounded_number_and_the_most_overdue() {
+        let accounts: BTreeMap<u64, u64> =
+            (0..1_000).map(|id| (id, 0)).chain([(2_000, 7), (2_001, 5), (2_002, 9)]).collect();
+        assert_eq!(due(&accounts, 4, |due| *due).len(), NEW_AT_ONCE);
+        assert_eq!(due(&accounts, 8, |due| *due)[NEW_AT_ONCE..], [2_001]);
+    }
+}

@@ -1,0 +1,48 @@
+//! What the node's parts have counted, collected for the metrics.
+
+use api::{BeaconRequests, Counters, Counts, Exchanged};
+use beacon::RequestKind;
+use network::{ByDirection, Traffic};
+use operator::Condition;
+
+use super::View;
+
+pub(super) async fn collect(view: &View) -> Counters {
+    let (known, overview) = (view.known.load_full(), view.overview.load_full());
+    let traffic = match &known {
+        Some(known) => known.network.traffic().await.unwrap_or_default(),
+        None => Traffic::default(),
+    };
+    let contract = known.map(|known| known.registry.counts()).unwrap_or_default();
+    let gossip = overview.as_ref().map(|overview| overview.gossip()).unwrap_or_default();
+    let entered = |condition| overview.as_ref().map_or(0, |overview| overview.entered(condition));
+    let directions =
+        |count: ByDirection| Counts::from([("inbound", count.inbound), ("outbound", count.outbound)]);
+    let requests =
+        view.beacon.requests().into_iter().map(|(node, RequestKind { call, method, failure }, took)| {
+            BeaconRequests { node: node.to_string(), call, method, failure, took }
+        });
+    Counters {
+        connected: directions(traffic.connected),
+        disconnected: directions(traffic.disconnected),
+        refused: directions(traffic.refused),
+        records_accepted: traffic.records_accepted,
+        records_skipped: Counts::from([
+            ("other_network", traffic.records_of_other_networks),
+            ("no_address", traffic.records_without_address),
+        ]),
+        messages: Exchanged { sent: traffic.messages_out, received: traffic.messages_in },
+        requests: Exchanged { sent: traffic.requests_sent, received: traffic.requests_received },
+        responses: Exchanged { sent: traffic.responses_sent, received: traffic.responses_received },
+        accepted: gossip.accepted,
+        ignored: gossip.ignored,
+        rejected: gossip.rejected,
+        validations: gossip.took,
+        beacon_requests: requests.collect(),
+        execution_requests: contract.requests,
+        events_applied: contract.applied,
+        events_skipped: contract.skipped,
+        validators_removed: entered(Condition::Removed),
+        shares_unusable: entered(Condition::ShareUnusable),
+    }
+}

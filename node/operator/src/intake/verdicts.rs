@@ -1,0 +1,78 @@
+//! What message validation said of gossip since the start, and when each operator was last heard.
+//!
+//! **Bound**: roles and rules are closed sets, and only registered operators have messages that are accepted.
+
+use std::collections::BTreeMap;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::time::Duration;
+
+use network::Verdict;
+use types::timings::Timings;
+use types::{OperatorId, RunnerRole, Slot};
+use validation::{Candidate, Refusal};
+
+/// Gossip messages by verdict.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct GossipCounts {
+    /// Accepted ones, by role.
+    pub accepted: BTreeMap<RunnerRole, u64>,
+    /// Ignored ones, by rule.
+    pub ignored: BTreeMap<&'static str, u64>,
+    /// Rejected ones, by rule.
+    pub rejected: BTreeMap<&'static str, u64>,
+    /// How long their validation took.
+    pub took: Timings,
+    /// The newest slot that each operator signed an accepted message about.
+    pub last_heard: BTreeMap<OperatorId, Slot>,
+}
+
+/// The counts, shared.
+#[derive(Clone, Default)]
+pub(crate) struct Verdicts(Arc<Mutex<GossipCounts>>);
+
+impl Verdicts {
+    /// Counts a message that was accepted in slot `now`.
+    pub(crate) fn accepted(&self, candidate: &Candidate, now: Slot, took: Duration) {
+        let mut counts = self.lock();
+        counts.took.observe(took);
+        count(&mut counts.accepted, candidate.message.ssv_message.msg_id.role());
+        // An old message that is replayed does not show that its signer is alive now.
+        let slot = candidate.slot().min(now);
+        for operator in &candidate.message.operator_ids {
+            let last = counts.last_heard.entry(*operator).or_default();
+            *last = slot.max(*last);
+        }
+    }
+
+    /// Counts a message that a rule refused.
+    pub(crate) fn refused(&self, refusal: Refusal, verdict: Verdict, took: Duration) {
+        let counts = &mut *self.lock();
+        counts.took.observe(took);
+        let is_rejected = matches!(verdict, Verdict::Reject(_));
+        count(if is_rejected { &mut counts.rejected } else { &mut counts.ignored }, refusal.name());
+    }
+
+    pub(crate) fn counts(&self) -> GossipCounts {
+        self.lock().clone()
+    }
+
+    /// Ignored and rejected messages together, by rule.
+    pub(crate) fn refusals(&self) -> Vec<(&'static str, u64)> {
+        let counts = self.lock();
+        let mut all = counts.ignored.clone();
+        for (rule, rejected) in &counts.rejected {
+            let sum = all.entry(rule).or_default();
+            *sum = sum.saturating_add(*rejected);
+        }
+        all.into_iter().collect()
+    }
+
+    fn lock(&self) -> MutexGuard<'_, GossipCounts> {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+fn count<K: Ord>(counts: &mut BTreeMap<K, u64>, key: K) {
+    let count = counts.entry(key).or_default();
+    *count = count.saturating_add(1);
+}

@@ -1,0 +1,160 @@
+//! What a running node knows of its validators, their duties and gossip. Read-only.
+
+use std::collections::{HashMap, HashSet};
+use std::sync::Arc;
+
+use arc_swap::ArcSwap;
+use journal::{DutyLog, DutyRecord, Figures, LogError};
+use types::{PublicKeyBytes, Slot};
+
+use crate::clock::SlotClock;
+use crate::committee::context::Context;
+use crate::drops::Drops;
+use crate::intake::verdicts::{GossipCounts, Verdicts};
+use crate::ledger::journal_writer::JournalWriter;
+use crate::ledger::{Balance, Ledger};
+use crate::safety::clock_offset::ClockState;
+use crate::safety::doppelganger::Observation;
+use crate::safety::freshness::{Freshness, RegistryAge};
+use crate::safety::guards::Guards;
+use crate::safety::quorum_watch::Shortage;
+use crate::safety::registration_mismatch::Disagreement;
+use crate::safety::second_copy::Presence;
+use crate::state::condition::{self, Assigned, Condition};
+use crate::state::directory::Directory;
+use crate::state::duty_cache::DutyCache;
+use crate::state::validator_statuses::ValidatorStatuses;
+
+/// How the conductor stands.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct Status {
+    /// Validators on the network.
+    pub known_validators: usize,
+    /// Validators that this operator has a share of, liquidated ones included.
+    pub own_validators: usize,
+    /// Peers through which another copy of this operator is searched for; `None` when that is over, and duties are done.
+    pub searching: Option<usize>,
+    /// That takes longer than it should, and duties are left out for it.
+    pub searches_in_vain: bool,
+    /// Shares that can sign.
+    pub ready_shares: usize,
+    /// Committees of ours without a quorum at work.
+    pub shortages: Vec<Shortage>,
+    /// Shares that stopped because their record could not be written.
+    pub stopped_shares: usize,
+    /// Duties of our validators are known for the current epoch.
+    pub duties_known: bool,
+    /// The sums of the ledger.
+    pub balance: Balance,
+    /// Journal writes that were left out.
+    pub journal_writes_left_out: u64,
+    /// Gossip messages refused, by rule.
+    pub refusals: Vec<(&'static str, u64)>,
+    /// Believed messages dropped at a bound, by reason.
+    pub drops: Vec<(&'static str, u64)>,
+    /// Validators under observation; `None` without doppelganger protection.
+    pub observation: Option<Observation>,
+    /// How old the registry is.
+    pub registry_age: RegistryAge,
+    /// Our clock against the beacon nodes'.
+    pub clock: ClockState,
+    /// Operators that register validators with builders in another way than we do.
+    pub disagreements: Vec<Disagreement>,
+    /// Blocks of the own beacon node whose fees go to another address than the owner's.
+    pub strange_blocks: u64,
+}
+
+/// The state of a running node, for the API.
+pub struct Overview {
+    pub(crate) clock: Arc<SlotClock>,
+    pub(crate) directory: Arc<ArcSwap<Directory>>,
+    pub(crate) statuses: ValidatorStatuses,
+    pub(crate) duty_cache: Arc<DutyCache>,
+    pub(crate) ledger: Arc<Ledger>,
+    pub(crate) journal: JournalWriter,
+    pub(crate) log: DutyLog,
+    pub(crate) guards: Arc<Guards>,
+    pub(crate) freshness: Freshness,
+    pub(crate) verdicts: Verdicts,
+    pub(crate) drops: Drops,
+    /// `None` in a node that signs nothing.
+    pub(crate) signing: Option<Arc<Context>>,
+}
+
+impl Overview {
+    /// How it goes.
+    #[must_use]
+    pub fn status(&self) -> Status {
+        let (directory, epoch, guards) = (self.directory.load(), self.clock.epoch(), &self.guards);
+        let voice = self.signing.as_ref().map(|context| context.identity.voice());
+        let searching = voice.and_then(|voice| match *voice.presence().borrow() {
+            Presence::Hidden { peers } => Some(peers),
+            Presence::Silent => Some(0),
+            Presence::AtWork => None,
+        });
+        let asked = self.statuses.own(&directory, |validator| validator.attests_in(epoch));
+        Status {
+            known_validators: directory.known_validators(),
+            own_validators: directory.own_validators().count(),
+            searching,
+            searches_in_vain: voice.is_some_and(|voice| voice.searches_in_vain()),
+            ready_shares: self.signing.as_ref().map_or(0, |context| context.signer.ready()),
+            shortages: guards.quorums.shortages(&directory, self.clock.slot()),
+            stopped_shares: self.stopped().len(),
+            duties_known: asked.is_empty() || self.duty_cache.has_epoch(epoch, &asked),
+            balance: self.ledger.balance(),
+            journal_writes_left_out: self.journal.left_out(),
+            refusals: self.verdicts.refusals(),
+            drops: self.drops.all(),
+            observation: guards.watch.observation(),
+            registry_age: self.freshness.age(),
+            clock: guards.clock(),
+            disagreements: guards.disagreements.all(),
+            strange_blocks: guards.strange_blocks(),
+        }
+    }
+
+    fn stopped(&self) -> HashSet<PublicKeyBytes> {
+        self.signing.as_ref().map(|context| context.signer.stopped()).unwrap_or_default()
+    }
+
+    /// Every validator of this node, in the order of their keys, and then those that were removed since the start.
+    #[must_use]
+    pub fn validators(&self) -> Vec<Assigned> {
+        let mut all = condition::survey(&self.directory.load(), &self.statuses, &self.stopped());
+        all.extend(self.guards.conditions.removed());
+        all
+    }
+
+    /// How often a validator entered this condition since the start.
+    #[must_use]
+    pub fn entered(&self, condition: Condition) -> u64 {
+        self.guards.conditions.entered(condition)
+    }
+
+    /// What the beacon chain knows of the validators on this node's subnets.
+    #[must_use]
+    pub fn beacon_statuses(&self) -> Arc<HashMap<PublicKeyBytes, beacon::Validator>> {
+        self.statuses.all()
+    }
+
+    /// What became of gossip messages since the start.
+    #[must_use]
+    pub fn gossip(&self) -> GossipCounts {
+        self.verdicts.counts()
+    }
+
+    /// How duties ended and how long they took since the node started.
+    #[must_use]
+    pub fn figures(&self) -> Figures {
+        self.ledger.figures()
+    }
+
+    /// The duties of one slot, from memory and, for older ones, from the journal.
+    ///
+    /// # Errors
+    /// [`LogError`] if the journal is not readable.
+    pub fn duties(&self, slot: Slot) -> Result<Vec<DutyRecord>, LogError> {
+        self.ledger.with_journal(slot, &self.log)
+    }
+}
