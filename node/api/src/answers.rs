@@ -22,6 +22,9 @@ pub struct Status {
     /// What keeps single validators from their duties, or leaves the node without any: it is ready all the same.
     #[serde(default)]
     pub notes: Vec<String>,
+    /// Whether it is an observer: it has no operator, and its validators are those that it follows.
+    #[serde(default)]
+    pub is_observer: bool,
     /// This operator.
     pub operator: OperatorStatus,
     /// The registry contract as this node knows it.

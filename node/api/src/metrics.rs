@@ -98,6 +98,7 @@ fn register_status(registry: &mut Registry, status: &Status) {
         ("peers_connected", "Peers that have finished the handshake", count(status.peers.connected)),
         ("validators_mine", "Validators with a share of this operator", count(status.validators.mine)),
         ("shares_ready", "Shares that can sign", count(status.validators.ready)),
+        ("observer", "Whether the node only observes", u64::from(status.is_observer)),
         ("slot", "The current slot", status.slot),
     ];
     for (name, help, value) in single {

@@ -11,6 +11,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use contracts_abi::ClusterRef;
+use operator::Selection;
 use registry::{ValidatorRow, ValidatorSet};
 use types::{Address, NetworkRules, OperatorId};
 
@@ -30,13 +31,10 @@ pub(crate) struct Membership {
     pub liquidated: bool,
 }
 
-/// The clusters of the validators that `is_own` picks.
-pub(crate) fn clusters_of(
-    set: &ValidatorSet,
-    is_own: impl Fn(&ValidatorRow) -> bool,
-) -> BTreeMap<ClusterKey, Membership> {
+/// The clusters of a node's validators.
+pub(crate) fn clusters_of(set: &ValidatorSet, selection: &Selection) -> BTreeMap<ClusterKey, Membership> {
     let mut clusters = BTreeMap::<_, Membership>::new();
-    for row in set.validators().values().filter(|row| is_own(row)) {
+    for row in set.validators().values().filter(|row| selection.contains(set, row)) {
         let cluster = clusters.entry((row.owner, operator_ids(row))).or_default();
         *cluster =
             Membership { validators: cluster.validators.saturating_add(1), liquidated: row.liquidated };
@@ -94,7 +92,7 @@ impl Accounting {
         urls: Vec<String>,
         rules: Arc<NetworkRules>,
         registry: registry::Registry,
-        is_own: impl Fn(&ValidatorSet, &ValidatorRow) -> bool,
+        selection: Selection,
     ) {
         let (mut urls, mut client, mut sets) = (urls.iter().cycle(), None, registry.sets());
         let (mut resume, mut pause) = (0, 1);
@@ -107,7 +105,7 @@ impl Accounting {
             }
             if sets.has_changed().unwrap_or(false) {
                 let set = sets.borrow_and_update().clone();
-                self.keep(clusters_of(&set, |row| is_own(&set, row)), set.operators().keys().copied());
+                self.keep(clusters_of(&set, &selection), set.operators().keys().copied());
             }
             let read = async {
                 let open = match client.take() {

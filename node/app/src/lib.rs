@@ -20,6 +20,7 @@ pub mod ledger;
 pub mod lifecycle;
 pub mod logging;
 pub mod networks;
+mod observer_task;
 mod operator_task;
 pub mod output;
 pub mod password;

@@ -56,7 +56,10 @@ pub(crate) async fn run_operator(
 }
 
 /// How this task ends. When the registry ended, its task says why: this one must not end first, or that reason would be lost.
-async fn until_closed(outcome: Option<anyhow::Result<()>>, stop: &CancellationToken) -> anyhow::Result<()> {
+pub(crate) async fn until_closed(
+    outcome: Option<anyhow::Result<()>>,
+    stop: &CancellationToken,
+) -> anyhow::Result<()> {
     match outcome {
         None => Ok(()),
         Some(Err(error)) => Err(error),
@@ -124,7 +127,7 @@ async fn follow_registry(
 }
 
 /// A node that lacks one of these would look well and do nothing.
-fn ended(task: &'static str) -> anyhow::Result<()> {
+pub(crate) fn ended(task: &'static str) -> anyhow::Result<()> {
     Err(anyhow!("the conductor's {task} ended: start the node again, and report this with the log"))
 }
 
@@ -140,7 +143,7 @@ async fn heard(copies: &mut watch::Receiver<Option<SecondCopy>>) -> SecondCopy {
 
 /// Waits until the contract was read to its head in this process: what is on disk may be long past, and our validators others' by now.
 /// False if the registry ends first.
-async fn is_read(statuses: &mut watch::Receiver<RegistryStatus>) -> bool {
+pub(crate) async fn is_read(statuses: &mut watch::Receiver<RegistryStatus>) -> bool {
     statuses.wait_for(|status| status.block_time.is_some()).await.is_ok()
 }
 
@@ -169,7 +172,7 @@ async fn start(parts: Parts) -> anyhow::Result<Conductor> {
     Ok(spawn_blocking(start).await??)
 }
 
-async fn survey(
+pub(crate) async fn survey(
     mut surveyor: Surveyor,
     set: Arc<ValidatorSet>,
 ) -> anyhow::Result<(Surveyor, Arc<Directory>)> {

@@ -110,12 +110,31 @@ fn duty_obstacles(conductor: &operator::Status, peers: usize) -> Vec<String> {
     if conductor.own_validators > 0 && peers > 0 && conductor.searches_in_vain {
         why.push(IN_VAIN.to_owned());
     }
-    why.extend(conductor.shortages.iter().take(NAMED).map(Shortage::to_string));
-    let unnamed = conductor.shortages.len().saturating_sub(NAMED);
-    if unnamed > 0 {
-        why.push(format!("{unnamed} more committees have no quorum"));
-    }
+    why.extend(shortages(conductor));
     why
+}
+
+fn shortages(status: &operator::Status) -> impl Iterator<Item = String> {
+    let unnamed = status.shortages.len().saturating_sub(NAMED);
+    let more = (unnamed > 0).then(|| format!("{unnamed} more committees have no quorum"));
+    status.shortages.iter().take(NAMED).map(Shortage::to_string).chain(more)
+}
+
+/// What keeps an observer from seeing. A committee without a quorum does not: it is what the observer is there to tell.
+pub(crate) fn observer_obstacles(
+    problem: Option<&Problem>,
+    observer: Option<&operator::Status>,
+    peers: usize,
+) -> Vec<String> {
+    let own = observer.map(|status| operator::Status { shortages: Vec::new(), ..status.clone() });
+    obstacles(problem, Registration::Registered, own.as_ref(), peers)
+}
+
+/// What an observer has to tell of its committees.
+pub(crate) fn observer_notes(observer: &operator::Status) -> impl Iterator<Item = String> {
+    let none =
+        (observer.own_validators == 0).then(|| "no validator on the contract fits [observer] yet".to_owned());
+    shortages(observer).chain(none)
 }
 
 /// What an operator should know of the validators although the node is ready.

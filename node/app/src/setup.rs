@@ -22,8 +22,8 @@ pub struct Setup {
     pub config: NodeConfig,
     /// The network.
     pub rules: Arc<NetworkRules>,
-    /// The operator's identity.
-    pub operator_key: Arc<OperatorPrivateKey>,
+    /// The operator's identity; an observer has none.
+    pub operator_key: Option<Arc<OperatorPrivateKey>>,
     /// The node's name among peers.
     pub network_key: NetworkKey,
     /// Cancelled when the node is to stop. Whatever is waited for at the start is waited for until then only.
@@ -37,7 +37,7 @@ impl Setup {
     /// A file cannot be read, or a password does not fit.
     pub fn open(config: NodeConfig, stop: CancellationToken, out: Output) -> anyhow::Result<Self> {
         let rules = Arc::new(rules(&config)?);
-        let operator_key = Arc::new(open_operator_key(&config, out)?);
+        let operator_key = open_operator_key(&config, out)?.map(Arc::new);
         let network_key = open_network_key(&config.p2p.key_file)?;
         if let Some(warning) = check_registry_max_age(config.safety.registry_max_age_s, &rules)? {
             tracing::warn!("{warning}");
@@ -154,20 +154,26 @@ pub fn beacon_settings(config: &NodeConfig, rules: &NetworkRules) -> beacon::Set
     beacon::Settings { agreement: usize::from(config.beacon.agreement), ..settings }
 }
 
-/// Opens the operator key; asks for the password when the file is encrypted and no password file is configured.
+/// What binds a data folder to its node: the operator's public key as it is registered, or a word for an observer.
+#[must_use]
+pub fn key_text(key: Option<&OperatorPrivateKey>) -> String {
+    key.map_or_else(|| "observer".to_owned(), |key| key.public_key().to_base64())
+}
+
+/// Opens the operator key, if the node has one; asks for the password when the file is encrypted and no password file is configured.
 ///
 /// # Errors
 /// The file cannot be read or opened.
-pub fn open_operator_key(config: &NodeConfig, out: Output) -> anyhow::Result<OperatorPrivateKey> {
-    let path = &config.operator.key_file;
+pub fn open_operator_key(config: &NodeConfig, out: Output) -> anyhow::Result<Option<OperatorPrivateKey>> {
+    let Some(path) = &config.operator.key_file else { return Ok(None) };
     let password_file = config.operator.password_file.as_deref();
     if password_file.is_none() && operator_key::is_encrypted(path)? {
         let what = path.display().to_string();
         let password =
             password::existing(None, &what, "operator.password_file or --operator-password-file", out)?;
-        return operator_key::open_with(path, &password);
+        return operator_key::open_with(path, &password).map(Some);
     }
-    operator_key::open(path, password_file, out)
+    operator_key::open(path, password_file, out).map(Some)
 }
 
 fn open_network_key(path: &Path) -> anyhow::Result<NetworkKey> {

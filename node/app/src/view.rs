@@ -31,8 +31,8 @@ use crate::readiness::{self, Registration};
 pub struct View {
     /// Name of the configured network.
     pub network_name: String,
-    /// SHA-256 of the operator's public key.
-    pub fingerprint: [u8; 32],
+    /// SHA-256 of the operator's public key; an observer has none.
+    pub fingerprint: Option<[u8; 32]>,
     /// The beacon nodes.
     pub beacon: BeaconNodes,
     /// The journal of duties.
@@ -55,6 +55,8 @@ pub struct Known {
     pub network: NetworkHandle,
     /// This node's name among them.
     pub peer_id: String,
+    /// The validators that it looks after.
+    pub selection: operator::Selection,
     /// Funds and fees.
     pub accounting: Accounting,
     /// The text of own blocks.
@@ -67,7 +69,7 @@ fn hex(bytes: &[u8]) -> String {
 
 impl Known {
     fn operator(&self) -> Option<OperatorId> {
-        self.registry.set().own_operator
+        self.selection.operator(&self.registry.set())
     }
 
     fn connected(&self) -> usize {
@@ -116,6 +118,9 @@ impl Known {
     /// What keeps the rooms behind the chain from their duties, the nearest cause first.
     fn obstacles(&self, conductor: Option<&operator::Status>) -> Vec<String> {
         let problem = self.registry.status().problem;
+        if self.selection.is_observer() {
+            return readiness::observer_obstacles(problem.as_ref(), conductor, self.connected());
+        }
         readiness::obstacles(problem.as_ref(), self.registration(), conductor, self.connected())
     }
 }
@@ -192,6 +197,8 @@ impl NodeView for View {
         {
             notes.push(readiness::SEARCHING.to_owned());
         }
+        let is_observer = self.fingerprint.is_none();
+        notes.extend(conductor.iter().filter(|_| is_observer).flat_map(readiness::observer_notes));
         let told = conductor.unwrap_or_default();
         Status {
             version: env!("CARGO_PKG_VERSION").to_owned(),
@@ -199,9 +206,10 @@ impl NodeView for View {
             ready: why.is_empty(),
             not_ready_because: why,
             notes,
+            is_observer,
             operator: OperatorStatus {
                 id: known.and_then(Known::operator).map(OperatorId::get),
-                public_key_sha256: hex(&self.fingerprint),
+                public_key_sha256: self.fingerprint.map(|hash| hex(&hash)).unwrap_or_default(),
             },
             registry: known.map(Known::registry).unwrap_or_default(),
             beacon: self.beacon(known),
@@ -233,7 +241,11 @@ impl NodeView for View {
             return Vec::new();
         };
         let set = known.registry.set();
-        overview.validators().into_iter().map(|one| validator(one, &set)).collect()
+        overview
+            .validators()
+            .into_iter()
+            .map(|one| validator(one, &set, known.selection.is_observer()))
+            .collect()
     }
 
     fn registered(&self) -> Box<dyn Iterator<Item = api::RegisteredValidator> + Send> {
@@ -319,7 +331,7 @@ fn snapshot(origin: &registry::Origin) -> api::Snapshot {
     }
 }
 
-fn validator(one: AssignedValidator, set: &ValidatorSet) -> Validator {
+fn validator(one: AssignedValidator, set: &ValidatorSet, is_observer: bool) -> Validator {
     let row =
         set.validator(&one.public_key).filter(|_| one.cause.condition() != operator::Condition::Removed);
     Validator {
@@ -327,7 +339,12 @@ fn validator(one: AssignedValidator, set: &ValidatorSet) -> Validator {
         index: one.index.map(ValidatorIndex::get),
         committee_id: hex(&one.committee.0),
         state: one.cause.condition().name().to_owned(),
-        because: one.cause.to_string(),
+        // An observer opens no share, so it cannot vouch for one.
+        because: if is_observer && one.cause == operator::Cause::Active {
+            "it is active".to_owned()
+        } else {
+            one.cause.to_string()
+        },
         owner: row.map(|row| hex(row.owner.as_slice())),
         operators: row.map(|row| operator_ids(row)).unwrap_or_default(),
         liquidated: row.is_some_and(|row| row.liquidated),

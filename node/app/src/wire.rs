@@ -13,7 +13,7 @@ use beacon::BeaconNodes;
 use journal::DutyLog;
 use network::Network;
 use operator::{Armory, ChainWitness, Justified, SlotClock};
-use registry::{Registry, RegistryConfig, Timing};
+use registry::{Armer, Nobody, Registry, RegistryConfig, ShareDecryptor, Timing};
 use store::{HistoryDb, JournalDb};
 use tokio::task::spawn_blocking;
 use types::{ChainRules, Root};
@@ -26,8 +26,9 @@ use crate::dkg::endpoint;
 use crate::exit::usage;
 use crate::files;
 use crate::lifecycle::Tasks;
+use crate::observer_task::Observing;
 use crate::operator_task::{OperatorParts, run_operator};
-use crate::setup::Setup;
+use crate::setup::{Setup, key_text};
 use crate::view::{Known, View};
 
 /// How long a task may take to stop.
@@ -48,9 +49,10 @@ pub async fn run(setup: Setup) -> anyhow::Result<()> {
 /// Starts the tasks. Ends early, without an error, when the node is stopped meanwhile.
 async fn start_tasks(setup: Setup, tasks: &mut Tasks) -> anyhow::Result<()> {
     let stop = setup.stop.clone();
-    let key = Arc::clone(&setup.operator_key);
+    let (key, selection) = (setup.operator_key.clone(), setup.config.observer.selection());
     let ceremonies = endpoint::certificate(&setup.config.dkg)?;
-    let Databases { journal, history, chain } = Databases::open(setup.config.data_dir.clone()).await?;
+    let Databases { journal, history, chain } =
+        Databases::open(setup.config.data_dir.clone(), key.is_some()).await?;
     let log = DutyLog::new(Arc::new(journal));
     let server = Server::bind((setup.config.api.listen, setup.config.api.port).into()).await?;
     tracing::info!(address = %server.address(), "answering");
@@ -59,7 +61,7 @@ async fn start_tasks(setup: Setup, tasks: &mut Tasks) -> anyhow::Result<()> {
     let overview = Arc::new(ArcSwapOption::empty());
     let view = Arc::new(View {
         network_name: setup.rules.name.clone(),
-        fingerprint: key.public_key().fingerprint(),
+        fingerprint: key.as_ref().map(|key| key.public_key().fingerprint()),
         beacon: beacon.clone(),
         log: log.clone(),
         known: ArcSwapOption::empty(),
@@ -82,7 +84,9 @@ async fn start_tasks(setup: Setup, tasks: &mut Tasks) -> anyhow::Result<()> {
     tracing::info!(network = %chain.network, genesis_time = chain.beacon.genesis.genesis_time, "on the chain");
     let clock = SlotClock::new(Arc::clone(&chain));
     let rules = Arc::clone(&chain);
-    let vault = Arc::new(spawn_blocking(move || Vault::open(history, rules)).await??);
+    let vault =
+        spawn_blocking(move || history.map(|history| Vault::open(history, rules)).transpose()).await??;
+    let signing = key.zip(vault.map(Arc::new));
 
     let justified = Justified::default();
     if stop.run_until_cancelled(justified.refresh(&beacon)).await.is_none() {
@@ -90,8 +94,11 @@ async fn start_tasks(setup: Setup, tasks: &mut Tasks) -> anyhow::Result<()> {
     }
     let nodes = beacon.clone();
     let witness = move || ChainWitness::of(&nodes.status());
-    let armory = Arc::new(Armory::new(Arc::clone(&vault), clock.clone(), justified.clone(), witness));
-    let (config, decryptor) = (registry_config(&setup)?, Arc::clone(&key));
+    let (decryptor, armory): (Arc<dyn ShareDecryptor>, Arc<dyn Armer>) = match signing.clone() {
+        Some((key, vault)) => (key, Arc::new(Armory::new(vault, clock.clone(), justified.clone(), witness))),
+        None => (Arc::new(Nobody), Arc::new(Nobody)),
+    };
+    let config = registry_config(&setup)?;
     let (registry, follower) = spawn_blocking(move || Registry::open(config, decryptor, armory)).await??;
     let fork = chain.network.fork_at(clock.slot());
     let config = setup.network(fork)?;
@@ -105,6 +112,7 @@ async fn start_tasks(setup: Setup, tasks: &mut Tasks) -> anyhow::Result<()> {
         registry: registry.clone(),
         network: network.clone(),
         peer_id,
+        selection: selection.clone(),
         accounting: accounting.clone(),
         graffiti: setup.config.proposals.graffiti.clone(),
     })));
@@ -114,8 +122,7 @@ async fn start_tasks(setup: Setup, tasks: &mut Tasks) -> anyhow::Result<()> {
     });
     tasks.open("accounting", CLOSING, |stop| {
         let (urls, rules) = (setup.config.execution.urls.clone(), Arc::clone(&setup.rules));
-        let follow =
-            accounting.follow(urls, rules, registry.clone(), |set, row| set.own_share(&row.key).is_some());
+        let follow = accounting.follow(urls, rules, registry.clone(), selection.clone());
         async move {
             stop.run_until_cancelled(follow).await;
             Ok(())
@@ -136,6 +143,11 @@ async fn start_tasks(setup: Setup, tasks: &mut Tasks) -> anyhow::Result<()> {
             Ok(())
         }
     });
+    let Some((key, vault)) = signing else {
+        let observing = Observing { chain, selection, beacon, network, events, registry, log };
+        tasks.open("observer", CLOSING, |stop| observing.run(overview, stop));
+        return Ok(());
+    };
     if let Some(tls) = ceremonies {
         let (config, key) = (setup.config.clone(), Arc::clone(&key));
         let (chain, registry) = (Arc::clone(&chain), registry.clone());
@@ -163,18 +175,19 @@ async fn start_tasks(setup: Setup, tasks: &mut Tasks) -> anyhow::Result<()> {
 /// The files that are open as long as the node runs. The registry opens its own.
 struct Databases {
     journal: JournalDb,
-    history: HistoryDb,
+    /// An observer has none.
+    history: Option<HistoryDb>,
     /// The chain that the history belongs to, by its genesis validators root; none at the first start.
     chain: Option<Root>,
 }
 
 impl Databases {
-    async fn open(folder: PathBuf) -> anyhow::Result<Self> {
+    async fn open(folder: PathBuf, signs: bool) -> anyhow::Result<Self> {
         let open = move || {
             files::create_folder(&folder)?;
             // First the irreplaceable one: what is wrong with it is what an operator must hear.
-            let history = HistoryDb::open(&folder).map_err(history::unopened)?;
-            let chain = interchange::chain(&history)?;
+            let history = signs.then(|| HistoryDb::open(&folder)).transpose().map_err(history::unopened)?;
+            let chain = history.as_ref().map(interchange::chain).transpose()?.flatten();
             Ok(Self { journal: JournalDb::open(&folder)?, history, chain })
         };
         spawn_blocking(open).await?
@@ -191,7 +204,7 @@ fn registry_config(setup: &Setup) -> anyhow::Result<RegistryConfig> {
         folder: setup.config.data_dir.clone(),
         rules: Arc::clone(&setup.rules),
         urls: setup.config.execution.urls.iter().enumerate().map(parse).collect::<Result<_, _>>()?,
-        operator_key_text: setup.operator_key.public_key().to_base64(),
+        operator_key_text: key_text(setup.operator_key.as_deref()),
         timing: Timing::of(&setup.rules),
     })
 }

@@ -20,6 +20,7 @@ const OPERATOR: Floors = &[
     &["intake"],
     &["overview", "schedule"],
     &["conductor"],
+    &["observer"],
 ];
 
 const BEACON: Floors = &[&["http"], &["node"], &["ask"], &["nodes"], &["api"]];

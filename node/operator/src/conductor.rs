@@ -6,7 +6,7 @@ use std::time::Duration;
 use arc_swap::ArcSwap;
 use beacon::BeaconNodes;
 use journal::{DutyLog, LogError};
-use network::{CommandError, NetworkConfig, NetworkEvent, NetworkHandle};
+use network::{NetworkConfig, NetworkEvent, NetworkHandle};
 use registry::{ExitRequest, RecipientChange, RegistryStatus};
 use tokio::sync::{Notify, broadcast, mpsc, watch};
 use types::rules::ForkLifecycle;
@@ -163,7 +163,7 @@ impl Conductor {
         let directory = Arc::new(ArcSwap::new(directories.borrow().clone()));
         let exits = Arc::new(Exits::open(Arc::clone(&vault), Arc::clone(&clock))?);
         let statuses = ValidatorStatuses::default();
-        let ledger = Arc::new(Ledger::new(identity.id, Arc::clone(&directory), Arc::clone(&clock)));
+        let ledger = Arc::new(Ledger::new(Some(identity.id), Arc::clone(&directory), Arc::clone(&clock)));
         ledger.continue_after(&log);
         let watch = Watch::new(safety.doppelganger);
         let guards = Arc::new(Guards::new(watch.clone()));
@@ -342,7 +342,7 @@ async fn follow(
                 tracing::error!(%error, "still on the network under the own name");
             }
         } else if is_new || heard.as_ref() != Some(&subscriptions) {
-            let done = hear(&context.network, &subscriptions, heard.as_ref(), &directory).await;
+            let done = subscriptions.join(&context.network, heard.as_ref(), &directory).await;
             // What was not carried out is tried again at the next slot.
             heard = done
                 .inspect_err(|error| tracing::error!(%error, "topics and fork are not announced"))
@@ -360,20 +360,4 @@ async fn follow(
             _ = clock.reach(next) => is_new = false,
         }
     }
-}
-
-/// Joins the topics, and announces the fork if it is another than before.
-async fn hear(
-    network: &NetworkHandle,
-    subscriptions: &Subscriptions,
-    before: Option<&Subscriptions>,
-    directory: &Directory,
-) -> Result<(), CommandError> {
-    let topics = subscriptions.topics(directory);
-    network.subscribe(topics.keys().copied().collect::<Vec<_>>()).await?;
-    network.set_load(topics).await?;
-    if before.is_none_or(|before| before.announced != subscriptions.announced) {
-        network.set_fork(subscriptions.announced).await?;
-    }
-    Ok(())
 }

@@ -20,24 +20,26 @@ mod tests;
 mod waiting;
 
 use std::sync::{Arc, Mutex};
-use std::time::{Instant, UNIX_EPOCH};
+use std::time::UNIX_EPOCH;
 
 use arc_swap::ArcSwap;
 use network::{InboundMessage, NetworkEvent, Verdict};
 use qbft::CommitteeKeys;
 use tokio::sync::mpsc;
 use types::{CommitteeId, MessageId, OperatorId, RunnerRole};
-use validation::{Candidate, Inbound, PeerKey, Refusal, SeenState, claimed_id};
+use validation::{Candidate, Inbound, PeerKey, Refusal, SeenState};
 
 pub use self::believe::{SignerKeys, believe};
 pub use self::gate::{Gate, MessageHandler};
 pub use self::queue::ReachedBound;
+use crate::clock::SlotClock;
 use crate::committee::context::Context;
 use crate::committee::routes::Routes;
 use crate::committee::run::RunId;
 use crate::drops::DropReason;
 use crate::intake::call::{Call, Kind};
 use crate::intake::verdicts::Verdicts;
+use crate::pool::CryptoPool;
 use crate::safety::second_copy::{Presence, said_from};
 use crate::state::directory::Directory;
 use crate::state::duty_cache::DutyCache;
@@ -56,23 +58,9 @@ pub(crate) struct Intake {
 
 impl Intake {
     /// Runs until the network stops.
-    pub(crate) async fn run(self, mut events: mpsc::Receiver<NetworkEvent>) {
+    pub(crate) async fn run(self, events: mpsc::Receiver<NetworkEvent>) {
         let pool = self.context.pool.clone();
-        let gate = Gate::new(self, pool);
-        while let Some(event) = events.recv().await {
-            match event {
-                NetworkEvent::Message(message) => {
-                    let (peer, data) = (message.from.to_bytes(), message.data.clone());
-                    gate.admit(&peer, &data, message);
-                }
-                NetworkEvent::PeerConnected { peer } => tracing::info!(%peer, "peer connected"),
-                NetworkEvent::PeerDisconnected { peer, reason } => {
-                    tracing::info!(%peer, ?reason, "peer disconnected");
-                }
-                NetworkEvent::PeerRefused { peer, reason } => tracing::debug!(%peer, ?reason, "peer refused"),
-                NetworkEvent::PeerSubscribed { .. } | NetworkEvent::PeerUnsubscribed { .. } => {}
-            }
-        }
+        take_in_all(self, pool, events).await;
     }
 
     /// The same rules for what comes in by another way, with a memory of its own.
@@ -89,20 +77,15 @@ impl Intake {
     }
 
     pub(crate) fn believe(&self, message: &InboundMessage) -> Result<Candidate, Refusal> {
-        let forwarder = PeerKey::new(&message.from.to_bytes());
-        let since = message.received_at.duration_since(UNIX_EPOCH).unwrap_or_default();
-        let inbound = Inbound {
-            data: &message.data,
-            topic: validation::Topic { fork: message.topic.fork, subnet: message.topic.subnet },
-            forwarder: &forwarder,
-            received_at_millis: u64::try_from(since.as_millis()).unwrap_or(u64::MAX),
-        };
-        let registry_view = self.registry_view.load();
-        let (clock, exits) = (&self.context.clock, &self.context.exits);
+        let (clock, exits) = (&self.context.clock, Some(&*self.context.exits));
         let duties = DutyCacheView { duty_cache: &self.duty_cache, exits, rules: &clock.rules().network };
-        let rules =
-            validation::Context { rules: clock.rules(), registry: registry_view.as_ref(), duties: &duties };
-        believe(&rules, &self.seen, &**self.context.directory.load(), &inbound, clock.slot())
+        validate(
+            message,
+            clock,
+            (&self.context.directory.load(), &self.registry_view.load()),
+            &duties,
+            &self.seen,
+        )
     }
 
     /// Whether a believed message is ours and made by somebody else. A newcomer's question is answered instead, by whoever is at work.
@@ -156,35 +139,73 @@ impl MessageHandler for Intake {
     }
 
     fn take_in(&self, message: InboundMessage) {
-        let began = Instant::now();
-        match self.believe(&message) {
-            Ok(candidate) => {
-                self.verdicts.accepted(&candidate, self.context.clock.slot(), began.elapsed());
-                self.context.network.verdict(message.receipt, Verdict::Accept);
-                let is_call = Call::of(&candidate.message.ssv_message).is_some();
-                if !self.is_second_copy(&candidate, &message.from) && !is_call {
-                    self.deliver(candidate);
-                }
-            }
-            Err(refusal) => {
-                tracing::debug!(rule = refusal.rule(), %refusal, from = %message.from, "message refused");
-                let verdict = verdict(refusal, claimed_id(&message.data));
-                self.verdicts.refused(refusal, verdict, began.elapsed());
-                self.context.network.verdict(message.receipt, verdict);
-            }
+        let context = &self.context;
+        let accepted =
+            self.verdicts.give(&context.network, &context.clock, message, |message| self.believe(message));
+        if let Some((candidate, from)) = accepted
+            && !self.is_second_copy(&candidate, &from)
+            && Call::of(&candidate.message.ssv_message).is_none()
+        {
+            self.deliver(candidate);
         }
     }
 
     fn turn_away(&self, message: InboundMessage, bound: ReachedBound) {
-        self.context.drops.count(
-            match bound {
-                ReachedBound::Peer => DropReason::PeerShareFull,
-                ReachedBound::All => DropReason::IntakeFull,
-            },
-            1,
-        );
+        self.context.drops.count(bound.into(), 1);
         self.context.network.verdict(message.receipt, Verdict::Ignore);
     }
+}
+
+impl From<ReachedBound> for DropReason {
+    fn from(bound: ReachedBound) -> Self {
+        match bound {
+            ReachedBound::Peer => Self::PeerShareFull,
+            ReachedBound::All => Self::IntakeFull,
+        }
+    }
+}
+
+/// Gives every message to `handler`, through a gate, until the network stops.
+pub(crate) async fn take_in_all(
+    handler: impl MessageHandler<Parcel = InboundMessage>,
+    pool: CryptoPool,
+    mut events: mpsc::Receiver<NetworkEvent>,
+) {
+    let gate = Gate::new(handler, pool);
+    while let Some(event) = events.recv().await {
+        match event {
+            NetworkEvent::Message(message) => {
+                let (peer, data) = (message.from.to_bytes(), message.data.clone());
+                gate.admit(&peer, &data, message);
+            }
+            NetworkEvent::PeerConnected { peer } => tracing::info!(%peer, "peer connected"),
+            NetworkEvent::PeerDisconnected { peer, reason } => {
+                tracing::info!(%peer, ?reason, "peer disconnected");
+            }
+            NetworkEvent::PeerRefused { peer, reason } => tracing::debug!(%peer, ?reason, "peer refused"),
+            NetworkEvent::PeerSubscribed { .. } | NetworkEvent::PeerUnsubscribed { .. } => {}
+        }
+    }
+}
+
+/// Holds a message against every rule, and verifies its signatures.
+pub(crate) fn validate(
+    message: &InboundMessage,
+    clock: &SlotClock,
+    (directory, registry): (&Directory, &DirectoryView),
+    duties: &DutyCacheView<'_>,
+    seen: &Mutex<SeenState>,
+) -> Result<Candidate, Refusal> {
+    let forwarder = PeerKey::new(&message.from.to_bytes());
+    let since = message.received_at.duration_since(UNIX_EPOCH).unwrap_or_default();
+    let inbound = Inbound {
+        data: &message.data,
+        topic: validation::Topic { fork: message.topic.fork, subnet: message.topic.subnet },
+        forwarder: &forwarder,
+        received_at_millis: u64::try_from(since.as_millis()).unwrap_or(u64::MAX),
+    };
+    let rules = validation::Context { rules: clock.rules(), registry, duties };
+    believe(&rules, seen, directory, &inbound, clock.slot())
 }
 
 impl SignerKeys for Directory {

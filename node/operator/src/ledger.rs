@@ -97,10 +97,10 @@ impl Ledger {
     /// Courses kept in memory.
     pub const COURSES: usize = 200_000;
 
-    /// The ledger of this operator, whose committees stand in the directory.
+    /// The ledger of this operator, or of an observer, whose committees stand in the directory.
     #[must_use]
-    pub fn new(own: OperatorId, directory: Arc<ArcSwap<Directory>>, clock: Arc<SlotClock>) -> Self {
-        Self { inner: Mutex::default(), own: Some(own), directory, clock: Some(clock) }
+    pub fn new(own: Option<OperatorId>, directory: Arc<ArcSwap<Directory>>, clock: Arc<SlotClock>) -> Self {
+        Self { inner: Mutex::default(), own, directory, clock: Some(clock) }
     }
 
     /// Finds the last slot that an earlier run has records of, so that later slots are answered from memory alone.

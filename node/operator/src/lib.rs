@@ -13,7 +13,7 @@
 //! committee/interpret: durable -> sign -> publish -> timers -> submit
 //! ```
 //!
-//! [`Conductor::start`] starts all of it; its [`Overview`] tells how it goes.
+//! [`Conductor::start`] starts all of it; its [`Overview`] tells how it goes. An [`Observer`] keeps the same state and ledger without a key.
 
 mod batching;
 mod clock;
@@ -22,6 +22,7 @@ mod conductor;
 mod drops;
 mod intake;
 mod ledger;
+mod observer;
 mod overview;
 mod pool;
 mod safety;
@@ -35,6 +36,7 @@ pub use conductor::{Conductor, Parts, Safety, StartError};
 pub use intake::verdicts::GossipCounts;
 pub use intake::{Gate, MessageHandler, ReachedBound, SignerKeys, believe};
 pub use ledger::{Balance, Ledger};
+pub use observer::{Observer, ObserverParts};
 pub use overview::{Overview, Status};
 pub use pool::{CryptoPool, PoolClosed, PoolError};
 pub use safety::arming::{Armory, Justified};
@@ -49,4 +51,5 @@ pub use safety::registration_mismatch::{Difference, Disagreement};
 pub use safety::second_copy::SecondCopy;
 pub use state::condition::{Assigned as AssignedValidator, Cause, Condition, Unusable};
 pub use state::directory::{Committee, Directory, OwnValidator};
+pub use state::selection::Selection;
 pub use state::survey::Surveyor;

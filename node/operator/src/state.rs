@@ -9,6 +9,7 @@ pub(crate) mod exits;
 pub(crate) mod heads;
 pub(crate) mod registrations;
 pub(crate) mod registry_view;
+pub(crate) mod selection;
 pub(crate) mod subscriptions;
 pub(crate) mod survey;
 pub(crate) mod validator_statuses;

@@ -106,7 +106,7 @@ fn registry_max_age(config: &NodeConfig, rules: &NetworkRules) -> Option<Finding
 }
 
 fn operator_key(config: &NodeConfig, out: Output) -> anyhow::Result<String> {
-    let key = open_operator_key(config, out)?;
+    let Some(key) = open_operator_key(config, out)? else { return Ok("none: this is an observer".into()) };
     Ok(format!("opens; fingerprint 0x{}", hex::encode(key.public_key().fingerprint())))
 }
 

@@ -75,6 +75,15 @@ pub struct RunArgs {
     /// File with the password of the operator key
     #[arg(long, value_name = "FILE", help_heading = "Settings")]
     pub operator_password_file: Option<String>,
+    /// Without an operator key: follow the validators of this owner; repeat for several
+    #[arg(long, value_name = "0xADDRESS", value_delimiter = ',', help_heading = "Settings")]
+    pub observe_owner: Vec<String>,
+    /// Without an operator key: follow the validators of this operator; repeat for several
+    #[arg(long, value_name = "ID", value_delimiter = ',', help_heading = "Settings")]
+    pub observe_operator: Vec<String>,
+    /// Without an operator key: follow the validators of this cluster; repeat for several
+    #[arg(long, value_name = "0xOWNER:1-2-3-4", help_heading = "Settings")]
+    pub observe_cluster: Vec<String>,
     /// Address to listen on for other operators
     #[arg(long, value_name = "IP", help_heading = "Settings")]
     pub p2p_listen: Option<String>,
@@ -119,7 +128,13 @@ impl RunArgs {
         ];
         let single = single.into_iter().filter_map(|(key, value)| Some((key, value.as_ref()?)));
         let single = single.chain(network).map(|(key, value)| Flag { key, values: vec![value.clone()] });
-        let lists = [("execution.urls", &self.execution_url), ("beacon.urls", &self.beacon_url)];
+        let lists = [
+            ("execution.urls", &self.execution_url),
+            ("beacon.urls", &self.beacon_url),
+            ("observer.owners", &self.observe_owner),
+            ("observer.operators", &self.observe_operator),
+            ("observer.clusters", &self.observe_cluster),
+        ];
         let lists = lists.into_iter().filter(|(_, values)| !values.is_empty());
         single.chain(lists.map(|(key, values)| Flag { key, values: values.clone() })).collect()
     }

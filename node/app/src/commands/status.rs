@@ -112,7 +112,8 @@ impl fmt::Display for Told<'_> {
         let number =
             |number: Option<u64>| number.map_or_else(|| "none yet".to_owned(), |some| some.to_string());
         let Status { beacon, peers, validators, duties, slot, .. } = self.0;
-        writeln!(f, "operator    {}", number(operator.id))?;
+        let who = if self.0.is_observer { "none: an observer".to_owned() } else { number(operator.id) };
+        writeln!(f, "operator    {who}")?;
         writeln!(f, "slot        {slot}, beacon head {}", number(beacon.head_slot))?;
         writeln!(f, "peers       {}", peers.connected)?;
         writeln!(f, "validators  {}, {} shares can sign", validators.mine, validators.ready)?;

@@ -39,9 +39,14 @@ pub(super) fn check(merged: Value, base: &Path) -> Result<(Vec<Row>, Values), Ve
         let (path, source_name) = (path.clone(), source(value));
         problems.push(Problem::UnknownKey { nearest: nearest(&path), path, source_name });
     }
+    let observes = |(path, value): &(String, Value)| {
+        path.starts_with("observer.") && value.kind != ValueKind::Array(Vec::new())
+    };
+    let is_observer = leaves.iter().any(observes);
     for key in KEYS {
         let Some((_, value)) = leaves.iter().find(|(path, _)| path == key.path) else {
-            problems.extend(key.required.then_some(Problem::Missing(key)));
+            let is_needed = key.required && !(is_observer && key.path == "operator.key_file");
+            problems.extend(is_needed.then_some(Problem::Missing(key)));
             continue;
         };
         match read(key, value, base) {
@@ -111,6 +116,10 @@ fn read(key: &Key, value: &Value, base: &Path) -> Result<(String, ValueKind), Fa
             let shown = show_url(&address, schemes).ok_or(Fault::Url { position, schemes })?;
             Ok((shown, address))
         }),
+        Kind::Observed(kind) => read_list(value, |_, item| match kind.check(item) {
+            Ok(()) => Ok((item.to_owned(), item.to_owned())),
+            Err(why) => Err(Fault::Entry { text: item.to_owned(), why }),
+        }),
         Kind::Records => read_list(value, |position, item| {
             let record = item.trim().to_owned();
             if record.starts_with("enr:") {
@@ -156,7 +165,7 @@ fn with_home(text: &str) -> PathBuf {
 fn read_one(kind: Kind, value: &Value, base: &Path) -> Result<String, Fault> {
     let text = value.clone().into_string().map_err(|_| Fault::NotSingle)?;
     match kind {
-        Kind::Text | Kind::Urls(_) | Kind::Records => Ok(text),
+        Kind::Text | Kind::Urls(_) | Kind::Records | Kind::Observed(_) => Ok(text),
         Kind::Word(words) if words.contains(&text.as_str()) => Ok(text),
         Kind::Word(words) => Err(Fault::Word { text, words }),
         Kind::Path if text.is_empty() => Err(Fault::EmptyPath),

@@ -1,5 +1,7 @@
 //! Every key there is, in the order of the file: its kind, default, flag and meaning.
 
+use super::observer::Observed;
+
 /// What a value must be.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Kind {
@@ -17,6 +19,8 @@ pub enum Kind {
     Urls(&'static [&'static str]),
     /// A list of node records; in variables separated by commas.
     Records,
+    /// A list of what an observer follows; in variables separated by commas.
+    Observed(Observed),
 }
 
 impl Kind {
@@ -24,7 +28,7 @@ impl Kind {
     #[must_use]
     pub const fn is_list(self) -> bool {
         match self {
-            Self::Urls(_) | Self::Records => true,
+            Self::Urls(_) | Self::Records | Self::Observed(_) => true,
             Self::Text | Self::Word(_) | Self::Path | Self::Number(..) | Self::Ip => false,
         }
     }
@@ -108,6 +112,9 @@ pub const KEYS: &[Key] = &[
     Key::new("beacon.agreement", Kind::Number(1, 16)).or("1"),
     Key::new("operator.key_file", Kind::Path).required().flag("operator-key-file"),
     Key::new("operator.password_file", Kind::Path).flag("operator-password-file"),
+    Key::new("observer.owners", Kind::Observed(Observed::Owners)).or("").flag("observe-owner"),
+    Key::new("observer.operators", Kind::Observed(Observed::Operators)).or("").flag("observe-operator"),
+    Key::new("observer.clusters", Kind::Observed(Observed::Clusters)).or("").flag("observe-cluster"),
     Key::new("proposals.graffiti", Kind::Text).or("capstan").free_text(),
     Key::new("proposals.gas_limit", Kind::Number(1, u64::MAX)),
     Key::new("proposals.builder", YES_NO).or("true"),

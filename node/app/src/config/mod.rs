@@ -8,6 +8,7 @@
 mod effective;
 mod keys;
 mod layers;
+mod observer;
 mod problem;
 mod relations;
 
@@ -19,6 +20,7 @@ use serde::Deserialize;
 pub use effective::Row;
 pub use keys::{KEYS, Key, Kind};
 pub use layers::{Flag, Layers, Loaded, load};
+pub use observer::{Observed, ObserverSection};
 pub use relations::MAX_GRAFFITI;
 
 /// Everything `capstan run` can be told.
@@ -35,7 +37,11 @@ pub struct NodeConfig {
     /// Beacon nodes.
     pub beacon: BeaconSection,
     /// Who the operator is.
+    #[serde(default)]
     pub operator: OperatorSection,
+    /// Whose validators a node without an operator follows.
+    #[serde(default)]
+    pub observer: ObserverSection,
     /// What own blocks are like.
     pub proposals: ProposalsSection,
     /// What protects the validators beside the signing history.
@@ -81,11 +87,11 @@ pub struct BeaconSection {
 }
 
 /// `[operator]`
-#[derive(Debug, Clone, PartialEq, Eq, Deserialize)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct OperatorSection {
-    /// The operator key file.
-    pub key_file: PathBuf,
+    /// The operator key file; an observer has none.
+    pub key_file: Option<PathBuf>,
     /// File with its password; asked for at the terminal when absent.
     pub password_file: Option<PathBuf>,
 }

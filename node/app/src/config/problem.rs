@@ -45,6 +45,12 @@ pub(super) enum Fault {
     Url { position: usize, schemes: &'static [&'static str] },
     #[error("[{position}] is no node record: it must start with enr:")]
     Record { position: usize },
+    #[error("has {text:?}: {why}")]
+    Entry { text: String, why: String },
+    #[error(
+        "is set, and so is [observer]: an observer has no operator. Keep one of the two, or run two nodes"
+    )]
+    NotForObservers,
     #[error("has {given} addresses, at most {limit} are used")]
     TooMany { given: usize, limit: usize },
     #[error("is {needed}, and beacon.urls has {nodes} different addresses: so many nodes can never agree")]

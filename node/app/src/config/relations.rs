@@ -12,13 +12,14 @@ pub const MAX_GRAFFITI: usize = 32;
 const MAX_URLS: usize = 16;
 
 /// Parts of the node, as log lines name them.
-pub(super) const PARTS: [&str; 15] = [
+pub(super) const PARTS: [&str; 16] = [
     "api",
     "app",
     "beacon",
     "crypto",
     "dkg",
     "duty",
+    "events",
     "journal",
     "network",
     "operator",
@@ -98,6 +99,13 @@ pub(super) fn check(config: &NodeConfig, rows: &[Row]) -> Result<(), Vec<Problem
             problems.push(value(key, Fault::SharedPort { port, other, user }));
         }
         taken.push((key, port));
+    }
+    for (key, is_set) in
+        [("operator.key_file", config.operator.key_file.is_some()), ("dkg.enabled", config.dkg.enabled)]
+    {
+        if is_set && config.observer.selection().is_observer() {
+            problems.push(value(key, Fault::NotForObservers));
+        }
     }
     let graffiti = config.proposals.graffiti.len();
     if graffiti > MAX_GRAFFITI {

@@ -115,7 +115,7 @@ fn relative_paths_start_at_the_file_or_at_the_working_folder() {
     let mut layers = layers(folder.path(), FILE);
     layers.flags = vec![Flag { key: "data_dir", values: vec!["here".into()] }];
     let config = load(&layers).unwrap().config;
-    assert_eq!(config.operator.key_file, folder.path().join("operator.json"));
+    assert_eq!(config.operator.key_file.clone().unwrap(), folder.path().join("operator.json"));
     assert_eq!(config.operator.password_file, Some("/etc/capstan/operator.pass".into()));
     assert_eq!(config.p2p.key_file, folder.path().join("network.key"));
     assert_eq!(config.data_dir, Path::new("here"));
@@ -216,6 +216,7 @@ fn the_table_of_keys_and_the_structs_are_the_same() {
         variable("CAPSTAN__SAFETY__REGISTRY_MAX_AGE_S", "300"),
         variable("CAPSTAN__DKG__TLS_CERT_FILE", "tls.crt"),
         variable("CAPSTAN__DKG__TLS_KEY_FILE", "tls.key"),
+        variable("CAPSTAN__METRICS__PORT", "15000"),
     ];
     let loaded = load(&layers).unwrap();
     // Only network.file is not set, as it excludes network.name. A key that no struct has would have been refused.
@@ -280,7 +281,10 @@ fn a_tilde_is_the_home_folder() {
     let folder = tempfile::tempdir().unwrap();
     let text = FILE.replace("\"operator.json\"", "\"~/operator.json\"");
     let config = load(&layers(folder.path(), &text)).unwrap().config;
-    assert_eq!(config.operator.key_file, std::env::home_dir().unwrap().join("operator.json"));
+    assert_eq!(
+        config.operator.key_file.clone().unwrap(),
+        std::env::home_dir().unwrap().join("operator.json")
+    );
 }
 
 #[test]
@@ -322,4 +326,32 @@ fn parts_that_a_log_filter_can_name_are_those_of_the_node() {
         .collect();
     parts.sort();
     assert_eq!(parts, relations::PARTS);
+}
+
+#[test]
+fn an_observer_needs_no_operator_key_and_takes_none() {
+    let with = |more: &[(&str, &str)]| {
+        let usual = [
+            ("NETWORK__NAME", "mainnet"),
+            ("EXECUTION__URLS", "127.0.0.1:1"),
+            ("BEACON__URLS", "127.0.0.1:1"),
+        ];
+        let environment =
+            usual.iter().chain(more).map(|(name, value)| (format!("CAPSTAN__{name}"), (*value).to_owned()));
+        load(&Layers { environment: environment.collect(), ..Layers::default() })
+            .map_err(|error| error.to_string())
+    };
+    let (owner, id) = (types::Address::repeat_byte(0xab), types::OperatorId);
+    let loaded =
+        with(&[("OBSERVER__OPERATORS", "7, 9"), ("OBSERVER__CLUSTERS", &format!("{owner}:4-1-2-3"))]);
+    let clusters = vec![(owner, [1, 2, 3, 4].map(id).into())];
+    let expected =
+        operator::Selection::Observed { owners: [].into(), operators: [id(7), id(9)].into(), clusters };
+    assert_eq!(loaded.unwrap().config.observer.selection(), expected);
+    assert!(with(&[("OBSERVER__OWNERS", "")]).unwrap_err().contains("operator.key_file is needed"));
+    assert!(
+        with(&[("OBSERVER__CLUSTERS", &format!("{owner}:1,2,3,4"))]).unwrap_err().contains("0xOWNER:1-2-3-4")
+    );
+    let both = with(&[("OBSERVER__OPERATORS", "7"), ("OPERATOR__KEY_FILE", "key")]);
+    assert!(both.unwrap_err().contains("an observer has no operator"));
 }

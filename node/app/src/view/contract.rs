@@ -39,7 +39,7 @@ impl Known {
     pub(super) fn clusters(&self) -> Vec<Cluster> {
         let (set, seconds_per_block) = (self.registry.set(), self.clock.rules().network.seconds_per_slot);
         let mut clusters = Vec::new();
-        for (key, membership) in clusters_of(&set, |row| set.own_share(&row.key).is_some()) {
+        for (key, membership) in clusters_of(&set, &self.selection) {
             let account = self.accounting.cluster(&key);
             let ((block, funds), (owner, operators)) = (account.funds.unzip(), key);
             let active = funds.filter(|funds| !funds.is_liquidated && !membership.liquidated);

@@ -4,12 +4,14 @@
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
-use network::Verdict;
+use network::{InboundMessage, NetworkHandle, PeerId, Verdict};
 use types::timings::Timings;
 use types::{OperatorId, RunnerRole, Slot};
-use validation::{Candidate, Refusal};
+use validation::{Candidate, Refusal, claimed_id};
+
+use crate::clock::SlotClock;
 
 /// Gossip messages by verdict.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -31,8 +33,33 @@ pub struct GossipCounts {
 pub(crate) struct Verdicts(Arc<Mutex<GossipCounts>>);
 
 impl Verdicts {
+    /// Validates a message, tells the network the verdict and counts it. An accepted message comes back with its forwarder.
+    pub(crate) fn give(
+        &self,
+        network: &NetworkHandle,
+        clock: &SlotClock,
+        message: InboundMessage,
+        validate: impl FnOnce(&InboundMessage) -> Result<Candidate, Refusal>,
+    ) -> Option<(Candidate, PeerId)> {
+        let began = Instant::now();
+        match validate(&message) {
+            Ok(candidate) => {
+                self.accepted(&candidate, clock.slot(), began.elapsed());
+                network.verdict(message.receipt, Verdict::Accept);
+                Some((candidate, message.from))
+            }
+            Err(refusal) => {
+                tracing::debug!(rule = refusal.rule(), %refusal, from = %message.from, "message refused");
+                let verdict = super::verdict(refusal, claimed_id(&message.data));
+                self.refused(refusal, verdict, began.elapsed());
+                network.verdict(message.receipt, verdict);
+                None
+            }
+        }
+    }
+
     /// Counts a message that was accepted in slot `now`.
-    pub(crate) fn accepted(&self, candidate: &Candidate, now: Slot, took: Duration) {
+    fn accepted(&self, candidate: &Candidate, now: Slot, took: Duration) {
         let mut counts = self.lock();
         counts.took.observe(took);
         count(&mut counts.accepted, candidate.message.ssv_message.msg_id.role());
@@ -45,7 +72,7 @@ impl Verdicts {
     }
 
     /// Counts a message that a rule refused.
-    pub(crate) fn refused(&self, refusal: Refusal, verdict: Verdict, took: Duration) {
+    fn refused(&self, refusal: Refusal, verdict: Verdict, took: Duration) {
         let counts = &mut *self.lock();
         counts.took.observe(took);
         let is_rejected = matches!(verdict, Verdict::Reject(_));

@@ -119,10 +119,12 @@ impl MessageTimes {
         record.rounds = spans.collect();
     }
 
-    /// The last round that this node entered, or else that anybody spoke in.
+    /// The last round that this node entered, or else the last of those that came furthest: one operator alone can ask for any round.
     fn last_round(&self) -> Option<Round> {
         let entered = self.rounds.iter().rev().find(|(_, book)| book.span.is_some());
-        entered.or_else(|| self.rounds.last_key_value()).map(|(round, _)| *round)
+        let furthest =
+            || self.rounds.iter().max_by_key(|(_, book)| (book.commits.len(), book.prepares.len()));
+        entered.or_else(furthest).map(|(round, _)| *round)
     }
 }
 

@@ -161,7 +161,7 @@ impl Monitors {
     fn look_at_conditions(&self) {
         let directory = self.directory.load();
         let now = condition::survey(&directory, &self.statuses, &(self.stopped)());
-        self.guards.conditions.look(now, directory.operator.is_none());
+        self.guards.conditions.look(now, directory.operator.is_none() && !directory.is_observer);
     }
 
     /// Tells which committees have lost their quorum since the last look, and which have it again.

@@ -21,7 +21,7 @@ pub struct Committee {
     pub keys: Arc<qbft::CommitteeKeys>,
     /// How many validators it runs.
     pub validators: u32,
-    /// Whether this node is one of its operators.
+    /// Whether this node is one of its operators, or observes it.
     pub ours: bool,
 }
 
@@ -36,7 +36,7 @@ pub struct OwnValidator {
     pub fee_recipient: Address,
     /// Who runs it.
     pub committee: CommitteeId,
-    /// The key of this operator's share.
+    /// The key of this operator's share; at an observer, that of the validator.
     pub share: PublicKeyBytes,
     /// Its key and those of all shares, parsed.
     pub keys: Arc<ValidatorKeys>,
@@ -62,6 +62,8 @@ pub struct Directory {
     pub block: u64,
     /// The operator whose node this is, once it is registered.
     pub(crate) operator: Option<OperatorId>,
+    /// The node has no operator; its own validators and committees are those that it observes.
+    pub(crate) is_observer: bool,
     pub(crate) committees: HashMap<CommitteeId, Arc<Committee>>,
     pub(crate) own: HashMap<PublicKeyBytes, Arc<OwnValidator>>,
     /// Validators that this operator was given a share of that cannot sign.

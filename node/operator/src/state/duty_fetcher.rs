@@ -188,6 +188,8 @@ impl DutyFetcher {
                 Page::SyncCommittees => self.sync_committees(epoch).await,
                 Page::PayloadVotes => self.payload_votes(epoch).await,
                 Page::BegunPreferences => self.preferences(epoch).await,
+                // An observer only asks: its beacon nodes build nothing for these validators.
+                Page::Recipients | Page::Subscriptions if self.directory.load().is_observer => Ok(()),
                 Page::Recipients => self.prepare_proposers(epoch, &mut told).await,
                 Page::Subscriptions => self.subscribe(epoch, &mut told).await,
             };

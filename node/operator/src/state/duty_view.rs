@@ -10,7 +10,8 @@ use crate::state::exits::Exits;
 /// What the book says, and which exits the registry told of.
 pub(crate) struct DutyCacheView<'a> {
     pub duty_cache: &'a DutyCache,
-    pub exits: &'a Exits,
+    /// An observer knows of none, and ignores their messages.
+    pub exits: Option<&'a Exits>,
     pub rules: &'a NetworkRules,
 }
 
@@ -30,7 +31,7 @@ impl DutyView for DutyCacheView<'_> {
     }
 
     fn exits(&self, slot: Slot, validator: &PublicKeyBytes) -> u64 {
-        self.exits.announced(slot, validator)
+        self.exits.map_or(0, |exits| exits.announced(slot, validator))
     }
 }
 
@@ -53,7 +54,7 @@ mod tests {
     fn what_is_not_fetched_is_told_from_what_is_not() {
         let (rules, duty_cache) = (NetworkRules::builtin("mainnet").unwrap(), DutyCache::default());
         let exits = crate::state::exits::tests::none();
-        let registry_view = DutyCacheView { duty_cache: &duty_cache, exits: &exits, rules: &rules };
+        let registry_view = DutyCacheView { duty_cache: &duty_cache, exits: Some(&exits), rules: &rules };
         let key = PublicKeyBytes([1; 48]);
         assert_eq!(registry_view.proposes(Slot(33), ValidatorIndex(5)), DutyKnowledge::NotFetched);
         let duty = ProposerDuty { public_key: key, validator_index: ValidatorIndex(5), slot: Slot(33) };
@@ -69,7 +70,7 @@ mod tests {
     fn after_a_reorganisation_nobody_is_known_to_have_no_proposal() {
         let (rules, duty_cache) = (NetworkRules::builtin("mainnet").unwrap(), DutyCache::default());
         let exits = crate::state::exits::tests::none();
-        let registry_view = DutyCacheView { duty_cache: &duty_cache, exits: &exits, rules: &rules };
+        let registry_view = DutyCacheView { duty_cache: &duty_cache, exits: Some(&exits), rules: &rules };
         let tells = |index| registry_view.tells_builders(Slot(70), ValidatorIndex(index));
         assert_eq!(tells(5), DutyKnowledge::NotFetched);
         let proposals = |root| {
@@ -102,7 +103,7 @@ mod tests {
         };
         duty_cache.put_period(1, BTreeSet::from([ValidatorIndex(5)]), vec![duty]);
         let exits = crate::state::exits::tests::none();
-        let registry_view = DutyCacheView { duty_cache: &duty_cache, exits: &exits, rules: &rules };
+        let registry_view = DutyCacheView { duty_cache: &duty_cache, exits: Some(&exits), rules: &rules };
         let sits = |epoch| registry_view.in_sync_committee(Epoch(epoch), ValidatorIndex(5));
         assert!(!sits(254) && sits(255) && sits(256) && sits(511) && !sits(512));
     }

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use network::{CommitteeLoad, MAX_TOPICS, Topic};
+use network::{CommandError, CommitteeLoad, MAX_TOPICS, NetworkHandle, Topic};
 use types::rules::ForkWatch;
 use types::{Epoch, OperatorId, SsvFork, SubnetId};
 
@@ -25,6 +25,22 @@ impl Subscriptions {
         let others = forks.subscribed().into_iter().filter(|fork| *fork != announced);
         let epoch = forks.rules().epoch_of(forks.slot());
         Self { epoch, announced, forks: std::iter::once(announced).chain(others).collect() }
+    }
+
+    /// Joins the topics, and announces the fork if it is another than before.
+    pub(crate) async fn join(
+        &self,
+        network: &NetworkHandle,
+        before: Option<&Self>,
+        directory: &Directory,
+    ) -> Result<(), CommandError> {
+        let topics = self.topics(directory);
+        network.subscribe(topics.keys().copied().collect::<Vec<_>>()).await?;
+        network.set_load(topics).await?;
+        if before.is_none_or(|before| before.announced != self.announced) {
+            network.set_fork(self.announced).await?;
+        }
+        Ok(())
     }
 
     /// The topics of our subnets, with the committees that use each.

@@ -13,6 +13,7 @@ use types::{CommitteeId, OperatorId};
 use crate::clock::unix_millis;
 use crate::state::condition::Unusable;
 use crate::state::directory::{Committee, Directory, OwnValidator, Registered};
+use crate::state::selection::Selection;
 
 /// Makes directories, one after the other.
 #[derive(Default)]
@@ -20,29 +21,44 @@ pub struct Surveyor {
     /// Parsed operator keys by the text they were parsed from; `None` for a text that is no key.
     operator_keys: HashMap<OperatorId, (Vec<u8>, Option<OperatorPublicKey>)>,
     last: Arc<Directory>,
+    selection: Selection,
 }
 
 impl Surveyor {
+    /// Of a node that looks after these validators: they are the directory's own ones.
+    #[must_use]
+    pub fn of(selection: Selection) -> Self {
+        Self { selection, ..Self::default() }
+    }
+
     /// The directory of this set.
     pub fn survey(&mut self, set: &ValidatorSet) -> Arc<Directory> {
         self.parse_operators(set);
-        let mut directory =
-            Directory { block: set.block.number, operator: set.own_operator, ..Directory::default() };
+        let mut directory = Directory {
+            block: set.block.number,
+            operator: self.selection.operator(set),
+            is_observer: self.selection.is_observer(),
+            ..Directory::default()
+        };
         directory.operators = self.usable_operators().collect();
-        let mut sizes: HashMap<CommitteeId, (Vec<OperatorId>, u32)> = HashMap::new();
+        let mut sizes: HashMap<CommitteeId, (Vec<OperatorId>, u32, bool)> = HashMap::new();
         for row in set.validators().values() {
             let committee = row.committee_id();
             directory.validators.insert(row.key, Registered { committee, liquidated: row.liquidated });
-            let (_, count) = sizes.entry(committee).or_insert_with(|| (row.operators(), 0));
+            let (_, count, ours) = sizes.entry(committee).or_insert_with(|| (row.operators(), 0, false));
             *count = count.saturating_add(1);
+            if !self.selection.contains(set, row) {
+                continue;
+            }
+            *ours = true;
             match self.own_validator(set, row, committee) {
                 Some(Ok(own)) => drop(directory.own.insert(row.key, own)),
                 Some(Err(why)) => drop(directory.unusable.insert(row.key, (committee, why))),
                 None => {}
             }
         }
-        for (id, (members, validators)) in sizes {
-            let committee = self.committee(id, members, validators, set.own_operator);
+        for (id, (members, validators, ours)) in sizes {
+            let committee = self.committee(id, members, validators, ours);
             directory.committees.insert(id, Arc::new(committee));
         }
         self.last = Arc::new(directory);
@@ -68,14 +84,7 @@ impl Surveyor {
         self.operator_keys.iter().filter(|(_, (_, key))| key.is_some()).map(|(id, _)| *id)
     }
 
-    fn committee(
-        &self,
-        id: CommitteeId,
-        members: Vec<OperatorId>,
-        validators: u32,
-        own: Option<OperatorId>,
-    ) -> Committee {
-        let ours = own.is_some_and(|own| members.contains(&own));
+    fn committee(&self, id: CommitteeId, members: Vec<OperatorId>, validators: u32, ours: bool) -> Committee {
         let keys =
             members.iter().filter_map(|id| Some((*id, self.operator_keys.get(id)?.1.clone()?))).collect();
         let keys = Arc::new(qbft::CommitteeKeys::new(keys));
@@ -89,8 +98,9 @@ impl Surveyor {
         row: &ValidatorRow,
         committee: CommitteeId,
     ) -> Option<Result<Arc<OwnValidator>, Unusable>> {
-        let share = set.own_share(&row.key)?.key;
-        if let Some(fault) = set.share_fault(&row.key) {
+        let is_observer = self.selection.is_observer();
+        let share = if is_observer { row.key } else { set.own_share(&row.key)?.key };
+        if let Some(fault) = set.share_fault(&row.key).filter(|_| !is_observer) {
             return Some(Err(Unusable::Share(fault)));
         }
         let fee_recipient = set.fee_recipient(row);

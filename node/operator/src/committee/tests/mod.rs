@@ -195,7 +195,7 @@ impl World {
         let mut directory = Directory::default();
         directory.committees.insert(id(), Arc::new(listed(&rsa)));
         let directory = Arc::new(arc_swap::ArcSwap::from_pointee(directory));
-        let ledger = Arc::new(Ledger::new(own, Arc::clone(&directory), Arc::clone(&clock)));
+        let ledger = Arc::new(Ledger::new(Some(own), Arc::clone(&directory), Arc::clone(&clock)));
         let vault = Arc::new(vault);
         let (registry, freshness) = read_until(&rules, Some(unix_millis() / 1_000));
         let signer = Signer::new(Arc::clone(&vault), Arc::clone(&clock), watch.clone(), freshness.clone());

@@ -1,0 +1,186 @@
+//! A node without an operator key. It validates and relays the gossip of the committees that it observes, and keeps a ledger of their
+//! attestations, sync committee messages and blocks. It has no vault, and publishes nothing of its own.
+
+mod gossip;
+mod outcome;
+mod pending;
+
+use std::collections::HashSet;
+use std::sync::{Arc, Mutex};
+
+use arc_swap::ArcSwap;
+use beacon::BeaconNodes;
+use journal::DutyLog;
+use network::{NetworkEvent, NetworkHandle};
+use registry::RegistryStatus;
+use tokio::sync::{Notify, mpsc, watch};
+use types::rules::ForkLifecycle;
+use types::{ChainRules, Slot};
+use validation::SeenState;
+
+use self::gossip::Listener;
+use self::pending::Pending;
+use crate::clock::SlotClock;
+use crate::conductor::StartError;
+use crate::drops::Drops;
+use crate::intake::take_in_all;
+use crate::intake::verdicts::Verdicts;
+use crate::ledger::inclusion_tracker::InclusionTracker;
+use crate::ledger::journal_writer::JournalWriter;
+use crate::ledger::{Ledger, settle};
+use crate::overview::Overview;
+use crate::pool::CryptoPool;
+use crate::safety::freshness::Freshness;
+use crate::safety::guards::Monitors;
+use crate::schedule::head_events::HeadEvents;
+use crate::state::directory::Directory;
+use crate::state::duty_fetcher::DutyFetcher;
+use crate::state::subscriptions::Subscriptions;
+use crate::state::validator_statuses::ValidatorStatuses;
+use crate::tasks::Tasks;
+
+/// What an observer works with.
+pub struct ObserverParts {
+    /// The network and its chain.
+    pub rules: Arc<ChainRules>,
+    /// The threads that verify signatures.
+    pub pool: CryptoPool,
+    /// The beacon nodes.
+    pub beacon: BeaconNodes,
+    /// The gossip network.
+    pub network: NetworkHandle,
+    /// Its events.
+    pub events: mpsc::Receiver<NetworkEvent>,
+    /// The registry's state, with the observed validators as its own.
+    pub directories: watch::Receiver<Arc<Directory>>,
+    /// How far the registry is read.
+    pub registry: watch::Receiver<RegistryStatus>,
+    /// The journal of duties.
+    pub log: DutyLog,
+}
+
+/// A running observer. Its tasks end when it is dropped.
+pub struct Observer {
+    overview: Arc<Overview>,
+    tasks: Tasks,
+}
+
+impl Observer {
+    /// Starts everything.
+    ///
+    /// # Errors
+    /// [`StartError::Log`].
+    pub fn start(parts: ObserverParts) -> Result<Self, StartError> {
+        let ObserverParts { rules, pool, beacon, network, events, directories, registry, log } = parts;
+        log.close_open(|record| settle(record, Err(duty::FailureReason::NodeStopped)))?;
+        let seen = Mutex::new(SeenState::new(rules.network.slots_per_epoch()));
+        let clock = Arc::new(SlotClock::new(rules));
+        let directory = Arc::new(ArcSwap::new(directories.borrow().clone()));
+        let ledger = Arc::new(Ledger::new(None, Arc::clone(&directory), Arc::clone(&clock)));
+        ledger.continue_after(&log);
+        let node = Arc::new(Overview {
+            clock: Arc::clone(&clock),
+            directory: Arc::clone(&directory),
+            statuses: ValidatorStatuses::default(),
+            duty_cache: Arc::default(),
+            ledger: Arc::clone(&ledger),
+            journal: JournalWriter::start(Arc::clone(&ledger), log.clone()),
+            log,
+            guards: Arc::default(),
+            freshness: Freshness::new(Arc::clone(&clock), registry, None),
+            verdicts: Verdicts::default(),
+            drops: Drops::default(),
+            signing: None,
+        });
+        let (bell, (heads, seen_heads)) = (Arc::new(Notify::new()), watch::channel(None));
+        let duties = DutyFetcher {
+            clock: Arc::clone(&clock),
+            beacon: beacon.clone(),
+            directory: Arc::clone(&directory),
+            statuses: node.statuses.clone(),
+            duty_cache: Arc::clone(&node.duty_cache),
+            registry_view: Arc::default(),
+            bell: Arc::clone(&bell),
+        };
+        let head_events = HeadEvents {
+            clock: Arc::clone(&clock),
+            duty_cache: Arc::clone(&node.duty_cache),
+            bell: Arc::clone(&bell),
+            heads,
+        };
+        let pending = Arc::new(Pending::new(Arc::clone(&node)));
+        let listener = Listener {
+            node: Arc::clone(&node),
+            network: network.clone(),
+            registry_view: Arc::clone(&duties.registry_view),
+            seen,
+            pending: Arc::clone(&pending),
+        };
+        let tracker = InclusionTracker::new(ledger, Arc::clone(&clock), node.drops.clone(), beacon.clone());
+        let monitors = Monitors {
+            clock,
+            beacon: beacon.clone(),
+            statuses: node.statuses.clone(),
+            directory,
+            guards: Arc::clone(&node.guards),
+            freshness: node.freshness.clone(),
+            stopped: Box::new(HashSet::new),
+        };
+        let mut tasks = Tasks::default();
+        tasks.start("registry follower", follow(Arc::clone(&node), network.clone(), bell, directories));
+        tasks.start("duty fetcher", duties.run());
+        tasks.start("beacon listener", head_events.run(beacon.subscribe()));
+        tasks.start("gossip intake", take_in_all(listener, pool, events));
+        tasks.start("schedule", pending.run(beacon, network));
+        tasks.start("inclusion tracker", tracker.run(seen_heads, node.journal.clone()));
+        tasks.start("monitors", monitors.run());
+        Ok(Self { overview: node, tasks })
+    }
+
+    /// Waits until one of its tasks ends, which none does while the node runs; says which.
+    pub async fn ended(&self) -> &'static str {
+        self.tasks.ended().await
+    }
+
+    /// Ends the tasks and writes to the journal what is known of duties.
+    pub async fn close(&self) {
+        self.tasks.stop();
+        self.overview.journal.flush().await;
+    }
+
+    /// What it knows of validators, duties and gossip.
+    #[must_use]
+    pub fn overview(&self) -> Arc<Overview> {
+        Arc::clone(&self.overview)
+    }
+}
+
+/// Keeps the directory and the topics up to date.
+async fn follow(
+    node: Arc<Overview>,
+    network: NetworkHandle,
+    bell: Arc<Notify>,
+    mut directories: watch::Receiver<Arc<Directory>>,
+) {
+    let clock = &node.clock;
+    let mut forks = ForkLifecycle::new(Arc::clone(&clock.rules().network), clock.slot());
+    let mut joined = None;
+    loop {
+        let directory = directories.borrow_and_update().clone();
+        let is_new = !Arc::ptr_eq(&node.directory.swap(Arc::clone(&directory)), &directory);
+        forks.advance(clock.slot());
+        let wanted = Subscriptions::now(&forks.watch());
+        if is_new || joined.as_ref() != Some(&wanted) {
+            bell.notify_one();
+            let done = wanted.join(&network, joined.as_ref(), &directory).await;
+            joined = done
+                .inspect_err(|error| tracing::error!(%error, "topics are not joined"))
+                .ok()
+                .map(|()| wanted);
+        }
+        tokio::select! {
+            changed = directories.changed() => if changed.is_err() { return },
+            _ = clock.reach(clock.start_of(clock.now().map_or(Slot(0), Slot::next))) => {}
+        }
+    }
+}

@@ -1,0 +1,56 @@
+//! What an observer does with a gossip message: the same validation as an operator's node, then a note of who sent it when.
+
+use std::sync::{Arc, Mutex};
+
+use arc_swap::ArcSwap;
+use network::{InboundMessage, NetworkHandle, Verdict};
+use types::{MessageId, RunnerRole};
+use validation::SeenState;
+
+use super::pending::Pending;
+use crate::clock::unix_micros;
+use crate::intake::call::Call;
+use crate::intake::{MessageHandler, ReachedBound, validate};
+use crate::overview::Overview;
+use crate::state::duty_view::DutyCacheView;
+use crate::state::registry_view::DirectoryView;
+
+pub(super) struct Listener {
+    pub node: Arc<Overview>,
+    pub network: NetworkHandle,
+    pub registry_view: Arc<ArcSwap<DirectoryView>>,
+    pub seen: Mutex<SeenState>,
+    pub pending: Arc<Pending>,
+}
+
+impl MessageHandler for Listener {
+    type Parcel = InboundMessage;
+
+    fn is_own(&self, about: &MessageId) -> bool {
+        self.node.directory.load().has_duty_of(about)
+    }
+
+    fn take_in(&self, message: InboundMessage) {
+        let Overview { clock, directory, duty_cache, verdicts, guards, ledger, .. } = &*self.node;
+        let duties = DutyCacheView { duty_cache, exits: None, rules: &clock.rules().network };
+        let accepted = verdicts.give(&self.network, clock, message, |message| {
+            validate(message, clock, (&directory.load(), &self.registry_view.load()), &duties, &self.seen)
+        });
+        let Some((candidate, _)) = accepted else { return };
+        let (slot, message) = (candidate.slot(), &candidate.message);
+        let id = &message.ssv_message.msg_id;
+        if !self.is_own(id) || Call::of(&message.ssv_message).is_some() {
+            return;
+        }
+        guards.quorums.hear(candidate.committee, &message.operator_ids, slot);
+        if matches!(id.role(), RunnerRole::Committee | RunnerRole::Proposer) {
+            ledger.hear(slot, candidate.committee, message, clock.micros_into(slot, unix_micros()));
+            self.pending.hear(&candidate);
+        }
+    }
+
+    fn turn_away(&self, message: InboundMessage, bound: ReachedBound) {
+        self.node.drops.count(bound.into(), 1);
+        self.network.verdict(message.receipt, Verdict::Ignore);
+    }
+}

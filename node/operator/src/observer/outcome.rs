@@ -1,0 +1,94 @@
+//! The outcome of a duty as an observer can know it: from the chain, and else from what the operators said.
+
+use duty::{End, FailureReason};
+use journal::{DutyRecord, DutyRole, quorum_time};
+use types::Slot;
+
+/// Slots after which a block or a sync committee message is in the chain or never will be, with one for looking.
+const SOON: u64 = 3;
+
+/// Fills in the steps that follow from what was heard. `signers` operators signed for this very validator.
+pub(super) fn note_steps(record: &mut DutyRecord, signers: usize) {
+    let Some(quorum) = record.quorum() else { return };
+    let (heard, micros) = (&record.heard, &mut record.micros);
+    let proposal = heard.proposals.first_key_value();
+    (record.round, record.leader) = (heard.round, proposal.map(|(leader, _)| *leader));
+    micros.start = micros.scheduled;
+    micros.pre_quorum = quorum_time(&heard.pre_signatures, quorum);
+    micros.proposal = proposal.map(|(_, time)| *time);
+    micros.decided = quorum_time(&heard.commits, quorum);
+    micros.post_quorum = quorum_time(&heard.post_signatures, quorum).filter(|_| signers >= quorum);
+}
+
+/// How the duty ended; `None` while a block may still bring it. One that a quorum signed and no block holds counts as submitted, and gets the
+/// warning that an operator's node gives it.
+pub(super) fn of(record: &DutyRecord, now: Slot, slots_per_epoch: u64) -> Option<End> {
+    let micros = &record.micros;
+    if record.included.is_some() || micros.post_quorum.is_some() {
+        return Some(End::Submitted);
+    }
+    let patience = if record.role == DutyRole::Attester { slots_per_epoch.saturating_add(1) } else { SOON };
+    let reason = if micros.decided.is_some() {
+        FailureReason::PartialSignaturesMissing
+    } else if micros.proposal.is_some() {
+        FailureReason::NotDecided
+    } else if record.role == DutyRole::Proposer && micros.pre_quorum.is_none() {
+        FailureReason::PreSignaturesMissing
+    } else {
+        FailureReason::NoProposal
+    };
+    (now >= record.slot.saturating_add(patience)).then_some(End::Failed(reason))
+}
+
+#[cfg(test)]
+mod tests {
+    use journal::{Inclusion, Times};
+    use types::{
+        BeaconRole, CommitteeId, Epoch, OperatorId, PublicKeyBytes, Root, ValidatorDuty, ValidatorIndex,
+    };
+
+    use super::*;
+
+    fn heard(count: u64) -> Times {
+        (1..=count).map(|id| (OperatorId(id), id)).collect()
+    }
+
+    fn vote() -> DutyRecord {
+        let duty = ValidatorDuty::without_committee(
+            BeaconRole::Attester,
+            PublicKeyBytes([1; 48]),
+            ValidatorIndex(7),
+            Slot(8),
+        );
+        let record = DutyRecord::open(Epoch(1), CommitteeId([2; 32]), &duty).unwrap();
+        DutyRecord { operators: heard(4).into_keys().collect(), ..record }
+    }
+
+    #[test]
+    fn a_duty_fails_at_the_step_that_no_quorum_passed_and_only_when_it_is_too_late() {
+        for (proposals, commits, signers, reason) in [
+            (0, 0, 0, FailureReason::NoProposal),
+            (1, 2, 0, FailureReason::NotDecided),
+            (1, 3, 2, FailureReason::PartialSignaturesMissing),
+        ] {
+            let mut record = vote();
+            (record.heard.proposals, record.heard.commits) = (heard(proposals), heard(commits));
+            // For other validators of the committee.
+            record.heard.post_signatures = heard(commits);
+            note_steps(&mut record, signers);
+            assert_eq!(of(&record, Slot(16), 8), None);
+            assert_eq!(of(&record, Slot(17), 8), Some(End::Failed(reason)));
+        }
+    }
+
+    #[test]
+    fn a_block_or_a_quorum_of_signatures_shows_that_it_was_done() {
+        let included =
+            Some(Inclusion { slot: Slot(9), block_root: Root::ZERO, head: None, target: None, source: None });
+        assert_eq!(of(&DutyRecord { included, ..vote() }, Slot(10), 8), Some(End::Submitted));
+        let mut record = vote();
+        record.heard.post_signatures = heard(3);
+        note_steps(&mut record, 3);
+        assert_eq!(of(&record, Slot(9), 8), Some(End::Submitted));
+    }
+}

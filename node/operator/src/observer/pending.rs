@@ -1,0 +1,139 @@
+//! The observed duties that have no outcome yet: entered when their slot begins, looked at in every slot after it.
+//!
+//! **Bound**: the duties of an epoch and a slot, each with the operators of its committee.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+
+use beacon::BeaconNodes;
+use journal::{DutyRole, StartCause};
+use network::NetworkHandle;
+use types::{
+    BeaconRole, CommitteeId, Epoch, OperatorId, PartialSignatureType, RunnerRole, Slot, ValidatorIndex,
+};
+use validation::{Candidate, Content};
+
+use super::outcome;
+use crate::committee::proposals::Proposals;
+use crate::overview::Overview;
+use crate::schedule::plan::{self, Known};
+
+/// A validator that was registered or reactivated in epoch N owes votes and blocks from N + 2 on.
+const WAITING_EPOCHS: u64 = 2;
+
+struct Duty {
+    committee: CommitteeId,
+    role: BeaconRole,
+    /// Who sent a post-consensus signature for this validator.
+    signers: BTreeSet<OperatorId>,
+}
+
+type Duties = BTreeMap<(Slot, ValidatorIndex, DutyRole), Duty>;
+
+pub(super) struct Pending {
+    node: Arc<Overview>,
+    duties: Mutex<Duties>,
+}
+
+impl Pending {
+    pub(super) fn new(node: Arc<Overview>) -> Self {
+        Self { node, duties: Mutex::default() }
+    }
+
+    /// Runs for ever, slot by slot.
+    pub(super) async fn run(self: Arc<Self>, beacon: BeaconNodes, network: NetworkHandle) {
+        let clock = &self.node.clock;
+        loop {
+            let next = clock.now().map_or(Slot(0), Slot::next);
+            clock.reach(clock.start_of(next)).await;
+            // An observer that sees neither blocks nor gossip can say nothing of a duty, and must not call it missed.
+            let can_see = beacon.status().is_ready() || *network.connected().borrow() > 0;
+            if can_see && clock.now() == Some(next) {
+                self.enter(next);
+            }
+            self.settle(clock.slot());
+        }
+    }
+
+    /// Notes for which validators an operator has signed.
+    pub(super) fn hear(&self, candidate: &Candidate) {
+        let Content::PartialSignatures(bundle) = &candidate.content else { return };
+        if bundle.msg_type != PartialSignatureType::PostConsensus {
+            return;
+        }
+        let is_block = candidate.message.ssv_message.msg_id.role() == RunnerRole::Proposer;
+        let roles: &[_] =
+            if is_block { &[DutyRole::Proposer] } else { &[DutyRole::Attester, DutyRole::SyncCommittee] };
+        let mut duties = self.lock();
+        for signature in &bundle.messages {
+            for role in roles {
+                let duty = duties.get_mut(&(bundle.slot, signature.validator_index, *role));
+                if let Some(duty) = duty.filter(|duty| duty.committee == candidate.committee) {
+                    duty.signers.extend(&candidate.message.operator_ids);
+                }
+            }
+        }
+    }
+
+    fn enter(&self, slot: Slot) {
+        let node = &self.node;
+        let (rules, directory) = (node.clock.rules(), node.directory.load_full());
+        let epoch = rules.network.epoch_of(slot);
+        let has_waited = |key, epoch: Epoch| {
+            let joined = directory.own(&key).and_then(|own| rules.epoch_at(own.joined?));
+            joined.is_none_or(|joined| joined.saturating_add(WAITING_EPOCHS) <= epoch)
+        };
+        let known = Known {
+            rules,
+            directory: &directory,
+            statuses: &node.statuses.all(),
+            duty_cache: &node.duty_cache,
+            proposals: &Proposals { builder: false, ..Proposals::default() },
+            // A vote of the first epoch has its source for its target, which no operator signs.
+            may_vote: &|key, epoch| epoch > Epoch(0) && has_waited(key, epoch),
+        };
+        for (committee, plan) in plan::plan(&known, slot) {
+            if !plan.votes.is_empty() {
+                node.guards.quorums.has_duty(committee, slot);
+            }
+            let blocks = plan.proposals.into_iter().filter(|duty| has_waited(duty.public_key, epoch));
+            let duties: Vec<_> = plan.votes.into_iter().chain(blocks).collect();
+            node.ledger.schedule(epoch, committee, &duties);
+            self.lock().extend(duties.iter().filter_map(|duty| {
+                let key = (slot, duty.validator_index, DutyRole::of(duty.role)?);
+                Some((key, Duty { committee, role: duty.role, signers: BTreeSet::new() }))
+            }));
+        }
+    }
+
+    /// Ends the duties whose outcome is known in slot `now`.
+    fn settle(&self, now: Slot) {
+        let Overview { ledger, journal, clock, .. } = &*self.node;
+        let slots_per_epoch = clock.rules().network.slots_per_epoch();
+        let slots: BTreeSet<_> =
+            self.lock().keys().map(|(slot, ..)| *slot).filter(|slot| *slot < now).collect();
+        for mut record in slots.into_iter().flat_map(|slot| ledger.of_slot(slot).unwrap_or_default()) {
+            let key @ (slot, validator, _) = (record.slot, record.validator_index, record.role);
+            let Some((role, signers)) = self.lock().get(&key).map(|duty| (duty.role, duty.signers.len()))
+            else {
+                continue;
+            };
+            outcome::note_steps(&mut record, signers);
+            let Some(end) = outcome::of(&record, now, slots_per_epoch) else { continue };
+            ledger.note_one(slot, (validator, role), |kept| {
+                kept.micros = journal::Micros { included: kept.micros.included, ..record.micros };
+                (kept.round, kept.leader, kept.start_cause) =
+                    (record.round, record.leader, Some(StartCause::Clock));
+            });
+            ledger.end(slot, validator, role, end);
+            journal.write(slot, record.committee_id);
+            self.lock().remove(&key);
+        }
+        // Those that the ledger had no room for.
+        self.lock().retain(|(slot, ..), _| slot.saturating_add(slots_per_epoch) >= now);
+    }
+
+    fn lock(&self) -> MutexGuard<'_, Duties> {
+        self.duties.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
