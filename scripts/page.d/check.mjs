@@ -1,11 +1,10 @@
 // Opens the page in headless Chromium and uses it as an operator does.
 import assert from "node:assert/strict";
-import { accessSync, constants, mkdirSync, readFileSync } from "node:fs";
-import { createRequire } from "node:module";
+import { mkdirSync } from "node:fs";
 import path from "node:path";
 import { fileURLToPath } from "node:url";
-import { chromium } from "playwright-core";
 import { messageOf } from "../devnet.d/lib/errors.mjs";
+import { demandAccessible, demandText, launch } from "./browser.mjs";
 import { HOSTILE, SAMPLES } from "./samples.mjs";
 import { answerFrom, pageFiles, readPageFile, serve } from "./server.mjs";
 /** @import { Browser, Page } from "playwright-core" */
@@ -16,51 +15,14 @@ const COLOURS = /** @type {const} */ (["light", "dark"]);
 /** All files together: a phone with a bad line has them in a second. */
 const MOST_BYTES = 60_000;
 const FOLDER = fileURLToPath(new URL("../../target/page", import.meta.url));
-const AXE = createRequire(import.meta.url).resolve("axe-core/axe.min.js");
-
-function findChromium() {
-  for (const name of ["chromium", "chromium-browser", "google-chrome"]) {
-    for (const folder of (process.env.PATH ?? "").split(path.delimiter)) {
-      const file = path.join(folder, name);
-      try {
-        accessSync(file, constants.X_OK);
-        return file;
-      } catch {
-        // the next one
-      }
-    }
-  }
-  throw new Error("there is no chromium on the PATH (Debian: apt-get install chromium)");
-}
 
 /** Looks again at once instead of after a slot. @param {Page} page */
 const lookAgain = (page) => page.evaluate(() => document.dispatchEvent(new Event("visibilitychange")));
 
-/** What keeps people from using it. @param {Page} page */
-async function demandAccessible(page) {
-  // evaluated by the debugger, since the page's own policy forbids foreign scripts
-  await page.evaluate(readFileSync(AXE, "utf8"));
-  const found = await page.evaluate(async () => {
-    const { axe } = /** @type {{ axe: typeof import("axe-core") }} */ (/** @type {unknown} */ (globalThis));
-    const { violations } = await axe.run();
-    return violations.filter(({ impact }) => impact === "serious" || impact === "critical").map(({ id, nodes }) => `${id}: ${nodes[0].html.slice(0, 200)}`);
-  });
-  assert.deepEqual(found, []);
-  const overhang = await page.evaluate(() => document.documentElement.scrollWidth - innerWidth);
-  assert.ok(overhang <= 0, `the page is ${overhang} pixels wider than the window`);
-}
-
-/** @param {Page} page @param {string} selector @param {RegExp} wanted */
-async function demandText(page, selector, wanted) {
-  await page.locator(selector).filter({ hasText: wanted }).first().waitFor({ timeout: 30_000 });
-}
-
 /** @param {string} folder where the screenshots go */
 export async function check(folder = FOLDER) {
   mkdirSync(folder, { recursive: true });
-  const executablePath = findChromium();
-  // Chromium's own sandbox does not work for root
-  const browser = await chromium.launch({ executablePath, chromiumSandbox: process.getuid?.() !== 0 });
+  const browser = await launch();
   const results = { passed: 0, failed: 0 };
   /** @param {string} name @param {() => Promise<void> | void} run */
   const attempt = async (name, run) => {
@@ -164,6 +126,7 @@ const EXPECTED = {
   trouble: async (page) => {
     await demandText(page, "h1", /^Not ready$/);
     await demandText(page, "#committees-worst", /no quorum/i);
+    await demandText(page, "#clusters-worst", /Liquidated.*12 days of runway.*1\.5 ETH/s);
     await page.locator("#validators-more summary").click();
     await demandText(page, "#validators-list", /encrypted for another key/);
     // by keyboard alone, from the newest slot to the last one that failed
@@ -185,7 +148,7 @@ const EXPECTED = {
     await page.locator("#failures button[data-slot]").click();
     await page.locator("#peers-more summary").click();
     await page.locator("#validators-more summary").click();
-    for (const place of ["#findings", "#stories", "#peers-bad", "#validators-list", "#facts"]) {
+    for (const place of ["#findings", "#stories", "#peers-bad", "#clusters-worst", "#validators-list", "#facts"]) {
       await page.locator(place).filter({ hasText: HOSTILE }).waitFor({ timeout: 30_000 });
     }
     assert.equal(await page.locator("main img, main script").count(), 0, "a stranger's markup became an element");

@@ -1,7 +1,7 @@
 // Answers of nodes that do not exist, one for each state that the page must be readable in.
-/** @import { Committee, Duty, Peer, Reason, Slot, Status, Validator } from "../../node/api/page/types.d.ts" */
+/** @import { Cluster, Committee, Duty, Peer, Reason, Slot, Status, Validator } from "../../node/api/page/types.d.ts" */
 
-/** A node as the page sees it. @typedef {{ status: Status, slots: Slot[], committees: Committee[], peers: Peer[], validators: Validator[], duties: Duty[] }} Sample */
+/** A node as the page sees it. @typedef {{ status: Status, slots: Slot[], committees: Committee[], clusters?: Cluster[], peers: Peer[], validators: Validator[], duties: Duty[] }} Sample */
 
 const SLOT = 9_123_463;
 const EPOCH = 32;
@@ -127,11 +127,14 @@ export const failedDuty = (slot, index, changes = {}) => ({
   ...changes,
 });
 
+/** @param {number} id @param {Partial<Cluster>} [changes] @returns {Cluster} */
+const cluster = (id, changes = {}) => ({ owner: hex(id, 20), operators: [1, 2, 3, 4], validators: 50, liquidated: false, asset: "ETH", balance: "1500000000000000000", runway_days: 200, problem: null, ...changes });
+
 /** @returns {Sample} */
 function good() {
   const validators = times(3000, (id) => validator(id));
   const committees = times(60, (id) => committee(id, { size: id % 9 ? 4 : 7, validators: 50 }));
-  return { status: status(validators), slots: slots(3000), committees, peers: times(48, (id) => peer(id)), validators, duties: [] };
+  return { status: status(validators), slots: slots(3000), committees, clusters: times(60, (id) => cluster(id)), peers: times(48, (id) => peer(id)), validators, duties: [] };
 }
 
 /** @returns {Sample} */
@@ -155,6 +158,7 @@ function trouble() {
       forks: [{ detail: "the fork heka begins on 2027-01-15 08:00 UTC (epoch 300000), and this version of Capstan does not know it: upgrade Capstan before, it signs nothing from then on", is_urgent: false }],
     }),
     slots: failed,
+    clusters: [cluster(1), cluster(2, { runway_days: 12 }), cluster(3, { liquidated: true, balance: "0", runway_days: null })],
     committees,
     peers: [...times(45, (id) => peer(id)), ...bad],
     validators,
@@ -193,6 +197,7 @@ function strange() {
   return {
     status: status(validators, { notes: [HOSTILE], beacon: { head_slot: SLOT, syncing: false, node: HOSTILE } }),
     slots: all,
+    clusters: [cluster(1, { problem: HOSTILE })],
     committees: [committee(1)],
     peers: [peer(1, { agent: HOSTILE, node_version: HOSTILE, rejected: 1, last_rejection: "made_of_cheese" }), peer(2, { state: "pondering", direction: null, score: null })],
     validators,

@@ -41,6 +41,8 @@ export function answerFrom(sample, { pathname, searchParams }) {
       return json({ duties: sample.duties.filter(isAsked), balance: sample.status.duties });
     case "/v1/committees":
       return json({ from_slot: sample.status.slot - 63, to_slot: sample.status.slot, committees: sample.committees });
+    case "/v1/clusters":
+      return json({ clusters: sample.clusters ?? [] });
     case "/v1/peers":
       return json({ peers: sample.peers });
     case "/v1/reasons":

@@ -1,5 +1,5 @@
 // Asking the node.
-/** @import { Committee, Duty, Peer, Reason, Slot, Status, ValidatorsPage } from "./types.d.ts" */
+/** @import { Cluster, Committee, Duty, Peer, Reason, Slot, Status, ValidatorsPage } from "./types.d.ts" */
 
 /** Longer than the node needs for its slowest answer, and shorter than a slot. */
 const PATIENCE_MS = 10_000;
@@ -23,6 +23,7 @@ async function ask(path, query = {}) {
 export const askStatus = () => /** @type {Promise<Status>} */ (ask("status"));
 export const askPeers = () => /** @type {Promise<{ peers: Peer[] }>} */ (ask("peers"));
 export const askCommittees = () => /** @type {Promise<{ committees: Committee[] }>} */ (ask("committees"));
+export const askClusters = () => /** @type {Promise<{ clusters: Cluster[] }>} */ (ask("clusters"));
 export const askReasons = () => /** @type {Promise<{ reasons: Record<string, Reason> }>} */ (ask("reasons"));
 
 /** @param {number} from @param {number} to both belong to the question; at most 64 slots */

@@ -1,6 +1,8 @@
 // The operator's page: asks the node every slot and shows what it says. What texts mean is in words.mjs and duty.mjs.
 import { Refusal, askCommittees, askDuties, askPeers, askReasons, askSlots, askStatus, askValidators } from "./answers.mjs";
+import { clusterFindings, lookAtClusters } from "./clusters.mjs";
 import { stories } from "./duty.mjs";
+import { SHOWN, WORST, byId, fill, make, row, say, showMore } from "./elements.mjs";
 import * as words from "./words.mjs";
 /** @import { Duty, Peer, Reason, Slot, Status, Validator } from "./types.d.ts" */
 /** @import { Fact, Judged } from "./words.mjs" */
@@ -12,8 +14,6 @@ const SLOTS_OF_A_QUESTION = 64;
 const LONGEST_EPOCH = 32;
 /** Between two looks while nobody sees the page; its title still tells. */
 const HIDDEN_MS = 60_000;
-/** Entries of a list: more are not read by anybody, and the worst come first. */
-const SHOWN = 100;
 /** Of the slots with a failure, those that have a button. */
 const BUTTONS = 8;
 
@@ -42,55 +42,6 @@ const chosen = { slot: -1, focus: -1 };
 /** Which validators are shown. */
 const question = { state: "", validator: "", after: /** @type {string | null} */ (null), next: /** @type {string | null} */ (null), isFirstAnswer: true };
 
-// --- Elements
-
-/** @param {string} id */
-function byId(id) {
-  const element = document.getElementById(id);
-  if (!element) throw new Error(`the page has no #${id}`);
-  return element;
-}
-
-/**
- * An element. Strings become text and never markup: much of what is shown was written by strangers.
- * @param {string} tag @param {Record<string, string | number>} attributes @param {(Node | string)[]} children
- */
-function make(tag, attributes, ...children) {
-  const element = document.createElement(tag);
-  for (const [name, value] of Object.entries(attributes)) element.setAttribute(name, String(value));
-  element.append(...children);
-  return element;
-}
-
-/** Makes `old` like `fresh` and touches only what differs, so that focus and selected text survive. @param {ChildNode} old @param {Node} fresh */
-function settle(old, fresh) {
-  if (old.isEqualNode(fresh)) return;
-  if (!(old instanceof Element && fresh instanceof Element && old.tagName === fresh.tagName)) {
-    old.replaceWith(fresh);
-    return;
-  }
-  for (const name of old.getAttributeNames()) if (!fresh.hasAttribute(name)) old.removeAttribute(name);
-  for (const name of fresh.getAttributeNames()) old.setAttribute(name, fresh.getAttribute(name) ?? "");
-  fill(old, ...fresh.childNodes);
-}
-
-/** @param {Element} place @param {(Node | string)[]} children */
-function fill(place, ...children) {
-  const wanted = children.map((child) => (typeof child === "string" ? document.createTextNode(child) : child));
-  while (place.childNodes.length > wanted.length) place.lastChild?.remove();
-  wanted.forEach((child, index) => {
-    const old = place.childNodes[index];
-    if (old) settle(old, child);
-    else place.append(child);
-  });
-}
-
-/** @param {string} id @param {string} text */
-const say = (id, text) => fill(byId(id), ...(text ? [text] : []));
-
-/** A line of a definition list. @param {string} name @param {string[]} lines */
-const row = (name, lines) => make("div", {}, make("dt", {}, name), make("dd", {}, ...lines.map((line) => make("p", {}, line))));
-
 /** @param {number} slot */
 const slotButton = (slot) => make("button", { type: "button", "data-slot": slot }, String(slot));
 
@@ -100,7 +51,7 @@ const HELP = "Is it running? On its machine: systemctl status capstan, then jour
 
 function showState() {
   const { status, silence, isWhole } = seen;
-  const found = status && silence === null ? words.findings({ status, slots: [...seen.slots.values()], committees: seen.committees.map((one) => one.committee) }) : [];
+  const found = status && silence === null ? words.findings({ status, slots: [...seen.slots.values()], committees: seen.committees.map((one) => one.committee) }).concat(clusterFindings()) : [];
   const { level, headline, reasons } = judgeState(status, silence, isWhole && found.length === 0);
   byId("state").dataset.level = level;
   document.body.classList.toggle("old", silence !== null);
@@ -125,7 +76,7 @@ function judgeState(status, silence, isWell) {
 function showWho() {
   const { status } = seen;
   if (!status) return;
-  const operator = status.operator.id == null ? "operator number not known yet" : `operator ${status.operator.id}`;
+  const operator = status.is_observer ? "observer" : status.operator.id == null ? "operator number not known yet" : `operator ${status.operator.id}`;
   const slot = status.slot > 0 ? [`slot ${status.slot}`] : [];
   const parts = [`Capstan ${status.version}`, status.network, operator, ...slot];
   say("who", parts.map((one) => one.replaceAll(" ", "\u00a0")).join(" · "));
@@ -151,7 +102,7 @@ async function lookAtSlots(slot) {
   await ask(slot);
   if (slot - seen.lastAsked > LONGEST_EPOCH) await ask(slot - SLOTS_OF_A_QUESTION);
   seen.lastAsked = slot;
-  const length = words.epochLength([...seen.slots.values()]);
+  const length = seen.status?.slots_per_epoch || LONGEST_EPOCH;
   const from = (Math.floor(slot / length) - EPOCHS + 1) * length;
   for (const old of seen.slots.keys()) if (old < from) seen.slots.delete(old);
   const all = [...seen.slots.values()];
@@ -271,16 +222,13 @@ async function choose(slot) {
 function committeeBlock({ committee, level, words: said, absent }) {
   const members = committee.operators.map((one) => {
     const { level: of, words: how } = words.memberWords(one);
-    return make("li", { "data-level": of }, make("b", {}, `${one.operator}${one.own ? " (this node)" : ""}`), ` ${how}`);
+    return make("li", { "data-level": of }, make("b", {}, `${one.operator}${one.own ? " (this node)" : ""}`), ` ${how}`, make("meter", { value: one.took_part, max: one.duties || 1, "aria-hidden": "true" }));
   });
   const who = absent.length > 0 && level !== "good" ? [make("p", { class: "advice" }, `Contact ${words.operators(absent)}.`)] : [];
   const title = make("h3", {}, words.sentence(said));
   const of = make("p", { class: "aside" }, `${words.plural(committee.validators, "validator")}, committee ${words.short(committee.committee_id)}`);
   return make("li", { "data-level": level }, title, ...who, of, make("ul", { class: "members" }, ...members));
 }
-
-/** Committees that stand out before the list is opened. */
-const WORST = 3;
 
 async function lookAtCommittees() {
   seen.committees = words.judgeAll((await askCommittees()).committees);
@@ -297,15 +245,6 @@ function showCommittees() {
   say("committees-summary", all.length === 0 ? "None yet." : `${words.plural(all.length, "committee")}, ${state}.${call}`);
   fill(byId("committees-worst"), ...worst.slice(0, WORST).map(committeeBlock));
   showMore("committees", all.length, () => all.map(committeeBlock));
-}
-
-/** Fills the list behind a summary if it is open. @param {string} section @param {number} length @param {() => Node[]} blocks */
-function showMore(section, length, blocks) {
-  const more = /** @type {HTMLDetailsElement} */ (byId(`${section}-more`));
-  more.hidden = length === 0;
-  if (!more.open) return;
-  const rest = length > SHOWN ? [make("li", {}, `and ${words.count(length - SHOWN)} more, all of them in /v1/${section}`)] : [];
-  fill(byId(`${section}-all`), ...blocks().slice(0, SHOWN), ...rest);
 }
 
 // --- Peers
@@ -434,6 +373,7 @@ async function look() {
     part("chain", () => showFacts(status)),
     part("duties", () => (status.slot > 0 ? lookAtSlots(status.slot) : say("duties-summary", "None yet."))),
     part("committees", lookAtCommittees),
+    part("clusters", lookAtClusters),
     part("peers", lookAtPeers),
     part("validators", () => lookAtValidators(status)),
   ]);

@@ -25,6 +25,7 @@ export interface Completeness {
 export interface Registry {
   block?: number | null;
   head_block?: number | null;
+  blocks_behind?: number;
   digest?: string | null;
   completeness?: Completeness;
 }
@@ -35,6 +36,8 @@ export interface Status {
   ready: boolean;
   not_ready_because: string[];
   notes?: string[];
+  is_observer?: boolean;
+  slots_per_epoch?: number;
   operator: { id: number | null };
   registry?: Registry;
   beacon?: { head_slot?: number | null; syncing?: boolean | null; node?: string | null };
@@ -74,6 +77,17 @@ export interface Committee {
   quorum: number;
   taking_part: number;
   operators: Member[];
+}
+
+export interface Cluster {
+  owner: string;
+  operators: number[];
+  validators: number;
+  liquidated: boolean;
+  asset: string | null;
+  balance: string | null;
+  runway_days: number | null;
+  problem: string | null;
 }
 
 export interface Reason {

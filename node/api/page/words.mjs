@@ -44,9 +44,6 @@ export const slotMillis = (slots, millis) => (slots < 4 ? 12_000 : Math.min(12_0
 
 // --- Slots
 
-/** Slots of an epoch: the length that puts each slot into the epoch that the node names. @param {Slot[]} slots */
-export const epochLength = (slots) => [32, 16, 8, 4].find((length) => slots.every(({ slot, epoch }) => Math.floor(slot / length) === epoch)) ?? 32;
-
 /** @param {Slot | undefined} slot @returns {"failed" | "running" | "submitted" | "idle"} */
 export function slotState(slot) {
   if (slot?.failed) return "failed";
@@ -181,9 +178,8 @@ export function statesInUse(byState) {
 /** @param {Status} status @returns {Fact} */
 function registryFact({ registry = {}, safety }) {
   const age = safety?.registry?.seconds;
-  const { block, head_block: head } = registry;
+  const { block, blocks_behind: behind = 0 } = registry;
   if (block == null) return { name: "Contract", text: "not read yet", level: "none" };
-  const behind = Math.max(0, (head ?? block) - block);
   const text = `block ${count(block)}${age == null ? "" : `, ${span(age)} old`}${behind > 0 ? `, ${plural(behind, "block")} to go` : ""}`;
   return safety?.registry?.is_too_old ? { name: "Contract", text: `${text}: too old, nothing is signed`, level: "bad" } : { name: "Contract", text, level: "good" };
 }

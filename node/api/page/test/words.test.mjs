@@ -30,12 +30,6 @@ test("the length of a slot is learnt, and is never beyond reason", () => {
   assert.deepEqual([words.slotMillis(1000, 1), words.slotMillis(10, 1e9)], [2_000, 12_000]);
 });
 
-test("the length of an epoch follows from the slots and their epochs", () => {
-  const slots = (length) => Array.from({ length: 64 }, (_, index) => ({ ...SLOT, slot: 500 + index, epoch: Math.floor((500 + index) / length) }));
-  for (const length of [32, 16, 8]) assert.equal(words.epochLength(slots(length)), length);
-  assert.equal(words.epochLength([]), 32);
-});
-
 test("a slot is as good as its worst duty", () => {
   const state = (changes) => words.slotState({ ...SLOT, slot: 1, ...changes });
   assert.equal(state({ submitted: 5, running: 1, failed: 1 }), "failed");
@@ -105,7 +99,7 @@ test("what is wrong with the chain, the clock or the contract comes first", () =
   assert.match(first(clock(-700, true)).text, /^700 ms behind the beacon nodes: check/);
   assert.deepEqual([first(clock(-700, true)).level, first(clock(150, false)).level], ["bad", "watch"]);
   assert.equal(first({ beacon: { head_slot: 90 } }).text, "head at slot 90, 10 slots behind");
-  const old = { registry: { block: 5, head_block: 9 }, safety: { registry: { seconds: 400, limit_seconds: 384, is_too_old: true } } };
+  const old = { registry: { block: 5, head_block: 17, blocks_behind: 4 }, safety: { registry: { seconds: 400, limit_seconds: 384, is_too_old: true } } };
   assert.deepEqual(first(old), { name: "Contract", text: "block 5, 7 min old, 4 blocks to go: too old, nothing is signed", level: "bad" });
   assert.equal(first({ forks: [{ detail: "upgrade", is_urgent: false }] }).text, "upgrade");
 });

@@ -1,0 +1,44 @@
+// The clusters and their funds.
+import { askClusters } from "./answers.mjs";
+import { WORST, byId, fill, make, say, showMore } from "./elements.mjs";
+import { operators, plural, short } from "./words.mjs";
+/** @import { Cluster } from "./types.d.ts" */
+
+const LOW_DAYS = 30;
+
+/** @type {Cluster[]} */
+let clusters = [];
+
+/** @param {Cluster} one */
+const days = (one) => (one.liquidated ? -1 : (one.runway_days ?? 1e9));
+/** @param {Cluster} one */
+const levelOf = (one) => (one.liquidated ? "bad" : days(one) < LOW_DAYS || one.problem ? "watch" : "good");
+
+/** @param {Cluster} one */
+function block(one) {
+  const { liquidated, runway_days: runway, balance, asset, problem } = one;
+  const title = liquidated ? "Liquidated" : runway !== null ? `${plural(runway, "day")} of runway` : balance ? "Pays no fees" : "Funds not read yet";
+  const funds = balance ? `, ${Number((Number(balance) / 1e18).toPrecision(4))} ${asset}` : "";
+  const advice = days(one) < LOW_DAYS ? `Its owner must ${liquidated ? "reactivate it" : "deposit"}.` : "";
+  const about = `${short(one.owner)} with ${operators(one.operators)}: ${plural(one.validators, "validator")}${funds}`;
+  return make("li", { "data-level": levelOf(one) }, make("h3", {}, title), make("p", { class: "advice" }, advice), make("p", {}, problem ?? ""), make("p", { class: "aside" }, about));
+}
+
+function show() {
+  const worst = clusters.filter((one) => levelOf(one) !== "good");
+  say("clusters-summary", `${plural(clusters.length, "cluster")}, ${worst.length || "none"} in need of attention.`);
+  fill(byId("clusters-worst"), ...worst.slice(0, WORST).map(block));
+  showMore("clusters", clusters.length, () => clusters.map(block));
+}
+
+export async function lookAtClusters() {
+  clusters = (await askClusters()).clusters.sort((a, b) => days(a) - days(b));
+  show();
+}
+
+export function clusterFindings() {
+  const low = clusters.filter((one) => !one.liquidated && days(one) < LOW_DAYS).length;
+  return low ? [{ text: `${plural(low, "cluster has", "clusters have")} less than ${LOW_DAYS} days of runway`, place: "clusters" }] : [];
+}
+
+byId("clusters-more").addEventListener("toggle", show);

@@ -1,0 +1,63 @@
+// Making and updating the elements of the page.
+import { count } from "./words.mjs";
+
+/** Entries of a list: more are not read by anybody, and the worst come first. */
+export const SHOWN = 100;
+/** Entries that stand out before the list is opened. */
+export const WORST = 3;
+
+/** @param {string} id */
+export function byId(id) {
+  const element = document.getElementById(id);
+  if (!element) throw new Error(`the page has no #${id}`);
+  return element;
+}
+
+/**
+ * An element. Strings become text and never markup: much of what is shown was written by strangers.
+ * @param {string} tag @param {Record<string, string | number>} attributes @param {(Node | string)[]} children
+ */
+export function make(tag, attributes, ...children) {
+  const element = document.createElement(tag);
+  for (const [name, value] of Object.entries(attributes)) element.setAttribute(name, String(value));
+  element.append(...children);
+  return element;
+}
+
+/** Makes `old` like `fresh` and touches only what differs, so that focus and selected text survive. @param {ChildNode} old @param {Node} fresh */
+function settle(old, fresh) {
+  if (old.isEqualNode(fresh)) return;
+  if (!(old instanceof Element && fresh instanceof Element && old.tagName === fresh.tagName)) {
+    old.replaceWith(fresh);
+    return;
+  }
+  for (const name of old.getAttributeNames()) if (!fresh.hasAttribute(name)) old.removeAttribute(name);
+  for (const name of fresh.getAttributeNames()) old.setAttribute(name, fresh.getAttribute(name) ?? "");
+  fill(old, ...fresh.childNodes);
+}
+
+/** @param {Element} place @param {(Node | string)[]} children */
+export function fill(place, ...children) {
+  const wanted = children.map((child) => (typeof child === "string" ? document.createTextNode(child) : child));
+  while (place.childNodes.length > wanted.length) place.lastChild?.remove();
+  wanted.forEach((child, index) => {
+    const old = place.childNodes[index];
+    if (old) settle(old, child);
+    else place.append(child);
+  });
+}
+
+/** @param {string} id @param {string} text */
+export const say = (id, text) => fill(byId(id), ...(text ? [text] : []));
+
+/** A line of a definition list. @param {string} name @param {string[]} lines */
+export const row = (name, lines) => make("div", {}, make("dt", {}, name), make("dd", {}, ...lines.map((line) => make("p", {}, line))));
+
+/** Fills the list behind a summary if it is open. @param {string} section @param {number} length @param {() => Node[]} blocks */
+export function showMore(section, length, blocks) {
+  const more = /** @type {HTMLDetailsElement} */ (byId(`${section}-more`));
+  more.hidden = length === 0;
+  if (!more.open) return;
+  const rest = length > SHOWN ? [make("li", {}, `and ${count(length - SHOWN)} more, all of them in /v1/${section}`)] : [];
+  fill(byId(`${section}-all`), ...blocks().slice(0, SHOWN), ...rest);
+}
