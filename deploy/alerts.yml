@@ -33,16 +33,16 @@ groups:
 
       - alert: CapstanNoDuties
         expr: >-
-          sum by (instance, job) (increase(capstan_duties_ended_total[20m])) == 0
-          and on (instance, job) capstan_shares_ready > 0
-        for: 5m
+          capstan_validators{state="ready"} > 0
+          unless on (instance, job) sum by (instance, job) (increase(capstan_duties_ended_total[10m])) > 0
+        for: 30m
         labels: { severity: page }
         annotations:
-          summary: "{{ $labels.instance }} has validators and did nothing for them in 20 minutes"
+          summary: "{{ $labels.instance }} has validators and did nothing for them in half an hour"
           description: "Look at the beacon nodes and the registry in /v1/status, and at the log."
 
       - alert: CapstanSharesNotReady
-        expr: capstan_shares_ready < capstan_validators_mine
+        expr: capstan_shares_ready < capstan_validators_mine unless on (instance, job) capstan_observer == 1
         for: 30m
         labels: { severity: ticket }
         annotations:
@@ -58,6 +58,22 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} has {{ $value }} validators with a share that cannot sign"
           description: "`capstan validators --state share_unusable` names them with the cause. The owner has to register them again."
+
+      - alert: CapstanRunwayLow
+        expr: capstan_cluster_runway_days < 30
+        for: 1h
+        labels: { severity: ticket }
+        annotations:
+          summary: "The cluster of {{ $labels.owner }} with operators {{ $labels.operators }} can be liquidated in {{ $value }} days"
+          description: "Its owner has to deposit into it. /v1/clusters has its balance and what it pays."
+
+      - alert: CapstanFundsUnread
+        expr: capstan_clusters_unread > 0
+        for: 2h
+        labels: { severity: ticket }
+        annotations:
+          summary: "{{ $labels.instance }} cannot read the funds of {{ $value }} clusters, so it cannot warn of their liquidation"
+          description: "`capstan status` says why. The execution client has to answer eth_call, and have the logs of the cluster's last change."
 
       - alert: CapstanCommitteeWithoutQuorum
         expr: capstan_committee_spare_operators < 0

@@ -19,6 +19,11 @@ tests:
       - { series: 'capstan_validators{job="capstan", instance="a", state="share_unusable"}', values: '0x60' }
       - { series: 'capstan_committee_spare_operators{job="capstan", instance="a", committee="0x01", operators="1,2,3,4"}', values: '1x60' }
       - { series: 'capstan_operator_participation_percent{job="capstan", instance="a", operator="3"}', values: '97x60' }
+      - { series: 'capstan_validators{job="capstan", instance="a", state="ready"}', values: '10x60' }
+      - { series: 'capstan_cluster_runway_days{job="capstan", instance="a", owner="0x01", operators="1,2,3,4"}', values: '30x60' }
+      - { series: 'capstan_observer{job="capstan", instance="o"}', values: '1x60' }
+      - { series: 'capstan_shares_ready{job="capstan", instance="o"}', values: '0x60' }
+      - { series: 'capstan_validators_mine{job="capstan", instance="o"}', values: '10x60' }
     promql_expr_test:
       - { expr: 'count(ALERTS)', eval_time: 50m, exp_samples: [] }
 
@@ -30,7 +35,11 @@ tests:
       - { series: 'capstan_duties_ended_total{job="capstan", instance="a", role="attester", outcome="submitted", reason=""}', values: '0+9x120' }
       - { series: 'capstan_duties_ended_total{job="capstan", instance="a", role="attester", outcome="failed", reason="not_decided"}', values: '0+1x120' }
       - { series: 'capstan_duties_ended_total{job="capstan", instance="c", role="attester", outcome="submitted", reason=""}', values: '7x120' }
-      - { series: 'capstan_shares_ready{job="capstan", instance="c"}', values: '5x120' }
+      - { series: 'capstan_validators{job="capstan", instance="c", state="ready"}', values: '5x120' }
+      # never had a duty since its start
+      - { series: 'capstan_validators{job="capstan", instance="d", state="ready"}', values: '5x120' }
+      - { series: 'capstan_cluster_runway_days{job="capstan", instance="a", owner="0x01", operators="1,2,3,4"}', values: '29x120' }
+      - { series: 'capstan_clusters_unread{job="capstan", instance="a"}', values: '1x150' }
       - { series: 'capstan_shares_ready{job="capstan", instance="a"}', values: '9x120' }
       - { series: 'capstan_validators_mine{job="capstan", instance="a"}', values: '10x120' }
       - { series: 'capstan_peers_connected{job="capstan", instance="a"}', values: '2x120' }
@@ -61,7 +70,10 @@ tests:
           - { labels: '{alertname="CapstanFeesGoElsewhere", instance="a"}', value: 1 }
           - { labels: '{alertname="CapstanRegistrationsDiffer", instance="a"}', value: 1 }
           - { labels: '{alertname="CapstanNoDuties", instance="c"}', value: 1 }
-      - expr: 'count by (alertname, operator) (ALERTS{alertname="CapstanOperatorMissing", alertstate="firing"})'
+          - { labels: '{alertname="CapstanNoDuties", instance="d"}', value: 1 }
+          - { labels: '{alertname="CapstanRunwayLow", instance="a"}', value: 1 }
+      - expr: 'count by (alertname, operator) (ALERTS{alertname=~"CapstanOperatorMissing|CapstanFundsUnread", alertstate="firing"})'
         eval_time: 130m
         exp_samples:
           - { labels: '{alertname="CapstanOperatorMissing", operator="3"}', value: 1 }
+          - { labels: '{alertname="CapstanFundsUnread"}', value: 1 }
