@@ -36,8 +36,9 @@ impl Vote {
         {
             let mut heard =
                 record.operators.iter().copied().filter(|one| record.heard.any_of(*one)).peekable();
-            // Where nobody was heard, not even this node, it did not listen.
-            if heard.peek().is_some() {
+            // An operator that did not even hear itself did not listen. An observer has no records of such slots.
+            let is_observed = record.own_operator.is_none() && !record.operators.is_empty();
+            if is_observed || heard.peek().is_some() {
                 let new = || Self {
                     slot: record.slot,
                     operators: record.operators.clone(),

@@ -20,6 +20,8 @@ pub struct DutyEvents {
     pub sets: watch::Receiver<Arc<ValidatorSet>>,
     /// The names of the warnings which say that a submitted duty did not reach the chain.
     pub lost: Vec<&'static str>,
+    /// A reason that is no miss: an observer that stops has only stopped looking.
+    pub harmless: Option<&'static str>,
 }
 
 impl Committer for DutyEvents {
@@ -40,7 +42,7 @@ impl DutyEvents {
         let DutyRecord { slot, role, committee_id, validator_index, .. } = *record;
         let missed = match record.outcome {
             Outcome::Running | Outcome::NotSelected => return Ok(()),
-            Outcome::Failed => record.reason.as_ref(),
+            Outcome::Failed => record.reason.as_ref().filter(|reason| Some(reason.as_str()) != self.harmless),
             Outcome::Submitted => {
                 record.warnings.iter().find(|warning| self.lost.contains(&warning.as_str()))
             }

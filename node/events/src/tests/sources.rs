@@ -25,7 +25,8 @@ fn record(slot: u64, role: &str, outcome: &str) -> DutyRecord {
 fn a_duty_and_its_event_are_one_commit() {
     let journal = Journal::new();
     let (_, sets) = tokio::sync::watch::channel(Arc::new(ValidatorSet::empty()));
-    let events = DutyEvents { log: journal.log.clone(), sets, lost: vec!["not_canonical"] };
+    let events =
+        DutyEvents { log: journal.log.clone(), sets, lost: vec!["not_canonical"], harmless: Some("unseen") };
     let duties = DutyLog::new(Arc::clone(&journal.db)).committed_by(Arc::new(events));
     let (mut block, before) = (record(5, "proposer", "submitted"), journal.db.generation());
     duties
@@ -36,6 +37,7 @@ fn a_duty_and_its_event_are_one_commit() {
     duties
         .close_open(|left| (left.outcome, left.reason) = (Outcome::Failed, Some("node_stopped".into())))
         .unwrap();
+    duties.write([&DutyRecord { reason: Some("unseen".into()), ..record(7, "attester", "failed") }]).unwrap();
     block.warnings.push("not_canonical".into());
     duties.write([&block]).unwrap();
     duties.write([&block]).unwrap();
@@ -96,6 +98,12 @@ fn an_operator_falls_silent_and_comes_back_across_a_restart() {
     let all = journal.all();
     assert_eq!(all[0].data["slot"], json!(Slot(50)));
     assert_eq!([1, 3, 6].map(|at| all[at].data["spare"].clone()), [0, -1, 1]);
+}
+
+#[test]
+fn an_observer_counts_a_vote_in_which_nobody_was_heard() {
+    let votes = Vote::among(&[DutyRecord { own_operator: None, ..record(1, "attester", "running") }]);
+    assert!(votes[&COMMITTEE].heard.is_empty());
 }
 
 #[test]
