@@ -12,7 +12,7 @@ use crate::http::answer::{Answer, Refusal};
 use crate::http::node::Node;
 use crate::series::{by, count, gauge, gauges};
 use crate::view::NodeView;
-use crate::{clusters, committees, counters, figures, forks, go_metrics, safety, validators};
+use crate::{clusters, committees, counters, events, figures, forks, go_metrics, safety, validators};
 
 const CONTENT_TYPE: &str = "application/openmetrics-text; version=1.0.0; charset=utf-8";
 
@@ -46,6 +46,7 @@ pub(crate) async fn answer<V: NodeView>(node: Node<V>) -> Result<Metrics, Refusa
         register_status(registry, &status);
         validators::register(registry, &view.validators());
         clusters::register(registry, &view.clusters());
+        events::register(registry, view.events());
         committees::register(registry, &recent.committees);
         let mut text = String::new();
         encode(&mut text, &all).map_err(|_| Refusal::internal("the metrics cannot be written"))?;

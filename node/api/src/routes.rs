@@ -53,5 +53,6 @@ pub(crate) fn all<V: NodeView>() -> Table<V> {
         })
         .get("/v1/exporter/decideds", decided, decideds::by_query)
         .post("/v1/exporter/decideds", decided, decideds::by_body)
+        .with_events()
         .with_page_and_document()
 }

@@ -6,6 +6,7 @@ use types::Slot;
 use crate::answers::{Peers, Status};
 use crate::clusters::Cluster;
 use crate::counters::Counters;
+use crate::events::Events;
 use crate::go_node::{Identity, Problems};
 use crate::go_validators::RegisteredValidator;
 use crate::operators::Operator;
@@ -54,6 +55,11 @@ pub trait NodeView: Send + Sync + 'static {
     /// Every operator on the contract, by id, without `duties` and `took_part`.
     fn operators(&self) -> Vec<Operator> {
         Vec::new()
+    }
+
+    /// The event log.
+    fn events(&self) -> Option<&Events> {
+        None
     }
 
     /// What the node's parts have counted since the start.

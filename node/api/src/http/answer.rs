@@ -61,6 +61,7 @@ impl From<ViewError> for Refusal {
 
 impl IntoResponse for Refusal {
     fn into_response(self) -> Response {
-        (self.code, Json(self)).into_response()
+        let challenge = (self.code == StatusCode::UNAUTHORIZED).then_some([("www-authenticate", "Bearer")]);
+        (self.code, challenge, Json(self)).into_response()
     }
 }

@@ -32,19 +32,24 @@ impl Document {
         self.add::<A>(path, "post", summary, ("requestBody", body));
     }
 
+    pub(crate) fn action<Q: JsonSchema, A: Answer>(&mut self, path: &'static str, summary: &str) {
+        let operation = self.add::<A>(path, "post", summary, ("parameters", parameters(&question::<Q>())));
+        operation["security"] = json!([{ "token": [] }]);
+    }
+
     fn add<A: Answer>(
         &mut self,
         path: &'static str,
         method: &'static str,
         summary: &str,
         (field, question): (&str, Value),
-    ) {
+    ) -> &mut Value {
         let mut responses: BTreeMap<_, _> = A::responses(&mut self.answers).into_iter().collect();
         responses.insert("default", json_response::<Refusal>("A refusal", &mut self.answers));
         let id = format!("{method}{}", path.trim_start_matches("/v1").replace(['/', '-'], "_"));
         let operation =
             json!({ "operationId": id, "summary": summary, field: question, "responses": responses });
-        self.paths.entry(path).or_default().insert(method, operation);
+        self.paths.entry(path).or_default().entry(method).or_insert(operation)
     }
 
     pub(crate) fn paths(&self) -> Vec<&'static str> {
@@ -56,7 +61,10 @@ impl Document {
             "openapi": "3.1.0",
             "info": { "title": "Capstan", "version": env!("CARGO_PKG_VERSION") },
             "paths": self.paths,
-            "components": { "schemas": self.answers.definitions() },
+            "components": {
+                "schemas": self.answers.definitions(),
+                "securitySchemes": { "token": { "type": "http", "scheme": "bearer" } },
+            },
         });
         document.sort_all_objects();
         document

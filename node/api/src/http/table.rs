@@ -4,10 +4,11 @@ use std::sync::Arc;
 
 use axum::extract::rejection::{JsonRejection, QueryRejection};
 use axum::extract::{DefaultBodyLimit, Query, State};
-use axum::http::{StatusCode, header};
+use axum::http::{HeaderMap, StatusCode, header};
 use axum::routing::{get, post};
 use axum::{Json, Router};
 
+use crate::events::Token;
 use crate::http::answer::{Answer, Refusal};
 use crate::http::node::Node;
 use crate::http::openapi::Document;
@@ -30,14 +31,24 @@ impl<V: NodeView> Table<V> {
 
     /// A route whose question is in the query.
     pub(crate) fn get<Q: Question, A: Answer, F: Future<Output = Result<A, Refusal>> + Send>(
-        mut self,
+        self,
         path: &'static str,
         summary: &str,
         handler: impl FnOnce(Node<V>, Q) -> F + Clone + Send + Sync + 'static,
     ) -> Self {
+        self.get_with_headers(path, summary, |node, asked, _| handler(node, asked))
+    }
+
+    /// The same for a handler that reads headers.
+    pub(crate) fn get_with_headers<Q: Question, A: Answer, F: Future<Output = Result<A, Refusal>> + Send>(
+        mut self,
+        path: &'static str,
+        summary: &str,
+        handler: impl FnOnce(Node<V>, Q, HeaderMap) -> F + Clone + Send + Sync + 'static,
+    ) -> Self {
         self.document.get::<Q, A>(path, summary);
-        let answer = move |State(node), asked: Result<Query<Q>, QueryRejection>| async move {
-            handler(node, checked(asked.map(|Query(asked)| asked))?).await
+        let answer = move |State(node), headers: HeaderMap, asked: Result<Query<Q>, QueryRejection>| async move {
+            handler(node, checked(asked.map(|Query(asked)| asked))?, headers).await
         };
         self.router = self.router.route(path, get(answer));
         self
@@ -56,6 +67,29 @@ impl<V: NodeView> Table<V> {
                            asked: Result<Json<Q>, JsonRejection>| async move {
             checked(query.map(|Query(query)| query))?;
             handler(node, checked(asked.map(|Json(asked)| asked))?).await
+        };
+        self.router = self.router.route(path, post(answer));
+        self
+    }
+
+    /// A route that changes something: a POST with the bearer token, whose question is in the query.
+    pub(crate) fn action<Q: Question, A: Answer, F: Future<Output = Result<A, Refusal>> + Send>(
+        mut self,
+        path: &'static str,
+        summary: &str,
+        handler: impl FnOnce(Node<V>, Q) -> F + Clone + Send + Sync + 'static,
+    ) -> Self {
+        self.document.action::<Q, A>(path, summary);
+        let answer = move |State(node): State<Node<V>>,
+                           headers: HeaderMap,
+                           asked: Result<Query<Q>, QueryRejection>,
+                           body: axum::body::Body| async move {
+            Token::authorize(&*node.view, &headers)?;
+            // A filter in the body must not be taken for no filter.
+            let no_body =
+                |_| Refusal::bad_request("this route takes its parameters in the query, and no body");
+            axum::body::to_bytes(body, 0).await.map_err(no_body)?;
+            handler(node, checked(asked.map(|Query(asked)| asked))?).await
         };
         self.router = self.router.route(path, post(answer));
         self

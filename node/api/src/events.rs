@@ -1,0 +1,80 @@
+//! `/v1/events` and the routes below it.
+
+mod reading;
+mod subscribers;
+mod token;
+
+use std::sync::Arc;
+
+use axum::Json;
+use axum::http::StatusCode;
+use events::EventsError;
+use events::delivery::Deliveries;
+use tokio::sync::Semaphore;
+use tokio_util::sync::CancellationToken;
+
+pub(crate) use self::subscribers::register;
+pub use self::subscribers::{DeadLetters, Resent, TestEvent};
+pub use self::token::Token;
+use crate::http::answer::Refusal;
+use crate::http::node::Node;
+use crate::http::question::Nothing;
+use crate::http::table::Table;
+use crate::view::NodeView;
+
+/// Readers that stream or wait at a time; further ones are refused.
+const MAX_FOLLOWERS: usize = 64;
+
+/// What the routes of events work with. Cheap to clone.
+#[derive(Clone)]
+pub struct Events {
+    /// The log and its subscribers.
+    pub deliveries: Deliveries,
+    token: Option<Token>,
+    stop: CancellationToken,
+    followers: Arc<Semaphore>,
+}
+
+impl Events {
+    /// Without a `token`, the routes that change something are off. `stop` ends the open streams, for which the server would wait for ever.
+    #[must_use]
+    pub fn new(deliveries: Deliveries, token: Option<Token>, stop: CancellationToken) -> Self {
+        Self { deliveries, token, stop, followers: Arc::new(Semaphore::new(MAX_FOLLOWERS)) }
+    }
+
+    fn of(view: &impl NodeView) -> Result<&Self, Refusal> {
+        view.events().ok_or_else(|| Refusal::new(StatusCode::NOT_FOUND, "this node has no event log"))
+    }
+}
+
+impl From<EventsError> for Refusal {
+    fn from(error: EventsError) -> Self {
+        let code = match error {
+            EventsError::ForeignCursor(_) => StatusCode::GONE,
+            EventsError::UnknownSubscriber(_) => StatusCode::NOT_FOUND,
+            EventsError::Stopping => StatusCode::SERVICE_UNAVAILABLE,
+            EventsError::Store(_) | EventsError::Row(_) => StatusCode::INTERNAL_SERVER_ERROR,
+        };
+        Self::new(code, error.to_string())
+    }
+}
+
+impl<V: NodeView> Table<V> {
+    pub(crate) fn with_events(self) -> Self {
+        self.get("/v1/events", "Events after a cursor", reading::page)
+            .get_with_headers(
+                "/v1/events/stream",
+                "Events as they happen; Last-Event-ID takes a cursor",
+                reading::stream,
+            )
+            .get(
+                "/v1/events/schemas",
+                "The JSON Schema of each type of event",
+                async |node: Node<V>, Nothing {}| node.read(|_| Ok(Json(events::schemas()))).await,
+            )
+            .get("/v1/events/subscribers", "How delivery to webhooks and NATS stands", subscribers::status)
+            .get("/v1/events/dead-letters", "Events that subscribers refused", subscribers::dead_letters)
+            .action("/v1/events/resend", "Send dead letters again", subscribers::resend)
+            .action("/v1/events/test", "Append a test event", subscribers::test)
+    }
+}

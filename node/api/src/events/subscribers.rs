@@ -1,0 +1,108 @@
+//! Webhook and NATS subscribers: their state, their dead letters, and a test event.
+
+use axum::Json;
+use events::delivery::{DeadLetter, EventsStatus, SubscriberStatus};
+use prometheus_client::registry::Registry;
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+use super::Events;
+use crate::http::answer::Refusal;
+use crate::http::node::Node;
+use crate::http::question::{Nothing, Question};
+use crate::series::{by, counter, counters, gauges};
+use crate::view::NodeView;
+
+/// `GET /v1/events/dead-letters`.
+#[derive(Debug, Serialize, Deserialize, JsonSchema)]
+pub struct DeadLetters {
+    /// By subscriber, oldest first.
+    pub dead_letters: Vec<DeadLetter>,
+}
+
+/// `POST /v1/events/resend`.
+#[derive(Debug, Serialize, Deserialize, JsonSchema)]
+pub struct Resent {
+    /// Dead letters that will be offered once more.
+    pub queued: usize,
+}
+
+/// `POST /v1/events/test`.
+#[derive(Debug, Serialize, Deserialize, JsonSchema)]
+pub struct TestEvent {
+    /// The id of the new event.
+    pub id: String,
+}
+
+#[derive(Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub(super) struct SubscriberQuery {
+    /// Only for the subscriber of this name.
+    subscriber: Option<String>,
+}
+
+impl Question for SubscriberQuery {
+    const HINT: &'static str = "there is subscriber";
+}
+
+#[derive(Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub(super) struct ResendQuery {
+    /// Only those of this subscriber.
+    subscriber: Option<String>,
+    /// Only the event with this id.
+    id: Option<String>,
+}
+
+impl Question for ResendQuery {
+    const HINT: &'static str = "there are subscriber and id";
+}
+
+pub(super) async fn status<V: NodeView>(node: Node<V>, _: Nothing) -> Result<Json<EventsStatus>, Refusal> {
+    Ok(Json(Events::of(&*node.view)?.deliveries.status()))
+}
+
+pub(super) async fn dead_letters<V: NodeView>(
+    node: Node<V>,
+    asked: SubscriberQuery,
+) -> Result<Json<DeadLetters>, Refusal> {
+    let read =
+        node.read(move |view| Ok(Events::of(view)?.deliveries.dead_letters(asked.subscriber.as_deref())?));
+    Ok(Json(DeadLetters { dead_letters: read.await? }))
+}
+
+pub(super) async fn resend<V: NodeView>(
+    node: Node<V>,
+    ResendQuery { subscriber, id }: ResendQuery,
+) -> Result<Json<Resent>, Refusal> {
+    let done = node
+        .read(move |view| Ok(Events::of(view)?.deliveries.resend(subscriber.as_deref(), id.as_deref())?));
+    Ok(Json(Resent { queued: done.await? }))
+}
+
+pub(super) async fn test<V: NodeView>(
+    node: Node<V>,
+    asked: SubscriberQuery,
+) -> Result<Json<TestEvent>, Refusal> {
+    let done = node.read(move |view| Ok(Events::of(view)?.deliveries.test(asked.subscriber.as_deref())?));
+    Ok(Json(TestEvent { id: done.await? }))
+}
+
+pub(crate) fn register(registry: &mut Registry, events: Option<&Events>) {
+    let EventsStatus { log, subscribers } =
+        events.map(|events| events.deliveries.status()).unwrap_or_default();
+    let each = |value: fn(&SubscriberStatus) -> u64| {
+        by("subscriber", subscribers.iter().map(|one| (&one.name, value(one))))
+    };
+    counter(registry, "events_written", "Events written to the log", log.written);
+    counter(registry, "events_expired", "Events removed from the log for age or size", log.expired);
+    counters(registry, "events_delivered", "Events that a subscriber accepted", each(|one| one.delivered));
+    counters(
+        registry,
+        "events_left_out",
+        "Events that a subscriber will never get",
+        each(|one| one.left_out),
+    );
+    gauges(registry, "events_backlog", "Events after a subscriber's cursor", each(|one| one.backlog));
+    gauges(registry, "events_dead_letters", "Events that a subscriber refused", each(|one| one.dead_letters));
+}
