@@ -8,6 +8,7 @@ use crate::commands::account::{self, AccountCommand};
 use crate::commands::cluster::{self, ClusterCommand};
 use crate::commands::dkg::{self, DkgCommand};
 use crate::commands::duty::{self, DutiesArgs, DutyArgs};
+use crate::commands::events::{self, EventsArgs};
 use crate::commands::history::{self, HistoryCommand};
 use crate::commands::network_key::{self, NetworkKeyCommand};
 use crate::commands::operator_key::{self, OperatorKeyCommand};
@@ -88,6 +89,8 @@ pub enum Command {
     Duty(Box<DutyArgs>),
     /// How the duties of many slots went
     Duties(Box<DutiesArgs>),
+    /// The event log: read or follow it, look after webhooks and NATS
+    Events(Box<EventsArgs>),
     /// The signing history: account, export and import (EIP-3076)
     #[command(subcommand)]
     History(HistoryCommand),
@@ -172,6 +175,7 @@ impl Cli {
             Command::Validators(args) => wait(validators::list(&args, out)),
             Command::Duty(args) => wait(duty::tell(&args, out)),
             Command::Duties(args) => wait(duty::sum_up(&args, out)),
+            Command::Events(args) => wait(events::run(&args, out)),
             Command::History(command) => history::run(command, out),
             Command::Registry(command) => wait(registry::run(command, out)),
         }

@@ -11,6 +11,7 @@ pub mod cli;
 pub mod commands;
 pub mod config;
 pub mod dkg;
+mod events;
 mod examples;
 pub mod exit;
 pub mod files;

@@ -8,7 +8,7 @@ use crate::config::{LogFormat, LogSection};
 use crate::exit::usage;
 
 /// What strangers can make the libraries say, line by line, is counted instead (`dropped` in the status). The configured filter may ask for more.
-const QUIET: &str = "libp2p_gossipsub=error,discv5=error";
+const QUIET: &str = "libp2p_gossipsub=error,discv5=error,async_nats=off";
 
 /// Starts logging for the whole process.
 ///

@@ -36,6 +36,12 @@ impl Output {
         Ok(write_line(&mut io::stdout().lock(), line.trim_end())?)
     }
 
+    /// Whether results are JSON.
+    #[must_use]
+    pub const fn is_json(&self) -> bool {
+        self.json
+    }
+
     /// A remark on the way, on standard error.
     pub fn note(&self, text: impl Display) {
         // Nobody to tell when standard error is closed.

@@ -37,6 +37,8 @@ pub struct View {
     pub beacon: BeaconNodes,
     /// The journal of duties.
     pub log: DutyLog,
+    /// The event log and its subscribers.
+    pub events: api::Events,
     /// The rooms that need the chain, once it is known.
     pub known: ArcSwapOption<Known>,
     /// Validators, duties and gossip, once the operator is registered.
@@ -274,6 +276,10 @@ impl NodeView for View {
             None => self.log.of_slot(slot),
         };
         answer.map_err(|error| ViewError(error.into()))
+    }
+
+    fn events(&self) -> Option<&api::Events> {
+        Some(&self.events)
     }
 
     fn reasons(&self) -> Reasons {

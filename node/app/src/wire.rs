@@ -23,6 +23,7 @@ use vault::{Vault, interchange};
 use crate::accounting::Accounting;
 use crate::commands::history;
 use crate::dkg::endpoint;
+use crate::events::{self, EventSettings};
 use crate::exit::usage;
 use crate::files;
 use crate::lifecycle::Tasks;
@@ -51,9 +52,10 @@ async fn start_tasks(setup: Setup, tasks: &mut Tasks) -> anyhow::Result<()> {
     let stop = setup.stop.clone();
     let (key, selection) = (setup.operator_key.clone(), setup.config.observer.selection());
     let ceremonies = endpoint::certificate(&setup.config.dkg)?;
+    let event_settings = EventSettings::read(&setup.config)?;
     let Databases { journal, history, chain } =
         Databases::open(setup.config.data_dir.clone(), key.is_some()).await?;
-    let log = DutyLog::new(Arc::new(journal));
+    let journal = Arc::new(journal);
     let server = Server::bind((setup.config.api.listen, setup.config.api.port).into()).await?;
     tracing::info!(address = %server.address(), "answering");
     let beacon = BeaconNodes::start(&setup.beacon(), setup.expectations(chain))?;
@@ -63,7 +65,8 @@ async fn start_tasks(setup: Setup, tasks: &mut Tasks) -> anyhow::Result<()> {
         network_name: setup.rules.name.clone(),
         fingerprint: key.as_ref().map(|key| key.public_key().fingerprint()),
         beacon: beacon.clone(),
-        log: log.clone(),
+        events: event_settings.open(&journal, &setup.rules, &stop).await?,
+        log: DutyLog::new(journal),
         known: ArcSwapOption::empty(),
         overview: Arc::clone(&overview),
         stop: stop.clone(),
@@ -78,6 +81,7 @@ async fn start_tasks(setup: Setup, tasks: &mut Tasks) -> anyhow::Result<()> {
             async move { server.serve(view, stop.cancelled_owned()).await.map_err(Into::into) }
         });
     }
+    tasks.open("events", CLOSING, |stop| events::run(Arc::clone(&view), stop));
 
     let Some(spec) = stop.run_until_cancelled(beacon.chain()).await else { return Ok(()) };
     let chain = Arc::new(ChainRules::new(Arc::clone(&setup.rules), spec?)?);
@@ -100,6 +104,7 @@ async fn start_tasks(setup: Setup, tasks: &mut Tasks) -> anyhow::Result<()> {
     };
     let config = registry_config(&setup)?;
     let (registry, follower) = spawn_blocking(move || Registry::open(config, decryptor, armory)).await??;
+    let log = events::duty_log(&view, &registry);
     let fork = chain.network.fork_at(clock.slot());
     let config = setup.network(fork)?;
     let stranger = setup.stranger(&config);

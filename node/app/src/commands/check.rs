@@ -19,6 +19,7 @@ use super::network_key;
 use crate::chain::Registry;
 use crate::config::{Loaded, NodeConfig, Row};
 use crate::dkg::endpoint::certificate;
+use crate::events::EventSettings;
 use crate::exit::{Exit, told, usage};
 use crate::output::Output;
 use crate::setup::{beacon_settings, check_registry_max_age, open_operator_key, rules};
@@ -87,6 +88,9 @@ pub async fn run(loaded: Loaded, out: Output) -> anyhow::Result<()> {
         usable => {
             checks.push(Finding::of("key ceremonies", usable.map(|_| "certificate and key fit".into())));
         }
+    }
+    if config.events.subscribers_file.is_some() || config.api.token_file.is_some() {
+        checks.push(Finding::of("events", EventSettings::read(config).map(|settings| settings.summary())));
     }
     checks.push(Finding::of("data folder", data_folder(&config.data_dir)));
     checks.extend(ports(config));

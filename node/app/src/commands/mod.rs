@@ -8,6 +8,7 @@ pub mod check;
 pub mod cluster;
 pub mod dkg;
 pub mod duty;
+pub mod events;
 pub mod history;
 pub mod network_key;
 pub mod operator_key;

@@ -48,10 +48,12 @@ pub struct NodeConfig {
     pub safety: SafetySection,
     /// How other operators are reached.
     pub p2p: P2pSection,
-    /// The read-only HTTP interface.
+    /// The HTTP interface.
     pub api: ApiSection,
     /// A second address for the metrics.
     pub metrics: MetricsSection,
+    /// The event log and its subscribers.
+    pub events: EventsSection,
     /// Key ceremonies.
     pub dkg: DkgSection,
     /// What is logged.
@@ -154,6 +156,8 @@ pub struct ApiSection {
     pub listen: IpAddr,
     /// Port.
     pub port: u16,
+    /// File with the bearer token of the routes that change something; they are off without it.
+    pub token_file: Option<PathBuf>,
 }
 
 /// `[metrics]`: `/metrics`, `/livez` and `/readyz` on an address of their own, besides that of the API.
@@ -172,6 +176,18 @@ impl MetricsSection {
     pub fn address(&self) -> Option<SocketAddr> {
         Some((self.listen, self.port?).into())
     }
+}
+
+/// `[events]`
+#[derive(Debug, Clone, PartialEq, Eq, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct EventsSection {
+    /// File that lists webhooks and NATS streams.
+    pub subscribers_file: Option<PathBuf>,
+    /// Events older than this many days expire.
+    pub keep_days: u64,
+    /// The oldest events expire beyond this many MiB.
+    pub keep_mb: u64,
 }
 
 /// `[dkg]`

@@ -6,7 +6,7 @@ use std::time::Duration;
 use anyhow::Context;
 use clap::Args;
 use journal::{DutyLog, DutyRecord, LogError};
-use reqwest::{Client, Url};
+use reqwest::{Client, Method, RequestBuilder, StatusCode, Url};
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
 use store::StoreError;
@@ -35,6 +35,34 @@ pub struct PlaceArgs {
     pub data_dir: Option<PathBuf>,
 }
 
+impl PlaceArgs {
+    /// The address of the node's API and its data folder, as far as they are known.
+    fn resolve(&self) -> anyhow::Result<(Option<String>, Option<PathBuf>)> {
+        let mut folder = self.data_dir.clone();
+        let mut url = self.api_url.clone();
+        if let Some(file) = &self.config {
+            let config = load(&Layers::of_process(Some(file.clone()), Vec::new()))?.config;
+            if folder.is_none() {
+                let address = std::net::SocketAddr::new(reachable(config.api.listen), config.api.port);
+                url = url.or_else(|| Some(format!("http://{address}")));
+            }
+            folder = folder.or(Some(config.data_dir));
+        } else if folder.is_none() {
+            url = url.or_else(|| Some(USUAL.to_owned()));
+        }
+        Ok((url, folder))
+    }
+}
+
+/// A node answered with an error.
+#[derive(Debug, thiserror::Error)]
+#[error("{node} answers {code}: {why}")]
+pub(crate) struct Refused {
+    node: String,
+    pub code: StatusCode,
+    why: String,
+}
+
 /// Where the records come from.
 pub enum Source {
     /// A running node.
@@ -59,18 +87,7 @@ impl Source {
     /// # Errors
     /// No node answers and there is no journal to read, or a node that does not answer holds it.
     pub async fn open(place: &PlaceArgs, out: Output) -> anyhow::Result<Self> {
-        let mut folder = place.data_dir.clone();
-        let mut url = place.api_url.clone();
-        if let Some(file) = &place.config {
-            let config = load(&Layers::of_process(Some(file.clone()), Vec::new()))?.config;
-            if folder.is_none() {
-                let address = std::net::SocketAddr::new(reachable(config.api.listen), config.api.port);
-                url = url.or_else(|| Some(format!("http://{address}")));
-            }
-            folder = folder.or(Some(config.data_dir));
-        } else if folder.is_none() {
-            url = url.or_else(|| Some(USUAL.to_owned()));
-        }
+        let (url, folder) = place.resolve()?;
         let told = place.api_url.is_some();
         match (url, folder) {
             (Some(url), Some(folder)) if !told => match Self::node(&url).await {
@@ -88,14 +105,24 @@ impl Source {
         }
     }
 
+    /// The node's API, whether it answers at the moment or not.
+    pub(crate) fn running(place: &PlaceArgs) -> anyhow::Result<Self> {
+        let (url, _) = place.resolve()?;
+        Self::at(&url.ok_or_else(|| usage("this needs a running node: name it with --api-url or --config"))?)
+    }
+
     async fn node(url: &str) -> anyhow::Result<Self> {
+        let node = Self::at(url)?;
+        node.status().await?;
+        Ok(node)
+    }
+
+    fn at(url: &str) -> anyhow::Result<Self> {
         let parsed = Url::parse(url).ok().filter(|parsed| !parsed.cannot_be_a_base());
         let parsed =
             parsed.ok_or_else(|| usage(format!("--api-url {url} is not an address (http://HOST:PORT)")))?;
         let client = Client::builder().timeout(PATIENCE).no_proxy().build().context("no HTTP client")?;
-        let node = Self::Node { url: parsed, client };
-        node.status().await?;
-        Ok(node)
+        Ok(Self::Node { url: parsed, client })
     }
 
     fn journal(folder: &Path) -> anyhow::Result<Self> {
@@ -188,15 +215,25 @@ impl Source {
 
     /// Any route of a running node.
     pub(crate) async fn ask<T: DeserializeOwned>(&self, path: &str) -> anyhow::Result<T> {
+        self.send(Method::GET, path, |request| request).await
+    }
+
+    /// The same with any method, and with what `complete` adds to the request.
+    pub(crate) async fn send<T: DeserializeOwned>(
+        &self,
+        method: Method,
+        path: &str,
+        complete: impl FnOnce(RequestBuilder) -> RequestBuilder,
+    ) -> anyhow::Result<T> {
         let Self::Node { url, client } = self else { anyhow::bail!("a journal answers no questions") };
         let shown = url.as_str().trim_end_matches('/');
-        let answer = client.get(format!("{shown}{path}")).send().await;
+        let answer = complete(client.request(method, format!("{shown}{path}"))).send().await;
         let answer = answer.with_context(|| format!("no node answers at {shown}"))?;
         let code = answer.status();
         let text = answer.text().await.with_context(|| format!("the answer of {shown} broke off"))?;
         if !code.is_success() {
             let told = serde_json::from_str::<Told>(&text).map_or(text, |told| told.error);
-            anyhow::bail!("{shown} answers {code}: {told}");
+            return Err(Refused { node: shown.to_owned(), code, why: told }.into());
         }
         serde_json::from_str(&text).with_context(|| {
             format!("{shown} does not answer like a node of this version: is it another program?")

@@ -1,6 +1,8 @@
 //! The start of a node when something outside is not as it should be: it waits and says so, or ends because an operator must
 //! decide.
 
+mod events;
+
 use std::io::{BufRead, BufReader, Read, Write};
 use std::net::TcpStream;
 use std::process::{Child, ChildStderr, Command, Stdio};

@@ -1,0 +1,45 @@
+//! `capstan events`: read the event log, and look after its subscribers.
+
+mod read;
+mod subscribers;
+
+use clap::Args;
+
+use self::read::ReadArgs;
+use self::subscribers::SubscribersCommand;
+use crate::output::Output;
+
+/// `capstan events`
+#[derive(Debug, Args)]
+#[command(
+    args_conflicts_with_subcommands = true,
+    after_long_help = "\
+Prints one event a line, oldest first; with --json, as CloudEvents. Without --follow it also reads
+the journal of a stopped node. The types are listed in deploy/EVENTS.md.
+
+Examples:
+  capstan events --type duty.missed
+  capstan events --follow --after now --operator 17
+  capstan events --follow --final --json --cursor-file events.cursor | ./react
+
+Exit codes:
+  0 done   1 no node answers, or the cursor is not of this node   2 command line or configuration
+  3 a node that does not answer holds the data folder"
+)]
+pub struct EventsArgs {
+    #[command(subcommand)]
+    command: Option<SubscribersCommand>,
+    #[command(flatten)]
+    read: ReadArgs,
+}
+
+/// Runs `capstan events`.
+///
+/// # Errors
+/// The node cannot be asked, or refuses.
+pub async fn run(args: &EventsArgs, out: Output) -> anyhow::Result<()> {
+    match &args.command {
+        Some(command) => subscribers::run(command, out).await,
+        None => read::run(&args.read, out).await,
+    }
+}

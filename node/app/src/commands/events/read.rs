@@ -1,0 +1,161 @@
+//! Prints events, from a running node or from the journal of a stopped one.
+
+use std::io::{self, Write};
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+
+use anyhow::Context;
+use clap::Args;
+use events::{Cursor, Event, EventLog, FilterText, Page, Start};
+use reqwest::Method;
+
+use crate::exit::usage;
+use crate::ledger::source::{PlaceArgs, Refused, Source};
+use crate::output::Output;
+use crate::text;
+
+const PAGE: usize = 1_000;
+/// Below the time that a node has for an answer.
+const WAIT_SECONDS: u64 = 5;
+const RECONNECT: Duration = Duration::from_millis(500);
+const MAX_CURSOR_FILE: u64 = 256;
+
+#[derive(Debug, Args)]
+pub(super) struct ReadArgs {
+    /// Keep printing new events, and wait for the node when it is away
+    #[arg(long, short, conflicts_with = "data_dir")]
+    follow: bool,
+    /// Where to begin: a cursor, oldest or now
+    #[arg(long, value_name = "CURSOR", default_value = "oldest")]
+    after: Start,
+    /// Continue from the cursor in this file if there is one, and store it after printing
+    #[arg(long, value_name = "FILE")]
+    cursor_file: Option<PathBuf>,
+    /// Only these types, or groups such as validator
+    #[arg(long = "type", value_name = "TYPE,...")]
+    types: Vec<String>,
+    /// Only events that name one of these validators
+    #[arg(long, value_name = "0xKEY,...")]
+    validator: Vec<String>,
+    /// Only events that name one of these operators
+    #[arg(long, value_name = "ID,...")]
+    operator: Vec<String>,
+    /// Only events that name one of these owners
+    #[arg(long, value_name = "ADDRESS,...")]
+    owner: Vec<String>,
+    /// Only events that no reorganisation can revert
+    #[arg(long = "final")]
+    final_only: bool,
+    #[command(flatten)]
+    place: PlaceArgs,
+}
+
+pub(super) async fn run(args: &ReadArgs, out: Output) -> anyhow::Result<()> {
+    let text = FilterText {
+        types: args.types.join(","),
+        validators: args.validator.join(","),
+        operators: args.operator.join(","),
+        owners: args.owner.join(","),
+        final_only: args.final_only,
+    };
+    let filter = text.parse().map_err(|error| usage(error.0))?;
+    // A follower that opened the journal would keep the node from starting.
+    let source =
+        if args.follow { Source::running(&args.place)? } else { Source::open(&args.place, out).await? };
+    if let Source::Journal { log, folder } = source {
+        drop(log);
+        let log = EventLog::open_existing(&folder)?;
+        return print_pages(args, out, async |start| Ok(log.read(start, &filter, PAGE)?)).await;
+    }
+    print_pages(args, out, async |start| {
+        let mut is_told = false;
+        loop {
+            match ask(&source, start, &text, args.follow).await {
+                Err(error) if args.follow && is_passing(&error) => {
+                    if !std::mem::replace(&mut is_told, true) {
+                        out.note(format_args!("{error}; waiting for it"));
+                    }
+                    tokio::time::sleep(RECONNECT).await;
+                }
+                answer => return answer,
+            }
+        }
+    })
+    .await
+}
+
+fn is_passing(error: &anyhow::Error) -> bool {
+    let is_busy = |refused: &Refused| matches!(refused.code.as_u16(), 429 | 502..=504);
+    error.is::<reqwest::Error>() || error.downcast_ref().is_some_and(is_busy)
+}
+
+async fn ask(source: &Source, start: Start, filter: &FilterText, follow: bool) -> anyhow::Result<Page> {
+    // `now` becomes a cursor at once, or a restart of the node while we wait would move it.
+    let wait = if follow && start != Start::Now { WAIT_SECONDS } else { 0 };
+    let query = [
+        ("after", &start.to_string()),
+        ("type", &filter.types),
+        ("validator", &filter.validators),
+        ("operator", &filter.operators),
+        ("owner", &filter.owners),
+        ("final", &filter.final_only.to_string()),
+        ("limit", &PAGE.to_string()),
+        ("wait", &wait.to_string()),
+    ];
+    source.send(Method::GET, "/v1/events", |request| request.query(&query)).await
+}
+
+async fn print_pages(
+    args: &ReadArgs,
+    out: Output,
+    read: impl AsyncFn(Start) -> anyhow::Result<Page>,
+) -> anyhow::Result<()> {
+    let mut start = args.cursor_file.as_deref().map(load_cursor).transpose()?.flatten().unwrap_or(args.after);
+    loop {
+        let page = read(start).await?;
+        match page.events.iter().try_for_each(|event| print(event, out)) {
+            Err(error) if error.kind() == io::ErrorKind::BrokenPipe => return Ok(()),
+            printed => printed?,
+        }
+        if let Some(file) = args.cursor_file.as_deref().filter(|_| start != Start::After(page.next)) {
+            store_cursor(file, page.next).with_context(|| format!("cannot write {}", file.display()))?;
+        }
+        start = Start::After(page.next);
+        if !page.more && !args.follow {
+            return Ok(());
+        }
+    }
+}
+
+/// One write for each line, so that a killed process leaves no half line.
+fn print(event: &Event, out: Output) -> io::Result<()> {
+    let line = match out.is_json() {
+        true => serde_json::to_string(event)?,
+        false => {
+            format!("{}  {:>15}  {:<24}  {}", event.time, event.cursor.to_string(), event.kind, event.data)
+        }
+    };
+    io::stdout().write_all(format!("{line}\n").as_bytes())
+}
+
+fn load_cursor(file: &Path) -> anyhow::Result<Option<Start>> {
+    let refused = |why: String| usage(format!("--cursor-file {}: {why}", file.display()));
+    if !file.exists() {
+        return Ok(None);
+    }
+    let text = text::read(file, MAX_CURSOR_FILE).map_err(|error| refused(error.to_string()))?;
+    Some(text.trim())
+        .filter(|text| !text.is_empty())
+        .map(str::parse::<Start>)
+        .transpose()
+        .map_err(|error| refused(error.0))
+}
+
+/// Replaces the file in one step.
+fn store_cursor(file: &Path, cursor: Cursor) -> io::Result<()> {
+    let new = file.with_added_extension("new");
+    let mut written = std::fs::File::create(&new)?;
+    writeln!(written, "{cursor}")?;
+    written.sync_data()?;
+    std::fs::rename(new, file)
+}

@@ -1,0 +1,124 @@
+//! The subcommands for the webhook and NATS subscribers of a running node.
+
+use std::path::PathBuf;
+
+use clap::{Args, Subcommand};
+use events::delivery::{DeadLetter, EventsStatus, SubscriberStatus};
+use reqwest::Method;
+use serde::de::DeserializeOwned;
+
+use crate::config::{Layers, load};
+use crate::exit::usage;
+use crate::ledger::source::{PlaceArgs, Source};
+use crate::output::Output;
+
+#[derive(Debug, Subcommand)]
+pub(super) enum SubscribersCommand {
+    /// How delivery to each webhook and NATS stream stands
+    #[command(after_long_help = "Example:\n  capstan events subscribers --config capstan.toml")]
+    Subscribers(PlaceArgs),
+    /// List the events that subscribers refused
+    #[command(after_long_help = "Example:\n  capstan events dead-letters --subscriber receiver --json")]
+    DeadLetters(SubscriberArgs),
+    /// Send dead letters again
+    #[command(
+        after_long_help = "Example:\n  capstan events resend --subscriber receiver --config capstan.toml"
+    )]
+    Resend {
+        /// Only the event with this id
+        #[arg(long)]
+        id: Option<String>,
+        #[command(flatten)]
+        action: ActionArgs,
+    },
+    /// Send a test event
+    #[command(after_long_help = "Example:\n  capstan events test --config capstan.toml")]
+    Test(ActionArgs),
+}
+
+#[derive(Debug, Args)]
+pub(super) struct SubscriberArgs {
+    /// Only for this subscriber
+    #[arg(long, value_name = "NAME")]
+    subscriber: Option<String>,
+    #[command(flatten)]
+    place: PlaceArgs,
+}
+
+#[derive(Debug, Args)]
+pub(super) struct ActionArgs {
+    /// File with the node's API token [default: api.token_file of --config]
+    #[arg(long, value_name = "FILE")]
+    token_file: Option<PathBuf>,
+    #[command(flatten)]
+    whom: SubscriberArgs,
+}
+
+pub(super) async fn run(command: &SubscribersCommand, out: Output) -> anyhow::Result<()> {
+    match command {
+        SubscribersCommand::Subscribers(place) => {
+            let status: EventsStatus = Source::running(place)?.ask("/v1/events/subscribers").await?;
+            out.result(
+                &status,
+                lines(&status.subscribers, subscriber, "no subscribers: events.subscribers_file names them"),
+            )
+        }
+        SubscribersCommand::DeadLetters(SubscriberArgs { subscriber, place }) => {
+            let (source, query) = (Source::running(place)?, [("subscriber", subscriber)]);
+            let found: api::DeadLetters =
+                source.send(Method::GET, "/v1/events/dead-letters", |request| request.query(&query)).await?;
+            out.result(&found, lines(&found.dead_letters, letter, "no dead letters"))
+        }
+        SubscribersCommand::Resend { id, action } => {
+            let done: api::Resent = action.post("/v1/events/resend", id.as_deref()).await?;
+            out.result(&done, format_args!("dead letters queued: {}", done.queued))
+        }
+        SubscribersCommand::Test(action) => {
+            let done: api::TestEvent = action.post("/v1/events/test", None).await?;
+            out.result(
+                &done,
+                format_args!(
+                    "{} is in the log; `capstan events subscribers` shows whether it arrived",
+                    done.id
+                ),
+            )
+        }
+    }
+}
+
+impl ActionArgs {
+    async fn post<T: DeserializeOwned>(&self, path: &str, id: Option<&str>) -> anyhow::Result<T> {
+        let SubscriberArgs { subscriber, place } = &self.whom;
+        let file = match (&self.token_file, &place.config) {
+            (None, Some(config)) => {
+                load(&Layers::of_process(Some(config.clone()), Vec::new()))?.config.api.token_file
+            }
+            (file, _) => file.clone(),
+        };
+        let file = file.ok_or_else(|| {
+            usage("this needs the node's token: set api.token_file, and give --config or --token-file")
+        })?;
+        let (token, query) =
+            (crate::events::token(&file)?, [("subscriber", subscriber.as_deref()), ("id", id)]);
+        Source::running(place)?
+            .send(Method::POST, path, |request| request.query(&query).bearer_auth(token.as_str()))
+            .await
+    }
+}
+
+fn lines<T>(all: &[T], line: fn(&T) -> String, none: &str) -> String {
+    if all.is_empty() { none.to_owned() } else { all.iter().map(line).collect::<Vec<_>>().join("\n") }
+}
+
+fn subscriber(status: &SubscriberStatus) -> String {
+    let SubscriberStatus { name, delivered, backlog, dead_letters, left_out, problem } = status;
+    let problem = problem.as_ref().map(|problem| format!("; last attempt: {problem}")).unwrap_or_default();
+    format!(
+        "{name}: delivered {delivered}, backlog {backlog}, dead letters {dead_letters}, left out {left_out}{problem}"
+    )
+}
+
+fn letter(DeadLetter { subscriber, reason, refused_at, queued, event }: &DeadLetter) -> String {
+    let queued = if *queued { " (queued again)" } else { "" };
+    format!("{refused_at}  {subscriber}  {}  {}  {reason}{queued}", event.kind, event.id)
+}
