@@ -283,6 +283,8 @@ async fn without_a_bootnode_those_are_asked_that_the_node_has_met() {
     let mut world = World::new().await;
     let (mut newcomer, mut other) = newcomer(&mut world).await;
     newcomer.stranger = Some(NetworkConfig::loopback());
+    // The neighbour may be connected before discovery has met it.
+    world.context.network.meet(vec![other.handle.local_enr()]).await.unwrap();
     let searching = tokio::spawn(async move {
         let mut search = newcomer.search().await;
         while search.through_a_slot().await.1 == Found::Nothing {}
