@@ -7,6 +7,7 @@
 use std::collections::{BTreeSet, VecDeque};
 use std::ops::RangeInclusive;
 use std::sync::Arc;
+use std::time::Duration;
 
 use beacon::{Aggregate, BeaconNodes, BlockVotes};
 use tokio::sync::watch;
@@ -28,6 +29,8 @@ const DEPTH: usize = 16;
 const COMMITTEES: usize = 8;
 /// Slots after which a duty's messages have been heard: what changes in its records then is written to the journal.
 const SETTLED: u64 = 2;
+/// The part of a slot that a new head is left alone: its votes begin at that moment, and need the beacon node and the processors.
+const VOTES_FIRST: u64 = 24;
 
 /// Where blocks come from. What it cannot give is left out.
 pub(crate) trait Blocks: Send + Sync + 'static {
@@ -124,6 +127,7 @@ impl<B: Blocks> InclusionTracker<B> {
             let next = self.clock.start_of(self.clock.now().map_or(Slot(0), Slot::next));
             tokio::select! {
                 changed = heads.changed() => {
+                    tokio::time::sleep(Duration::from_millis(self.clock.rules().network.slot_millis() / VOTES_FIRST)).await;
                     let newest = *heads.borrow_and_update();
                     match (changed, newest) {
                         (Ok(()), Some(head)) => self.follow(head.slot, head.block).await,
