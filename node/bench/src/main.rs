@@ -9,6 +9,7 @@ use std::io::stdout;
 fn main() -> Result<()> {
     let mut out = stdout().lock();
     match std::env::args().nth(1).as_deref() {
+        Some("api") => commands::committee::api::run(&mut out),
         Some("bls") => commands::bls::run(&mut out),
         Some("burst") => commands::committee::burst::run(&mut out),
         Some("committee") => commands::committee::run(&mut out),
@@ -21,7 +22,7 @@ fn main() -> Result<()> {
         Some("transport") => commands::transport::run(&mut out),
         Some("validation") => commands::validation::run(&mut out),
         _ => bail!(
-            "usage: scripts/bench bls | validation | flood | transport | registry | first-start | committee | burst | dkg"
+            "usage: scripts/bench bls | validation | flood | transport | registry | first-start | committee | burst | api | dkg"
         ),
     }
 }

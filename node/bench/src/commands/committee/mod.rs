@@ -4,6 +4,7 @@
 //! cost the nodes what real ones do, and nothing is counted but the nodes themselves: slots of 12 s, a million validators, blocks with
 //! everybody's votes, public round timeouts. As on the main network, the committee's validators hardly ever propose or sit in the sync committee: here never.
 
+pub mod api;
 mod beacon_chain;
 mod beacon_node;
 pub mod burst;
