@@ -7,7 +7,7 @@ import { waitFor } from "../lib/wait.mjs";
 const RECEIPT_DEADLINE_MILLIS = 20_000;
 const GAS = "0x7a120";
 /** As the registry contract names them: see the crate `contracts-abi`. */
-const SELECTORS = { exitValidator: "3877322b", liquidate: "bf0f2fb2", removeOperator: "2e168e0e", setAccounting: "db0b2be2", updateNetworkFee: "1f1f9fd5", updateLiquidationThresholdPeriod: "6512447d" };
+const SELECTORS = { deposit: "45f47188", setFeeRecipientAddress: "dbcdc2cc", exitValidator: "3877322b", liquidate: "bf0f2fb2", removeOperator: "2e168e0e", setAccounting: "db0b2be2", updateNetworkFee: "1f1f9fd5", updateLiquidationThresholdPeriod: "6512447d" };
 /** Topic 0 of `ValidatorAdded`. */
 const VALIDATOR_ADDED = "0x48a3ea0796746043948f6341d17ff8200937b99262a0b48c2663b951ed7114e5";
 const WORD_DIGITS = 64;
@@ -40,13 +40,26 @@ export function exitCalldata(publicKey, operators) {
  * @param {number[]} operators
  * @param {string} cluster
  */
-export function liquidateCalldata(owner, operators, cluster) {
+export const liquidateCalldata = (owner, operators, cluster) => clusterCalldata("liquidate", { owner, operators, cluster });
+
+/**
+ * @param {"liquidate" | "deposit"} name
+ * @param {{ owner: string, operators: number[], cluster: string }} input
+ */
+function clusterCalldata(name, { owner, operators, cluster }) {
   const operatorsAt = 32 * (2 + CLUSTER_WORDS);
-  return `0x${SELECTORS.liquidate}${word(owner)}${word(operatorsAt)}${cluster}${list(operators)}`;
+  return `0x${SELECTORS[name]}${word(owner)}${word(operatorsAt)}${cluster}${list(operators)}`;
 }
 
+/**
+ * A call with one number or address.
+ * @param {keyof typeof SELECTORS} name
+ * @param {number | bigint} value
+ */
+export const wordCalldata = (name, value) => `0x${SELECTORS[name]}${word(value)}`;
+
 /** @param {number} operator */
-export const removeOperatorCalldata = (operator) => `0x${SELECTORS.removeOperator}${word(operator)}`;
+export const removeOperatorCalldata = (operator) => wordCalldata("removeOperator", operator);
 
 /**
  * The cluster's tuple in the data of a `ValidatorAdded`.
@@ -75,14 +88,34 @@ export async function send({ layout, state }, { account, name, ...call }) {
  * @param {{ account: number, operators: number[] }} cluster
  */
 export async function liquidate(net, { account, operators }) {
-  const { layout, state } = net;
-  const owner = state.accounts[account];
+  const owner = net.state.accounts[account];
+  return send(net, { account, data: liquidateCalldata(owner, operators, await registeredTuple(net, owner)), name: "liquidation" });
+}
+
+/**
+ * The owner pays into such a cluster.
+ * @param {Network} net
+ * @param {{ account: number, operators: number[] }} cluster
+ * @param {bigint} wei
+ */
+export async function topUp(net, { account, operators }, wei) {
+  const owner = net.state.accounts[account];
+  const data = clusterCalldata("deposit", { owner, operators, cluster: await registeredTuple(net, owner) });
+  return send(net, { account, data, value: `0x${wei.toString(16)}`, name: "deposit" });
+}
+
+/**
+ * The tuple in an owner's last registration.
+ * @param {Network} net
+ * @param {string} owner
+ */
+async function registeredTuple({ layout, state }, owner) {
   const filter = { address: state.contract.address, fromBlock: "0x0", toBlock: "latest", topics: [VALIDATOR_ADDED, `0x${word(owner)}`] };
   /** @type {Log[]} */
   const added = await rpc(layout.executionUrl, "eth_getLogs", [filter]);
   const last = added.at(-1);
   if (last === undefined) throw new Error(`${owner} has no cluster`);
-  return send(net, { account, data: liquidateCalldata(owner, operators, clusterIn(last.data)), name: "liquidation" });
+  return clusterIn(last.data);
 }
 
 /**

@@ -6,6 +6,7 @@ import { Layout } from "../lib/layout.mjs";
 import { ALL_DUTIES, CEREMONY, MOVED, PUBLIC_TIMEOUTS, STATUSES } from "../lib/plans.mjs";
 import { Processes } from "../lib/processes.mjs";
 import { buildProgram } from "../lib/programs.mjs";
+import { MONITORING, runMonitoring } from "../monitoring/run.mjs";
 import { clearFolder, stepPrinter } from "../setup/up.mjs";
 import { runBlinded } from "./blinded.mjs";
 import { runCeremony } from "./ceremony.mjs";
@@ -64,6 +65,7 @@ export const PARTS = {
   copies: { plan: settled("copies", { fulu: 0, boole: 1 }), run: runCopies },
   statuses: { plan: STATUSES, run: runStatuses },
   ceremony: { plan: CEREMONY, run: runCeremony },
+  monitoring: { plan: MONITORING, needs: faketimeLibrary, run: runMonitoring, isOnRequest: true },
   events: { plan: EVENTS, needs: natsServer, run: runEvents, isOnRequest: true },
 };
 

@@ -120,7 +120,7 @@ function tell({ report }, { told, validators }, { validators: named = [] }) {
  * Registers a validator whose encrypted share of one operator was altered before it was sent.
  * @param {Network} net
  */
-async function registerGarbled({ capstan, layout, state, plan }) {
+export async function registerGarbled({ capstan, layout, state, plan }) {
   const [{ operators }] = plan.clusters;
   /** @param {string} file */
   const alter = (file) => {
