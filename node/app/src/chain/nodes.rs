@@ -144,7 +144,13 @@ impl Operators {
             Some(slot) if self.slot.saturating_sub(slot) <= self.slots_per_epoch => {
                 (Answer::Yes, format!("heard in slot {slot}"))
             }
+            // A validator's two votes may be almost two epochs apart.
+            Some(slot) if took_part >= duties => (
+                Answer::Unknown,
+                format!("last heard in slot {slot}, but it has missed no duty that the node knows"),
+            ),
             Some(slot) => (Answer::No, format!("silent since slot {slot}")),
+            None if took_part > 0 => (Answer::Unknown, "not heard since the node started".to_owned()),
             None if duties > 0 => (Answer::No, format!("silent in all of {duties} duties")),
             None => return Activity::unknown("it has had no duty in the committees that the node follows"),
         };

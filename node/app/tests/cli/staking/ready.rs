@@ -141,6 +141,13 @@ async fn every_operator_must_be_heard_synced_and_able_to_sign() {
     assert_eq!((listed(75), listed(76)), (4, 0));
     for (field, value, code, reason) in [
         ("/0/operators/operators/1/last_heard_slot", json!(91), 1, "operator 2: silent since slot 91"),
+        (
+            "/0/operators/operators/1",
+            json!({ "id": 2, "last_heard_slot": 91, "duties": 4, "took_part": 4 }),
+            3,
+            "missed no duty",
+        ),
+        ("/0/operators/operators/1/last_heard_slot", Value::Null, 3, "since the node started"),
         ("/0/status/peers/connected", json!(0), 3, "hears nobody"),
         ("/0/status/network", json!("hoodi"), 3, "hoodi"),
         ("/3/status/registry/block", json!(1), 1, "operator 3: it has read the registry to block 1"),
