@@ -146,8 +146,8 @@ export function stories(duties, reasons) {
   /** @type {Map<string, Duty[]>} */
   const groups = new Map();
   for (const duty of duties.filter((one) => one.outcome === "failed")) {
-    const { committee_id, role, reason, heard: times, bad_partial_signatures, disagreeing, beacon_answer } = duty;
-    const way = JSON.stringify([committee_id, role, reason, times, bad_partial_signatures, disagreeing, beacon_answer]);
+    const { committee_id, role, reason } = duty;
+    const way = JSON.stringify([committee_id, role, reason, tell([duty], reasons).rows]);
     groups.set(way, [...(groups.get(way) ?? []), duty]);
   }
   return [...groups.values()].map((alike) => tell(alike, reasons));

@@ -222,7 +222,7 @@ async function choose(slot) {
 function committeeBlock({ committee, level, words: said, absent }) {
   const members = committee.operators.map((one) => {
     const { level: of, words: how } = words.memberWords(one);
-    return make("li", { "data-level": of }, make("b", {}, `${one.operator}${one.own ? " (this node)" : ""}`), ` ${how}`, make("meter", { value: one.took_part, max: one.duties || 1, "aria-hidden": "true" }));
+    return make("li", { "data-level": of }, make("b", {}, `Operator ${one.operator}${one.own ? " (this node)" : ""}:`), ` ${how}`, make("meter", { value: one.took_part, max: one.duties || 1, "aria-hidden": "true" }));
   });
   const who = absent.length > 0 && level !== "good" ? [make("p", { class: "advice" }, `Contact ${words.operators(absent)}.`)] : [];
   const title = make("h3", {}, words.sentence(said));

@@ -237,9 +237,9 @@ function clockFact({ safety }) {
 /** @param {NonNullable<Status["safety"]>} safety @returns {Fact[]} */
 function guardFacts({ doppelganger, registrations_differ: differences = [], blocks_with_other_fee_recipient: blocks = 0 }) {
   /** @type {Fact[]} */
-  const all = differences.map(({ operator, differs, theirs, slot, count: times }) => ({
+  const all = differences.map(({ operator, theirs, slot, count: times }) => ({
     name: "Builder registrations",
-    text: `operator ${operator} has another ${plain(differs)}: ${theirs} (${plural(times, "time")}, last in slot ${slot})`,
+    text: `operator ${operator} signs ${theirs} (${plural(times, "time")}, last in slot ${slot})`,
     level: "watch",
   }));
   if (doppelganger?.under_observation) {

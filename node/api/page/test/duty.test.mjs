@@ -70,3 +70,8 @@ test("a record with nothing in it is told without a word too many", () => {
   const bare = { slot: 1, role: "moon_watch", validator_index: 5, committee_id: "", outcome: "failed", reason: null, round: null, leader: null, micros: {} };
   assert.deepEqual(stories([bare], {}), [{ title: "moon watch of validator 5: failed", meaning: "", rows: [] }]);
 });
+
+test("duties that differ in nothing but microseconds are told of once", () => {
+  const failed = (index) => undecided({ proposals: { 1: index }, prepares: { 1: index, 2: 5 } }, { validator_index: index });
+  assert.equal(stories([failed(1), failed(2)], {}).length, 1);
+});
