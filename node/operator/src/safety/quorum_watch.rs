@@ -35,7 +35,7 @@ pub struct Shortage {
     pub validators: u32,
     /// The operators that were not heard.
     pub silent: Vec<OperatorId>,
-    /// Since the duty of this slot.
+    /// The last slot in which one of them was heard, or the first that was watched.
     pub since: Slot,
 }
 
@@ -130,6 +130,8 @@ impl QuorumWatch {
                 Some(**member) != directory.operator && heard.is_silent(**member, since, now)
             };
             let silent: Vec<_> = committee.members.iter().filter(is_silent).copied().collect();
+            let last_heard = silent.iter().filter_map(|member| heard.operators.get(member)).max();
+            let since = *last_heard.unwrap_or(&heard.first);
             let size = committee.members.len();
             let has_quorum = Thresholds::of_size(size).has_quorum(size.saturating_sub(silent.len()));
             (!has_quorum).then_some(Shortage {
@@ -187,8 +189,8 @@ mod tests {
         assert_eq!(short(30), [], "the second is not over");
         let shortage = short(32).remove(0);
         assert_eq!(shortage.silent, [OperatorId(3), OperatorId(4)]);
-        assert_eq!((shortage.since, shortage.validators), (Slot(20), 3));
-        assert!(shortage.to_string().contains("operators 3, 4 since slot 20"), "{shortage}");
+        assert_eq!((shortage.since, shortage.validators), (Slot(10), 3));
+        assert!(shortage.to_string().contains("operators 3, 4 since slot 10"), "{shortage}");
         watch.hear(id, &[OperatorId(4)], Slot(30));
         assert_eq!(short(32), [], "one operator of four may be down");
     }
