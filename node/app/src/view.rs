@@ -128,6 +128,13 @@ impl Known {
 }
 
 impl View {
+    /// The node's operator, and why it is not ready. Unlike the whole status, this puts no validator into words.
+    pub(crate) fn readiness(&self) -> (Option<OperatorId>, Vec<String>) {
+        let (known, status) =
+            (self.known.load_full(), self.overview.load_full().map(|overview| overview.status()));
+        (known.as_deref().and_then(Known::operator), self.obstacles(known.as_deref(), status.as_ref()))
+    }
+
     fn beacon(&self, known: Option<&Known>) -> BeaconStatus {
         let status = self.beacon.status();
         let first = status.nodes.first();

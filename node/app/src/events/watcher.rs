@@ -14,8 +14,9 @@ use types::{Epoch, OperatorId, Slot};
 
 use crate::view::{Known, View};
 
-/// Between two looks. The contract is also looked at when it changes; validators, committees, clusters and forks once a slot.
-const PAUSE: Duration = Duration::from_secs(2);
+/// The contract is also looked at when it changes; validators, committees, clusters and
+/// forks once a slot.
+const LOOKS_PER_SLOT: u64 = 2;
 /// Between two looks while the registry is not open.
 const PAUSE_AT_START: Duration = Duration::from_millis(250);
 /// Slots after which everybody has spoken about a vote.
@@ -45,10 +46,12 @@ pub(super) async fn run(view: &Arc<View>) {
             tracing::error!(%error, "events cannot be written; duties go on");
         }
         has_failed = done.is_err();
+        let slot_millis =
+            view.known.load().as_ref().map_or(0, |known| known.clock.rules().network.slot_millis());
         match &mut watcher.activity {
             Some(activity) => tokio::select! {
                 Ok(()) = activity.changed() => {}
-                () = tokio::time::sleep(PAUSE) => {}
+                () = tokio::time::sleep(Duration::from_millis(slot_millis / LOOKS_PER_SLOT)) => {}
             },
             None => tokio::time::sleep(PAUSE_AT_START).await,
         }
@@ -56,8 +59,7 @@ pub(super) async fn run(view: &Arc<View>) {
 }
 
 pub(super) async fn report_readiness(view: &View) -> Result<(), EventsError> {
-    let status = view.status().await;
-    let (operator, obstacles) = (status.operator.id.map(OperatorId), status.not_ready_because);
+    let (operator, obstacles) = view.readiness();
     view.events.deliveries.log().blocking(move |log| log.report_readiness(operator, obstacles)).await
 }
 
