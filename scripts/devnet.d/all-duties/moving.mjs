@@ -77,5 +77,5 @@ export async function takeBack(net, block) {
   const depth = head - block + 1 + SPARE_BLOCKS;
   await rpc(url, "anvil_reorg", [depth, []]);
   await rpc(url, "evm_setTime", [Math.floor(Date.now() / 1000)]); // the new blocks are all as old as the first of them
-  net.report.note(`the execution chain lost its last ${depth} blocks in slot ${net.slot}, and with them the move`);
+  net.report.note(`the execution chain lost its last ${depth} blocks in slot ${net.slot}`);
 }
