@@ -3,7 +3,7 @@ import { natsServer } from "../events/nats.mjs";
 import { Network } from "../judge/network.mjs";
 import { Report } from "../judge/report.mjs";
 import { Layout } from "../lib/layout.mjs";
-import { ALL_DUTIES, CEREMONY, MOVED, PUBLIC_TIMEOUTS, STATUSES } from "../lib/plans.mjs";
+import { ALL_DUTIES, CEREMONY, MOVED, POOL, PUBLIC_TIMEOUTS, STATUSES } from "../lib/plans.mjs";
 import { Processes } from "../lib/processes.mjs";
 import { buildProgram } from "../lib/programs.mjs";
 import { MONITORING, runMonitoring } from "../monitoring/run.mjs";
@@ -17,6 +17,7 @@ import { runFaults } from "./faults.mjs";
 import { FORKS as GLOAS_FORKS, runGloas } from "./gloas.mjs";
 import { buildTool, faketimeLibrary } from "./liars.mjs";
 import { runMoved } from "./moved.mjs";
+import { runPool } from "./pool.mjs";
 import { beforeRelay, runRelay } from "./relay.mjs";
 import { runSlow } from "./slow.mjs";
 import { runStatuses } from "./statuses.mjs";
@@ -67,6 +68,8 @@ export const PARTS = {
   ceremony: { plan: CEREMONY, run: runCeremony },
   monitoring: { plan: MONITORING, needs: faketimeLibrary, run: runMonitoring, isOnRequest: true },
   events: { plan: EVENTS, needs: natsServer, run: runEvents, isOnRequest: true },
+  // A slot for each execution block, as the runway assumes.
+  pool: { plan: POOL, run: runPool, secondsPerSlot: 2, isOnRequest: true },
 };
 
 /** @type {Part} */
