@@ -281,10 +281,7 @@ fn a_tilde_is_the_home_folder() {
     let folder = tempfile::tempdir().unwrap();
     let text = FILE.replace("\"operator.json\"", "\"~/operator.json\"");
     let config = load(&layers(folder.path(), &text)).unwrap().config;
-    assert_eq!(
-        config.operator.key_file.clone().unwrap(),
-        std::env::home_dir().unwrap().join("operator.json")
-    );
+    assert_eq!(config.operator.key_file.unwrap(), std::env::home_dir().unwrap().join("operator.json"));
 }
 
 #[test]
