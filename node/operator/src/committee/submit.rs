@@ -156,7 +156,7 @@ async fn objects_of_one_kind(
                 votes.push(PayloadAttestationMessage { validator_index: validator, data, signature });
             }
             ShareObject::Preferences(message) => preferences.push(message.sign(signature)),
-            ShareObject::Exit(message) => hand_in(context, slot, &message.sign(signature)).await,
+            ShareObject::Exit(message) => hand_in(context, slot, &message.sign(signature)).await?,
             // Nobody submits these: they are for the way to a block or an aggregate.
             ShareObject::Randao(_)
             | ShareObject::Block(_)
@@ -189,26 +189,35 @@ async fn objects_of_one_kind(
 }
 
 /// Offers an exit in every slot until a beacon node takes it or the chain knows of it: it is asked for once, and it may come too early for a
-/// young validator. Then the request is struck out.
-async fn hand_in(context: &Context, slot: Slot, exit: &SignedVoluntaryExit) {
-    let validator = exit.message.validator_index;
+/// young validator. Then the request is struck out. A request that is cancelled meanwhile is not offered again.
+async fn hand_in(context: &Context, slot: Slot, exit: &SignedVoluntaryExit) -> Result<(), BeaconError> {
+    let (validator, clock) = (exit.message.validator_index, &context.clock);
+    let mut of_slot = context.exits.pending().into_iter().filter(|pending| pending.slot == slot);
+    let request = of_slot.find(|pending| context.statuses.index_of(&pending.validator) == Some(validator));
     loop {
-        match context.beacon.submit_exit(exit).await {
+        let turn = context.exits.offers.acquire().await;
+        let answer = context.beacon.submit_exit(exit).await;
+        drop(turn);
+        match answer {
             Ok(()) => tracing::info!(%validator, epoch = %exit.message.epoch, "voluntary exit submitted"),
             Err(_) if context.statuses.leaves(validator) => {
                 tracing::info!(%validator, "the exit is already on the chain");
             }
             Err(error) => {
                 tracing::warn!(%validator, %error, "the exit was not accepted; submitting it again in the next slot");
-                context.clock.sleep_until(context.clock.start_of(context.clock.slot().next())).await;
-                continue;
+                // Blocks and votes come first in a slot.
+                let half = clock.rules().network.slot_millis() / 2;
+                clock.sleep_until(clock.start_of(clock.slot().next()).saturating_add(half)).await;
+                if request.is_some_and(|request| context.exits.is_pending(request)) {
+                    continue;
+                }
+                return if context.statuses.leaves(validator) { Ok(()) } else { Err(error) };
             }
         }
-        let done = context.exits.pending().into_iter().filter(|pending| pending.slot == slot);
-        for exit in done.filter(|pending| context.statuses.index_of(&pending.validator) == Some(validator)) {
-            context.exits.done(exit).await;
+        if let Some(request) = request {
+            context.exits.done(request).await;
         }
-        return;
+        return Ok(());
     }
 }
 

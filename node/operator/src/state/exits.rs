@@ -21,6 +21,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use registry::ExitRequest;
+use tokio::sync::Semaphore;
 use tokio::sync::broadcast::{self, error::RecvError};
 use types::{PublicKeyBytes, Slot};
 use vault::{PendingExit, Vault};
@@ -32,11 +33,16 @@ const KEPT_SLOTS: u64 = 32;
 /// Announcements kept.
 const ANNOUNCED: usize = 1 << 16;
 
+/// Exits that are offered at once. Hundreds of refused ones would otherwise take every connection, slot after slot.
+const OFFERS: usize = 8;
+
 /// The exits that are asked for.
 pub(crate) struct Exits {
     vault: Arc<Vault>,
     clock: Arc<SlotClock>,
     requests: Mutex<Requests>,
+    /// For requests to the beacon nodes: [`OFFERS`] at once.
+    pub offers: Semaphore,
 }
 
 #[derive(Default)]
@@ -61,7 +67,7 @@ impl Exits {
         }
         let announced = pending.iter().map(|exit| ((exit.slot, exit.validator), 1)).collect();
         let requests = Mutex::new(Requests { announced, pending, begun: BTreeSet::new() });
-        Ok(Self { vault, clock, requests })
+        Ok(Self { vault, clock, requests, offers: Semaphore::new(OFFERS) })
     }
 
     /// Takes requests on until the registry ends.
@@ -122,6 +128,10 @@ impl Exits {
         self.requests().pending.iter().copied().collect()
     }
 
+    pub(crate) fn is_pending(&self, exit: PendingExit) -> bool {
+        self.requests().pending.contains(&exit)
+    }
+
     /// Forgets the requests that the history holds no more: their validators were removed.
     pub(crate) async fn follow_history(self: &Arc<Self>) {
         let known = self.pending();
@@ -162,7 +172,10 @@ impl Exits {
 
     /// How often an exit was asked for.
     pub(crate) fn announced(&self, slot: Slot, validator: &PublicKeyBytes) -> u64 {
-        self.requests().announced.get(&(slot, *validator)).copied().unwrap_or(0)
+        let requests = self.requests();
+        // The announcement of an own exit may have been lost in a burst, or pushed out by foreign ones.
+        let is_pending = requests.pending.contains(&PendingExit { slot, validator: *validator });
+        requests.announced.get(&(slot, *validator)).copied().unwrap_or(u64::from(is_pending))
     }
 
     fn requests(&self) -> MutexGuard<'_, Requests> {

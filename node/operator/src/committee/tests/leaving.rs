@@ -1,11 +1,16 @@
 //! An exit that the others completed without this operator: the chain knows of it, and nobody sends partial signatures again.
 
 use beacon::{Validator, ValidatorStatus};
+use duty::collector::SignatureSlot;
+use duty::runner::{ShareObject, SignedShareObject, Submission};
 use registry::{BlockRef, ExitRequest};
+use types::beacon::VoluntaryExit;
 
 use super::registered::own_validator;
 use super::*;
 use crate::committee::routes::Routes;
+use crate::committee::submit::submit;
+use crate::ledger::scope::Scope;
 use crate::schedule::Schedule;
 use crate::schedule::begun_preferences::BegunPreferences;
 use crate::schedule::exits;
@@ -91,4 +96,25 @@ async fn a_validator_that_leaves_already_is_not_asked_to_leave_once_more() {
     schedule.prepare(world.slot).await;
     assert!(world.context.exits.pending().is_empty());
     assert_eq!(world.context.ledger.balance().scheduled, 0);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_refused_exit_is_not_offered_again_after_its_request_was_cancelled() {
+    let (world, _schedule) = asked().await;
+    says(&world, ValidatorStatus::ActiveOngoing, Epoch::FAR_FUTURE);
+    let scope = Scope {
+        slot: world.slot,
+        committee: id(),
+        role: RunnerRole::VoluntaryExit,
+        validator: Some(VALIDATOR),
+    };
+    let exit = SignedShareObject {
+        slot: SignatureSlot { validator: VALIDATOR, root: Root::ZERO },
+        object: ShareObject::Exit(VoluntaryExit { epoch: Epoch(1), validator_index: VALIDATOR }),
+        signature: types::SignatureBytes([1; 96]),
+    };
+    let cancel = async { world.context.exits.done(world.context.exits.pending()[0]).await };
+    // No beacon node answers here, so only the cancellation can end it.
+    let (answers, ()) = tokio::join!(submit(&world.context, scope, Submission::Objects(vec![exit])), cancel);
+    assert!(answers[0].1.is_err());
 }

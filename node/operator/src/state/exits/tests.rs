@@ -126,3 +126,18 @@ async fn foreign_exits_are_announced_for_a_while_and_never_run() {
     assert!(exits.due(Slot(537)).is_empty());
     assert_eq!(exits.announced(Slot(504), &key), 0);
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_signatures_for_an_own_exit_are_accepted_though_its_event_was_lost_in_a_burst() {
+    let clock = clock();
+    let vault = sound(&clock);
+    let exits = Arc::new(Exits::open(Arc::clone(&vault), Arc::clone(&clock)).unwrap());
+    let (own, foreign) = (request(&clock, Slot(500), 1, true), request(&clock, Slot(500), 2, false));
+    door(&vault, &clock).keep_exits(&[own]).unwrap();
+    let (registry, requests) = broadcast::channel(1);
+    registry.send(own).unwrap();
+    registry.send(foreign).unwrap();
+    drop(registry);
+    Arc::clone(&exits).run(requests).await;
+    assert_eq!((exits.pending(), exits.announced(Slot(504), &own.validator)), (vec![exit(504, 1)], 1));
+}
