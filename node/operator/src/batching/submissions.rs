@@ -14,6 +14,7 @@ use types::BeaconFork;
 const QUEUE: usize = 1024;
 /// Submissions in one batch.
 const BATCH: usize = 256;
+const RETRIES: usize = 2;
 
 /// The items that no beacon node accepted, by their place in what was given.
 pub(crate) type Refused = Vec<ItemFailure>;
@@ -75,6 +76,20 @@ impl<T: Send + 'static> SubmissionBatch<T> {
     }
 }
 
+/// Sends again after a pause, [`RETRIES`] times at most: for a batch that nobody waits for, so that one bad answer does not fail all its duties.
+pub(crate) async fn with_retries<E, F: Future<Output = Result<(), E>>>(
+    pause: Duration,
+    send: impl Fn() -> F,
+) -> Result<(), E> {
+    for _ in 0..RETRIES {
+        if send().await.is_ok() {
+            return Ok(());
+        }
+        tokio::time::sleep(pause).await;
+    }
+    send().await
+}
+
 fn by_fork<T>(parcels: impl Iterator<Item = Parcel<T>>) -> BTreeMap<BeaconFork, Vec<Parcel<T>>> {
     let mut groups = BTreeMap::<_, Vec<_>>::new();
     for parcel in parcels {
@@ -120,6 +135,16 @@ mod tests {
 
     fn failure(index: usize) -> ItemFailure {
         ItemFailure { index, message: "no".to_owned() }
+    }
+
+    #[tokio::test]
+    async fn a_batch_outlasts_two_bad_answers_and_no_more() {
+        for (bad, expected) in [(0, (Ok(()), 1)), (2, (Ok(()), 3)), (9, (Err(()), 3))] {
+            let sent = std::cell::Cell::new(0);
+            let send =
+                || std::future::ready(if sent.replace(sent.get() + 1) < bad { Err(()) } else { Ok(()) });
+            assert_eq!((with_retries(Duration::ZERO, send).await, sent.get()), expected);
+        }
     }
 
     #[tokio::test]

@@ -13,7 +13,7 @@ use types::{CommitteeId, CommitteeIndex, Root, Slot, SubnetId};
 
 use crate::batching::gathered::Gathered;
 use crate::batching::single_flight::SingleFlight;
-use crate::batching::submissions::{Refused, SubmissionBatch};
+use crate::batching::submissions::{Refused, SubmissionBatch, with_retries};
 use crate::clock::SlotClock;
 use crate::committee::consensus_starts::ConsensusStarts;
 use crate::committee::proposals::Proposals;
@@ -122,7 +122,8 @@ pub(crate) fn together(
     let (nodes, pause) = (beacon.clone(), Duration::from_millis(slot_millis / GATHERING_REGISTRATIONS));
     let registrations = SubmissionBatch::start(Call::RegisterValidators, pause, move |_, all: Vec<_>| {
         let nodes = nodes.clone();
-        async move { nodes.register_validators(&all).await.map(|()| Refused::new()) }
+        let pause = Duration::from_millis(slot_millis / 2);
+        async move { with_retries(pause, || nodes.register_validators(&all)).await.map(|()| Refused::new()) }
     });
     (aggregates, contributions, registrations)
 }

@@ -86,7 +86,7 @@ impl Default for Early {
 }
 
 impl Early {
-    /// Holds a message of a duty that is not there. False if there is no place; a message that helps nobody needs none.
+    /// Holds a message of a duty that is not there. False if this one or an older one was dropped for lack of room; a message that helps nobody needs none.
     pub(crate) fn keep(&mut self, id: RunId, message: SignedSsvMessage, now: Slot) -> bool {
         let helps_nobody = if follows_an_event(&id) {
             self.ended.contains(&id)
@@ -101,7 +101,8 @@ impl Early {
         }
         if !self.following.keep(id, message.clone()) {
             self.following.drop_oldest_of_signers(&message);
-            return self.following.keep(id, message);
+            self.following.keep(id, message);
+            return false;
         }
         true
     }
@@ -215,7 +216,12 @@ mod tests {
         assert!(early.keep(others, message_of(2, others, 1), Slot(9)));
         let newest = FOLLOWING.messages + 9;
         for number in 0..=newest {
-            keep(&mut early, id(9, RunnerRole::ValidatorRegistration, number));
+            let id = id(9, RunnerRole::ValidatorRegistration, number);
+            assert_eq!(
+                early.keep(id, message(id), Slot(9)),
+                number < FOLLOWING.messages,
+                "a drop is told of"
+            );
         }
         assert_eq!(early.len(), FOLLOWING.messages + 1);
         let duty = id(10, RunnerRole::Proposer, 1);
