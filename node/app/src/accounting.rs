@@ -7,6 +7,7 @@
 //! was, if that is an epoch ago.
 
 use std::collections::BTreeMap;
+use std::ops::RangeInclusive;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
@@ -53,7 +54,7 @@ pub(crate) struct ClusterAccount {
     tuple: Option<ClusterRef>,
     /// The round in which it is read again; 0 if it never was.
     due: u64,
-    /// Searches in a row that found no tuple which the contract takes.
+    /// Attempts in a row that failed.
     misses: u32,
     /// With the block at which they were read.
     pub funds: Option<(u64, Funds)>,
@@ -112,10 +113,10 @@ impl Accounting {
                     Some(open) => open,
                     None => chain::Registry::open(urls.next().map_or("", String::as_str), &rules).await?,
                 };
-                self.read(&open, &rules, round).await.map(|()| open)
+                self.read(&open, &rules, round).await.map(|is_whole| is_whole.then_some(open))
             };
             match Box::pin(read).await {
-                Ok(open) => (client, pause) = (Some(open), 1),
+                Ok(open) => (client, pause) = (open, 1),
                 Err(error) => {
                     tracing::debug!(%error, "balances and fees could not be read");
                     for account in self.lock().clusters.values_mut().filter(|account| account.due <= round) {
@@ -144,59 +145,73 @@ impl Accounting {
             operators.map(|id| (id, before.operators.remove(&id).unwrap_or_default())).collect();
     }
 
-    /// Reads what is due in this round.
+    /// Reads what is due in this round; false if some of it could not be read. What fails waits its turn again, and holds nothing else up.
     pub(crate) async fn read(
         &self,
         client: &chain::Registry,
         rules: &NetworkRules,
         round: u64,
-    ) -> Result<(), ChainError> {
+    ) -> Result<bool, ChainError> {
         let operators = due(&self.lock().operators, round, |account| account.due);
         let clusters = due(&self.lock().clusters, round, |account| account.due);
         if operators.is_empty() && clusters.is_empty() {
-            return Ok(());
+            return Ok(true);
         }
-        let (head, epoch) = (client.block_number().await?, rules.slots_per_epoch());
-        for id in operators {
-            let terms = Some((head, client.operator_terms(id).await?));
-            self.lock().operators.insert(id, OperatorAccount { due: round.saturating_add(epoch), terms });
-        }
-        let read_funds = async |key: ClusterKey, tuple: ClusterRef| {
-            let funds = match client.funds(key.0, &tuple).await {
-                Ok(funds) => Some((head, funds)),
-                Err(ChainError::Reverted(_)) => return Ok(false),
-                Err(error) => return Err(error),
-            };
-            let (membership, due) = (self.cluster(&key).membership, round.saturating_add(epoch));
-            let account =
-                ClusterAccount { membership, tuple: Some(tuple), due, misses: 0, funds, problem: None };
-            self.lock().clusters.insert(key, account);
-            Ok(true)
+        let (head, next) = (client.block_number().await?, round.saturating_add(rules.slots_per_epoch()));
+        let mut unread = clusters;
+        let problem = match self.read_clusters(client, &mut unread, rules.deploy_block..=head, next).await {
+            Ok(()) => "the execution client's logs lack the cluster's latest change".to_owned(),
+            Err(error) => error.to_string(),
         };
-        let mut wanted = Vec::new();
-        for key in clusters {
-            match self.cluster(&key).tuple {
-                Some(tuple) if read_funds(key.clone(), tuple.clone()).await? => {}
-                Some(_) | None => wanted.push(key),
-            }
+        for key in &unread {
+            self.lock().clusters.get_mut(key).into_iter().for_each(|account| account.miss(round, &problem));
         }
-        let (mut end, mut step, mut refused) = (head.saturating_add(1), FIRST_STEP, Vec::new());
-        while !wanted.is_empty() && end > rules.deploy_block {
-            let first = end.saturating_sub(step).max(rules.deploy_block);
-            let owners: Vec<_> = wanted.iter().map(|(owner, _)| *owner).collect();
-            for (owner, tuple) in client.cluster_changes(&owners, first..=end.saturating_sub(1)).await? {
+        for id in operators {
+            self.lock().operators.entry(id).or_default().due = next;
+            let Ok(terms) = client.operator_terms(id).await else { return Ok(false) };
+            self.lock().operators.entry(id).or_default().terms = Some((head, terms));
+        }
+        Ok(unread.is_empty())
+    }
+
+    /// Reads the funds of these clusters, and takes those that were read off the list. They are due again in round `due`.
+    async fn read_clusters(
+        &self,
+        client: &chain::Registry,
+        unread: &mut Vec<ClusterKey>,
+        blocks: RangeInclusive<u64>,
+        due: u64,
+    ) -> Result<(), ChainError> {
+        let (deployed, head) = blocks.into_inner();
+        let known = unread.iter().filter_map(|key| Some((key.0, self.cluster(key).tuple?)));
+        let (mut tuples, mut wanted): (Vec<_>, _) = (known.collect(), unread.clone());
+        let (mut end, mut step) = (head.saturating_add(1), FIRST_STEP);
+        loop {
+            for (owner, tuple) in tuples {
+                let funds = match client.funds(owner, &tuple).await {
+                    Err(ChainError::Reverted(_)) => continue,
+                    answer => Some((head, answer?)),
+                };
                 let key = (owner, tuple.operator_ids.clone());
-                let Some(place) = wanted.iter().position(|one| *one == key) else { continue };
-                if !read_funds(wanted.swap_remove(place), tuple).await? {
-                    refused.push(key);
-                }
+                unread.retain(|other| *other != key);
+                let membership = self.cluster(&key).membership;
+                let account =
+                    ClusterAccount { membership, tuple: Some(tuple), due, misses: 0, funds, problem: None };
+                self.lock().clusters.insert(key, account);
             }
+            wanted.retain(|key| unread.contains(key));
+            if wanted.is_empty() || end <= deployed {
+                return Ok(());
+            }
+            let first = end.saturating_sub(step).max(deployed);
+            let owners: Vec<_> = wanted.iter().map(|(owner, _)| *owner).collect();
+            tuples = client.cluster_changes(&owners, first..=end.saturating_sub(1)).await?;
+            // A cluster that was found is not searched for further back, whatever the contract says of its tuple.
+            tuples.retain(|(owner, tuple)| {
+                wanted.extract_if(.., |key| key.0 == *owner && key.1 == tuple.operator_ids).count() > 0
+            });
             (end, step) = (first, step.saturating_mul(4));
         }
-        for key in wanted.iter().chain(&refused) {
-            self.lock().clusters.get_mut(key).into_iter().for_each(|account| account.miss(round));
-        }
-        Ok(())
     }
 
     fn lock(&self) -> MutexGuard<'_, Accounts> {
@@ -205,11 +220,11 @@ impl Accounting {
 }
 
 impl ClusterAccount {
-    /// The cluster changed during the search, or the client's logs have a hole. A search may cover the whole chain, so the pause grows to 4,096 slots.
-    fn miss(&mut self, round: u64) {
+    /// A search may cover the whole chain, so the pause grows to 4,096 slots.
+    fn miss(&mut self, round: u64, problem: &str) {
         self.due = round.saturating_add(4_u64.pow(self.misses.min(6)));
         self.misses = self.misses.saturating_add(1);
-        self.problem = Some("the execution client's logs lack the cluster's latest change".to_owned());
+        self.problem = Some(problem.to_owned());
     }
 }
 

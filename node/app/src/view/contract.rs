@@ -38,12 +38,14 @@ impl Known {
 
     pub(super) fn clusters(&self) -> Vec<Cluster> {
         let (set, seconds_per_block) = (self.registry.set(), self.clock.rules().network.seconds_per_slot);
-        let mut clusters = Vec::new();
+        let (mut clusters, head) = (Vec::new(), self.registry.status().head_block.unwrap_or(0));
         for (key, membership) in clusters_of(&set, &self.selection) {
             let account = self.accounting.cluster(&key);
             let ((block, funds), (owner, operators)) = (account.funds.unzip(), key);
             let active = funds.filter(|funds| !funds.is_liquidated && !membership.liquidated);
-            let runway = active.and_then(|funds| funds.runway_blocks());
+            // It goes on shrinking while the funds cannot be read.
+            let passed = block.map_or(0, |block| head.saturating_sub(block));
+            let runway = active.and_then(|funds| Some(funds.runway_blocks()?.saturating_sub(passed)));
             let members: Vec<_> = operators.iter().copied().map(OperatorId).collect();
             clusters.push(Cluster {
                 cluster_id: contracts_abi::cluster_id(owner, &operators).to_string(),

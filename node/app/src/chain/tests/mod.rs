@@ -5,6 +5,7 @@ mod anvil;
 #[path = "../../../../../contracts-abi/tests/local_registry/support/npm.rs"]
 mod npm;
 
+mod accounting;
 mod ceremonies;
 mod faulty;
 mod refusals;
