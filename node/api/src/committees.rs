@@ -143,8 +143,12 @@ impl Accounts {
             account.own = record.own_operator;
             account.validators.insert(record.validator_index);
             let heard = first_heard(record);
-            // What was not to be done needs nobody, what is not over may still be heard of, and where nobody was heard this node did not listen.
-            let counts = matches!(record.outcome, Outcome::Submitted | Outcome::Failed) && !heard.is_empty();
+            // What was not to be done needs nobody, what is not over may still be heard of, and an operator that has not even heard itself did not listen.
+            // An observer listens without a word: a failed duty of which it heard nothing is one that nobody took part in.
+            let is_deserted = record.own_operator.is_none()
+                && record.reason.as_ref().is_some_and(|reason| reason != "node_stopped");
+            let counts = matches!(record.outcome, Outcome::Submitted | Outcome::Failed)
+                && (is_deserted || !heard.is_empty());
             let first = heard.values().copied().min().unwrap_or_default();
             for member in &record.operators {
                 let taken = account.taken.entry(*member).or_default();
@@ -292,6 +296,20 @@ mod tests {
         let mut accounts = Accounts::default();
         accounts.take(Slot(64), &[record(64, Outcome::Running, &[]), record(64, Outcome::Failed, &[])], true);
         assert_eq!(accounts.answer(Slot(1), Slot(64)).committees[0].taking_part, 4);
+    }
+
+    #[test]
+    fn an_observer_that_hears_nobody_in_failed_duties_knows_that_the_committee_is_down() {
+        for (reason, taking_part) in [("no_proposal", 0), ("node_stopped", 4)] {
+            let missed = DutyRecord {
+                own_operator: None,
+                reason: Some(reason.to_owned()),
+                ..record(1, Outcome::Failed, &[])
+            };
+            let mut accounts = Accounts::default();
+            accounts.take(Slot(1), &[missed], true);
+            assert_eq!(accounts.answer(Slot(1), Slot(1)).committees[0].taking_part, taking_part);
+        }
     }
 
     #[test]

@@ -127,11 +127,11 @@ impl Observer {
             stopped: Box::new(HashSet::new),
         };
         let mut tasks = Tasks::default();
-        tasks.start("registry follower", follow(Arc::clone(&node), network.clone(), bell, directories));
+        tasks.start("registry follower", follow(Arc::clone(&node), network, bell, directories));
         tasks.start("duty fetcher", duties.run());
         tasks.start("beacon listener", head_events.run(beacon.subscribe()));
         tasks.start("gossip intake", take_in_all(listener, pool, events));
-        tasks.start("schedule", pending.run(beacon, network));
+        tasks.start("schedule", pending.run(beacon));
         tasks.start("inclusion tracker", tracker.run(seen_heads, node.journal.clone()));
         tasks.start("monitors", monitors.run());
         Ok(Self { overview: node, tasks })

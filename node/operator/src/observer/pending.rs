@@ -1,13 +1,12 @@
 //! The observed duties that have no outcome yet: entered when their slot begins, looked at in every slot after it.
 //!
-//! **Bound**: the duties of an epoch and a slot, each with the operators of its committee.
+//! **Bound**: the duties of an epoch and a few slots, each with the operators of its committee.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use beacon::BeaconNodes;
 use journal::{DutyRole, StartCause};
-use network::NetworkHandle;
 use types::{
     BeaconRole, CommitteeId, Epoch, OperatorId, PartialSignatureType, RunnerRole, Slot, ValidatorIndex,
 };
@@ -20,6 +19,9 @@ use crate::schedule::plan::{self, Known};
 
 /// A validator that was registered or reactivated in epoch N owes votes and blocks from N + 2 on.
 const WAITING_EPOCHS: u64 = 2;
+
+/// Slots in which the blocks of an outage are looked at, before any duty is called missed.
+const CATCHING_UP: u64 = 2;
 
 struct Duty {
     committee: CommitteeId,
@@ -41,17 +43,19 @@ impl Pending {
     }
 
     /// Runs for ever, slot by slot.
-    pub(super) async fn run(self: Arc<Self>, beacon: BeaconNodes, network: NetworkHandle) {
-        let clock = &self.node.clock;
+    pub(super) async fn run(self: Arc<Self>, beacon: BeaconNodes) {
+        let (clock, mut seeing) = (&self.node.clock, CATCHING_UP);
         loop {
             let next = clock.now().map_or(Slot(0), Slot::next);
             clock.reach(clock.start_of(next)).await;
-            // An observer that sees neither blocks nor gossip can say nothing of a duty, and must not call it missed.
-            let can_see = beacon.status().is_ready() || *network.connected().borrow() > 0;
-            if can_see && clock.now() == Some(next) {
+            // Without blocks an observer cannot tell a missed duty from one that it has not heard of.
+            seeing = if beacon.status().is_ready() { seeing.saturating_add(1) } else { 0 };
+            if seeing > CATCHING_UP && clock.now() == Some(next) {
                 self.enter(next);
             }
-            self.settle(clock.slot());
+            if seeing > CATCHING_UP {
+                self.settle(clock.slot());
+            }
         }
     }
 
