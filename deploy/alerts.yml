@@ -144,3 +144,29 @@ groups:
         annotations:
           summary: "Operator {{ $labels.operator }} registers our validators with builders in another way: {{ $labels.differs }}"
           description: "Registrations need a quorum over one and the same. Agree on proposals.gas_limit with that operator."
+
+      - alert: CapstanClusterLiquidated
+        expr: capstan_clusters_liquidated > 0 and on (instance, job) capstan_observer == 1
+        for: 2m
+        labels: { severity: page }
+        annotations:
+          summary: "{{ $value }} clusters that {{ $labels.instance }} observes are liquidated"
+          description: "Their validators do nothing until the owner reactivates them. `capstan status` names them."
+
+      - alert: CapstanNothingObserved
+        expr: capstan_validators_mine == 0 and on (instance, job) capstan_observer == 1
+        for: 1h
+        labels: { severity: ticket }
+        annotations:
+          summary: "The observer {{ $labels.instance }} follows no validator"
+          description: "Check the addresses and ids under [observer]."
+
+      - alert: CapstanNotIncluded
+        expr: >-
+          sum by (instance, job) (increase(capstan_duty_warnings_total{warning=~"not_included|not_canonical"}[30m]))
+          / sum by (instance, job) (increase(capstan_duties_ended_total{outcome="submitted", role=~"attester|sync_committee|proposer"}[30m])) > 0.1
+        for: 30m
+        labels: { severity: page }
+        annotations:
+          summary: "{{ $value | humanizePercentage }} of the submitted duties of {{ $labels.instance }} reach no block"
+          description: "Look at the beacon nodes' peers. At an observer it may also mean that an operator sends bad signatures."

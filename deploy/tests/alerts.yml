@@ -77,3 +77,19 @@ tests:
         exp_samples:
           - { labels: '{alertname="CapstanOperatorMissing", operator="3"}', value: 1 }
           - { labels: '{alertname="CapstanFundsUnread"}', value: 1 }
+
+  - name: an observer's alerts fire
+    interval: 1m
+    input_series:
+      - { series: 'capstan_observer{job="capstan", instance="o"}', values: '1x90' }
+      - { series: 'capstan_clusters_liquidated{job="capstan", instance="o"}', values: '1x90' }
+      - { series: 'capstan_validators_mine{job="capstan", instance="o"}', values: '0x90' }
+      - { series: 'capstan_duties_ended_total{job="capstan", instance="o", role="attester", outcome="submitted"}', values: '0+9x90' }
+      - { series: 'capstan_duty_warnings_total{job="capstan", instance="o", role="attester", warning="not_included"}', values: '0+1x90' }
+    promql_expr_test:
+      - expr: 'count by (alertname) (ALERTS{alertstate="firing"})'
+        eval_time: 80m
+        exp_samples:
+          - { labels: '{alertname="CapstanClusterLiquidated"}', value: 1 }
+          - { labels: '{alertname="CapstanNothingObserved"}', value: 1 }
+          - { labels: '{alertname="CapstanNotIncluded"}', value: 1 }

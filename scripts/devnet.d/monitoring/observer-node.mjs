@@ -43,7 +43,7 @@ export async function claimSameLedger({ layout, report }, { operator, cluster, s
     [OBSERVER, operator].map(async (node) => {
       /** @type {{ duties: DutyRow[] }} */
       const { duties } = await request(`${layout.apiUrl(node)}/v1/duties?from_slot=${slots.first}&to_slot=${slots.last}&outcome=${outcome}`);
-      const rows = duties.filter((row) => ROLES.includes(row.role) && (node === OBSERVER || range(cluster).includes(row.validator_index)));
+      const rows = duties.filter((row) => ROLES.includes(row.role) && range(cluster).includes(row.validator_index));
       return rows.map((row) => `${row.slot} ${row.role} ${row.validator_index}`);
     }),
   );

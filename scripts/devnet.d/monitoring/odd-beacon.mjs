@@ -1,4 +1,4 @@
-// A beacon node that announces a fork which nobody knows, and tells of no duties: a proxy before the real one.
+// A beacon node that announces a fork which nobody knows, and has one more fault: a proxy before the real one.
 import http from "node:http";
 import { request } from "../lib/http.mjs";
 /** @import { AddressInfo } from "node:net" */
@@ -7,14 +7,18 @@ import { request } from "../lib/http.mjs";
 const FORK = { UNHEARD_FORK_EPOCH: "20000", UNHEARD_FORK_VERSION: "0x7f000001" };
 const SPEC = "/eth/v1/config/spec";
 
-/** @param {string} real */
-export async function startOddBeacon(real) {
+/**
+ * @param {string} real
+ * @param {"tells of no duties" | "swallows votes"} fault
+ */
+export async function startOddBeacon(real, fault) {
   /** @type {{ data: object }} */
   const { data } = await request(`${real}${SPEC}`);
   const server = http.createServer((asked, answer) => {
     const { url = "", method, headers } = asked;
     if (url === SPEC) return void answer.writeHead(200, { "content-type": "application/json" }).end(JSON.stringify({ data: { ...data, ...FORK } }));
-    if (url.includes("/duties/")) return void answer.writeHead(400).end();
+    if (fault === "swallows votes" && url.includes("/pool/")) return void asked.resume().on("end", () => answer.end());
+    if (fault === "tells of no duties" && url.includes("/duties/")) return void answer.writeHead(400).end();
     const passed = http.request(real, { path: url, method, headers }, (given) => given.pipe(answer.writeHead(given.statusCode ?? 502, given.headers)));
     answer.on("close", () => passed.destroy());
     asked.pipe(passed.on("error", () => answer.destroy()));

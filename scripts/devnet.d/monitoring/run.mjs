@@ -41,7 +41,7 @@ class Run {
   /** @param {Network} net */
   constructor(net) {
     this.net = net;
-    const observer = startObserverNode(net, [net.state.accounts[FUNDED.account]]);
+    const observer = startObserverNode(net, net.plan.clusters.map(({ account }) => net.state.accounts[account]));
     const operators = Object.fromEntries(net.plan.operators.map((operator) => [operator, net.layout.apiUrl(operator)]));
     const ruleFiles = [path.join(repository, "deploy", "alerts.yml"), ...(STACK ? [path.join(STACK, "prometheus", "alert-rules.yml")] : [])];
     this.prometheus = new Prometheus(net, { ruleFiles, jobs: { capstan: { ...operators, [OBSERVER]: observer }, ssv: { 4: operators[4] } } });
@@ -91,7 +91,7 @@ class Run {
       return clusters.find((cluster) => cluster.runway_days !== null);
     });
     net.report.check("the observer tells the runway that was paid for", told.runway_days === RUNWAY_DAYS && told.burn_rate === String(burnRate), `${told.runway_days} days at ${told.burn_rate} wei a block`);
-    await this.claimAlerts({ CapstanShareUnusable: 2, CapstanSharesNotReady: 5, CapstanRunwayLow: 1, SSVNoDutiesScheduled: 5 });
+    await this.claimAlerts({ CapstanShareUnusable: 2, CapstanSharesNotReady: 5, CapstanRunwayLow: 1, CapstanClusterLiquidated: OBSERVER, SSVNoDutiesScheduled: 5 });
   }
 
   async oneDead() {
@@ -115,7 +115,7 @@ class Run {
     const { net } = this;
     net.report.section("a second operator has a beacon node that announces an unknown fork and tells of no duties");
     await net.stopOperator(3);
-    net.startOperator(3, { env: { CAPSTAN__BEACON__URLS: await startOddBeacon(net.layout.beaconUrl), CAPSTAN__PROPOSALS__BUILDER: "false" } });
+    net.startOperator(3, { env: { CAPSTAN__BEACON__URLS: await startOddBeacon(net.layout.beaconUrl, "tells of no duties"), CAPSTAN__PROPOSALS__BUILDER: "false" } });
     const first = net.slot + 1;
     await this.claimAlerts({ CapstanForkAhead: 3, CapstanNoDuties: 3, CapstanNotReady: 1, CapstanDutiesFail: OBSERVER, CapstanCommitteeWithoutQuorum: OBSERVER, CapstanOperatorMissing: 1, SSVValidatorPerformance: null });
     await net.reach(first + 18);
@@ -138,12 +138,21 @@ class Run {
     await net.report.attempt("the page", () => claimPage(net, { operator: 2, dead: 4 }));
   }
 
+  async swallowed() {
+    const { net } = this;
+    net.report.section("a quorum is back, with beacon nodes that pass no vote on");
+    await Promise.all([1, 2, 3].map((operator) => net.stopOperator(operator)));
+    for (const operator of [1, 3, 4]) net.startOperator(operator, { env: { CAPSTAN__BEACON__URLS: await startOddBeacon(net.layout.beaconUrlsOf(operator)[0], "swallows votes") } });
+    await this.claimAlerts({ CapstanNotIncluded: OBSERVER });
+  }
+
   async cutOff() {
     const { net, prometheus } = this;
-    net.report.section("no beacon node, no execution client, no peers");
+    net.report.section("no beacon node, no execution client, no peers; an observer with a wrong address");
     await Promise.all(["beacon", "execution"].map((node) => net.carry(1, node, { manner: "freeze" })));
-    await Promise.all([2, 3, 5, 6, OBSERVER].map((operator) => net.stopOperator(operator)));
-    await this.claimAlerts({ CapstanFewPeers: 1, CapstanRegistryTooOld: 1, CapstanFundsUnread: 1, SSVLowPeerCount: 1, SSVNodeBehindChain: 1, SSVNodeBehindExecution: 1, SSVBeaconNodeInactive: 1 });
+    await Promise.all([3, 4, 5, 6, OBSERVER].map((operator) => net.stopOperator(operator)));
+    startObserverNode(net, [address(1)]);
+    await this.claimAlerts({ CapstanNothingObserved: OBSERVER, CapstanFewPeers: 1, CapstanRegistryTooOld: 1, CapstanFundsUnread: 1, SSVLowPeerCount: 1, SSVNodeBehindChain: 1, SSVNodeBehindExecution: 1, SSVBeaconNodeInactive: 1 });
     const left = prometheus.alerts.filter((name) => !this.#claimed.has(name));
     net.report.check("every alert had its cause", left.length === 0, left.join(", ") || `${prometheus.alerts.length} alerts`);
   }
@@ -157,5 +166,6 @@ export async function runMonitoring(net) {
   await run.oneDead();
   await run.noQuorum();
   await run.views();
+  await run.swallowed();
   await run.cutOff();
 }
