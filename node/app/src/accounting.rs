@@ -223,6 +223,8 @@ impl ClusterAccount {
     /// A search may cover the whole chain, so the pause grows to 4,096 slots.
     fn miss(&mut self, round: u64, problem: &str) {
         self.due = round.saturating_add(4_u64.pow(self.misses.min(6)));
+        // Not every client words a refusal so that it can be told from another error.
+        self.tuple = None;
         self.misses = self.misses.saturating_add(1);
         self.problem = Some(problem.to_owned());
     }
