@@ -12,14 +12,13 @@ pub const MAX_GRAFFITI: usize = 32;
 const MAX_URLS: usize = 16;
 
 /// Parts of the node, as log lines name them.
-pub(super) const PARTS: [&str; 17] = [
+pub(super) const PARTS: [&str; 16] = [
     "api",
     "app",
     "beacon",
     "crypto",
     "dkg",
     "duty",
-    "events",
     "events",
     "journal",
     "network",

@@ -217,6 +217,8 @@ fn the_table_of_keys_and_the_structs_are_the_same() {
         variable("CAPSTAN__DKG__TLS_CERT_FILE", "tls.crt"),
         variable("CAPSTAN__DKG__TLS_KEY_FILE", "tls.key"),
         variable("CAPSTAN__METRICS__PORT", "15000"),
+        variable("CAPSTAN__API__TOKEN_FILE", "token"),
+        variable("CAPSTAN__EVENTS__SUBSCRIBERS_FILE", "subscribers.toml"),
     ];
     let loaded = load(&layers).unwrap();
     // Only network.file is not set, as it excludes network.name. A key that no struct has would have been refused.
