@@ -18,7 +18,7 @@ const LIMIT_MILLIS: f64 = 100.0;
 const REQUESTS: usize = 10_000;
 /// Each in a slot of its own, so that no sum of the one before is used again.
 const ROUNDS: u64 = 5;
-const ROUTES: [&str; 16] = [
+const ROUTES: [&str; 20] = [
     "/metrics",
     "/livez",
     "/readyz",
@@ -30,6 +30,10 @@ const ROUTES: [&str; 16] = [
     "/v1/operators",
     "/v1/committees",
     "/v1/reasons",
+    "/v1/events",
+    "/v1/events/schemas",
+    "/v1/events/subscribers",
+    "/v1/events/dead-letters",
     "/v1/peers",
     "/v1/node/identity",
     "/v1/node/peers",
