@@ -10,9 +10,11 @@ import { SUBSCRIBED, act, printed, subscribe } from "../events/subscribers.mjs";
 import { rpc } from "../lib/http.mjs";
 import { CHAIN_ID, SLOTS_PER_EPOCH } from "../lib/layout.mjs";
 import { sleep, waitFor } from "../lib/wait.mjs";
+import { OBSERVER, startObserverNode } from "../monitoring/observer-node.mjs";
 import { publicKeyHex } from "../setup/validators.mjs";
-import { exitCalldata, liquidate, send } from "./calls.mjs";
+import { exitCalldata, liquidate, send, wordCalldata } from "./calls.mjs";
 import { takeBack } from "./moving.mjs";
+import { registerGarbled } from "./statuses.mjs";
 /** @import { Network } from "../judge/network.mjs" */
 /** @import { Plan } from "../lib/types.mjs" */
 
@@ -22,7 +24,7 @@ export const EVENTS = {
   operators: [1, 2, 3, 4],
   validators: 64,
   helper: { first: 16, last: 63 },
-  clusters: [{ account: 8, operators: [1, 2, 3, 4], first: 0, last: 15 }],
+  clusters: [{ account: 6, operators: [1, 2, 3, 4], first: 0, last: 15 }],
   beacons: ["beacon"],
   forks: { fulu: 0, boole: 1 },
   shardCommitteePeriod: 1,
@@ -122,9 +124,25 @@ async function claimListeners(net, { natsPort, webhookPort }) {
   net.report.check("the receiver refuses a wrong signature", status === 401, `status ${status}`);
 }
 
+/**
+ * Registers a validator with a share that one operator cannot open, and removes it again.
+ * @param {Network} net
+ */
+async function claimGarbledShare(net) {
+  const { capstan, layout, plan, state } = net;
+  await registerGarbled(net);
+  await net.reach(net.slot + 2);
+  const found = (await Promise.all(plan.operators.map((operator) => eventsOf(net, operator, "&type=validator.share_unusable")))).flat();
+  if (!net.report.check("one operator reports a garbled share", found.length === 1, found.map(({ data }) => data.because).join(" | "))) return;
+  const [{ data }] = found;
+  const signerKeyFile = layout.accountFile(state.accounts.indexOf(String(data.owner)));
+  await capstan.removeValidator({ networkFile: layout.networkFile, executionUrl: layout.executionUrl, publicKey: String(data.validator), operators: plan.operators, signerKeyFile });
+}
+
 /** @param {Network} net */
 export async function runEvents(net) {
   const [cluster] = net.plan.clusters;
+  startObserverNode(net, [net.state.accounts[cluster.account]]);
   const listeners = listenersOf(net);
   const badTargets = await startBadTargets(net);
   await subscribe(net, KILLED, printed("subscribers.toml").replace(":8080", `:${listeners.webhookPort}`).replace(":4222", `:${listeners.natsPort}`));
@@ -133,6 +151,9 @@ export async function runEvents(net) {
   await net.reach(Math.max(SLOTS_PER_EPOCH, net.slot + 2));
   const from = net.slot;
   await send(net, { account: cluster.account, data: exitCalldata(publicKeyHex(0), cluster.operators), name: "exit" });
+  // The cluster has no balance, so any fee ends its runway.
+  await send(net, { account: 0, data: wordCalldata("setAccounting", 1), name: "start of accounting" });
+  await send(net, { account: 0, data: wordCalldata("updateNetworkFee", 1_000_000_000), name: "network fee" });
   await badTargets.judge(emitter);
 
   net.report.section(`a node and a consumer that are killed ${KILLS} times`);
@@ -140,12 +161,14 @@ export async function runEvents(net) {
   const settled = net.slot - 1;
   await net.ready(KILLED);
   await net.reach(net.slot + SLOTS_PER_EPOCH);
+  await send(net, { account: 0, data: wordCalldata("setAccounting", 0), name: "end of accounting" });
   await emitter.end();
   await liquidate(net, cluster);
   await net.reach(net.slot + SLOTS_PER_EPOCH);
-  await claimContractEvents(net);
+  await claimContractEvents(net, [...net.plan.operators, OBSERVER]);
   for (const operator of [STEADY[0], KILLED]) await claimDuties(net, operator, settled);
-  await claimAgreement(net, { steady: STEADY, killed: KILLED, from });
+  await claimAgreement(net, { steady: [...STEADY, OBSERVER], killed: KILLED, from });
+  await claimGarbledShare(net);
   await claimListeners(net, listeners);
   await rpc(net.layout.executionUrl, "anvil_mine", [FINALITY_BLOCKS, 0]);
   await net.reach(net.slot + 2);

@@ -15,15 +15,18 @@ const named = ({ id, type }) => `${id} ${type}`;
 /** @param {NodeEvent} event */
 const isOfContract = ({ data }) => "log_index" in data;
 
-/** @param {Network} net */
-export async function claimContractEvents(net) {
+/**
+ * @param {Network} net
+ * @param {number[]} nodes
+ */
+export async function claimContractEvents(net, nodes) {
   const expected = (await eventsOnChain(net)).map(named);
-  for (const operator of net.plan.operators) {
+  for (const operator of nodes) {
     const events = await eventsOf(net, operator);
     const reverted = new Set(events.filter(({ type }) => type === "event.reverted").map(({ data }) => data.id));
     const told = events.filter(isOfContract);
     const found = told.filter(({ id }) => !reverted.has(id)).map(named);
-    claimSame(net, `operator ${operator} has the chain's logs with their ids, in order, after reverting ${told.length - found.length}`, { found, expected });
+    claimSame(net, `node ${operator} has the chain's logs with their ids, in order, after reverting ${told.length - found.length}`, { found, expected });
   }
 }
 
@@ -56,11 +59,11 @@ export async function claimDuties(net, operator, to) {
  * @param {{ steady: number[], killed: number, from: number }} input `from` is the first slot in which the steady ones all ran
  */
 export async function claimAgreement(net, { steady, killed, from }) {
-  const types = ["validator.ready", "validator.exiting", "validator.exited", "proposal.made", "operator.silent", "operator.back", "quorum.at_risk", "quorum.restored", "fork.ahead"];
+  const types = ["validator.ready", "validator.exiting", "validator.exited", "proposal.made", "operator.silent", "operator.back", "quorum.at_risk", "quorum.restored", "fork.ahead", "cluster.runway_low"];
   const logs = await Promise.all(steady.map((operator) => eventsOf(net, operator)));
   for (const type of types) {
     const ids = logs.map((events) => idsOf(events.filter((event) => event.type === type && Number(event.data.slot ?? from) >= from)).sort());
-    net.report.check(`operators ${steady.join(" ")} have the same ids for ${type}`, ids[0].length > 0 && new Set(ids.map(String)).size === 1, ids.map(({ length }) => length).join(", "));
+    net.report.check(`nodes ${steady.join(" ")} have the same ids for ${type}`, ids[0].length > 0 && new Set(ids.map(String)).size === 1, ids.map(({ length }) => length).join(", "));
   }
   const ready = (await eventsOf(net, killed)).filter(({ type }) => type === "validator.ready").length;
   const validators = clusterValidators(net.plan).length;
