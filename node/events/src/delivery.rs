@@ -41,6 +41,22 @@ pub struct Subscriber {
     pub target: Target,
 }
 
+impl Subscriber {
+    /// A cursor that stayed in the file after the journal was replaced must not keep the node from its duties.
+    fn first_cursor(&self, log: &EventLog) -> Result<Cursor, EventsError> {
+        match log.locate(self.start) {
+            Err(EventsError::ForeignCursor(_)) => {
+                tracing::warn!(
+                    subscriber = self.name,
+                    "`start` is not a cursor of this log: beginning with the oldest event"
+                );
+                log.locate(Start::Oldest)
+            }
+            located => located,
+        }
+    }
+}
+
 /// Where events go.
 pub enum Target {
     /// Signed HTTP requests.
@@ -69,6 +85,8 @@ struct Progress {
     dead_letters: u64,
     /// The highest sequence that a JetStream stream has acknowledged.
     acknowledged: u64,
+    /// A checksum of that message's id.
+    acknowledged_id: Option<u32>,
 }
 
 /// The event log and its subscribers.
@@ -129,7 +147,7 @@ impl Deliveries {
     /// A start without any subscriber forgets none: the setting may just be missing this once.
     ///
     /// # Errors
-    /// The journal failed, or a subscriber starts at a foreign cursor.
+    /// The journal failed.
     pub fn open(log: EventLog, subscribers: Vec<Subscriber>) -> Result<Self, EventsError> {
         let subscriptions = log.transact(|transaction| {
             for table in [JournalTable::Cursors, JournalTable::Letters] {
@@ -146,7 +164,7 @@ impl Deliveries {
                 let key = subscriber.name.as_bytes();
                 let progress = match transaction.get(JournalTable::Cursors, key)? {
                     Some(progress) => progress,
-                    None => Progress { cursor: log.locate(subscriber.start)?, ..Progress::default() },
+                    None => Progress { cursor: subscriber.first_cursor(&log)?, ..Progress::default() },
                 };
                 transaction.put(JournalTable::Cursors, key, &progress)?;
                 Ok(Subscription {

@@ -8,6 +8,7 @@ use serde::{Deserialize, Serialize};
 use store::JournalTable;
 
 use super::{Deliveries, Progress};
+use crate::event::Stored;
 use crate::{Event, EventLog, EventsError};
 
 const KEPT: u64 = 1_000;
@@ -37,6 +38,15 @@ impl DeadLetter {
     pub(super) fn all(log: &EventLog, subscriber: &str) -> Result<Vec<Self>, EventsError> {
         let rows = log.rows(JournalTable::Letters, &format!("{subscriber}/"))?;
         Ok(rows.into_iter().map(|(_, letter)| letter).collect())
+    }
+
+    /// Whether the chain has since said the opposite. Sent now, it would be the subscriber's last word on the matter.
+    pub(super) fn is_outdated(&self, log: &EventLog) -> Result<bool, EventsError> {
+        let Event { id, kind, data, .. } = &self.event;
+        let subject = data["id"].as_str().unwrap_or(id);
+        let Some(sequence) = log.get::<u64>(JournalTable::Ids, subject.as_bytes())? else { return Ok(false) };
+        let stored = log.get::<Stored>(JournalTable::Events, &sequence.to_be_bytes())?;
+        Ok(stored.is_some_and(|stored| stored.is_void != (kind == "event.reverted")))
     }
 
     /// Stores it in one commit with the subscriber's progress, which it returns with the new counts.

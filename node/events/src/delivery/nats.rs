@@ -9,6 +9,7 @@ use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use async_nats::jetstream::context::PublishErrorKind;
+use async_nats::jetstream::message::StreamMessage;
 use async_nats::jetstream::stream::{Config, RawMessageErrorKind, Stream};
 use async_nats::jetstream::{self, Context};
 use async_nats::{ConnectOptions, HeaderMap, header};
@@ -21,6 +22,8 @@ use crate::{Cursor, Event, EventLog, Start};
 
 /// Says which subscriber of which node published a message.
 const PUBLISHER: &str = "Capstan-Publisher";
+/// Messages that are searched for one of ours after a loss; without one, the whole log is published again.
+const SEARCHED: usize = 10_000;
 /// Of a stream that the node creates.
 const DUPLICATE_WINDOW: Duration = Duration::from_secs(24 * 3600);
 const MAX_AGE: Duration = Duration::from_secs(30 * 24 * 3600);
@@ -98,36 +101,59 @@ impl Nats {
         })?;
         let publisher = format!("{}/{name}", log.name());
         let last = stream.cached_info().state.last_sequence;
-        // A server that lost power may have lost messages which it had acknowledged.
-        let has_lost = last < progress.acknowledged;
-        let start = match last_cursor(&stream, &publisher).await? {
-            Some(cursor) => {
-                (has_lost || cursor.sequence > progress.cursor.sequence).then_some(Start::After(cursor))
-            }
-            None => (has_lost && last == 0).then_some(Start::Oldest),
+        let start = if has_lost(&stream, progress).await? {
+            tracing::warn!(subscriber = name, "the NATS stream has lost events, publishing them again");
+            let kept = own_cursor(&stream, &publisher, last.min(progress.acknowledged), SEARCHED).await?;
+            (progress.acknowledged, progress.acknowledged_id) = (0, None);
+            Some(kept.map_or(Start::Oldest, Start::After))
+        } else {
+            let newest = own_cursor(&stream, &publisher, last, 1).await?;
+            newest.filter(|cursor| cursor.sequence > progress.cursor.sequence).map(Start::After)
         };
         if let Some(start) = start
             && let Ok(cursor) = log.blocking(move |log| log.locate(start)).await
         {
             progress.cursor = cursor;
         }
-        progress.acknowledged = last;
         Ok(Connection { context, stream: self.stream.clone(), subject: self.subject.clone(), publisher })
     }
 }
 
-/// The cursor of the stream's last message, if that is ours.
-async fn last_cursor(stream: &Stream, publisher: &str) -> Result<Option<Cursor>, Failure> {
-    let state = &stream.cached_info().state;
-    if state.messages == 0 {
-        return Ok(None);
+/// Whether the last acknowledged message is gone, as after a power cut. Another node may have filled its place since.
+async fn has_lost(stream: &Stream, progress: &Progress) -> Result<bool, Failure> {
+    let Some(expected) = progress.acknowledged_id else { return Ok(false) };
+    if stream.cached_info().state.last_sequence < progress.acknowledged {
+        return Ok(true);
     }
-    match stream.get_raw_message(state.last_sequence).await {
-        Ok(last) if last.headers.get(PUBLISHER).is_some_and(|found| found.as_str() == publisher) => {
-            Ok(serde_json::from_slice::<Event>(&last.payload).ok().map(|event| event.cursor))
+    let id_of = |found: StreamMessage| {
+        found.headers.get(header::NATS_MESSAGE_ID).map(|id| crc32fast::hash(id.as_str().as_bytes()))
+    };
+    Ok(message(stream, progress.acknowledged).await?.is_some_and(|found| id_of(found) != Some(expected)))
+}
+
+/// The cursor of our newest message among the `count` that end with sequence `last`.
+async fn own_cursor(
+    stream: &Stream,
+    publisher: &str,
+    last: u64,
+    count: usize,
+) -> Result<Option<Cursor>, Failure> {
+    for sequence in (stream.cached_info().state.first_sequence.max(1)..=last).rev().take(count) {
+        if let Some(found) = message(stream, sequence).await?
+            && found.headers.get(PUBLISHER).is_some_and(|name| name.as_str() == publisher)
+        {
+            return Ok(serde_json::from_slice::<Event>(&found.payload).ok().map(|event| event.cursor));
         }
-        Err(error) if error.kind() != RawMessageErrorKind::NoMessageFound => Err(unavailable(error)),
-        Ok(_) | Err(_) => Ok(None),
+    }
+    Ok(None)
+}
+
+/// `None` if it has expired or was consumed.
+async fn message(stream: &Stream, sequence: u64) -> Result<Option<StreamMessage>, Failure> {
+    match stream.get_raw_message(sequence).await {
+        Ok(found) => Ok(Some(found)),
+        Err(error) if error.kind() == RawMessageErrorKind::NoMessageFound => Ok(None),
+        Err(error) => Err(unavailable(error)),
     }
 }
 
@@ -153,7 +179,10 @@ impl Connection {
             async { self.context.publish_with_headers(subject, headers, body.into()).await?.await };
         match published.await {
             Ok(acknowledgement) => {
-                progress.acknowledged = progress.acknowledged.max(acknowledgement.sequence);
+                if acknowledgement.sequence > progress.acknowledged {
+                    progress.acknowledged = acknowledgement.sequence;
+                    progress.acknowledged_id = Some(crc32fast::hash(event.id.as_bytes()));
+                }
                 Ok(())
             }
             Err(error) if error.kind() == PublishErrorKind::MaxPayloadExceeded => {

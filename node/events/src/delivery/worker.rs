@@ -123,12 +123,15 @@ impl<'a> Worker<'a> {
         Ok(())
     }
 
-    /// Offers each queued dead letter until the target answers.
+    /// Offers each queued dead letter until the target answers, and drops the outdated ones.
     async fn resend(&mut self) -> Result<(), Setback> {
         let name = self.subscription.subscriber.name.clone();
         let letters = self.log.blocking(move |log| DeadLetter::all(log, &name)).await?;
         for letter in letters.into_iter().filter(|letter| letter.queued) {
-            match self.send(&letter.event).await {
+            let (is_outdated, letter) =
+                self.log.blocking(|log| Ok((letter.is_outdated(log)?, letter))).await?;
+            let answer = if is_outdated { Ok(()) } else { self.send(&letter.event).await };
+            match answer {
                 Ok(()) => {
                     let progress = self.progress;
                     self.progress = self.log.blocking(move |log| letter.remove(log, progress)).await?;

@@ -94,14 +94,7 @@ async fn the_stream_says_where_to_continue_when_its_duplicate_window_has_passed(
     let deliver_more = async || {
         journal.append(5);
         let deliveries = journal.deliveries([("one", server.target())]);
-        while_delivering(&deliveries, async {
-            until(&deliveries, |all| all[0].backlog == 0).await;
-            let stored =
-                || journal.log.get::<serde_json::Value>(JournalTable::Cursors, b"one").unwrap().unwrap();
-            until(&deliveries, |_| stored()["cursor"] == journal.log.locate(Start::Now).unwrap().to_string())
-                .await;
-        })
-        .await;
+        while_delivering(&deliveries, until(&deliveries, |_| is_stored(&journal))).await;
         assert_eq!(server.ids().await, journal.ids());
     };
     deliver_more().await;
@@ -114,4 +107,26 @@ async fn the_stream_says_where_to_continue_when_its_duplicate_window_has_passed(
     // A server that has lost its stream gets everything again.
     server.context().await.delete_stream("SSV").await.unwrap();
     deliver_more().await;
+}
+
+#[tokio::test]
+async fn a_loss_is_noticed_after_another_node_has_filled_the_stream_again() {
+    let (server, ours, theirs) = (Server::new(), Journal::new(), Journal::new());
+    let _process = server.start();
+    let publish = async |journal: &Journal, count| {
+        let deliveries = journal.deliveries([("one", server.target())]);
+        (0..count).for_each(|_| drop(deliveries.test(None).unwrap()));
+        while_delivering(&deliveries, until(&deliveries, |_| is_stored(journal))).await;
+    };
+    publish(&ours, 2).await;
+    server.context().await.delete_stream("SSV").await.unwrap();
+    publish(&theirs, 3).await;
+    publish(&ours, 1).await;
+    assert_eq!(server.ids().await, [theirs.ids(), ours.ids()].concat());
+}
+
+/// Whether the stored cursor is at the end of the log.
+fn is_stored(journal: &Journal) -> bool {
+    let stored = journal.log.get::<serde_json::Value>(JournalTable::Cursors, b"one").unwrap().unwrap();
+    stored["cursor"] == journal.log.locate(Start::Now).unwrap().to_string()
 }

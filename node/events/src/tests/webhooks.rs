@@ -137,3 +137,36 @@ async fn a_subscriber_that_was_away_too_long_is_told_what_it_lost() {
     assert!(receiver.take()[0].starts_with("31337:log-gap"));
     assert_eq!([before, left_out()], [journal.log.status().expired; 2]);
 }
+
+#[tokio::test]
+async fn a_reverted_dead_letter_is_not_sent_after_its_reversal() {
+    let (receiver, journal) = (Receiver::start(500).await, Journal::new());
+    journal.append(1);
+    let deliveries = journal.deliveries([("one", receiver.target())]);
+    while_delivering(&deliveries, async {
+        until(&deliveries, |all| all[0].dead_letters == 1).await;
+        receiver.take();
+        receiver.status.store(200, Ordering::SeqCst);
+        journal.log.transact(|transaction| transaction.set_reverted(&journal.ids()[0], true)).unwrap();
+        deliveries.resend(None, None).unwrap();
+        until(&deliveries, |all| all[0].dead_letters + all[0].backlog == 0).await;
+    })
+    .await;
+    assert_eq!(receiver.take(), journal.ids()[1..]);
+}
+
+#[tokio::test]
+async fn a_foreign_start_begins_with_the_oldest_event() {
+    let (target, journal) = (Receiver::start(200).await.target(), Journal::new());
+    journal.append(2);
+    let start = "9-00000000".parse().unwrap();
+    let one = Subscriber {
+        name: "one".into(),
+        filter: Filter::default(),
+        start,
+        attempts: 1,
+        retry: PATIENCE,
+        target,
+    };
+    assert_eq!(Deliveries::open(journal.log.clone(), vec![one]).unwrap().status().subscribers[0].backlog, 2);
+}
