@@ -10,6 +10,7 @@ use serde::{Deserialize, Serialize};
 use types::{Address, OperatorId, PublicKeyBytes, ValidatorIndex};
 
 use super::contract::log_name;
+use crate::event::Stored;
 use crate::facts::{Fact, ValidatorChange};
 use crate::{EventLog, EventsError};
 
@@ -28,6 +29,12 @@ pub enum ValidatorState {
     Exiting,
     /// It has left.
     Exited,
+}
+
+impl ValidatorState {
+    const fn is_exit(self) -> bool {
+        matches!(self, Self::Exiting | Self::Exited)
+    }
 }
 
 /// A validator of this operator.
@@ -86,7 +93,7 @@ impl EventLog {
             let origin = origin.map(|(place, hash)| log_name(*hash, *place));
             if *reported == Reported::default() || (origin.is_some() && origin != reported.origin) {
                 // Whatever the contract says, a validator leaves the beacon chain once.
-                let has_left = matches!(reported.state, ValidatorState::Exiting | ValidatorState::Exited);
+                let has_left = reported.state.is_exit();
                 let state = if has_left { reported.state } else { ValidatorState::Idle };
                 *reported = Reported { state, origin, seen_at: activity.highest_block };
             }
@@ -95,6 +102,9 @@ impl EventLog {
             let (fact, name): (fn(_) -> _, _) = match one.state {
                 // A validator that was liquidated comes back with a new origin.
                 ValidatorState::Idle => return Ok(()),
+                // A beacon node that lags does not undo an exit.
+                _ if reported.state == ValidatorState::Exited => return Ok(()),
+                ValidatorState::Ready if reported.state == ValidatorState::Exiting => return Ok(()),
                 ValidatorState::Ready => (Fact::ValidatorReady, name),
                 ValidatorState::ShareUnusable => {
                     (Fact::ValidatorShareUnusable, format!("{}:{name}", own.unwrap_or_default()))
@@ -106,16 +116,19 @@ impl EventLog {
                 let OwnValidator {
                     key: validator, index: validator_index, owner, operators, because, ..
                 } = one.clone();
-                transaction.report(
-                    name,
-                    &fact(ValidatorChange {
-                        validator,
-                        validator_index,
-                        owner: owner.into(),
-                        operators,
-                        because,
-                    }),
-                )?;
+                let fact = fact(ValidatorChange {
+                    validator,
+                    validator_index,
+                    owner: owner.into(),
+                    operators,
+                    because,
+                });
+                if one.state.is_exit() {
+                    transaction
+                        .append(&Stored::new(self.id(format_args!("{}:{name}", fact.kind())), &fact)?)?;
+                } else {
+                    transaction.report(name, &fact)?;
+                }
             }
             Ok(())
         })

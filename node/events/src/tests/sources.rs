@@ -69,9 +69,10 @@ fn a_validator_is_ready_once_for_each_registration() {
     report(&journal, 1, Idle, &[]);
     report(&journal, 1, Ready, &[]);
     assert_eq!(journal.ids(), other.ids());
-    for state in [Ready, ShareUnusable, Ready, Exiting, Exited] {
+    for state in [Ready, ShareUnusable, Ready, Exiting, Ready, Exiting, Exited, Exiting] {
         report(&journal, 1, state, &[(9, 9)]);
     }
+    journal.log.report_validators(None, &[], &activity(&[])).unwrap();
     report(&journal, 1, Exited, &[(12, 12)]);
     let expected = ["ready", "ready", "share_unusable", "ready", "exiting", "exited"];
     assert_eq!(journal.kinds(), expected.map(|kind| format!("validator.{kind}")));
