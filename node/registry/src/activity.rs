@@ -41,6 +41,8 @@ pub struct Activity {
     pub repair: Option<Arc<Repair>>,
     /// How far this branch is finalized; `None` until an execution client has said so in this process.
     pub finalized: Option<Finalized>,
+    /// Whether every block was held against its header, so that no event is missing. Set when it is published.
+    pub is_proven: bool,
 }
 
 /// How far the chain is finalized.
@@ -168,6 +170,7 @@ impl Activity {
             entries: Arc::new(entries),
             repair: repair.map(Arc::new),
             finalized: None,
+            is_proven: false,
         })
     }
 

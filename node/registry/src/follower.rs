@@ -77,6 +77,8 @@ pub struct Follower {
     skipped: u64,
     ahead: Option<Ahead>,
     finality_asked_at: Option<BlockRef>,
+    /// The log has said that finality is not known.
+    lacks_finality: bool,
 }
 
 /// What was read of the client in use, and verified, while the blocks before it were written.
@@ -116,6 +118,7 @@ impl Follower {
             skipped: 0,
             ahead: None,
             finality_asked_at: None,
+            lacks_finality: false,
         }
     }
 
@@ -408,7 +411,11 @@ impl Follower {
         let Some(keeper) = self.keeper.as_ref().filter(|keeper| !keeper.is_borrowed()) else { return };
         self.outlets.activity.send_if_modified(|published| {
             let finalized = published.as_ref().and_then(|activity| activity.finalized);
-            let before = published.replace(Activity { finalized, ..keeper.activity().clone() });
+            let before = published.replace(Activity {
+                finalized,
+                is_proven: keeper.is_proven(),
+                ..keeper.activity().clone()
+            });
             before != *published
         });
     }

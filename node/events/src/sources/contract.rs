@@ -48,7 +48,9 @@ impl EventLog {
             let is_same = last.is_some_and(|last| {
                 // A rebuilt registry says nothing of blocks that it has not reached, so those are compared when it has.
                 let was_behind = mark.as_ref().is_some_and(|mark| last.highest_block < mark.highest_block);
-                !was_behind && (&last.entries, &last.repair) == (&activity.entries, &activity.repair)
+                !was_behind
+                    && last.is_proven == activity.is_proven
+                    && (&last.entries, &last.repair) == (&activity.entries, &activity.repair)
             });
             if !is_same {
                 self.compare(transaction, activity, mark.as_ref(), set)?;
@@ -74,13 +76,13 @@ impl EventLog {
             let because = format!("the registry no longer has the contract events of blocks {from} to {to}");
             transaction.report_local(&Fact::LogGap(Gap { left_out: None, because }))?;
         }
-        let is_news = |place: &LogPlace, entry: &Entry| match mark {
-            None => entry.time >= now.saturating_sub(LOOK_BACK),
+        let began = mark.map_or(now, |mark| mark.began);
+        let is_news = |place: &LogPlace, entry: &Entry| {
             // A second reading reaches further back than an upgraded registry did.
-            Some(mark) => {
-                place.block >= mark.first_block || entry.time >= mark.began.saturating_sub(REORGANISED)
-            }
+            let was_covered = mark.is_none_or(|mark| place.block >= mark.first_block);
+            entry.time >= began.saturating_sub(if was_covered { LOOK_BACK } else { REORGANISED })
         };
+        let mut is_out_of_order = false;
         let owners = LazyCell::new(|| operators_by_owner(set));
         let operators_of = |owner: &Address| owners.get(owner).into_iter().flatten().copied().collect();
         for (place, entry) in activity.entries.iter().filter(|(place, _)| !known.contains(place)) {
@@ -91,23 +93,25 @@ impl EventLog {
             let event =
                 Stored::new(self.id(log_name(entry.block_hash, *place)), &fact(*place, entry, operators_of))?;
             let event = Stored { time: entry.time, final_at: Some(FinalAt::Block(place.block)), ..event };
+            is_out_of_order |= known.last() > Some(place);
             if !transaction.append(&event)? {
                 transaction.set_reverted(&event.id, false)?;
             }
         }
         let repair = activity.repair.as_deref();
-        if let Some(repair) =
-            repair.filter(|repair| mark.is_some_and(|mark| mark.repair != Some(repair.block_hash)))
-        {
+        let new_repair =
+            repair.filter(|repair| mark.is_some_and(|mark| mark.repair != Some(repair.block_hash)));
+        // A late event may be superseded by one that was reported before it, even if the state was right.
+        if new_repair.is_some() || is_out_of_order {
             transaction.report_local(&Fact::RegistryRepaired(Repair {
-                block: repair.block,
-                validators_changed: repair.validators,
-                operators_changed: repair.operators,
-                owners_changed: repair.owners,
+                block: new_repair.map_or(activity.highest_block, |repair| repair.block),
+                validators_changed: new_repair.map_or(0, |repair| repair.validators),
+                operators_changed: new_repair.map_or(0, |repair| repair.operators),
+                owners_changed: new_repair.map_or(0, |repair| repair.owners),
             }))?;
         }
         let mark = Mark {
-            began: mark.map_or(now, |mark| mark.began),
+            began,
             first_block: activity.first_block,
             highest_block: activity.highest_block.max(mark.map_or(0, |mark| mark.highest_block)),
             repair: repair.map(|repair| repair.block_hash),
@@ -129,6 +133,12 @@ impl EventLog {
             };
             if activity.entries.get(&place).is_some_and(|entry| entry.block_hash == hash) {
                 known.insert(place);
+                continue;
+            }
+            // An unproven reading may lack logs: that is no reason to doubt a final event.
+            if !activity.is_proven
+                && (activity.first_block..=self.status().finalized_block).contains(&place.block)
+            {
                 continue;
             }
             transaction.remove(JournalTable::Logs, &key);

@@ -21,6 +21,7 @@ pub(super) fn activity(blocks: &[(u64, u8)]) -> Activity {
     };
     Activity {
         highest_block: 100,
+        is_proven: true,
         entries: Arc::new(blocks.iter().map(entry).collect()),
         ..Activity::default()
     }
@@ -83,20 +84,25 @@ fn a_reorganisation_reverts_newest_first_and_final_readers_see_only_the_winner()
     let journal = journal.restarted();
     let winners = journal.matching(&final_only);
     assert_eq!((short(&winners), winners[0].is_final), (vec!["b2:0"], true));
+    report(&journal, &Activity { is_proven: false, ..activity(&[]) });
+    assert_eq!(journal.matching(&final_only), winners);
     // Whoever acted on a final event must hear that it was wrong.
     report(&journal, &activity(&[]));
     assert_eq!(short(&journal.matching(&final_only)), ["b2:0:reverted:2"]);
 }
 
 #[test]
-fn a_repaired_hole_is_reported_however_old() {
+fn a_repaired_hole_is_reported_and_the_distant_past_is_no_news() {
     let journal = Journal::new();
     report(&journal, &activity(&[(5, 0xa5)]));
     let repair = Repair { block: 100, block_hash: Root::ZERO, validators: 1, operators: 0, owners: 1 };
     let repaired = Activity { repair: Some(Arc::new(repair)), ..activity(&[(1, 0xa1), (5, 0xa5)]) };
     report(&journal, &repaired);
     report(&journal, &repaired);
-    assert_eq!(journal.kinds(), ["validator.assigned", "validator.assigned", "registry.repaired"]);
+    assert_eq!(journal.kinds(), ["validator.assigned", "registry.repaired"]);
+    // A hole that left the state as it was.
+    report(&journal, &activity(&[(1, 0xa1), (4, 0xa4), (5, 0xa5)]));
+    assert_eq!(journal.kinds()[2..], ["validator.assigned", "registry.repaired"]);
 }
 
 #[test]

@@ -14,12 +14,18 @@ impl Follower {
         }
         let known = self.outlets.activity.borrow().as_ref().and_then(|activity| activity.finalized);
         // The next block must not wait for it.
-        match tokio::time::timeout(self.timing.request / 5, newly_finalized(client, cursor, known)).await {
+        let answer =
+            tokio::time::timeout(self.timing.request / 5, newly_finalized(client, cursor, known)).await;
+        let is_logged = std::mem::replace(&mut self.lacks_finality, !matches!(answer, Ok(Ok(_))));
+        match answer {
             Ok(Ok(None)) => {}
             Ok(Ok(finalized)) => self.outlets.activity.send_modify(|published| {
                 published.iter_mut().for_each(|activity| activity.finalized = finalized);
             }),
-            failed => tracing::debug!(client = %client.name, ?failed, "the finalized block is not known"),
+            _ if is_logged => {}
+            _ => {
+                tracing::warn!(client = %client.name, "the execution client names no finalized block: no event becomes final until it does");
+            }
         }
     }
 }
