@@ -168,5 +168,5 @@ async fn a_foreign_start_begins_with_the_oldest_event() {
         retry: PATIENCE,
         target,
     };
-    assert_eq!(Deliveries::open(journal.log.clone(), vec![one]).unwrap().status().subscribers[0].backlog, 2);
+    assert_eq!(Deliveries::open(journal.log, vec![one]).unwrap().status().subscribers[0].backlog, 2);
 }
