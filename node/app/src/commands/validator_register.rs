@@ -97,7 +97,9 @@ pub async fn register_all(args: &ValidatorRegisterArgs, out: Output) -> anyhow::
 
     let parts = batches(items, registry.gas_for_validators().await?);
     let batches: Vec<_> = parts.iter().map(|part| batch(part)).collect();
-    let deposits = deposits(&args.funding, &registry, &caller, &history, done, &batches, out).await?;
+    // Scripts that run once for each call pay in each round; they see the value before they sign.
+    let paid = if args.send.calldata { &[] } else { done };
+    let deposits = deposits(&args.funding, &registry, &caller, &history, paid, &batches, out).await?;
     let action = |n: usize, to| {
         let what = format!(
             "{}, paying {}",
@@ -124,7 +126,7 @@ async fn deposits(
     registry: &Registry,
     caller: &Caller<'_>,
     history: &History,
-    done: &[Item],
+    paid: &[Item],
     batches: &[Batch],
     out: Output,
 ) -> anyhow::Result<Vec<U256>> {
@@ -139,7 +141,7 @@ async fn deposits(
     for (ids, added) in by_cluster {
         let Quote { funds, obstacle } = registry.quote(caller.account, &history.cluster(ids), added).await?;
         let (cluster, mut deposit) = (listed(ids), funding.deposit(registry, &funds)?);
-        if funding.amount.is_some() && done.iter().any(|item| item.payload.operator_ids == *ids) {
+        if funding.amount.is_some() && paid.iter().any(|item| item.payload.operator_ids == *ids) {
             out.note(format_args!(
                 "cluster {cluster}: --amount goes with its first batch only, which is registered already"
             ));

@@ -59,6 +59,17 @@ fn a_registration_that_is_killed_twenty_times_ends_complete_and_pays_once() {
 }
 
 #[test]
+fn calldata_for_a_partly_registered_file_pays_the_amount() {
+    let Some(chain) = Chain::start(&SMALL_BLOCKS) else { return };
+    chain.keyshares("keys", &[FOUR; 3]);
+    chain.ok("validator register --keyshares keys --amount 1eth --safe-batch first.json");
+    assert!(chain.execute("first.json"));
+    let rest = chain.ok("validator register --keyshares keys --amount 7000 --calldata");
+    assert_eq!(rest["already_registered"], 2);
+    assert_eq!(rest["transactions"][0]["value"], "7000");
+}
+
+#[test]
 fn batches_for_a_safe_execute_later_and_only_in_order() {
     let Some(chain) = Chain::start(&SMALL_BLOCKS) else { return };
     let other = [1, 2, 3, 5];
