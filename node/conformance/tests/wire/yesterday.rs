@@ -119,7 +119,8 @@ fn open(folder: &Path, undo_offset: [u8; 4]) -> Result<Registry, RegistryError> 
     let rules = Arc::new(NetworkRules::builtin("mainnet").unwrap());
     let mut batch = Batch::new();
     let rows = rows(&rules, undo_offset);
-    for table in RegistryTable::ALL {
+    // Format 2 added this table; it is empty in a file that was migrated from format 1.
+    for table in RegistryTable::ALL.iter().filter(|table| **table != RegistryTable::Activity) {
         assert!(rows.iter().any(|(of, ..)| of == table), "no row of the table {}", table.name());
     }
     for (table, key, value) in rows {
