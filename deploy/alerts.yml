@@ -170,3 +170,21 @@ groups:
         annotations:
           summary: "{{ $value | humanizePercentage }} of the submitted duties of {{ $labels.instance }} reach no block"
           description: "Look at the beacon nodes' peers. At an observer it may also mean that an operator sends bad signatures."
+
+      - alert: CapstanEventsBacklog
+        expr: >-
+          capstan_events_backlog > 0
+          and (increase(capstan_events_delivered_total[30m]) == 0 or capstan_events_backlog > 10000)
+        for: 45m
+        labels: { severity: ticket }
+        annotations:
+          summary: "{{ $value }} events of {{ $labels.instance }} wait for the subscriber {{ $labels.subscriber }}"
+          description: "It is down or too slow. `capstan events subscribers` shows the last problem."
+
+      - alert: CapstanEventsDeadLetters
+        expr: capstan_events_dead_letters > 0
+        for: 10m
+        labels: { severity: ticket }
+        annotations:
+          summary: "The subscriber {{ $labels.subscriber }} refused {{ $value }} events of {{ $labels.instance }}"
+          description: "`capstan events dead-letters` shows its answers. Repair it, then run `capstan events resend`."

@@ -93,3 +93,28 @@ tests:
           - { labels: '{alertname="CapstanClusterLiquidated"}', value: 1 }
           - { labels: '{alertname="CapstanNothingObserved"}', value: 1 }
           - { labels: '{alertname="CapstanNotIncluded"}', value: 1 }
+
+  - name: only subscribers in trouble raise alerts
+    interval: 1m
+    input_series:
+      - { series: 'capstan_events_backlog{job="capstan", instance="a", subscriber="idle"}', values: '0x90' }
+      - { series: 'capstan_events_delivered_total{job="capstan", instance="a", subscriber="idle"}', values: '7x90' }
+      - { series: 'capstan_events_dead_letters{job="capstan", instance="a", subscriber="idle"}', values: '0x90' }
+      - { series: 'capstan_events_backlog{job="capstan", instance="a", subscriber="final"}', values: '0x59 5x25 0x5' }
+      - { series: 'capstan_events_delivered_total{job="capstan", instance="a", subscriber="final"}', values: '7x85 12x4' }
+      - { series: 'capstan_events_backlog{job="capstan", instance="a", subscriber="busy"}', values: '50x90' }
+      - { series: 'capstan_events_delivered_total{job="capstan", instance="a", subscriber="busy"}', values: '0+9x90' }
+      - { series: 'capstan_events_backlog{job="capstan", instance="a", subscriber="down"}', values: '1+1x90' }
+      - { series: 'capstan_events_delivered_total{job="capstan", instance="a", subscriber="down"}', values: '7x90' }
+      - { series: 'capstan_events_backlog{job="capstan", instance="a", subscriber="slow"}', values: '20000x90' }
+      - { series: 'capstan_events_delivered_total{job="capstan", instance="a", subscriber="slow"}', values: '0+9x90' }
+      - { series: 'capstan_events_backlog{job="capstan", instance="a", subscriber="refusing"}', values: '0x90' }
+      - { series: 'capstan_events_delivered_total{job="capstan", instance="a", subscriber="refusing"}', values: '7x90' }
+      - { series: 'capstan_events_dead_letters{job="capstan", instance="a", subscriber="refusing"}', values: '1x90' }
+    promql_expr_test:
+      - expr: 'count by (alertname, subscriber) (ALERTS{alertstate="firing"})'
+        eval_time: 85m
+        exp_samples:
+          - { labels: '{alertname="CapstanEventsBacklog", subscriber="down"}', value: 1 }
+          - { labels: '{alertname="CapstanEventsBacklog", subscriber="slow"}', value: 1 }
+          - { labels: '{alertname="CapstanEventsDeadLetters", subscriber="refusing"}', value: 1 }

@@ -5,6 +5,7 @@ import path from "node:path";
 import { liquidate, send, topUp, wordCalldata } from "../all-duties/calls.mjs";
 import { startWithWrongClock } from "../all-duties/liars.mjs";
 import { registerGarbled } from "../all-duties/statuses.mjs";
+import { subscribe } from "../events/subscribers.mjs";
 import { request } from "../lib/http.mjs";
 import { repository } from "../lib/layout.mjs";
 import { STATUSES, range } from "../lib/plans.mjs";
@@ -146,6 +147,16 @@ class Run {
     await this.claimAlerts({ CapstanNotIncluded: OBSERVER });
   }
 
+  async subscribers() {
+    const { net } = this;
+    net.report.section("a webhook target that is down, and one that refuses everything");
+    const entries = Object.entries({ down: `http://127.0.0.1:${net.layout.basePort + 93}`, refusing: net.layout.apiUrl(1) }).map(
+      ([name, url]) => `[[webhook]]\nname = "${name}"\nurl = "${url}/hook"\nsecret_file = "webhook.secret"\nallow_private = ["127.0.0.1"]\nattempts = 1`,
+    );
+    await subscribe(net, 3, entries.join("\n"));
+    await this.claimAlerts({ CapstanEventsBacklog: 3, CapstanEventsDeadLetters: 3 });
+  }
+
   async cutOff() {
     const { net, prometheus } = this;
     net.report.section("no beacon node, no execution client, no peers; an observer with a wrong address");
@@ -162,6 +173,7 @@ class Run {
 export async function runMonitoring(net) {
   const run = new Run(net);
   await run.well();
+  await run.subscribers();
   await run.funds();
   await run.oneDead();
   await run.noQuorum();
