@@ -5,9 +5,9 @@
 //! waits for delays no other. Each duty has a name, which its messages carry ([`RunId`]): the committee's vote, its aggregation, and
 //! those of single validators run side by side.
 //!
-//! **Bounds**: the mailbox holds [`MAILBOX`] letters, the last [`RESERVED`] places of which are not for messages, and of one operator's messages a
+//! **Bounds**: the mailbox holds [`MAILBOX`] events, the last [`RESERVED`] places of which are not for messages, and of one operator's messages a
 //! [`QUOTA`]; a message that finds no place is dropped and counted, answers and duties wait for one. Messages of duties that are not prepared yet (peers' clocks are a little ahead of ours)
-//! are held ([`Early`]); what finds no place there is dropped and counted. Finished duties leave at once, unfinished ones when they are worth nothing any more.
+//! are held ([`Early`]); what finds no place there is dropped and counted. Finished duties leave at once, unfinished ones when they expire.
 
 pub(crate) mod cast_votes;
 pub(crate) mod consensus_starts;
@@ -41,16 +41,20 @@ use types::{CommitteeId, Round, RunnerRole, SignedSsvMessage, Slot};
 use crate::clock::unix_micros;
 use crate::committee::context::Context;
 use crate::committee::early::{Early, MOST_VALIDATORS};
-use crate::committee::interpret::Interpreter;
+use crate::committee::interpret::{Interpreter, Outgoing};
+use crate::committee::patience::can_wait;
 use crate::committee::run::{Assignment, Run, RunId};
 use crate::drops::DropReason;
 
-/// Letters a committee's mailbox holds: four operators may send a message for each validator of the largest committee at once.
+/// Events a committee's mailbox holds: four operators may send a message for each validator of the largest committee at once.
 pub(crate) const MAILBOX: usize = RESERVED + 4 * MOST_VALIDATORS;
 /// Places of it that messages leave free: duties, answers and timers must find one, or one committee's flood would hold up the schedule of all.
 const RESERVED: usize = 128;
 /// What lies in it of one operator: a message for each validator, and as many bytes as one message can have.
 const QUOTA: Quota = Quota { messages: (MAILBOX - RESERVED) / 4, bytes: SignedSsvMessage::MAX_SSZ_LEN };
+
+/// Events that are taken from the mailbox at once. Their messages that can wait are signed and published together.
+const BATCH: usize = 64;
 
 /// What comes into a committee's mailbox.
 pub(crate) enum CommitteeEvent {
@@ -116,8 +120,8 @@ impl Mailbox {
         }
         match self.events.try_send(CommitteeEvent::Message { id, message }) {
             Ok(()) => true,
-            Err(TrySendError::Full(letter) | TrySendError::Closed(letter)) => {
-                if let CommitteeEvent::Message { message, .. } = letter {
+            Err(TrySendError::Full(event) | TrySendError::Closed(event)) => {
+                if let CommitteeEvent::Message { message, .. } = event {
                     self.unread.quotas().give_back(&message);
                 }
                 false
@@ -125,14 +129,14 @@ impl Mailbox {
         }
     }
 
-    /// Whether nobody reads the letters any more.
+    /// Whether nobody reads the events any more.
     pub(crate) fn is_closed(&self) -> bool {
         self.events.is_closed()
     }
 
-    /// Brings a letter that must not be lost. Nobody reads it any more when the committee's task has ended.
-    pub(crate) async fn send(&self, letter: CommitteeEvent) {
-        let _ = self.events.send(letter).await;
+    /// Brings an event that must not be lost. Nobody reads it any more when the committee's task has ended.
+    pub(crate) async fn send(&self, event: CommitteeEvent) {
+        let _ = self.events.send(event).await;
     }
 }
 
@@ -143,6 +147,8 @@ struct Committee {
     runs: BTreeMap<RunId, Run>,
     early: Early,
     unread: Unread,
+    /// Own messages that wait for the end of the batch of events: one for each event at most.
+    outgoing: Vec<Outgoing>,
 }
 
 /// Starts the task of a committee.
@@ -166,23 +172,35 @@ impl Committee {
         // The interpreter's own copy must not keep the task alive.
         let interpreter = Interpreter::new(id, Arc::clone(&context), mailbox.events.downgrade());
         let (early, unread) = (Early::default(), mailbox.unread.clone());
-        Self { id, context, interpreter, runs: BTreeMap::new(), early, unread }
+        Self { id, context, interpreter, runs: BTreeMap::new(), early, unread, outgoing: Vec::new() }
     }
 
     async fn run(mut self, mut events: mpsc::Receiver<CommitteeEvent>) {
         let mut reason = FailureReason::NodeStopped;
-        while let Some(letter) = events.recv().await {
-            if matches!(letter, CommitteeEvent::Leave) {
+        let mut batch = Vec::new();
+        while events.recv_many(&mut batch, BATCH).await > 0 {
+            if batch.iter().any(|event| matches!(event, CommitteeEvent::Leave)) {
                 reason = FailureReason::CommitteeLeft;
             }
-            self.open(letter).await;
+            self.handle_all(batch.drain(..)).await;
         }
         // A duty that was prepared while its committee left has nobody else to end it.
         self.end_all(reason);
     }
 
-    async fn open(&mut self, letter: CommitteeEvent) {
-        match letter {
+    /// Selection proofs and registrations are a message for each validator. Sent in one burst, they wake this node's threads and those of
+    /// its peers once, not once each.
+    async fn handle_all(&mut self, events: impl IntoIterator<Item = CommitteeEvent>) {
+        for event in events {
+            self.handle(event).await;
+        }
+        for (id, message) in self.interpreter.broadcast(std::mem::take(&mut self.outgoing)).await {
+            self.feed(id, Input::Message(message)).await;
+        }
+    }
+
+    async fn handle(&mut self, event: CommitteeEvent) {
+        match event {
             CommitteeEvent::Prepare { slot, duties } => self.prepare(slot, duties).await,
             CommitteeEvent::Begin(ids, start) => {
                 for id in ids {
@@ -204,6 +222,7 @@ impl Committee {
     /// Ends everything where it stands. The machines are not asked: they would name what they were waiting for, and blame peers or
     /// beacon nodes for it.
     fn end_all(&mut self, reason: FailureReason) {
+        self.outgoing.clear();
         let count = self.runs.len();
         if count > 0 {
             tracing::info!(committee = %self.id, count, %reason, "running duties are ended");
@@ -269,6 +288,7 @@ impl Committee {
         let Some(run) = self.runs.get_mut(&id) else { return };
         let (mut inputs, mut has_news) = (VecDeque::from([input]), false);
         while let Some(input) = inputs.pop_front() {
+            let is_patient = matches!(input, Input::Signed { stage, .. } if can_wait(id.role(), stage));
             let step = run.step(input);
             if let Some(refusal) = &step.refusal {
                 tracing::debug!(slot = %id.slot, role = ?id.role(), committee = %self.id, %refusal, "input refused");
@@ -277,7 +297,11 @@ impl Committee {
                 run::note_effect(&self.context.ledger, &self.context.clock, run.scope, &effect);
                 log_outcome(id.slot, self.id, &effect);
                 has_news |= run.is_alone() && matches!(effect, Effect::Ended(_));
-                inputs.extend(self.interpreter.carry_out(run, effect).await);
+                if is_patient && let Effect::Broadcast(message) = effect {
+                    self.outgoing.push(Outgoing::of(run, message));
+                } else {
+                    inputs.extend(self.interpreter.carry_out(run, effect).await);
+                }
             }
         }
         if run.has_ended() {

@@ -27,7 +27,21 @@ use crate::committee::fetch::{fetch, observe};
 use crate::committee::patience::can_wait;
 use crate::committee::run::{Run, RunId, warn};
 use crate::committee::submit::{submit, submit_votes};
+use crate::ledger::scope::Scope;
 use crate::safety::doppelganger::guarded;
+
+/// An own message that is not signed yet, and its duty.
+pub(crate) struct Outgoing {
+    id: RunId,
+    scope: Scope,
+    message: qbft::Unsigned,
+}
+
+impl Outgoing {
+    pub(crate) const fn of(run: &Run, message: qbft::Unsigned) -> Self {
+        Self { id: run.id, scope: run.scope, message }
+    }
+}
 
 /// Carries out the effects of one committee's machines.
 pub(crate) struct Interpreter {
@@ -65,7 +79,10 @@ impl Interpreter {
             Effect::Fetch(question) => self.fetch(run, question),
             Effect::Observe => self.observe(run),
             Effect::ArmTimer { round } => self.arm_timer(run, round),
-            Effect::Broadcast(message) => return self.broadcast(run, message).await,
+            Effect::Broadcast(message) => {
+                let sent = self.broadcast(vec![Outgoing::of(run, message)]).await.pop();
+                return sent.map(|(_, message)| Input::Message(message));
+            }
             Effect::PublishDecided(message) => {
                 // Peers have their own.
                 let _is_out = self.publish(id.slot, &message).await;
@@ -196,30 +213,35 @@ impl Interpreter {
         }
     }
 
-    /// Signs with the operator's key, publishes, and loops the message back: own messages count like all others. What nobody was told is
-    /// not noted as said.
-    async fn broadcast(&self, run: &Run, message: qbft::Unsigned) -> Option<Input> {
-        let (identity, slot) = (self.context.identity.clone(), run.id.slot);
-        match self.context.pool.run(move || identity.sign(message)).await {
-            Ok(Ok(message)) => {
-                let ledger = &self.context.ledger;
-                if self.publish(slot, &message).await {
-                    let micros = self.context.clock.micros_into(slot, unix_micros());
-                    ledger.hear(slot, self.committee, &message, micros);
-                } else {
-                    ledger.note(run.scope, |record| warn(record, Warning::NotPublished));
+    /// Signs with the operator's key and publishes. The messages come back for their machines: own messages count like all others.
+    /// The ledger notes only those as sent that were published.
+    pub(crate) async fn broadcast(&self, all: Vec<Outgoing>) -> Vec<(RunId, SignedSsvMessage)> {
+        if all.is_empty() {
+            return Vec::new();
+        }
+        let (identity, ledger) = (self.context.identity.clone(), &self.context.ledger);
+        let sign = move |one: Outgoing| (one.id, one.scope, identity.sign(one.message));
+        let signed = self.context.pool.run(move || all.into_iter().map(sign).collect::<Vec<_>>()).await;
+        let signed = signed.inspect_err(|closed| tracing::debug!(%closed, "own messages not signed"));
+        let mut sent = Vec::new();
+        for (id, scope, message) in signed.unwrap_or_default() {
+            let slot = id.slot;
+            match message {
+                Ok(message) => {
+                    if self.publish(slot, &message).await {
+                        let micros = self.context.clock.micros_into(slot, unix_micros());
+                        ledger.hear(slot, self.committee, &message, micros);
+                    } else {
+                        ledger.note(scope, |record| warn(record, Warning::NotPublished));
+                    }
+                    sent.push((id, message));
                 }
-                Some(Input::Message(message))
-            }
-            Ok(Err(error)) => {
-                tracing::error!(%slot, committee = %self.committee, %error, "own message not signed");
-                None
-            }
-            Err(closed) => {
-                tracing::debug!(%slot, %closed, "own message not signed");
-                None
+                Err(error) => {
+                    tracing::error!(%slot, committee = %self.committee, %error, "own message not signed");
+                }
             }
         }
+        sent
     }
 
     /// Publishes; whether it is out.

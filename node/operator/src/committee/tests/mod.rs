@@ -449,3 +449,9 @@ impl Witness {
         heard
     }
 }
+
+impl Committee {
+    async fn open(&mut self, event: CommitteeEvent) {
+        self.handle_all([event]).await;
+    }
+}

@@ -121,3 +121,17 @@ async fn an_operator_with_another_gas_limit_is_named_in_the_ledger_and_in_the_st
     assert_eq!(record.reason.as_deref(), Some("pre_signatures_disagree"));
     assert_eq!(record.disagreeing, [others[0], others[2]]);
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_registration_is_published_at_the_end_of_its_batch_of_events() {
+    let mut world = World::new().await;
+    let mut peer = Witness::of(&mut world).await;
+    let run = begin(&mut world, ValidatorRegistration { pubkey: public(50), ..OURS }).await;
+    let signed = world.inbox.recv().await.unwrap();
+    world.committee.handle(signed).await;
+    assert_eq!(world.committee.outgoing.len(), 1);
+
+    world.committee.handle_all([]).await;
+    let published = peer.before_sentinels(&world).await;
+    assert_eq!(published.iter().map(|one| one.ssv_message.msg_id).collect::<Vec<_>>(), [run.message_id]);
+}
