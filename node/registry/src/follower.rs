@@ -76,6 +76,8 @@ pub struct Follower {
     second: Second,
     skipped: u64,
     ahead: Option<Ahead>,
+    /// A head, the cursor that was found in its chain, and the cursor's time: while both stand, the client is not asked again.
+    confirmed: Option<(Header, BlockRef, u64)>,
     finality_asked_at: Option<BlockRef>,
     /// The log has said that finality is not known.
     lacks_finality: bool,
@@ -117,6 +119,7 @@ impl Follower {
             second: Second::None,
             skipped: 0,
             ahead: None,
+            confirmed: None,
             finality_asked_at: None,
             lacks_finality: false,
         }
@@ -169,7 +172,7 @@ impl Follower {
             Err(error) => return Trouble::Client(unreachable(&name, &error)),
         };
         let since = Instant::now();
-        self.ahead = None;
+        (self.ahead, self.confirmed) = (None, None);
         loop {
             let stands_still = match self.advance(client).await {
                 Ok(stands_still) => stands_still,
@@ -356,16 +359,23 @@ impl Follower {
 
     /// When the block at the cursor was made, in Unix seconds; `None` if it is not in the chain of this head any more.
     async fn time_of(
-        &self,
+        &mut self,
         client: &Client,
         cursor: BlockRef,
         head: &Header,
     ) -> Result<Option<u64>, Trouble> {
+        if let Some((known_head, known_cursor, time)) = &self.confirmed
+            && (known_head.hash, *known_cursor) == (head.hash, cursor)
+        {
+            return Ok(Some(*time));
+        }
         let header = match cursor.number == head.number() {
             true => Some(head.clone()),
             false => client.header(cursor.number).await.map_err(|error| lost(client, &error))?,
         };
-        Ok(header.filter(|header| header.hash == cursor.hash).map(|header| header.timestamp()))
+        let time = header.filter(|header| header.hash == cursor.hash).map(|header| header.timestamp());
+        self.confirmed = time.map(|time| (head.clone(), cursor, time));
+        Ok(time)
     }
 
     /// The target is reached: publish. `time` is that of the block at the cursor. Tells whether the client stands still.
