@@ -199,16 +199,22 @@ impl DutyLog {
     /// # Errors
     /// [`LogError`].
     pub fn close_open(&self, end: impl Fn(&mut DutyRecord)) -> Result<usize, LogError> {
-        let mut left = Vec::new();
+        // The journal has gigabytes and duties wait for this: one pass also counts them, and decodes only what may be running.
+        let mut known = self.size.lock().unwrap_or_else(PoisonError::into_inner);
+        let (mut left, mut size) = (Vec::new(), 0_u64);
         self.journal.visit::<LogError>(JournalTable::Duties, &[], |_, value| {
+            size = size.saturating_add(length(value));
             // A record of another version is nobody's open duty.
-            if let Ok(record) = serde_json::from_slice::<DutyRecord>(value)
+            if str::from_utf8(value).is_ok_and(|text| text.contains(Outcome::Running.name()))
+                && let Ok(record) = serde_json::from_slice::<DutyRecord>(value)
                 && record.outcome == Outcome::Running
             {
                 left.push(record);
             }
             Ok(())
         })?;
+        *known = Some(size);
+        drop(known);
         left.iter_mut().for_each(end);
         self.write(&left)?;
         Ok(left.len())
