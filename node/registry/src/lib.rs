@@ -65,6 +65,8 @@ mod shares;
 mod snapshot;
 mod state;
 mod status;
+#[cfg(feature = "strangers")]
+pub mod strangers;
 
 pub use activity::{Action, Activity, Entry, Finalized, Repair};
 pub use apply::{Malformed, Outcome};

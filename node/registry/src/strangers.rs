@@ -1,0 +1,61 @@
+//! The application of events without a database or a chain, for the fuzz targets (feature `strangers`). The node does not use it.
+
+use std::sync::Arc;
+
+use contracts_abi::RegistryEvent;
+use types::{Address, PublicKeyBytes, Root, SignatureBytes};
+
+use crate::apply::{Judge, apply};
+use crate::digest::RowsDigest;
+use crate::state::{Change, State};
+use crate::{Nobody, ValidatorRow};
+
+/// A registry in memory. No share of its operator decrypts.
+pub struct Replay {
+    state: State,
+    own_text: Option<Vec<u8>>,
+    /// The changes of each event.
+    applied: Vec<Vec<Change>>,
+}
+
+impl Replay {
+    /// The empty registry of the operator with this key text, or of an observer.
+    #[must_use]
+    pub fn new(own_text: Option<Vec<u8>>) -> Self {
+        Self { state: State::default(), own_text, applied: Vec::new() }
+    }
+
+    /// Applies an event; `owner_nonce` verifies the signature of a registration.
+    pub fn apply(
+        &mut self,
+        event: &RegistryEvent,
+        owner_nonce: &dyn Fn(&PublicKeyBytes, &SignatureBytes, &Address, u16) -> bool,
+    ) {
+        let judge = Judge { own_text: self.own_text.as_deref(), decryptor: &Nobody, owner_nonce };
+        let changes = apply(&self.state, event, &judge).changes;
+        changes.iter().for_each(|change| self.state.absorb(change));
+        self.applied.push(changes);
+    }
+
+    /// Takes the last event back.
+    pub fn take_back(&mut self) {
+        self.applied.pop().into_iter().flatten().rev().for_each(|change| self.state.revert(change));
+    }
+
+    /// The digest of the state.
+    #[must_use]
+    pub fn digest(&self) -> Root {
+        RowsDigest::of(&self.state).at(0)
+    }
+
+    /// The registered validators.
+    pub fn validators(&self) -> impl Iterator<Item = &Arc<ValidatorRow>> {
+        self.state.validators.values()
+    }
+
+    /// The nonce of an owner's next registration.
+    #[must_use]
+    pub fn next_nonce(&self, owner: &Address) -> u16 {
+        self.state.next_nonce(owner)
+    }
+}
