@@ -26,6 +26,7 @@ mod operator_task;
 pub mod output;
 pub mod password;
 mod readiness;
+mod redact;
 mod schedule_change;
 pub mod setup;
 mod spoiled;
@@ -45,7 +46,7 @@ use crate::output::Output;
 pub fn main() -> ExitCode {
     // Two crates bring a TLS provider each; the process must choose one before anyone opens a connection.
     let installed = rustls::crypto::aws_lc_rs::default_provider().install_default();
-    let cli = Cli::parse();
+    let cli = Cli::try_parse().unwrap_or_else(|error| redact::usage_error(error).exit());
     let out = Output::new(cli.json);
     let result = match installed {
         Ok(()) => cli.run(),

@@ -140,6 +140,10 @@ fn without_path(url: &str) -> String {
         return "(an address without a scheme)".to_owned();
     };
     let authority = rest.split(['/', '?', '#']).next().unwrap_or_default();
+    if rest.matches('@').count() > authority.matches('@').count() {
+        // A password with a slash in it would pass for the host.
+        return format!("{scheme}://(host not shown)");
+    }
     let host = authority.rsplit_once('@').map_or(authority, |(_, host)| host);
     format!("{scheme}://{host}")
 }

@@ -118,9 +118,8 @@ impl Source {
     }
 
     fn at(url: &str) -> anyhow::Result<Self> {
-        let parsed = Url::parse(url).ok().filter(|parsed| !parsed.cannot_be_a_base());
-        let parsed =
-            parsed.ok_or_else(|| usage(format!("--api-url {url} is not an address (http://HOST:PORT)")))?;
+        let parsed = Url::parse(url).ok().filter(|parsed| matches!(parsed.scheme(), "http" | "https"));
+        let parsed = parsed.ok_or_else(|| usage("--api-url is not an address (http://HOST:PORT)"))?;
         let client = Client::builder().timeout(PATIENCE).no_proxy().build().context("no HTTP client")?;
         Ok(Self::Node { url: parsed, client })
     }
@@ -143,7 +142,7 @@ impl Source {
     #[must_use]
     pub fn name(&self) -> String {
         match self {
-            Self::Node { url, .. } => format!("the node at {}", url.as_str().trim_end_matches('/')),
+            Self::Node { url, .. } => format!("the node at {}", url.origin().ascii_serialization()),
             Self::Journal { folder, .. } => format!("the journal in {}", folder.display()),
         }
     }
@@ -226,14 +225,17 @@ impl Source {
         complete: impl FnOnce(RequestBuilder) -> RequestBuilder,
     ) -> anyhow::Result<T> {
         let Self::Node { url, client } = self else { anyhow::bail!("a journal answers no questions") };
-        let shown = url.as_str().trim_end_matches('/');
-        let answer = complete(client.request(method, format!("{shown}{path}"))).send().await;
-        let answer = answer.with_context(|| format!("no node answers at {shown}"))?;
+        // The rest of the address may hold a password.
+        let (base, shown) = (url.as_str().trim_end_matches('/'), url.origin().ascii_serialization());
+        let answer = complete(client.request(method, format!("{base}{path}"))).send().await;
+        let answer = answer
+            .map_err(reqwest::Error::without_url)
+            .with_context(|| format!("no node answers at {shown}"))?;
         let code = answer.status();
         let text = answer.text().await.with_context(|| format!("the answer of {shown} broke off"))?;
         if !code.is_success() {
             let told = serde_json::from_str::<Told>(&text).map_or(text, |told| told.error);
-            return Err(Refused { node: shown.to_owned(), code, why: told }.into());
+            return Err(Refused { node: shown, code, why: told }.into());
         }
         serde_json::from_str(&text).with_context(|| {
             format!("{shown} does not answer like a node of this version: is it another program?")

@@ -78,9 +78,11 @@ pub struct TermsArgs {
 }
 
 fn named_url(text: &str) -> Result<(OperatorId, String), String> {
-    let (id, url) = text.split_once('=').ok_or("it must be ID=https://host:port")?;
-    let id = id.trim().parse().map_err(|_| format!("{id} is no operator id"))?;
-    client::address(url)?;
+    // The text is not quoted: it may hold a password.
+    const FORM: &str = "it must be ID=https://host:port";
+    let (id, url) = text.split_once('=').ok_or(FORM)?;
+    let id = id.trim().parse().map_err(|_| FORM)?;
+    client::address(url).map_err(|_| FORM)?;
     Ok((id, url.to_owned()))
 }
 
