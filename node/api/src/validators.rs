@@ -34,6 +34,9 @@ pub struct Validator {
     pub public_key: String,
     /// Its number on the beacon chain; none before that knows it.
     pub index: Option<u64>,
+    /// Whether the beacon chain has its key; none where this node has not found out.
+    #[serde(default)]
+    pub on_beacon_chain: Option<bool>,
     /// Who runs it, 0x-hex.
     pub committee_id: String,
     /// `ready`, `share_unusable`, `liquidated`, `not_yet_active`, `exiting` or `removed`.

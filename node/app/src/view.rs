@@ -350,6 +350,8 @@ fn validator(one: AssignedValidator, set: &ValidatorSet, is_observer: bool) -> V
     Validator {
         public_key: one.public_key.to_string(),
         index: one.index.map(ValidatorIndex::get),
+        on_beacon_chain: (one.index.is_some() || one.cause == operator::Cause::UnknownToTheChain)
+            .then_some(one.index.is_some()),
         committee_id: hex(&one.committee.0),
         state: one.cause.condition().name().to_owned(),
         // An observer opens no share, so it cannot vouch for one.
