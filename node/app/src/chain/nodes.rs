@@ -84,6 +84,7 @@ pub(crate) struct Peers {
 pub(crate) struct NodeValidator {
     public_key: PublicKeyBytes,
     pub index: Option<u64>,
+    pub on_beacon_chain: Option<bool>,
     pub owner: Address,
     pub state: String,
     pub because: String,
@@ -123,7 +124,7 @@ pub struct Activity {
 }
 
 impl Activity {
-    fn unknown(because: &str) -> Self {
+    pub(crate) fn unknown(because: &str) -> Self {
         Self {
             heard: Answer::Unknown,
             heard_because: because.to_owned(),
@@ -228,7 +229,8 @@ impl ListenerArgs {
             .unwrap_or_else(|error| vec![Activity::unknown(&error.to_string()); ids.len()])
     }
 
-    async fn ask(&self, registry: &Registry, ids: &[OperatorId]) -> anyhow::Result<Vec<Activity>> {
+    /// As [`Self::activity`], but fails if the node cannot be asked.
+    pub(crate) async fn ask(&self, registry: &Registry, ids: &[OperatorId]) -> anyhow::Result<Vec<Activity>> {
         let url = self.api_url.as_ref().context("no node or observer was named with --api-url")?;
         let (node, status) = Node::open(url, registry).await?;
         ensure!(status.peers.connected > 0, "the node at --api-url has no peers, so it hears nobody");

@@ -18,6 +18,8 @@ use crate::{address, text};
 /// The largest file that is read: some 80,000 deposits.
 const MAX_FILE_BYTES: u64 = 64 * 1024 * 1024;
 const WEI_PER_GWEI: u64 = 1_000_000_000;
+const NOT_ASKED: &str = "an earlier deposit is not ruled out: --api-url must name a node that follows the validator and has asked \
+                         its beacon node. Just after a registration, try again in an epoch";
 
 #[derive(Debug, Args)]
 pub struct DepositArgs {
@@ -77,9 +79,11 @@ impl Deposits {
     pub fn check(mut self, validators: &mut Vec<Candidate>) {
         for one in validators.iter_mut() {
             let deposits = self.by_key.remove(&one.public_key).unwrap_or_default();
-            let verdict = self
-                .judge(one, &deposits)
-                .map_or_else(|error| (Answer::No, error.to_string()), |words| (Answer::Yes, words));
+            let verdict = match self.judge(one, &deposits) {
+                Ok(words) if one.is_absent => (Answer::Yes, words),
+                Ok(words) => (Answer::Unknown, format!("{words}, but {NOT_ASKED}")),
+                Err(error) => (Answer::No, error.to_string()),
+            };
             one.record("deposit", verdict);
         }
         for key in self.by_key.into_keys() {

@@ -29,10 +29,13 @@ pub async fn check(
     let ids: Vec<_> = keys.keys().copied().collect();
     let readable = registry.block_number().await?.saturating_sub(registry.rules.follow_distance);
     let own_nodes = join_all(keys.iter().map(|(id, keys)| ask_operator(registry, args, *id, keys))).await;
-    let activities = args.listener.activity(registry, &ids).await;
+    let activities = args.listener.ask(registry, &ids).await;
+    let has_listener_failed = args.listener.api_url.is_some() && activities.is_err();
+    let activities =
+        activities.unwrap_or_else(|error| vec![Activity::unknown(&error.to_string()); ids.len()]);
     for ((id, own), activity) in ids.into_iter().zip(own_nodes).zip(activities) {
         let named = |(answer, words): Verdict| (answer, format!("operator {id}: {words}"));
-        let heard = named(heard(activity, own.as_ref().ok().map(|(status, _)| status)));
+        let heard = named(heard(activity, own.as_ref().ok().map(|(status, _)| status), has_listener_failed));
         for one in validators.iter_mut().filter(|one| one.operators.contains(&id)) {
             let (at_head, share) = match &own {
                 Ok((status, known)) => (at_head(status, readable), share(one, known)),
@@ -71,18 +74,28 @@ async fn ask_listener(registry: &Registry, args: &ValidatorReadyArgs, validators
     let keys: Vec<_> = validators.iter().map(|one| one.public_key).collect();
     let known = node.validators(&keys).await.unwrap_or_default();
     for one in validators {
-        one.index = one.index.or(known.get(&one.public_key).and_then(|known| known.index));
+        let Some(known) = known.get(&one.public_key) else { continue };
+        one.index = one.index.or(known.index);
+        // The user chose this node, so no operator answers in its place.
+        one.is_absent = known.on_beacon_chain == Some(false);
     }
 }
 
-/// An operator without duties sends no messages, so its own node's connections stand in for them.
-fn heard(activity: Activity, own: Option<&NodeStatus>) -> Verdict {
+/// An operator without duties sends no messages, so its own node's connections stand in for them. They never outweigh what the
+/// listener has found, or might have found had it answered.
+fn heard(activity: Activity, own: Option<&NodeStatus>, has_listener_failed: bool) -> Verdict {
     let is_idle =
         |status: &&NodeStatus| status.validators.by_state.get("ready").is_none_or(|count| *count == 0);
-    match own.filter(is_idle).filter(|_| activity.heard != Answer::Yes).map(|status| status.peers.connected) {
+    match own
+        .filter(is_idle)
+        .filter(|_| activity.heard == Answer::Unknown)
+        .map(|status| status.peers.connected)
+    {
         Some(0) => (Answer::No, "its node has no peers".to_owned()),
-        Some(peers) => (Answer::Yes, format!("it has no duties yet; its node answers and has {peers} peers")),
-        None => (activity.heard, activity.heard_because),
+        Some(peers) if !has_listener_failed => {
+            (Answer::Yes, format!("it has no duties yet; its node answers and has {peers} peers"))
+        }
+        _ => (activity.heard, activity.heard_because),
     }
 }
 
@@ -100,10 +113,13 @@ fn at_head(status: &NodeStatus, readable: u64) -> Verdict {
 }
 
 fn share(one: &mut Candidate, known: &Known) -> Verdict {
-    let Some(NodeValidator { index, owner, state, because, .. }) = known.get(&one.public_key) else {
+    let Some(NodeValidator { index, on_beacon_chain, owner, state, because, .. }) =
+        known.get(&one.public_key)
+    else {
         return (Answer::No, "its node has no share of this validator".to_owned());
     };
     one.index = one.index.or(*index);
+    one.is_absent |= *on_beacon_chain == Some(false);
     match state.as_str() {
         "ready" | "not_yet_active" if Some(*owner) != one.owner => {
             (Answer::No, format!("it runs this validator for {owner}, who registered it first"))

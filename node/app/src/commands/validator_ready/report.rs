@@ -35,6 +35,9 @@ pub struct Candidate {
     pub block: Option<u64>,
     /// Its index on the beacon chain, if a node knows one.
     pub index: Option<u64>,
+    /// A beacon node was asked for it and does not know it.
+    #[serde(skip)]
+    pub is_absent: bool,
     ready: Answer,
     /// In the report, only the findings that are not a yes.
     causes: Vec<Finding>,
@@ -48,6 +51,7 @@ impl Candidate {
             operators: Vec::new(),
             block: None,
             index: None,
+            is_absent: false,
             ready: Answer::Yes,
             causes: Vec::new(),
         }

@@ -6,7 +6,7 @@ use std::sync::{Arc, Mutex};
 use axum::extract::Path;
 use contracts_abi::call::validator::{Assignment, register};
 use contracts_abi::{Cluster, ClusterRef, Generation};
-use dkg::terms::Terms;
+use dkg::terms::{Deposit, Terms};
 use types::ForkVersion;
 
 use super::*;
@@ -61,24 +61,24 @@ fn faults_on_chain_are_named() {
     expect(&chain, 1, READY, "operator 4 was removed");
 }
 
+fn deposit(validator: u64, signer: u64, fork: u8, to: Address) -> Deposit {
+    let terms = Terms {
+        fork: ForkVersion([0, 0, 0, fork]),
+        withdrawal_credentials: Terms::credentials(to, false),
+        owner: OWNER,
+        nonce: 0,
+        amount: 32_000_000_000,
+    };
+    let key = secret(validator).public_key().to_bytes();
+    terms.deposit(key, crypto::bls::sign(&secret(signer), terms.deposit_signing_root(key)), "local")
+}
+
 #[test]
 fn deposit_data_must_fit_the_validators_the_chain_and_the_withdrawal_address() {
     let Some(chain) = registered() else { return };
-    let deposit = |validator, signer, fork, to| {
-        let withdrawal_credentials = Terms::credentials(to, false);
-        let terms = Terms {
-            fork: ForkVersion([0, 0, 0, fork]),
-            withdrawal_credentials,
-            owner: OWNER,
-            nonce: 0,
-            amount: 32_000_000_000,
-        };
-        let key = secret(validator).public_key().to_bytes();
-        terms.deposit(key, crypto::bls::sign(&secret(signer), terms.deposit_signing_root(key)), "local")
-    };
     let good = deposit(0, 0, 1, OWNER);
     for (deposits, code, reason) in [
-        (json!([good]), 3, "--api-url"),
+        (json!([good]), 3, "an earlier deposit"),
         (json!([]), 1, "0 deposits"),
         (json!([good, good]), 1, "2 deposits"),
         (json!([good, deposit(1, 1, 1, OWNER)]), 1, "not among the validators"),
@@ -110,12 +110,9 @@ fn node(id: u64, block: u64) -> Value {
     })
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn every_operator_must_be_heard_synced_and_able_to_sign() {
-    let Some(chain) = registered() else { return };
-    chain.rpc.call("anvil_mine", &json!([5]));
-    let healthy: Value = (0..=4).map(|id| node(id, chain.block())).collect();
-    let answers = Arc::new(Mutex::new(healthy.clone()));
+/// Serves a healthy observer (0) and four operators. Returns their URL, the command that asks them all, and their answers.
+async fn serve_nodes(chain: &Chain) -> (String, String, Arc<Mutex<Value>>) {
+    let answers = Arc::new(Mutex::new((0..=4).map(|id| node(id, chain.block())).collect::<Value>()));
     let served = Arc::clone(&answers);
     let answer = move |Path((id, route)): Path<(usize, String)>| {
         std::future::ready(served.lock().unwrap()[id][route].to_string())
@@ -131,6 +128,70 @@ async fn every_operator_must_be_heard_synced_and_able_to_sign() {
         "{READY} --api-url {url}/0 {}",
         FOUR.map(|id| format!("--operator-api {id}={url}/{id}")).join(" ")
     );
+    (url, words, answers)
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn an_operator_that_claims_to_be_idle_does_not_overrule_the_observer() {
+    let Some(chain) = registered() else { return };
+    let (_, words, answers) = serve_nodes(&chain).await;
+    let set = |field, value| *answers.lock().unwrap().pointer_mut(field).unwrap() = value;
+    set("/1/status/validators/by_state", json!({}));
+    set("/0/operators/operators/0", json!({ "id": 1, "duties": 0, "took_part": 0 }));
+    chain.ok(&words);
+    set("/0/operators/operators/0/duties", json!(50));
+    expect(&chain, 1, &words, "operator 1: silent in all of 50 duties");
+    set("/0/status/peers/connected", json!(0));
+    expect(&chain, 3, &words, "operator 1: the node at --api-url has no peers");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_deposit_is_the_first_only_if_a_beacon_node_was_asked() {
+    let Some(chain) = registered() else { return };
+    let (_, words, answers) = serve_nodes(&chain).await;
+    chain.place.write("deposits", &json!([deposit(0, 0, 1, OWNER)]).to_string(), 0o600);
+    let words = format!("{words} --deposit-data deposits --withdrawal {OWNER} --fork-version 0x00000001");
+    let set = |id: usize, field: &str, value| {
+        answers.lock().unwrap()[id]["validators"]["validators"][0][field] = value;
+    };
+    expect(&chain, 3, &words, "an earlier deposit");
+    set(1, "on_beacon_chain", json!(false));
+    expect(&chain, 3, &words, "an earlier deposit");
+    set(0, "on_beacon_chain", json!(false));
+    chain.ok(&words);
+    answers.lock().unwrap()[0]["validators"]["validators"] = json!([]);
+    chain.ok(&words);
+    set(2, "index", json!(7));
+    expect(&chain, 1, &words, "already on the beacon chain");
+}
+
+#[test]
+fn a_rejected_url_is_not_echoed() {
+    let host = crate::support::nowhere().trim_start_matches("http://");
+    for words in [
+        "validator ready --operator-api http://u:SECRET@HOST",
+        "validator ready --operator-api 1 http://u:SECRET@HOST",
+        "validator ready --api-url HOST/SECRET",
+        "validator ready http://u:SECRET@HOST",
+        "operators --api-url ftp://u:SECRET@HOST",
+        "operators --network hoodi --execution-url ftp://u:SECRET/x@HOST",
+        "status --api-url ftp://u:SECRET@HOST",
+        "status --api-url http://u:SECRET@HOST",
+        "dkg init --operator-url https://u:SECRET@HOST/?a=b",
+        "dkg init --operator-url 1=ftp://u:SECRET@HOST",
+        "http://u:SECRET@HOST",
+    ] {
+        let ended = Place::new().run(&words.replace("HOST", host).split(' ').collect::<Vec<_>>());
+        assert!(ended.code != 0 && !ended.stderr.contains("SECRET"), "{words}: {}", ended.stderr);
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn every_operator_must_be_heard_synced_and_able_to_sign() {
+    let Some(chain) = registered() else { return };
+    chain.rpc.call("anvil_mine", &json!([5]));
+    let (url, words, answers) = serve_nodes(&chain).await;
+    let healthy = answers.lock().unwrap().clone();
     assert_eq!(chain.ok(&words)["ready"], "yes");
     let listed = |percent| {
         chain.ok(&format!("operators --api-url {url}/0 --min-participation {percent}"))["operators"]
