@@ -37,11 +37,11 @@ Examples:
 pub(crate) const VALIDATOR_REGISTER: &str = "\
 Several validators of one cluster go into as few transactions as fit: up to 80 with 4 operators, 40
 with 7, 30 with 10, 20 with 13. After an interruption run the same command again: it skips what is
-registered, and pays --amount only with each cluster's first batch.
+registered, and pays --amount again only if the cluster's balance does not cover the rest.
 
 --calldata and --safe-batch prepare one call for each cluster. A second one carries the state that
 the first leaves, which depends on its block: run the command again when they are executed. For a
-single round, give each batch its own cluster with `capstan validator split --spread`.
+single round, give each batch a new cluster with `capstan validator split --spread`.
 
 Before anything is sent or shown, the header of every block since the contract's deployment is
 read, since a registration of the owner that the execution client leaves out of its logs would

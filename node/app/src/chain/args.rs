@@ -67,6 +67,12 @@ pub struct SendArgs {
     /// How long to wait for a transaction to get into a block
     #[arg(long, value_name = "SECONDS", default_value_t = 180)]
     pub wait_seconds: u64,
+    /// The highest gas price to pay, base fee and tip together; 100gwei if left out
+    #[arg(long, value_name = "AMOUNT")]
+    pub max_gas_price: Option<Amount>,
+    /// The highest tip (priority fee) per gas to pay; 10gwei if left out
+    #[arg(long, value_name = "AMOUNT")]
+    pub max_tip: Option<Amount>,
 }
 
 impl SendArgs {

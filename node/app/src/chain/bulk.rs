@@ -71,6 +71,14 @@ impl Work {
         }
     }
 
+    /// How many of these batches one run can take. Calls that are not sent stop before the second one to any cluster, whose tuple nobody
+    /// knows yet (decision 0070).
+    #[must_use]
+    pub fn possible(self, caller: &Caller<'_>, batches: &[Batch]) -> usize {
+        let (takes_all, mut seen) = (caller.sends() || self == Self::Exit, BTreeSet::new());
+        batches.iter().take_while(|batch| takes_all || seen.insert(&batch.operators)).count()
+    }
+
     /// What a batch of it does, for people.
     #[must_use]
     pub fn describe(self, Batch { operators, validators }: &Batch) -> String {
@@ -89,31 +97,29 @@ impl Registry {
 }
 
 impl Bulk {
-    /// Makes the calls in order; `action` builds that of the n-th batch from its cluster's latest tuple. Calls that are not sent stop
-    /// before the second one to any cluster, whose tuple nobody knows yet (decision 0070).
+    /// Makes the first `count` calls in order; `action` builds that of the n-th batch from its cluster's latest tuple.
     ///
     /// # Errors
     /// As [`Caller::make`]. The batches before the failed one stay done.
     pub async fn run(
-        work: Work,
         mut caller: Caller<'_>,
         mut history: History,
         batches: &[Batch],
+        count: usize,
         action: impl Fn(usize, ClusterRef) -> Action,
     ) -> anyhow::Result<Self> {
-        let (mut seen, total) = (BTreeSet::new(), batches.len());
-        let takes_all = caller.sends() || work == Work::Exit;
-        let possible = batches.iter().take_while(|batch| takes_all || seen.insert(&batch.operators)).count();
-        let (now, later) = batches.split_at(possible);
-        caller.plan("batches", possible);
-        let mut transactions = Vec::with_capacity(possible);
+        let total = batches.len();
+        let (now, later) = batches.split_at(count.min(total));
+        caller.plan("batches", now.len());
+        let mut transactions = Vec::with_capacity(now.len());
         for (index, batch) in now.iter().enumerate() {
             let place = format!("batch {} of {total}", index + 1);
             let mut action = action(index, history.cluster(&batch.operators));
             action.what = format!("{place}: {}", action.what);
             let (outcome, events) = match caller.make(action).await {
-                Err(error) if index > 0 && caller.sends() => Err(error)
-                    .context(format!("{place} did not complete. Those before it are in blocks; the same command continues the work")),
+                Err(error) if index > 0 && caller.sends() => Err(error).context(format!(
+                    "stopped at {place}; the same command checks what is done and continues"
+                )),
                 made => made,
             }?;
             if let Outcome::Sent { block, .. } = outcome {
@@ -148,14 +154,14 @@ impl Bulk {
         if self.remaining > 0 {
             writeln!(
                 f,
-                "{} validators are left. Their calls cannot be prepared ahead: a call carries its cluster's state, which depends on the \
-                 block that takes the call before it. When the calls above are in a block, run the same command again.",
+                "{} validators are left: their calls depend on the outcome of those above. When those are in a block, delete their files, \
+                 if any, and run the same command again.",
                 self.remaining
             )?;
             if work == Work::Register {
                 writeln!(
                     f,
-                    "For a single round, give each batch a cluster of its own: `capstan validator split --spread`."
+                    "For a single round, give each batch a new cluster of its own: `capstan validator split --spread`."
                 )?;
             }
         }

@@ -12,6 +12,7 @@ use serde_json::Value;
 use super::args::SendArgs;
 use super::error::ChainError;
 use super::funds::Asset;
+use super::gas::GasCeilings;
 use super::keyshares::{batches, time};
 use super::outcome::{Outcome, ShownCall};
 use super::registry::Registry;
@@ -78,6 +79,8 @@ pub struct Caller<'a> {
     way: Way<'a>,
     /// Deposits of calls that were prepared but not sent: the account must cover them all.
     promised: U256,
+    /// A transaction of the account was pending when the command began.
+    had_pending: bool,
     progress: Option<Progress>,
     out: Output,
 }
@@ -94,14 +97,14 @@ impl<'a> Caller<'a> {
         usual: Option<Address>,
         out: Output,
     ) -> anyhow::Result<Self> {
-        let named = args.from.or(usual);
+        let (named, ceilings, mut had_pending) = (args.from.or(usual), GasCeilings::of(args)?, false);
         let (account, way) = if let Some(wallet) = Wallet::open(args, named, out).await? {
             let signer = wallet.address();
             if let Some(from) = args.from.filter(|from| *from != signer) {
                 return Err(usage(format!("--from is {from}, but the signer key is that of {signer}")));
             }
-            let sender = Box::new(Sender::new(registry, wallet, args.wait(), out));
-            sender.wait_for_pending().await?;
+            let sender = Box::new(Sender::new(registry, wallet, ceilings, args.wait(), out));
+            had_pending = sender.wait_for_pending().await?;
             (signer, Way::Send(sender))
         } else {
             let account =
@@ -109,13 +112,37 @@ impl<'a> Caller<'a> {
             let safe = |file| Way::Safe { files: vec![file], batches: Vec::new() };
             (account, args.safe_batch.clone().map_or(Way::Show, safe))
         };
-        Ok(Self { registry, account, way, promised: U256::ZERO, progress: None, out })
+        Ok(Self { registry, account, way, promised: U256::ZERO, had_pending, progress: None, out })
     }
 
     /// Whether calls are sent, so that each is in a block before the next is built.
     #[must_use]
     pub const fn sends(&self) -> bool {
         matches!(self.way, Way::Send(_))
+    }
+
+    /// The nonce of the next transaction, if calls are sent.
+    pub(super) fn next_nonce(&self) -> Option<u64> {
+        if let Way::Send(sender) = &self.way { sender.next_nonce() } else { None }
+    }
+
+    /// For calls that move a fixed amount, which the contract would move a second time.
+    ///
+    /// # Errors
+    /// The command waited for a transaction, which may have been the same call of an interrupted run (exit code 3).
+    pub const fn must_not_repeat(&self) -> Result<(), ChainError> {
+        if self.had_pending { Err(ChainError::MaybeRepeated(self.account)) } else { Ok(()) }
+    }
+
+    /// Checks the sum of several deposits before the first is sent. Calls that are only prepared are added up as they come.
+    ///
+    /// # Errors
+    /// The account holds less.
+    pub async fn must_afford(&self, deposits: &[U256]) -> anyhow::Result<()> {
+        if self.sends() {
+            self.cover(deposits.iter().copied().fold(U256::ZERO, U256::saturating_add)).await?;
+        }
+        Ok(())
     }
 
     /// For calls that act on the caller's own validators or cluster.
@@ -190,7 +217,7 @@ impl<'a> Caller<'a> {
                 if let Some((token, approve)) = approval {
                     sender.send(token, approve).await.context("approving the SSV tokens")?;
                 }
-                let Mined { hash, block, events } = sender.send(to, call).await?;
+                let Mined { hash, block, events, .. } = sender.send(to, call).await?;
                 self.progress.iter_mut().for_each(Progress::advance);
                 return Ok((Outcome::Sent { transaction_hash: hash, block }, events));
             }
@@ -203,7 +230,7 @@ impl<'a> Caller<'a> {
                 let safe_batch = files.get(batches.len()).context("more calls than were planned")?.clone();
                 if safe_batch.exists() {
                     return Err(usage(format!(
-                        "{} is there already: give another --safe-batch",
+                        "{} is there already: delete the files of the earlier run, or give another --safe-batch",
                         safe_batch.display()
                     )));
                 }

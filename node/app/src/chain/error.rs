@@ -4,7 +4,7 @@ use alloy_primitives::{Address, B256};
 use contracts_abi::Revert;
 use jsonrpsee::core::{ClientError, http_helpers};
 use jsonrpsee::http_client::transport::Error as HttpError;
-use types::OperatorId;
+use types::{OperatorId, PublicKeyBytes};
 
 /// Why a contract command failed.
 #[derive(Debug, thiserror::Error)]
@@ -138,6 +138,49 @@ pub enum ChainError {
         "{0} has sent another transaction meanwhile, which may change what is to be done: run the command again"
     )]
     AccountInUse(Address),
+    /// The transaction that the command waited for may have been the same payment.
+    #[error(
+        "a pending transaction of {0} has just been mined and may have moved this amount already, so nothing was sent. Check the account: running the command again moves the amount"
+    )]
+    MaybeRepeated(Address),
+    /// Gas costs more than the user allows.
+    #[error(
+        "the execution client asks for a {what} of {asked} gwei, above the ceiling of {ceiling} gwei: wait, use another client, or raise {flag}"
+    )]
+    TooExpensive {
+        /// Gas price or tip.
+        what: &'static str,
+        /// The option that sets the ceiling.
+        flag: &'static str,
+        /// In gwei.
+        asked: String,
+        /// In gwei.
+        ceiling: String,
+    },
+    /// The events that were read end before the account's latest transaction, or before the head.
+    #[error(
+        "the history of {account} up to block {block} is out of date: the execution client lags, or the account has a newer or pending transaction. Run the command again, or use another client"
+    )]
+    Outdated {
+        /// The calling account.
+        account: Address,
+        /// The last block that was read.
+        block: u64,
+    },
+    /// Logs and view disagree about a validator.
+    #[error(
+        "the execution client contradicts itself: its logs and its state disagree on whether validator {0} is registered. Run the command again, or use another client"
+    )]
+    Contradiction(PublicKeyBytes),
+    /// An earlier transaction of the run has left its block.
+    #[error("transaction {hash} can no longer be found in its block: the chain may have reorganised")]
+    Reorganised {
+        /// The transaction.
+        hash: B256,
+        /// What was wrong with the last answer, if anything.
+        #[source]
+        last: Option<Box<ChainError>>,
+    },
     /// The signer did not sign.
     #[error("the signer failed: {0}")]
     Signer(String),
@@ -194,12 +237,15 @@ impl ChainError {
             || ["too many requests", "rate limit"].iter().any(|words| message.contains(words))
     }
 
-    /// Whether a person must decide something (wrong network, wrong contract) before the command can work: exit code 3
-    /// instead of 1.
+    /// Whether a person must decide something (wrong network, wrong contract, a second payment) before the command can work:
+    /// exit code 3 instead of 1.
     #[must_use]
     pub const fn needs_decision(&self) -> bool {
         match self {
-            Self::OtherChain { .. } | Self::NoContract { .. } | Self::OtherContract { .. } => true,
+            Self::OtherChain { .. }
+            | Self::NoContract { .. }
+            | Self::OtherContract { .. }
+            | Self::MaybeRepeated(_) => true,
             Self::Url { .. }
             | Self::Unreachable { .. }
             | Self::NotServed { .. }
@@ -211,6 +257,10 @@ impl ChainError {
             | Self::NotMined { .. }
             | Self::Pending { .. }
             | Self::AccountInUse(_)
+            | Self::TooExpensive { .. }
+            | Self::Outdated { .. }
+            | Self::Contradiction(_)
+            | Self::Reorganised { .. }
             | Self::Signer(_)
             | Self::NoToken
             | Self::Logs(_)

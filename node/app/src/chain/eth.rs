@@ -28,6 +28,7 @@ pub struct Log {
 #[serde(rename_all = "camelCase")]
 pub struct Receipt {
     pub status: U64,
+    pub block_hash: B256,
     pub block_number: U64,
     pub logs: Vec<Log>,
 }
@@ -58,6 +59,7 @@ impl Log {
 struct Header {
     base_fee_per_gas: Option<U128>,
     gas_limit: U64,
+    timestamp: U64,
 }
 
 /// Topics to look for, by position: any of the listed ones.
@@ -86,6 +88,13 @@ impl Rpc {
     ) -> Result<Vec<Log>, ChainError> {
         let (from, to) = (U64::from(from), U64::from(to));
         let filter = json!({ "address": of, "topics": topics, "fromBlock": from, "toBlock": to });
+        self.ask("eth_getLogs", rpc_params![filter]).await
+    }
+
+    /// The same up to the head of whichever client answers.
+    pub async fn logs_from(&self, of: Address, topics: &Topics, from: u64) -> Result<Vec<Log>, ChainError> {
+        let filter =
+            json!({ "address": of, "topics": topics, "fromBlock": U64::from(from), "toBlock": "latest" });
         self.ask("eth_getLogs", rpc_params![filter]).await
     }
 
@@ -125,9 +134,22 @@ impl Rpc {
         self.ask("eth_getStorageAt", rpc_params![of, slot, "latest"]).await
     }
 
+    async fn head(&self) -> Result<Header, ChainError> {
+        self.ask("eth_getBlockByNumber", rpc_params!["latest", false]).await
+    }
+
     pub async fn gas_limit(&self) -> Result<u64, ChainError> {
-        let header: Header = self.ask("eth_getBlockByNumber", rpc_params!["latest", false]).await?;
-        Ok(header.gas_limit.to())
+        Ok(self.head().await?.gas_limit.to())
+    }
+
+    /// The latest block's time, in Unix seconds.
+    pub async fn head_time(&self) -> Result<u64, ChainError> {
+        Ok(self.head().await?.timestamp.to())
+    }
+
+    /// The number of the account's transactions up to a recent block.
+    pub async fn nonce_at(&self, of: Address, block: u64) -> Result<u64, ChainError> {
+        self.number("eth_getTransactionCount", rpc_params![of, U64::from(block)]).await
     }
 
     /// The number of the account's transactions that are in blocks.
@@ -146,8 +168,7 @@ impl Rpc {
 
     /// The latest block's base fee in wei; `None` on a chain without one.
     pub async fn base_fee(&self) -> Result<Option<u128>, ChainError> {
-        let header: Header = self.ask("eth_getBlockByNumber", rpc_params!["latest", false]).await?;
-        Ok(header.base_fee_per_gas.map(|fee| fee.to()))
+        Ok(self.head().await?.base_fee_per_gas.map(|fee| fee.to()))
     }
 
     pub async fn gas_price(&self) -> Result<u128, ChainError> {

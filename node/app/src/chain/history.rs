@@ -22,6 +22,8 @@ pub struct History {
     blocks: Vec<u64>,
     /// Blocks in which the execution client may have left something out.
     pub unchecked_blocks: u64,
+    /// The last block that was read.
+    pub(super) last_block: u64,
 }
 
 impl History {
@@ -42,11 +44,12 @@ impl History {
             kinds.extend(["OperatorAdded", "OperatorRemoved"].iter().filter_map(|name| topic(name)));
             about.extend(operators.iter().map(|id| B256::left_padding_from(&id.get().to_be_bytes())));
         }
-        let Found { logs, unchecked } = registry.logs(&vec![kinds, about], proof, out).await?;
+        registry.warn_of_old_head(out).await?;
+        let Found { logs, unchecked, last_block } = registry.logs(&vec![kinds, about], proof, out).await?;
         // What does not decode has no effect anywhere, so it does not count here either.
         let decoded = |log: &Log| Some((log.block_number.to::<u64>(), decode(&log.topics, &log.data).ok()??));
         let (blocks, events) = logs.iter().filter_map(decoded).unzip();
-        Ok(Self { owner, events, blocks, unchecked_blocks: unchecked })
+        Ok(Self { owner, events, blocks, unchecked_blocks: unchecked, last_block })
     }
 
     /// Adds the events of a transaction that was sent since.

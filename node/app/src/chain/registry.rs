@@ -51,6 +51,8 @@ pub(super) struct Found {
     pub logs: Vec<Log>,
     /// Blocks that were not held against.
     pub unchecked: u64,
+    /// The last block that was read.
+    pub last_block: u64,
 }
 
 /// A registry that was found where the network says it is.
@@ -154,7 +156,9 @@ impl Registry {
         }
         let next = checked_to.map_or(first, |block| block.saturating_add(1));
         let unchecked = latest.saturating_add(1).saturating_sub(next);
-        Ok(Found { logs: logs.into_values().collect(), unchecked })
+        let listed_to = (proof != Proof::Whole).then_some(latest);
+        let last_block = checked_to.max(listed_to).unwrap_or_default();
+        Ok(Found { logs: logs.into_values().collect(), unchecked, last_block })
     }
 }
 

@@ -4,11 +4,12 @@ use std::cell::Cell;
 use std::time::Duration;
 
 use alloy_primitives::{Address, B256};
-use contracts_abi::{Call, Fees, RegistryEvent, Revert, Transaction, decode};
+use contracts_abi::{Call, RegistryEvent, Revert, Transaction, decode};
 use tokio::time::{Instant, sleep};
 
 use super::error::ChainError;
 use super::eth::Receipt;
+use super::gas::GasCeilings;
 use super::registry::Registry;
 use super::wallet::Wallet;
 use crate::output::Output;
@@ -16,8 +17,8 @@ use crate::output::Output;
 /// How often the receipt is asked for, and how seldom while the client does not answer as it should.
 const POLL: Duration = Duration::from_millis(250);
 const POLL_AT_LEAST: Duration = Duration::from_secs(4);
-/// The tip where the client does not suggest one, in wei.
-const DEFAULT_TIP_WEI: u128 = 1_000_000_000;
+/// How long a receipt that was seen before may be missing: another client behind a load balancer may get the block later.
+const RECHECK: Duration = Duration::from_secs(5);
 /// An estimate on the block that last settled the operators lacks the writes that settle them again.
 const SETTLEMENT_GAS: u64 = 100_000;
 
@@ -27,7 +28,10 @@ pub(super) struct Sender<'a> {
     wallet: Wallet,
     /// A progress bar is shown instead of a line for each transaction.
     pub is_quiet: bool,
+    ceilings: GasCeilings,
     next_nonce: Cell<Option<u64>>,
+    /// The hashes of this run's latest call to the registry and of its block.
+    previous: Cell<Option<(B256, B256)>>,
     wait: Duration,
     out: Output,
 }
@@ -39,6 +43,7 @@ pub struct Mined {
     pub hash: B256,
     /// The block.
     pub block: u64,
+    block_hash: B256,
     /// What the registry told, in order.
     pub events: Vec<RegistryEvent>,
 }
@@ -62,23 +67,45 @@ pub(super) struct Sent {
 
 impl<'a> Sender<'a> {
     /// `wait` is how long to wait for each transaction. Each is named on `out` when it is sent.
-    pub const fn new(registry: &'a Registry, wallet: Wallet, wait: Duration, out: Output) -> Self {
-        Self { registry, wallet, wait, out, is_quiet: false, next_nonce: Cell::new(None) }
+    pub const fn new(
+        registry: &'a Registry,
+        wallet: Wallet,
+        ceilings: GasCeilings,
+        wait: Duration,
+        out: Output,
+    ) -> Self {
+        Self {
+            registry,
+            wallet,
+            ceilings,
+            wait,
+            out,
+            is_quiet: false,
+            previous: Cell::new(None),
+            next_nonce: Cell::new(None),
+        }
     }
 
     fn address(&self) -> Address {
         self.wallet.address()
     }
 
-    /// Waits until the account has no pending transaction, such as one of an interrupted run.
-    pub async fn wait_for_pending(&self) -> Result<(), ChainError> {
+    /// The nonce that the next transaction will have, once it is known.
+    pub fn next_nonce(&self) -> Option<u64> {
+        self.next_nonce.get()
+    }
+
+    /// Waits until the account has no pending transaction, such as one of an interrupted run. Returns whether there was one.
+    pub async fn wait_for_pending(&self) -> Result<bool, ChainError> {
         let (rpc, account, began) = (&self.registry.rpc, self.address(), Instant::now());
-        let mut is_told = false;
+        let (first, mut next, mut is_told) = (rpc.mined_nonce(account).await?, 0, false);
         loop {
-            let (next, nonce) = (rpc.next_nonce(account).await?, rpc.mined_nonce(account).await?);
+            // The highest answer counts: behind a load balancer, only one client may have the transaction.
+            next = rpc.next_nonce(account).await?.max(next);
+            let nonce = rpc.mined_nonce(account).await?;
             if nonce >= next {
                 self.next_nonce.set(Some(nonce));
-                return Ok(());
+                return Ok(nonce > first);
             }
             if began.elapsed() >= self.wait {
                 return Err(ChainError::Pending { account, nonce });
@@ -108,8 +135,25 @@ impl<'a> Sender<'a> {
     /// [`ChainError`]
     pub async fn send(&self, to: Address, call: Call) -> Result<Mined, ChainError> {
         let prepared = self.prepare(to, call).await?;
+        self.confirm_previous().await?;
         let sent = self.hand_over(prepared).await?;
-        self.outcome(&sent).await
+        let mined = self.outcome(&sent).await?;
+        self.confirm_previous().await?;
+        if to == self.registry.address {
+            self.previous.set(Some((mined.hash, mined.block_hash)));
+        }
+        Ok(mined)
+    }
+
+    /// Each batch builds on all before it. While the last one is in the same block, so are the others.
+    async fn confirm_previous(&self) -> Result<(), ChainError> {
+        let Some((hash, block_hash)) = self.previous.get() else { return Ok(()) };
+        match self.wait_for(hash, None, RECHECK).await {
+            Ok(receipt) if receipt.block_hash == block_hash => Ok(()),
+            Ok(_) => Err(ChainError::Reorganised { hash, last: None }),
+            Err(ChainError::NotMined { last, .. }) => Err(ChainError::Reorganised { hash, last }),
+            Err(error) => Err(error),
+        }
     }
 
     /// Asks what the call needs and signs it. Nothing is sent yet.
@@ -123,7 +167,7 @@ impl<'a> Sender<'a> {
             call: call.clone(),
             // An eighth more: the state may change a little before the transaction is mined.
             gas_limit: estimate.saturating_add((estimate / 8).max(SETTLEMENT_GAS)),
-            fees: self.fees().await?,
+            fees: self.ceilings.fees(rpc).await?,
         };
         let signed = self.wallet.sign(&transaction).await?;
         Ok(Prepared { to, call, raw: signed.raw, hash: signed.hash })
@@ -148,36 +192,24 @@ impl<'a> Sender<'a> {
 
     /// Waits until the transaction is in a block and tells what it did there.
     pub(super) async fn outcome(&self, sent: &Sent) -> Result<Mined, ChainError> {
-        let receipt = self.wait_for(sent).await?;
+        let receipt = self.wait_for(sent.hash, sent.unanswered.as_deref(), self.wait).await?;
         let (hash, block) = (sent.hash, receipt.block_number.to());
         if receipt.status.is_zero() {
             return Err(ChainError::Failed { hash, reason: self.reason(sent, block).await });
         }
         let events =
             receipt.logs.iter().filter_map(|log| decode(&log.topics, &log.data).ok().flatten()).collect();
-        Ok(Mined { hash, block, events })
-    }
-
-    /// Twice the base fee leaves room for six full blocks.
-    async fn fees(&self) -> Result<Fees, ChainError> {
-        let rpc = &self.registry.rpc;
-        let Some(base) = rpc.base_fee().await? else {
-            return Ok(Fees::Legacy { gas_price_wei: rpc.gas_price().await? });
-        };
-        let tip = match rpc.max_priority_fee().await {
-            Ok(tip) => tip,
-            // Not every client suggests one.
-            Err(ChainError::Refused { .. }) => DEFAULT_TIP_WEI,
-            Err(error) => return Err(error),
-        };
-        let max_fee_wei = base.saturating_mul(2).saturating_add(tip);
-        Ok(Fees::Dynamic { max_fee_wei, max_priority_fee_wei: tip })
+        Ok(Mined { hash, block, block_hash: receipt.block_hash, events })
     }
 
     /// Only the deadline ends this: clients throttle, restart, and answer with errors while they index, and the transaction is out.
-    async fn wait_for(&self, sent: &Sent) -> Result<Receipt, ChainError> {
-        let (hash, began) = (sent.hash, Instant::now());
-        let (mut pause, mut unanswered) = (POLL, sent.unanswered.as_deref());
+    async fn wait_for(
+        &self,
+        hash: B256,
+        mut unanswered: Option<&[u8]>,
+        wait: Duration,
+    ) -> Result<Receipt, ChainError> {
+        let (began, mut pause) = (Instant::now(), POLL);
         loop {
             let last = match self.registry.rpc.receipt(hash).await {
                 Ok(Some(receipt)) => return Ok(receipt),
@@ -190,9 +222,9 @@ impl<'a> Sender<'a> {
                     Some(Box::new(error))
                 }
             };
-            let left = self.wait.saturating_sub(began.elapsed());
+            let left = wait.saturating_sub(began.elapsed());
             if left.is_zero() {
-                return Err(ChainError::NotMined { hash, seconds: self.wait.as_secs(), last });
+                return Err(ChainError::NotMined { hash, seconds: wait.as_secs(), last });
             }
             if let Some(raw) = unanswered
                 && self.registry.rpc.send_raw(raw).await.map_or_else(|error| is_known(&error), |_| true)

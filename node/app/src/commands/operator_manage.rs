@@ -174,7 +174,7 @@ pub async fn run(command: &ManageCommand, out: Output) -> anyhow::Result<()> {
     let whose = format!("operator {}", listed(&ids));
     let mut action = match command {
         ManageCommand::Fee(command) => fee(command, &registry, &caller)?,
-        ManageCommand::Withdraw(args) => withdraw(args, &registry).await?,
+        ManageCommand::Withdraw(args) => withdraw(args, &registry, &caller).await?,
         ManageCommand::Private(_) => Action::new("make private", operator::set_privacy(ids, true)),
         ManageCommand::Public(_) => Action::new("make public", operator::set_privacy(ids, false)),
         ManageCommand::Whitelist(command) => whitelist(command, ids),
@@ -213,7 +213,7 @@ fn fee(command: &FeeCommand, registry: &Registry, caller: &Caller<'_>) -> anyhow
     }
 }
 
-async fn withdraw(args: &WithdrawArgs, registry: &Registry) -> anyhow::Result<Action> {
+async fn withdraw(args: &WithdrawArgs, registry: &Registry, caller: &Caller<'_>) -> anyhow::Result<Action> {
     let (id, named) = (args.of.id, args.asset.or(args.amount.and_then(|amount| amount.asset)));
     let asset = named.unwrap_or(registry.asset());
     if !registry.assets().contains(&asset) {
@@ -234,7 +234,10 @@ async fn withdraw(args: &WithdrawArgs, registry: &Registry) -> anyhow::Result<Ac
         Some(amount) if amount.units.is_zero() => {
             return Err(usage("the registry takes 0 for everything: leave --amount out if that is meant"));
         }
-        Some(amount) => format!("withdraw {amount}"),
+        Some(amount) => {
+            caller.must_not_repeat()?;
+            format!("withdraw {amount}")
+        }
         None => format!("withdraw all earnings in {}", asset.name()),
     };
     let encode = match registry.books(asset) {

@@ -9,7 +9,7 @@ use anyhow::{Context, anyhow, bail, ensure};
 use clap::Args;
 use contracts_abi::call::validator::{Assignment, bulk_register, register};
 use contracts_abi::view::accounting::asset_type_call;
-use contracts_abi::{Call, ClusterRef, Generation};
+use contracts_abi::{Call, Cluster, ClusterRef, Generation};
 use serde::Serialize;
 use types::OperatorId;
 
@@ -18,8 +18,11 @@ use crate::chain::bulk::{Batch, Bulk, Work};
 use crate::chain::history::History;
 use crate::chain::keyshares::batches::batches;
 use crate::chain::keyshares::{Item, Keyshares};
-use crate::chain::{Action, Caller, Proof, Quote, Registry, nonce};
+use crate::chain::{Action, Caller, ChainError, Proof, Quote, Registry, nonce};
 use crate::output::Output;
+
+/// A balance covers a registration only if it also lasts while the transaction waits for its block.
+const RESERVE_BLOCKS: u64 = 32;
 
 /// Register the validators of a keyshares file
 #[derive(Debug, Args)]
@@ -37,6 +40,9 @@ pub struct ValidatorRegisterArgs {
     /// nodes refuse the validators, which are paid for all the same
     #[arg(long)]
     pub trust_logs: bool,
+    /// Also write Safe files that cannot check that the file before them was executed. If one fails, reject all later ones
+    #[arg(long, requires = "safe_batch")]
+    pub trust_order: bool,
     /// How to send the calls.
     #[command(flatten)]
     pub send: SendArgs,
@@ -86,20 +92,23 @@ pub async fn register_all(args: &ValidatorRegisterArgs, out: Output) -> anyhow::
     let proof = if args.trust_logs { Proof::None } else { Proof::Whole };
     let caller = Caller::open(&registry, &args.send, Some(owner), out).await?;
     caller.must_be(owner).with_context(named)?;
-    let known = registry.has_validators(owner, file.shares.iter().map(|item| item.data.public_key)).await?;
-    let (done, items) = file.shares.split_at(known.iter().take_while(|is_known| **is_known).count());
-    let operators = operators_in(items);
-    let ids: Vec<_> = operators.iter().map(|(id, _)| *id).collect();
-    let history = History::read(&registry, owner, &ids, proof, out).await?;
-    check_operators(&operators, &history).with_context(named)?;
-    check_nonce(items, &history).with_context(named)?;
+    let ids: Vec<_> = operators_in(&file.shares).iter().map(|(id, _)| *id).collect();
+    let history = registry.current_history(&caller, &ids, proof, out).await?;
     check_registered(&file.shares, &history).with_context(named)?;
+    let (done, items) = file.shares.split_at(count_done(&registry, owner, &file.shares, &history).await?);
+    check_operators(&operators_in(items), &history).with_context(named)?;
+    check_nonce(items, &history).with_context(named)?;
 
     let parts = batches(items, registry.gas_for_validators().await?);
     let batches: Vec<_> = parts.iter().map(|part| batch(part)).collect();
     // Scripts that run once for each call pay in each round; they see the value before they sign.
     let paid = if args.send.calldata { &[] } else { done };
     let deposits = deposits(&args.funding, &registry, &caller, &history, paid, &batches, out).await?;
+    caller.must_afford(&deposits).await?;
+    let mut count = Work::Register.possible(&caller, &batches);
+    if !caller.sends() {
+        count = count_in_order(args, &registry, &history, &batches[..count], out);
+    }
     let action = |n: usize, to| {
         let what = format!(
             "{}, paying {}",
@@ -116,8 +125,51 @@ pub async fn register_all(args: &ValidatorRegisterArgs, out: Output) -> anyhow::
             ..action
         }
     };
-    let bulk = Bulk::run(Work::Register, caller, history, &batches, action).await?;
+    let bulk = Bulk::run(caller, history, &batches, count, action).await?;
     Ok(ValidatorsRegistered { owner, already_registered: done.len(), bulk })
+}
+
+/// How many validators at the start of the file are registered, by both the logs and the contract's view.
+async fn count_done(
+    registry: &Registry,
+    owner: Address,
+    items: &[Item],
+    history: &History,
+) -> Result<usize, ChainError> {
+    let keys = items.iter().map(|item| item.data.public_key);
+    let (known, logged) = (registry.has_validators(owner, keys.clone()).await?, history.registrations());
+    match keys.zip(&known).find(|(key, is_known)| logged.contains_key(key) != **is_known) {
+        Some((key, _)) => Err(ChainError::Contradiction(key)),
+        None => Ok(known.iter().take_while(|is_known| **is_known).count()),
+    }
+}
+
+/// How many of these batches to prepare. A Safe file notices that the one before it failed only if that one creates a cluster in v2.
+fn count_in_order(
+    args: &ValidatorRegisterArgs,
+    registry: &Registry,
+    history: &History,
+    batches: &[Batch],
+    out: Output,
+) -> usize {
+    let has_guards = !args.send.calldata && registry.generation == Generation::V2;
+    let guards_next =
+        |batch: &&Batch| has_guards && history.cluster(&batch.operators).cluster == Cluster::NEW;
+    let guarded = batches.iter().take_while(guards_next).count() + 1;
+    if guarded >= batches.len() {
+        batches.len()
+    } else if args.send.calldata || args.trust_order {
+        out.note(
+            "warning: nothing on chain keeps these calls in order. If one fails, reject all later ones: their validators would be paid \
+             for, and nodes would ignore them",
+        );
+        batches.len()
+    } else {
+        out.note(format_args!(
+            "stopping after batch {guarded}: if it failed, later files would still execute, at the wrong nonces. --trust-order writes them anyway"
+        ));
+        guarded
+    }
 }
 
 /// What each batch pays: a cluster's first pays for all of its validators. Also refuses now what the registry would refuse halfway.
@@ -141,11 +193,18 @@ async fn deposits(
     for (ids, added) in by_cluster {
         let Quote { funds, obstacle } = registry.quote(caller.account, &history.cluster(ids), added).await?;
         let (cluster, mut deposit) = (listed(ids), funding.deposit(registry, &funds)?);
-        if funding.amount.is_some() && paid.iter().any(|item| item.payload.operator_ids == *ids) {
+        let is_repeat = funding.amount.is_some() && paid.iter().any(|item| item.payload.operator_ids == *ids);
+        if is_repeat && funds.deposit_for(RESERVE_BLOCKS).is_zero() {
             out.note(format_args!(
-                "cluster {cluster}: --amount goes with its first batch only, which is registered already"
+                "cluster {cluster}: --amount is not paid again: its first batch is registered, and its balance covers the rest. \
+                 `capstan cluster deposit` adds more"
             ));
             deposit.units = U256::ZERO;
+        } else if is_repeat {
+            caller.must_not_repeat()?;
+            out.note(format_args!(
+                "cluster {cluster}: a further deposit of {deposit}, since its balance does not cover the rest"
+            ));
         } else if !deposit.units.is_zero() {
             out.note(format_args!("cluster {cluster}: a deposit of {deposit}"));
         }
@@ -174,7 +233,7 @@ fn check(items: &[Item]) -> anyhow::Result<Address> {
     Ok(owner)
 }
 
-/// A validator counts as done only if it is registered with this file's shares.
+/// A validator counts as done only if it is registered with this file's shares, at the nonce that they are signed for.
 fn check_registered(items: &[Item], history: &History) -> anyhow::Result<()> {
     let registrations = history.registrations();
     for item in items {
@@ -185,6 +244,17 @@ fn check_registered(items: &[Item], history: &History) -> anyhow::Result<()> {
                 listed(&other.operators)
             );
         }
+    }
+    let mut ignored = items.iter().map(|item| &item.data).filter(|data| {
+        registrations.get(&data.public_key).is_some_and(|registration| registration.nonce != data.owner_nonce)
+    });
+    if let Some(first) = ignored.next() {
+        bail!(
+            "{} validators were registered at the wrong nonce, so nodes ignore them (the first: {}). `capstan validator ready --json` \
+             lists them: remove them and split their keys again",
+            ignored.count() + 1,
+            first.public_key
+        );
     }
     Ok(())
 }

@@ -15,7 +15,7 @@ use crate::chain::args::{ChainArgs, SendArgs, committee, listed};
 use crate::chain::bulk::{Batch, Bulk, Work};
 use crate::chain::history::History;
 use crate::chain::selection::{Selected, SelectionArgs};
-use crate::chain::{Action, Caller, Outcome, Proof, Registry};
+use crate::chain::{Action, Caller, ChainError, Outcome, Proof, Registry};
 use crate::output::Output;
 
 /// Validators in one transaction, as the public tools limit it.
@@ -87,7 +87,7 @@ pub async fn leave(work: Work, args: &ValidatorRemoveArgs, out: Output) -> anyho
     let registry = args.chain.open().await?;
     let caller = Caller::open(&registry, &args.send, named.iter().find_map(|one| one.owner), out).await?;
     named.iter().filter_map(|one| one.owner).try_for_each(|owner| caller.must_be(owner))?;
-    let history = History::read(&registry, caller.account, &[], Proof::None, out).await?;
+    let history = registry.current_history(&caller, &[], Proof::None, out).await?;
     let registered = registered(work, &registry, caller.account, &history, &named).await?;
     let clusters = by_cluster(&registered, operators.as_ref(), &history)?;
     if work == Work::Exit {
@@ -104,7 +104,8 @@ pub async fn leave(work: Work, args: &ValidatorRemoveArgs, out: Output) -> anyho
     let batches = batches(&clusters, size);
     let action =
         |n: usize, of| Action::new(work.describe(&batches[n]), call(work, &batches[n].validators, of));
-    let bulk = Bulk::run(work, caller, history, &batches, action).await?;
+    let count = work.possible(&caller, &batches);
+    let bulk = Bulk::run(caller, history, &batches, count, action).await?;
     Ok(ValidatorsLeft {
         work,
         validators: bulk.transactions.iter().flat_map(|one| one.batch.validators.clone()).collect(),
@@ -124,8 +125,10 @@ async fn registered<'a>(
 ) -> anyhow::Result<Vec<&'a Selected>> {
     let known = registry.has_validators(owner, named.iter().map(|one| one.key)).await?;
     let (removed, has_work) = (history.removed(), known.contains(&true));
-    let mut registered = Vec::new();
+    let (logged, mut registered) = (history.registrations(), Vec::new());
     for (one, is_registered) in named.iter().zip(known) {
+        // Whoever takes a skipped validator for removed may start its key elsewhere, and be slashed.
+        ensure!(is_registered || !logged.contains_key(&one.key), ChainError::Contradiction(one.key));
         let may_skip = work == Work::Remove
             && (one.item.is_some() || (has_work && removed.contains(one.key.0.as_slice())));
         ensure!(
@@ -135,6 +138,10 @@ async fn registered<'a>(
         );
         registered.extend(is_registered.then_some(one));
     }
+    ensure!(
+        has_work || named.iter().any(|one| removed.contains(one.key.0.as_slice())),
+        "{owner} has never registered any of these validators on this network: check the file and --network"
+    );
     Ok(registered)
 }
 

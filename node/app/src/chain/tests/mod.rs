@@ -119,7 +119,7 @@ impl World {
 
     fn sender<'a>(&self, registry: &'a Registry, account: usize, wait: std::time::Duration) -> Sender<'a> {
         let key = super::signer_key::read(&self.path(&format!("signer-{account}"))).unwrap();
-        Sender::new(registry, Wallet::Local(key), wait, OUT)
+        Sender::new(registry, Wallet::Local(key), super::gas::GasCeilings::DEFAULT, wait, OUT)
     }
 
     fn operator_args(&self, i: usize) -> OperatorRegisterArgs {
@@ -177,6 +177,7 @@ impl World {
             keyshares: self.path(file),
             funding: FundingArgs::default(),
             trust_logs: false,
+            trust_order: false,
             send: self.signed_by(1),
         }
     }

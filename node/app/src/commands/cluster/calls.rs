@@ -103,6 +103,11 @@ pub async fn run(command: &CallCommand, out: Output) -> anyhow::Result<()> {
         bail!("this network's registry is v1, which has no such function: it came with v2");
     }
     let caller = Caller::open(&registry, &of.call.send, of.owner, out).await?;
+    if let CallCommand::Deposit(PayArgs { funding: FundingArgs { amount: Some(_), .. }, .. })
+    | CallCommand::Withdraw(WithdrawArgs { amount: Some(_), .. }) = command
+    {
+        caller.must_not_repeat()?;
+    }
     let owner = of.owner.unwrap_or(caller.account);
     let cluster = History::read(&registry, owner, &[], Proof::None, out).await?.cluster(&ids);
     let funds = registry.funds(owner, &cluster).await?;

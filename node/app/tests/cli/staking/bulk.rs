@@ -1,14 +1,13 @@
 //! Many validators: interrupted runs, and batches that are prepared ahead.
 
-use std::io::{BufRead, BufReader};
-use std::process::Stdio;
-
 use rand::Rng;
 
 use super::*;
 
 /// Blocks that take two validators each.
 const SMALL_BLOCKS: [&str; 2] = ["--gas-limit", "1300000"];
+
+const PREPARE: &str = "validator register --keyshares keys --amount 1eth --safe-batch";
 
 /// Validators 0 to `count - 1` were each registered once, in the order of their nonces.
 fn assert_registered(chain: &Chain, count: u64) {
@@ -24,11 +23,10 @@ fn assert_registered(chain: &Chain, count: u64) {
 fn a_registration_that_is_killed_twenty_times_ends_complete_and_pays_once() {
     let Some(chain) = Chain::start(&SMALL_BLOCKS) else { return };
     chain.keyshares("keys", &[FOUR; 44]);
-    let register = "validator register --keyshares keys --amount 1eth --signer-key-file owner";
     let mine = || chain.rpc.call("evm_mine", &json!([]));
     chain.rpc.call("evm_setAutomine", &json!([false]));
     for round in 0..20 {
-        let mut run = chain.command(register).stdout(Stdio::null()).stderr(Stdio::piped()).spawn().unwrap();
+        let mut run = chain.command(REGISTER).stdout(Stdio::null()).stderr(Stdio::piped()).spawn().unwrap();
         let mut notes = BufReader::new(run.stderr.take().unwrap()).lines();
         assert!(notes.any(|line| line.unwrap().contains("waiting for")), "run {round} gave up");
         if round % 4 != 0 {
@@ -40,10 +38,10 @@ fn a_registration_that_is_killed_twenty_times_ends_complete_and_pays_once() {
     }
     mine();
     chain.rpc.call("evm_setAutomine", &json!([true]));
-    let last = chain.ok(register);
+    let last = chain.ok(REGISTER);
     assert!((2..44).contains(&last["already_registered"].as_u64().unwrap()), "{last}");
     assert_registered(&chain, 44);
-    assert_eq!(chain.rpc.number("eth_getBalance", &json!([CONTRACT, "latest"])), 10u64.pow(18));
+    assert_eq!(chain.paid(), 10u64.pow(18));
     assert_eq!(
         chain.rpc.number("eth_getTransactionCount", &json!([OWNER, "latest"])),
         22,
@@ -72,8 +70,7 @@ fn calldata_for_a_partly_registered_file_pays_the_amount() {
 #[test]
 fn batches_for_a_safe_execute_later_and_only_in_order() {
     let Some(chain) = Chain::start(&SMALL_BLOCKS) else { return };
-    let other = [1, 2, 3, 5];
-    chain.keyshares("keys", &[FOUR, FOUR, other, other, other]);
+    chain.keyshares("keys", &[FOUR, FOUR, OTHER, OTHER, OTHER]);
     let prepare =
         |file: &str| format!("validator register --keyshares keys --amount 1eth --safe-batch {file}");
     chain.set("setValidatorsPerOperatorLimit(uint32)", 4);
@@ -88,12 +85,82 @@ fn batches_for_a_safe_execute_later_and_only_in_order() {
     assert_eq!(chain.ok(&prepare("second.json"))["remaining"], 0);
     assert!(chain.execute("second.json"));
     assert_registered(&chain, 5);
-    assert_eq!(chain.rpc.number("eth_getBalance", &json!([CONTRACT, "latest"])), 2 * 10u64.pow(18));
+    assert_eq!(chain.paid(), 2 * 10u64.pow(18));
 
-    chain.keyshares("moved", &[other]);
+    chain.keyshares("moved", &[OTHER]);
     chain.refused(
         "validator register --keyshares moved --signer-key-file owner",
         "registered with other shares",
     );
     chain.refused("validator remove --keyshares moved --signer-key-file owner", "IncorrectValidatorState");
+}
+
+#[test]
+fn no_safe_file_follows_one_whose_failure_it_would_not_notice() {
+    for is_first in [0, 1] {
+        let Some(chain) = Chain::start(&SMALL_BLOCKS) else { return };
+        chain.set("setFirstGeneration(bool)", is_first);
+        let prepare = "validator register --keyshares keys --days 9 --safe-batch";
+        if is_first == 0 {
+            chain.keyshares("keys", &[FOUR, FOUR, FOUR, OTHER]);
+            chain.ok(&format!("{prepare} first"));
+            assert!(chain.execute("first"));
+        } else {
+            chain.keyshares("keys", &[FOUR, OTHER]);
+        }
+        assert_eq!(chain.ok(&format!("{prepare} guarded"))["remaining"], 1);
+        for way in [format!("{prepare} all --trust-order"), prepare.replace("safe-batch", "calldata")] {
+            assert!(chain.notes(&way).contains("reject all later ones"));
+        }
+        assert!(chain.execute("all-1") && chain.execute("all-2"));
+    }
+}
+
+#[test]
+fn a_rerun_names_validators_that_were_registered_out_of_order() {
+    let Some(chain) = Chain::start(&[]) else { return };
+    chain.keyshares("keys", &[FOUR, OTHER]);
+    let shown = chain.ok("validator register --keyshares keys --amount 1eth --calldata");
+    for (count, call) in (1..).zip(shown["transactions"].as_array().unwrap().iter().rev()) {
+        assert!(chain.transact(
+            json!({ "from": OWNER, "to": CONTRACT, "data": call["calldata"], "value": units(&call["value"]) })
+        ));
+        chain.refused(REGISTER, &format!("{count} validators were registered at the wrong nonce"));
+    }
+}
+
+#[test]
+fn a_rerun_pays_the_amount_if_the_rest_needs_a_deposit() {
+    let Some(chain) = Chain::start(&SMALL_BLOCKS) else { return };
+    chain.keyshares("keys", &[FOUR; 3]);
+    let smallest = 15 * FEE * THRESHOLD_BLOCKS;
+    chain.ok(&format!("validator register --keyshares keys --amount {smallest} --safe-batch first"));
+    assert!(chain.execute("first"));
+    chain.rpc.call("anvil_mine", &json!([5]));
+    chain.ok(&format!("{PREPARE} second"));
+    chain.ok(REGISTER);
+    chain.ok(REGISTER);
+    assert_registered(&chain, 3);
+    assert_eq!(chain.paid(), smallest + 10u64.pow(18));
+}
+
+#[test]
+fn nothing_is_sent_unless_the_account_covers_all_deposits() {
+    let Some(chain) = Chain::start(&[]) else { return };
+    chain.keyshares("keys", &[FOUR, OTHER]);
+    chain.refused(&REGISTER.replace("1eth", "6000eth"), "is to pay 12000 ETH");
+}
+
+#[test]
+fn safe_files_of_an_earlier_run_must_be_deleted_first() {
+    let Some(chain) = Chain::start(&[]) else { return };
+    chain.keyshares("keys", &[FOUR, OTHER]);
+    let prepare = format!("{PREPARE} safe.json");
+    chain.ok(&prepare);
+    let told = chain.ends(2, &prepare).to_string();
+    assert!(told.contains("delete the files of the earlier run"), "{told}");
+    for name in ["safe-1.json", "safe-2.json"] {
+        std::fs::remove_file(chain.place.path(name)).unwrap();
+    }
+    chain.ok(&prepare);
 }

@@ -169,3 +169,28 @@ fn a_keystore_and_a_remote_signer_sign() {
         assert!(told.contains(reason), "{told}");
     }
 }
+
+#[test]
+fn a_fixed_amount_is_not_moved_again_after_a_pending_transaction() {
+    let Some(chain) = Chain::start(&[]) else { return };
+    chain.keyshares("keys", &[FOUR]);
+    chain.ok(REGISTER);
+    let mine_at_once = |is_on: bool| chain.rpc.call("evm_setAutomine", &json!([is_on]));
+    let (deposit, withdraw) = (of_cluster("deposit --amount 5eth"), of_cluster("withdraw --amount 1eth"));
+    for (first, second, code) in [
+        (&deposit, &deposit, 3),
+        (&withdraw, &withdraw, 3),
+        (&of_operator("private"), &of_operator("withdraw --amount 1gwei"), 3),
+        (&deposit, &of_cluster("deposit --days 1"), 0),
+    ] {
+        mine_at_once(false);
+        chain.refused(&format!("{first} --wait-seconds 0"), "is not in a block");
+        let mut rerun = chain.command(second).stdout(Stdio::null()).stderr(Stdio::piped()).spawn().unwrap();
+        let mut notes = BufReader::new(rerun.stderr.take().unwrap()).lines();
+        assert!(notes.any(|line| line.unwrap().contains("waiting for a pending")));
+        chain.rpc.call("evm_mine", &json!([]));
+        mine_at_once(true);
+        assert_eq!(rerun.wait().unwrap().code(), Some(code), "{second}");
+    }
+    assert_eq!(chain.paid(), 10 * 10u64.pow(18));
+}

@@ -12,8 +12,11 @@ mod rpc;
 
 mod bulk;
 mod calls;
+mod clients;
 mod ready;
 
+use std::io::{BufRead, BufReader};
+use std::process::Stdio;
 use std::sync::LazyLock;
 use std::time::Duration;
 
@@ -40,6 +43,8 @@ const OWNER: Address = address!("0x70997970C51812dc3A010C7d01b50e0d17dc79C8");
 const FEE: u64 = 1_000_000_000;
 const THRESHOLD_BLOCKS: u64 = 1_000;
 const FOUR: [usize; 4] = [1, 2, 3, 4];
+const OTHER: [usize; 4] = [1, 2, 3, 5];
+const REGISTER: &str = "validator register --keyshares keys --amount 1eth --signer-key-file owner";
 
 static OPERATORS: LazyLock<Vec<RegisteredOperator>> = LazyLock::new(|| {
     let operator = |id| {
@@ -133,6 +138,19 @@ impl Chain {
     #[track_caller]
     fn ok(&self, words: &str) -> Value {
         self.ends(0, words)
+    }
+
+    /// The notes and warnings of a command that succeeds.
+    #[track_caller]
+    fn notes(&self, words: &str) -> String {
+        let ended = Ended::of(self.command(words).output().unwrap());
+        assert_eq!(ended.code, 0, "{words}: {}{}", ended.stdout, ended.stderr);
+        ended.stderr
+    }
+
+    /// The wei that the contract holds.
+    fn paid(&self) -> u64 {
+        self.rpc.number("eth_getBalance", &json!([CONTRACT, "latest"]))
     }
 
     /// The command fails for this reason, and sends nothing.

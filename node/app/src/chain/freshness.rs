@@ -1,0 +1,83 @@
+//! Finds outdated answers of an execution client. Behind a load balancer, each answer may come from another head.
+//!
+//! The contract refuses an outdated cluster tuple, but it accepts and charges for shares with an outdated owner nonce.
+
+use std::time::Duration;
+
+use alloy_primitives::Address;
+use contracts_abi::topic;
+use types::OperatorId;
+
+use super::caller::Caller;
+use super::error::ChainError;
+use super::history::History;
+use super::keyshares::time;
+use super::logs;
+use super::registry::{Proof, Registry};
+use crate::output::Output;
+
+/// The age from which a head is warned of: ten missed slots on mainnet.
+const OLD_HEAD_MINUTES: u64 = 2;
+const ATTEMPTS: u32 = 4;
+const PAUSE: Duration = Duration::from_millis(250);
+
+impl Registry {
+    /// Reads the caller's history, and checks that it holds everything that the account has done.
+    ///
+    /// # Errors
+    /// As [`History::read`]; [`ChainError::Outdated`], unless calls are only shown.
+    pub async fn current_history(
+        &self,
+        caller: &Caller<'_>,
+        operators: &[OperatorId],
+        proof: Proof,
+        out: Output,
+    ) -> anyhow::Result<History> {
+        let account = caller.account;
+        let sent = match caller.next_nonce() {
+            Some(nonce) => nonce,
+            None => self.rpc.next_nonce(account).await?,
+        };
+        // Asked first: the reading may take hours, and clients keep only the state of recent blocks.
+        let head = self.head_with(account, sent).await?;
+        let history = History::read(self, account, operators, proof, out).await?;
+        let block = history.last_block;
+        if head.is_none_or(|head| block < head) || self.has_registered_after(account, block).await? {
+            caller.refuse(ChainError::Outdated { account, block }.into())?;
+        }
+        Ok(history)
+    }
+
+    /// The head, if it includes so many transactions of the account. A client may take a moment to show a new block in all its answers.
+    async fn head_with(&self, account: Address, transactions: u64) -> Result<Option<u64>, ChainError> {
+        for _ in 0..ATTEMPTS {
+            let head = self.rpc.block_number().await?;
+            if self.rpc.nonce_at(account, head).await? >= transactions {
+                return Ok(Some(head));
+            }
+            tokio::time::sleep(PAUSE).await;
+        }
+        Ok(None)
+    }
+
+    /// A Safe's calls do not show in its transaction count, so the logs are asked once more.
+    async fn has_registered_after(&self, owner: Address, block: u64) -> Result<bool, ChainError> {
+        let topics = vec![topic("ValidatorAdded").into_iter().collect(), vec![owner.into_word()]];
+        let head = self.rpc.block_number().await?;
+        let fetch = async |from, to| self.rpc.logs(self.address, &topics, from, to).await;
+        let mut found = logs::all(fetch, block.saturating_add(1)..=head, drop).await?;
+        found.extend(self.rpc.logs_from(self.address, &topics, head).await?);
+        Ok(found.iter().any(|log| !log.removed && log.place().0 > block))
+    }
+
+    /// A client that lags in all its answers shows only by the clock. It is no error, since test chains stand still.
+    pub(super) async fn warn_of_old_head(&self, out: Output) -> Result<(), ChainError> {
+        let minutes = (time::now_millis() / 1000).saturating_sub(self.rpc.head_time().await?) / 60;
+        if minutes >= OLD_HEAD_MINUTES {
+            out.note(format_args!(
+                "warning: the execution client's latest block is {minutes} minutes old. If the client is not in sync, do not use this result"
+            ));
+        }
+        Ok(())
+    }
+}

@@ -1,0 +1,158 @@
+//! Execution clients that lag, ask for absurd fees or reorganise: no money is lost, and no failure passes for a success.
+
+use std::sync::Arc;
+use std::sync::atomic::{AtomicU32, Ordering};
+
+use tokio::runtime::Runtime;
+
+use super::*;
+
+impl Chain {
+    /// Puts a proxy before the execution client until the result is dropped. `hook` may change a request's parameters or answer it.
+    fn proxy(&mut self, hook: impl Fn(&str, &mut Value) -> Option<Value> + Send + Sync + 'static) -> Runtime {
+        let rpc = self.rpc;
+        let one = Arc::new(move |request: &Value| {
+            let method = request["method"].as_str().unwrap();
+            let mut params = request.get("params").cloned().unwrap_or(json!([]));
+            let (field, value) = match hook(method, &mut params).map_or_else(|| rpc.ask(method, &params), Ok)
+            {
+                Ok(result) => ("result", result),
+                Err(error) => ("error", json!({ "code": error.code, "message": error.message })),
+            };
+            json!({ "jsonrpc": "2.0", "id": request["id"], field: value })
+        });
+        let answer = move |body: String| {
+            let request: Value = serde_json::from_str(&body).unwrap();
+            let answer =
+                request.as_array().map_or_else(|| one(&request), |batch| batch.iter().map(&*one).collect());
+            std::future::ready(axum::Json(answer))
+        };
+        let runtime = Runtime::new().unwrap();
+        let listener = runtime.block_on(tokio::net::TcpListener::bind("127.0.0.1:0")).unwrap();
+        self.url = format!("http://{}", listener.local_addr().unwrap());
+        runtime.spawn(axum::serve(listener, axum::Router::new().fallback(answer)).into_future());
+        runtime
+    }
+
+    /// A load balancer that answers these methods from a client whose head is `block`.
+    fn lagging(&mut self, block: u64, methods: &'static [&str]) -> Runtime {
+        let head = json!(U256::from(block));
+        self.proxy(move |method, params| {
+            if !methods.contains(&method) {
+                return None;
+            }
+            *params = params.to_string().replace("\"latest\"", &head.to_string()).parse().unwrap();
+            (method == "eth_blockNumber").then(|| head.clone())
+        })
+    }
+}
+
+#[test]
+fn fees_above_the_ceilings_are_refused() {
+    let Some(mut chain) = Chain::start(&[]) else { return };
+    let call = "operator private --id 1 --signer-key-file operator";
+    let gwei = |count: u64| json!(U256::from(count * 1_000_000_000));
+    let rpc = chain.rpc;
+    rpc.call("anvil_setNextBlockBaseFeePerGas", &json!([gwei(120)]));
+    rpc.call("evm_mine", &json!([]));
+    chain.refused(call, "--max-gas-price");
+    let sent = chain.ok(&format!("{call} --max-gas-price 130gwei"));
+    assert_eq!(
+        rpc.call("eth_getTransactionByHash", &json!([sent["transaction_hash"]]))["maxFeePerGas"],
+        gwei(130)
+    );
+
+    let _greedy = chain.proxy(move |method, _| (method == "eth_maxPriorityFeePerGas").then(|| gwei(11)));
+    chain.refused(&format!("{call} --max-gas-price 200gwei"), "--max-tip");
+    chain.ok(&format!("{call} --max-gas-price 200gwei --max-tip 11gwei"));
+
+    let _without_base_fee = chain.proxy(move |method, _| match method {
+        "eth_getBlockByNumber" => Some(json!({ "gasLimit": "0x1000000", "timestamp": "0x0" })),
+        "eth_gasPrice" => Some(gwei(5_000)),
+        _ => None,
+    });
+    chain.refused(call, "5000 gwei");
+}
+
+#[test]
+fn a_lagging_head_does_not_hide_a_used_nonce() {
+    let Some(mut chain) = Chain::start(&[]) else { return };
+    chain.keyshares("keys", &[FOUR]);
+    let committee = Committee { owner: OWNER, operators: &OPERATORS[1..] };
+    let item = committee.split(&secret(9), 0, &mut rand::rng()).unwrap();
+    Keyshares::new(vec![item], 0).write(&chain.place.path("late")).unwrap();
+    let before = chain.block();
+    chain.ok(REGISTER);
+    let late = "validator register --keyshares late --amount 1eth";
+    for methods in [
+        &["eth_blockNumber", "eth_getBlockByNumber"][..],
+        &["eth_blockNumber", "eth_getBlockByNumber", "eth_getLogs"],
+        &["eth_getBlockByNumber", "eth_getLogs"],
+    ] {
+        let _proxy = chain.lagging(before, methods);
+        chain.refused(&format!("{late} --signer-key-file owner"), "out of date");
+        chain.refused(&format!("{late} --safe-batch safe"), "out of date");
+    }
+    // A Safe's transaction count does not change with its calls.
+    chain.rpc.call("anvil_setNonce", &json!([OWNER, "0x0"]));
+    let _proxy = chain.lagging(before, &["eth_blockNumber", "eth_getBlockByNumber"]);
+    chain.refused(&format!("{late} --safe-batch safe"), "out of date");
+}
+
+#[test]
+fn an_old_head_is_warned_of() {
+    let Some(chain) = Chain::start(&["--timestamp", "1700000000"]) else { return };
+    chain.keyshares("keys", &[FOUR]);
+    let notes = chain.notes("validator register --keyshares keys --days 9 --safe-batch safe");
+    assert!(notes.contains("minutes old"), "{notes}");
+}
+
+#[test]
+fn a_removal_skips_only_what_the_logs_confirm() {
+    let Some(mut chain) = Chain::start(&[]) else { return };
+    chain.keyshares("keys", &[FOUR, OTHER]);
+    let remove = "validator remove --keyshares keys --signer-key-file owner";
+    chain.refused(remove, "has never registered");
+    chain.ok(REGISTER);
+    let direct = chain.url.clone();
+    for behind in [1, 2] {
+        let _proxy = chain.lagging(chain.block() - behind, &["eth_call"]);
+        chain.refused(remove, "contradicts itself");
+    }
+    chain.url = direct;
+    assert_eq!(chain.ok(remove)["not_registered"], 0);
+    assert_eq!(chain.ok(remove)["not_registered"], 2);
+}
+
+#[test]
+fn a_registration_skips_only_what_the_logs_confirm() {
+    let Some(mut chain) = Chain::start(&[]) else { return };
+    chain.keyshares("keys", &[FOUR]);
+    chain.ok(REGISTER);
+    chain.ok("validator remove --keyshares keys --signer-key-file owner");
+    let _proxy = chain.lagging(chain.block() - 1, &["eth_call"]);
+    chain.refused(REGISTER, "contradicts itself");
+}
+
+/// Another transaction of the account replaces the first batch: before the second is signed, or too late to hold it back.
+#[test]
+fn a_reorganisation_between_batches_stops_the_run() {
+    for (moment, registered) in [("eth_estimateGas", 0), ("eth_sendRawTransaction", 1)] {
+        let Some(mut chain) = Chain::start(&[]) else { return };
+        chain.keyshares("keys", &[FOUR, OTHER]);
+        let (rpc, seen) = (chain.rpc, AtomicU32::new(0));
+        let snapshot = rpc.call("evm_snapshot", &json!([]));
+        let _proxy = chain.proxy(move |method, _| {
+            if method == moment && seen.fetch_add(1, Ordering::SeqCst) == 1 {
+                rpc.call("evm_revert", &json!([snapshot]));
+                rpc.call("eth_sendTransaction", &json!([{ "from": OWNER, "to": OWNER }]));
+                rpc.call("evm_mine", &json!([]));
+            }
+            None
+        });
+        let told = chain.ends(1, REGISTER).to_string();
+        assert!(told.contains("reorganised"), "{told}");
+        let is_added = |event: &RegistryEvent| matches!(event, RegistryEvent::ValidatorAdded { .. });
+        assert_eq!(chain.events().into_iter().filter(is_added).count(), registered);
+    }
+}
