@@ -28,6 +28,7 @@
 
 mod batch;
 mod contain;
+mod copy;
 mod error;
 #[cfg(any(test, feature = "faulty-disk"))]
 pub mod faulty_disk;
