@@ -15,7 +15,7 @@ pub static LINEAGE: Lineage =
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum HistoryTable {
     /// The chain these signatures belong to. Beside the row of schema 1 there may be `clock`, how it counts its slots: genesis time in Unix seconds,
-    /// milliseconds of a slot, slots of an epoch, each u64.
+    /// milliseconds of a slot, slots of an epoch, each u64. An empty row `restored` stands from a restore until the node knows that it runs alone.
     Binding,
     /// Highest source, target and block slot of each share.
     Marks,

@@ -14,9 +14,10 @@ pub const fn remedy(file: DatabaseFile) -> &'static str {
             "stop the node, move the folder `registry` out of the data folder and start again: it is rebuilt from the chain"
         }
         DatabaseFile::History => {
-            "put the newest copy of `history.redb` in its place, and only this file; only if there is none, or the node \
-             refuses it as too old, and no other copy of this operator is running, move the damaged `history.redb` and the \
-             folder `registry` away and start again: every share is then armed anew at the current epoch"
+            "put the newest copy of `history.redb` in its place, and only this file, or move the damaged one away and run \
+             `capstan restore`; only if there is neither copy nor backup, or the node refuses the copy as too old, and no \
+             other copy of this operator is running, move the damaged `history.redb` and the folder `registry` away and \
+             start again: every share is then armed anew at the current epoch"
         }
         DatabaseFile::Journal => {
             "stop the node, move the folder `journal` out of the data folder and start again: only past records are lost"

@@ -6,6 +6,7 @@ use types::PublicKeyBytes;
 use crate::error::{ArmError, HistoryError};
 use crate::floor::Floor;
 use crate::history::{Books, MarksRow};
+use crate::interchange::higher;
 use crate::keys::ArmShare;
 use crate::permit::Signer;
 use crate::vault::Vault;
@@ -45,6 +46,10 @@ impl Vault {
                 let old = books.marks(&share.share)?;
                 let kept = old.filter(|row| row.armed && arming == Arming::Resume);
                 let marks = kept.map_or_else(|| floor.raise(old.map(|row| row.marks)), |row| row.marks);
+                // Other clients keep their history under the validator's key.
+                let imported =
+                    books.marks(&share.validator)?.filter(|row| row.validator == PublicKeyBytes::default());
+                let marks = imported.map_or(marks, |row| higher(marks, row.marks));
                 let row = MarksRow { armed: true, validator: share.validator, marks };
                 if old != Some(row) {
                     books.set_marks(&share.share, &row)?;

@@ -194,7 +194,7 @@ impl Books<'_, '_> {
 }
 
 /// How the chain of a history counts its slots, so that a document can be held against the present without a beacon node.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
 pub(crate) struct ChainClock {
     /// Unix seconds.
     pub genesis_time: u64,

@@ -1,6 +1,7 @@
 //! The signing history on paper: EIP-3076 interchange (format version 5), and a plain account of every share.
 //!
-//! Entries are per share key, since that is what signs. Export writes one entry per share with its marks ("minimal"),
+//! Entries are per share key, since that is what signs; those of a validator's key pass to its share when that is armed.
+//! Export writes one entry per share with its marks ("minimal"),
 //! import raises marks and never lowers them, so importing twice, in any order, or something older, is harmless.
 
 use std::collections::BTreeMap;
@@ -86,8 +87,7 @@ pub enum ImportError {
     },
     /// The history is not bound to a chain yet, so the document cannot be compared with it.
     #[error(
-        "the history belongs to no chain yet, so there is nothing to export or to hold a document against: start the node once with its beacon \
-         node, then try again"
+        "the history belongs to no chain yet and is empty: start the node once with its beacon node, then try again"
     )]
     Unbound,
     /// Nobody can have signed that yet. The share would refuse every duty until the time has come, which may be never.
@@ -120,13 +120,21 @@ impl From<store::StoreError> for ImportError {
 /// # Errors
 /// [`ImportError`]; nothing is changed then.
 pub fn import(db: &HistoryDb, document: &Interchange, now: u64) -> Result<usize, ImportError> {
+    history::bound_chain(db)?.ok_or(ImportError::Unbound)?;
+    import_and_bind(db, document, now)
+}
+
+/// As [`import`], also before the first start: the history then belongs to the document's chain, and a node on another one refuses it.
+///
+/// # Errors
+/// As [`import`].
+pub fn import_and_bind(db: &HistoryDb, document: &Interchange, now: u64) -> Result<usize, ImportError> {
     let version = &document.metadata.interchange_format_version;
     if version != FORMAT_VERSION {
         return Err(ImportError::Version(version.clone()));
     }
-    let expected = history::bound_chain(db)?.ok_or(ImportError::Unbound)?;
     let found = document.metadata.genesis_validators_root;
-    if found != expected {
+    if let Some(expected) = history::bound_chain(db)?.filter(|expected| *expected != found) {
         return Err(ImportError::OtherChain { found, expected });
     }
     let mut highest: BTreeMap<PublicKeyBytes, Marks> = BTreeMap::new();
@@ -137,6 +145,7 @@ pub fn import(db: &HistoryDb, document: &Interchange, now: u64) -> Result<usize,
     refuse_future(&highest, &history::chain_clock(db)?, now)?;
     db.transact(|transaction| {
         let mut books = Books(transaction);
+        books.bind(found)?;
         for (share, marks) in &highest {
             let old = books.marks(share)?;
             let unknown =
@@ -178,7 +187,7 @@ fn marks_of(entry: &Entry) -> Marks {
     Marks { slot, ..of_votes }
 }
 
-fn higher(one: Marks, other: Marks) -> Marks {
+pub(crate) fn higher(one: Marks, other: Marks) -> Marks {
     Marks {
         source: one.source.max(other.source),
         target: one.target.max(other.target),

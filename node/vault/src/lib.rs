@@ -33,6 +33,7 @@
 //! * The floor follows the justified epoch of a synced beacon node; see [`floor`] for why that is safe.
 
 mod arming;
+mod backup;
 mod error;
 mod exits;
 #[cfg(feature = "faulty-disk")]
@@ -48,6 +49,7 @@ mod sign;
 mod vault;
 
 pub use arming::Arming;
+pub use backup::HistoryBackup;
 pub use error::{ArmError, HistoryError, Refused};
 pub use exits::{ExitError, MAX_PENDING, PendingExit};
 pub use floor::Floor;

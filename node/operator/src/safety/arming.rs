@@ -76,6 +76,21 @@ impl Armory {
         Self { vault, clock, justified, witness: Box::new(witness) }
     }
 
+    /// Raises the marks of all armed shares to the floor of this moment, for a node that takes over from another copy of the operator.
+    ///
+    /// # Errors
+    /// The clock is in doubt, or the history failed.
+    pub fn raise_to_present(&self) -> Result<(), ArmFailed> {
+        if self.vault.ready() == 0 {
+            return Ok(());
+        }
+        let now = self.slot(&[], Arming::Anew)?;
+        // Without a justified epoch the source stays: a floor that is too high silences a share for as long as the chain justifies nothing.
+        let justified = self.justified.get().unwrap_or(Epoch(0));
+        let epoch = self.clock.rules().network.epoch_of(now);
+        Ok(self.vault.raise_all(Floor::now(epoch, now, Some(justified)))?)
+    }
+
     /// The current slot, once it is certain enough for these shares.
     fn slot(&self, shares: &[ShareToArm], arming: Arming) -> Result<Slot, ArmFailed> {
         let (rules, now) = (self.clock.rules(), unix_millis());

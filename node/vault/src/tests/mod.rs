@@ -1,4 +1,5 @@
 mod arming;
+mod backup;
 mod consensus;
 mod exits;
 mod gloas;

@@ -1,0 +1,164 @@
+//! The signing history in a backup, and what makes an outdated one safe.
+//!
+//! Nobody can tell on an empty machine what was signed after a backup was taken. So a restored history is never trusted to be complete: its shares
+//! are disarmed, which puts them under the floor at the next start, and it is *provisional*: the floor follows the present until the node has
+//! made sure that no other copy of the operator runs.
+
+use serde::{Deserialize, Serialize};
+use store::{HistoryDb, HistoryTable};
+use types::{Epoch, PublicKeyBytes, Root, Slot};
+
+use crate::error::HistoryError;
+use crate::floor::Floor;
+use crate::history::{self, Books, ChainClock, MarksRow, read_u64};
+use crate::vault::Vault;
+
+const RESTORED: &[u8] = b"restored";
+
+/// Everything in a history that decides what may be signed. Single votes are left out: the marks cover them.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct HistoryBackup {
+    genesis_validators_root: Option<Root>,
+    clock: ChainClock,
+    shares: Vec<Share>,
+    started: Vec<(Vec<u8>, u64)>,
+    exits: Vec<(Vec<u8>, u64)>,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+struct Share {
+    share: PublicKeyBytes,
+    validator: PublicKeyBytes,
+    source: Epoch,
+    target: Epoch,
+    slot: Slot,
+}
+
+impl Share {
+    const fn floor(&self) -> Floor {
+        Floor { source: self.source, target: self.target, slot: self.slot }
+    }
+}
+
+impl HistoryBackup {
+    /// Reads a history, also while it signs.
+    ///
+    /// # Errors
+    /// A failure of the history.
+    pub fn of(db: &HistoryDb) -> Result<Self, HistoryError> {
+        let share = |(share, MarksRow { validator, marks, .. })| Share {
+            share,
+            validator,
+            source: marks.source,
+            target: marks.target,
+            slot: marks.slot,
+        };
+        Ok(Self {
+            genesis_validators_root: history::bound_chain(db)?,
+            clock: history::chain_clock(db)?,
+            shares: history::shares(db)?.into_iter().map(share).collect(),
+            started: slots(db, HistoryTable::Started)?,
+            exits: slots(db, HistoryTable::Exits)?,
+        })
+    }
+
+    /// Number of shares.
+    #[must_use]
+    pub const fn shares(&self) -> usize {
+        self.shares.len()
+    }
+
+    /// How many shares of `db` are missing here, or have signed since.
+    ///
+    /// # Errors
+    /// [`HistoryError::OtherChain`]; a failure of the history.
+    pub fn shares_ahead(&self, db: &HistoryDb) -> Result<usize, HistoryError> {
+        if let Some((found, expected)) = history::bound_chain(db)?.zip(self.genesis_validators_root)
+            && found != expected
+        {
+            return Err(HistoryError::OtherChain { found, expected });
+        }
+        let saved: std::collections::BTreeMap<_, _> =
+            self.shares.iter().map(|one| (one.share, one.floor())).collect();
+        let is_ahead = |(share, row): &&(PublicKeyBytes, MarksRow)| {
+            saved.get(share).is_none_or(|floor| floor.raise(Some(row.marks)) != floor.raise(None))
+        };
+        Ok(history::shares(db)?.iter().filter(is_ahead).count())
+    }
+
+    /// Merges this into a history, in one transaction. No mark is lowered, and the history is provisional afterwards.
+    ///
+    /// # Errors
+    /// [`HistoryError::OtherChain`]; a failure of the history. Nothing is changed then.
+    pub fn restore(&self, db: &HistoryDb) -> Result<(), HistoryError> {
+        db.transact(|transaction| {
+            let mut books = Books(transaction);
+            if let Some(root) = self.genesis_validators_root {
+                books.bind(root)?;
+                books.set_clock(self.clock)?;
+            }
+            for saved in &self.shares {
+                let old = books.marks(&saved.share)?;
+                let first = old.map(|row| row.validator).filter(|key| *key != PublicKeyBytes::default());
+                let marks = saved.floor().raise(old.map(|row| row.marks));
+                let row = MarksRow { armed: false, validator: first.unwrap_or(saved.validator), marks };
+                books.set_marks(&saved.share, &row)?;
+            }
+            for (table, rows) in [(HistoryTable::Started, &self.started), (HistoryTable::Exits, &self.exits)]
+            {
+                for (key, slot) in rows {
+                    let old = books.0.get(table, key)?.map(|bytes| read_slot(&bytes)).transpose()?;
+                    books.0.put(table, key, &old.unwrap_or(0).max(*slot).to_le_bytes())?;
+                }
+            }
+            Ok(books.0.put(HistoryTable::Binding, RESTORED, &[])?)
+        })
+    }
+}
+
+fn read_slot(bytes: &[u8]) -> Result<u64, HistoryError> {
+    read_u64(bytes, "started or exits")
+}
+
+fn slots(db: &HistoryDb, table: HistoryTable) -> Result<Vec<(Vec<u8>, u64)>, HistoryError> {
+    let mut rows = Vec::new();
+    db.visit(table, &[], |key, value| read_slot(value).map(|slot| rows.push((key.to_vec(), slot))))?;
+    Ok(rows)
+}
+
+impl Vault {
+    /// Whether the operator may have been working elsewhere until now: the history is restored, or has never taken part in a consensus.
+    ///
+    /// # Errors
+    /// A failure of the history.
+    pub fn is_provisional(&self) -> Result<bool, HistoryError> {
+        Ok(self.history.get(HistoryTable::Binding, RESTORED)?.is_some() || self.last_consensus()?.is_none())
+    }
+
+    /// Raises the marks of every armed share to this floor. The others get a floor when they are armed.
+    ///
+    /// # Errors
+    /// A failure of the history.
+    pub fn raise_all(&self, floor: Floor) -> Result<(), HistoryError> {
+        let shares = history::shares(&self.history)?;
+        self.history.transact(|transaction| {
+            let mut books = Books(transaction);
+            for (share, _) in &shares {
+                let Some(row) = books.marks(share)?.filter(|row| row.armed) else { continue };
+                let marks = floor.raise(Some(row.marks));
+                if marks != row.marks {
+                    books.set_marks(share, &MarksRow { marks, ..row })?;
+                }
+            }
+            Ok(())
+        })
+    }
+
+    /// Notes that no other copy of the operator runs: from now on a restored history is complete.
+    ///
+    /// # Errors
+    /// A failure of the history.
+    pub fn confirm_restore(&self) -> Result<(), HistoryError> {
+        self.history.transact(|transaction| Ok(transaction.remove(HistoryTable::Binding, RESTORED)?))
+    }
+}

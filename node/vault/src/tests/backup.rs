@@ -1,0 +1,67 @@
+//! A backup that lacks what was signed after it.
+
+use types::{CommitteeId, RunnerRole};
+
+use super::*;
+use crate::{HistoryBackup, HistoryError, PendingExit, interchange};
+
+fn signs(vault: &Vault, source: u64, target: u64) -> bool {
+    vault.permit_attestations(LATE, &[vote(1, source, target, 1)])[0].is_ok()
+}
+
+#[test]
+fn a_restored_share_signs_nothing_that_the_old_machine_may_have_signed() {
+    let (there, here) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
+    let old = armed(there.path(), 1);
+    old.begin_consensus(&[(CommitteeId([1; 32]), RunnerRole::Committee)], Slot(352)).unwrap();
+    old.put_exit(PendingExit { validator: signer(1).validator, slot: Slot(400) }).unwrap();
+    assert!(!old.is_provisional().unwrap());
+    let backup = HistoryBackup::of(old.history()).unwrap();
+    assert!(signs(&old, 19, 20));
+
+    backup.restore(&HistoryDb::open(here.path()).unwrap()).unwrap();
+    let new = open(here.path());
+    assert_eq!(HistoryBackup::of(new.history()).unwrap(), backup);
+    new.arm(vec![share(1)], floor(19, 20), Arming::Resume).unwrap();
+    assert!(!signs(&new, 19, 20) && !signs(&new, 18, 21), "a double and a surrounding vote");
+
+    // That start found the old node at work, which then went on for ten epochs.
+    drop(new);
+    let new = open(here.path());
+    new.arm(vec![share(1)], floor(29, 30), Arming::Resume).unwrap();
+    assert!(new.is_provisional().unwrap());
+    new.raise_all(floor(29, 30)).unwrap();
+    new.confirm_restore().unwrap();
+    assert!(!signs(&new, 29, 30) && signs(&new, 30, 31) && !new.is_provisional().unwrap());
+}
+
+#[test]
+fn an_older_backup_is_recognised_and_lowers_no_mark() {
+    let (folder, other) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
+    let vault = armed(folder.path(), 2);
+    let backup = HistoryBackup::of(vault.history()).unwrap();
+    assert_eq!(backup.shares_ahead(vault.history()).unwrap(), 0);
+    assert!(signs(&vault, 19, 20));
+    vault.arm(vec![share(3)], floor(0, 1), Arming::Anew).unwrap();
+    assert_eq!(backup.shares_ahead(vault.history()).unwrap(), 2);
+    backup.restore(vault.history()).unwrap();
+    assert!(!signs(&vault, 18, 19));
+
+    let foreign = Vault::open(HistoryDb::open(other.path()).unwrap(), chain(8)).unwrap();
+    assert!(matches!(backup.restore(foreign.history()), Err(HistoryError::OtherChain { .. })));
+}
+
+#[test]
+fn marks_imported_for_a_validator_hold_for_its_share() {
+    for imports_first in [true, false] {
+        let (there, here) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
+        let old = armed(there.path(), 1);
+        assert!(signs(&old, 19, 20));
+        let mut document = interchange::export(old.history()).unwrap();
+        document.data[0].pubkey = signer(1).validator;
+        let vault = armed(here.path(), u8::from(!imports_first));
+        interchange::import(vault.history(), &document, 1_000_000).unwrap();
+        vault.arm(vec![share(1)], floor(9, 10), Arming::Resume).unwrap();
+        assert!(!signs(&vault, 19, 20) && signs(&vault, 20, 21));
+    }
+}
