@@ -46,6 +46,7 @@ pub use node::agreement::Expectations;
 pub use node::forks::{ForkNotice, ForkProblem, LAST_KNOWN_FORK};
 pub use node::requests::RequestKind;
 pub use node::score::Score;
+pub use node::set::{NodeSet, ReplaceError};
 pub use node::settings::{MAX_NODES, Settings};
 pub use node::status::{NodeStatus, Status};
 pub use nodes::{BeaconNodes, ConnectError};

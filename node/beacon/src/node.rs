@@ -7,6 +7,7 @@ pub(crate) mod heads;
 pub(crate) mod health;
 pub(crate) mod requests;
 pub(crate) mod score;
+pub(crate) mod set;
 pub(crate) mod settings;
 pub(crate) mod state;
 pub(crate) mod status;

@@ -14,16 +14,16 @@ use crate::node::agreement::{Agreement, Expectations};
 use crate::node::forks::{self, ForkNotice, watch_forks};
 use crate::node::heads::Heads;
 use crate::node::requests::RequestKind;
+use crate::node::set::{NodeSet, ReplaceError};
 use crate::node::settings::{Settings, build_nodes};
 use crate::node::status::{NodeStatus, Status};
 use crate::node::stream::{Sink, follow};
-use crate::node::supervise::{Asking, Supervision, supervise};
-use crate::node::timekeeper::keep_time;
+use crate::node::supervise::{Asking, Supervision};
 use bytes::Bytes;
 use serde::Serialize;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex};
-use std::time::Instant;
+use std::time::{Duration, Instant};
 use tokio::sync::{mpsc, watch};
 use tokio::task::AbortHandle;
 use types::rules::BeaconSpec;
@@ -49,21 +49,18 @@ pub struct BeaconNodes {
 
 #[derive(Debug)]
 struct Inner {
-    nodes: Vec<Arc<Node>>,
+    set: watch::Sender<NodeSet>,
     supervision: Arc<Supervision>,
     data: DataCache,
     heads: Arc<Heads>,
     bids: Bids,
-    agreement: usize,
     events_dropped: Arc<AtomicU64>,
-    supervisors: Vec<AbortHandle>,
+    forks: AbortHandle,
 }
 
 impl Drop for Inner {
     fn drop(&mut self) {
-        for supervisor in &self.supervisors {
-            supervisor.abort();
-        }
+        self.forks.abort();
     }
 }
 
@@ -81,26 +78,17 @@ impl BeaconNodes {
             preparations: Mutex::new(Arc::from([])),
             uninformed: watch::Sender::new(0),
         });
-        let forks = tokio::spawn(watch_forks(Arc::clone(&supervision), nodes.clone()));
-        let supervisors = nodes
-            .iter()
-            .flat_map(|node| {
-                let supervisor = tokio::spawn(supervise(Arc::clone(&supervision), Arc::clone(node)));
-                let timekeeper = tokio::spawn(keep_time(supervision.budgets.clone(), Arc::clone(node)));
-                [supervisor.abort_handle(), timekeeper.abort_handle()]
-            })
-            .chain([forks.abort_handle()])
-            .collect();
+        let set = watch::Sender::new(NodeSet::start(nodes, settings.agreement, &supervision));
+        let forks = tokio::spawn(watch_forks(Arc::clone(&supervision), set.subscribe())).abort_handle();
         let events_dropped = Arc::new(AtomicU64::new(0));
         let inner = Inner {
-            nodes,
+            set,
             supervision,
             data: DataCache::default(),
             heads: Arc::default(),
             bids: Bids::default(),
-            agreement: settings.agreement,
             events_dropped,
-            supervisors,
+            forks,
         };
         Ok(Self { inner: Arc::new(inner) })
     }
@@ -128,14 +116,26 @@ impl BeaconNodes {
         self.inner.supervision.agreement.wait().await
     }
 
+    /// Connects to other nodes, for [`Self::replace`], while those in use go on serving.
+    ///
+    /// # Errors
+    /// One is on another chain, or fewer than must agree are ready after `patience`.
+    pub async fn try_others(&self, settings: &Settings, patience: Duration) -> Result<NodeSet, ReplaceError> {
+        NodeSet::ready(settings, self.supervision(), patience).await
+    }
+
+    /// Uses these nodes from now on. Calls that are under way finish at the old ones.
+    pub fn replace(&self, set: NodeSet) {
+        self.inner.set.send_replace(set);
+        self.tell_again();
+    }
+
     /// Opens the event streams. They close when the receiver is dropped. The queue holds [`crate::node::stream::EVENT_QUEUE`] events;
     /// at the bound the newest is dropped and counted ([`Status::events_dropped`]).
     #[must_use]
     pub fn subscribe(&self) -> mpsc::Receiver<BeaconEvent> {
         let (sink, events) = Sink::new(Arc::clone(&self.inner.events_dropped), Arc::clone(&self.inner.heads));
-        for node in &self.inner.nodes {
-            tokio::spawn(follow(Arc::clone(node), self.inner.supervision.budgets.clone(), Arc::clone(&sink)));
-        }
+        tokio::spawn(follow(self.inner.set.subscribe(), self.budgets().clone(), sink));
         events
     }
 
@@ -146,7 +146,7 @@ impl BeaconNodes {
         let nodes: Vec<NodeStatus> = self
             .ordered(None)
             .into_iter()
-            .chain(self.inner.nodes.iter().filter(|node| !node.health().is_usable()).cloned())
+            .chain(self.all().iter().filter(|node| !node.health().is_usable()).cloned())
             .map(|node| NodeStatus::of(&node, best_head))
             .collect();
         Status { nodes, events_dropped: self.inner.events_dropped.load(Ordering::Relaxed) }
@@ -156,7 +156,7 @@ impl BeaconNodes {
     #[must_use]
     pub fn requests(&self) -> Vec<(NodeName, RequestKind, Timings)> {
         let mut all = Vec::new();
-        for node in &self.inner.nodes {
+        for node in self.all().iter() {
             all.extend(node.requests.all().into_iter().map(|(kind, took)| (node.name.clone(), kind, took)));
         }
         all
@@ -200,12 +200,12 @@ impl BeaconNodes {
     /// The forks that this node cannot follow as things are; none before the chain is known.
     #[must_use]
     pub fn fork_notices(&self) -> Vec<ForkNotice> {
-        forks::notices(self.supervision(), self.all())
+        forks::notices(self.supervision(), &self.all())
     }
 
     /// Every configured node, in the order of the configuration.
-    pub(crate) fn all(&self) -> &[Arc<Node>] {
-        &self.inner.nodes
+    pub(crate) fn all(&self) -> Arc<[Arc<Node>]> {
+        Arc::clone(&self.inner.set.borrow().nodes)
     }
 
     pub(crate) fn data_cache(&self) -> &DataCache {
@@ -227,7 +227,7 @@ impl BeaconNodes {
     }
 
     pub(crate) fn agreement(&self) -> usize {
-        self.inner.agreement
+        self.inner.set.borrow().agreement
     }
 
     pub(crate) fn supervision(&self) -> &Arc<Supervision> {
@@ -306,7 +306,7 @@ impl BeaconNodes {
             let health = node.health();
             health.head_slot.filter(|_| health.is_usable())
         };
-        self.inner.nodes.iter().filter_map(head).max()
+        self.all().iter().filter_map(head).max()
     }
 
     pub(crate) async fn read<T>(
@@ -327,9 +327,8 @@ impl BeaconNodes {
     /// The usable nodes, best first; `teller` before all others if it is usable.
     fn ordered(&self, teller: Option<NodeId>) -> Vec<Arc<Node>> {
         let best_head = self.best_head();
-        let mut ranked: Vec<_> = self
-            .inner
-            .nodes
+        let nodes = self.all();
+        let mut ranked: Vec<_> = nodes
             .iter()
             .filter(|node| node.health().is_usable())
             .map(|node| ((teller != Some(node.id), node.score(best_head)), node))
@@ -341,7 +340,7 @@ impl BeaconNodes {
     fn no_usable_node(&self, call: Call) -> BeaconError {
         let reason =
             |node: &Arc<Node>| (node.name.clone(), node.health().why_not_ready().unwrap_or_default());
-        BeaconError::NoUsableNode { call, nodes: self.inner.nodes.iter().map(reason).collect() }
+        BeaconError::NoUsableNode { call, nodes: self.all().iter().map(reason).collect() }
     }
 }
 

@@ -10,6 +10,8 @@ use std::fmt;
 use std::sync::Arc;
 use std::time::{Duration, UNIX_EPOCH};
 
+use crate::node::set::NodeSet;
+use tokio::sync::watch;
 use tokio::time::sleep;
 use types::rules::BeaconSpec;
 use types::{BeaconFork, Epoch};
@@ -240,7 +242,7 @@ pub(crate) fn notices(supervision: &Supervision, nodes: &[Arc<Node>]) -> Vec<For
 }
 
 /// Says in the log what changes about forks that cannot be followed, for ever.
-pub(crate) async fn watch_forks(supervision: Arc<Supervision>, nodes: Vec<Arc<Node>>) {
+pub(crate) async fn watch_forks(supervision: Arc<Supervision>, sets: watch::Receiver<NodeSet>) {
     if supervision.agreement.wait().await.is_err() {
         // The process ends for that reason.
         return;
@@ -248,6 +250,7 @@ pub(crate) async fn watch_forks(supervision: Arc<Supervision>, nodes: Vec<Arc<No
     let mut said = BTreeMap::new();
     loop {
         let now = unix_micros() / 1_000_000;
+        let nodes = Arc::clone(&sets.borrow().nodes);
         let notices = notices(&supervision, &nodes);
         for notice in &notices {
             let state = (notice.problem.clone(), notice.epoch, notice.distance(now));

@@ -14,13 +14,15 @@ use crate::http::event::{BeaconEvent, EventKind, FORMER_TOPICS, TOPICS};
 use crate::http::sse::Parser;
 use crate::node::Node;
 use crate::node::heads::Heads;
+use crate::node::set::NodeSet;
 use reqwest::Response;
 use std::collections::VecDeque;
 use std::pin::pin;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
-use tokio::sync::mpsc;
+use tokio::sync::{mpsc, watch};
+use tokio::task::JoinSet;
 use tokio::time::{Instant, interval, sleep};
 use types::{Root, Slot};
 
@@ -28,6 +30,9 @@ use types::{Root, Slot};
 pub const EVENT_QUEUE: usize = 64;
 /// Events remembered to recognise them from the next node: some twenty slots' worth.
 const REMEMBERED: usize = 64;
+
+/// The streams of replaced nodes stay open this long, so that no head is missed while the new ones open.
+const OVERLAP: Duration = Duration::from_secs(1);
 
 /// What was told, with a slot or an epoch and a block.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -85,11 +90,29 @@ impl Sink {
     }
 }
 
-/// Follows one node until nobody listens any more.
-pub(crate) async fn follow(node: Arc<Node>, budgets: Budgets, sink: Arc<Sink>) {
+/// Follows the configured nodes until nobody listens any more.
+pub(crate) async fn follow(mut sets: watch::Receiver<NodeSet>, budgets: Budgets, sink: Arc<Sink>) {
+    let follow_all = async {
+        let mut streams = JoinSet::new();
+        loop {
+            let replaced = std::mem::take(&mut streams);
+            let nodes = Arc::clone(&sets.borrow_and_update().nodes);
+            for node in nodes.iter() {
+                let (node, budgets, sink) = (Arc::clone(node), budgets.clone(), Arc::clone(&sink));
+                streams.spawn(async move { keep_open(&node, &budgets, &sink).await });
+            }
+            if !replaced.is_empty() {
+                sleep(OVERLAP).await;
+            }
+            drop(replaced);
+            if sets.changed().await.is_err() {
+                return;
+            }
+        }
+    };
     tokio::select! {
         () = sink.out.closed() => {}
-        () = keep_open(&node, &budgets, &sink) => {}
+        () = follow_all => {}
     }
 }
 

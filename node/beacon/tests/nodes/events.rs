@@ -168,3 +168,24 @@ async fn the_streams_close_with_the_receiver() {
     drop(events);
     node.until_streams_close().await;
 }
+
+#[tokio::test]
+async fn a_subscription_moves_to_the_nodes_that_replace_the_old_ones() {
+    let (old, new) = (FakeNode::start().await, FakeNode::start().await);
+    let (nodes, _) = BeaconNodes::connect(&settings(&[&old]), ANYTHING).await.unwrap();
+    let mut events = nodes.subscribe();
+    old.wait_for(PATH_EVENTS, 1).await;
+    let (_held, silent) = silent_port();
+    let refused = nodes.try_others(&settings_of(vec![silent]), Duration::from_millis(100)).await;
+    assert!(matches!(refused, Err(beacon::ReplaceError::NotReady(_))));
+
+    let others = nodes.try_others(&settings(&[&new]), Duration::from_secs(60)).await.unwrap();
+    assert_eq!(nodes.status().nodes[0].name.as_str(), old.url);
+    let uninformed = nodes.uninformed();
+    nodes.replace(others);
+    assert!(nodes.status().is_ready() && uninformed.has_changed().unwrap());
+    new.wait_for(PATH_EVENTS, 1).await;
+    new.send_event(&head(700));
+    assert_eq!(events.recv().await.unwrap().name.as_str(), new.url);
+    old.until_streams_close().await;
+}

@@ -1,0 +1,78 @@
+//! The nodes of one configuration, with the tasks that look after them.
+
+use crate::http::error::{ChainError, SettingsError};
+use crate::node::Node;
+use crate::node::health::Identity;
+use crate::node::settings::{Settings, build_nodes};
+use crate::node::supervise::{Supervision, supervise};
+use crate::node::timekeeper::keep_time;
+use std::sync::Arc;
+use std::time::Duration;
+use tokio::task::JoinSet;
+use tokio::time::{Instant, sleep};
+
+const POLL: Duration = Duration::from_millis(20);
+
+/// Why other nodes cannot replace those in use.
+#[derive(Debug, thiserror::Error)]
+pub enum ReplaceError {
+    /// Their addresses cannot be used.
+    #[error(transparent)]
+    Settings(#[from] SettingsError),
+    /// One is on another chain.
+    #[error(transparent)]
+    Chain(#[from] ChainError),
+    /// Too few can serve duties; holds the reasons.
+    #[error("too few of the new beacon nodes are ready ({0})")]
+    NotReady(String),
+}
+
+/// Supervised beacon nodes. Their supervision ends when this is dropped.
+#[derive(Debug)]
+pub struct NodeSet {
+    pub(crate) nodes: Arc<[Arc<Node>]>,
+    /// So many must have the same checkpoints.
+    pub(crate) agreement: usize,
+    _tasks: JoinSet<()>,
+}
+
+impl NodeSet {
+    pub(crate) fn start(nodes: Vec<Arc<Node>>, agreement: usize, supervision: &Arc<Supervision>) -> Self {
+        let mut tasks = JoinSet::new();
+        for node in &nodes {
+            tasks.spawn(supervise(Arc::clone(supervision), Arc::clone(node)));
+            tasks.spawn(keep_time(supervision.budgets.clone(), Arc::clone(node)));
+        }
+        Self { nodes: nodes.into(), agreement, _tasks: tasks }
+    }
+
+    /// Starts a set and waits until all of its nodes are ready. After `patience`, as many as must agree are enough.
+    pub(crate) async fn ready(
+        settings: &Settings,
+        supervision: &Arc<Supervision>,
+        patience: Duration,
+    ) -> Result<Self, ReplaceError> {
+        let set = Self::start(build_nodes(settings)?, settings.agreement, supervision);
+        let began = Instant::now();
+        while !set.problems()?.is_empty() && began.elapsed() < patience {
+            sleep(POLL).await;
+        }
+        let problems = set.problems()?;
+        if set.nodes.len().saturating_sub(problems.len()) < set.agreement {
+            return Err(ReplaceError::NotReady(problems.join("; ")));
+        }
+        Ok(set)
+    }
+
+    fn problems(&self) -> Result<Vec<String>, ChainError> {
+        let mut problems = Vec::new();
+        for node in self.nodes.iter() {
+            let health = node.health();
+            if let Identity::Refused(error) = &health.identity {
+                return Err(error.clone());
+            }
+            problems.extend(health.why_not_ready().map(|why| format!("{}: {why}", node.name)));
+        }
+        Ok(problems)
+    }
+}
