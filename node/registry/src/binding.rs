@@ -64,6 +64,17 @@ pub(crate) fn check_history(db: &RegistryDb, found: HistoryMark) -> Result<(), R
     Ok(())
 }
 
+/// Lets the registry in this folder accept another signing history. Only for a restored one, which does not rely on being complete.
+///
+/// # Errors
+/// The registry cannot be opened or written.
+pub fn unbind_history(folder: &std::path::Path) -> Result<(), RegistryError> {
+    let mut batch = Batch::new();
+    batch.remove(RegistryTable::Binding, HISTORY);
+    RegistryDb::open_existing(folder)?.commit(batch)?;
+    Ok(())
+}
+
 /// Whether our operator was removed from the contract, as far as this folder was there to read it.
 pub(crate) fn was_removed(db: &RegistryDb) -> Result<bool, RegistryError> {
     Ok(db.get(RegistryTable::Binding, REMOVED)?.is_some())

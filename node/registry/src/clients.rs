@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
+use tokio::sync::watch;
 use url::Url;
 
 use crate::counts::Counter;
@@ -27,6 +28,8 @@ pub(crate) struct Clients {
     endpoints: Vec<Endpoint>,
     timeout: Duration,
     pub counter: Counter,
+    /// Addresses that replace these while the node runs.
+    pub changes: Option<watch::Receiver<Vec<Url>>>,
 }
 
 impl Clients {
@@ -40,7 +43,21 @@ impl Clients {
             let name = if *count > 1 { format!("{shown} ({count})") } else { shown };
             Endpoint { url: url.clone(), name: name.into(), limits: Arc::default(), failures: 0 }
         });
-        Self { endpoints: endpoints.collect(), timeout, counter: Counter::default() }
+        Self { endpoints: endpoints.collect(), timeout, counter: Counter::default(), changes: None }
+    }
+
+    /// Whether other clients are configured by now.
+    pub(crate) fn are_outdated(&self) -> bool {
+        self.changes.as_ref().is_some_and(|changes| changes.has_changed().unwrap_or(false))
+    }
+
+    /// Takes over the clients that are configured now; true if they changed.
+    pub(crate) fn update(&mut self) -> bool {
+        let are_outdated = self.are_outdated();
+        if let Some(changes) = self.changes.as_mut().filter(|_| are_outdated) {
+            self.endpoints = Self::new(&changes.borrow_and_update(), self.timeout).endpoints;
+        }
+        are_outdated
     }
 
     pub(crate) const fn count(&self) -> usize {

@@ -125,6 +125,13 @@ impl Follower {
         }
     }
 
+    /// Changes over to other execution clients, between two commits, whenever `urls` changes.
+    #[must_use]
+    pub fn with_changing_urls(mut self, urls: watch::Receiver<Vec<url::Url>>) -> Self {
+        self.clients.changes = Some(urls);
+        self
+    }
+
     /// Makes every commit fail until the database is opened anew.
     #[cfg(test)]
     pub(crate) fn break_disk(&mut self) {
@@ -137,6 +144,9 @@ impl Follower {
     /// What must be decided. Trouble outside never ends this.
     pub async fn run(mut self) -> Result<(), RegistryError> {
         loop {
+            if self.clients.update() {
+                self.strangers.clear();
+            }
             let trouble = match self.connect().await {
                 Ok(choice) => {
                     let trouble = self.follow(&choice).await;
@@ -223,6 +233,9 @@ impl Follower {
     /// Reads and applies everything up to the target; tells whether the client stands still there.
     async fn advance(&mut self, client: &Client) -> Result<bool, Trouble> {
         loop {
+            if self.clients.are_outdated() {
+                return Err(Trouble::Elsewhere);
+            }
             let head = client.head().await.map_err(|error| lost(client, &error))?;
             self.outlets.status.send_modify(|status| status.head_block = Some(head.number()));
             if let Some(cursor) = self.cursor().filter(|cursor| cursor.number > head.number()) {

@@ -154,6 +154,7 @@ impl SecondReading {
         progress: impl Fn(u64, u64) + Send + Sync,
     ) -> Result<Self, RegistryError> {
         loop {
+            clients.update();
             let place = clients.by_merit().first().copied().unwrap_or_default();
             let before = self.cursor();
             let error = match self.read_from(&clients, place, &progress).await {
@@ -185,6 +186,9 @@ impl SecondReading {
             return Err(CallError::Lost(format!("it serves chain {found}, not {expected}")).into());
         }
         loop {
+            if clients.are_outdated() {
+                return Err(CallError::Lost("other clients are configured now".to_owned()).into());
+            }
             let head = client.head().await?;
             let last = head.number().saturating_sub(self.setup.rules.follow_distance.max(LEFT_FOR_THE_END));
             if !self.step(&client, last, &head).await? {

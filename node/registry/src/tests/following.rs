@@ -439,3 +439,23 @@ async fn a_second_reading_whose_disk_failed_holds_nobody_up() {
     let proven = completeness.wait_for(|known| known.proven.is_some());
     assert!(tokio::time::timeout(Duration::from_secs(120), proven).await.unwrap().is_ok());
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_follower_changes_over_to_clients_that_are_configured_later() {
+    let mut chain = Chain::new();
+    chain.mine(&operators(4));
+    chain.mine_empty(5);
+    let backend = Backend::new(chain);
+    let (old, new) = (Running::start(&backend).await, Running::start(&backend).await);
+    let folder = tempfile::tempdir().unwrap();
+    let (registry, follower) = Node::open(folder.path(), 1, vec![old.http()], &Spy::new(), rules(), timing());
+    let (urls, changes) = tokio::sync::watch::channel(vec![old.http()]);
+    let node = Node { registry, task: tokio::spawn(follower.with_changing_urls(changes).run()) };
+    node.at_head(&backend).await;
+    let before = node.registry.status().endpoint;
+    urls.send_replace(vec![new.http()]);
+    node.until(|status| status.endpoint != before).await;
+    old.stop().await;
+    backend.change(|chain| chain.mine(&[]));
+    node.at_head(&backend).await;
+}

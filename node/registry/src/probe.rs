@@ -1,0 +1,81 @@
+//! Tests one execution client for what the registry needs of it.
+
+use std::time::{Duration, Instant};
+
+use types::rules::NetworkRules;
+use url::Url;
+
+use crate::clients::Clients;
+use crate::error::RegistryError;
+use crate::execution::{CallError, Client, Has, Query};
+use crate::reading;
+
+/// Why a client failed the test.
+#[derive(Debug, thiserror::Error)]
+pub enum ProbeError {
+    /// It serves another chain, or one without the contract.
+    #[error(transparent)]
+    Unfit(RegistryError),
+    /// It gave no usable answer.
+    #[error("{0}")]
+    Failed(String),
+}
+
+/// An execution client that answers and is on the network's chain.
+pub struct Probe {
+    client: Client,
+    /// Its address without credentials.
+    pub name: String,
+    /// Blocks that it has still to sync, by its own account.
+    pub behind: u64,
+    /// Its newest block.
+    pub head: u64,
+    /// When that was made, in Unix seconds.
+    pub head_time: u64,
+    /// How long the request for it took.
+    pub latency: Duration,
+}
+
+impl Probe {
+    /// Connects; `timeout` is for one call.
+    ///
+    /// # Errors
+    /// [`ProbeError`]
+    pub async fn connect(url: &Url, rules: &NetworkRules, timeout: Duration) -> Result<Self, ProbeError> {
+        let clients = Clients::new(std::slice::from_ref(url), timeout);
+        let name = clients.name(0).to_string();
+        let failed = |error: CallError| ProbeError::Failed(format!("{name}: {error}"));
+        let client = clients.connect(0).await.map_err(failed)?;
+        let (found, expected) = (client.chain_id().await.map_err(failed)?, rules.chain_id);
+        if found != expected {
+            return Err(ProbeError::Unfit(RegistryError::OtherChain { url: name, found, expected }));
+        }
+        let behind = client.behind().await.map_err(failed)?;
+        let began = Instant::now();
+        let head = client.head().await.map_err(failed)?;
+        let latency = began.elapsed();
+        let is_deployed = behind == 0 && head.number() >= rules.deploy_block;
+        if is_deployed && !client.has_code(rules.contract).await.map_err(failed)? {
+            return Err(ProbeError::Unfit(RegistryError::NoContract { url: name, contract: rules.contract }));
+        }
+        Ok(Self { client, name, behind, head: head.number(), head_time: head.timestamp(), latency })
+    }
+
+    /// Reads the contract's first block as a first start does.
+    ///
+    /// # Errors
+    /// Its header, logs or receipts are missing.
+    pub async fn read_first_block(&self, rules: &NetworkRules) -> Result<(), ProbeError> {
+        let read = async {
+            let (head, first) = (self.client.head().await?, rules.deploy_block);
+            reading::read(&self.client, &Query::all(rules.contract), None, first..=first, &head).await
+        };
+        read.await.map(drop).map_err(|error| ProbeError::Failed(format!("{}: {error}", self.name)))
+    }
+
+    /// Whether it answers `eth_getBlockReceipts`.
+    pub async fn has_receipts(&self) -> bool {
+        self.client.limits.receipts() == Has::Yes
+            || matches!(self.client.receipts(self.head).await, Ok(Some(_)))
+    }
+}
