@@ -114,6 +114,24 @@ impl Overview {
         }
     }
 
+    /// Whether any share can sign.
+    #[must_use]
+    pub fn can_sign(&self) -> bool {
+        self.signing.as_ref().is_some_and(|context| context.signer.ready() > 0)
+    }
+
+    /// Whether a validator of this node proposes in a slot; `None` while the proposers of its epoch are not known.
+    #[must_use]
+    pub fn proposes(&self, slot: Slot) -> Option<bool> {
+        let (directory, epoch) = (self.directory.load(), self.clock.rules().network.epoch_of(slot));
+        let is_own = |duty: &beacon::ProposerDuty| {
+            directory.own_validators().any(|own| !own.liquidated && own.public_key == duty.public_key)
+        };
+        self.duty_cache
+            .has_proposers(epoch)
+            .then(|| self.duty_cache.proposers(epoch, slot).iter().any(is_own))
+    }
+
     fn stopped(&self) -> HashSet<PublicKeyBytes> {
         self.signing.as_ref().map(|context| context.signer.stopped()).unwrap_or_default()
     }
