@@ -1,5 +1,8 @@
 //! Shows the node's state to the event log, which reports what has changed. A failure never ends the node: the next look reports what this one could not.
+//!
+//! The contract is looked at when it changes, clusters once an epoch, and the rest once a slot. A slot without news writes nothing.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -10,13 +13,11 @@ use operator::{AssignedValidator, Cause};
 use registry::{Activity, ValidatorSet};
 use tokio::sync::watch;
 use tokio::task::spawn_blocking;
-use types::{Epoch, OperatorId, Slot};
+use tokio::time::Instant;
+use types::{CommitteeId, Epoch, OperatorId, Slot};
 
 use crate::view::{Known, View};
 
-/// The contract is also looked at when it changes; validators, committees, clusters and
-/// forks once a slot.
-const LOOKS_PER_SLOT: u64 = 2;
 /// Between two looks while the registry is not open.
 const PAUSE_AT_START: Duration = Duration::from_millis(250);
 /// Slots after which everybody has spoken about a vote.
@@ -30,30 +31,53 @@ struct Watcher {
     reported: Option<Activity>,
     /// The slots of the first and the last look at the validators.
     slots: Option<(Slot, Slot)>,
+    surveyed: Option<Survey>,
+    /// The committees of the surveyed validators.
+    committees: BTreeSet<CommitteeId>,
+    runways_of: Option<Epoch>,
     absences: Absences,
 }
 
+/// What the events of validators follow from.
+struct Survey {
+    validators: Vec<AssignedValidator>,
+    set: Arc<ValidatorSet>,
+    activity: Activity,
+}
+
+impl Survey {
+    fn is_same(&self, other: &Self) -> bool {
+        Arc::ptr_eq(&self.set, &other.set)
+            && Arc::ptr_eq(&self.activity.entries, &other.activity.entries)
+            && self.validators == other.validators
+    }
+}
+
 pub(super) async fn run(view: &Arc<View>) {
-    let (mut watcher, mut has_failed) = (Watcher::default(), false);
+    let (mut watcher, mut has_failed, mut due) = (Watcher::default(), false, Instant::now());
     loop {
-        let shared = Arc::clone(view);
-        let looked;
-        (looked, watcher) = spawn_blocking(move || (watcher.look(&shared), watcher))
+        let (shared, now) = (Arc::clone(view), Instant::now());
+        let is_due = due <= now;
+        let mut done;
+        (done, watcher) = spawn_blocking(move || (watcher.look(&shared), watcher))
             .await
             .unwrap_or_else(|panic| (Err(panic.into()), Watcher::default()));
-        let done = looked.and(report_readiness(view).await.map_err(Into::into));
+        if is_due {
+            done = done.and(report_readiness(view).await.map_err(Into::into));
+            let known = view.known.load_full().filter(|_| watcher.activity.is_some());
+            let slot = known.map(|known| Duration::from_millis(known.clock.rules().network.slot_millis()));
+            due = now.checked_add(slot.unwrap_or(PAUSE_AT_START)).unwrap_or(now);
+        }
         if let (Err(error), false) = (&done, has_failed) {
             tracing::error!(%error, "events cannot be written; duties go on");
         }
-        has_failed = done.is_err();
-        let slot_millis =
-            view.known.load().as_ref().map_or(0, |known| known.clock.rules().network.slot_millis());
+        has_failed = done.is_err() || (has_failed && !is_due);
         match &mut watcher.activity {
             Some(activity) => tokio::select! {
                 Ok(()) = activity.changed() => {}
-                () = tokio::time::sleep(Duration::from_millis(slot_millis / LOOKS_PER_SLOT)) => {}
+                () = tokio::time::sleep_until(due) => {}
             },
-            None => tokio::time::sleep(PAUSE_AT_START).await,
+            None => tokio::time::sleep_until(due).await,
         }
     }
 }
@@ -74,30 +98,39 @@ impl Watcher {
             self.activity.get_or_insert_with(|| known.registry.activity()).borrow_and_update().clone();
         let (Some(activity), set) = (activity, known.registry.set()) else { return Ok(()) };
         log.report_contract(&activity, self.reported.as_ref(), &set)?;
-        let activity = self.reported.insert(activity);
+        self.reported = Some(activity.clone());
         log.report_forks(forks(view, &known))?;
         let Some(validators) = validators else { return Ok(()) };
-        let own: Vec<_> = validators.iter().filter_map(|one| own_validator(one, &set)).collect();
-        log.report_validators(set.own_operator, &own, activity)?;
-        log.report_runways(view.clusters().into_iter().filter_map(runway).collect())?;
-        self.count_votes(view, log, &validators, now)
+        self.report_validators(log, Survey { validators, set, activity })?;
+        // Finding the clusters takes a pass over all validators of the network.
+        let epoch = Some(known.clock.rules().network.epoch_of(now));
+        if self.runways_of != epoch {
+            log.report_runways(view.clusters().into_iter().filter_map(runway).collect())?;
+            self.runways_of = epoch;
+        }
+        self.count_votes(view, log, now)
     }
 
-    fn count_votes(
-        &mut self,
-        view: &View,
-        log: &EventLog,
-        validators: &[AssignedValidator],
-        now: Slot,
-    ) -> anyhow::Result<()> {
+    fn report_validators(&mut self, log: &EventLog, survey: Survey) -> Result<(), EventsError> {
+        if self.surveyed.as_ref().is_some_and(|last| last.is_same(&survey)) {
+            return Ok(());
+        }
+        let Survey { validators, set, activity } = &survey;
+        let own: Vec<_> = validators.iter().filter_map(|one| own_validator(one, set)).collect();
+        log.report_validators(set.own_operator, &own, activity)?;
+        self.committees = validators.iter().map(|one| one.committee).collect();
+        self.surveyed = Some(survey);
+        Ok(())
+    }
+
+    fn count_votes(&mut self, view: &View, log: &EventLog, now: Slot) -> anyhow::Result<()> {
         let (first, last) = self.slots.unwrap_or((now, now));
         self.slots = Some((first.min(now), now));
-        let watched = validators.iter().map(|one| one.committee).collect();
         for passed in last.max(now.saturating_sub(CATCH_UP)).get().saturating_add(1)..=now.get() {
             // Of earlier votes this process has heard a part at most.
             let slot = Slot(passed).saturating_sub(VOTE_OVER);
             if slot > first {
-                self.absences.report(log, &watched, &Vote::among(&view.duties(slot)?))?;
+                self.absences.report(log, &self.committees, &Vote::among(&view.duties(slot)?))?;
             }
         }
         Ok(())

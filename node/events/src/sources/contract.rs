@@ -45,30 +45,41 @@ impl EventLog {
     ) -> Result<(), EventsError> {
         self.transact(|transaction| {
             let mark: Option<Mark> = transaction.get(JournalTable::States, MARK)?;
+            // A rebuilt registry says nothing of blocks that it has not reached, so those are compared when it has.
+            let last = last
+                .filter(|last| mark.as_ref().is_some_and(|mark| mark.highest_block <= last.highest_block));
             let is_same = last.is_some_and(|last| {
-                // A rebuilt registry says nothing of blocks that it has not reached, so those are compared when it has.
-                let was_behind = mark.as_ref().is_some_and(|mark| last.highest_block < mark.highest_block);
-                !was_behind
-                    && last.is_proven == activity.is_proven
+                last.is_proven == activity.is_proven
                     && (&last.entries, &last.repair) == (&activity.entries, &activity.repair)
             });
             if !is_same {
-                self.compare(transaction, activity, mark.as_ref(), set)?;
+                let known = self.revert_missing(transaction, activity, self.known_logs(last)?)?;
+                self.append_new(transaction, activity, &known, mark.as_ref(), set)?;
             }
             transaction.finalize(activity.finalized.unwrap_or_default());
             Ok(())
         })
     }
 
-    fn compare(
+    /// The contract logs that were in the chain at the last comparison, in its order.
+    fn known_logs(&self, last: Option<&Activity>) -> Result<Vec<(LogPlace, Root)>, EventsError> {
+        // A comparison with a proven reading leaves exactly its entries in the table.
+        if let Some(last) = last.filter(|last| last.is_proven) {
+            return Ok(last.entries.iter().map(|(place, entry)| (*place, entry.block_hash)).collect());
+        }
+        let rows = self.rows(JournalTable::Logs, "")?.into_iter();
+        Ok(rows.filter_map(|(key, hash)| Some((LogPlace::from_key(&key)?, hash))).collect())
+    }
+
+    fn append_new(
         &self,
         transaction: &mut Transaction<'_>,
         activity: &Activity,
+        known: &BTreeSet<LogPlace>,
         mark: Option<&Mark>,
         set: &ValidatorSet,
     ) -> Result<(), EventsError> {
         let now = unix_millis() / 1000;
-        let known = self.revert_missing(transaction, activity)?;
         if let Some(from) =
             mark.map(|mark| mark.highest_block.saturating_add(1)).filter(|from| *from < activity.first_block)
         {
@@ -124,13 +135,11 @@ impl EventLog {
         &self,
         transaction: &mut Transaction<'_>,
         activity: &Activity,
+        logs: Vec<(LogPlace, Root)>,
     ) -> Result<BTreeSet<LogPlace>, EventsError> {
         let mut known = BTreeSet::new();
-        for (key, hash) in self.rows::<Root>(JournalTable::Logs, "")?.into_iter().rev() {
-            let Some(place) = LogPlace::from_key(&key).filter(|place| place.block <= activity.highest_block)
-            else {
-                continue;
-            };
+        for (place, hash) in logs.into_iter().rev().filter(|(place, _)| place.block <= activity.highest_block)
+        {
             if activity.entries.get(&place).is_some_and(|entry| entry.block_hash == hash) {
                 known.insert(place);
                 continue;
@@ -141,7 +150,7 @@ impl EventLog {
             {
                 continue;
             }
-            transaction.remove(JournalTable::Logs, &key);
+            transaction.remove(JournalTable::Logs, &place.key());
             if place.block >= activity.first_block {
                 transaction.set_reverted(&self.id(log_name(hash, place)), true)?;
             }

@@ -54,8 +54,9 @@ fn what_the_registry_committed_before_a_crash_is_reported_once() {
 fn a_reorganisation_reverts_newest_first_and_final_readers_see_only_the_winner() {
     let journal = Journal::new();
     let (first, second) = (activity(&[(2, 0xa2), (3, 0xa3)]), activity(&[(2, 0xb2)]));
-    for branch in [&first, &second, &activity(&[(2, 0xa2)]), &second] {
-        report(&journal, branch);
+    let (third, mut last) = (activity(&[(2, 0xa2)]), None);
+    for branch in [&first, &second, &third, &second] {
+        journal.log.report_contract(branch, last.replace(branch), &ValidatorSet::empty()).unwrap();
     }
     let all = [
         "a2:0",

@@ -5,13 +5,18 @@ use crate::activity::Finalized;
 use crate::execution::{CallError, Client};
 use crate::set::BlockRef;
 
+/// Blocks between two questions. The answer changes once an epoch.
+const ASK_EVERY: u64 = 8;
+
 impl Follower {
-    /// Asks once for each new block, if anybody listens.
+    /// Asks every [`ASK_EVERY`] blocks, if anybody listens.
     pub(super) async fn follow_finality(&mut self, client: &Client) {
         let Some(cursor) = self.cursor() else { return };
-        if self.outlets.activity.is_closed() || self.finality_asked_at.replace(cursor) == Some(cursor) {
+        let is_due = self.finality_asked_at.is_none_or(|at| at.number.abs_diff(cursor.number) >= ASK_EVERY);
+        if self.outlets.activity.is_closed() || !is_due {
             return;
         }
+        self.finality_asked_at = Some(cursor);
         let known = self.outlets.activity.borrow().as_ref().and_then(|activity| activity.finalized);
         // The next block must not wait for it.
         let answer =
