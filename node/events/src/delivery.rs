@@ -7,14 +7,17 @@ mod signature;
 mod webhook;
 mod worker;
 
+use std::collections::BTreeSet;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
+use futures::StreamExt as _;
+use futures::stream::FuturesUnordered;
 use schemars::JsonSchema;
 use serde::de::IgnoredAny;
 use serde::{Deserialize, Serialize};
 use store::JournalTable;
-use tokio::sync::Notify;
+use tokio::sync::{Notify, watch};
 
 pub use self::addresses::AddressPolicy;
 pub use self::letters::DeadLetter;
@@ -23,6 +26,7 @@ pub use self::signature::SigningKey;
 pub use self::webhook::Webhook;
 use self::worker::Worker;
 use crate::facts::{Fact, Test};
+use crate::log::Transaction;
 use crate::{Cursor, EventLog, EventsError, Filter, LogStatus, Start};
 
 /// Somebody to whom events are sent.
@@ -117,7 +121,9 @@ pub struct SubscriberStatus {
 
 /// A subscriber, and what its worker shares with the API.
 struct Subscription {
-    subscriber: Subscriber,
+    name: String,
+    /// `None` once it is removed, until its worker has ended.
+    subscriber: watch::Sender<Option<Arc<Subscriber>>>,
     state: Mutex<State>,
     /// Dead letters were marked to be sent again.
     resend: Notify,
@@ -129,6 +135,30 @@ struct State {
 }
 
 impl Subscription {
+    /// Continues from the stored cursor, or stores a first one.
+    fn open(
+        log: &EventLog,
+        transaction: &mut Transaction<'_>,
+        subscriber: &Subscriber,
+    ) -> Result<Self, EventsError> {
+        let key = subscriber.name.as_bytes();
+        let progress = match transaction.get(JournalTable::Cursors, key)? {
+            Some(progress) => progress,
+            None => Progress { cursor: subscriber.first_cursor(log)?, ..Progress::default() },
+        };
+        transaction.put(JournalTable::Cursors, key, &progress)?;
+        Ok(Self {
+            name: subscriber.name.clone(),
+            subscriber: watch::Sender::default(),
+            state: Mutex::new(State { progress, problem: None }),
+            resend: Notify::new(),
+        })
+    }
+
+    fn is_active(&self) -> bool {
+        self.subscriber.borrow().is_some()
+    }
+
     fn state(&self) -> MutexGuard<'_, State> {
         self.state.lock().unwrap_or_else(PoisonError::into_inner)
     }
@@ -138,7 +168,8 @@ impl Subscription {
 #[derive(Clone)]
 pub struct Deliveries {
     log: EventLog,
-    subscriptions: Arc<[Subscription]>,
+    subscriptions: watch::Sender<Vec<Arc<Subscription>>>,
+    replacing: Arc<Mutex<()>>,
 }
 
 impl Deliveries {
@@ -149,7 +180,7 @@ impl Deliveries {
     /// # Errors
     /// The journal failed.
     pub fn open(log: EventLog, subscribers: Vec<Subscriber>) -> Result<Self, EventsError> {
-        let subscriptions = log.transact(|transaction| {
+        log.transact(|transaction| {
             for table in [JournalTable::Cursors, JournalTable::Letters] {
                 for (key, IgnoredAny) in log.rows(table, "")? {
                     let name = key.split(|byte| *byte == b'/').next();
@@ -160,22 +191,41 @@ impl Deliveries {
                     }
                 }
             }
-            let subscribe = |subscriber: Subscriber| {
-                let key = subscriber.name.as_bytes();
-                let progress = match transaction.get(JournalTable::Cursors, key)? {
-                    Some(progress) => progress,
-                    None => Progress { cursor: subscriber.first_cursor(&log)?, ..Progress::default() },
-                };
-                transaction.put(JournalTable::Cursors, key, &progress)?;
-                Ok(Subscription {
-                    subscriber,
-                    state: Mutex::new(State { progress, problem: None }),
-                    resend: Notify::new(),
-                })
-            };
-            subscribers.into_iter().map(subscribe).collect()
+            Ok(())
         })?;
-        Ok(Self { log, subscriptions })
+        let deliveries = Self { log, subscriptions: watch::Sender::default(), replacing: Arc::default() };
+        deliveries.replace(subscribers)?;
+        Ok(deliveries)
+    }
+
+    /// Serves these subscribers from now on. Blocks for one commit, never for a receiver.
+    ///
+    /// A name that stays keeps its cursor and dead letters, and its request in flight ends first: no event is lost or repeated. A name that is
+    /// removed keeps them until the next start.
+    ///
+    /// # Errors
+    /// The journal failed; nothing changes then.
+    pub fn replace(&self, subscribers: Vec<Subscriber>) -> Result<(), EventsError> {
+        let _replacing = self.replacing.lock().unwrap_or_else(PoisonError::into_inner);
+        let before = self.subscriptions.borrow().clone();
+        let listed: Vec<_> = self.log.transact(|transaction| {
+            let subscribe = |new: &Subscriber| match before.iter().find(|one| one.name == new.name) {
+                Some(known) => Ok(Arc::clone(known)),
+                None => Subscription::open(&self.log, transaction, new).map(Arc::new),
+            };
+            subscribers.iter().map(subscribe).collect()
+        })?;
+        self.subscriptions.send_modify(|all| {
+            all.retain(|old| listed.iter().all(|one| one.name != old.name));
+            for removed in all.iter() {
+                removed.subscriber.send_replace(None);
+            }
+            for (subscription, subscriber) in listed.into_iter().zip(subscribers) {
+                subscription.subscriber.send_replace(Some(Arc::new(subscriber)));
+                all.push(subscription);
+            }
+        });
+        Ok(())
     }
 
     /// The log.
@@ -184,22 +234,38 @@ impl Deliveries {
         &self.log
     }
 
-    /// Delivers until the future is dropped; ends at once without subscribers. Run it once.
+    /// Delivers until the future is dropped. Run it once.
     pub async fn run(&self) {
-        let workers =
-            self.subscriptions.iter().map(|subscription| Worker::new(&self.log, subscription).run());
-        futures::future::join_all(workers).await;
+        let mut subscriptions = self.subscriptions.subscribe();
+        let (mut workers, mut served) = (FuturesUnordered::new(), BTreeSet::new());
+        loop {
+            // A name never has two workers: the next one starts when the last has ended.
+            let all = subscriptions.borrow_and_update().clone();
+            for subscription in all.into_iter().filter(|one| served.insert(one.name.clone())) {
+                workers.push(async move {
+                    Worker::serve(&self.log, &subscription).await;
+                    subscription
+                });
+            }
+            tokio::select! {
+                _ = subscriptions.changed() => {}
+                Some(ended) = workers.next() => {
+                    served.remove(&ended.name);
+                    self.subscriptions.send_modify(|all| all.retain(|one| one.name != ended.name || one.is_active()));
+                }
+            }
+        }
     }
 
     /// How log and subscribers stand.
     #[must_use]
     pub fn status(&self) -> EventsStatus {
         let log = self.log.status();
-        let status = |subscription: &Subscription| {
+        let status = |subscription: &Arc<Subscription>| {
             let State { progress, problem } = &*subscription.state();
             let Progress { cursor, delivered, left_out, dead_letters, .. } = *progress;
             SubscriberStatus {
-                name: subscription.subscriber.name.clone(),
+                name: subscription.name.clone(),
                 delivered,
                 backlog: log.written.saturating_sub(cursor.sequence.max(log.expired)),
                 dead_letters,
@@ -207,7 +273,7 @@ impl Deliveries {
                 problem: problem.clone(),
             }
         };
-        EventsStatus { log, subscribers: self.subscriptions.iter().map(status).collect() }
+        EventsStatus { log, subscribers: self.active().iter().map(status).collect() }
     }
 
     /// Appends a test event for one subscriber or for all, and returns its id. Blocks.
@@ -220,10 +286,14 @@ impl Deliveries {
         self.log.transact(|transaction| transaction.report_local(&test))
     }
 
+    fn active(&self) -> Vec<Arc<Subscription>> {
+        self.subscriptions.borrow().iter().filter(|one| one.is_active()).cloned().collect()
+    }
+
     /// The subscription of this name, or all.
-    fn named(&self, name: Option<&str>) -> Result<&[Subscription], EventsError> {
-        let Some(name) = name else { return Ok(&self.subscriptions) };
-        let found = self.subscriptions.iter().find(|one| one.subscriber.name == name);
-        found.map(std::slice::from_ref).ok_or_else(|| EventsError::UnknownSubscriber(format!("{name:.64}")))
+    fn named(&self, name: Option<&str>) -> Result<Vec<Arc<Subscription>>, EventsError> {
+        let Some(name) = name else { return Ok(self.active()) };
+        let found = self.active().into_iter().find(|one| one.name == name);
+        found.map(|one| vec![one]).ok_or_else(|| EventsError::UnknownSubscriber(format!("{name:.64}")))
     }
 }

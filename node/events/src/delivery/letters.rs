@@ -84,7 +84,7 @@ impl Deliveries {
     pub fn dead_letters(&self, subscriber: Option<&str>) -> Result<Vec<DeadLetter>, EventsError> {
         let mut letters = Vec::new();
         for subscription in self.named(subscriber)? {
-            letters.extend(DeadLetter::all(&self.log, &subscription.subscriber.name)?);
+            letters.extend(DeadLetter::all(&self.log, &subscription.name)?);
         }
         Ok(letters)
     }

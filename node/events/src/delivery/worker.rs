@@ -1,12 +1,14 @@
 //! Serves one subscriber: one event at a time, so that order holds, and the cursor moves only past events that were accepted or are dead letters.
 
+use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use futures::FutureExt as _;
 use store::JournalTable;
+use tokio::sync::watch;
 
 use super::nats::Connection;
-use super::{DeadLetter, Failure, Progress, Subscription, Target};
+use super::{DeadLetter, Failure, Progress, Subscriber, Subscription, Target};
 use crate::event::{rfc3339, unix_millis};
 use crate::{Event, EventLog, EventsError};
 
@@ -19,6 +21,9 @@ const LONGEST_PAUSE: Duration = Duration::from_secs(60);
 pub(super) struct Worker<'a> {
     log: &'a EventLog,
     subscription: &'a Subscription,
+    subscriber: &'a Subscriber,
+    /// Changes when `subscriber` is replaced or removed.
+    successor: watch::Receiver<Option<Arc<Subscriber>>>,
     progress: Progress,
     connection: Option<Connection>,
     /// Failures in a row.
@@ -38,27 +43,49 @@ enum Setback {
     Log(#[from] EventsError),
 }
 
-impl<'a> Worker<'a> {
-    pub(super) fn new(log: &'a EventLog, subscription: &'a Subscription) -> Self {
+impl Worker<'_> {
+    /// Delivers until the subscriber is replaced or removed, and ends between two events.
+    pub(super) async fn serve(log: &EventLog, subscription: &Subscription) {
+        let mut successor = subscription.subscriber.subscribe();
+        let Some(subscriber) = successor.borrow_and_update().clone() else { return };
         let progress = subscription.state().progress;
-        Self { log, subscription, progress, connection: None, failures: 0, refusals: 0, has_queued: true }
+        let worker = Worker {
+            log,
+            subscription,
+            subscriber: &subscriber,
+            successor,
+            progress,
+            connection: None,
+            failures: 0,
+            refusals: 0,
+            has_queued: true,
+        };
+        worker.run().await;
     }
 
-    pub(super) async fn run(mut self) {
-        loop {
+    fn is_replaced(&self) -> bool {
+        self.successor.has_changed().unwrap_or(true)
+    }
+
+    async fn replaced(&self) {
+        // A clone, so that the change stays unseen for `is_replaced`.
+        let _closed = self.successor.clone().changed().await;
+    }
+
+    async fn run(mut self) {
+        while !self.is_replaced() {
             if let Err(setback) = Box::pin(self.step()).await {
                 self.publish(Some(setback.to_string()));
                 self.connection = None;
-                let pause =
-                    self.subscription.subscriber.retry.saturating_mul(2_u32.saturating_pow(self.failures));
+                let pause = self.subscriber.retry.saturating_mul(2_u32.saturating_pow(self.failures));
                 self.failures = self.failures.saturating_add(1);
-                tokio::time::sleep(pause.min(LONGEST_PAUSE)).await;
+                let _elapsed = tokio::time::timeout(pause.min(LONGEST_PAUSE), self.replaced()).await;
             }
         }
     }
 
     async fn step(&mut self) -> Result<(), Setback> {
-        let Subscription { subscriber, resend, .. } = self.subscription;
+        let (subscriber, resend) = (self.subscriber, &self.subscription.resend);
         if let (Target::Nats(nats), None) = (&subscriber.target, &self.connection) {
             self.connection =
                 Some(Box::pin(nats.connect(self.log, &subscriber.name, &mut self.progress)).await?);
@@ -73,6 +100,7 @@ impl<'a> Worker<'a> {
         }
         let page = tokio::select! {
             page = self.log.follow(self.progress.cursor, &subscriber.filter, PAGE) => page?,
+            () = self.replaced() => return Ok(()),
             () = resend.notified() => {
                 self.has_queued = true;
                 return Ok(());
@@ -80,6 +108,9 @@ impl<'a> Worker<'a> {
         };
         let began = Instant::now();
         for event in page.events {
+            if self.is_replaced() {
+                return self.store().await;
+            }
             self.deliver(event).await?;
             if began.elapsed() > STORE_EVERY {
                 return self.store().await;
@@ -91,7 +122,7 @@ impl<'a> Worker<'a> {
 
     /// Moves the cursor past one event, or fails.
     async fn deliver(&mut self, event: Event) -> Result<(), Setback> {
-        let subscriber = &self.subscription.subscriber;
+        let subscriber = self.subscriber;
         if event.kind == "log.test"
             && event.data["subscriber"].as_str().is_some_and(|name| name != subscriber.name)
         {
@@ -125,9 +156,12 @@ impl<'a> Worker<'a> {
 
     /// Offers each queued dead letter until the target answers, and drops the outdated ones.
     async fn resend(&mut self) -> Result<(), Setback> {
-        let name = self.subscription.subscriber.name.clone();
+        let name = self.subscriber.name.clone();
         let letters = self.log.blocking(move |log| DeadLetter::all(log, &name)).await?;
         for letter in letters.into_iter().filter(|letter| letter.queued) {
+            if self.is_replaced() {
+                break;
+            }
             let (is_outdated, letter) =
                 self.log.blocking(|log| Ok((letter.is_outdated(log)?, letter))).await?;
             let answer = if is_outdated { Ok(()) } else { self.send(&letter.event).await };
@@ -146,7 +180,7 @@ impl<'a> Worker<'a> {
 
     async fn send(&mut self, event: &Event) -> Result<(), Failure> {
         let body = serde_json::to_vec(event).map_err(|error| Failure::Refused(error.to_string()))?;
-        match (&self.subscription.subscriber.target, &self.connection) {
+        match (&self.subscriber.target, &self.connection) {
             (Target::Webhook(webhook), _) => webhook.send(&event.id, body).await?,
             (Target::Nats(_), Some(connection)) => {
                 connection.publish(event, body, &mut self.progress).await?;
@@ -159,7 +193,7 @@ impl<'a> Worker<'a> {
 
     async fn give_up(&mut self, event: Event, reason: String, progress: Progress) -> Result<(), EventsError> {
         let letter = DeadLetter {
-            subscriber: self.subscription.subscriber.name.clone(),
+            subscriber: self.subscriber.name.clone(),
             reason: reason.clone(),
             refused_at: rfc3339(unix_millis() / 1000),
             queued: false,
@@ -171,7 +205,7 @@ impl<'a> Worker<'a> {
     }
 
     async fn store(&self) -> Result<(), Setback> {
-        let (key, progress) = (self.subscription.subscriber.name.clone().into_bytes(), self.progress);
+        let (key, progress) = (self.subscriber.name.clone().into_bytes(), self.progress);
         let store = move |log: &EventLog| {
             if log.get(JournalTable::Cursors, &key)? == Some(progress) {
                 return Ok(());
@@ -185,7 +219,7 @@ impl<'a> Worker<'a> {
 
     /// Shows progress and problem in the status, and logs when a problem begins or ends.
     fn publish(&self, problem: Option<String>) {
-        let (subscriber, mut state) = (&self.subscription.subscriber.name, self.subscription.state());
+        let (subscriber, mut state) = (&self.subscriber.name, self.subscription.state());
         match (&state.problem, &problem) {
             (None, Some(problem)) => tracing::warn!(subscriber, problem, "events cannot be delivered"),
             (Some(_), None) => tracing::info!(subscriber, "events are delivered again"),

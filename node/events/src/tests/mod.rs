@@ -73,16 +73,20 @@ impl Journal {
     }
 
     fn deliveries<const N: usize>(&self, targets: [(&str, Target); N]) -> Deliveries {
-        let subscribers = targets.map(|(name, target)| Subscriber {
-            name: name.to_owned(),
-            filter: Filter::default(),
-            start: Start::Oldest,
-            attempts: 2,
-            retry: Duration::from_millis(2),
-            target,
-        });
-        Deliveries::open(self.log.clone(), subscribers.into()).unwrap()
+        Deliveries::open(self.log.clone(), subscribers(targets)).unwrap()
     }
+}
+
+fn subscribers<const N: usize>(targets: [(&str, Target); N]) -> Vec<Subscriber> {
+    let subscribers = targets.map(|(name, target)| Subscriber {
+        name: name.to_owned(),
+        filter: Filter::default(),
+        start: Start::Oldest,
+        attempts: 2,
+        retry: Duration::from_millis(2),
+        target,
+    });
+    subscribers.into()
 }
 
 fn install_tls() {

@@ -170,3 +170,31 @@ async fn a_foreign_start_begins_with_the_oldest_event() {
     };
     assert_eq!(Deliveries::open(journal.log, vec![one]).unwrap().status().subscribers[0].backlog, 2);
 }
+
+#[tokio::test]
+async fn subscribers_are_replaced_in_the_middle_without_a_loss_or_a_repeat() {
+    let (old, new, paused, slow) = tokio::join!(
+        Receiver::start(204),
+        Receiver::start(204),
+        Receiver::start(204),
+        Receiver::start(HANGS)
+    );
+    let journal = Journal::new();
+    let deliveries = journal.deliveries([]);
+    while_delivering(&deliveries, async {
+        for round in 0..6 {
+            journal.append(50);
+            let moved = if round < 3 { &old } else { &new };
+            let other = if round % 2 == 0 { ("slow", slow.target()) } else { ("paused", paused.target()) };
+            deliveries.replace(subscribers([("moved", moved.target()), other])).unwrap();
+            until(&deliveries, |all| all[0].backlog < 45).await;
+        }
+        until(&deliveries, |all| all.iter().all(|one| one.backlog == 0)).await;
+    })
+    .await;
+    let (before, after) = (old.take(), new.take());
+    assert!(before.len() > 100 && after.len() >= 150);
+    assert_eq!([before, after].concat(), journal.ids());
+    assert_eq!(paused.take(), journal.ids());
+    assert_eq!(slow.take().len(), 1, "its first request is still in flight");
+}
