@@ -4,10 +4,12 @@
 mod attendance;
 mod contract;
 mod duties;
+mod finality;
 mod states;
 mod validators;
 
 pub use attendance::{Absences, Vote};
 pub use duties::DutyEvents;
+pub use finality::{OpenProposal, Verdict};
 pub use states::{ClusterRunway, ScheduledFork};
 pub use validators::{OwnValidator, ValidatorState};

@@ -1,5 +1,6 @@
 //! The event log in a running node: its settings, and the thread that feeds it and delivers from it.
 
+mod finality;
 mod subscribers;
 mod watcher;
 

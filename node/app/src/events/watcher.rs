@@ -10,12 +10,13 @@ use api::NodeView;
 use events::sources::{Absences, ClusterRunway, OwnValidator, ScheduledFork, ValidatorState, Vote};
 use events::{EventLog, EventsError};
 use operator::{AssignedValidator, Cause};
-use registry::{Activity, ValidatorSet};
+use registry::{Activity, Finalized, ValidatorSet};
 use tokio::sync::watch;
 use tokio::task::spawn_blocking;
 use tokio::time::Instant;
 use types::{CommitteeId, Epoch, OperatorId, Slot};
 
+use super::finality;
 use crate::view::{Known, View};
 
 /// Between two looks while the registry is not open.
@@ -54,6 +55,12 @@ impl Survey {
 }
 
 pub(super) async fn run(view: &Arc<View>) {
+    let (claim, claims) = watch::channel(None);
+    tokio::join!(keep_looking(view, claim), finality::run(view, claims));
+}
+
+/// `claim` gets the execution client's finalized block once the log has the events up to it.
+async fn keep_looking(view: &Arc<View>, claim: watch::Sender<Option<Finalized>>) {
     let (mut watcher, mut has_failed, mut due) = (Watcher::default(), false, Instant::now());
     loop {
         let (shared, now) = (Arc::clone(view), Instant::now());
@@ -62,6 +69,7 @@ pub(super) async fn run(view: &Arc<View>) {
         (done, watcher) = spawn_blocking(move || (watcher.look(&shared), watcher))
             .await
             .unwrap_or_else(|panic| (Err(panic.into()), Watcher::default()));
+        claim.send_replace(watcher.reported.as_ref().and_then(|activity| activity.finalized));
         if is_due {
             done = done.and(report_readiness(view).await.map_err(Into::into));
             let known = view.known.load_full().filter(|_| watcher.activity.is_some());

@@ -12,6 +12,7 @@ use super::{EventLog, HEAD, Head, NETWORK};
 use crate::EventsError;
 use crate::event::{Stored, unix_millis};
 use crate::facts::{Fact, Revision};
+use crate::sources::OpenProposal;
 
 /// Events that one commit removes beyond as many as it adds: a backlog must not hold up the duty records.
 const EXPIRED_AT_ONCE: u64 = 2_000;
@@ -133,7 +134,8 @@ impl Transaction<'_> {
 
     /// Finality never goes back.
     pub(crate) fn finalize(&mut self, finalized: Finalized) {
-        self.head.finalized = self.head.finalized.max(finalized);
+        let Finalized { block, time } = self.head.finalized;
+        self.head.finalized = Finalized { block: block.max(finalized.block), time: time.max(finalized.time) };
     }
 
     fn sequence_of(&self, id: &str) -> Result<Option<u64>, EventsError> {
@@ -154,6 +156,9 @@ impl Transaction<'_> {
             }
             self.remove(JournalTable::Events, &key);
             self.remove(JournalTable::Ids, oldest.id.as_bytes());
+            if oldest.kind == "proposal.made" {
+                self.remove(JournalTable::States, &OpenProposal::key(&oldest.id));
+            }
             self.head.expired = oldest.cursor(sequence);
             self.head.bytes = self.head.bytes.saturating_sub(size(&oldest));
         }

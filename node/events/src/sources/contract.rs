@@ -56,7 +56,6 @@ impl EventLog {
                 let known = self.revert_missing(transaction, activity, self.known_logs(last)?)?;
                 self.append_new(transaction, activity, &known, mark.as_ref(), set)?;
             }
-            transaction.finalize(activity.finalized.unwrap_or_default());
             Ok(())
         })
     }

@@ -7,10 +7,14 @@ use registry::ValidatorSet;
 use store::{Batch, JournalTable};
 use tokio::sync::watch;
 
+use super::OpenProposal;
 use crate::event::{FinalAt, Stored};
 use crate::facts::{Duty, Fact, MissedDuty};
 use crate::log::Transaction;
 use crate::{EventLog, EventsError};
+
+/// The warning of the ledger for an orphaned block.
+const NOT_CANONICAL: &str = "not_canonical";
 
 /// Adds events to the commits of a [`journal::DutyLog`].
 pub struct DutyEvents {
@@ -51,22 +55,43 @@ impl DutyEvents {
             let made = Fact::ProposalMade(self.duty(record));
             let id = self.log.id(format_args!("{}:{slot}:{committee_id}:{validator_index}", made.kind()));
             let event = Stored::new(id.clone(), &made)?;
+            let (time, key) = (event.time, OpenProposal::key(&id));
             // The block is older than its record, so it is settled when a block of this time is.
-            transaction.append(&Stored { final_at: Some(FinalAt::Time(event.time)), ..event })?;
+            if transaction.append(&Stored { final_at: Some(FinalAt::Time(time)), ..event })? {
+                let missed = self.missed(record, NOT_CANONICAL)?;
+                transaction.put(
+                    JournalTable::States,
+                    &key,
+                    &OpenProposal { slot, validator_index, id: id.clone(), time, missed },
+                )?;
+            } else if transaction.get::<OpenProposal>(JournalTable::States, &key)?.is_none() {
+                // The finalized chain has decided.
+                return Ok(());
+            }
             transaction.set_reverted(&id, missed.is_some())?;
         }
-        if let Some(reason) = missed.cloned() {
-            let operator = record.own_operator.or_else(|| self.sets.borrow().own_operator);
-            let fact = Fact::DutyMissed(MissedDuty { duty: self.duty(record), role, reason, operator });
-            let reporter = operator.unwrap_or_default();
-            let id = self.log.id(format_args!(
-                "{}:{reporter}:{}:{slot}:{committee_id}:{validator_index}",
-                fact.kind(),
-                role.name()
-            ));
-            transaction.append(&Stored::new(id, &fact)?)?;
+        if let Some(reason) = missed {
+            transaction.append(&self.missed(record, reason)?)?;
         }
         Ok(())
+    }
+
+    fn missed(&self, record: &DutyRecord, reason: &str) -> Result<Stored, EventsError> {
+        let DutyRecord { slot, role, committee_id, validator_index, .. } = *record;
+        let operator = record.own_operator.or_else(|| self.sets.borrow().own_operator);
+        let fact = Fact::DutyMissed(MissedDuty {
+            duty: self.duty(record),
+            role,
+            reason: reason.to_owned(),
+            operator,
+        });
+        let reporter = operator.unwrap_or_default();
+        let id = self.log.id(format_args!(
+            "{}:{reporter}:{}:{slot}:{committee_id}:{validator_index}",
+            fact.kind(),
+            role.name()
+        ));
+        Ok(Stored::new(id, &fact)?)
     }
 
     fn duty(&self, record: &DutyRecord) -> Duty {

@@ -81,7 +81,10 @@ fn a_reorganisation_reverts_newest_first_and_final_readers_see_only_the_winner()
 
     let final_only = FilterText { final_only: true, ..ours };
     assert_eq!(journal.matching(&final_only), []);
-    report(&journal, &Activity { finalized: Some(Finalized { block: 3, time: 0 }), ..second });
+    let finalized = Finalized { block: 3, time: 0 };
+    report(&journal, &Activity { finalized: Some(finalized), ..second });
+    assert_eq!(journal.matching(&final_only), [], "the execution client's word is not enough");
+    journal.log.report_finality(finalized, &[]).unwrap();
     let journal = journal.restarted();
     let winners = journal.matching(&final_only);
     assert_eq!((short(&winners), winners[0].is_final), (vec!["b2:0"], true));

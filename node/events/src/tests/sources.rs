@@ -1,14 +1,14 @@
 //! Duties and changes of state.
 
 use journal::{DutyLog, DutyRecord, Outcome};
-use registry::ValidatorSet;
+use registry::{Finalized, ValidatorSet};
 use serde_json::json;
 use types::{Address, CommitteeId, Epoch, OperatorId, PublicKeyBytes, Slot};
 
 use super::contract::activity;
 use super::*;
 use crate::sources::{
-    Absences, ClusterRunway, DutyEvents, OwnValidator, ScheduledFork, ValidatorState, Vote,
+    Absences, ClusterRunway, DutyEvents, OwnValidator, ScheduledFork, ValidatorState, Verdict, Vote,
 };
 
 const COMMITTEE: CommitteeId = CommitteeId([3; 32]);
@@ -21,13 +21,46 @@ fn record(slot: u64, role: &str, outcome: &str) -> DutyRecord {
     serde_json::from_str(&record.to_string()).unwrap()
 }
 
-#[test]
-fn a_duty_and_its_event_are_one_commit() {
-    let journal = Journal::new();
+fn duty_log(journal: &Journal) -> DutyLog {
     let (_, sets) = tokio::sync::watch::channel(Arc::new(ValidatorSet::empty()));
     let events =
         DutyEvents { log: journal.log.clone(), sets, lost: vec!["not_canonical"], harmless: Some("unseen") };
-    let duties = DutyLog::new(Arc::clone(&journal.db)).committed_by(Arc::new(events));
+    DutyLog::new(Arc::clone(&journal.db)).committed_by(Arc::new(events))
+}
+
+fn final_kinds(journal: &Journal) -> Vec<String> {
+    let events = journal.matching(&FilterText { final_only: true, ..FilterText::default() });
+    events.into_iter().map(|event| event.kind).collect()
+}
+
+#[test]
+fn the_finalized_chain_decides_about_a_proposal_after_a_restart() {
+    let finalized = Finalized { block: 9, time: u64::MAX };
+    for (warnings, verdict, expected) in [
+        (vec![], Verdict::Canonical, vec!["proposal.made"]),
+        (vec![], Verdict::Orphaned, vec!["duty.missed"]),
+        (vec![], Verdict::Unknown, vec!["proposal.made", "log.gap"]),
+        (vec!["not_canonical".into()], Verdict::Orphaned, vec!["duty.missed"]),
+        (vec!["not_canonical".into()], Verdict::Canonical, vec!["proposal.made", "event.reverted"]),
+    ] {
+        let (journal, block) =
+            (Journal::new(), DutyRecord { warnings, ..record(5, "proposer", "submitted") });
+        duty_log(&journal).write([&block]).unwrap();
+        let journal = journal.restarted();
+        journal.log.report_finality(finalized, &[]).unwrap();
+        assert!(final_kinds(&journal).is_empty());
+        let open = journal.log.open_proposals(finalized).unwrap().remove(0);
+        journal.log.report_finality(finalized, &[(open, verdict)]).unwrap();
+        duty_log(&journal).write([&block]).unwrap();
+        assert_eq!(final_kinds(&journal), expected);
+        assert!(journal.log.open_proposals(finalized).unwrap().is_empty());
+    }
+}
+
+#[test]
+fn a_duty_and_its_event_are_one_commit() {
+    let journal = Journal::new();
+    let duties = duty_log(&journal);
     let (mut block, before) = (record(5, "proposer", "submitted"), journal.db.generation());
     duties
         .write(&[block.clone(), record(5, "attester", "submitted"), record(6, "attester", "running")])

@@ -42,7 +42,8 @@ async fn newly_finalized(
 ) -> Result<Option<Finalized>, CallError> {
     let Some(header) = client.finalized().await? else { return Ok(None) };
     let block = header.number().min(cursor.number);
-    if known.is_some_and(|known| known.block >= block) {
+    // A lower answer replaces a higher one, which may have been wrong.
+    if known.is_some_and(|known| known.block == block) {
         return Ok(None);
     }
     // The client may have changed branches since the cursor was read.

@@ -1,0 +1,104 @@
+//! Events become final. A proposal stays open, across restarts, until it was looked up in the finalized chain.
+//!
+//! **Bound**: one row for each `proposal.made` in the log.
+
+use registry::Finalized;
+use serde::{Deserialize, Serialize};
+use store::JournalTable;
+use types::{Slot, ValidatorIndex};
+
+use crate::event::{Stored, unix_millis};
+use crate::facts::{Fact, Gap};
+use crate::log::Transaction;
+use crate::{EventLog, EventsError};
+
+const OPEN: &str = "proposal/";
+
+/// A block that was reported as made, and not yet looked up in the finalized chain.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+pub struct OpenProposal {
+    /// Its slot.
+    pub slot: Slot,
+    /// Its proposer.
+    pub validator_index: ValidatorIndex,
+    /// The id of its event.
+    pub(super) id: String,
+    /// The time of its event.
+    pub(super) time: u64,
+    /// What is reported if it was orphaned.
+    pub(super) missed: Stored,
+}
+
+/// What the finalized chain says about a proposal.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Verdict {
+    /// It has the block.
+    Canonical,
+    /// It does not.
+    Orphaned,
+    /// No beacon node has that part of the chain.
+    Unknown,
+}
+
+impl OpenProposal {
+    pub(crate) fn key(id: &str) -> Vec<u8> {
+        format!("{OPEN}{id}").into_bytes()
+    }
+
+    fn close(self, transaction: &mut Transaction<'_>, verdict: Verdict) -> Result<(), EventsError> {
+        transaction.remove(JournalTable::States, &Self::key(&self.id));
+        match verdict {
+            // The ledger may have judged it by a branch that lost.
+            Verdict::Canonical => {
+                transaction.set_reverted(&self.missed.id, true)?;
+                transaction.set_reverted(&self.id, false)
+            }
+            Verdict::Orphaned => {
+                transaction.set_reverted(&self.id, true)?;
+                let written = unix_millis();
+                transaction.append(&Stored { time: written / 1000, written, ..self.missed }).map(drop)
+            }
+            Verdict::Unknown => {
+                let because = format!(
+                    "no beacon node says whether the block of slot {} stayed in the chain",
+                    self.slot
+                );
+                transaction.report_local(&Fact::LogGap(Gap { left_out: None, because })).map(drop)
+            }
+        }
+    }
+}
+
+impl EventLog {
+    /// The proposals that need a verdict to become final with `finalized`, oldest first.
+    ///
+    /// # Errors
+    /// The journal cannot be read.
+    pub fn open_proposals(&self, finalized: Finalized) -> Result<Vec<OpenProposal>, EventsError> {
+        let rows = self.rows::<OpenProposal>(JournalTable::States, OPEN)?.into_iter();
+        let mut open: Vec<_> = rows.map(|(_, one)| one).filter(|one| one.time <= finalized.time).collect();
+        open.sort_by_key(|one| one.slot);
+        Ok(open)
+    }
+
+    /// Makes events final, but no proposal that lacks a verdict. The contract must have been reported up to `finalized`.
+    ///
+    /// # Errors
+    /// The journal failed; nothing is written then.
+    pub fn report_finality(
+        &self,
+        mut finalized: Finalized,
+        verdicts: &[(OpenProposal, Verdict)],
+    ) -> Result<(), EventsError> {
+        self.transact(|transaction| {
+            for open in self.open_proposals(finalized)? {
+                match verdicts.iter().find(|(judged, _)| judged.id == open.id) {
+                    Some((_, verdict)) => open.close(transaction, *verdict)?,
+                    None => finalized.time = finalized.time.min(open.time.saturating_sub(1)),
+                }
+            }
+            transaction.finalize(finalized);
+            Ok(())
+        })
+    }
+}
