@@ -66,6 +66,9 @@ pub(crate) struct Stored {
     pub final_at: Option<FinalAt>,
     /// It was reverted, or it reverts or restores an event that was not final: readers of final events never see it.
     pub is_void: bool,
+    /// The id of the contract event with which it is reverted and restored.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub cause: Option<String>,
     pub data: Value,
 }
 
@@ -80,6 +83,7 @@ impl Stored {
             written,
             final_at: None,
             is_void: false,
+            cause: None,
             data,
         })
     }

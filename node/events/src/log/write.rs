@@ -1,5 +1,6 @@
 //! Writing: events, the states that they follow from, and the log's bounds change in one commit.
 
+use std::collections::HashSet;
 use std::fmt::Display;
 use std::sync::PoisonError;
 
@@ -96,7 +97,7 @@ impl Transaction<'_> {
     }
 
     /// Appends an event that may have happened before: from the second time on its id ends with a count. Returns the id.
-    fn append_again(&mut self, mut event: Stored) -> Result<String, EventsError> {
+    pub(crate) fn append_again(&mut self, mut event: Stored) -> Result<String, EventsError> {
         let id = event.id.clone();
         let mut count = 1_u64;
         while !self.append(&event)? {
@@ -130,6 +131,30 @@ impl Transaction<'_> {
             false => Stored::new(format!("{id}:restored"), &Fact::EventRestored(revision))?,
         };
         self.append_again(Stored { is_void, ..notice }).map(drop)
+    }
+
+    /// The event with this id.
+    pub(crate) fn find(&self, id: &str) -> Result<Option<Stored>, EventsError> {
+        self.sequence_of(id)?
+            .map_or(Ok(None), |sequence| self.get(JournalTable::Events, &sequence.to_be_bytes()))
+    }
+
+    /// The ids of the events that these caused, oldest first. Reads the log from the oldest cause on.
+    pub(crate) fn effects_of(&self, causes: &[String]) -> Result<Vec<String>, EventsError> {
+        let mut first = u64::MAX;
+        for id in causes {
+            first = first.min(self.sequence_of(id)?.unwrap_or(u64::MAX));
+        }
+        let (causes, mut effects): (HashSet<_>, _) = (causes.iter().collect(), Vec::new());
+        for sequence in first..=self.head.newest.sequence {
+            if let Some(Stored { id, cause: Some(cause), .. }) =
+                self.get(JournalTable::Events, &sequence.to_be_bytes())?
+                && causes.contains(&cause)
+            {
+                effects.push(id);
+            }
+        }
+        Ok(effects)
     }
 
     /// Finality never goes back.
@@ -169,7 +194,10 @@ impl Transaction<'_> {
 /// Bytes of an event's two rows, a little generously, and the same whether it is reverted or not.
 fn size(event: &Stored) -> u64 {
     const KEYS_AND_OTHER_FIELDS: usize = 192;
+    let cause = event.cause.as_ref().map_or(0, String::len);
     let bytes: usize =
-        [KEYS_AND_OTHER_FIELDS, event.id.len(), event.id.len(), event.data.to_string().len()].iter().sum();
+        [KEYS_AND_OTHER_FIELDS, event.id.len(), event.id.len(), cause, event.data.to_string().len()]
+            .iter()
+            .sum();
     u64::try_from(bytes).unwrap_or(u64::MAX)
 }

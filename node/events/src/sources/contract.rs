@@ -92,7 +92,7 @@ impl EventLog {
             let was_covered = mark.is_none_or(|mark| place.block >= mark.first_block);
             entry.time >= began.saturating_sub(if was_covered { LOOK_BACK } else { REORGANISED })
         };
-        let mut is_out_of_order = false;
+        let (mut is_out_of_order, mut restored) = (false, Vec::new());
         let owners = LazyCell::new(|| operators_by_owner(set));
         let operators_of = |owner: &Address| owners.get(owner).into_iter().flatten().copied().collect();
         for (place, entry) in activity.entries.iter().filter(|(place, _)| !known.contains(place)) {
@@ -106,7 +106,11 @@ impl EventLog {
             is_out_of_order |= known.last() > Some(place);
             if !transaction.append(&event)? {
                 transaction.set_reverted(&event.id, false)?;
+                restored.push(event.id);
             }
+        }
+        for id in transaction.effects_of(&restored)? {
+            transaction.set_reverted(&id, false)?;
         }
         let repair = activity.repair.as_deref();
         let new_repair =
@@ -136,7 +140,7 @@ impl EventLog {
         activity: &Activity,
         logs: Vec<(LogPlace, Root)>,
     ) -> Result<BTreeSet<LogPlace>, EventsError> {
-        let mut known = BTreeSet::new();
+        let (mut known, mut gone) = (BTreeSet::new(), Vec::new());
         for (place, hash) in logs.into_iter().rev().filter(|(place, _)| place.block <= activity.highest_block)
         {
             if activity.entries.get(&place).is_some_and(|entry| entry.block_hash == hash) {
@@ -151,8 +155,11 @@ impl EventLog {
             }
             transaction.remove(JournalTable::Logs, &place.key());
             if place.block >= activity.first_block {
-                transaction.set_reverted(&self.id(log_name(hash, place)), true)?;
+                gone.push(self.id(log_name(hash, place)));
             }
+        }
+        for id in transaction.effects_of(&gone)?.iter().rev().chain(&gone) {
+            transaction.set_reverted(id, true)?;
         }
         Ok(known)
     }

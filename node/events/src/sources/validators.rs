@@ -1,7 +1,7 @@
 //! Events of this operator's validators: ready, share unusable, exiting, exited.
 //!
 //! Their ids name the contract log that last assigned or reactivated the validator. So all operators agree on them, and a validator that was removed and
-//! registered again while the node was off is reported again.
+//! registered again while the node was off is reported again. Ready and share unusable become final with that log, and are reverted with it.
 
 use std::collections::HashMap;
 
@@ -52,6 +52,13 @@ pub struct OwnValidator {
     pub state: ValidatorState,
     /// The cause, for people.
     pub because: String,
+}
+
+impl OwnValidator {
+    fn change(&self) -> ValidatorChange {
+        let Self { key: validator, index: validator_index, owner, operators, because, .. } = self.clone();
+        ValidatorChange { validator, validator_index, owner: owner.into(), operators, because }
+    }
 }
 
 #[derive(Clone, Default, PartialEq, Serialize, Deserialize)]
@@ -112,25 +119,28 @@ impl EventLog {
                 ValidatorState::Exiting => (Fact::ValidatorExiting, key.to_owned()),
                 ValidatorState::Exited => (Fact::ValidatorExited, key.to_owned()),
             };
-            if std::mem::replace(&mut reported.state, one.state) != one.state {
-                let OwnValidator {
-                    key: validator, index: validator_index, owner, operators, because, ..
-                } = one.clone();
-                let fact = fact(ValidatorChange {
-                    validator,
-                    validator_index,
-                    owner: owner.into(),
-                    operators,
-                    because,
-                });
-                if one.state.is_exit() {
-                    transaction
-                        .append(&Stored::new(self.id(format_args!("{}:{name}", fact.kind())), &fact)?)?;
-                } else {
-                    transaction.report(name, &fact)?;
-                }
+            if reported.state == one.state {
+                return Ok(());
             }
-            Ok(())
+            let cause = reported.origin.as_ref().filter(|_| !one.state.is_exit());
+            let cause = cause.map(|origin| transaction.find(&self.id(origin))).transpose()?.flatten();
+            // The validators were read before the reorganisation.
+            if cause.as_ref().is_some_and(|cause| cause.is_void) {
+                return Ok(());
+            }
+            let fact = fact(one.change());
+            let event = Stored {
+                final_at: cause.as_ref().and_then(|cause| cause.final_at),
+                cause: cause.map(|cause| cause.id),
+                ..Stored::new(self.id(format_args!("{}:{name}", fact.kind())), &fact)?
+            };
+            // A validator that the registry had lost for a while starts as idle again, and must not get a second id.
+            let is_first = std::mem::replace(&mut reported.state, one.state) == ValidatorState::Idle;
+            if is_first || one.state.is_exit() {
+                transaction.append(&event).map(drop)
+            } else {
+                transaction.append_again(event).map(drop)
+            }
         })
     }
 }

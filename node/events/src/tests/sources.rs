@@ -80,19 +80,41 @@ fn a_duty_and_its_event_are_one_commit() {
     assert_eq!(missed.data["reason"], "node_stopped");
 }
 
+fn validator(state: ValidatorState) -> OwnValidator {
+    OwnValidator {
+        key: PublicKeyBytes([2; 48]),
+        index: None,
+        owner: Address::ZERO,
+        operators: vec![],
+        state,
+        because: String::new(),
+    }
+}
+
+#[test]
+fn ready_is_reverted_restored_and_final_with_its_assignment() {
+    let mut journal = Journal::new();
+    for blocks in [&[(2, 0xa2)][..], &[], &[(2, 0xa2)], &[(3, 0xb3)]] {
+        let own = vec![validator(ValidatorState::Ready); blocks.len()];
+        journal.log.report_contract(&activity(blocks), None, &ValidatorSet::empty()).unwrap();
+        journal.log.report_validators(Some(OperatorId(1)), &own, &activity(blocks)).unwrap();
+        journal = journal.restarted();
+    }
+    let ready = journal.matching(&FilterText { types: "validator.ready".into(), ..FilterText::default() });
+    assert_eq!(
+        ready.iter().map(|event| event.kind.as_str()).collect::<Vec<_>>(),
+        ["validator.ready", "event.reverted", "event.restored", "event.reverted", "validator.ready"]
+    );
+    assert!(ready.iter().all(|event| !event.is_final));
+    journal.log.report_finality(Finalized { block: 3, time: 0 }, &[]).unwrap();
+    assert_eq!(final_kinds(&journal), ["validator.assigned", "validator.ready"]);
+}
+
 #[test]
 fn a_validator_is_ready_once_for_each_registration() {
     use ValidatorState::{Exited, Exiting, Idle, Ready, ShareUnusable};
     let report = |journal: &Journal, own, state, blocks: &[(u64, u8)]| {
-        let one = OwnValidator {
-            key: PublicKeyBytes([2; 48]),
-            index: None,
-            owner: Address::ZERO,
-            operators: vec![],
-            state,
-            because: String::new(),
-        };
-        journal.log.report_validators(Some(OperatorId(own)), &[one], &activity(blocks)).unwrap();
+        journal.log.report_validators(Some(OperatorId(own)), &[validator(state)], &activity(blocks)).unwrap();
     };
     let (journal, other) = (Journal::new(), Journal::new());
     report(&journal, 1, Idle, &[(2, 2)]);
