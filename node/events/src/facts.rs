@@ -49,6 +49,7 @@ facts! {
     "validator.exited" ValidatorExited(ValidatorChange) "A validator has left the beacon chain, or was slashed."
     "cluster.runway_low" ClusterRunwayLow(LowRunway) "A cluster's balance lasts less than 30 days, 7 days or 1 day."
     "duty.missed" DutyMissed(MissedDuty) "A duty failed at this node, or its result did not reach the chain."
+    "duty.gap" DutyGap(Interruption) "This node does duties again after an interruption. Those that it missed in these slots may have no event."
     "proposal.made" ProposalMade(Duty) "A beacon node accepted a validator's block."
     "operator.silent" OperatorSilent(Attendance) "An operator missed its committee's last votes: at least two, over 8 slots or more."
     "operator.back" OperatorBack(Attendance) "A silent operator takes part again."
@@ -166,6 +167,16 @@ pub(crate) struct MissedDuty {
     pub reason: String,
     /// The operator that reports it. The rest of the committee may have done the duty.
     pub operator: Option<OperatorId>,
+}
+
+#[derive(Serialize, JsonSchema)]
+pub(crate) struct Interruption {
+    /// This node's operator; null at an observer.
+    pub operator: Option<OperatorId>,
+    /// The slot after its last vote before the interruption.
+    pub from_slot: Slot,
+    /// The slot before its first vote after it.
+    pub to_slot: Slot,
 }
 
 #[derive(Serialize, JsonSchema)]

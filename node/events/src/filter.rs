@@ -91,6 +91,7 @@ impl Filter {
             }
             // These concern all of the node's validators, owners and operators.
             kind @ ("node.ready" | "node.not_ready" | "fork.ahead") => is_wanted(kind),
+            kind @ "duty.gap" => is_wanted(kind) || is_wanted("duty.missed"),
             kind => is_wanted(kind) && self.concerns(&event.data),
         }
     }

@@ -6,7 +6,7 @@ mod write;
 use std::fmt::Display;
 use std::path::Path;
 use std::sync::{Arc, Mutex};
-use std::time::Duration;
+use std::time::{Duration, SystemTime};
 
 use registry::Finalized;
 use schemars::JsonSchema;
@@ -64,6 +64,7 @@ struct Shared {
     chain_id: u64,
     source: String,
     retention: Retention,
+    opened: SystemTime,
     writing: Mutex<()>,
     /// Changes after a commit. The engine shows rows before they are durable, so readers go by this.
     head: watch::Sender<Head>,
@@ -105,6 +106,7 @@ impl EventLog {
             chain_id,
             source,
             retention,
+            opened: SystemTime::now(),
             writing: Mutex::default(),
             head: watch::Sender::default(),
         }));
@@ -149,6 +151,11 @@ impl EventLog {
     /// Distinguishes the ids of events that only this node can have.
     pub(crate) fn name(&self) -> String {
         format!("{:016x}", u128::from_be_bytes(self.0.journal.id().0) >> 64)
+    }
+
+    /// Distinguishes this run of the node from earlier ones.
+    pub(crate) fn opened(&self) -> SystemTime {
+        self.0.opened
     }
 
     pub(crate) fn get<T: DeserializeOwned>(

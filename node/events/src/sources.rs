@@ -5,6 +5,7 @@ mod attendance;
 mod contract;
 mod duties;
 mod finality;
+mod interruptions;
 mod states;
 mod validators;
 

@@ -31,6 +31,7 @@ pub struct DutyEvents {
 impl Committer for DutyEvents {
     fn commit(&self, batch: Batch<JournalTable>, records: &[&DutyRecord]) -> Result<(), LogError> {
         let done = self.log.transact_with(batch, |transaction| {
+            self.log.report_interruption(transaction, records)?;
             records.iter().try_for_each(|record| self.report(transaction, record))
         });
         match done {

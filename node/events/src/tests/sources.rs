@@ -13,15 +13,15 @@ use crate::sources::{
 
 const COMMITTEE: CommitteeId = CommitteeId([3; 32]);
 
-fn record(slot: u64, role: &str, outcome: &str) -> DutyRecord {
+pub(super) fn record(slot: u64, role: &str, outcome: &str) -> DutyRecord {
     let record = json!({
-        "slot": slot, "epoch": 0, "role": role, "outcome": outcome, "validator_index": 7, "public_key": PublicKeyBytes([2; 48]),
+        "slot": slot, "epoch": slot / 32, "role": role, "outcome": outcome, "validator_index": 7, "public_key": PublicKeyBytes([2; 48]),
         "committee_id": COMMITTEE, "committee_index": 0, "micros": {}, "operators": [1, 2, 3, 4], "own_operator": 1,
     });
     serde_json::from_str(&record.to_string()).unwrap()
 }
 
-fn duty_log(journal: &Journal) -> DutyLog {
+pub(super) fn duty_log(journal: &Journal) -> DutyLog {
     let (_, sets) = tokio::sync::watch::channel(Arc::new(ValidatorSet::empty()));
     let events =
         DutyEvents { log: journal.log.clone(), sets, lost: vec!["not_canonical"], harmless: Some("unseen") };
@@ -78,6 +78,28 @@ fn a_duty_and_its_event_are_one_commit() {
     let missed = &journal.all()[1];
     assert_eq!(missed.id, format!("31337:duty-missed:1:attester:6:{COMMITTEE}:7"));
     assert_eq!(missed.data["reason"], "node_stopped");
+}
+
+#[test]
+fn the_slots_of_an_interruption_are_reported_once_to_readers_of_missed_duties() {
+    let vote = |journal: &Journal, slots: &[u64]| {
+        let records: Vec<_> = slots.iter().map(|slot| record(*slot, "attester", "submitted")).collect();
+        duty_log(journal).write(&records).unwrap();
+    };
+    let journal = Journal::new();
+    vote(&journal, &[3, 60]);
+    let journal = journal.restarted();
+    vote(&journal, &[61]);
+    let journal = journal.restarted();
+    let left_open = DutyRecord { reason: Some("node_stopped".into()), ..record(62, "attester", "failed") };
+    duty_log(&journal).write([&left_open]).unwrap();
+    vote(&journal, &[72, 70]);
+    // The machine was suspended.
+    vote(&journal, &[70, 80, 200]);
+    let filter = FilterText { types: "duty.missed".into(), owners: "ab".repeat(20), ..FilterText::default() };
+    let gaps: Vec<_> = journal.matching(&filter).into_iter().map(|event| event.data).collect();
+    let gap = |from, to| json!({ "operator": 1, "from_slot": Slot(from), "to_slot": Slot(to) });
+    assert_eq!(gaps, [gap(62, 69), gap(81, 199)]);
 }
 
 fn validator(state: ValidatorState) -> OwnValidator {

@@ -1,0 +1,61 @@
+//! Slots in which the node recorded no duties. The last vote is stored with the duty records, so it costs no commit of its own.
+
+use std::collections::BTreeMap;
+use std::time::SystemTime;
+
+use journal::{DutyRecord, DutyRole, Outcome};
+use serde::{Deserialize, Serialize};
+use store::JournalTable;
+use types::{Epoch, Slot};
+
+use crate::facts::{Fact, Interruption};
+use crate::log::Transaction;
+use crate::{EventLog, EventsError};
+
+const LAST_VOTE: &[u8] = b"last-vote";
+/// The reason with which a start ends the duties that the run before left open.
+const NODE_STOPPED: &str = "node_stopped";
+
+#[derive(Serialize, Deserialize)]
+struct LastVote {
+    slot: Slot,
+    epoch: Epoch,
+    run: SystemTime,
+}
+
+impl EventLog {
+    /// Reports the slots between the last vote and those in `records`, if the node restarted or skipped an epoch in between.
+    pub(super) fn report_interruption(
+        &self,
+        transaction: &mut Transaction<'_>,
+        records: &[&DutyRecord],
+    ) -> Result<(), EventsError> {
+        let last: Option<LastVote> = transaction.get(JournalTable::States, LAST_VOTE)?;
+        let is_new_vote = |record: &&DutyRecord| {
+            matches!(record.role, DutyRole::Attester | DutyRole::SyncCommittee)
+                && record.outcome != Outcome::Running
+                && record.reason.as_deref() != Some(NODE_STOPPED)
+                && last.as_ref().is_none_or(|last| last.slot < record.slot)
+        };
+        let votes: BTreeMap<_, _> =
+            records.iter().copied().filter(is_new_vote).map(|vote| (vote.slot, vote)).collect();
+        let (run, mut last) = (self.opened(), last);
+        for (slot, vote) in votes {
+            // Every active validator votes in every epoch.
+            if let Some(last) = &last
+                && last.slot.next() < slot
+                && (last.run != run || last.epoch.saturating_add(1) < vote.epoch)
+            {
+                let (operator, from_slot, to_slot) =
+                    (vote.own_operator, last.slot.next(), slot.saturating_sub(1));
+                transaction.report_local(&Fact::DutyGap(Interruption { operator, from_slot, to_slot }))?;
+            }
+            transaction.put(
+                JournalTable::States,
+                LAST_VOTE,
+                last.insert(LastVote { slot, epoch: vote.epoch, run }),
+            )?;
+        }
+        Ok(())
+    }
+}
