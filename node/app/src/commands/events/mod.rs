@@ -7,12 +7,13 @@ use clap::Args;
 
 use self::read::ReadArgs;
 use self::subscribers::SubscribersCommand;
+use crate::exit::usage;
 use crate::output::Output;
 
 /// `capstan events`
 #[derive(Debug, Args)]
 #[command(
-    args_conflicts_with_subcommands = true,
+    override_usage = "capstan events [OPTIONS]\n       capstan events <COMMAND>",
     after_long_help = "\
 Prints one event a line, oldest first; with --json, as CloudEvents. Without --follow it also reads
 the journal of a stopped node. The types are listed in deploy/EVENTS.md.
@@ -39,6 +40,10 @@ pub struct EventsArgs {
 /// The node cannot be asked, or refuses.
 pub async fn run(args: &EventsArgs, out: Output) -> anyhow::Result<()> {
     match &args.command {
+        // Clap's own check for this also refuses the global --json.
+        Some(_) if args.read.is_given() => Err(usage(
+            "options go after the command, as in `capstan events subscribers --config capstan.toml`",
+        )),
         Some(command) => subscribers::run(command, out).await,
         None => read::run(&args.read, out).await,
     }

@@ -50,6 +50,20 @@ pub(super) struct ReadArgs {
     place: PlaceArgs,
 }
 
+impl ReadArgs {
+    /// Whether any option differs from its default.
+    pub(super) fn is_given(&self) -> bool {
+        let Self { follow, after, cursor_file, types, validator, operator, owner, final_only, place } = self;
+        let PlaceArgs { config, api_url, data_dir } = place;
+        *follow
+            || *final_only
+            || *after != Start::Oldest
+            || api_url.is_some()
+            || [cursor_file, config, data_dir].iter().any(|path| path.is_some())
+            || [types, validator, operator, owner].iter().any(|list| !list.is_empty())
+    }
+}
+
 pub(super) async fn run(args: &ReadArgs, out: Output) -> anyhow::Result<()> {
     let text = FilterText {
         types: args.types.join(","),

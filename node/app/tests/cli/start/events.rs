@@ -39,6 +39,8 @@ fn readers_continue_after_a_crash_and_only_the_token_acts() {
     assert!(events(&place, &["resend", "--subscriber", "nobody"]).stderr.contains("404"));
     assert!(events(&place, &["--follow", "--after", "9-00000000"]).stderr.contains("410"));
     assert_eq!(events(&place, &["--type", "duties"]).code, 2);
+    assert!(parsed(&events(&place, &["--json", "subscribers"]).stdout)["subscribers"].is_array());
+    assert_eq!(events(&place, &["--follow", "subscribers"]).code, 2);
     let unread = || parsed(&events(&place, &["--type", "log", "--cursor-file", "cursor", "--json"]).stdout);
     let (id, first) = (test_event(&place), unread());
     assert_eq!(first["id"], id);
