@@ -28,18 +28,39 @@ impl Server {
     }
 
     fn start(&self) -> Child {
+        self.start_with(&format!("--auth {TOKEN}"))
+    }
+
+    fn start_with(&self, options: &str) -> Child {
         let mut command = Command::new("nats-server");
         command.env("PATH", format!("{}:/usr/sbin", std::env::var("PATH").unwrap()));
         command
-            .args(["-js", "-a", "127.0.0.1", "--auth", TOKEN, "-p", &self.port.to_string(), "-sd"])
-            .arg(self.folder.path());
+            .args(["-js", "-a", "127.0.0.1", "-p", &self.port.to_string(), "-sd"])
+            .arg(self.folder.path())
+            .args(options.split(' '))
+            .current_dir(&self.folder);
         command.stderr(Stdio::null()).kill_on_drop(true).spawn().expect("nats-server: run scripts/setup")
     }
 
+    /// Writes NAME.pem and NAME.key for 127.0.0.1, signed by itself.
+    fn certify(&self, name: &str) {
+        let options = format!(
+            "req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN={name} -keyout {name}.key -out {name}.pem \
+             -addext subjectAltName=IP:127.0.0.1 -addext basicConstraints=CA:FALSE"
+        );
+        let done =
+            std::process::Command::new("openssl").args(options.split(' ')).current_dir(&self.folder).output();
+        assert!(done.expect("openssl: run scripts/setup").status.success());
+    }
+
     fn target(&self) -> Target {
+        Target::Nats(self.nats())
+    }
+
+    fn nats(&self) -> Nats {
         let login = Some(NatsLogin::Token(TOKEN.to_owned().into()));
         let (url, timeout) = (self.url().parse().unwrap(), Duration::from_secs(3));
-        Target::Nats(Nats { url, stream: "SSV".into(), subject: "ssv".into(), login, ca_file: None, timeout })
+        Nats { url, stream: "SSV".into(), subject: "ssv".into(), login, ca_file: None, timeout }
     }
 
     async fn context(&self) -> Context {
@@ -123,6 +144,61 @@ async fn a_loss_is_noticed_after_another_node_has_filled_the_stream_again() {
     publish(&theirs, 3).await;
     publish(&ours, 1).await;
     assert_eq!(server.ids().await, [theirs.ids(), ours.ids()].concat());
+}
+
+#[tokio::test]
+async fn a_stream_that_is_replaced_under_an_open_connection_is_filled_again() {
+    let (server, journal) = (Server::new(), Journal::new());
+    let _process = server.start();
+    journal.append(3);
+    let deliveries = journal.deliveries([("one", server.target())]);
+    while_delivering(&deliveries, async {
+        until(&deliveries, |_| is_stored(&journal)).await;
+        let context = Box::pin(server.context()).await;
+        let config = context.get_stream("SSV").await.unwrap().cached_info().config.clone();
+        context.delete_stream("SSV").await.unwrap();
+        Box::pin(context.create_stream(config)).await.unwrap();
+        journal.append(1);
+        until(&deliveries, |_| is_stored(&journal)).await;
+    })
+    .await;
+    let mut found = server.ids().await;
+    found.sort();
+    assert_eq!(found, journal.ids());
+}
+
+#[tokio::test]
+async fn tls_and_a_password_admit_only_the_right_server_and_user() {
+    let (server, plain, journal) = (Server::new(), Server::new(), Journal::new());
+    server.certify("server");
+    server.certify("other");
+    let _processes = (
+        server.start_with("--user me --pass p@ss:wörd --tls --tlscert server.pem --tlskey server.key"),
+        plain.start_with("--user me --pass p@ss:wörd"),
+    );
+    let target = |to: &Server, password: &str, authority: Option<&str>| {
+        let login = Some(NatsLogin::Password("me".into(), password.to_owned().into()));
+        let ca_file = authority.map(|file| server.folder.path().join(file));
+        Target::Nats(Nats { login, ca_file, ..to.nats() })
+    };
+    journal.append(3);
+    let admitted = journal.deliveries([
+        ("tls", target(&server, "p@ss:wörd", Some("server.pem"))),
+        ("plain", target(&plain, "p@ss:wörd", None)),
+    ]);
+    while_delivering(&admitted, until(&admitted, |all| all.iter().all(|one| one.delivered == 3))).await;
+    for (target, cause) in [
+        (target(&server, "p@ss", Some("server.pem")), "authorization"),
+        (target(&server, "p@ss:wörd", Some("other.pem")), "certificate"),
+        (target(&server, "p@ss:wörd", None), "certificate"),
+        (target(&plain, "p@ss:wörd", Some("server.pem")), "NATS"),
+    ] {
+        let refused = journal.deliveries([("refused", target)]);
+        let is_named = |problem: &String| problem.contains(cause) && !problem.contains("p@ss");
+        while_delivering(&refused, until(&refused, |all| all[0].problem.as_ref().is_some_and(is_named)))
+            .await;
+        assert_eq!(refused.status().subscribers[0].backlog, 3);
+    }
 }
 
 /// Whether the stored cursor is at the end of the log.
