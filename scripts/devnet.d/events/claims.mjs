@@ -1,12 +1,9 @@
 // The operators' event logs, held against the chain, their ledgers, each other and the published schemas.
-import { readFileSync } from "node:fs";
-import path from "node:path";
-import { Ajv2020 } from "ajv/dist/2020.js";
-import { repository } from "../lib/layout.mjs";
 import { ledgerRows } from "../lib/ledger.mjs";
 import { clusterValidators } from "../lib/plans.mjs";
 import { eventsOnChain } from "./contract.mjs";
 import { claimSame, eventsOf, idsOf } from "./log.mjs";
+import { schemaProblem } from "./schemas.mjs";
 /** @import { Network } from "../judge/network.mjs" */
 /** @import { NodeEvent } from "./log.mjs" */
 
@@ -73,9 +70,6 @@ export async function claimAgreement(net, { steady, killed, from }) {
 /** @param {Network} net */
 export async function claimSchemas(net) {
   const events = (await Promise.all(net.plan.operators.map((operator) => eventsOf(net, operator)))).flat();
-  const ajv = new Ajv2020({ formats: { "date-time": /^\d{4}-\d\d-\d\dT\d\d:\d\d:\d\dZ$/, uint64: true, int64: true, uint: true } });
-  const types = new Set(events.map(({ type }) => type));
-  for (const type of types) ajv.addSchema(JSON.parse(readFileSync(path.join(repository, `deploy/events/${type}.json`), "utf8")), type);
-  const wrong = events.find((event) => !ajv.validate(event.type, event));
-  net.report.check("every event fits the schema of its type", !wrong, wrong ? `${wrong.id}: ${ajv.errorsText()}` : `${events.length} events of ${types.size} types`);
+  const problem = schemaProblem(events);
+  net.report.check("every event fits the schema of its type", !problem, problem || `${events.length} events of ${new Set(events.map(({ type }) => type)).size} types`);
 }

@@ -3,6 +3,7 @@
 mod contract;
 mod nats;
 mod reading;
+mod schemas;
 mod sources;
 mod webhooks;
 

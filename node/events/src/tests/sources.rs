@@ -13,7 +13,7 @@ use crate::sources::{
 
 const COMMITTEE: CommitteeId = CommitteeId([3; 32]);
 
-pub(super) fn record(slot: u64, role: &str, outcome: &str) -> DutyRecord {
+fn record(slot: u64, role: &str, outcome: &str) -> DutyRecord {
     let record = json!({
         "slot": slot, "epoch": slot / 32, "role": role, "outcome": outcome, "validator_index": 7, "public_key": PublicKeyBytes([2; 48]),
         "committee_id": COMMITTEE, "committee_index": 0, "micros": {}, "operators": [1, 2, 3, 4], "own_operator": 1,
@@ -21,7 +21,7 @@ pub(super) fn record(slot: u64, role: &str, outcome: &str) -> DutyRecord {
     serde_json::from_str(&record.to_string()).unwrap()
 }
 
-pub(super) fn duty_log(journal: &Journal) -> DutyLog {
+fn duty_log(journal: &Journal) -> DutyLog {
     let (_, sets) = tokio::sync::watch::channel(Arc::new(ValidatorSet::empty()));
     let events =
         DutyEvents { log: journal.log.clone(), sets, lost: vec!["not_canonical"], harmless: Some("unseen") };
