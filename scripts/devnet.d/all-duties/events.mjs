@@ -2,12 +2,11 @@
 import { randomInt } from "node:crypto";
 import { readFileSync } from "node:fs";
 import { startBadTargets } from "../events/bad-targets.mjs";
-import { claimAgreement, claimContractEvents, claimDuties, claimFinal, claimSchemas } from "../events/claims.mjs";
+import { claimAgreement, claimContractEvents, claimDuties, claimFinal, claimFinalProposals, claimSchemas, finalize } from "../events/claims.mjs";
 import { startEmitter } from "../events/contract.mjs";
 import { claimSame, eventsOf, idsOf } from "../events/log.mjs";
 import { idsInStream, natsServer } from "../events/nats.mjs";
 import { SUBSCRIBED, act, printed, subscribe } from "../events/subscribers.mjs";
-import { rpc } from "../lib/http.mjs";
 import { CHAIN_ID, SLOTS_PER_EPOCH } from "../lib/layout.mjs";
 import { sleep, waitFor } from "../lib/wait.mjs";
 import { OBSERVER, startObserverNode } from "../monitoring/observer-node.mjs";
@@ -36,8 +35,6 @@ const KILLS = 100;
 const EVENTS_PER_KILL = 20;
 /** A node lives up to this long after it has opened its registry. */
 const LIFE_MILLIS = 1_000;
-/** The execution client calls a block finalized when it has so many after it. */
-const FINALITY_BLOCKS = 64;
 
 /**
  * What listens to the killed node, as processes by name.
@@ -170,8 +167,9 @@ export async function runEvents(net) {
   await claimAgreement(net, { steady: [...STEADY, OBSERVER], killed: KILLED, from });
   await claimGarbledShare(net);
   await claimListeners(net, listeners);
-  await rpc(net.layout.executionUrl, "anvil_mine", [FINALITY_BLOCKS, 0]);
-  await net.reach(net.slot + 2);
+  await finalize(net);
   await claimFinal(net, KILLED);
+  await claimFinal(net, STEADY[0]);
+  await claimFinalProposals(net, STEADY[0]);
   await claimSchemas(net);
 }

@@ -1,11 +1,19 @@
 // The operators' event logs, held against the chain, their ledgers, each other and the published schemas.
+import { rpc } from "../lib/http.mjs";
+import { SLOTS_PER_EPOCH } from "../lib/layout.mjs";
 import { ledgerRows } from "../lib/ledger.mjs";
 import { clusterValidators } from "../lib/plans.mjs";
+import { waitFor } from "../lib/wait.mjs";
 import { eventsOnChain } from "./contract.mjs";
 import { claimSame, eventsOf, idsOf } from "./log.mjs";
 import { schemaProblem } from "./schemas.mjs";
 /** @import { Network } from "../judge/network.mjs" */
 /** @import { NodeEvent } from "./log.mjs" */
+
+/** The execution client calls a block finalized when it has so many after it. */
+const FINALITY_BLOCKS = 64;
+/** By then the beacon chain has finalized the present, and the nodes have asked. */
+const FINALITY_SLOTS = 7 * SLOTS_PER_EPOCH;
 
 /** @param {{ id: string, type?: string }} event */
 const named = ({ id, type }) => `${id} ${type}`;
@@ -28,12 +36,34 @@ export async function claimContractEvents(net, nodes) {
 }
 
 /**
+ * Has the execution client call its present head finalized.
+ * @param {Network} net
+ */
+export const finalize = (net) => rpc(net.layout.executionUrl, "anvil_mine", [FINALITY_BLOCKS, 0]);
+
+/**
+ * Waits until the newest contract event is final.
  * @param {Network} net
  * @param {number} operator
  */
 export async function claimFinal(net, operator) {
+  const newest = async () => (await eventsOf(net, operator)).findLast(isOfContract);
+  await waitFor("finality", async () => (await newest())?.final, { deadlineMillis: FINALITY_SLOTS * net.slotMillis, everyMillis: net.slotMillis });
   const found = (await eventsOf(net, operator, "&final=true&type=operator,validator,cluster,fee_recipient")).filter((event) => isOfContract(event) && event.final);
-  claimSame(net, "a reader of final events gets the chain's logs and nothing that was reverted", { found: found.map(named), expected: (await eventsOnChain(net)).map(named) });
+  claimSame(net, `a reader of final events at node ${operator} gets the chain's logs and nothing that was reverted`, { found: found.map(named), expected: (await eventsOnChain(net)).map(named) });
+}
+
+/**
+ * Holds the final proposals against the beacon node, for those that were reported before the newest contract event.
+ * @param {Network} net
+ * @param {number} operator
+ */
+export async function claimFinalProposals(net, operator) {
+  const events = await eventsOf(net, operator);
+  const settled = events.findLast(isOfContract)?.time ?? "";
+  const made = events.filter(({ type, time }) => type === "proposal.made" && time < settled);
+  const answers = await Promise.all(made.map(({ data }) => fetch(`${net.layout.beaconUrl}/eth/v1/beacon/headers/${data.slot}`)));
+  claimSame(net, "the final proposals are those in the beacon chain", { found: idsOf(made.filter((event) => event.final)), expected: idsOf(made.filter((_, at) => answers[at].ok)) });
 }
 
 /**

@@ -15,6 +15,7 @@ const TYPES = {
   [`ValidatorRemoved(address,uint64[],bytes,${CLUSTER})`]: "validator.removed",
   "ValidatorExited(address,uint64[],bytes)": "validator.exit_requested",
   [`ClusterLiquidated(address,uint64[],${CLUSTER})`]: "cluster.liquidated",
+  [`ClusterReactivated(address,uint64[],${CLUSTER})`]: "cluster.reactivated",
   "FeeRecipientAddressUpdated(address,address)": "fee_recipient.changed",
 };
 
@@ -53,6 +54,20 @@ export async function startEmitter(net) {
     flush: async () => send(net, { account: ACCOUNT, name: "last call", data: await next() }),
     end: async () => send(net, { account: ACCOUNT, name: "removal", data: await calldata(net, "removeOperator(uint64)", [operator]) }),
   };
+}
+
+/**
+ * The owner reactivates a cluster that has no debts.
+ * @param {Network} net
+ * @param {{ account: number }} cluster
+ * @param {string} liquidation the hash of that transaction
+ */
+export async function reactivate(net, { account }, liquidation) {
+  /** @type {{ logs: { data: string }[] }} */
+  const { logs } = await rpc(net.layout.executionUrl, "eth_getTransactionReceipt", [liquidation]);
+  // The event's data are operators and tuple: the call's arguments.
+  const data = (await calldata(net, `reactivate(uint64[],${CLUSTER})`, [])) + logs[logs.length - 1].data.slice(2);
+  return send(net, { account, name: "reactivation", data });
 }
 
 /**

@@ -2,7 +2,7 @@
 import { request } from "../lib/http.mjs";
 /** @import { Network } from "../judge/network.mjs" */
 
-/** @typedef {{ id: string, type: string, final: boolean, data: Record<string, unknown> }} NodeEvent */
+/** @typedef {{ id: string, type: string, time: string, final: boolean, data: Record<string, unknown> }} NodeEvent */
 
 /**
  * @param {Network} net
