@@ -105,7 +105,7 @@ impl Watcher {
         let activity =
             self.activity.get_or_insert_with(|| known.registry.activity()).borrow_and_update().clone();
         let (Some(activity), set) = (activity, known.registry.set()) else { return Ok(()) };
-        log.report_contract(&activity, self.reported.as_ref(), &set)?;
+        log.report_contract(&activity, self.reported.take().as_ref(), &set)?;
         self.reported = Some(activity.clone());
         log.report_forks(forks(view, &known))?;
         let Some(validators) = validators else { return Ok(()) };

@@ -16,17 +16,21 @@ use crate::facts::{Fact, Revision};
 use crate::sources::OpenProposal;
 
 /// Events that one commit removes beyond as many as it adds: a backlog must not hold up the duty records.
-const EXPIRED_AT_ONCE: u64 = 2_000;
+const EXPIRED_AT_ONCE: u64 = 100;
+/// Rows after which long work commits. The engine holds about 4 KB for each row until its commit ends.
+const ROWS_AT_ONCE: usize = 256;
 
 /// Changes that become durable together. Reads see them.
 pub(crate) struct Transaction<'a> {
     log: &'a EventLog,
     batch: Batch<JournalTable>,
+    /// Rows that were added to `batch`.
+    rows: usize,
     head: Head,
 }
 
 impl EventLog {
-    /// Commits what `work` does, or nothing if it fails. Blocks.
+    /// Commits what `work` does, or if it fails nothing since its last [`Transaction::checkpoint`]. Blocks.
     pub(crate) fn transact<R>(
         &self,
         work: impl FnOnce(&mut Transaction<'_>) -> Result<R, EventsError>,
@@ -41,23 +45,34 @@ impl EventLog {
         work: impl FnOnce(&mut Transaction<'_>) -> Result<R, EventsError>,
     ) -> Result<R, EventsError> {
         let _writing = self.0.writing.lock().unwrap_or_else(PoisonError::into_inner);
-        let before = self.head();
-        let mut transaction = Transaction { log: self, batch, head: before };
+        let mut transaction = Transaction { log: self, batch, rows: 0, head: self.head() };
         let answer = work(&mut transaction)?;
-        let added = transaction.head.newest.sequence.saturating_sub(before.newest.sequence);
-        transaction.expire(added.saturating_add(EXPIRED_AT_ONCE))?;
-        let head = transaction.head;
-        if head != before {
-            transaction.put(JournalTable::States, HEAD, &head)?;
-            transaction.put(JournalTable::States, NETWORK, &(self.0.chain_id, &self.0.source))?;
-        }
-        self.0.journal.commit(transaction.batch)?;
-        self.0.head.send_if_modified(|published| std::mem::replace(published, head) != head);
+        transaction.commit()?;
         Ok(answer)
     }
 }
 
 impl Transaction<'_> {
+    /// Commits if much has piled up. Only where the work can be taken up again after a crash.
+    pub(crate) fn checkpoint(&mut self) -> Result<(), EventsError> {
+        if self.rows < ROWS_AT_ONCE { Ok(()) } else { self.commit() }
+    }
+
+    fn commit(&mut self) -> Result<(), EventsError> {
+        let (shared, before) = (&self.log.0, self.log.head());
+        let added = self.head.newest.sequence.saturating_sub(before.newest.sequence);
+        self.expire(added.saturating_add(EXPIRED_AT_ONCE))?;
+        let head = self.head;
+        if head != before {
+            self.put(JournalTable::States, HEAD, &head)?;
+            self.put(JournalTable::States, NETWORK, &(shared.chain_id, &shared.source))?;
+        }
+        shared.journal.commit(std::mem::take(&mut self.batch))?;
+        shared.head.send_if_modified(|published| std::mem::replace(published, head) != head);
+        self.rows = 0;
+        Ok(())
+    }
+
     pub(crate) fn get<T: DeserializeOwned>(
         &self,
         table: JournalTable,
@@ -75,11 +90,13 @@ impl Transaction<'_> {
         key: &[u8],
         row: &impl Serialize,
     ) -> Result<(), EventsError> {
+        self.rows = self.rows.saturating_add(1);
         self.batch.put(table, key, serde_json::to_vec(row)?);
         Ok(())
     }
 
     pub(crate) fn remove(&mut self, table: JournalTable, key: &[u8]) {
+        self.rows = self.rows.saturating_add(1);
         self.batch.remove(table, key);
     }
 

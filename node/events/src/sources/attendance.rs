@@ -63,7 +63,7 @@ impl Absences {
     /// Reports what the next `votes` change. Committees that are not `watched` are forgotten.
     ///
     /// # Errors
-    /// The journal failed; nothing is written then.
+    /// The journal failed; the next call reports what this one could not.
     pub fn report(
         &mut self,
         log: &EventLog,

@@ -33,10 +33,10 @@ struct Mark {
 }
 
 impl EventLog {
-    /// Brings the log up to date with the registry. `last` is what the last successful call of this process was given, and saves work.
+    /// Brings the log up to date with the registry. `last` is what the call before was given, if that succeeded; it saves work.
     ///
     /// # Errors
-    /// The journal failed; nothing is written then.
+    /// The journal failed; the next call reports what this one could not.
     pub fn report_contract(
         &self,
         activity: &Activity,
@@ -96,6 +96,10 @@ impl EventLog {
         let owners = LazyCell::new(|| operators_by_owner(set));
         let operators_of = |owner: &Address| owners.get(owner).into_iter().flatten().copied().collect();
         for (place, entry) in activity.entries.iter().filter(|(place, _)| !known.contains(place)) {
+            // After a crash, nothing would tell that the notices below are still owed.
+            if !is_out_of_order && restored.is_empty() {
+                transaction.checkpoint()?;
+            }
             transaction.put(JournalTable::Logs, &place.key(), &entry.block_hash)?;
             if !is_news(place, entry) {
                 continue;

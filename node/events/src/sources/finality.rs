@@ -84,7 +84,7 @@ impl EventLog {
     /// Makes events final, but no proposal that lacks a verdict. The contract must have been reported up to `finalized`.
     ///
     /// # Errors
-    /// The journal failed; nothing is written then.
+    /// The journal failed; the next call reports what this one could not.
     pub fn report_finality(
         &self,
         mut finalized: Finalized,
@@ -96,6 +96,7 @@ impl EventLog {
                     Some((_, verdict)) => open.close(transaction, *verdict)?,
                     None => finalized.time = finalized.time.min(open.time.saturating_sub(1)),
                 }
+                transaction.checkpoint()?;
             }
             transaction.finalize(finalized);
             Ok(())

@@ -61,17 +61,20 @@ impl EventLog {
                 update(transaction, &name, thing, &mut state)?;
                 if state != before {
                     transaction.put(JournalTable::States, &key, &state)?;
+                    transaction.checkpoint()?;
                 }
             }
-            stored.keys().for_each(|key| transaction.remove(JournalTable::States, key));
-            Ok(())
+            stored.keys().try_for_each(|key| {
+                transaction.remove(JournalTable::States, key);
+                transaction.checkpoint()
+            })
         })
     }
 
     /// Reports a change of the node's readiness; it is ready without `obstacles`.
     ///
     /// # Errors
-    /// The journal failed; nothing is written then.
+    /// The journal failed; the next call reports what this one could not.
     pub fn report_readiness(
         &self,
         operator: Option<OperatorId>,
@@ -97,7 +100,7 @@ impl EventLog {
     /// Reports the clusters whose runway has fallen below a threshold.
     ///
     /// # Errors
-    /// The journal failed; nothing is written then.
+    /// The journal failed; the next call reports what this one could not.
     pub fn report_runways(&self, clusters: Vec<ClusterRunway>) -> Result<(), EventsError> {
         let named = clusters
             .into_iter()
@@ -124,7 +127,7 @@ impl EventLog {
     /// Reports the forks that were not reported yet.
     ///
     /// # Errors
-    /// The journal failed; nothing is written then.
+    /// The journal failed; the next call reports what this one could not.
     pub fn report_forks(&self, forks: Vec<ScheduledFork>) -> Result<(), EventsError> {
         let named = forks.into_iter().map(|fork| {
             let problem = if fork.problem.is_some() { ":problem" } else { "" };

@@ -74,7 +74,7 @@ impl EventLog {
     /// Reports the validators whose state has changed. `own` is this node's operator, if it has one.
     ///
     /// # Errors
-    /// The journal failed; nothing is written then.
+    /// The journal failed; the next call reports what this one could not.
     pub fn report_validators(
         &self,
         own: Option<OperatorId>,

@@ -121,3 +121,19 @@ fn blocks_that_the_registry_does_not_cover_revert_nothing() {
     report(&journal, &Activity { first_block: 150, highest_block: 200, ..activity(&[]) });
     assert!(journal.all()[1].data["because"].as_str().unwrap().ends_with("blocks 101 to 149"));
 }
+
+#[test]
+fn a_burst_is_committed_in_parts_and_an_empty_block_not_at_all() {
+    let (journal, one) = (Journal::new(), activity(&[(2, 2)]));
+    let entry = one.entries.values().next().unwrap();
+    let entries = (0..300).map(|index| (LogPlace { block: 2, index }, Arc::clone(entry))).collect();
+    let (burst, before) = (Activity { entries: Arc::new(entries), ..one }, journal.db.generation().0);
+    report(&journal, &burst);
+    let commits = journal.db.generation().0 - before;
+    assert_eq!(journal.all().len(), 300);
+    assert!((3..10).contains(&commits), "{commits}");
+    let next =
+        Activity { highest_block: 101, finalized: Some(Finalized { block: 9, time: 9 }), ..burst.clone() };
+    journal.log.report_contract(&next, Some(&burst), &ValidatorSet::empty()).unwrap();
+    assert_eq!(journal.db.generation().0 - before, commits);
+}
