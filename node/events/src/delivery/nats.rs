@@ -104,6 +104,8 @@ impl Nats {
         let start = if has_lost(&stream, progress).await? {
             tracing::warn!(subscriber = name, "the NATS stream has lost events, publishing them again");
             let kept = own_cursor(&stream, &publisher, last.min(progress.acknowledged), SEARCHED).await?;
+            // The message that revealed the loss says nothing about those before it.
+            let kept = kept.filter(|cursor| cursor.sequence <= progress.cursor.sequence);
             (progress.acknowledged, progress.acknowledged_id) = (0, None);
             Some(kept.map_or(Start::Oldest, Start::After))
         } else {
@@ -178,6 +180,9 @@ impl Connection {
         let published =
             async { self.context.publish_with_headers(subject, headers, body.into()).await?.await };
         match published.await {
+            Ok(stored) if !stored.duplicate && stored.sequence <= progress.acknowledged => {
+                Err(unavailable("the stream was replaced"))
+            }
             Ok(acknowledgement) => {
                 if acknowledgement.sequence > progress.acknowledged {
                     progress.acknowledged = acknowledgement.sequence;
