@@ -1,4 +1,5 @@
 // `check --all-duties`: each part brings its own network up from nothing and down again.
+import { runFinality } from "../events/finality.mjs";
 import { natsServer } from "../events/nats.mjs";
 import { Network } from "../judge/network.mjs";
 import { Report } from "../judge/report.mjs";
@@ -68,6 +69,7 @@ export const PARTS = {
   ceremony: { plan: CEREMONY, run: runCeremony },
   monitoring: { plan: MONITORING, needs: faketimeLibrary, run: runMonitoring, isOnRequest: true },
   events: { plan: EVENTS, needs: natsServer, run: runEvents, isOnRequest: true },
+  finality: { plan: { ...EVENTS, name: "finality" }, run: runFinality, isOnRequest: true },
   // A slot for each execution block, as the runway assumes.
   pool: { plan: POOL, run: runPool, secondsPerSlot: 2, isOnRequest: true },
 };
