@@ -19,8 +19,9 @@ impl Token {
 
     pub(crate) fn authorize(view: &impl NodeView, headers: &HeaderMap) -> Result<(), Refusal> {
         let Some(expected) = view.events().and_then(|events| events.token) else {
+            let has_token = headers.contains_key(header::AUTHORIZATION);
             return Err(Refusal::new(
-                StatusCode::FORBIDDEN,
+                if has_token { StatusCode::FORBIDDEN } else { StatusCode::UNAUTHORIZED },
                 "this route is off: set api.token_file and restart the node",
             ));
         };

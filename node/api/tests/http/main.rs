@@ -501,6 +501,17 @@ async fn the_openapi_document_on_file_is_the_one_of_the_code_and_unknown_paramet
 }
 
 #[tokio::test]
+async fn an_action_that_is_switched_off_answers_401_without_a_token_and_403_with_one() {
+    let base = start().await;
+    let request = || reqwest::Client::new().post(format!("{base}/v1/events/test"));
+    for (request, code) in [(request(), 401), (request().bearer_auth("any"), 403)] {
+        let answer = request.send().await.unwrap();
+        assert_eq!(answer.status(), code);
+        assert!(answer.text().await.unwrap().contains("api.token_file"));
+    }
+}
+
+#[tokio::test]
 async fn the_address_of_the_metrics_has_nothing_else() {
     let api = start().await;
     let server = Server::bind_for_metrics("127.0.0.1:0".parse().unwrap()).await.unwrap();
