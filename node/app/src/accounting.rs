@@ -90,16 +90,20 @@ impl Accounting {
     /// Reads a round in each slot, for ever. After a failure the next execution client is asked, after a pause that grows to an epoch.
     pub(crate) async fn follow(
         self,
-        urls: Vec<String>,
+        mut configured: tokio::sync::watch::Receiver<Vec<url::Url>>,
         rules: Arc<NetworkRules>,
         registry: registry::Registry,
         selection: Selection,
     ) {
-        let (mut urls, mut client, mut sets) = (urls.iter().cycle(), None, registry.sets());
+        let mut urls = configured.borrow_and_update().clone().into_iter().cycle();
+        let (mut client, mut sets) = (None, registry.sets());
         let (mut resume, mut pause) = (0, 1);
         sets.mark_changed();
         for round in 1_u64.. {
             tokio::time::sleep(Duration::from_millis(rules.slot_millis())).await;
+            if configured.has_changed().unwrap_or(false) {
+                (urls, client) = (configured.borrow_and_update().clone().into_iter().cycle(), None);
+            }
             // Clients that are busy with the contract's history are left to that.
             if round < resume || registry.status().block_time.is_none() {
                 continue;
@@ -111,7 +115,10 @@ impl Accounting {
             let read = async {
                 let open = match client.take() {
                     Some(open) => open,
-                    None => chain::Registry::open(urls.next().map_or("", String::as_str), &rules).await?,
+                    None => {
+                        chain::Registry::open(urls.next().as_ref().map_or("", url::Url::as_str), &rules)
+                            .await?
+                    }
                 };
                 self.read(&open, &rules, round).await.map(|is_whole| is_whole.then_some(open))
             };

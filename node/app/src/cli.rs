@@ -5,11 +5,16 @@ use clap::{Parser, Subcommand};
 
 use crate::chain::bulk::Work;
 use crate::commands::account::{self, AccountCommand};
+use crate::commands::backup::restore::{self, RestoreArgs};
+use crate::commands::backup::save::{self, BackupArgs};
 use crate::commands::cluster::{self, ClusterCommand};
+use crate::commands::control::{self, DrainArgs, ReloadArgs};
 use crate::commands::dkg::{self, DkgCommand};
+use crate::commands::doctor::{self, DoctorArgs};
 use crate::commands::duty::{self, DutiesArgs, DutyArgs};
 use crate::commands::events::{self, EventsArgs};
 use crate::commands::history::{self, HistoryCommand};
+use crate::commands::import::{self, ImportCommand};
 use crate::commands::network_key::{self, NetworkKeyCommand};
 use crate::commands::operator_key::{self, OperatorKeyCommand};
 use crate::commands::operator_manage::{self, ManageCommand};
@@ -32,7 +37,7 @@ use crate::output::Output;
 #[derive(Debug, Parser)]
 #[command(
     name = "capstan",
-    version,
+    version = concat!(env!("CARGO_PKG_VERSION"), " (", env!("CAPSTAN_SOURCE"), ")"),
     propagate_version = true,
     subcommand_required = true,
     arg_required_else_help = true,
@@ -42,7 +47,7 @@ use crate::output::Output;
 From nothing to a running operator:
   capstan operator key new --out operator.json        the operator's identity; keep a copy
   capstan operator register --network mainnet ...     on chain, by transaction or calldata
-  capstan run --config capstan.toml --check           is everything in place?
+  capstan doctor --config capstan.toml                is everything in place?
   capstan run --config capstan.toml                   the node
 
 Exit codes: 0 done, 1 failed, 2 command line or configuration, 3 an operator must decide")]
@@ -60,6 +65,19 @@ pub struct Cli {
 pub enum Command {
     /// Run the operator node
     Run(Box<RunArgs>),
+    /// Test the machine, the clients, the registration and the peers
+    Doctor(DoctorArgs),
+    /// Have a running node take over changed clients, log level and webhooks
+    Reload(ReloadArgs),
+    /// Stop a running node at a moment without a proposal
+    Drain(DrainArgs),
+    /// Save a node, running or stopped, to one file
+    Backup(BackupArgs),
+    /// Restore a node from a backup
+    Restore(RestoreArgs),
+    /// Take over the configuration and keys of another client
+    #[command(subcommand)]
+    Import(ImportCommand),
     /// The operator: its key, registration, fee, earnings and whitelist
     #[command(subcommand)]
     Operator(OperatorCommand),
@@ -153,6 +171,12 @@ impl Cli {
         let out = Output::new(self.json);
         match self.command {
             Command::Run(args) => run::run(&args, out),
+            Command::Doctor(args) => wait(Box::pin(doctor::run(&args, out))),
+            Command::Reload(args) => control::reload(&args, out),
+            Command::Drain(args) => control::drain(&args, out),
+            Command::Backup(args) => save::run(&args, out),
+            Command::Restore(args) => restore::run(&args, out),
+            Command::Import(command) => import::run(&command, out),
             Command::Operator(OperatorCommand::Key(command)) => operator_key::run(command, out),
             Command::Operator(OperatorCommand::Register(args)) => wait(operator_register::run(&args, out)),
             Command::Operator(OperatorCommand::Show(args)) => wait(operator_show::run(&args, out)),
@@ -176,7 +200,7 @@ impl Cli {
             Command::Duty(args) => wait(duty::tell(&args, out)),
             Command::Duties(args) => wait(duty::sum_up(&args, out)),
             Command::Events(args) => wait(events::run(&args, out)),
-            Command::History(command) => history::run(command, out),
+            Command::History(command) => wait(history::run(command, out)),
             Command::Registry(command) => wait(registry::run(command, out)),
         }
     }

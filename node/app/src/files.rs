@@ -20,9 +20,7 @@ const MAX_SECRET_FILE: u64 = 1024 * 1024;
 /// # Errors
 /// The name is taken, or the file system refuses.
 pub fn write_new_secret(path: &Path, content: &[u8]) -> anyhow::Result<()> {
-    if path.symlink_metadata().is_ok() {
-        return Err(taken(path));
-    }
+    refuse_existing(path)?;
     let folder = folder_of(path);
     let beside = beside(path)?;
     let written = write_synced(&beside, content).and_then(|()| publish(&beside, path));
@@ -76,6 +74,11 @@ impl SecretFile {
     }
 }
 
+/// An error if there is something under this name.
+pub(crate) fn refuse_existing(path: &Path) -> anyhow::Result<()> {
+    if path.symlink_metadata().is_ok() { Err(taken(path)) } else { Ok(()) }
+}
+
 fn taken(path: &Path) -> anyhow::Error {
     usage(format!(
         "{} is there already and is not overwritten: give another name, or move it away",
@@ -83,7 +86,7 @@ fn taken(path: &Path) -> anyhow::Error {
     ))
 }
 
-fn folder_of(path: &Path) -> PathBuf {
+pub(crate) fn folder_of(path: &Path) -> PathBuf {
     match path.parent() {
         Some(parent) if !parent.as_os_str().is_empty() => parent.to_owned(),
         _ => PathBuf::from("."),

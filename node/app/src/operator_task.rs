@@ -10,7 +10,8 @@ use crypto::rsa::OperatorPrivateKey;
 use journal::DutyLog;
 use network::{NetworkConfig, NetworkEvent, NetworkHandle};
 use operator::{
-    Conductor, CryptoPool, Directory, Identity, Overview, Parts, Proposals, Safety, SecondCopy, Surveyor,
+    Armory, Conductor, CryptoPool, Directory, Identity, Overview, Parts, Proposals, Safety, SecondCopy,
+    Surveyor,
 };
 use registry::{Registry, RegistryStatus, ValidatorSet};
 use tokio::sync::{mpsc, watch};
@@ -21,6 +22,7 @@ use vault::Vault;
 
 use crate::exit::decide;
 use crate::schedule_change;
+use crate::takeover::Takeover;
 
 /// What the conductor needs of the rest of the node.
 pub(crate) struct OperatorParts {
@@ -28,6 +30,7 @@ pub(crate) struct OperatorParts {
     pub key: Arc<OperatorPrivateKey>,
     pub beacon: BeaconNodes,
     pub vault: Arc<Vault>,
+    pub armory: Arc<Armory>,
     pub network: NetworkHandle,
     pub events: mpsc::Receiver<NetworkEvent>,
     /// How to be on the network under another name.
@@ -85,6 +88,7 @@ async fn follow_registry(
     }
     let Some(id) = registered(sets).await else { return Ok(()) };
     tracing::info!(operator = %id, "this operator is registered");
+    let takeover = Takeover::begin(Arc::clone(&parts.vault), parts.armory, &parts.chain).await?;
     let set = sets.borrow_and_update().clone();
     let (mut surveyor, first) = survey(Surveyor::default(), set).await?;
     let (directories, followed) = watch::channel(first);
@@ -109,12 +113,20 @@ async fn follow_registry(
     let mut fork = std::pin::pin!(schedule_change::changed(&beacon, &chain, id));
     let conductor = running.insert(start(parts).await?);
     let mut copies = conductor.second_copy();
-    place.store(Some(conductor.overview()));
+    let overview = conductor.overview();
+    place.store(Some(Arc::clone(&overview)));
+    let mut takeover = std::pin::pin!(async {
+        if let Some(takeover) = takeover {
+            takeover.finish(&overview).await?;
+        }
+        std::future::pending().await
+    });
     loop {
         tokio::select! {
             biased;
             copy = heard(&mut copies) => return Err(decide(copy.to_string())),
             task = conductor.ended() => return ended(task),
+            failed = &mut takeover => return failed,
             notice = &mut fork => return Err(anyhow!("{notice}. It ends now for its service manager to do that")),
             changed = sets.changed() => if changed.is_err() { return Ok(()) },
         }

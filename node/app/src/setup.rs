@@ -8,13 +8,14 @@ use crypto::rsa::OperatorPrivateKey;
 use network::NetworkKey;
 use tokio_util::sync::CancellationToken;
 use types::{NetworkRules, Root, SsvFork};
+use url::Url;
 
 use crate::commands::{network_key, operator_key};
 use crate::config::{MAX_GRAFFITI, NodeConfig, SafetySection};
 use crate::exit::usage;
 use crate::networks::{by_name_or_file, from_file};
 use crate::output::Output;
-use crate::password;
+use crate::{files, password};
 
 /// Everything `crate::wire` needs.
 pub struct Setup {
@@ -154,6 +155,16 @@ pub fn beacon_settings(config: &NodeConfig, rules: &NetworkRules) -> beacon::Set
     beacon::Settings { agreement: usize::from(config.beacon.agreement), ..settings }
 }
 
+/// The configured execution clients.
+pub(crate) fn execution_urls(config: &NodeConfig) -> anyhow::Result<Vec<Url>> {
+    // The text is not repeated, as it may hold a password.
+    let parse = |(position, text): (usize, &String)| {
+        Url::parse(text)
+            .map_err(|error| usage(format!("execution.urls[{position}] is not an address: {error}")))
+    };
+    config.execution.urls.iter().enumerate().map(parse).collect()
+}
+
 /// What binds a data folder to its node: the operator's public key as it is registered, or a word for an observer.
 #[must_use]
 pub fn key_text(key: Option<&OperatorPrivateKey>) -> String {
@@ -180,6 +191,8 @@ fn open_network_key(path: &Path) -> anyhow::Result<NetworkKey> {
     if path.symlink_metadata().is_ok() {
         return network_key::read(path);
     }
+    // It is often in the data folder, which is not there yet.
+    files::create_folder(&files::folder_of(path))?;
     let key = network_key::create(path)?;
     tracing::info!(file = %path.display(), "network key created");
     Ok(key)

@@ -4,7 +4,7 @@
 //! What blocks (databases, arming, parsing keys) runs on threads of its own.
 
 use std::path::PathBuf;
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use api::Server;
@@ -15,16 +15,18 @@ use network::Network;
 use operator::{Armory, ChainWitness, Justified, SlotClock};
 use registry::{Armer, Nobody, Registry, RegistryConfig, ShareDecryptor, Timing};
 use store::{HistoryDb, JournalDb};
+use tokio::signal::unix::Signal;
 use tokio::task::spawn_blocking;
 use types::{ChainRules, Root};
 use url::Url;
-use vault::{Vault, interchange};
+use vault::{HistoryBackup, Vault, interchange};
 
 use crate::accounting::Accounting;
 use crate::commands::history;
+use crate::control::reload::Reloader;
+use crate::control::server::{Controlled, Socket};
 use crate::dkg::endpoint;
 use crate::events::{self, EventSettings};
-use crate::exit::usage;
 use crate::files;
 use crate::lifecycle::Tasks;
 use crate::observer_task::Observing;
@@ -39,23 +41,29 @@ const CLOSING: Duration = Duration::from_secs(5);
 ///
 /// # Errors
 /// A task cannot be started, or ended by itself; see [`crate::exit`] for what the code says.
-pub async fn run(setup: Setup) -> anyhow::Result<()> {
+pub(crate) async fn run(setup: Setup, reloader: Reloader, hangups: Signal) -> anyhow::Result<()> {
     let mut tasks = Tasks::new(setup.stop.clone());
-    match start_tasks(setup, &mut tasks).await {
+    match Box::pin(start_tasks(setup, reloader, hangups, &mut tasks)).await {
         Ok(()) => tasks.run().await,
         Err(error) => tasks.close(Err(error)).await,
     }
 }
 
 /// Starts the tasks. Ends early, without an error, when the node is stopped meanwhile.
-async fn start_tasks(setup: Setup, tasks: &mut Tasks) -> anyhow::Result<()> {
+async fn start_tasks(
+    setup: Setup,
+    reloader: Reloader,
+    hangups: Signal,
+    tasks: &mut Tasks,
+) -> anyhow::Result<()> {
     let stop = setup.stop.clone();
     let (key, selection) = (setup.operator_key.clone(), setup.config.observer.selection());
     let ceremonies = endpoint::certificate(&setup.config.dkg)?;
     let event_settings = EventSettings::read(&setup.config)?;
-    let Databases { journal, history, chain } =
+    let Databases { journal, history, history_at_start, chain } =
         Databases::open(setup.config.data_dir.clone(), key.is_some()).await?;
     let journal = Arc::new(journal);
+    let socket = Socket::bind(&setup.config.data_dir);
     let server = Server::bind((setup.config.api.listen, setup.config.api.port).into()).await?;
     tracing::info!(address = %server.address(), "answering");
     let beacon = BeaconNodes::start(&setup.beacon(), setup.expectations(chain))?;
@@ -82,6 +90,14 @@ async fn start_tasks(setup: Setup, tasks: &mut Tasks) -> anyhow::Result<()> {
         });
     }
     tasks.open("events", CLOSING, |stop| events::run(Arc::clone(&view), stop));
+    let mut execution_urls = reloader.execution_urls();
+    let control = Arc::new(Controlled {
+        view: Arc::clone(&view),
+        reloader: reloader.into(),
+        vault: OnceLock::new(),
+        history_at_start,
+    });
+    tasks.open("control", CLOSING, |stop| Arc::clone(&control).run(socket, hangups, stop));
 
     let Some(spec) = stop.run_until_cancelled(beacon.chain()).await else { return Ok(()) };
     let chain = Arc::new(ChainRules::new(Arc::clone(&setup.rules), spec?)?);
@@ -90,7 +106,7 @@ async fn start_tasks(setup: Setup, tasks: &mut Tasks) -> anyhow::Result<()> {
     let rules = Arc::clone(&chain);
     let vault =
         spawn_blocking(move || history.map(|history| Vault::open(history, rules)).transpose()).await??;
-    let signing = key.zip(vault.map(Arc::new));
+    let signing = key.zip(vault.map(|vault| Arc::clone(control.vault.get_or_init(|| Arc::new(vault)))));
 
     let justified = Justified::default();
     if stop.run_until_cancelled(justified.refresh(&beacon)).await.is_none() {
@@ -98,12 +114,17 @@ async fn start_tasks(setup: Setup, tasks: &mut Tasks) -> anyhow::Result<()> {
     }
     let nodes = beacon.clone();
     let witness = move || ChainWitness::of(&nodes.status());
+    let signing = signing.map(|(key, vault)| {
+        let armory = Armory::new(Arc::clone(&vault), clock.clone(), justified.clone(), witness);
+        (key, vault, Arc::new(armory))
+    });
     let (decryptor, armory): (Arc<dyn ShareDecryptor>, Arc<dyn Armer>) = match signing.clone() {
-        Some((key, vault)) => (key, Arc::new(Armory::new(vault, clock.clone(), justified.clone(), witness))),
+        Some((key, _, armory)) => (key, armory),
         None => (Arc::new(Nobody), Arc::new(Nobody)),
     };
-    let config = registry_config(&setup)?;
+    let config = registry_config(&setup, execution_urls.borrow_and_update().clone());
     let (registry, follower) = spawn_blocking(move || Registry::open(config, decryptor, armory)).await??;
+    let follower = follower.with_changing_urls(execution_urls.clone());
     let log = events::duty_log(&view, &registry);
     let fork = chain.network.fork_at(clock.slot());
     let config = setup.network(fork)?;
@@ -126,8 +147,8 @@ async fn start_tasks(setup: Setup, tasks: &mut Tasks) -> anyhow::Result<()> {
         Box::pin(stop.run_until_cancelled(follower.run())).await.unwrap_or(Ok(())).map_err(Into::into)
     });
     tasks.open("accounting", CLOSING, |stop| {
-        let (urls, rules) = (setup.config.execution.urls.clone(), Arc::clone(&setup.rules));
-        let follow = accounting.follow(urls, rules, registry.clone(), selection.clone());
+        let follow =
+            accounting.follow(execution_urls, Arc::clone(&setup.rules), registry.clone(), selection.clone());
         async move {
             stop.run_until_cancelled(follow).await;
             Ok(())
@@ -148,7 +169,7 @@ async fn start_tasks(setup: Setup, tasks: &mut Tasks) -> anyhow::Result<()> {
             Ok(())
         }
     });
-    let Some((key, vault)) = signing else {
+    let Some((key, vault, armory)) = signing else {
         let observing = Observing { chain, selection, beacon, network, events, registry, log };
         tasks.open("observer", CLOSING, |stop| observing.run(overview, stop));
         return Ok(());
@@ -165,6 +186,7 @@ async fn start_tasks(setup: Setup, tasks: &mut Tasks) -> anyhow::Result<()> {
         key,
         beacon,
         vault,
+        armory,
         network,
         events,
         stranger,
@@ -182,6 +204,8 @@ struct Databases {
     journal: JournalDb,
     /// An observer has none.
     history: Option<HistoryDb>,
+    /// For a backup that is taken while the node waits for a beacon node.
+    history_at_start: Option<HistoryBackup>,
     /// The chain that the history belongs to, by its genesis validators root; none at the first start.
     chain: Option<Root>,
 }
@@ -193,23 +217,19 @@ impl Databases {
             // First the irreplaceable one: what is wrong with it is what an operator must hear.
             let history = signs.then(|| HistoryDb::open(&folder)).transpose().map_err(history::unopened)?;
             let chain = history.as_ref().map(interchange::chain).transpose()?.flatten();
-            Ok(Self { journal: JournalDb::open(&folder)?, history, chain })
+            let history_at_start = history.as_ref().map(HistoryBackup::of).transpose()?;
+            Ok(Self { journal: JournalDb::open(&folder)?, history, history_at_start, chain })
         };
         spawn_blocking(open).await?
     }
 }
 
-fn registry_config(setup: &Setup) -> anyhow::Result<RegistryConfig> {
-    // The text is not repeated, as it may hold a password.
-    let parse = |(position, text): (usize, &String)| {
-        Url::parse(text)
-            .map_err(|error| usage(format!("execution.urls[{position}] is not an address: {error}")))
-    };
-    Ok(RegistryConfig {
+fn registry_config(setup: &Setup, urls: Vec<Url>) -> RegistryConfig {
+    RegistryConfig {
         folder: setup.config.data_dir.clone(),
         rules: Arc::clone(&setup.rules),
-        urls: setup.config.execution.urls.iter().enumerate().map(parse).collect::<Result<_, _>>()?,
+        urls,
         operator_key_text: key_text(setup.operator_key.as_deref()),
         timing: Timing::of(&setup.rules),
-    })
+    }
 }

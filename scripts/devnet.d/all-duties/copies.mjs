@@ -39,7 +39,7 @@ const SECOND_COPY = "another live copy of operator";
 function copyFolder(layout) {
   const dir = layout.path("operators", `${COPIED}-copy`);
   rmSync(dir, { recursive: true, force: true });
-  cpSync(layout.operatorDir(COPIED), dir, { recursive: true });
+  cpSync(layout.operatorDir(COPIED), dir, { recursive: true, filter: (file) => !file.endsWith(".sock") });
   const file = path.join(dir, "capstan.toml");
   const { tcp, udp, api } = layout.ports(FREE);
   const text = readFileSync(file, "utf8")

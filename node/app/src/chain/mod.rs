@@ -20,6 +20,7 @@ mod freshness;
 mod funds;
 mod gas;
 pub mod history;
+mod key_lookup;
 pub mod keyshares;
 mod logs;
 pub mod nodes;

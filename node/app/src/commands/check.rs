@@ -29,10 +29,10 @@ const PATIENCE: Duration = Duration::from_secs(10);
 
 /// One thing that was looked at.
 #[derive(Debug, Serialize)]
-struct Finding {
-    what: &'static str,
-    ok: bool,
-    detail: String,
+pub(super) struct Finding {
+    pub what: &'static str,
+    pub ok: bool,
+    pub detail: String,
     #[serde(skip)]
     exit: Exit,
 }
@@ -114,14 +114,14 @@ fn operator_key(config: &NodeConfig, out: Output) -> anyhow::Result<String> {
     Ok(format!("opens; fingerprint 0x{}", hex::encode(key.public_key().fingerprint())))
 }
 
-fn network_key_file(path: &Path) -> anyhow::Result<String> {
+pub(super) fn network_key_file(path: &Path) -> anyhow::Result<String> {
     if path.symlink_metadata().is_err() {
         return Ok("absent; will be created at the first start".into());
     }
     Ok(format!("peer id {}", network_key::read(path)?.peer_id()?.to_base58()))
 }
 
-fn data_folder(path: &Path) -> anyhow::Result<String> {
+pub(super) fn data_folder(path: &Path) -> anyhow::Result<String> {
     let there = path.ancestors().find(|folder| folder.is_dir()).unwrap_or_else(|| Path::new("."));
     if path.exists() && !path.is_dir() {
         return Err(usage(format!("{} is no folder: check data_dir", path.display())));
@@ -140,7 +140,7 @@ fn data_folder(path: &Path) -> anyhow::Result<String> {
     Ok(if path.is_dir() { "there".into() } else { "absent; will be created at the first start".into() })
 }
 
-fn ports(config: &NodeConfig) -> Vec<Finding> {
+pub(super) fn ports(config: &NodeConfig) -> Vec<Finding> {
     let taken = |what, key: &str, address: SocketAddr, result: std::io::Result<()>| match result {
         Ok(()) => Finding::good(what, format!("{address} is free")),
         Err(error) => Finding::bad(

@@ -6,20 +6,29 @@
 use std::collections::BTreeSet;
 use std::fmt::{self, Display};
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
+use std::time::Duration;
 
 use anyhow::Context;
+use beacon::{BeaconNodes, Expectations};
 use clap::{Args, Subcommand};
 use serde::Serialize;
 use store::{HistoryDb, StoreError};
+use types::ChainRules;
+use vault::Vault;
 use vault::interchange::{self, Interchange, ShareAccount};
 
+use super::node_args::NodeArgs;
 use crate::exit::{decide, usage};
-use crate::files::write_new_secret;
+use crate::files::{create_folder, write_new_secret};
 use crate::output::Output;
+use crate::setup::{beacon_settings, rules};
 use crate::{spoiled, text};
 
 /// No document is longer: the whole history of some ten thousand keys fits.
 const MAX_DOCUMENT: u64 = 1024 * 1024 * 1024;
+/// How long the beacon nodes have to answer.
+const PATIENCE: Duration = Duration::from_secs(10);
 
 /// `capstan history ...`
 #[derive(Debug, Subcommand)]
@@ -46,7 +55,7 @@ Examples:
 pub struct ShowArgs {
     /// The stopped node
     #[command(flatten)]
-    pub place: Place,
+    pub node: NodeArgs,
 }
 
 /// `capstan history export`
@@ -60,7 +69,7 @@ Example:
 pub struct ExportArgs {
     /// The stopped node
     #[command(flatten)]
-    pub place: Place,
+    pub node: NodeArgs,
     /// Where to write the document; a file that is there is not overwritten
     #[arg(long, value_name = "FILE")]
     pub out: PathBuf,
@@ -70,52 +79,73 @@ pub struct ExportArgs {
 #[derive(Debug, Args)]
 #[command(after_long_help = "\
 Marks are raised and never lowered: importing twice, or something older, is harmless. All of the
-document is taken over, or nothing. It must be of the chain that the node was started on, and its
-entries of shares: one of whole validator keys protects no share. A document with epochs that have
-not come yet is refused: its shares would sign nothing until then.
+document is taken over, or nothing. This works before the first start too. Entries under a
+validator's key hold for this operator's share of it, and not for other operators. A document of
+another chain is refused, and so is one with epochs that have not come yet.
 
 Example:
-  capstan history import --data-dir data history.json")]
+  capstan history import --config capstan.toml history.json")]
 pub struct ImportArgs {
     /// The stopped node
     #[command(flatten)]
-    pub place: Place,
+    pub node: NodeArgs,
     /// The document: EIP-3076, format version 5
     #[arg(value_name = "FILE")]
     pub file: PathBuf,
-}
-
-/// Which history.
-#[derive(Debug, Args)]
-pub struct Place {
-    /// Folder of the databases (`data_dir` of the configuration) of a stopped node
-    #[arg(long, value_name = "DIR")]
-    pub data_dir: PathBuf,
 }
 
 /// Runs the command.
 ///
 /// # Errors
 /// The history cannot be opened (a node runs, it is absent or damaged), or the document cannot be used.
-pub fn run(command: HistoryCommand, out: Output) -> anyhow::Result<()> {
+pub async fn run(command: HistoryCommand, out: Output) -> anyhow::Result<()> {
     match command {
         HistoryCommand::Show(args) => show(&args, out),
         HistoryCommand::Export(args) => export(&args, out),
-        HistoryCommand::Import(args) => import(&args, out),
+        HistoryCommand::Import(args) => import(&args, out).await,
     }
 }
 
-impl Place {
-    fn open(&self) -> anyhow::Result<HistoryDb> {
-        let folder = self.data_dir.display();
-        match HistoryDb::open_existing(&self.data_dir) {
-            Err(error @ StoreError::Missing { .. }) => Err(usage(format!("--data-dir {folder}: {error}"))),
-            Err(error @ StoreError::InUse { .. }) => Err(anyhow::Error::new(error).context(format!(
-                "a node is running on {folder}, and its history changes while it runs: stop the node, then try again"
-            ))),
-            other => other.map_err(unopened),
-        }
+/// The history of a stopped node.
+pub(super) fn open(folder: &Path) -> anyhow::Result<HistoryDb> {
+    HistoryDb::open_existing(folder).map_err(|error| not_usable(error, folder))
+}
+
+fn not_usable(error: StoreError, folder: &Path) -> anyhow::Error {
+    let folder = folder.display();
+    if matches!(error, StoreError::Missing { .. }) {
+        return usage(format!("--data-dir {folder}: {error}"));
     }
+    if matches!(error, StoreError::InUse { .. }) {
+        return anyhow::Error::new(error).context(format!(
+            "a node is running on {folder}, and its history changes while it runs: stop the node, then try again"
+        ));
+    }
+    unopened(error)
+}
+
+/// The history to import into, created if the node has not run yet. With a configuration, its beacon nodes say which chain a new one is of.
+async fn open_or_create(node: &NodeArgs, out: Output) -> anyhow::Result<HistoryDb> {
+    let (folder, config) = node.resolve()?;
+    create_folder(&folder)?;
+    let db = HistoryDb::open(&folder).map_err(|error| not_usable(error, &folder))?;
+    if interchange::chain(&db)?.is_some() {
+        return Ok(db);
+    }
+    out.note(format_args!("beginning a new signing history in {}", folder.display()));
+    let Some(config) = config else {
+        out.note(
+            "warning: without --config the document's chain and epochs are not checked against a beacon node",
+        );
+        return Ok(db);
+    };
+    let rules = Arc::new(rules(&config)?);
+    let nodes = BeaconNodes::start(&beacon_settings(&config, &rules), Expectations::of(&rules, None))?;
+    let spec = tokio::time::timeout(PATIENCE, nodes.chain()).await;
+    let spec =
+        spec.context("no beacon node answers: start one, or import unchecked with --data-dir alone")??;
+    drop(Vault::open(db, Arc::new(ChainRules::new(rules, spec)?))?);
+    open(&folder)
 }
 
 /// What to say of a history that cannot be opened. An engine that fails while opening cannot tell a bad disk from a file that is
@@ -131,7 +161,7 @@ pub(crate) fn unopened(error: StoreError) -> anyhow::Error {
 }
 
 fn show(args: &ShowArgs, out: Output) -> anyhow::Result<()> {
-    let db = args.place.open()?;
+    let db = open(&args.node.folder()?)?;
     let accounts = interchange::show(&db)?;
     let shown = Shown {
         genesis_validators_root: interchange::chain(&db)?.map(|root| root.to_string()),
@@ -142,22 +172,22 @@ fn show(args: &ShowArgs, out: Output) -> anyhow::Result<()> {
 }
 
 fn export(args: &ExportArgs, out: Output) -> anyhow::Result<()> {
-    let document = interchange::export(&args.place.open()?)?;
+    let document = interchange::export(&open(&args.node.folder()?)?)?;
     write_new_secret(&args.out, format!("{}\n", serde_json::to_string_pretty(&document)?).as_bytes())?;
     let done = Done { file: &args.out, shares: document.data.len() };
     out.result(&done, format_args!("{} shares written to {}", done.shares, args.out.display()))
 }
 
-fn import(args: &ImportArgs, out: Output) -> anyhow::Result<()> {
+async fn import(args: &ImportArgs, out: Output) -> anyhow::Result<()> {
     let document = read(&args.file)?;
     let now = beacon::unix_micros() / 1_000_000;
-    let db = args.place.open()?;
+    let db = open_or_create(&args.node, out).await?;
     let strangers = Strangers::of(&document, &interchange::show(&db)?);
-    let shares = interchange::import(&db, &document, now).with_context(|| {
+    let shares = interchange::import_and_bind(&db, &document, now).with_context(|| {
         let nothing = format!("nothing was imported from {}", args.file.display());
         match strangers.whole_validators {
             0 => nothing,
-            whole => format!("{nothing}; {whole} of its keys are those of whole validators, whose history protects no share"),
+            whole => format!("{nothing}; {whole} of its keys are those of whole validators"),
         }
     })?;
     let done = Imported { file: &args.file, shares, strangers };
@@ -210,15 +240,14 @@ impl Display for Imported<'_> {
         if whole_validators > 0 {
             write!(
                 f,
-                "\n{whole_validators} keys are those of whole validators, and what they signed elsewhere protects no share: stop the client \
-                 that signed with them for good, and register the validators two epochs later at the earliest"
+                "\n{whole_validators} keys are those of whole validators: their marks hold for this operator's shares alone. If a \
+                 client signed with the whole keys, stop it for good, and register the validators two epochs later at the earliest"
             )?;
         }
         if unknown > 0 {
             write!(
                 f,
-                "\n{unknown} keys are unknown here: their marks hold if they are shares that this operator is given later; keys of whole \
-                 validators protect no share"
+                "\n{unknown} keys are unknown here: their marks hold for shares or validators that this operator is given later"
             )?;
         }
         Ok(())

@@ -4,13 +4,18 @@
 //! [`crate::output::Output`]. `crate::cli` holds the tree; a command that does not work yet is not in it.
 
 pub mod account;
+pub mod backup;
 pub mod check;
 pub mod cluster;
+pub mod control;
 pub mod dkg;
+pub mod doctor;
 pub mod duty;
 pub mod events;
 pub mod history;
+pub mod import;
 pub mod network_key;
+pub mod node_args;
 pub mod operator_key;
 pub mod operator_manage;
 pub mod operator_register;

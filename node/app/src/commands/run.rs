@@ -1,12 +1,15 @@
 //! `capstan run`: the node.
 
 use std::path::PathBuf;
+use std::sync::Arc;
 
 use anyhow::Context;
 use clap::Args;
+use tokio::signal::unix::{SignalKind, signal};
 
 use super::check;
 use crate::config::{Flag, Layers, load};
+use crate::control::reload::Reloader;
 use crate::lifecycle::stop_on_signals;
 use crate::logging;
 use crate::networks;
@@ -35,7 +38,7 @@ A configuration file:
   [p2p]
   external_address = \"203.0.113.7\"
 
-Relative paths in the file start at its folder.
+Relative paths in the file start at its folder. SIGHUP does what `capstan reload` does.
 
 Examples:
   capstan run --config capstan.toml --check
@@ -145,17 +148,20 @@ impl RunArgs {
 /// # Errors
 /// The configuration cannot be used, something it points to cannot be opened, or the node stopped for a reason.
 pub fn run(args: &RunArgs, out: Output) -> anyhow::Result<()> {
-    let loaded = load(&Layers::of_process(args.config.clone(), args.flags()))?;
+    let layers = Layers::of_process(args.config.clone(), args.flags());
+    let loaded = load(&layers)?;
     let runtime = tokio::runtime::Builder::new_multi_thread().enable_all().thread_name("capstan").build();
     let runtime = runtime.context("the runtime cannot be started")?;
     if args.check {
         return runtime.block_on(check::run(loaded, out));
     }
-    logging::start(&loaded.config.log)?;
+    let filter = logging::start(&loaded.config.log)?;
     let _inside = runtime.enter();
     let stop = stop_on_signals()?;
-    let setup = Setup::open(loaded.config, stop, out)?;
-    runtime.block_on(wire::run(setup))
+    let hangups = signal(SignalKind::hangup()).context("signals cannot be caught")?;
+    let setup = Setup::open(loaded.config.clone(), stop, out)?;
+    let reloader = Reloader::new(layers, loaded, Arc::clone(&setup.rules), filter)?;
+    runtime.block_on(wire::run(setup, reloader, hangups))
 }
 
 #[cfg(test)]

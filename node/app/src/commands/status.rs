@@ -5,6 +5,7 @@ use std::fmt;
 use api::{Cluster, Clusters, Completeness, LOW_RUNWAY_DAYS, RegistryStatus, Status};
 use clap::Args;
 
+use crate::exit::{Exit, told};
 use crate::ledger::source::{PlaceArgs, Source};
 use crate::output::Output;
 
@@ -18,9 +19,12 @@ Examples:
   capstan status --config capstan.toml --json
 
 Exit codes:
-  0 told, whether the node is ready or not   1 no node answers   2 command line or configuration
-  3 a node that does not answer holds the data folder")]
+  0 told, ready or not   1 no node answers, or with --ready it is not ready
+  2 command line or configuration   3 a node that does not answer holds the data folder")]
 pub struct StatusArgs {
+    /// End with code 1 unless the node is ready, for health checks
+    #[arg(long)]
+    pub ready: bool,
     /// Which node
     #[command(flatten)]
     pub place: PlaceArgs,
@@ -35,7 +39,8 @@ pub async fn tell(args: &StatusArgs, out: Output) -> anyhow::Result<()> {
     let status = source.status().await?;
     // A node of an older version has no such route.
     let clusters = source.ask::<Clusters>("/v1/clusters").await.unwrap_or_default();
-    out.result(&status, format!("{}{}", Told(&status), Health(&clusters.clusters)))
+    out.result(&status, format!("{}{}", Told(&status), Health(&clusters.clusters)))?;
+    if args.ready && !status.ready { Err(told(Exit::Failed, "the node is not ready")) } else { Ok(()) }
 }
 
 /// Clusters that are named; `/v1/clusters` has all.

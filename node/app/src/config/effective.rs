@@ -21,6 +21,13 @@ pub struct Row {
     pub source: String,
 }
 
+impl Row {
+    /// Whether a flag or a variable sets it.
+    pub(crate) fn overrides_file(&self) -> bool {
+        self.source.starts_with("--") || self.source.starts_with(PREFIX)
+    }
+}
+
 /// Values by key.
 type Values = Vec<(String, Value)>;
 

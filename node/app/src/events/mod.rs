@@ -67,6 +67,13 @@ impl EventSettings {
         format!("subscribers: {}, API token: {token}", self.subscribers.len())
     }
 
+    /// Serves these subscribers in place of the running ones, and returns their number.
+    pub(crate) async fn replace_subscribers(self, view: &View) -> anyhow::Result<usize> {
+        let (deliveries, count) = (view.events.deliveries.clone(), self.subscribers.len());
+        spawn_blocking(move || deliveries.replace(self.subscribers)).await??;
+        Ok(count)
+    }
+
     /// Opens the log. Open streams end when `stop` is cancelled.
     pub(crate) async fn open(
         self,

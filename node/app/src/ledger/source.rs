@@ -249,7 +249,7 @@ struct Told {
 }
 
 /// Where a node that listens on this address is reached from its own machine.
-const fn reachable(listen: std::net::IpAddr) -> std::net::IpAddr {
+pub(crate) const fn reachable(listen: std::net::IpAddr) -> std::net::IpAddr {
     use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
     match listen {
         IpAddr::V4(address) if address.is_unspecified() => IpAddr::V4(Ipv4Addr::LOCALHOST),

@@ -106,7 +106,7 @@ fn the_check_sees_a_data_folder_that_belongs_to_another_user() {
 
 /// A staker brings the history of the client that had the whole key.
 #[test]
-fn the_history_of_a_whole_validator_is_said_to_protect_no_share() {
+fn the_history_of_a_whole_validator_comes_with_a_warning() {
     let place = Place::new();
     signed(&place.path("data"), 7, &[20]);
     place.json(&["history", "export", "--data-dir", "data", "--out", "own.json"]);
@@ -117,5 +117,5 @@ fn the_history_of_a_whole_validator_is_said_to_protect_no_share() {
     let ended = place.run(&["history", "import", "--data-dir", "data", "whole.json"]);
     assert_eq!(ended.code, 0, "{}", ended.stderr);
     assert!(ended.stdout.contains("marks of 0 shares"), "{}", ended.stdout);
-    assert!(ended.stdout.contains("whole validators") && ended.stdout.contains("protects no share"));
+    assert!(ended.stdout.contains("whole validators") && ended.stdout.contains("stop it for good"));
 }

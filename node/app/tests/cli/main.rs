@@ -2,9 +2,12 @@
 
 #![allow(clippy::unwrap_used, clippy::panic, reason = "a test fails by panicking")]
 
+mod backup;
+mod doctor;
 mod duty;
 mod help;
 mod history;
+mod import;
 mod inputs;
 mod keys;
 mod node;

@@ -1,6 +1,7 @@
 //! The start of a node when something outside is not as it should be: it waits and says so, or ends because an operator must
 //! decide.
 
+mod control;
 mod events;
 
 use std::io::{BufRead, BufReader, Read, Write};

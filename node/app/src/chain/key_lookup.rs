@@ -1,0 +1,30 @@
+//! Finds the operator that registered a key.
+
+use contracts_abi::{RegistryEvent, decode, topic};
+use types::OperatorId;
+
+use super::{ChainError, OperatorTerms, Proof, Registry};
+use crate::output::Output;
+
+impl Registry {
+    /// The operator that registered exactly this key text, which is how a node finds itself.
+    ///
+    /// # Errors
+    /// [`ChainError`]
+    pub async fn operator_with_key(
+        &self,
+        text: &str,
+        out: Output,
+    ) -> Result<Option<OperatorTerms>, ChainError> {
+        let added = self.logs(&vec![topic("OperatorAdded").into_iter().collect()], Proof::None, out).await?;
+        for log in added.logs {
+            if let Ok(Some(RegistryEvent::OperatorAdded { operator_id, public_key, .. })) =
+                decode(&log.topics, &log.data)
+                && public_key[..] == *text.as_bytes()
+            {
+                return self.operator_terms(OperatorId(operator_id)).await.map(Some);
+            }
+        }
+        Ok(None)
+    }
+}

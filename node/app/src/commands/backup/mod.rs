@@ -1,0 +1,55 @@
+//! `capstan backup` and `capstan restore`. Why an outdated backup is safe: [`vault::HistoryBackup`].
+
+mod archive;
+pub mod restore;
+pub mod save;
+
+use std::fs::Permissions;
+use std::os::unix::fs::PermissionsExt;
+use std::path::{Path, PathBuf};
+
+use anyhow::Context;
+use tempfile::TempDir;
+
+use crate::config::NodeConfig;
+
+/// Members of the archive, besides the folders of the databases.
+const HISTORY: &str = "history.json";
+const CONFIG: &str = "capstan.toml";
+const OPERATOR_KEY: &str = "operator.key";
+const REGISTRY: &str = store::DatabaseFile::Registry.name();
+const JOURNAL: &str = store::DatabaseFile::Journal.name();
+
+/// The files of a configuration that a backup holds, by their names in it.
+fn saved_files(config: &NodeConfig) -> impl Iterator<Item = (&'static str, &PathBuf)> {
+    let files = [
+        (OPERATOR_KEY, config.operator.key_file.as_ref()),
+        ("network.key", Some(&config.p2p.key_file)),
+        ("network.toml", config.network.file.as_ref()),
+        ("subscribers.toml", config.events.subscribers_file.as_ref()),
+    ];
+    files.into_iter().filter_map(|(name, path)| Some((name, path?)))
+}
+
+/// The files of a configuration that a backup leaves out.
+fn unsaved_files(config: &NodeConfig) -> impl Iterator<Item = &PathBuf> {
+    [
+        &config.operator.password_file,
+        &config.api.token_file,
+        &config.dkg.tls_cert_file,
+        &config.dkg.tls_key_file,
+    ]
+    .into_iter()
+    .flatten()
+}
+
+/// A private folder on the same file system, removed on drop.
+fn work_folder(inside: &Path) -> anyhow::Result<TempDir> {
+    let made = tempfile::Builder::new()
+        .prefix(".capstan-")
+        .permissions(Permissions::from_mode(0o700))
+        .tempdir_in(inside);
+    made.with_context(|| {
+        format!("cannot write in {}: check the folder and its permissions", inside.display())
+    })
+}

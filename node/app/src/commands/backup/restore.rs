@@ -1,0 +1,190 @@
+//! `capstan restore`
+
+use std::os::unix::fs::MetadataExt;
+use std::path::{Path, PathBuf};
+use std::{fmt, fs};
+
+use anyhow::Context;
+use clap::Args;
+use crypto::keystore::OperatorKeyFile;
+use serde::Serialize;
+use store::{HistoryDb, JournalDb, StoreError};
+use vault::HistoryBackup;
+
+use super::archive::Archive;
+use super::{CONFIG, HISTORY, JOURNAL, OPERATOR_KEY, REGISTRY, saved_files, unsaved_files, work_folder};
+use crate::commands::node_args::NodeArgs;
+use crate::commands::{history, operator_key};
+use crate::exit::{decide, usage};
+use crate::output::Output;
+use crate::{files, text};
+
+/// `capstan restore`
+#[derive(Debug, Args)]
+#[command(after_long_help = "\
+Restores the data folder of a stopped node, and writes the configuration and the keys where they
+are missing. A backup that is older than the signing history in the folder is refused.
+
+A backup lacks what was signed after it. So the restored node first makes sure that no other copy
+of the operator runs, and votes from the next epoch on. Stop the old node for good before.
+
+Example:
+  capstan restore capstan-backup.tar --config capstan.toml
+
+Exit codes:
+  0 restored   1 failed   2 command line, configuration or a damaged backup
+  3 a node runs here, or the folder has a newer history, another operator or another chain")]
+pub struct RestoreArgs {
+    /// A file of `capstan backup`
+    #[arg(value_name = "FILE")]
+    pub file: PathBuf,
+    /// Which node
+    #[command(flatten)]
+    pub node: NodeArgs,
+}
+
+#[derive(Default, Serialize)]
+struct Restored {
+    shares: usize,
+    written: Vec<PathBuf>,
+    /// These were there already.
+    kept: Vec<PathBuf>,
+    /// The configuration names them and the backup does not have them.
+    missing: Vec<PathBuf>,
+}
+
+/// Runs the command.
+///
+/// # Errors
+/// The backup cannot be used, or does not fit what is here.
+pub fn run(args: &RestoreArgs, out: Output) -> anyhow::Result<()> {
+    let archive = Archive::open(&args.file)?;
+    let mut done = Restored::default();
+    if let Some(path) = &args.node.config {
+        done.file(&archive, CONFIG, path)?;
+    }
+    let (folder, config) = args.node.resolve()?;
+    if let Some(path) = config.as_ref().and_then(|config| config.operator.key_file.as_ref()) {
+        refuse_other_operator(&archive, path)?;
+    }
+    done.databases(&archive, &folder)?;
+    for (name, path) in config.iter().flat_map(saved_files) {
+        done.file(&archive, name, path)?;
+    }
+    done.missing.extend(config.iter().flat_map(unsaved_files).filter(|path| !path.exists()).cloned());
+    out.result(&done, &done)
+}
+
+/// Key files that do not state their public key pass; the registry refuses a wrong one at the start.
+fn refuse_other_operator(archive: &Archive, path: &Path) -> anyhow::Result<()> {
+    let Some(saved) = archive.read(OPERATOR_KEY)?.filter(|_| path.exists()) else { return Ok(()) };
+    let saved = OperatorKeyFile::parse(&text::decode(saved)?)?.public_key();
+    if saved.zip(operator_key::parse(path)?.public_key()).is_some_and(|(saved, here)| saved != here) {
+        return Err(decide(format!(
+            "{} is the key of another operator than the backup's: check both files",
+            path.display()
+        )));
+    }
+    Ok(())
+}
+
+impl Restored {
+    fn file(&mut self, archive: &Archive, name: &str, path: &Path) -> anyhow::Result<()> {
+        let list = match archive.read(name)? {
+            _ if path.exists() => &mut self.kept,
+            None => &mut self.missing,
+            Some(content) => {
+                files::create_folder(&files::folder_of(path))?;
+                files::write_new_secret(path, &content)?;
+                &mut self.written
+            }
+        };
+        list.push(path.to_owned());
+        Ok(())
+    }
+
+    /// Safe to interrupt: the history is provisional before a registry appears that is not bound to it.
+    fn databases(&mut self, archive: &Archive, folder: &Path) -> anyhow::Result<()> {
+        let shown = folder.display();
+        files::create_folder(folder)?;
+        let work = work_folder(folder)?;
+        let work = work.path();
+        if fs::metadata(work)?.uid() == 0 && fs::metadata(folder)?.uid() != 0 {
+            return Err(usage(format!(
+                "the node could not open files that root writes into {shown}: run this as the node's user"
+            )));
+        }
+        // Every node holds this lock, an observer too.
+        let journal = match JournalDb::open_existing(folder) {
+            Err(StoreError::Missing { .. }) => None,
+            Err(StoreError::InUse { .. }) => {
+                return Err(decide(format!("a node is running on {shown}: stop it first")));
+            }
+            other => Some(other?),
+        };
+        let mut unpacked = Vec::new();
+        if archive.unpack(REGISTRY, work)? {
+            registry::unbind_history(work).context("the backup's registry")?;
+            unpacked.push(REGISTRY);
+        }
+        if journal.is_some() {
+            self.kept.push(folder.join(JOURNAL));
+        } else if archive.unpack(JOURNAL, work)? {
+            JournalDb::open_existing(work).context("the backup's journal")?;
+            unpacked.push(JOURNAL);
+        }
+
+        let _locked = self.history(archive, folder)?;
+        // A newer registry would never tell the restored history of the shares and exits in between.
+        if folder.join(REGISTRY).exists() {
+            fs::rename(folder.join(REGISTRY), work.join("replaced"))?;
+        }
+        for name in unpacked {
+            for file in [format!("{name}.lock"), name.to_owned()] {
+                fs::rename(work.join(&file), folder.join(&file))
+                    .with_context(|| format!("cannot write {file} in {shown}"))?;
+            }
+            self.written.push(folder.join(name));
+        }
+        Ok(fs::File::open(folder)?.sync_all()?)
+    }
+
+    fn history(&mut self, archive: &Archive, folder: &Path) -> anyhow::Result<Option<HistoryDb>> {
+        let path = folder.join("history.redb");
+        let shown = path.display();
+        let saved: HistoryBackup = match archive.read(HISTORY)? {
+            Some(bytes) => serde_json::from_slice(&bytes).context("the backup's signing history")?,
+            None if path.exists() => {
+                return Err(decide(format!(
+                    "the backup has no signing history, and there is {shown}: check data_dir"
+                )));
+            }
+            None => return Ok(None),
+        };
+        let db = HistoryDb::open(folder).map_err(history::unopened)?;
+        let ahead = saved.shares_ahead(&db)?;
+        if ahead > 0 {
+            return Err(decide(format!(
+                "the backup is older than {shown}, which has later entries for {ahead} shares: no data was restored. Start the node with \
+                 the history that it has, or restore a newer backup"
+            )));
+        }
+        saved.restore(&db)?;
+        self.shares = saved.shares();
+        self.written.push(path);
+        Ok(Some(db))
+    }
+}
+
+impl fmt::Display for Restored {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        for (word, paths) in [("restored", &self.written), ("kept", &self.kept), ("MISSING", &self.missing)] {
+            paths.iter().try_for_each(|path| writeln!(f, "{word:9} {}", path.display()))?;
+        }
+        write!(
+            f,
+            "{} shares vote from the epoch after the start. Make sure that the old node is off.",
+            self.shares
+        )
+    }
+}

@@ -1,0 +1,143 @@
+//! `capstan backup`
+
+use std::fmt;
+use std::fs::File;
+use std::io::{Cursor, Write};
+use std::path::{Path, PathBuf};
+
+use anyhow::Context;
+use clap::Args;
+use serde::Serialize;
+use store::{JournalTable, RegistryTable, SledFile, StoreError, Table};
+use tempfile::NamedTempFile;
+use vault::HistoryBackup;
+
+use super::archive::{Archive, Writer};
+use super::{CONFIG, HISTORY, JOURNAL, OPERATOR_KEY, saved_files, unsaved_files, work_folder};
+use crate::commands::node_args::NodeArgs;
+use crate::commands::{history, operator_key};
+use crate::control::Request;
+use crate::control::client::Control;
+use crate::exit::usage;
+use crate::files;
+use crate::output::Output;
+
+/// `capstan backup`
+#[derive(Debug, Args)]
+#[command(after_long_help = "\
+Writes one tar file that only its owner can read: signing history, registry and journal, and with
+--config also the configuration, the operator key and the network key. The node may be running.
+The key's password, tokens and other secret files are left out: keep them in another place.
+
+Example:
+  capstan backup --config capstan.toml --out capstan-backup.tar")]
+pub struct BackupArgs {
+    /// The file to write; one that is there is not overwritten
+    #[arg(long, value_name = "FILE")]
+    pub out: PathBuf,
+    /// Which node
+    #[command(flatten)]
+    pub node: NodeArgs,
+}
+
+#[derive(Serialize)]
+struct Saved<'a> {
+    file: &'a Path,
+    shares: usize,
+    contents: Vec<&'static str>,
+    left_out: Vec<&'a PathBuf>,
+}
+
+/// Runs the command.
+///
+/// # Errors
+/// The history or a key cannot be read, or the file cannot be written.
+pub fn run(args: &BackupArgs, out: Output) -> anyhow::Result<()> {
+    let (folder, config) = args.node.resolve()?;
+    files::refuse_existing(&args.out)?;
+    let is_there = |name| {
+        folder
+            .join(name)
+            .try_exists()
+            .with_context(|| format!("cannot read {}: run this as the node's user", folder.display()))
+    };
+    let has_history = is_there("history.redb")?;
+    if !has_history && !is_there(JOURNAL)? {
+        return Err(usage(format!("no node has run in {}: check data_dir", folder.display())));
+    }
+    let beside = files::folder_of(&args.out);
+    let work = work_folder(&beside)?;
+    let mut writer = Writer::new(NamedTempFile::new_in(&work)?);
+
+    // The history comes last: it must know every share and exit that the saved registry has read.
+    let mut contents = Vec::new();
+    contents.extend(add_database::<JournalTable>(&mut writer, &folder, work.path(), out)?);
+    contents.extend(add_database::<RegistryTable>(&mut writer, &folder, work.path(), out)?);
+    let history = match Control::find(&folder)? {
+        Some(mut node) => node.ask(&Request::History)?,
+        None if has_history => Some(HistoryBackup::of(&history::open(&folder)?)?),
+        None => None,
+    };
+    if let Some(history) = &history {
+        writer.add(HISTORY, Cursor::new(serde_json::to_vec(history)?))?;
+        contents.push(HISTORY);
+    }
+    for (name, path) in
+        args.node.config.iter().map(|path| (CONFIG, path)).chain(config.iter().flat_map(saved_files))
+    {
+        if name != OPERATOR_KEY && !path.exists() {
+            out.note(format_args!("warning: there is no {}", path.display()));
+            continue;
+        }
+        if name == OPERATOR_KEY && !operator_key::is_encrypted(path)? {
+            out.note("warning: the operator key has no password, so whoever reads the backup has it");
+        }
+        writer.add(name, File::open(path).with_context(|| format!("cannot read {}", path.display()))?)?;
+        contents.push(name);
+    }
+    if config.is_none() {
+        out.note("warning: without --config the backup holds no keys");
+    }
+
+    let file = writer.finish()?;
+    file.as_file().sync_all()?;
+    Archive::open(file.path()).context("the backup does not read back: try again")?;
+    file.persist_noclobber(&args.out)?;
+    File::open(beside)?.sync_all()?;
+    let shares = history.as_ref().map_or(0, HistoryBackup::shares);
+    let saved = Saved {
+        file: &args.out,
+        shares,
+        contents,
+        left_out: config.iter().flat_map(unsaved_files).collect(),
+    };
+    out.result(&saved, &saved)
+}
+
+/// Adds a verified copy and returns its name. A node can do without these databases, so damage does not stop the backup of the rest.
+fn add_database<T: Table + Ord>(
+    writer: &mut Writer<impl Write>,
+    folder: &Path,
+    work: &Path,
+    out: Output,
+) -> anyhow::Result<Option<&'static str>> {
+    let name = T::LINEAGE.file.name();
+    match SledFile::<T>::open_copy(folder, work) {
+        Ok(_held_open) => {
+            writer.add_folder(work, Path::new(name)).context("cannot write the backup").map(|()| Some(name))
+        }
+        Err(StoreError::Missing { .. }) => Ok(None),
+        Err(StoreError::Damaged { detail, .. }) => {
+            out.note(format_args!("warning: the {name} is left out, no copy of it was whole ({detail})"));
+            Ok(None)
+        }
+        Err(error) => Err(error.into()),
+    }
+}
+
+impl fmt::Display for Saved<'_> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "wrote {} ({} shares): {}", self.file.display(), self.shares, self.contents.join(", "))?;
+        self.left_out.iter().try_for_each(|path| write!(f, "\nnot in it: {}", path.display()))
+    }
+}

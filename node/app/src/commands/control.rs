@@ -1,0 +1,77 @@
+//! `capstan reload` and `capstan drain`.
+
+use clap::{Args, value_parser};
+
+use super::node_args::NodeArgs;
+use crate::control::client::Control;
+use crate::control::reload::Reloaded;
+use crate::control::{Drained, Request};
+use crate::output::Output;
+
+/// `capstan reload`
+#[derive(Debug, Args)]
+#[command(after_long_help = "\
+The running node reads the file that it was started with again, as on SIGHUP, and takes over
+beacon.urls, beacon.agreement, execution.urls, log.level and the event subscribers. New clients are
+tested first; if anything is wrong, nothing changes. Other changes are listed: they need a restart.
+
+Example:
+  capstan reload --config capstan.toml
+
+Exit codes:
+  0 reloaded   1 no node answers, or the new clients are not ready   2 configuration")]
+pub struct ReloadArgs {
+    /// Which node
+    #[command(flatten)]
+    pub node: NodeArgs,
+}
+
+/// `capstan drain`
+#[derive(Debug, Args)]
+#[command(after_long_help = "\
+The node goes on with its duties until those of a slot are done and none of its validators proposes
+in the next slots. Then it stops with exit code 0. The command returns when the node has ended;
+interrupting it leaves the node running.
+
+Example:
+  capstan drain --config capstan.toml && capstan run --config capstan.toml
+
+Exit codes:
+  0 stopped   1 no node answers, or no such moment came and it keeps running   2 configuration")]
+pub struct DrainArgs {
+    /// Slots after the stop that must be free of proposals
+    #[arg(long, value_name = "N", default_value_t = 4, value_parser = value_parser!(u64).range(0..=32))]
+    pub slots: u64,
+    /// How long to wait for such a moment
+    #[arg(long, value_name = "SECONDS", default_value_t = 600, value_parser = value_parser!(u64).range(1..=86_400))]
+    pub timeout: u64,
+    /// Which node
+    #[command(flatten)]
+    pub node: NodeArgs,
+}
+
+/// Runs `capstan reload`.
+///
+/// # Errors
+/// No node answers, or it refuses the configuration.
+pub fn reload(args: &ReloadArgs, out: Output) -> anyhow::Result<()> {
+    let done: Reloaded = Control::connect(&args.node.folder()?)?.ask(&Request::Reload)?;
+    out.result(&done, &done)
+}
+
+/// Runs `capstan drain`.
+///
+/// # Errors
+/// No node answers, or it finds no moment to stop.
+pub fn drain(args: &DrainArgs, out: Output) -> anyhow::Result<()> {
+    let DrainArgs { slots, timeout, .. } = *args;
+    let mut node = Control::connect(&args.node.folder()?)?;
+    out.note(format_args!("waiting up to {timeout} s for {slots} slots without a proposal"));
+    let done: Drained = node.ask(&Request::Drain { slots, timeout_s: timeout })?;
+    node.until_closed()?;
+    match done.last_slot {
+        Some(slot) => out
+            .result(&done, format_args!("stopped after slot {slot}; no proposal in the next {slots} slots")),
+        None => out.result(&done, "stopped; the node had no duties"),
+    }
+}

@@ -1,0 +1,135 @@
+//! Beacon nodes, each by itself and through the node's own client, and the clock against theirs.
+
+use std::time::Duration;
+
+use beacon::{BeaconNodes, ClockOffset, Expectations, Settings};
+use futures::future::join_all;
+use operator::{ClockState, LIVENESS_FLAGS};
+use tokio::time::{sleep, timeout};
+use types::{NetworkRules, ValidatorIndex};
+
+use super::PATIENCE;
+use super::report::{Finding, Grade, millis};
+use crate::config::NodeConfig;
+use crate::setup::beacon_settings;
+
+/// Slots to wait for an event; some have no block.
+const EVENT_SLOTS: u64 = 3;
+/// Each second of dated answers halves the error of the clock's offset.
+const CLOCK_SAMPLING: Duration = Duration::from_secs(8);
+const REACH_IT: &str =
+    "check that it runs on this network, is synced, and that beacon.urls has its HTTP port";
+
+pub(super) async fn check(config: &NodeConfig, rules: &NetworkRules) -> Vec<Finding> {
+    let each = join_all(config.beacon.urls.iter().map(|url| check_one(url, config, rules)));
+    let (each, together) = tokio::join!(each, check_together(config, rules));
+    each.into_iter()
+        .chain([together])
+        .flat_map(|found| {
+            found.unwrap_or_else(|error| vec![Grade::Failed.of("beacon node", error, REACH_IT)])
+        })
+        .collect()
+}
+
+/// A node that does not answer is no error here: its status says why.
+async fn connect(settings: &Settings, rules: &NetworkRules) -> anyhow::Result<BeaconNodes> {
+    let nodes = BeaconNodes::start(settings, Expectations::of(rules, None))?;
+    timeout(PATIENCE, nodes.chain()).await.ok().transpose()?;
+    Ok(nodes)
+}
+
+async fn check_one(url: &str, config: &NodeConfig, rules: &NetworkRules) -> anyhow::Result<Vec<Finding>> {
+    let nodes =
+        connect(&Settings::new(vec![url.to_owned()], Duration::from_millis(rules.slot_millis())), rules)
+            .await?;
+    let Some(status) = nodes.status().nodes.pop() else { return Ok(Vec::new()) };
+    let name = status.name;
+    if let Some(why) = status.not_ready_because {
+        anyhow::bail!("{name}: {why}");
+    }
+    let event = timeout(
+        Duration::from_millis(rules.slot_millis().saturating_mul(EVENT_SLOTS)),
+        nodes.subscribe().recv(),
+    )
+    .await;
+    let Some(status) = nodes.status().nodes.pop() else { return Ok(Vec::new()) };
+    let (head, latency) = (
+        status.head_slot.unwrap_or_default(),
+        Duration::from_micros(status.latency_micros.unwrap_or_default()),
+    );
+    let liveness = nodes.liveness(rules.epoch_of(head), &[ValidatorIndex(0)]).await;
+    Ok(vec![
+        Grade::Failed.when(status.optimistic).of(
+            "beacon node",
+            format!("{name}: {}, synced to slot {head}", status.version.unwrap_or_default()),
+            "its execution client is offline or behind: check that one",
+        ),
+        Grade::at_most(latency.as_millis(), 100, 1_000).of(
+            "beacon latency",
+            format!("{name}: {}", millis(latency)),
+            "every duty waits for it: use a node that is nearer or less busy",
+        ),
+        Grade::Warning.on_error(
+            "beacon events",
+            event
+                .map(|_| format!("{name}: events arrive"))
+                .map_err(|_| format!("{name}: none in {EVENT_SLOTS} slots")),
+            "duties begin late without them: let /eth/v1/events pass every proxy unbuffered",
+        ),
+        Grade::Warning.max(Grade::Failed.when(config.safety.doppelganger)).on_error(
+            "beacon liveness",
+            liveness
+                .map(|_| format!("{name}: answers"))
+                .map_err(|error| format!("safety.doppelganger needs it: {error}")),
+            LIVENESS_FLAGS,
+        ),
+    ])
+}
+
+/// Forks and clock, which compare the nodes.
+async fn check_together(config: &NodeConfig, rules: &NetworkRules) -> anyhow::Result<Vec<Finding>> {
+    let nodes = connect(&beacon_settings(config, rules), rules).await?;
+    if nodes.status().head_slot().is_none() {
+        return Ok(["forks", "clock"]
+            .map(|what| Grade::Skipped.of(what, "no beacon node answers", REACH_IT))
+            .into());
+    }
+    sleep(CLOCK_SAMPLING).await;
+    let fork = |notice: beacon::ForkNotice| {
+        Grade::Warning.max(Grade::Failed.when(notice.is_urgent())).of(
+            "forks",
+            notice,
+            "upgrade what is named before that date",
+        )
+    };
+    let mut findings: Vec<_> = nodes.fork_notices().into_iter().map(fork).collect();
+    if findings.is_empty() {
+        findings.push(Grade::Ok.of("forks", "this version knows every announced fork", ""));
+    }
+    findings.push(clock(&nodes.status().nodes.iter().filter_map(|node| node.clock).collect::<Vec<_>>()));
+    Ok(findings)
+}
+
+fn clock(offsets: &[ClockOffset]) -> Finding {
+    let advice = "check that chrony or systemd-timesyncd runs here and at the beacon nodes (timedatectl)";
+    let state = ClockState::default().after(offsets);
+    let Some(ahead) = state.ahead_millis else {
+        return Grade::Skipped.of("clock", "too few answers of the beacon nodes have a date", advice);
+    };
+    let detail = format!("{ahead:+} ms against the beacon nodes, give or take {} ms", state.error_millis);
+    Grade::Warning
+        .when(state.is_off)
+        .max(Grade::Failed.when(state.obstacle().is_some()))
+        .of("clock", detail, advice)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_clock_is_graded_as_the_node_does() {
+        let at = |ahead_micros| clock(&[ClockOffset { ahead_micros, error_micros: 10_000 }]).grade;
+        assert_eq!([50_000, -200_000, 900_000].map(at), [Grade::Ok, Grade::Warning, Grade::Failed]);
+    }
+}

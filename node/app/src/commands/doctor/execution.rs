@@ -1,0 +1,88 @@
+//! Execution clients, and the operator's registration on their chain.
+
+use registry::{Probe, Timing};
+use types::NetworkRules;
+use url::Url;
+
+use super::PATIENCE;
+use super::report::{Finding, Grade, millis};
+use crate::chain::Registry;
+use crate::output::Output;
+
+pub(super) async fn check(url: &Url, rules: &NetworkRules) -> Vec<Finding> {
+    let client = match Probe::connect(url, rules, PATIENCE).await {
+        Ok(client) => client,
+        Err(error) => {
+            let advice = "check that it runs on this network, and that execution.urls has its JSON-RPC port";
+            return vec![Grade::Failed.of("execution client", error, advice)];
+        }
+    };
+    let Probe { name, behind, head, head_time, latency, .. } = &client;
+    let (age, timing) = ((operator::unix_millis() / 1_000).saturating_sub(*head_time), Timing::of(rules));
+    let sync = Grade::at_most(age, timing.leave_after.as_secs(), timing.stale_after.as_secs())
+        .max(Grade::Warning.when(*behind > 0));
+    let history = client.read_first_block(rules).await;
+    let has_receipts = client.has_receipts().await;
+    vec![
+        sync.of(
+            "execution client",
+            format!("{name}: block {head}, {age} s old, {behind} left to sync"),
+            "let it sync, and check the beacon node that drives it",
+        ),
+        Grade::at_most(latency.as_millis(), 500, 5_000).of(
+            "execution latency",
+            format!("{name}: {}", millis(*latency)),
+            "use a client that is nearer or less busy",
+        ),
+        Grade::Failed.on_error(
+            "execution history",
+            history.map(|()| format!("{name}: has the contract's first block, {}", rules.deploy_block)),
+            "use a client that keeps all logs and receipts since the contract's deployment",
+        ),
+        Grade::Warning.when(!has_receipts).of(
+            "execution receipts",
+            format!(
+                "{name}: {} eth_getBlockReceipts",
+                if has_receipts { "answers" } else { "does not answer" }
+            ),
+            "upgrade the client or allow this method: without it pruned logs go unnoticed",
+        ),
+    ]
+}
+
+/// `running_as` is the id that the running node has found; it saves reading the contract's logs.
+pub(super) async fn registration(
+    urls: &[Url],
+    rules: &NetworkRules,
+    key: &str,
+    running_as: Option<u64>,
+    out: Output,
+) -> Finding {
+    let what = "registration";
+    if let Some(id) = running_as {
+        return Grade::Ok.of(what, format!("operator {id}"), "");
+    }
+    let mut problem = String::new();
+    for url in urls {
+        let lookup = async { Registry::open(url.as_str(), rules).await?.operator_with_key(key, out).await };
+        match Box::pin(lookup).await {
+            Ok(Some(terms)) => {
+                let detail = format!("operator {}, owned by {}", terms.id, terms.owner);
+                return Grade::Failed.when(terms.is_removed).of(
+                    what,
+                    detail,
+                    "it was removed from the contract: register a new key",
+                );
+            }
+            Ok(None) => {
+                return Grade::Warning.of(
+                    what,
+                    "this key is not registered",
+                    "run `capstan operator register`, or check operator.key_file",
+                );
+            }
+            Err(error) => problem = error.to_string(),
+        }
+    }
+    Grade::Skipped.of(what, problem, "get an execution client to answer")
+}

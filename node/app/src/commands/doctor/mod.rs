@@ -1,0 +1,107 @@
+//! `capstan doctor`: tests the machine and everything outside that duties depend on.
+
+mod beacon_node;
+mod execution;
+mod machine;
+mod peers;
+mod report;
+
+use std::net::SocketAddr;
+use std::path::PathBuf;
+use std::time::Duration;
+
+use clap::Args;
+use futures::future::join_all;
+
+use self::report::{Finding, Grade, Report};
+use super::check;
+use crate::config::{Layers, NodeConfig, load};
+use crate::control::Request;
+use crate::control::client::Control;
+use crate::exit::{Exit, told};
+use crate::ledger::source::{PlaceArgs, Source, reachable};
+use crate::output::Output;
+use crate::setup::{execution_urls, open_operator_key, rules};
+
+/// How long a client has to answer.
+const PATIENCE: Duration = Duration::from_secs(10);
+
+/// `capstan doctor`
+#[derive(Debug, Args)]
+#[command(after_long_help = "\
+Grades disk, memory, open files, keys, execution clients, beacon nodes, forks, clock and the
+registration, and says what to do about each problem. With the node running also peers, committees
+and whether others can reach it. Run it as the node's user; it changes nothing.
+
+Example:
+  capstan doctor --config capstan.toml
+
+Exit codes:
+  0 nothing failed, though there may be warnings   1 something failed   2 configuration")]
+pub struct DoctorArgs {
+    /// Configuration file of the node; variables count as for `capstan run`
+    #[arg(long, value_name = "FILE")]
+    pub config: Option<PathBuf>,
+}
+
+/// Runs the command.
+///
+/// # Errors
+/// The configuration cannot be used, or a check failed.
+pub async fn run(args: &DoctorArgs, out: Output) -> anyhow::Result<()> {
+    let config = load(&Layers::of_process(args.config.clone(), Vec::new()))?.config;
+    let (rules, urls) = (rules(&config)?, execution_urls(&config)?);
+    let process = Control::connect(&config.data_dir).and_then(|mut node| node.ask(&Request::Process));
+    let mut checks = machine::check(&config.data_dir, process.ok());
+
+    let key = open_operator_key(&config, out).map(|key| key.map(|key| key.public_key().clone()));
+    let opens = key.as_ref().map(|key| if key.is_some() { "opens" } else { "none: this is an observer" });
+    checks.push(Grade::Failed.on_error(
+        "operator key",
+        opens,
+        "check operator.key_file and operator.password_file",
+    ));
+    checks.push(Grade::Failed.on_error(
+        "network key",
+        check::network_key_file(&config.p2p.key_file),
+        "check p2p.key_file",
+    ));
+    let key = key.ok().flatten();
+
+    out.note("testing the clients; this takes a few slots");
+    let clients = join_all(urls.iter().map(|url| execution::check(url, &rules)));
+    let (clients, beacon_nodes) = tokio::join!(clients, beacon_node::check(&config, &rules));
+    checks.extend(clients.into_iter().flatten().chain(beacon_nodes));
+
+    let api_url = Some(format!("http://{}", SocketAddr::new(reachable(config.api.listen), config.api.port)));
+    let node = Source::running(&PlaceArgs { api_url, ..PlaceArgs::default() })?;
+    // Another operator's node may have this port.
+    let is_ours = |status: &api::Status| {
+        key.as_ref()
+            .is_none_or(|key| status.operator.public_key_sha256.ends_with(&hex::encode(key.fingerprint())))
+    };
+    let status = node.status().await.ok().filter(is_ours);
+    if let Some(key) = &key {
+        let running_as = status.as_ref().and_then(|status| status.operator.id);
+        checks.push(execution::registration(&urls, &rules, &key.to_base64(), running_as, out).await);
+    }
+    checks.extend(match &status {
+        Some(status) => peers::check(&node, status, &config.p2p)
+            .await
+            .unwrap_or_else(|error| vec![Grade::Failed.of("node", error, "see its log")]),
+        None => without_node(&config),
+    });
+
+    let report =
+        Report { grade: checks.iter().map(|finding| finding.grade).max().unwrap_or(Grade::Ok), checks };
+    out.result(&report, &report)?;
+    if report.grade == Grade::Failed { Err(told(Exit::Failed, "checks failed, see above")) } else { Ok(()) }
+}
+
+fn without_node(config: &NodeConfig) -> Vec<Finding> {
+    let ports = check::ports(config).into_iter().map(|port| {
+        Grade::Failed.when(!port.ok).of(port.what, port.detail, "free the port before the start")
+    });
+    let skipped = |what| Grade::Skipped.of(what, "the node is not running", "start it and run this again");
+    ports.chain(["peers", "committees", "reachable"].map(skipped)).collect()
+}

@@ -1,0 +1,130 @@
+//! What only a running node knows: its peers, its committees, and whether others can reach it.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::net::IpAddr;
+
+use api::{Committee, Committees, Peer, Peers, Status};
+
+use super::report::{Finding, Grade};
+use crate::config::P2pSection;
+use crate::ledger::source::Source;
+
+const OPEN_PORTS: &str = "open and forward p2p.tcp_port and p2p.udp_port, check p2p.external_address, and try again in ten minutes";
+
+pub(super) async fn check(node: &Source, status: &Status, p2p: &P2pSection) -> anyhow::Result<Vec<Finding>> {
+    let Peers { peers } = node.ask("/v1/peers").await?;
+    let Committees { committees, .. } = node.ask("/v1/committees").await?;
+    let state = if status.ready { "ready".to_owned() } else { status.not_ready_because.join("; ") };
+    let connected = || peers.iter().filter(|peer| peer.state == "connected");
+    let meshed = || connected().filter(|peer| !peer.mesh.is_empty());
+    let mut findings = vec![
+        Grade::Failed.when(!status.ready).of(
+            "node",
+            state,
+            "mend what it names; `capstan status` shows the progress of a first start",
+        ),
+        Grade::Warning.when(connected().count() < 3).of("peers", versions(connected()), OPEN_PORTS),
+    ];
+    if status.validators.mine > 0 {
+        let detail = format!("on the committees' subnets: {}", versions(meshed()));
+        findings.push(Grade::at_least(meshed().count(), 3, 1).of("committee peers", detail, OPEN_PORTS));
+    }
+    findings.extend([participation(&committees), reachable(&peers, p2p.external_address)]);
+    Ok(findings)
+}
+
+fn versions<'a>(peers: impl Iterator<Item = &'a Peer>) -> String {
+    let mut counts = BTreeMap::<&str, usize>::new();
+    for peer in peers {
+        *counts
+            .entry(peer.node_version.as_deref().or(peer.agent.as_deref()).unwrap_or("unknown"))
+            .or_default() += 1;
+    }
+    let named: Vec<_> = counts.iter().map(|(version, count)| format!("{count} x {version:.60}")).collect();
+    if named.is_empty() { "none".to_owned() } else { named.join(", ") }
+}
+
+fn participation(committees: &[Committee]) -> Finding {
+    let what = "committees";
+    if committees.is_empty() {
+        return Grade::Skipped.of(
+            what,
+            "no recent duties",
+            "try again when this operator has active validators",
+        );
+    }
+    let members = committees.iter().flat_map(|committee| &committee.operators);
+    let absent: BTreeSet<_> =
+        members.filter(|one| one.took_part.saturating_mul(2) < one.duties).map(|one| one.operator).collect();
+    let with_quorum = committees.iter().filter(|committee| committee.taking_part >= committee.quorum).count();
+    let grade =
+        Grade::Warning.when(!absent.is_empty()).max(Grade::Failed.when(with_quorum < committees.len()));
+    let who = if absent.is_empty() {
+        "all operators take part".to_owned()
+    } else {
+        format!("operators {absent:?} miss most duties")
+    };
+    grade.of(
+        what,
+        format!("{with_quorum} of {} have a quorum; {who}", committees.len()),
+        "tell these operators; `capstan duties --failed` has the details",
+    )
+}
+
+/// A peer that dialled in proves the TCP port. One with a private address proves it only for a node that announces a private address itself.
+fn reachable(peers: &[Peer], external: Option<IpAddr>) -> Finding {
+    let inbound: Vec<_> = peers.iter().filter(|peer| peer.direction.as_deref() == Some("inbound")).collect();
+    let address = |peer: &&Peer| peer.address.as_ref()?.split('/').nth(2)?.parse().ok();
+    let public = inbound.iter().filter_map(address).filter(|address| !is_private(*address)).count();
+    let is_proven = public > 0 || (!inbound.is_empty() && external.is_some_and(is_private));
+    let detail = format!("{} peers dialled in, {public} of them from public addresses", inbound.len());
+    Grade::Warning.when(!is_proven).of("reachable", detail, OPEN_PORTS)
+}
+
+const fn is_private(address: IpAddr) -> bool {
+    match address.to_canonical() {
+        IpAddr::V4(ip) => {
+            ip.is_private()
+                || ip.is_loopback()
+                || ip.is_link_local()
+                || matches!(ip.octets(), [100, 64..128, ..])
+        }
+        IpAddr::V6(ip) => ip.is_loopback() || ip.is_unique_local() || ip.is_unicast_link_local(),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_a_peer_that_dialled_in_from_outside_proves_the_port() {
+        let grade = |direction: &str, ip: &str, external: &str| {
+            let peer = Peer {
+                direction: Some(direction.into()),
+                address: Some(format!("/ip4/{ip}/tcp/1")),
+                ..Peer::default()
+            };
+            reachable(&[peer], external.parse().ok()).grade
+        };
+        assert_eq!(grade("inbound", "203.0.113.7", ""), Grade::Ok);
+        assert_eq!(grade("outbound", "203.0.113.7", ""), Grade::Warning);
+        assert_eq!(grade("inbound", "10.0.0.2", ""), Grade::Warning);
+        assert_eq!(grade("inbound", "10.0.0.2", "10.0.0.1"), Grade::Ok);
+    }
+
+    #[test]
+    fn absent_operators_are_named_and_a_lost_quorum_fails() {
+        let absent = api::Member { operator: 7, duties: 10, took_part: 1, ..api::Member::default() };
+        let with = |taking_part| {
+            participation(&[Committee {
+                quorum: 3,
+                taking_part,
+                operators: vec![absent.clone()],
+                ..Committee::default()
+            }])
+        };
+        assert_eq!([with(3).grade, with(2).grade], [Grade::Warning, Grade::Failed]);
+        assert!(with(3).detail.contains("{7}"));
+    }
+}

@@ -1,0 +1,224 @@
+//! `capstan import ssv`: a configuration and key files from those of the Go node.
+
+mod source;
+mod translate;
+
+use std::collections::BTreeMap;
+use std::fmt;
+use std::path::{Path, PathBuf, absolute};
+
+use anyhow::Context;
+use clap::{Args, Subcommand};
+use crypto::keystore::OperatorKeyFile;
+use serde::Serialize;
+use toml::Table;
+use zeroize::Zeroizing;
+
+use self::source::GoSettings;
+use self::translate::set;
+use super::operator_key;
+use crate::config::{Layers, load};
+use crate::exit::usage;
+use crate::output::Output;
+use crate::{files, hex_key, networks, text};
+
+const MAX_FILE: u64 = 64 * 1024;
+
+/// `capstan import ...`
+#[derive(Debug, Subcommand)]
+pub enum ImportCommand {
+    /// Write a configuration from that of the Go node `ssv`
+    Ssv(SsvArgs),
+}
+
+/// `capstan import ssv`
+#[derive(Debug, Args)]
+#[command(after_long_help = "\
+Writes the configuration, copies the operator key and its password beside it, and lists the settings
+that have no counterpart. Nothing is overwritten, and the Go node's files stay as they are.
+Stop the Go node for good before you start Capstan.
+
+Examples:
+  capstan import ssv config.yaml
+  capstan import ssv ssv.env --out /etc/capstan/capstan.toml --data-dir /var/lib/capstan")]
+pub struct SsvArgs {
+    /// The Go node's config.yaml, or its file of variables
+    #[arg(value_name = "FILE")]
+    pub file: PathBuf,
+    /// The configuration to write
+    #[arg(long, value_name = "FILE", default_value = "capstan.toml")]
+    pub out: PathBuf,
+    /// Folder for the databases and the network key [default: beside the configuration]
+    #[arg(long, value_name = "DIR")]
+    pub data_dir: Option<PathBuf>,
+    /// The network, where the Go node has a custom one
+    #[arg(long, value_name = "NAME|FILE")]
+    pub network: Option<String>,
+    /// The operator key file, if it is not where the Go node's configuration says
+    #[arg(long, value_name = "FILE")]
+    pub key: Option<PathBuf>,
+    /// Its password file, likewise
+    #[arg(long, value_name = "FILE")]
+    pub password_file: Option<PathBuf>,
+}
+
+#[derive(Serialize)]
+struct Imported<'a> {
+    written: Vec<&'a PathBuf>,
+    /// Names only: values may be secrets.
+    not_taken_over: BTreeMap<&'a str, &'static str>,
+}
+
+/// Runs the command.
+///
+/// # Errors
+/// The Go node's files cannot be used, or one to write is there with other content. Nothing is written then.
+pub fn run(ImportCommand::Ssv(args): &ImportCommand, out: Output) -> anyhow::Result<()> {
+    let shown = args.file.display();
+    let text =
+        text::read(&args.file, MAX_FILE).map_err(|error| usage(format!("cannot read {shown}: {error}")))?;
+    let mut go = GoSettings::parse(&text).with_context(|| format!("cannot read {shown}"))?;
+    let config = translate::settings(&mut go)?;
+    if !config.contains_key("beacon") {
+        let (path, variable) = translate::BEACON;
+        return Err(usage(format!(
+            "{shown} has neither {path} nor {variable}: name the Go node's config.yaml or its file of variables"
+        )));
+    }
+    let mut plan = Plan { args, go, config, files: Vec::new() };
+    plan.network()?;
+    plan.operator_key(out)?;
+    plan.data_folder()?;
+    plan.write()?;
+    let done = Imported {
+        written: plan.files.iter().map(|(path, _)| path).collect(),
+        not_taken_over: plan.go.names().map(|name| (name, translate::instead(name))).collect(),
+    };
+    out.result(&done, &done)
+}
+
+/// What will be written once all of it is checked.
+struct Plan<'a> {
+    args: &'a SsvArgs,
+    go: GoSettings,
+    config: Table,
+    files: Vec<(PathBuf, Zeroizing<String>)>,
+}
+
+impl Plan<'_> {
+    /// Plans a file, and names it in the setting `key`. A relative name starts beside the configuration.
+    fn file(&mut self, key: &str, name: &str, content: Zeroizing<String>) {
+        set(&mut self.config, key, name);
+        self.files.push((files::folder_of(&self.args.out).join(name), content));
+    }
+
+    fn network(&mut self) -> anyhow::Result<()> {
+        let named = self.go.take(("ssv.Network", "NETWORK"));
+        let is_custom =
+            self.go.names().any(|name| name.starts_with("ssv.Custom") || name.starts_with("CUSTOM_"));
+        let network = match &self.args.network {
+            Some(network) => network,
+            None if is_custom => {
+                return Err(usage(
+                    "the Go node is on a custom network: give its network file with --network",
+                ));
+            }
+            None => named.as_ref().map_or("mainnet", |name| name.as_str()),
+        };
+        networks::by_name_or_file(network).context("name the network with --network")?;
+        match networks::built_in(network) {
+            Some(name) => set(&mut self.config, "network.name", name),
+            None => self.file("network.file", "network.toml", files::read_secret(Path::new(network))?.text),
+        }
+        Ok(())
+    }
+
+    fn operator_key(&mut self, out: Output) -> anyhow::Result<()> {
+        let inline = self.go.take(("OperatorPrivateKey", "OPERATOR_KEY"));
+        let key =
+            self.locate(("KeyStore.PrivateKeyFile", "PRIVATE_KEY_FILE"), self.args.key.as_deref(), "--key")?;
+        let password = self.locate(
+            ("KeyStore.PasswordFile", "PASSWORD_FILE"),
+            self.args.password_file.as_deref(),
+            "--password-file",
+        )?;
+        let Some(key) = key else {
+            let inline = inline
+                .ok_or_else(|| usage("the file names no operator key: give --key and --password-file"))?;
+            OperatorKeyFile::parse(&inline).context("OperatorPrivateKey is no operator key")?;
+            out.note("warning: the operator key has no password, as in the Go node's file");
+            self.file("operator.key_file", "operator.key", inline);
+            return Ok(());
+        };
+        operator_key::open(&key, password.as_deref(), out)?;
+        self.file("operator.key_file", "operator.json", files::read_secret(&key)?.text);
+        if let Some(password) = password {
+            self.file("operator.password_file", "operator.pass", files::read_secret(&password)?.text);
+        }
+        Ok(())
+    }
+
+    /// The Go node's paths are often those inside its container, so the file is also looked for near its configuration.
+    fn locate(
+        &mut self,
+        name: source::Name,
+        given: Option<&Path>,
+        flag: &str,
+    ) -> anyhow::Result<Option<PathBuf>> {
+        let (Some(named), None) = (self.go.take(name), given) else { return Ok(given.map(Path::to_owned)) };
+        let (path, near) = (Path::new(named.as_str()), files::folder_of(&self.args.file));
+        let by_name = ["", "data", "ssv-node-data"]
+            .map(|folder| near.join(folder).join(path.file_name().unwrap_or_default()));
+        let found = [near.join(path), path.to_owned()].into_iter().chain(by_name).find(|path| path.is_file());
+        found
+            .map(Some)
+            .ok_or_else(|| usage(format!("the file of {} is not found: give it with {flag}", name.0)))
+    }
+
+    fn data_folder(&mut self) -> anyhow::Result<()> {
+        let folder =
+            self.args.data_dir.as_ref().map(absolute).transpose()?.map(|folder| folder.display().to_string());
+        set(&mut self.config, "data_dir", folder.as_deref().unwrap_or("data"));
+        let key_file =
+            folder.map_or_else(|| "network.key".to_owned(), |folder| format!("{folder}/network.key"));
+        match self.go.take(("NetworkPrivateKey", "NETWORK_PRIVATE_KEY")) {
+            Some(key) => {
+                hex_key::parse(&key).map_err(|why| usage(format!("NetworkPrivateKey: {why}")))?;
+                self.file("p2p.key_file", &key_file, key);
+            }
+            None => set(&mut self.config, "p2p.key_file", key_file),
+        }
+        Ok(())
+    }
+
+    fn write(&mut self) -> anyhow::Result<()> {
+        let (text, folder) =
+            (Zeroizing::new(toml::to_string(&self.config)?), files::folder_of(&self.args.out));
+        files::create_folder(&folder)?;
+        let draft = tempfile::NamedTempFile::with_prefix_in("imported-", &folder)?;
+        std::fs::write(&draft, &text)?;
+        load(&Layers { file: Some(draft.path().to_owned()), ..Layers::default() }).with_context(|| {
+            format!("correct this in {}, or take the setting out", self.args.file.display())
+        })?;
+        self.files.push((self.args.out.clone(), text));
+        self.files
+            .retain(|(path, content)| !files::read_secret(path).is_ok_and(|there| there.text == *content));
+        self.files.iter().try_for_each(|(path, _)| files::refuse_existing(path))?;
+        self.args.data_dir.iter().try_for_each(|folder| files::create_folder(folder))?;
+        self.files.iter().try_for_each(|(path, content)| files::write_new_secret(path, content.as_bytes()))
+    }
+}
+
+impl fmt::Display for Imported<'_> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        self.written.iter().try_for_each(|path| writeln!(f, "wrote {}", path.display()))?;
+        self.not_taken_over
+            .iter()
+            .try_for_each(|(name, why)| writeln!(f, "not taken over: {name} ({why})"))?;
+        writeln!(
+            f,
+            "API and metrics listen on 127.0.0.1 only, unlike the Go node's (api.listen, metrics.listen)."
+        )?;
+        write!(f, "Stop the Go node for good before you start Capstan.")
+    }
+}

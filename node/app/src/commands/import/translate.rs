@@ -1,0 +1,114 @@
+//! The Go node's settings in our words.
+
+use toml::{Table, Value};
+
+use super::source::{GoSettings, Name};
+use crate::exit::usage;
+
+/// `None` for a value that the Go node would not take either.
+type Convert = fn(&str) -> Option<Value>;
+
+pub(super) const BEACON: Name = ("eth2.BeaconNodeAddr", "BEACON_NODE_ADDR");
+
+const SETTINGS: [(Name, &str, Convert); 16] = [
+    (BEACON, "beacon.urls", list),
+    (("eth1.ETH1Addr", "ETH_1_ADDR"), "execution.urls", list),
+    (("global.LogLevel", "LOG_LEVEL"), "log.level", log_level),
+    (("global.LogFormat", "LOG_FORMAT"), "log.format", |format| {
+        text(if format == "json" { "json" } else { "text" })
+    }),
+    (("p2p.TcpPort", "TCP_PORT"), "p2p.tcp_port", number),
+    (("p2p.UdpPort", "UDP_PORT"), "p2p.udp_port", number),
+    (("p2p.HostAddress", "HOST_ADDRESS"), "p2p.external_address", text),
+    (("p2p.MaxPeers", "P2P_MAX_PEERS"), "p2p.max_peers", number),
+    (("p2p.Bootnodes", "BOOTNODES"), "p2p.bootnodes", list),
+    (("ssv.CustomNetwork.Bootnodes", ""), "p2p.bootnodes", list),
+    (("Graffiti", "GRAFFITI"), "proposals.graffiti", text),
+    (("ProposerDelay", "PROPOSER_DELAY"), "proposals.delay_ms", millis),
+    (("ssv.ValidatorOptions.ExperimentalGasLimit", "EXPERIMENTAL_GAS_LIMIT"), "proposals.gas_limit", number),
+    (("EnableDoppelgangerProtection", "ENABLE_DOPPELGANGER_PROTECTION"), "safety.doppelganger", switch),
+    (("MetricsAPIPort", "METRICS_API_PORT"), "metrics.port", number),
+    (("SSVAPIPort", "SSV_API_PORT"), "api.port", number),
+];
+
+/// What stands in the place of settings that are not taken over, by how their names begin.
+const INSTEAD: [(&[&str], &str); 8] = [
+    (&["db.", "DB_"], "the Go node's database is not read; the state is rebuilt from the chain"),
+    (&["global.Log", "LOG_"], "logs go to standard error"),
+    (&["ssv.Custom", "CUSTOM_"], "the file of --network describes the network"),
+    (&["SSVSigner.", "SSV_SIGNER_"], "there is no remote signer; the node holds the operator key"),
+    (&["exporter.", "EXPORTER", "WebSocketAPIPort", "WS_API_PORT"], "see the observer and the event log"),
+    (&["p2p.HostDNS", "HOST_DNS"], "the node learns its address from its peers"),
+    (&["SSVAPIAddress", "SSV_API_ADDRESS"], "set api.listen if 127.0.0.1 will not do"),
+    (&["eth2.With", "WITH_WEIGHTED", "WITH_PARALLEL"], "always on"),
+];
+
+/// Takes the settings that have a counterpart.
+pub(super) fn settings(go: &mut GoSettings) -> anyhow::Result<Table> {
+    let mut config = Table::new();
+    for (name, key, convert) in SETTINGS {
+        let Some(value) = go.take(name) else { continue };
+        let value = convert(&value)
+            .ok_or_else(|| usage(format!("the value of {} cannot be used for {key}: correct it", name.0)))?;
+        // The Go node takes 0 for "not set".
+        if value != Value::Integer(0) {
+            set(&mut config, key, value);
+        }
+    }
+    Ok(config)
+}
+
+/// Sets `section.name`; a list is added to the one that is there.
+pub(super) fn set(table: &mut Table, key: &str, value: impl Into<Value>) {
+    match (key.split_once('.'), table.get_mut(key), value.into()) {
+        (Some((section, name)), _, value) => {
+            if let Value::Table(section) = table.entry(section).or_insert_with(|| Table::new().into()) {
+                set(section, name, value);
+            }
+        }
+        (None, Some(Value::Array(list)), Value::Array(more)) => list.extend(more),
+        (None, _, value) => drop(table.insert(key.to_owned(), value)),
+    }
+}
+
+pub(super) fn instead(name: &str) -> &'static str {
+    let found = INSTEAD.iter().find(|(starts, _)| starts.iter().any(|start| name.starts_with(start)));
+    found.map_or("no counterpart", |(_, words)| words)
+}
+
+fn text(value: &str) -> Option<Value> {
+    Some(value.into())
+}
+
+fn list(value: &str) -> Option<Value> {
+    Some(value.split(';').map(str::trim).filter(|item| !item.is_empty()).collect::<Vec<_>>().into())
+}
+
+fn number(value: &str) -> Option<Value> {
+    value.replace('_', "").parse().ok().map(Value::Integer)
+}
+
+fn switch(value: &str) -> Option<Value> {
+    match value.to_lowercase().as_str() {
+        "true" | "t" | "1" | "yes" | "on" => Some(true.into()),
+        "false" | "f" | "0" | "no" | "off" => Some(false.into()),
+        _ => None,
+    }
+}
+
+fn log_level(value: &str) -> Option<Value> {
+    match value.to_lowercase().as_str() {
+        "dpanic" | "panic" | "fatal" => text("error"),
+        level => text(level),
+    }
+}
+
+/// A duration such as `300ms`, `0.5s` or `1s200ms`.
+fn millis(value: &str) -> Option<Value> {
+    let part = |part: &str| match part.strip_suffix("ms") {
+        Some(millis) => millis.parse::<f64>().ok(),
+        None if part == "0" => Some(0.0),
+        None => Some(part.strip_suffix('s')?.parse::<f64>().ok()? * 1_000.0),
+    };
+    number(&format!("{:.0}", value.split_inclusive('s').map(part).sum::<Option<f64>>()?))
+}

@@ -1,0 +1,36 @@
+//! How commands that work on a data folder are told which one.
+
+use std::path::PathBuf;
+
+use anyhow::Context;
+use clap::Args;
+
+use crate::config::{Layers, NodeConfig, load};
+
+/// Which node of this machine. Variables count as for `capstan run`.
+#[derive(Debug, Args)]
+pub struct NodeArgs {
+    /// Configuration file of the node
+    #[arg(long, value_name = "FILE", help_heading = "Which node")]
+    pub config: Option<PathBuf>,
+    /// Its data folder; wins over the configuration
+    #[arg(long, value_name = "DIR", help_heading = "Which node")]
+    pub data_dir: Option<PathBuf>,
+}
+
+impl NodeArgs {
+    /// The data folder, and the configuration unless only the folder was named.
+    pub(crate) fn resolve(&self) -> anyhow::Result<(PathBuf, Option<NodeConfig>)> {
+        let loaded = || load(&Layers::of_process(self.config.clone(), Vec::new()));
+        let config = match (&self.config, &self.data_dir) {
+            (None, Some(folder)) => return Ok((folder.clone(), None)),
+            (None, None) => loaded().context("name the node with --config or --data-dir")?.config,
+            (Some(_), _) => loaded()?.config,
+        };
+        Ok((self.data_dir.as_ref().unwrap_or(&config.data_dir).clone(), Some(config)))
+    }
+
+    pub(crate) fn folder(&self) -> anyhow::Result<PathBuf> {
+        Ok(self.resolve()?.0)
+    }
+}

@@ -1,0 +1,92 @@
+//! Finds the moment in which a stop costs least: this slot's duties are done, and no proposal is near.
+
+use std::time::{Duration, Instant};
+
+use journal::{DutyRole, Outcome};
+use types::Slot;
+
+use super::Drained;
+use crate::view::View;
+
+/// How often the duties are looked at in a slot.
+const LOOKS: u64 = 48;
+/// Percent of a slot after which aggregates, the last duties to need consensus, have begun.
+const DUTIES_BEGUN: u64 = 70;
+/// Percent of a slot after which duties are not waited for: those of a committee without a quorum run for an epoch.
+const DUTIES_OVERDUE: u64 = 90;
+
+#[derive(Debug, PartialEq, Eq, thiserror::Error)]
+enum Obstacle {
+    #[error("a validator of this operator proposes in slot {0}")]
+    Proposal(Slot),
+    #[error("the beacon nodes have not named the proposer of slot {0}")]
+    UnknownProposer(Slot),
+    #[error("the duties of this slot are not done")]
+    Duties,
+}
+
+/// Returns when the node can be away for the next `slots` slots.
+pub(super) async fn wait(view: &View, slots: u64, patience: Duration) -> anyhow::Result<Drained> {
+    tracing::info!(slots, "draining: waiting for slots without a proposal");
+    let began = Instant::now();
+    loop {
+        let signing = view.overview.load_full().filter(|overview| overview.can_sign());
+        let started = view.known.load_full().filter(|known| known.clock.now().is_some());
+        let (Some(overview), Some(known)) = (signing, started) else {
+            return Ok(Drained { last_slot: None });
+        };
+        let (now, slot_millis) = (known.clock.slot(), known.clock.rules().network.slot_millis());
+        let millis = operator::unix_millis().saturating_sub(known.clock.start_of(now));
+        let percent = millis.saturating_mul(100) / slot_millis.max(1);
+        let duties = if percent < DUTIES_BEGUN { Vec::new() } else { overview.duties(now)? };
+        let running: Vec<_> =
+            duties.iter().filter(|duty| duty.outcome == Outcome::Running).map(|duty| duty.role).collect();
+        match obstacle(now, percent, &running, slots, |slot| overview.proposes(slot)) {
+            None => return Ok(Drained { last_slot: Some(now.get()) }),
+            Some(why) if began.elapsed() >= patience => anyhow::bail!(
+                "the node keeps running: no moment to stop within {} s ({why}). Try fewer --slots or a longer --timeout",
+                patience.as_secs()
+            ),
+            Some(_) => tokio::time::sleep(Duration::from_millis(slot_millis / LOOKS)).await,
+        }
+    }
+}
+
+/// What speaks against a stop `percent` into the slot `now`.
+fn obstacle(
+    now: Slot,
+    percent: u64,
+    running: &[DutyRole],
+    slots: u64,
+    proposes: impl Fn(Slot) -> Option<bool>,
+) -> Option<Obstacle> {
+    if running.contains(&DutyRole::Proposer) {
+        return Some(Obstacle::Proposal(now));
+    }
+    let ahead =
+        (1..=slots).map(|distance| now.saturating_add(distance)).find_map(|slot| match proposes(slot) {
+            Some(false) => None,
+            Some(true) => Some(Obstacle::Proposal(slot)),
+            None => Some(Obstacle::UnknownProposer(slot)),
+        });
+    let done_from = if running.is_empty() { DUTIES_BEGUN } else { DUTIES_OVERDUE };
+    ahead.or_else(|| (!(done_from..100).contains(&percent)).then_some(Obstacle::Duties))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_stop_waits_for_this_slots_duties_and_keeps_clear_of_proposals() {
+        let proposes = |slot: Slot| (slot < Slot(32)).then_some(slot == Slot(20));
+        let at = |now, percent, running: &[DutyRole]| obstacle(Slot(now), percent, running, 4, proposes);
+        assert_eq!([at(15, 80, &[]), at(20, 80, &[]), at(27, 80, &[])], [None, None, None]);
+        assert_eq!(at(16, 80, &[]), Some(Obstacle::Proposal(Slot(20))));
+        assert_eq!(at(20, 99, &[DutyRole::Proposer]), Some(Obstacle::Proposal(Slot(20))));
+        assert_eq!(at(28, 80, &[]), Some(Obstacle::UnknownProposer(Slot(32))));
+        assert_eq!(at(15, 10, &[]), Some(Obstacle::Duties));
+        assert_eq!(at(15, 80, &[DutyRole::Aggregator]), Some(Obstacle::Duties));
+        assert_eq!(at(15, 95, &[DutyRole::Aggregator]), None);
+    }
+}

@@ -1,0 +1,78 @@
+//! `capstan backup` and `capstan restore` on stopped nodes, and `history import` on a new one.
+
+use std::fs;
+
+use serde_json::Value;
+
+use crate::history::signed;
+use crate::node;
+use crate::run::place;
+use crate::support::{Place, mode, nowhere};
+
+fn share(place: &Place) -> Value {
+    place.json(&["history", "show", "--data-dir", "data"])["shares"][0].clone()
+}
+
+#[test]
+fn an_empty_machine_gets_everything_but_the_password_and_a_newer_history_is_kept() {
+    let (old, new) = (place(nowhere()), Place::new());
+    signed(&old.path("data"), 7, &[20]);
+    let backup = ["backup", "--config", "capstan.toml", "--out", "saved.tar"];
+    assert_eq!(old.json(&backup)["shares"], 1);
+    assert_eq!(old.run(&backup).code, 2, "nothing is overwritten");
+    let file = old.path("saved.tar");
+    assert!(!String::from_utf8_lossy(&fs::read(&file).unwrap()).contains("correct horse"));
+
+    let restore = ["restore", file.to_str().unwrap(), "--config", "capstan.toml"];
+    assert!(new.json(&restore)["missing"].to_string().contains("operator.pass"));
+    assert_eq!(fs::read(new.path("operator.json")).unwrap(), fs::read(old.path("operator.json")).unwrap());
+    assert_eq!([mode(&file), mode(&new.path("operator.json"))], [0o600; 2]);
+    new.json(&restore);
+    let restored = share(&new);
+    assert!(restored["target"] == 20 && restored["armed"] == false, "{restored}");
+
+    signed(&old.path("data"), 7, &[21]);
+    let refused = old.run(&restore);
+    assert!(refused.code == 3 && refused.stderr.contains("backup is older"), "{}", refused.stderr);
+    let kept = share(&old);
+    assert!(kept["target"] == 21 && kept["armed"] == true, "{kept}");
+
+    let refused = place(nowhere()).run(&restore);
+    assert!(refused.code == 3 && refused.stderr.contains("another operator"), "{}", refused.stderr);
+}
+
+#[test]
+fn a_damaged_backup_and_one_of_another_chain_are_refused() {
+    let place = Place::new();
+    signed(&place.path("data"), 7, &[20]);
+    signed(&place.path("other"), 8, &[]);
+    place.json(&["backup", "--data-dir", "data", "--out", "saved.tar"]);
+    assert_eq!(place.run(&["restore", "saved.tar", "--data-dir", "other"]).code, 3);
+    let whole = fs::read(place.path("saved.tar")).unwrap();
+    let mut changed = whole.clone();
+    changed[560] ^= 1;
+    for bytes in [&changed[..], &whole[..1024], &whole[..700], b"no archive", b""] {
+        fs::write(place.path("bad.tar"), bytes).unwrap();
+        let refused = place.run(&["restore", "bad.tar", "--data-dir", "new"]);
+        assert!(refused.code == 2 && !place.path("new").exists(), "{}", refused.stderr);
+    }
+}
+
+#[test]
+fn a_history_is_imported_before_the_first_start() {
+    let place = place(&node::start());
+    signed(&place.path("old"), 7, &[20]);
+    place.json(&["history", "export", "--data-dir", "old", "--out", "history.json"]);
+    let checked = place.run(&[
+        "history",
+        "import",
+        "history.json",
+        "--config",
+        "capstan.toml",
+        "--data-dir",
+        "checked",
+    ]);
+    assert_eq!(checked.code, 3, "the beacon node is on another chain: {}", checked.stderr);
+    place.json(&["history", "import", "history.json", "--data-dir", "data"]);
+    assert_eq!(share(&place)["target"], 20);
+}

@@ -1,0 +1,75 @@
+//! `capstan import ssv`
+
+use app::config::{Layers, NodeConfig, load};
+
+use crate::support::{Place, mode};
+
+const YAML: &str = "\u{feff}global:\r
+  LogLevel: FATAL
+db: {Path: ./data/db}
+ssv:
+  Network: Hoodi
+  ValidatorOptions:
+eth2:
+  BeaconNodeAddr: http://127.0.0.1:1;127.0.0.1:2 # two
+eth1:
+  ETH1Addr: ws://127.0.0.1:3/ws
+p2p:
+  TrustedPeers: [a, b]
+  TcpPort: 13002
+OperatorPrivateKey:
+KeyStore:
+  PrivateKeyFile: /in-a-container/operator.json
+  PasswordFile: ./operator.pass
+NetworkPrivateKey: 0101010101010101010101010101010101010101010101010101010101010101
+Graffiti: 007
+ProposerDelay: 0.3s
+EnableDoppelgangerProtection: true
+SSVAPIPort: 0
+";
+
+fn written(place: &Place, file: &str) -> NodeConfig {
+    load(&Layers { file: Some(place.path(file)), ..Layers::default() }).unwrap().config
+}
+
+#[test]
+fn the_go_nodes_files_become_a_configuration_or_nothing_is_written() {
+    let place = Place::new();
+    place.operator_key();
+    let import = ["import", "ssv", "config.yaml", "--out", "new/capstan.toml"];
+    for (right, wrong, said) in [
+        ("0.3s", "9s", "proposals.delay_ms"),
+        ("Network: Hoodi", "CustomNetwork: {Name: x}", "--network"),
+        ("./operator.pass", "lost", "--password-file"),
+        ("[a, b]", "[a", "not YAML"),
+    ] {
+        place.write("config.yaml", &YAML.replace(right, wrong), 0o600);
+        let refused = place.run(&import);
+        assert!(refused.code == 2 && refused.stderr.contains(said), "{}", refused.stderr);
+        assert!(!place.path("new/operator.json").exists());
+    }
+    place.write("config.yaml", YAML, 0o600);
+    let done = place.json(&import);
+    assert_eq!(
+        done["not_taken_over"].as_object().unwrap().keys().collect::<Vec<_>>(),
+        ["db.Path", "p2p.TrustedPeers"]
+    );
+    let config = written(&place, "new/capstan.toml");
+    assert_eq!(config.beacon.urls, ["http://127.0.0.1:1", "http://127.0.0.1:2"]);
+    assert_eq!(
+        [config.network.name.unwrap(), config.log.level, config.proposals.graffiti],
+        ["hoodi", "error", "007"]
+    );
+    assert_eq!(
+        (config.p2p.tcp_port, config.api.port, config.proposals.delay_ms, config.safety.doppelganger),
+        (13002, 16000, 300, true)
+    );
+    assert_eq!([mode(&config.p2p.key_file), mode(&config.operator.password_file.unwrap())], [0o600; 2]);
+
+    let variables = "BEACON_NODE_ADDR=http://127.0.0.1:1 # own\nexport ETH_1_ADDR=ws://127.0.0.1:3\nGRAFFITI=\"a #1\"\n\
+                     PRIVATE_KEY_FILE=operator.json\nPASSWORD_FILE=operator.pass\n";
+    place.write("config.yaml", variables, 0o600);
+    assert!(place.run(&import).stderr.contains("not overwritten"));
+    place.json(&import[..3]);
+    assert_eq!(written(&place, "capstan.toml").proposals.graffiti, "a #1");
+}
