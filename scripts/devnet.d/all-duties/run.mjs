@@ -22,6 +22,7 @@ import { runPool } from "./pool.mjs";
 import { beforeRelay, runRelay } from "./relay.mjs";
 import { runSlow } from "./slow.mjs";
 import { runStatuses } from "./statuses.mjs";
+import { UPKEEP, runUpkeep } from "./upkeep.mjs";
 /** @import { Forks, Plan } from "../lib/types.mjs" */
 /** @import { BeaconOptions } from "../setup/consensus.mjs" */
 /** @import { Fault } from "./faults.mjs" */
@@ -70,6 +71,7 @@ export const PARTS = {
   monitoring: { plan: MONITORING, needs: faketimeLibrary, run: runMonitoring, isOnRequest: true },
   events: { plan: EVENTS, needs: natsServer, run: runEvents, isOnRequest: true },
   finality: { plan: { ...EVENTS, name: "finality" }, run: runFinality, isOnRequest: true },
+  upkeep: { plan: UPKEEP, run: runUpkeep, isOnRequest: true },
   // A slot for each execution block, as the runway assumes.
   pool: { plan: POOL, run: runPool, secondsPerSlot: 2, isOnRequest: true },
 };
