@@ -139,6 +139,11 @@ export async function runPool(net) {
   await claimReady(pool, "nothing is ready before the registration", { ready: "no", causes: /not registered/ });
   await pool.round("register", "--days 60");
   await within(net, "every operator knows the validators", 4, allOperators(({ ready, validators }) => ready && validators.known === clusterValidators(plan).length + VALIDATORS.length));
+  await within(net, "the observer has looked for earlier deposits", 3, async () => {
+    /** @type {{ validators: { on_beacon_chain: boolean | null }[] }} */
+    const { validators } = await net.capstan.json("validators", "--limit", "1000", "--api-url", net.layout.apiUrl(OBSERVER));
+    return [validators.filter((one) => one.on_beacon_chain === false).length === VALIDATORS.length];
+  });
 
   report.section("ready, deposit and top up");
   await claimReady(pool, "without the operators' own nodes it is unknown", { ready: "unknown", causes: /--operator-api/, asksOperators: false });
