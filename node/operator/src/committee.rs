@@ -25,6 +25,7 @@ pub(crate) mod routes;
 pub(crate) mod run;
 pub(crate) mod signer;
 pub(crate) mod submit;
+pub(crate) mod unfinished_exits;
 pub(crate) mod views;
 
 use std::collections::btree_map::Entry;
@@ -44,6 +45,7 @@ use crate::committee::early::{Early, MOST_VALIDATORS};
 use crate::committee::interpret::{Interpreter, Outgoing};
 use crate::committee::patience::can_wait;
 use crate::committee::run::{Assignment, Run, RunId};
+use crate::committee::unfinished_exits::UnfinishedExits;
 use crate::drops::DropReason;
 
 /// Events a committee's mailbox holds: four operators may send a message for each validator of the largest committee at once.
@@ -146,6 +148,7 @@ struct Committee {
     interpreter: Interpreter,
     runs: BTreeMap<RunId, Run>,
     early: Early,
+    exits: UnfinishedExits,
     unread: Unread,
     /// Own messages that wait for the end of the batch of events: one for each event at most.
     outgoing: Vec<Outgoing>,
@@ -172,7 +175,16 @@ impl Committee {
         // The interpreter's own copy must not keep the task alive.
         let interpreter = Interpreter::new(id, Arc::clone(&context), mailbox.events.downgrade());
         let (early, unread) = (Early::default(), mailbox.unread.clone());
-        Self { id, context, interpreter, runs: BTreeMap::new(), early, unread, outgoing: Vec::new() }
+        Self {
+            id,
+            context,
+            interpreter,
+            runs: BTreeMap::new(),
+            early,
+            exits: UnfinishedExits::default(),
+            unread,
+            outgoing: Vec::new(),
+        }
     }
 
     async fn run(mut self, mut events: mpsc::Receiver<CommitteeEvent>) {
@@ -281,6 +293,17 @@ impl Committee {
         // What was to be prepared up to this slot is prepared.
         let _nobodys = self.early.take(slot, |_| false);
         self.early.forget(slot.saturating_sub(rules.slots_per_epoch()));
+        self.repeat_exits();
+    }
+
+    fn repeat_exits(&mut self) {
+        let is_wanted = |id: &RunId| {
+            let request = vault::PendingExit { slot: id.slot, validator: id.message_id.validator_key() };
+            self.runs.contains_key(id) && self.context.exits.is_pending(request)
+        };
+        for (id, message) in self.exits.due(is_wanted) {
+            self.outgoing.extend(self.runs.get(&id).map(|run| Outgoing::of(run, message)));
+        }
     }
 
     /// Feeds a machine, and then whatever its effects answer at once.
@@ -297,6 +320,11 @@ impl Committee {
                 run::note_effect(&self.context.ledger, &self.context.clock, run.scope, &effect);
                 log_outcome(id.slot, self.id, &effect);
                 has_news |= run.is_alone() && matches!(effect, Effect::Ended(_));
+                if id.role() == RunnerRole::VoluntaryExit
+                    && let Effect::Broadcast(message) = &effect
+                {
+                    self.exits.sent(id, message.clone());
+                }
                 if is_patient && let Effect::Broadcast(message) = effect {
                     self.outgoing.push(Outgoing::of(run, message));
                 } else {
