@@ -86,8 +86,8 @@ async function claimLosingBranch(net) {
 export async function runFinality(net) {
   net.report.section("final events under faults");
   const lost = await startFaults(net);
-  const ofLostBlock = async (filter = "") => {
-    const events = await eventsOf(net, RESTARTED, `&type=proposal,duty.missed${filter}`);
+  const ofLostBlock = async () => {
+    const events = await eventsOf(net, RESTARTED, "&type=proposal,duty.missed");
     return events.filter(({ data }) => Number(data.slot) === lost.slot && (data.role ?? "proposer") === "proposer");
   };
   await waitFor("lost block", async () => lost.slot > 0 && (await ofLostBlock()).length > 0, { deadlineMillis: 5 * SLOTS_PER_EPOCH * net.slotMillis });
@@ -104,7 +104,7 @@ export async function runFinality(net) {
   await finalize(net);
   await claimFinal(net, RESTARTED);
   const { status } = await fetch(`${net.layout.beaconUrl}/eth/v1/beacon/headers/${lost.slot}`);
-  const told = (await ofLostBlock("&final=true")).map(({ type, data }) => data.reason ?? type).join();
+  const told = (await ofLostBlock()).filter((event) => event.final).map(({ type, data }) => data.reason ?? type).join();
   net.report.check("a block that was lost before a restart is final only as missed", status === 404 && told === "not_canonical", `slot ${lost.slot}: the beacon node answers ${status}, the log says ${told}`);
   await claimSchemas(net);
 }
