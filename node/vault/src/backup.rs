@@ -13,7 +13,7 @@ use crate::floor::Floor;
 use crate::history::{self, Books, ChainClock, MarksRow, read_u64};
 use crate::vault::Vault;
 
-const RESTORED: &[u8] = b"restored";
+pub(crate) const RESTORED: &[u8] = b"restored";
 
 /// Everything in a history that decides what may be signed. Single votes are left out: the marks cover them.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

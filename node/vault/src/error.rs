@@ -17,6 +17,9 @@ pub enum Refused {
     /// The history failed for this share: it signs nothing more until the node is started again.
     #[error("the signing history failed for this share: it is stopped until the node is started again")]
     Stopped,
+    /// The standby group has not confirmed the record.
+    #[error("fenced: this machine is not the active one of its standby group")]
+    Fenced,
     /// The object is for a time that has not come.
     #[error("the object belongs to slot {slot} and it is slot {now}")]
     Future {
@@ -56,6 +59,18 @@ pub enum HistoryError {
         /// The table.
         table: &'static str,
     },
+    /// The standby group has not confirmed the record.
+    #[error("{}", Refused::Fenced)]
+    Fenced,
+    /// The history belongs to a standby group, and the node is to run alone.
+    #[error(
+        "this signing history belongs to a standby group, whose other machines may have signed more: set standby.etcd_urls again. \
+         To run alone, stop every machine and run `capstan standby dissolve` before you remove the setting"
+    )]
+    InGroup,
+    /// A row of the standby group is not understood.
+    #[error("the shared signing history has a row that this version cannot read: upgrade this machine")]
+    SharedLayout,
     /// The history belongs to another beacon chain.
     #[error(
         "the signing history belongs to the chain with genesis validators root {found}, the beacon node serves {expected}: \
@@ -75,7 +90,8 @@ impl HistoryError {
     pub const fn operator_must_decide(&self) -> bool {
         match self {
             Self::Store(error) => error.operator_must_decide(),
-            Self::Layout { .. } | Self::OtherChain { .. } => true,
+            Self::Layout { .. } | Self::OtherChain { .. } | Self::InGroup | Self::SharedLayout => true,
+            Self::Fenced => false,
         }
     }
 }

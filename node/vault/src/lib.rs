@@ -18,6 +18,7 @@
 //! 7. **An exit needs a request.** It cannot be taken back, so it is signed only while the history holds the owner's request for
 //!    it ([`Vault::put_exit`]), which survives a restart.
 //! 8. Secrets live in memory only, in one place ([`Vault::arm`] moves them in), zeroized when dropped.
+//! 9. **In a standby group the shared history has every record first** ([`group`]). What its fence refuses is not recorded.
 //!
 //! # The records
 //!
@@ -39,6 +40,7 @@ mod exits;
 #[cfg(feature = "faulty-disk")]
 mod faulty_disk;
 pub mod floor;
+pub mod group;
 mod history;
 pub mod interchange;
 mod keys;

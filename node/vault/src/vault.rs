@@ -11,6 +11,7 @@ use types::{
 };
 
 use crate::error::{HistoryError, Refused};
+use crate::group::{Fence, SharedRow};
 use crate::history::{Books, ChainClock, Marks, MarksRow, Vote, started_key, started_slot};
 use crate::keys::KeyRing;
 use crate::object::{Object, ObjectRequest};
@@ -44,21 +45,37 @@ pub struct Vault {
     pub(crate) history: HistoryDb,
     pub(crate) keys: KeyRing,
     chain: Arc<ChainRules>,
+    fence: Option<Arc<dyn Fence>>,
 }
 
 impl Vault {
     /// Opens the vault over a signing history. A new history is bound to the chain; no share is armed yet.
     ///
     /// # Errors
-    /// [`HistoryError::OtherChain`] when the history belongs to another beacon chain; a failure of the database.
+    /// [`HistoryError::OtherChain`] when the history belongs to another beacon chain, [`HistoryError::InGroup`] when to a standby group; a failure of the database.
     pub fn open(history: HistoryDb, chain: Arc<ChainRules>) -> Result<Self, HistoryError> {
+        Self::open_fenced(history, chain, None)
+    }
+
+    /// As [`Vault::open`]. With a fence, nothing is permitted and no consensus begins unless the fence has recorded it.
+    ///
+    /// # Errors
+    /// As [`Vault::open`].
+    pub fn open_fenced(
+        history: HistoryDb,
+        chain: Arc<ChainRules>,
+        fence: Option<Arc<dyn Fence>>,
+    ) -> Result<Self, HistoryError> {
         let root = chain.beacon.genesis.genesis_validators_root;
         history.transact(|transaction| {
             let mut books = Books(transaction);
             books.bind(root)?;
+            if fence.is_none() && books.position()?.is_some() {
+                return Err(HistoryError::InGroup);
+            }
             books.set_clock(ChainClock::of(&chain))
         })?;
-        Ok(Self { history, keys: KeyRing::default(), chain })
+        Ok(Self { history, keys: KeyRing::default(), chain, fence })
     }
 
     /// Asks for leave to sign votes, in the order of the requests. Those that are granted are recorded, all in one transaction,
@@ -157,7 +174,15 @@ impl Vault {
                 let last = books.start(committee, *role, slot)?;
                 Ok(last.map_or(Consensus::Started, |last| Consensus::AlreadySpoken { last }))
             };
-            committees.iter().map(&mut begin).collect()
+            let answers = committees.iter().map(&mut begin).collect::<Result<Vec<_>, HistoryError>>()?;
+            if let Some(fence) = &self.fence {
+                let started =
+                    committees.iter().zip(&answers).filter(|(_, answer)| **answer == Consensus::Started);
+                let rows = started
+                    .map(|((committee, role), _)| SharedRow::started(&started_key(committee, *role), slot));
+                books.replicate(&**fence, rows.collect())?;
+            }
+            Ok(answers)
         })
     }
 
@@ -251,7 +276,15 @@ impl Vault {
                     })
                 }
             };
-            checked.iter().map(&mut decide).collect::<Result<Vec<_>, HistoryError>>()
+            let answers = checked.iter().map(&mut decide).collect::<Result<Vec<_>, HistoryError>>()?;
+            if let Some(fence) = &self.fence {
+                let mut rows = Vec::new();
+                for (Signer { share, .. }, _) in answers.iter().flatten() {
+                    rows.extend(books.marks(share)?.map(|row| SharedRow::marks(share, &row)));
+                }
+                books.replicate(&**fence, rows)?;
+            }
+            Ok(answers)
         });
         match recorded {
             // The transaction is on disk: now there may be permits.
@@ -259,6 +292,8 @@ impl Vault {
                 let grant = |(signer, root)| Permit::granted(signer, root);
                 answers.into_iter().map(|answer| answer.map(grant)).collect()
             }
+            // The history is sound, and the shares sign again in a later term.
+            Err(HistoryError::Fenced) => refuse(checked, Refused::Fenced),
             Err(error) => self.stop(checked, &error),
         }
     }
@@ -272,9 +307,7 @@ impl Vault {
         let shares = checked.iter().flatten().map(|asked| asked.signer.share);
         self.keys.stop(shares.clone());
         tracing::error!(%error, shares = shares.count(), "the signing history failed: these shares are stopped");
-        let refused =
-            |asked: &Result<Asked<W>, Refused>| Err(*asked.as_ref().err().unwrap_or(&Refused::Stopped));
-        checked.iter().map(refused).collect()
+        refuse(checked, Refused::Stopped)
     }
 
     fn job(&self, signer: Signer, root: Root) -> Job {
@@ -285,6 +318,11 @@ impl Vault {
         let epoch = self.chain.network.epoch_of(slot);
         signing::signing_root(object, self.chain.beacon.domain(kind, epoch))
     }
+}
+
+/// Refuses every request; those that were refused already keep their reason.
+fn refuse<W>(checked: &[Result<Asked<W>, Refused>], why: Refused) -> Vec<Result<Permit, Refused>> {
+    checked.iter().map(|asked| Err(*asked.as_ref().err().unwrap_or(&why))).collect()
 }
 
 /// A request that may be put to the history.

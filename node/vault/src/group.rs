@@ -1,0 +1,192 @@
+//! The signing history of a machine in a standby group. `decisions/0095-standby-groups.md` argues why it is safe.
+
+use store::{HistoryDb, HistoryTable};
+use types::{PublicKeyBytes, Root, Slot};
+
+use crate::backup::{HistoryBackup, RESTORED};
+use crate::error::HistoryError;
+use crate::floor::Floor;
+use crate::history::{self, Books, Marks, MarksRow, read_u64, started_slot};
+
+const MEMBERSHIP: &[u8] = b"group";
+/// The first byte of a shared key names the table of the row.
+const MARKS: u8 = b'm';
+const STARTED: u8 = b's';
+
+/// A row that the machines of a group share: the marks of a share, or the last slot of a consensus.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct SharedRow {
+    /// The table and the key in it.
+    pub key: Vec<u8>,
+    /// As in the history.
+    pub value: Vec<u8>,
+}
+
+impl SharedRow {
+    pub(crate) fn marks(share: &PublicKeyBytes, row: &MarksRow) -> Self {
+        Self { key: [&[MARKS], &share.0[..]].concat(), value: row.encode() }
+    }
+
+    pub(crate) fn started(key: &[u8], slot: Slot) -> Self {
+        Self { key: [&[STARTED], key].concat(), value: slot.get().to_le_bytes().to_vec() }
+    }
+}
+
+/// A state of a group's shared history.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
+pub struct Position {
+    /// The random number that the group was founded with.
+    pub group: u64,
+    /// The fencing number: each takeover raises it.
+    pub term: u64,
+    /// Each write raises it.
+    pub sequence: u64,
+}
+
+impl Position {
+    fn decode(bytes: &[u8]) -> Result<Self, HistoryError> {
+        let numbers: Vec<u64> =
+            bytes.chunks(8).map(|chunk| read_u64(chunk, "binding")).collect::<Result<_, _>>()?;
+        let [group, term, sequence] = numbers[..] else {
+            return Err(HistoryError::Layout { table: "binding" });
+        };
+        Ok(Self { group, term, sequence })
+    }
+}
+
+/// The shared history, as the vault writes to it.
+pub trait Fence: Send + Sync {
+    /// Stores rows durably, provided that this process holds the term of `position` and no later term has begun. Blocks.
+    /// `None` unless that is confirmed; no further write of that term may succeed then.
+    fn record(&self, position: Position, rows: Vec<SharedRow>) -> Option<Position>;
+}
+
+impl Books<'_, '_> {
+    pub(crate) fn position(&mut self) -> Result<Option<Position>, HistoryError> {
+        self.0.get(HistoryTable::Binding, MEMBERSHIP)?.map(|bytes| Position::decode(&bytes)).transpose()
+    }
+
+    fn set_position(&mut self, Position { group, term, sequence }: Position) -> Result<(), HistoryError> {
+        Ok(self.0.put(
+            HistoryTable::Binding,
+            MEMBERSHIP,
+            &[group, term, sequence].map(u64::to_le_bytes).concat(),
+        )?)
+    }
+
+    /// Writes rows of this transaction to the shared history. The transaction must not commit after an error.
+    pub(crate) fn replicate(&mut self, fence: &dyn Fence, rows: Vec<SharedRow>) -> Result<(), HistoryError> {
+        if rows.is_empty() {
+            return Ok(());
+        }
+        let next = self.position()?.and_then(|position| fence.record(position, rows));
+        self.set_position(next.ok_or(HistoryError::Fenced)?)
+    }
+
+    fn merge(&mut self, row: &SharedRow) -> Result<(), HistoryError> {
+        match row.key.split_first() {
+            Some((&MARKS, share)) => {
+                let share = PublicKeyBytes::try_from(share).map_err(|_| HistoryError::SharedLayout)?;
+                let shared = MarksRow::decode(&row.value).map_err(|_| HistoryError::SharedLayout)?;
+                let old = self.marks(&share)?;
+                let Marks { source, target, slot } = shared.marks;
+                let first = old.map(|old| old.validator).filter(|key| *key != PublicKeyBytes::default());
+                let merged = MarksRow {
+                    // Each machine arms by its own registry, with its own floor.
+                    armed: old.is_some_and(|old| old.armed),
+                    validator: first.unwrap_or(shared.validator),
+                    marks: Floor { source, target, slot }.raise(old.map(|old| old.marks)),
+                };
+                if old != Some(merged) {
+                    self.set_marks(&share, &merged)?;
+                }
+            }
+            Some((&STARTED, key)) => {
+                let shared = started_slot(&row.value).map_err(|_| HistoryError::SharedLayout)?;
+                let old =
+                    self.0.get(HistoryTable::Started, key)?.map(|bytes| started_slot(&bytes)).transpose()?;
+                if old < Some(shared) {
+                    self.0.put(HistoryTable::Started, key, &row.value)?;
+                }
+            }
+            // A later version may protect something with it.
+            Some(_) | None => return Err(HistoryError::SharedLayout),
+        }
+        Ok(())
+    }
+}
+
+/// The state of the shared history that this one covers; `None` outside a group.
+///
+/// # Errors
+/// A failure of the history.
+pub fn position(db: &HistoryDb) -> Result<Option<Position>, HistoryError> {
+    db.get(HistoryTable::Binding, MEMBERSHIP)?.map(|bytes| Position::decode(&bytes)).transpose()
+}
+
+/// All rows that a group founded on this history begins with.
+///
+/// # Errors
+/// A failure of the history.
+pub fn rows(db: &HistoryDb) -> Result<Vec<SharedRow>, HistoryError> {
+    let mut rows: Vec<_> =
+        history::shares(db)?.iter().map(|(share, row)| SharedRow::marks(share, row)).collect();
+    db.visit(HistoryTable::Started, &[], |key, value| {
+        started_slot(value).map(|slot| rows.push(SharedRow::started(key, slot)))
+    })?;
+    Ok(rows)
+}
+
+/// The latest slot of a consensus in these rows.
+#[must_use]
+pub fn last_consensus(rows: &[SharedRow]) -> Option<Slot> {
+    rows.iter()
+        .filter(|row| row.key.first() == Some(&STARTED))
+        .filter_map(|row| started_slot(&row.value).ok())
+        .max()
+}
+
+/// Whether the shares may have signed more than this history knows: it is restored, or has shares and has never been at work.
+///
+/// # Errors
+/// A failure of the history.
+pub fn may_be_incomplete(db: &HistoryDb) -> Result<bool, HistoryError> {
+    let rows = rows(db)?;
+    Ok(db.get(HistoryTable::Binding, RESTORED)?.is_some()
+        || (!rows.is_empty() && last_consensus(&rows).is_none()))
+}
+
+/// Raises the history to these rows and notes their position, in one transaction. It belongs to that group afterwards.
+///
+/// # Errors
+/// The rows are of another chain or layout; a failure of the history. Nothing is changed then.
+pub fn merge(
+    db: &HistoryDb,
+    chain: Root,
+    position: Position,
+    rows: &[SharedRow],
+) -> Result<(), HistoryError> {
+    db.transact(|transaction| {
+        let mut books = Books(transaction);
+        books.bind(chain)?;
+        rows.iter().try_for_each(|row| books.merge(row))?;
+        books.set_position(position)
+    })
+}
+
+/// Takes a history that covers everything its group has signed out of that group.
+///
+/// # Errors
+/// A failure of the history.
+pub fn leave(db: &HistoryDb) -> Result<(), HistoryError> {
+    db.transact(|transaction| Ok(transaction.remove(HistoryTable::Binding, MEMBERSHIP)?))
+}
+
+/// Takes a history out of a group that may have signed more. It counts as restored from a backup afterwards.
+///
+/// # Errors
+/// A failure of the history.
+pub fn abandon(db: &HistoryDb) -> Result<(), HistoryError> {
+    HistoryBackup::of(db)?.restore(db)?;
+    leave(db)
+}
