@@ -150,8 +150,8 @@ impl Conductor {
         let spoken = vault.last_consensus()?.unwrap_or(Slot(0));
         if safety.second_copy {
             identity.voice().begin(clock.slot().max(spoken));
-            // Before genesis nobody is at work.
-            if clock.now().is_some() {
+            // Before genesis nobody is at work. In a standby group only the machine with the lease searches.
+            if clock.now().is_some() && identity.own_slots().is_none() {
                 let is_hidden = stranger.is_some();
                 identity.voice().appear(if is_hidden {
                     Presence::Hidden { peers: 0 }

@@ -95,6 +95,9 @@ impl Intake {
             return false;
         }
         let (slot, role, voice) = (candidate.slot(), message.ssv_message.msg_id.role(), identity.voice());
+        if identity.own_slots().is_some_and(|own| !own.is_exclusive(role, slot)) {
+            return false;
+        }
         let since = (slot, said_from(self.context.clock.rules(), role, slot));
         if let Some(question) = Call::of(&message.ssv_message).filter(|call| call.kind == Kind::Question)
             && *voice.presence().borrow() == Presence::AtWork
@@ -104,7 +107,12 @@ impl Intake {
             }
             return false;
         }
-        voice.hear(&message.ssv_message, since, || (identity.id, from.to_string()))
+        voice.hear(&message.ssv_message, since, || {
+            if let Some(own) = identity.own_slots() {
+                own.lease.heard_second_copy();
+            }
+            (identity.id, from.to_string())
+        })
     }
 
     /// Tells a newcomer that this operator is at work. Nobody but a copy can ask, and in a slot not more often than there are rounds.
@@ -125,6 +133,16 @@ impl Intake {
         }
         self.context.guards.quorums.hear(committee, &candidate.message.operator_ids, slot);
         let id = RunId { slot, message_id: candidate.message.ssv_message.msg_id };
+        if let Some(own) = self.context.identity.own_slots() {
+            if id.role() == RunnerRole::Committee
+                && candidate.message.operator_ids.as_slice() != [self.context.identity.id]
+            {
+                own.lease.heard_committee(slot);
+            }
+            if !own.needs(slot) {
+                return;
+            }
+        }
         if !self.routes.mailbox(committee, &self.context).offer(id, candidate.message) {
             self.context.drops.count(DropReason::MailboxFull, 1);
         }

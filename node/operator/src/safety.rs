@@ -7,6 +7,7 @@ pub(crate) mod doppelganger;
 pub(crate) mod freshness;
 pub(crate) mod guards;
 pub(crate) mod identity;
+pub(crate) mod lease;
 pub(crate) mod quorum_watch;
 pub(crate) mod registration_mismatch;
 pub(crate) mod second_copy;

@@ -8,6 +8,7 @@ pub(crate) mod begun_preferences;
 pub(crate) mod exits;
 pub(crate) mod fee_recipient_changes;
 pub(crate) mod head_events;
+mod in_group;
 pub(crate) mod plan;
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
@@ -109,6 +110,9 @@ async fn head_from(heads: &mut watch::Receiver<Option<SeenHead>>, slot: Slot) ->
 impl Schedule {
     /// Runs for ever, slot by slot.
     pub(crate) async fn run(mut self) {
+        if let Some(own) = self.context.identity.own_slots().cloned() {
+            return Box::pin(self.run_in_group(&own)).await;
+        }
         let clock = Arc::clone(&self.context.clock);
         let (mut first, mut doubt) = self.first_slot().await;
         let mut next = first;

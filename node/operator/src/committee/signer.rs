@@ -67,7 +67,7 @@ impl Signer {
         match begun {
             Ok(Ok(answers)) => answers,
             Ok(Err(error)) => {
-                tracing::error!(%slot, %error, "the start of consensus could not be written to disk: no consensus messages are sent");
+                tracing::error!(%slot, %error, "the start of consensus could not be recorded: no consensus messages are sent");
                 Vec::new()
             }
             Err(_) => Vec::new(),

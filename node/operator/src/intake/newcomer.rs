@@ -185,6 +185,10 @@ impl Search<'_> {
     /// Whether a question is out.
     async fn ask(&mut self, slot: Slot) -> bool {
         let newcomer = self.newcomer;
+        // A machine that was frozen may be in a slot of its successor by now.
+        if newcomer.context.identity.own_slots().is_some_and(|own| !own.contains(slot)) {
+            return false;
+        }
         let Some(committee) = newcomer.place_to_ask(slot).await else { return false };
         let mut is_out = false;
         for (from, to, round) in QUESTIONS {

@@ -25,7 +25,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use duty::runner::ShareObject;
-use types::{BeaconRole, Epoch, ValidatorIndex};
+use sha2::{Digest, Sha256};
+use types::{BeaconRole, Epoch, Root, ValidatorIndex};
 
 /// Epochs of silence after which a validator is safe.
 const EPOCHS: u8 = 2;
@@ -179,6 +180,14 @@ impl Doppelganger {
         self.validators.get(&index).copied().is_some_and(Watched::is_safe)
     }
 
+    fn digest(&self) -> Root {
+        let hash = self
+            .validators
+            .keys()
+            .fold(Sha256::new(), |hash, index| hash.chain_update(index.get().to_le_bytes()));
+        Root::from(<[u8; 32]>::from(hash.finalize()))
+    }
+
     pub(crate) fn observation(&self) -> Observation {
         let open = || self.validators.values().filter(|watched| !watched.is_safe());
         Observation {
@@ -246,6 +255,18 @@ impl Watch {
         }
     }
 
+    /// A digest of the validators, if the protection is on and has cleared them all.
+    pub(crate) fn cleared(&self) -> Option<Root> {
+        self.rules().filter(|rules| rules.observation().watched == 0).map(|rules| rules.digest())
+    }
+
+    /// Clears the validators if the active machine of the standby group has [cleared](Self::cleared) exactly these.
+    pub(crate) fn inherit(&self, cleared: Root) {
+        if let Some(mut rules) = self.rules().filter(|rules| rules.digest() == cleared) {
+            rules.validators.values_mut().for_each(|watched| watched.saw_quorum = true);
+        }
+    }
+
     /// `None` when the protection is off.
     pub(crate) fn observation(&self) -> Option<Observation> {
         self.rules().map(|rules| rules.observation())
@@ -286,6 +307,24 @@ mod tests {
     }
 
     /// Nobody else is there.
+    #[test]
+    fn a_standby_inherits_only_that_the_same_validators_are_cleared() {
+        let watching = |count| {
+            let watch = Watch::new(true);
+            watch.tick(
+                Tick { epoch: Epoch(5), is_last_slot: false },
+                &(0..count).map(ValidatorIndex).collect(),
+            );
+            watch
+        };
+        let (active, same, more) = (watching(1), watching(1), watching(2));
+        assert_eq!([active.cleared(), Watch::new(false).cleared()], [None, None]);
+        active.saw_quorum(ValidatorIndex(0));
+        same.inherit(active.cleared().unwrap());
+        more.inherit(active.cleared().unwrap());
+        assert!(same.is_safe(ValidatorIndex(0)) && !more.is_safe(ValidatorIndex(1)));
+    }
+
     #[test]
     fn two_silent_epochs_clear_a_validator() {
         let (mut rules, own) = (Doppelganger::default(), own(&[A]));

@@ -6,6 +6,7 @@ use crypto::rsa::{OperatorPrivateKey, RsaError};
 use qbft::Unsigned;
 use types::{ByteList, OperatorId, SignedSsvMessage};
 
+use crate::safety::lease::{Lease, OwnSlots};
 use crate::safety::second_copy::Voice;
 
 /// The operator's number and its RSA key.
@@ -15,6 +16,7 @@ pub struct Identity {
     pub id: OperatorId,
     key: Arc<OperatorPrivateKey>,
     voice: Voice,
+    own_slots: Option<Arc<OwnSlots>>,
 }
 
 /// Why a message was not signed.
@@ -35,7 +37,18 @@ impl Identity {
     /// This operator with its key.
     #[must_use]
     pub fn new(id: OperatorId, key: Arc<OperatorPrivateKey>) -> Self {
-        Self { id, key, voice: Voice::default() }
+        Self { id, key, voice: Voice::default(), own_slots: None }
+    }
+
+    /// With a lease, this is one machine of a standby group: it takes on only the slots that it can claim.
+    #[must_use]
+    pub fn with_lease(self, lease: Option<Arc<dyn Lease>>) -> Self {
+        Self { own_slots: lease.map(|lease| Arc::new(OwnSlots::new(lease))), ..self }
+    }
+
+    /// `None` outside a standby group, where every slot is this machine's.
+    pub(crate) const fn own_slots(&self) -> Option<&Arc<OwnSlots>> {
+        self.own_slots.as_ref()
     }
 
     /// What this process has said under this identity.

@@ -167,6 +167,15 @@ impl World {
     }
 
     async fn on(rules: Arc<ChainRules>, beacon: &str, watch: Watch) -> Self {
+        Self::with_lease(rules, beacon, watch, None).await
+    }
+
+    async fn with_lease(
+        rules: Arc<ChainRules>,
+        beacon: &str,
+        watch: Watch,
+        lease: Option<Arc<dyn crate::Lease>>,
+    ) -> Self {
         let _ = rustls::crypto::aws_lc_rs::default_provider().install_default();
         let clock = Arc::new(SlotClock::new(Arc::clone(&rules)));
         let slot = clock.slot();
@@ -203,7 +212,7 @@ impl World {
         let pool = CryptoPool::start().unwrap();
         let context = Arc::new(Context {
             clock: Arc::clone(&clock),
-            identity: Identity::new(own, Arc::clone(&rsa[place(own)])),
+            identity: Identity::new(own, Arc::clone(&rsa[place(own)])).with_lease(lease),
             recombiner: Recombiner::start(pool.clone(), Duration::ZERO),
             pool,
             network,

@@ -15,6 +15,7 @@ use crate::intake::newcomer::{Found, Newcomer};
 use crate::intake::verdicts::Verdicts;
 use crate::intake::{Intake, MessageHandler};
 use crate::safety::identity::SignError;
+use crate::safety::lease::{Lease, SlotClaim};
 use crate::safety::second_copy::Presence;
 use crate::state::directory::Registered;
 use crate::state::duty_cache::DutyCache;
@@ -309,4 +310,47 @@ async fn a_newcomer_ends_at_an_answer() {
     voice.listen().wait_for(Option::is_some).await.unwrap();
     assert!(!searching.is_finished() && *voice.presence().borrow() != Presence::AtWork);
     searching.abort();
+}
+
+/// The lease of a machine that has not heard of a takeover. It remembers being told of a second copy.
+#[derive(Default)]
+struct Believed(std::sync::OnceLock<()>);
+
+impl Lease for Believed {
+    fn is_held(&self) -> bool {
+        true
+    }
+
+    fn last_claim(&self) -> Option<SlotClaim> {
+        None
+    }
+
+    fn claim(&self, _: SlotClaim) -> std::pin::Pin<Box<dyn Future<Output = bool> + Send + '_>> {
+        Box::pin(async { true })
+    }
+
+    fn heard_committee(&self, _: Slot) {}
+
+    fn heard_second_copy(&self) {
+        self.0.set(()).unwrap();
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn in_a_standby_group_a_second_copy_is_one_that_speaks_in_our_slot() {
+    let lease = Arc::<Believed>::default();
+    let mut world = World::with_lease(chain(), &nobody(), Watch::default(), Some(lease.clone())).await;
+    let other = neighbour(&mut world).await;
+    let (intake, identity) = (intake(&world), world.context.identity.clone());
+    identity.voice().begin(world.slot.saturating_sub(2));
+    for (slot, kind, is_copy) in [
+        (world.slot.saturating_sub(1), QbftMessageType::Prepare, false),
+        (world.slot, QbftMessageType::Commit, true),
+    ] {
+        identity.own_slots().unwrap().claim(SlotClaim { slot, is_alone: true, cleared: None }).await;
+        let message = made_elsewhere(&world, step(&world, kind));
+        bring(&mut world, &other, &intake, &message).await;
+        assert_eq!(intake.verdicts.refusals(), []);
+        assert_eq!([identity.voice().is_doubled(), lease.0.get().is_some()], [is_copy; 2]);
+    }
 }

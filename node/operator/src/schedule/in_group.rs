@@ -1,0 +1,122 @@
+//! The schedule of a machine in a standby group: it takes on the slots that it can claim, and stays ready in the others.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use types::Slot;
+
+use super::{AWAY, Doubt, SEARCHING, Schedule, exits};
+use crate::clock::unix_millis;
+use crate::intake::newcomer::{Found, Newcomer, PATIENCE};
+use crate::safety::lease::{OwnSlots, SlotClaim};
+use crate::safety::second_copy::Presence;
+
+/// How often in a slot a machine without the lease looks whether it has it.
+const LOOKS: u64 = 96;
+
+/// Whether the group has been at work so shortly before `slot` that what its claim says still holds.
+fn is_recent(claim: &SlotClaim, slot: Slot) -> bool {
+    slot.get().abs_diff(claim.slot.get()) <= AWAY
+}
+
+impl Schedule {
+    /// Runs for ever, slot by slot.
+    pub(super) async fn run_in_group(mut self, own: &OwnSlots) {
+        let clock = Arc::clone(&self.context.clock);
+        let (mut last, mut doubt) = (clock.now(), Doubt::default());
+        // The slot that a search of this machine has found silent.
+        let mut silent = None;
+        loop {
+            let Some(slot) = clock.now().filter(|now| Some(*now) != last) else {
+                last = last.filter(|_| clock.now().is_some());
+                clock.reach(clock.start_of(last.map_or(Slot(0), Slot::next))).await;
+                continue;
+            };
+            last = Some(slot);
+            let is_held = self.wait_for_lease(own, slot).await;
+            let recent = own.lease.last_claim().filter(|claim| is_recent(claim, slot));
+            if let Some(digest) = recent.and_then(|claim| claim.cleared) {
+                self.context.guards.watch.inherit(digest);
+            }
+            let is_cut_off = doubt.is_enough(0, *self.context.network.connected().borrow(), false);
+            if is_held && !own.contains(slot.saturating_sub(1)) {
+                own.set_spoken(self.last_vote().await);
+            }
+            let has_searched = silent.take().map(Slot::next) == Some(slot);
+            let is_alone = has_searched || (!is_cut_off && recent.is_some_and(|claim| claim.is_alone));
+            let has_committee = self.context.directory.load().own_committees().next().is_some();
+            if let Some(newcomer) = self.newcomer.as_ref().filter(|_| is_held && has_committee && !is_alone) {
+                silent = self.search(newcomer, own).await;
+                doubt = Doubt::default();
+                continue;
+            }
+            if is_held
+                && own.claim(SlotClaim { slot, is_alone, cleared: self.context.guards.watch.cleared() }).await
+            {
+                let votes = self.prepare(slot).await;
+                self.send_registrations(slot);
+                self.begin(slot, votes).await;
+            } else {
+                self.stand_by(slot, recent).await;
+            }
+            self.routes.tick(slot).await;
+        }
+    }
+
+    /// Whether this machine has the lease before votes are due, a third into the slot.
+    async fn wait_for_lease(&self, own: &OwnSlots, slot: Slot) -> bool {
+        let clock = &self.context.clock;
+        let (start, slot_millis) = (clock.start_of(slot), clock.rules().network.slot_millis());
+        while !own.lease.is_held() {
+            if !(start..start.saturating_add(slot_millis / 3)).contains(&unix_millis()) {
+                return false;
+            }
+            tokio::time::sleep(Duration::from_millis(slot_millis / LOOKS)).await;
+        }
+        true
+    }
+
+    /// The latest slot in whose vote any machine of the group has spoken.
+    async fn last_vote(&self) -> Option<Slot> {
+        let committees = self.context.directory.load().own_committees().map(|own| own.id).collect();
+        self.context.signer.last_votes(committees).await.into_iter().flatten().max()
+    }
+
+    /// Searches for a copy outside the group, for as long as this machine can claim slots to ask in. Returns the slot that was silent.
+    async fn search(&self, newcomer: &Newcomer, own: &OwnSlots) -> Option<Slot> {
+        tracing::info!(
+            "searching for a copy of this operator outside the standby group before taking on duties"
+        );
+        let voice = self.context.identity.voice();
+        let (mut search, mut silent) = (newcomer.search().await, None);
+        for tries in 0_u64.. {
+            let claimed = self.context.clock.slot().next();
+            if !own.claim(SlotClaim { slot: claimed, is_alone: false, cleared: None }).await {
+                break;
+            }
+            let (slot, found) = search.through_a_slot().await;
+            if found != Found::Nothing {
+                silent = (found == Found::Silence && slot == claimed).then_some(slot);
+                break;
+            }
+            if tries >= PATIENCE {
+                voice.search_in_vain(true);
+                self.miss(slot, Some(SEARCHING)).await;
+            }
+        }
+        search.end();
+        voice.search_in_vain(false);
+        voice.appear(Presence::AtWork);
+        silent
+    }
+
+    /// Drops what the active machine has begun, so that a takeover does not send it again.
+    async fn stand_by(&mut self, slot: Slot, recent: Option<SlotClaim>) {
+        if recent.is_some_and(|claim| claim.slot == slot && (claim.is_alone || self.newcomer.is_none())) {
+            let snapshot = self.snapshot();
+            self.plan_changes(slot, &snapshot);
+            self.plan_preferences(slot, &snapshot);
+        }
+        exits::strike_out(&self.context, &self.routes).await;
+    }
+}
