@@ -23,7 +23,7 @@ fn table() -> BTreeMap<&'static str, Vec<&'static str>> {
         .collect();
     let api = [conductor.as_slice(), &["operator", "events"]].concat();
     let testkit = [WORDS, RULES, ROOMS, &["migrations", "operator"]].concat();
-    let everything = [testkit.as_slice(), &["api", "testkit"]].concat();
+    let everything = [testkit.as_slice(), &["standby", "api", "testkit"]].concat();
     BTreeMap::from([
         ("contracts-abi", vec![]),
         ("migrations", vec![]),
@@ -42,6 +42,7 @@ fn table() -> BTreeMap<&'static str, Vec<&'static str>> {
         ("journal", vec!["types", "store"]),
         ("events", vec!["types", "store", "registry", "journal"]),
         ("operator", conductor),
+        ("standby", vec!["types", "crypto", "store", "vault", "operator"]),
         ("api", api),
         ("app", everything.clone()),
         ("testkit", testkit),

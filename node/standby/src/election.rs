@@ -1,0 +1,310 @@
+//! Decides which machine is active: keeps the lease, takes a free one, and hands it to a machine that is better off.
+//!
+//! A machine whose history is not up with the shared one never takes over. One with any other obstacle does when no machine is eligible: some duties
+//! are better than none. The lease does not move back by itself.
+
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use operator::{Lease as _, SlotClock, unix_millis};
+use tokio::sync::watch;
+use tokio::time::{sleep, timeout};
+use tokio_util::sync::CancellationToken;
+use types::{Epoch, Slot};
+use vault::Vault;
+
+use crate::error::StandbyError;
+use crate::group::{GroupState, Head, MachineReport};
+use crate::member::Member;
+use crate::replica::Replica;
+
+/// How often in a slot the group is read.
+const LOOKS: u32 = 24;
+/// How often a lease is renewed in its length.
+const RENEWALS: u32 = 6;
+/// How long a node that stops waits for etcd.
+const LEAVING: Duration = Duration::from_secs(2);
+
+const STARTING: &str = "this machine is starting";
+const NO_LEASE: &str = "this machine has no lease of etcd: if that lasts, see `etcdctl alarm list`";
+const CLOCK_JUMPED: &str = "this machine's clock has just jumped";
+const CUT_OFF: &str = "another machine of the standby group has heard later votes of the committees than this one: if that lasts, check its network";
+const NEW: &str = "this machine has just joined the standby group: its shares vote from the next epoch on";
+const SAME_KEY: &str = "another machine of the standby group has the same network key: unless that is this one before a crash, delete p2p.key_file on one of them";
+
+/// How the rest of the node stands.
+#[derive(Debug, Clone, Default)]
+pub struct Health {
+    /// What keeps this machine from its duties, and might not keep another one.
+    pub obstacles: Vec<String>,
+    /// It searches for a second copy, and is off the network under its own name for that.
+    pub is_searching: bool,
+}
+
+/// The rest of the node.
+pub trait Machine: Send + Sync {
+    /// `None` while no conductor runs.
+    fn health(&self) -> Option<Health>;
+
+    /// Whether duties of this slot are running.
+    fn is_busy(&self, slot: Slot) -> bool;
+}
+
+/// The task that takes part in a group's election.
+pub struct Election {
+    member: Arc<Member>,
+    machine: Arc<dyn Machine>,
+    clock: SlotClock,
+    replica: Replica,
+    report: MachineReport,
+    followed: Option<Instant>,
+    /// The epoch in which a machine that was in no group got ready. Its floor may reach to the end of it.
+    joined: Option<Epoch>,
+    is_joining: bool,
+    /// A slot that another machine has heard of and this one has not, and since when.
+    unheard: Option<(u64, Instant)>,
+    /// Since when the lease is free.
+    vacant: Option<Instant>,
+    /// Since when another machine would be the better holder.
+    outdone: Option<Instant>,
+}
+
+/// Whether a condition has held for this long; `since` remembers when it began.
+fn has_lasted(since: &mut Option<Instant>, holds: bool, time: Duration) -> bool {
+    *since = holds.then(|| since.unwrap_or_else(Instant::now));
+    since.is_some_and(|since| since.elapsed() >= time)
+}
+
+impl Election {
+    /// For the machine with this vault and this name on the gossip network.
+    #[must_use]
+    pub fn new(
+        member: Arc<Member>,
+        vault: Arc<Vault>,
+        machine: Arc<dyn Machine>,
+        clock: SlotClock,
+        peer_id: String,
+    ) -> Self {
+        let version = env!("CARGO_PKG_VERSION").to_owned();
+        let report = MachineReport {
+            id: member.id,
+            name: member.name.clone(),
+            version,
+            peer_id,
+            ..MachineReport::default()
+        };
+        let replica = Replica::new(Arc::clone(&member), vault);
+        Self {
+            member,
+            machine,
+            clock,
+            replica,
+            report,
+            followed: None,
+            joined: None,
+            is_joining: false,
+            unheard: None,
+            vacant: None,
+            outdone: None,
+        }
+    }
+
+    /// The longest time that [`Self::run`] takes to stop.
+    #[must_use]
+    pub fn closing(&self) -> Duration {
+        self.member.slot_length + LEAVING
+    }
+
+    /// Runs until `stop`. An active machine then finishes its slot and frees the lease.
+    pub async fn run(mut self, stop: CancellationToken) {
+        let (member, lease) = (Arc::clone(&self.member), watch::Sender::new(None));
+        let work = async {
+            stop.run_until_cancelled(self.take_part(&lease)).await;
+            let has_successor = member.status().group.machines.len() > 1;
+            if member.term().is_some() && has_successor {
+                self.finish_slot().await;
+            }
+        };
+        tokio::select! {
+            () = work => {}
+            () = keep_lease(&member, &lease) => {}
+        }
+        let lease = *lease.borrow();
+        let leave = async {
+            self.resign("the node stops").await;
+            member.group.etcd.revoke(lease?).await.ok()
+        };
+        if timeout(LEAVING, leave).await != Ok(Some(())) {
+            tracing::warn!("etcd was not told that this machine stops: its lease expires by itself");
+        }
+    }
+
+    async fn take_part(&mut self, lease: &watch::Sender<Option<i64>>) {
+        let mut failing = None;
+        loop {
+            let lease = *lease.borrow();
+            let failure = self.look(lease).await.err().map(|error| error.to_string());
+            if let Some(why) = &failure {
+                if failing.is_none() {
+                    tracing::warn!("{why}");
+                }
+                let status = &mut self.member.shared().status;
+                (status.obstacles, status.group) = (vec![why.clone()], GroupState::default());
+            }
+            if has_lasted(&mut failing, failure.is_some(), self.member.lease_length) {
+                self.resign("it cannot read its standby group").await;
+            }
+            sleep(self.member.slot_length / LOOKS).await;
+        }
+    }
+
+    /// Reads the group, reports to it, and acts on it.
+    async fn look(&mut self, lease: Option<i64>) -> Result<(), StandbyError> {
+        let member = Arc::clone(&self.member);
+        let seen = self.replica.position().await?;
+        let state = member.group.state().await?;
+        let health = self.machine.health();
+        self.is_joining |= seen.is_none();
+
+        // What rules this machine out, whatever the state of the others.
+        let mut bars = Vec::new();
+        bars.extend(self.follow(&state, seen).await.err().map(|error| error.to_string()));
+        bars.extend(health.is_none().then(|| STARTING.to_owned()));
+        bars.extend(member.clock_has_jumped().then(|| CLOCK_JUMPED.to_owned()));
+        bars.extend(lease.is_none().then(|| NO_LEASE.to_owned()));
+        let is_new_bar = |bar: &&String| {
+            ![STARTING, NO_LEASE].contains(&bar.as_str()) && !self.report.obstacles.contains(bar)
+        };
+        bars.iter().filter(is_new_bar).for_each(|bar| tracing::warn!("this machine cannot be active: {bar}"));
+
+        let own_lease = state.holder.filter(|holder| holder.writer == member.id);
+        if let Some(why) = bars.first() {
+            self.resign(why).await;
+        } else if own_lease.is_none() {
+            self.resign("its lease has expired").await;
+        }
+
+        let obstacles = health.map(|health| self.obstacles(&state, health)).unwrap_or_default();
+        self.report.obstacles = [&bars[..], &obstacles].concat();
+        {
+            let mut shared = member.shared();
+            self.report.heard = shared.heard;
+            (shared.status.obstacles, shared.status.group) = (self.report.obstacles.clone(), state.clone());
+        }
+        if let Some(lease) = lease.filter(|_| !state.machines.contains(&self.report)) {
+            member.group.report(&self.report, lease).await?;
+        }
+
+        let is_outdone = !obstacles.is_empty()
+            && state.machines.iter().any(|other| other.id != member.id && other.obstacles.is_empty());
+        if has_lasted(&mut self.outdone, is_outdone && member.term().is_some(), member.slot_length / 6) {
+            self.finish_slot().await;
+            self.resign(&obstacles.join("; ")).await;
+        }
+        if let Some(holder) = own_lease.filter(|_| member.term().is_none()) {
+            member.group.release(&holder).await?;
+        }
+        // The machine that is better off may be stuck.
+        let is_overdue = has_lasted(&mut self.vacant, state.holder.is_none(), member.slot_length);
+        if let (Some(head), None, Some(lease)) = (&state.head, state.holder, lease)
+            && bars.is_empty()
+            && (!is_outdone || is_overdue)
+        {
+            self.replica.take_over(head, lease).await?;
+        }
+        Ok(())
+    }
+
+    /// Checks that etcd has lost nothing. A standby merges the shared history twice a slot, and before it tries to take over.
+    async fn follow(
+        &mut self,
+        state: &GroupState,
+        seen: Option<vault::group::Position>,
+    ) -> Result<(), StandbyError> {
+        let stored = state.head_after(seen)?;
+        if self.member.term().is_some() {
+            return Ok(());
+        }
+        self.member.shared().head = Some(stored.head);
+        if state.holder.is_none()
+            || self.followed.is_none_or(|at| at.elapsed() >= self.member.slot_length / 2)
+        {
+            self.followed = None;
+            self.replica.follow(stored).await?;
+            self.followed = Some(Instant::now());
+        }
+        Ok(())
+    }
+
+    /// Why another machine may be the better holder.
+    fn obstacles(&mut self, state: &GroupState, health: Health) -> Vec<String> {
+        let others = || state.machines.iter().filter(|other| other.id != self.member.id);
+        // No message is about a slot to come, whatever a machine with a wrong clock has accepted.
+        let latest = others()
+            .map(|other| other.heard)
+            .filter(|slot| *slot <= self.clock.slot().get())
+            .max()
+            .unwrap_or(0);
+        if health.is_searching {
+            // It is not expected to hear anything meanwhile, and a successor would only begin the search again.
+            self.member.heard_committee(Slot(latest));
+            return Vec::new();
+        }
+        let heard = self.member.shared().heard;
+        let waiting = self.unheard.filter(|(slot, _)| *slot > heard);
+        self.unheard = (latest > heard).then(|| waiting.unwrap_or((latest, Instant::now())));
+        let epoch = self.clock.epoch();
+        let found = [
+            (self.unheard.is_some_and(|(_, since)| since.elapsed() >= self.member.slot_length / 4), CUT_OFF),
+            (self.is_joining && *self.joined.get_or_insert(epoch) == epoch, NEW),
+            (others().any(|other| other.peer_id == self.report.peer_id), SAME_KEY),
+        ];
+        let found = found.into_iter().filter(|(holds, _)| *holds).map(|(_, why)| why.to_owned());
+        health.obstacles.into_iter().chain(found).collect()
+    }
+
+    /// Claims no further slot, and waits until the duties of this one are done or the successor needs the lease for the next one.
+    async fn finish_slot(&self) {
+        let length = self.member.slot_length;
+        self.member.shared().is_handing_over = true;
+        let slot = self.clock.slot();
+        let passed = Duration::from_millis(unix_millis().saturating_sub(self.clock.start_of(slot)));
+        let finished = async {
+            // The duties may not be scheduled yet.
+            sleep((length / 3).saturating_sub(passed)).await;
+            while self.machine.is_busy(slot) {
+                sleep(length / LOOKS).await;
+            }
+        };
+        let _overdue = timeout((length * 7 / 8).saturating_sub(passed), finished).await;
+    }
+
+    /// Ends this machine's term, if it has one.
+    async fn resign(&self, why: &str) {
+        let Some(term) = self.member.term() else { return };
+        if self.member.shared().heard_second_copy {
+            term.write(&[], |head| Head { is_alone: false, ..head }).await;
+        }
+        term.end(why);
+    }
+}
+
+/// Keeps a lease of etcd alive, and gets a new one when it has expired. The election reports an etcd that does not answer.
+async fn keep_lease(member: &Member, lease: &watch::Sender<Option<i64>>) {
+    let etcd = &member.group.etcd;
+    loop {
+        let current = *lease.borrow();
+        let is_alive = match current {
+            Some(id) => etcd.renew(id).await.unwrap_or(true),
+            None => false,
+        };
+        if !is_alive {
+            lease.send_replace(None);
+            match etcd.grant(member.lease_length).await {
+                Ok(id) => drop(lease.send_replace(Some(id))),
+                Err(error) => tracing::debug!(%error, "no lease"),
+            }
+        }
+        sleep(member.lease_length / RENEWALS).await;
+    }
+}

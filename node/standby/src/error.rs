@@ -1,0 +1,56 @@
+//! What goes wrong in a standby group, with the remedy.
+
+use types::Slot;
+use vault::HistoryError;
+
+/// Why a machine cannot follow, found or dissolve its group.
+#[derive(Debug, thiserror::Error)]
+pub enum StandbyError {
+    /// No member of etcd gave an answer.
+    #[error(
+        "etcd does not answer ({0}): check standby.etcd_urls, the certificates, and that most of its members run"
+    )]
+    Etcd(String),
+    /// The certificates are not usable.
+    #[error("the certificates for etcd cannot be used: {0}")]
+    Tls(String),
+    /// A value in etcd is not understood.
+    #[error("etcd holds a standby group that this version cannot read ({0}): upgrade this machine")]
+    Layout(#[from] serde_json::Error),
+    /// Nobody has founded the group.
+    #[error(
+        "etcd holds no standby group of this operator: check standby.etcd_urls, or stop the node that signed last and run `capstan standby init` there"
+    )]
+    NoGroup,
+    /// etcd is behind this machine's history.
+    #[error(
+        "etcd does not hold what this machine has seen of its standby group: check standby.etcd_urls. If the group was dissolved or etcd lost data, \
+         stop every machine and run `capstan standby dissolve --force` on the one that is to go on"
+    )]
+    Lost,
+    /// The group was founded on an older history than this one.
+    #[error(
+        "this machine has signed in slot {0}, which the standby group does not know: stop every machine, then run `capstan standby dissolve` and `capstan standby init` here"
+    )]
+    SignedOutside(Slot),
+    /// The group is there already.
+    #[error("this operator has a standby group already: a machine joins it with `capstan run`")]
+    Exists,
+    /// The history is no basis for a group.
+    #[error(
+        "this signing history may be incomplete: found the group on the machine that signed last, or run this node without [standby] until it has done a duty"
+    )]
+    Incomplete,
+    /// Machines of the group run.
+    #[error("machines of the standby group are running ({0}): stop them first")]
+    Running(String),
+    /// The group changed during the command.
+    #[error("the standby group changed meanwhile: stop its machines and try again")]
+    Changed,
+    /// The own history failed, or does not fit.
+    #[error(transparent)]
+    History(#[from] HistoryError),
+    /// The node stops.
+    #[error("the signing history was not updated: {0}")]
+    Interrupted(#[from] tokio::task::JoinError),
+}

@@ -1,0 +1,215 @@
+//! A client of etcd's JSON gateway (API v3). Reads are linearizable, which is etcd's default.
+//!
+//! A request goes to the member that answered last, then to the others in turn. So it may be carried out twice, or long after it was given up.
+
+use std::sync::atomic::{AtomicUsize, Ordering};
+use std::time::Duration;
+
+use base64::prelude::{BASE64_STANDARD, Engine as _};
+use reqwest::{Certificate, Client, Identity, redirect};
+use serde::de::{DeserializeOwned, Error as _, IgnoredAny};
+use serde::{Deserialize, Deserializer};
+use serde_json::{Value, json};
+use url::Url;
+
+use crate::error::StandbyError;
+
+/// Keys in one answer.
+pub(crate) const PAGE: usize = 2_000;
+/// Bytes of one answer: several times a page.
+const MAX_ANSWER: usize = 8 << 20;
+/// Characters of a refusal that are repeated.
+const MAX_REFUSAL: usize = 200;
+
+/// Certificates for https, as PEM.
+#[derive(Clone, Copy, Default)]
+pub struct Tls<'a> {
+    /// The only authorities to trust; the system's when absent.
+    pub authorities: Option<&'a str>,
+    /// This machine's certificate and its key.
+    pub identity: Option<&'a str>,
+}
+
+/// The members of one etcd.
+pub struct Etcd {
+    client: Client,
+    urls: Vec<Url>,
+    preferred: AtomicUsize,
+}
+
+#[derive(Deserialize)]
+pub(crate) struct Entry {
+    #[serde(deserialize_with = "bytes")]
+    pub key: Vec<u8>,
+    #[serde(default, deserialize_with = "bytes")]
+    pub value: Vec<u8>,
+    #[serde(deserialize_with = "number")]
+    pub mod_revision: i64,
+}
+
+/// The gateway leaves out what is empty, false or zero.
+#[derive(Deserialize)]
+pub(crate) struct Page {
+    /// Required, so that another server's `{}` is not taken for an empty history.
+    #[serde(rename = "header")]
+    _header: IgnoredAny,
+    #[serde(default, rename = "kvs")]
+    pub entries: Vec<Entry>,
+    #[serde(default)]
+    pub more: bool,
+}
+
+#[derive(Deserialize)]
+struct Outcome {
+    #[serde(default)]
+    succeeded: bool,
+}
+
+#[derive(Deserialize)]
+struct Granted {
+    #[serde(rename = "ID", deserialize_with = "number")]
+    id: i64,
+    #[serde(default, rename = "TTL", deserialize_with = "number")]
+    seconds: i64,
+}
+
+#[derive(Deserialize)]
+struct Renewed {
+    result: Granted,
+}
+
+fn bytes<'de, D: Deserializer<'de>>(from: D) -> Result<Vec<u8>, D::Error> {
+    BASE64_STANDARD.decode(String::deserialize(from)?).map_err(D::Error::custom)
+}
+
+fn number<'de, D: Deserializer<'de>>(from: D) -> Result<i64, D::Error> {
+    String::deserialize(from)?.parse().map_err(D::Error::custom)
+}
+
+fn encoded(bytes: &[u8]) -> String {
+    BASE64_STANDARD.encode(bytes)
+}
+
+/// The end of the keys under a prefix. No key of ours goes on with this byte.
+fn end_of(prefix: &[u8]) -> String {
+    encoded(&[prefix, &[0xff]].concat())
+}
+
+/// The condition that a key has this value.
+pub(crate) fn equals(key: &[u8], value: &[u8]) -> Value {
+    json!({ "key": encoded(key), "target": "VALUE", "result": "EQUAL", "value": encoded(value) })
+}
+
+/// The condition that a key does not exist.
+pub(crate) fn absent(key: &[u8]) -> Value {
+    json!({ "key": encoded(key), "target": "CREATE", "result": "EQUAL", "create_revision": "0" })
+}
+
+/// Writes a key. With a lease it is deleted when the lease ends.
+pub(crate) fn put(key: &[u8], value: &[u8], lease: Option<i64>) -> Value {
+    json!({ "request_put": { "key": encoded(key), "value": encoded(value), "lease": lease.unwrap_or(0).to_string() } })
+}
+
+/// Deletes the keys that begin with this.
+pub(crate) fn delete(prefix: &[u8]) -> Value {
+    json!({ "request_delete_range": { "key": encoded(prefix), "range_end": end_of(prefix) } })
+}
+
+/// The innermost cause: the outer ones only repeat the address.
+fn cause(error: reqwest::Error) -> String {
+    let error = error.without_url();
+    let chain = std::iter::successors(Some(&error as &dyn std::error::Error), |error| error.source());
+    chain.last().map(ToString::to_string).unwrap_or_default()
+}
+
+impl Etcd {
+    /// A client that gives each member `timeout` to answer.
+    ///
+    /// # Errors
+    /// [`StandbyError::Tls`].
+    pub fn new(urls: Vec<Url>, tls: Tls<'_>, timeout: Duration) -> Result<Self, StandbyError> {
+        let unusable = |error| StandbyError::Tls(cause(error));
+        let mut client =
+            Client::builder().timeout(timeout).no_proxy().http1_only().redirect(redirect::Policy::none());
+        if let Some(pem) = tls.authorities {
+            let authorities = Certificate::from_pem_bundle(pem.as_bytes()).map_err(unusable)?;
+            if authorities.is_empty() {
+                return Err(StandbyError::Tls("standby.ca_file holds no PEM certificate".to_owned()));
+            }
+            client = authorities
+                .into_iter()
+                .fold(client.tls_built_in_root_certs(false), |client, one| client.add_root_certificate(one));
+        }
+        if let Some(pem) = tls.identity {
+            client = client.identity(Identity::from_pem(pem.as_bytes()).map_err(unusable)?);
+        }
+        Ok(Self { client: client.build().map_err(unusable)?, urls, preferred: AtomicUsize::new(0) })
+    }
+
+    /// The keys under `prefix`, beginning at `from`, that were written in revision `since` or later.
+    pub(crate) async fn page(&self, prefix: &[u8], from: &[u8], since: i64) -> Result<Page, StandbyError> {
+        let range = json!({ "key": encoded(from), "range_end": end_of(prefix), "limit": PAGE, "min_mod_revision": since.to_string() });
+        self.call("kv/range", &range).await
+    }
+
+    /// Makes all changes if all conditions hold; whether they did.
+    pub(crate) async fn transact(
+        &self,
+        conditions: &[Value],
+        changes: &[Value],
+    ) -> Result<bool, StandbyError> {
+        let outcome: Outcome =
+            self.call("kv/txn", &json!({ "compare": conditions, "success": changes })).await?;
+        Ok(outcome.succeeded)
+    }
+
+    /// A new lease.
+    pub(crate) async fn grant(&self, length: Duration) -> Result<i64, StandbyError> {
+        Ok(self.call::<Granted>("lease/grant", &json!({ "TTL": length.as_secs() })).await?.id)
+    }
+
+    /// False if the lease has expired.
+    pub(crate) async fn renew(&self, lease: i64) -> Result<bool, StandbyError> {
+        Ok(self.call::<Renewed>("lease/keepalive", &json!({ "ID": lease.to_string() })).await?.result.seconds
+            > 0)
+    }
+
+    pub(crate) async fn revoke(&self, lease: i64) -> Result<(), StandbyError> {
+        self.call::<IgnoredAny>("lease/revoke", &json!({ "ID": lease.to_string() })).await.map(drop)
+    }
+
+    async fn call<T: DeserializeOwned>(&self, path: &str, request: &Value) -> Result<T, StandbyError> {
+        let (first, mut failures) = (self.preferred.load(Ordering::Relaxed), Vec::new());
+        for (place, url) in self.urls.iter().enumerate().cycle().skip(first).take(self.urls.len()) {
+            match self.ask(url, path, request).await {
+                Ok(answer) => {
+                    self.preferred.store(place, Ordering::Relaxed);
+                    return Ok(answer);
+                }
+                Err(why) => failures.push(format!("{}: {why}", url.origin().ascii_serialization())),
+            }
+        }
+        Err(StandbyError::Etcd(failures.join("; ")))
+    }
+
+    async fn ask<T: DeserializeOwned>(&self, url: &Url, path: &str, request: &Value) -> Result<T, String> {
+        let address = format!("{}/v3/{path}", url.as_str().trim_end_matches('/'));
+        let mut response = self.client.post(address).json(request).send().await.map_err(cause)?;
+        let mut body = Vec::new();
+        while let Some(chunk) = response.chunk().await.map_err(cause)? {
+            if body.len().saturating_add(chunk.len()) > MAX_ANSWER {
+                return Err("the answer is too long".to_owned());
+            }
+            body.extend_from_slice(&chunk);
+        }
+        let answer = response.status().is_success().then(|| serde_json::from_slice(&body).ok());
+        answer.flatten().ok_or_else(|| {
+            let text: String = String::from_utf8_lossy(&body)
+                .chars()
+                .filter(|letter| !letter.is_control())
+                .take(MAX_REFUSAL)
+                .collect();
+            format!("status {}, {text}", response.status().as_u16())
+        })
+    }
+}

@@ -1,0 +1,70 @@
+//! The beginning and the end of a group. Both work on the history of a stopped node, and block while they use it.
+
+use store::HistoryDb;
+use vault::group::{self as history, Position};
+use vault::interchange;
+
+use crate::error::StandbyError;
+use crate::group::{Group, Head};
+
+/// Founds the group on this history. Returns the number of rows that it begins with.
+///
+/// # Errors
+/// There is a group already, the history may be incomplete, or etcd does not answer.
+pub async fn found(group: &Group, db: &HistoryDb) -> Result<usize, StandbyError> {
+    if group.state().await?.head.is_some() {
+        return Err(StandbyError::Exists);
+    }
+    if history::position(db)?.is_some() {
+        return Err(StandbyError::Lost);
+    }
+    let (Some(chain), false) = (interchange::chain(db)?, history::may_be_incomplete(db)?) else {
+        return Err(StandbyError::Incomplete);
+    };
+    let (rows, position) = (history::rows(db)?, Position { group: rand::random(), term: 0, sequence: 0 });
+    let head = Head {
+        position,
+        chain,
+        writer: 0,
+        slot: history::last_consensus(&rows),
+        is_alone: false,
+        cleared: None,
+    };
+    if !group.create(&head, &rows).await? {
+        return Err(StandbyError::Exists);
+    }
+    history::merge(db, chain, position, &[])?;
+    Ok(rows.len())
+}
+
+/// Merges the shared history into this one and deletes the group, which fences every other machine. This one can run alone afterwards.
+///
+/// With `force` the history leaves even if etcd does not answer or has lost data, and counts as restored from a backup.
+/// Returns whether the group is gone from etcd.
+///
+/// # Errors
+/// Machines of the group run; a failure of the history. Without `force` also: etcd does not answer or has lost data.
+pub async fn dissolve(group: &Group, db: &HistoryDb, force: bool) -> Result<bool, StandbyError> {
+    let is_removed = match remove(group, db, force).await {
+        Ok(()) => true,
+        Err(StandbyError::NoGroup) if force => true,
+        Err(StandbyError::Etcd(_)) if force => false,
+        Err(error) => return Err(error),
+    };
+    if force { history::abandon(db) } else { history::leave(db) }?;
+    Ok(is_removed)
+}
+
+async fn remove(group: &Group, db: &HistoryDb, force: bool) -> Result<(), StandbyError> {
+    let state = group.state().await?;
+    if !state.machines.is_empty() {
+        let names: Vec<_> = state.machines.iter().map(|machine| machine.name.as_str()).collect();
+        return Err(StandbyError::Running(names.join(", ")));
+    }
+    let seen = history::position(db)?;
+    let stored = state.head_after(seen.filter(|_| !force))?;
+    // After a failure from here on, the history must still know that etcd is behind it.
+    let position = seen.filter(|_| force).unwrap_or(stored.head.position);
+    history::merge(db, stored.head.chain, position, &group.rows(&stored.head, 0).await?)?;
+    if group.remove(stored).await? { Ok(()) } else { Err(StandbyError::Changed) }
+}

@@ -1,0 +1,244 @@
+//! What etcd holds of one operator, under `/capstan/NETWORK/KEY_HASH/`.
+//!
+//! | Key | Value |
+//! |---|---|
+//! | `state/head` | [`Head`]; every write compares and replaces it |
+//! | `state/holder` | the head of the takeover, for as long as the lease of that machine lasts |
+//! | `state/machines/ID` | [`MachineReport`], for as long as the lease of that machine lasts |
+//! | `rows/GROUP/KEY` | the shared history |
+
+use serde::{Deserialize, Serialize};
+use serde_json::Value;
+use types::{Root, Slot};
+use vault::group::{Position, SharedRow};
+
+use crate::error::StandbyError;
+use crate::etcd::{Etcd, absent, delete, equals, put};
+
+/// etcd takes 128 changes in a transaction unless it is told otherwise.
+pub(crate) const ROWS_PER_WRITE: usize = 100;
+/// A hundred times the rows of the largest operator. A longer history is refused.
+const MAX_ROWS: usize = 1 << 20;
+
+const HEAD: &str = "state/head";
+const HOLDER: &str = "state/holder";
+const MACHINES: &str = "state/machines/";
+
+/// The last write to a group.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Head {
+    pub position: Position,
+    /// The genesis validators root.
+    pub chain: Root,
+    /// The random number of the process that wrote it.
+    pub writer: u64,
+    /// The last [`operator::SlotClaim`].
+    pub slot: Option<Slot>,
+    pub is_alone: bool,
+    pub cleared: Option<Root>,
+}
+
+impl Head {
+    /// The head of the next write.
+    pub(crate) const fn next(mut self) -> Self {
+        self.position.sequence = self.position.sequence.saturating_add(1);
+        self
+    }
+}
+
+/// A head as it was read.
+#[derive(Debug, Clone)]
+pub(crate) struct StoredHead {
+    pub head: Head,
+    /// Another version may encode the same head differently.
+    bytes: Vec<u8>,
+    pub revision: i64,
+}
+
+/// What a running machine tells the others.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct MachineReport {
+    /// The random number of its process.
+    pub id: u64,
+    /// Its name, for people.
+    pub name: String,
+    /// Its version of Capstan.
+    pub version: String,
+    /// Its name on the gossip network.
+    pub peer_id: String,
+    /// Why it should not be active; empty if it is eligible.
+    pub obstacles: Vec<String>,
+    /// The last slot in whose vote it has heard another operator.
+    pub heard: u64,
+}
+
+/// A group at one moment.
+#[derive(Debug, Clone, Default)]
+pub struct GroupState {
+    pub(crate) head: Option<StoredHead>,
+    pub(crate) holder: Option<Head>,
+    /// The machines that run.
+    pub machines: Vec<MachineReport>,
+}
+
+impl GroupState {
+    /// The fencing number; `None` if no group is founded.
+    #[must_use]
+    pub fn term(&self) -> Option<u64> {
+        self.head.as_ref().map(|stored| stored.head.position.term)
+    }
+
+    /// Whether this machine holds the lease.
+    #[must_use]
+    pub fn is_active(&self, machine: &MachineReport) -> bool {
+        self.holder.is_some_and(|holder| holder.writer == machine.id)
+    }
+
+    /// The head, unless it is behind what a history had seen before this state was read.
+    pub(crate) fn head_after(&self, seen: Option<Position>) -> Result<&StoredHead, StandbyError> {
+        let stored = self.head.as_ref().ok_or(if seen.is_some() {
+            StandbyError::Lost
+        } else {
+            StandbyError::NoGroup
+        })?;
+        let now = stored.head.position;
+        if seen.is_some_and(|seen| {
+            seen.group == now.group && (seen.sequence > now.sequence || seen.term > now.term)
+        }) {
+            return Err(StandbyError::Lost);
+        }
+        Ok(stored)
+    }
+}
+
+/// The keys of one operator in one etcd.
+pub struct Group {
+    pub(crate) etcd: Etcd,
+    prefix: String,
+}
+
+impl Group {
+    /// The group of the operator whose public key has this hash.
+    #[must_use]
+    pub fn new(etcd: Etcd, network: &str, key_hash: [u8; 32]) -> Self {
+        Self { etcd, prefix: format!("/capstan/{network}/{}/", Root::from(key_hash)) }
+    }
+
+    pub(crate) fn key(&self, name: &str) -> Vec<u8> {
+        format!("{}{name}", self.prefix).into_bytes()
+    }
+
+    /// Reads head, holder and machines.
+    ///
+    /// # Errors
+    /// etcd does not answer, or holds what this version cannot read.
+    pub async fn state(&self) -> Result<GroupState, StandbyError> {
+        let (prefix, mut state) = (self.key("state/"), GroupState::default());
+        for entry in self.etcd.page(&prefix, &prefix, 0).await?.entries {
+            if entry.key == self.key(HEAD) {
+                let head = serde_json::from_slice(&entry.value)?;
+                state.head = Some(StoredHead { head, bytes: entry.value, revision: entry.mod_revision });
+            } else if entry.key == self.key(HOLDER) {
+                state.holder = Some(serde_json::from_slice(&entry.value)?);
+            } else if entry.key.starts_with(&self.key(MACHINES)) {
+                state.machines.push(serde_json::from_slice(&entry.value)?);
+            }
+        }
+        Ok(state)
+    }
+
+    fn rows_prefix(&self, head: &Head) -> Vec<u8> {
+        self.key(&format!("rows/{:016x}/", head.position.group))
+    }
+
+    /// The rows that were written in etcd's revision `since` or later; all for 0.
+    pub(crate) async fn rows(&self, head: &Head, since: i64) -> Result<Vec<SharedRow>, StandbyError> {
+        let prefix = self.rows_prefix(head);
+        let (mut from, mut rows) = (prefix.clone(), Vec::new());
+        for _ in 0..MAX_ROWS / crate::etcd::PAGE {
+            let page = self.etcd.page(&prefix, &from, since).await?;
+            if let Some(last) = page.entries.last() {
+                from = [&last.key[..], &[0]].concat();
+            }
+            rows.extend(page.entries.into_iter().map(|entry| SharedRow {
+                key: entry.key.strip_prefix(&prefix[..]).unwrap_or_default().to_vec(),
+                value: entry.value,
+            }));
+            if !page.more {
+                return Ok(rows);
+            }
+        }
+        Err(StandbyError::Etcd(format!("the shared history does not end after {MAX_ROWS} rows")))
+    }
+
+    fn puts(&self, head: &Head, rows: &[SharedRow]) -> Vec<Value> {
+        let prefix = self.rows_prefix(head);
+        rows.iter().map(|row| put(&[&prefix[..], &row.key].concat(), &row.value, None)).collect()
+    }
+
+    /// Makes `next` the head, with further changes, if the conditions hold; whether that has happened.
+    async fn advance(
+        &self,
+        conditions: &[Value],
+        next: &Head,
+        mut changes: Vec<Value>,
+    ) -> Result<bool, StandbyError> {
+        changes.push(put(&self.key(HEAD), &serde_json::to_vec(next)?, None));
+        // An earlier try, whose answer was lost, may have succeeded.
+        Ok(self.etcd.transact(conditions, &changes).await?
+            || self.state().await?.head.is_some_and(|stored| stored.head == *next))
+    }
+
+    /// Founds the group unless there is one. Nobody reads the rows before the head names them.
+    pub(crate) async fn create(&self, head: &Head, rows: &[SharedRow]) -> Result<bool, StandbyError> {
+        let no_group = [absent(&self.key(HEAD))];
+        for chunk in rows.chunks(ROWS_PER_WRITE) {
+            if !self.etcd.transact(&no_group, &self.puts(head, chunk)).await? {
+                return Ok(false);
+            }
+        }
+        self.advance(&no_group, head, Vec::new()).await
+    }
+
+    /// Begins the next term, if nobody holds the lease and nothing was written since `last`.
+    pub(crate) async fn begin_term(
+        &self,
+        last: &StoredHead,
+        writer: u64,
+        lease: i64,
+    ) -> Result<Option<Head>, StandbyError> {
+        let mut next = Head { writer, ..last.head.next() };
+        next.position.term = next.position.term.saturating_add(1);
+        let conditions = [equals(&self.key(HEAD), &last.bytes), absent(&self.key(HOLDER))];
+        let hold = put(&self.key(HOLDER), &serde_json::to_vec(&next)?, Some(lease));
+        Ok(self.advance(&conditions, &next, vec![hold]).await?.then_some(next))
+    }
+
+    /// Writes rows if nothing was written since `last`, which this process wrote.
+    pub(crate) async fn write(
+        &self,
+        last: &Head,
+        next: &Head,
+        rows: &[SharedRow],
+    ) -> Result<bool, StandbyError> {
+        self.advance(&[equals(&self.key(HEAD), &serde_json::to_vec(last)?)], next, self.puts(next, rows))
+            .await
+    }
+
+    /// Frees the lease that this process took with this head.
+    pub(crate) async fn release(&self, holder: &Head) -> Result<(), StandbyError> {
+        let key = self.key(HOLDER);
+        self.etcd.transact(&[equals(&key, &serde_json::to_vec(holder)?)], &[delete(&key)]).await.map(drop)
+    }
+
+    pub(crate) async fn report(&self, report: &MachineReport, lease: i64) -> Result<(), StandbyError> {
+        let key = self.key(&format!("{MACHINES}{:016x}", report.id));
+        self.etcd.transact(&[], &[put(&key, &serde_json::to_vec(report)?, Some(lease))]).await.map(drop)
+    }
+
+    /// Deletes the group if nothing was written since `last`.
+    pub(crate) async fn remove(&self, last: &StoredHead) -> Result<bool, StandbyError> {
+        self.etcd.transact(&[equals(&self.key(HEAD), &last.bytes)], &[delete(&self.key(""))]).await
+    }
+}

@@ -1,0 +1,177 @@
+//! This process in its group: the vault's fence, the conductor's lease, and what the status shows.
+
+use std::pin::Pin;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError, mpsc};
+use std::time::Duration;
+
+use operator::{Lease, SlotClaim};
+use tokio::runtime::Handle;
+use types::Slot;
+use vault::group::{Fence, Position, SharedRow};
+
+use crate::clock_jumps::ClockJumps;
+use crate::group::{Group, GroupState, Head};
+use crate::term::Term;
+
+/// A claim that is further ahead than so many slots was made under a wrong clock.
+const CLAIM_REACH: u64 = 2;
+/// Slots for which a machine is not active after its clock has jumped.
+const CLOCK_SETTLING: u32 = 2;
+
+/// How a machine stands in its group.
+#[derive(Debug, Clone, Default)]
+pub struct MemberStatus {
+    /// Whether it signs.
+    pub is_active: bool,
+    /// Why it should not be active; empty if it is eligible.
+    pub obstacles: Vec<String>,
+    /// The group as it was read last; empty while etcd does not answer.
+    pub group: GroupState,
+    /// How often it has become active since the start.
+    pub takeovers: u64,
+    /// Records and slot claims that the fence has refused since the start.
+    pub fenced: u64,
+}
+
+/// One running machine of a group.
+pub struct Member {
+    /// Its name, for people.
+    pub name: String,
+    pub(crate) id: u64,
+    pub(crate) group: Arc<Group>,
+    pub(crate) lease_length: Duration,
+    pub(crate) slot_length: Duration,
+    runtime: Handle,
+    shared: Mutex<Shared>,
+}
+
+/// What the election shares with the vault and the conductor.
+#[derive(Default)]
+pub(crate) struct Shared {
+    term: Option<Arc<Term>>,
+    jumps: ClockJumps,
+    /// The head with the latest claim that is known.
+    pub head: Option<Head>,
+    /// The holder finishes its slot and claims no further one.
+    pub is_handing_over: bool,
+    pub heard: u64,
+    pub heard_second_copy: bool,
+    pub status: MemberStatus,
+}
+
+impl Member {
+    /// A machine that is not active until its [`crate::Election`] makes it so. Call inside a tokio runtime.
+    #[must_use]
+    pub fn new(group: Group, name: String, lease_length: Duration, slot_length: Duration) -> Self {
+        let status = MemberStatus {
+            obstacles: vec!["the shared signing history is not read yet".to_owned()],
+            ..MemberStatus::default()
+        };
+        let shared = Mutex::new(Shared { status, ..Shared::default() });
+        Self {
+            name,
+            id: rand::random(),
+            group: Arc::new(group),
+            lease_length,
+            slot_length,
+            runtime: Handle::current(),
+            shared,
+        }
+    }
+
+    /// How it stands.
+    #[must_use]
+    pub fn status(&self) -> MemberStatus {
+        let is_active = self.term().is_some();
+        MemberStatus { is_active, ..self.shared().status.clone() }
+    }
+
+    /// The term that this process holds, as far as it knows.
+    pub(crate) fn term(&self) -> Option<Arc<Term>> {
+        self.shared().term.clone().filter(|term| !term.has_ended())
+    }
+
+    /// Lets this process write. Its history must cover everything before `head`.
+    pub(crate) fn activate(&self, head: Head) {
+        tracing::info!(term = head.position.term, "this machine is now the active one of its standby group");
+        let mut shared = self.shared();
+        shared.term = Some(Arc::new(Term::new(Arc::clone(&self.group), head, self.lease_length)));
+        shared.head = Some(head);
+        shared.is_handing_over = false;
+        shared.status.takeovers += 1;
+    }
+
+    pub(crate) fn clock_has_jumped(&self) -> bool {
+        self.shared().jumps.within(self.slot_length * CLOCK_SETTLING)
+    }
+
+    // The lock is held for plain assignments that do not panic half-way.
+    pub(crate) fn shared(&self) -> MutexGuard<'_, Shared> {
+        self.shared.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    fn count_refusal<T>(&self, written: Option<T>) -> Option<T> {
+        self.shared().status.fenced += u64::from(written.is_none());
+        written
+    }
+
+    fn record_blocking(&self, position: Position, rows: Vec<SharedRow>) -> Option<Position> {
+        let term = self
+            .term()
+            .filter(|term| (term.first.group, term.first.term) == (position.group, position.term))?;
+        let (writer, (answer, answered)) = (Arc::clone(&term), mpsc::sync_channel(1));
+        self.runtime.spawn(async move { answer.send(writer.record(rows).await) });
+        // The history is locked meanwhile, so the wait ends even if the runtime is stuck.
+        answered
+            .recv_timeout(self.lease_length * 2)
+            .inspect_err(|_| term.end("a write to etcd did not finish"))
+            .ok()?
+    }
+
+    async fn claim_slot(&self, SlotClaim { slot, is_alone, cleared }: SlotClaim) -> Option<()> {
+        let term = self.term().filter(|_| self.is_held())?;
+        if self
+            .last_claim()
+            .is_some_and(|last| (slot..=slot.saturating_add(CLAIM_REACH)).contains(&last.slot))
+        {
+            return None;
+        }
+        let head = self.count_refusal(
+            term.write(&[], |head| Head { slot: Some(slot), is_alone, cleared, ..head }).await,
+        )?;
+        // A later term may have begun meanwhile, with later claims.
+        let mut shared = self.shared();
+        shared.head = shared.head.into_iter().chain([head]).max_by_key(|head| head.position.sequence);
+        Some(())
+    }
+}
+
+impl Fence for Member {
+    fn record(&self, position: Position, rows: Vec<SharedRow>) -> Option<Position> {
+        self.count_refusal(self.record_blocking(position, rows))
+    }
+}
+
+impl Lease for Member {
+    fn is_held(&self) -> bool {
+        self.term().is_some() && !self.clock_has_jumped() && !self.shared().is_handing_over
+    }
+
+    fn last_claim(&self) -> Option<SlotClaim> {
+        let Head { slot, is_alone, cleared, .. } = self.shared().head?;
+        Some(SlotClaim { slot: slot?, is_alone, cleared })
+    }
+
+    fn claim(&self, claim: SlotClaim) -> Pin<Box<dyn Future<Output = bool> + Send + '_>> {
+        Box::pin(async move { self.claim_slot(claim).await.is_some() })
+    }
+
+    fn heard_committee(&self, slot: Slot) {
+        let mut shared = self.shared();
+        shared.heard = shared.heard.max(slot.get());
+    }
+
+    fn heard_second_copy(&self) {
+        self.shared().heard_second_copy = true;
+    }
+}

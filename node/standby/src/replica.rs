@@ -1,0 +1,66 @@
+//! Keeps a machine's signing history up with the shared one, and takes over.
+
+use std::sync::Arc;
+
+use tokio::task::spawn_blocking;
+use vault::Vault;
+use vault::group::{self, Position};
+
+use crate::error::StandbyError;
+use crate::group::{Head, StoredHead};
+use crate::member::Member;
+
+/// A machine's copy of the shared history.
+pub(crate) struct Replica {
+    member: Arc<Member>,
+    vault: Arc<Vault>,
+    /// The head that was followed last.
+    followed: Option<StoredHead>,
+}
+
+impl Replica {
+    pub(crate) const fn new(member: Arc<Member>, vault: Arc<Vault>) -> Self {
+        Self { member, vault, followed: None }
+    }
+
+    /// What the own history has seen of its group.
+    pub(crate) async fn position(&self) -> Result<Option<Position>, StandbyError> {
+        let vault = Arc::clone(&self.vault);
+        Ok(spawn_blocking(move || group::position(vault.history())).await??)
+    }
+
+    /// Merges what was written since the last call.
+    pub(crate) async fn follow(&mut self, stored: &StoredHead) -> Result<(), StandbyError> {
+        let last = self.followed.take().filter(|last| last.head.position.group == stored.head.position.group);
+        if last.as_ref().is_none_or(|last| last.head != stored.head) {
+            self.merge(stored.head, last.map_or(0, |last| last.revision)).await?;
+        }
+        self.followed = Some(stored.clone());
+        Ok(())
+    }
+
+    /// Fences every earlier holder, merges the whole shared history, and only then lets this machine write. False if another machine was faster.
+    pub(crate) async fn take_over(&self, last: &StoredHead, lease: i64) -> Result<bool, StandbyError> {
+        let Some(head) = self.member.group.begin_term(last, self.member.id, lease).await? else {
+            return Ok(false);
+        };
+        self.merge(head, 0).await?;
+        self.member.activate(head);
+        Ok(true)
+    }
+
+    async fn merge(&self, head: Head, since: i64) -> Result<(), StandbyError> {
+        let (rows, vault) = (self.member.group.rows(&head, since).await?, Arc::clone(&self.vault));
+        let merge = move || {
+            let joins = group::position(vault.history())?.is_none_or(|own| own.group != head.position.group);
+            if joins
+                && let Some(slot) =
+                    vault.last_consensus()?.filter(|own| Some(*own) > group::last_consensus(&rows))
+            {
+                return Err(StandbyError::SignedOutside(slot));
+            }
+            Ok(group::merge(vault.history(), head.chain, head.position, &rows)?)
+        };
+        spawn_blocking(merge).await?
+    }
+}

@@ -1,0 +1,65 @@
+use super::*;
+use crate::MachineReport;
+use crate::etcd::{delete, put};
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_group_begins_and_ends_with_a_complete_history() {
+    let server = Server::start().await;
+    let (group, unused) = (server.group(), folder());
+    assert!(matches!(found(&group, alone(&unused).history()).await, Err(StandbyError::Incomplete)));
+    let second = server.node(unused);
+    assert!(matches!(second.take_over(&server).await, Err(StandbyError::NoGroup)));
+
+    let first = founder(&server).await;
+    assert!(matches!(Vault::open(db(&first), chain()), Err(HistoryError::InGroup)));
+    assert!(matches!(found(&group, &db(&first)).await, Err(StandbyError::Exists)));
+    second.take_over(&server).await.unwrap();
+    assert!(vote(&second.vault, (0, 1), 2).is_err() && vote(&second.vault, (1, 2), 2).is_ok());
+
+    let lease = group.etcd.grant(LONG).await.unwrap();
+    group.report(&MachineReport::default(), lease).await.unwrap();
+    assert!(matches!(dissolve(&group, &db(&first), true).await, Err(StandbyError::Running(_))));
+    group.etcd.revoke(lease).await.unwrap();
+    assert!(dissolve(&group, &db(&first), false).await.unwrap());
+    assert_eq!(vote(&second.vault, (2, 3), 2), Err(Refused::Fenced));
+    let first = alone(&first);
+    assert!(vote(&first, (1, 2), 1).is_err() && vote(&first, (2, 3), 1).is_ok());
+
+    found(&group, first.history()).await.unwrap();
+    assert!(second.take_over(&server).await.unwrap());
+    assert!(vote(&second.vault, (2, 3), 2).is_err() && vote(&second.vault, (3, 4), 2).is_ok());
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn nothing_is_signed_over_an_etcd_that_has_lost_data() {
+    let server = Server::start().await;
+    let (group, node) = (server.group(), server.node(founder(&server).await));
+    node.take_over(&server).await.unwrap();
+    let earlier = serde_json::to_vec(&group.state().await.unwrap().head.unwrap().head).unwrap();
+    vote(&node.vault, (1, 2), 1).unwrap();
+    for loss in [put(&group.key("state/head"), &earlier, None), delete(&group.key(""))] {
+        group.etcd.transact(&[], &[loss]).await.unwrap();
+        assert_eq!(vote(&node.vault, (2, 3), 1), Err(Refused::Fenced));
+        assert!(matches!(node.take_over(&server).await, Err(StandbyError::Lost)));
+        assert!(matches!(dissolve(&group, node.vault.history(), false).await, Err(StandbyError::Lost)));
+    }
+    let folder = node.stop();
+    assert!(matches!(found(&group, &db(&folder)).await, Err(StandbyError::Lost)));
+    dissolve(&group, &db(&folder), true).await.unwrap();
+    assert!(matches!(found(&group, &db(&folder)).await, Err(StandbyError::Incomplete)));
+    assert!(alone(&folder).is_provisional().unwrap());
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_machine_that_ran_alone_while_etcd_was_away_does_not_rejoin() {
+    let server = Server::start().await;
+    let (folder, line) = (founder(&server).await, Line::to(&server).await);
+    line.set(Fault::LosesRequests);
+    assert!(matches!(dissolve(&group(&[&line.url]), &db(&folder), false).await, Err(StandbyError::Etcd(_))));
+    assert!(!dissolve(&group(&[&line.url]), &db(&folder), true).await.unwrap());
+    assert!(speaks(&alone(&folder), 9));
+    assert!(matches!(
+        server.node(folder).take_over(&server).await,
+        Err(StandbyError::SignedOutside(Slot(9)))
+    ));
+}

@@ -1,0 +1,170 @@
+//! Real vaults over a real etcd.
+
+mod election;
+mod fencing;
+mod founding;
+mod servers;
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use crypto::bls::SecretKey;
+use store::HistoryDb;
+use tempfile::TempDir;
+use tokio::task::block_in_place;
+use types::beacon::{AttestationData, BeaconBlockHeader};
+use types::rules::{BeaconGenesis, BeaconSpec, ChainRules, NetworkRules};
+use types::{
+    Checkpoint, CommitteeId, CommitteeIndex, Epoch, PublicKeyBytes, Root, RunnerRole, Slot, ValidatorIndex,
+};
+use url::Url;
+use vault::{
+    ArmShare, Arming, AttestationRequest, BlockRequest, Consensus, Floor, HistoryError, Refused, Vault,
+};
+
+use self::servers::{Fault, Line, Server};
+use crate::replica::Replica;
+use crate::{Etcd, Group, Member, StandbyError, Tls, dissolve, found};
+
+/// For what must not time out on a busy machine.
+const LONG: Duration = Duration::from_secs(120);
+const SLOT: Duration = Duration::from_millis(600);
+const LATE: Slot = Slot(u64::MAX);
+
+fn chain() -> Arc<ChainRules> {
+    let texts = [("PRESET_BASE", "mainnet"), ("CONFIG_NAME", "mainnet"), ("SECONDS_PER_SLOT", "12")];
+    let mut config = BTreeMap::from(texts.map(|(key, value)| (key.to_owned(), value.to_owned())));
+    for (number, fork) in (1..).zip(["ALTAIR", "BELLATRIX", "CAPELLA", "DENEB", "ELECTRA"]) {
+        config.extend([
+            (format!("{fork}_FORK_EPOCH"), "0".to_owned()),
+            (format!("{fork}_FORK_VERSION"), format!("0x0{number}000000")),
+        ]);
+    }
+    let genesis = BeaconGenesis {
+        genesis_time: 0,
+        genesis_validators_root: Root::repeat_byte(7),
+        genesis_fork_version: "0x00000000".parse().unwrap(),
+    };
+    let beacon = Arc::new(BeaconSpec::new(&config, genesis).unwrap());
+    Arc::new(ChainRules::new(Arc::new(NetworkRules::builtin("mainnet").unwrap()), beacon).unwrap())
+}
+
+fn group(urls: &[&Url]) -> Group {
+    Group::new(
+        Etcd::new(urls.iter().copied().cloned().collect(), Tls::default(), LONG).unwrap(),
+        "mainnet",
+        [1; 32],
+    )
+}
+
+fn share() -> ArmShare {
+    let secret = SecretKey::from_be_bytes(&[1; 32]).unwrap();
+    ArmShare { validator: PublicKeyBytes([1; 48]), share: secret.public_key().to_bytes(), secret }
+}
+
+fn armed(vault: Vault) -> Vault {
+    vault.arm(vec![share()], Floor::now(Epoch(0), Slot(0), None), Arming::Resume).unwrap();
+    vault
+}
+
+fn db(folder: &TempDir) -> HistoryDb {
+    HistoryDb::open(folder.path()).unwrap()
+}
+
+fn folder() -> TempDir {
+    tempfile::tempdir().unwrap()
+}
+
+/// The vault of a node without a group.
+fn alone(folder: &TempDir) -> Vault {
+    armed(Vault::open(db(folder), chain()).unwrap())
+}
+
+/// The folder of a node that voted for target 1 and spoke in slot 1, and then founded the group.
+async fn founder(server: &Server) -> TempDir {
+    let folder = folder();
+    let vault = alone(&folder);
+    vote(&vault, (0, 1), 0).unwrap();
+    assert!(speaks(&vault, 1));
+    found(&server.group(), vault.history()).await.unwrap();
+    folder
+}
+
+fn vote(vault: &Vault, (source, target): (u64, u64), block: u8) -> Result<(), Refused> {
+    let root = Root::repeat_byte(block);
+    let at = |epoch| Checkpoint { epoch: Epoch(epoch), root };
+    let data = AttestationData {
+        slot: Slot(target * 32),
+        index: CommitteeIndex(0),
+        beacon_block_root: root,
+        source: at(source),
+        target: at(target),
+    };
+    block_in_place(|| {
+        vault.permit_attestations(LATE, &[AttestationRequest { signer: share().signer(), data }])
+    })
+    .remove(0)
+    .map(drop)
+}
+
+fn propose(vault: &Vault, slot: u64, body: u8) -> Result<(), Refused> {
+    let root = Root::repeat_byte(body);
+    let header = BeaconBlockHeader {
+        slot: Slot(slot),
+        proposer_index: ValidatorIndex(1),
+        parent_root: root,
+        state_root: root,
+        body_root: root,
+    };
+    block_in_place(|| vault.permit_blocks(LATE, &[BlockRequest { signer: share().signer(), header }]))
+        .remove(0)
+        .map(drop)
+}
+
+fn speaks(vault: &Vault, slot: u64) -> bool {
+    let answer = block_in_place(|| {
+        vault.begin_consensus(&[(CommitteeId([1; 32]), RunnerRole::Committee)], Slot(slot))
+    });
+    answer.is_ok_and(|answers| answers == [Consensus::Started])
+}
+
+async fn until(what: &str, holds: impl AsyncFn() -> bool) {
+    let began = Instant::now();
+    while !holds().await {
+        assert!(began.elapsed() < LONG, "waited in vain until {what}");
+        tokio::time::sleep(Duration::from_millis(20)).await;
+    }
+}
+
+/// A machine without an election: the test says when it takes over, and nobody tells it that it was replaced.
+struct Node {
+    member: Arc<Member>,
+    vault: Arc<Vault>,
+    replica: Replica,
+    folder: TempDir,
+}
+
+impl Node {
+    fn start(group: Group, folder: TempDir, lease_length: Duration) -> Self {
+        let member = Arc::new(Member::new(group, "machine".to_owned(), lease_length, SLOT));
+        let vault = Arc::new(armed(Vault::open_fenced(db(&folder), chain(), Some(member.clone())).unwrap()));
+        Self { replica: Replica::new(Arc::clone(&member), Arc::clone(&vault)), member, vault, folder }
+    }
+
+    fn stop(self) -> TempDir {
+        self.folder
+    }
+
+    /// As if the lease of whoever holds it had just expired.
+    async fn take_over(&self, server: &Server) -> Result<bool, StandbyError> {
+        let group = server.group();
+        let state = group.state().await?;
+        if let Some(holder) = state.holder {
+            group.release(&holder).await?;
+        }
+        self.replica
+            .take_over(state.head_after(self.replica.position().await?)?, group.etcd.grant(LONG).await?)
+            .await
+    }
+}
