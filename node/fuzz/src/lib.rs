@@ -1,4 +1,4 @@
-//! Fuzz targets for every decoder that a stranger reaches.
+//! Fuzz targets for every decoder that a stranger reaches, and for the state machines behind them.
 //!
 //! A target is a function of bytes that must come back: what it finds wrong it tells by a panic. Each has seeds, valid inputs
 //! to begin with. `scripts/fuzz` runs them under libFuzzer, guided by coverage, on the toolchain of the workspace
@@ -18,11 +18,17 @@
 //! | `ceremony_message`, `ceremony_round` | bodies that an initiator and an operator of a key ceremony send each other |
 //! | `ceremony_request` | what a request asks for, behind its signature |
 //! | `ceremony_text` | the JSON in those messages: deals, complaints, proofs, deposits |
+//! | `qbft` | choices: the schedule of a committee's consensus, and what its traitor forges |
+//! | `runners` | choices: the same for every duty's machine, with restarts and failing answers |
+//! | `collector` | choices: partial signatures that come and go, against a plain list |
+//! | `contract_events` | choices: events of the contract, applied and taken back |
+//! | `interchange` | an EIP-3076 document to import |
 
 #![allow(clippy::panic, clippy::expect_used, reason = "a target tells by a panic what it found")]
 
 pub mod mutate;
 mod seeds;
+mod tape;
 mod targets;
 
 pub use seeds::write_all;

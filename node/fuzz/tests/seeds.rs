@@ -6,7 +6,11 @@ use fuzz::mutate::Mutator;
 use fuzz::{TARGETS, Target};
 
 /// Mutations for each target: a second or two in a debug build.
-const MUTATIONS: usize = 3_000;
+fn mutations(target: &Target) -> usize {
+    let runs_a_history =
+        ["qbft", "runners", "collector", "contract_events", "interchange"].contains(&target.name);
+    if runs_a_history { 50 } else { 3_000 }
+}
 
 fn run(target: &Target, what: &str, input: &[u8]) {
     let hex: String = input.iter().map(|byte| format!("{byte:02x}")).collect();
@@ -21,7 +25,7 @@ fn every_target_comes_back_from_its_seeds_and_their_mutations() {
         assert!(!seeds.is_empty(), "{} has no seed", target.name);
         seeds.iter().for_each(|seed| run(target, "a seed", seed));
         let mut mutator = Mutator::new(number);
-        for round in 0..MUTATIONS {
+        for round in 0..mutations(target) {
             let mut input = seeds[round % seeds.len()].clone();
             mutator.mutate(&mut input, &seeds[(round / 7) % seeds.len()]);
             run(target, "a mutation", &input);

@@ -6,8 +6,8 @@ use qbft::container::MAX_MESSAGES;
 use qbft::{CUT_OFF_ROUND, Container, Controller, INSTANCE_CAPACITY};
 use types::{BeaconRole, OperatorId, Root, ValidatorIndex};
 
-use crate::machine::{Claim, Machine};
-use crate::standin::{MEMBERS, STANDING};
+use super::machine::{Claim, Machine};
+use super::standin::{MEMBERS, STANDING};
 
 type Duty = (ValidatorIndex, (&'static str, u64));
 

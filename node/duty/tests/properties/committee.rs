@@ -15,11 +15,11 @@ use types::{
     Round, SignedSsvMessage, SsvFork, TreeHash,
 };
 
-use crate::machine::{Claim, Done, Machine, Own, Turn, beacon, vault};
-use crate::roles::entry;
-use crate::seeded::Rng;
-use crate::standin::{FIRST, SLOT, STANDING, recombine, whole};
-use crate::tag::Tag;
+use super::machine::{Claim, Done, Machine, Own, Turn, beacon, vault};
+use super::recipes::entry;
+use super::seeded::Rng;
+use super::standin::{FIRST, SLOT, STANDING, recombine, whole};
+use super::tag::Tag;
 
 const ATTESTER: BeaconDomain = BeaconDomain([1; 32]);
 const SYNC: BeaconDomain = BeaconDomain([7; 32]);

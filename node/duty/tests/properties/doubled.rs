@@ -10,7 +10,7 @@ use types::{
     QbftMessageType, Root, Round, SignatureBytes, SignedSsvMessage, SsvFork, SsvMessage, ValidatorIndex,
 };
 
-use crate::roles::aggregator_committee_plan;
+use crate::recipes::aggregator_committee_plan;
 use crate::runner::{Recipe, Selects, setup};
 use crate::standin::{FIRST, QUORUM, SLOT, STANDING, own};
 use crate::tag::Tag;

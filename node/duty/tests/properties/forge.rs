@@ -13,9 +13,9 @@ use types::{
     ValidatorIndex,
 };
 
-use crate::seeded::Rng;
-use crate::standin::{FIRST, SLOT, STANDING};
-use crate::tag::Tag;
+use super::seeded::Rng;
+use super::standin::{FIRST, SLOT, STANDING};
+use super::tag::Tag;
 
 /// How much it remembers.
 const MEMORY: usize = 96;

@@ -5,8 +5,8 @@ use duty::{End, SubmitError, Withheld};
 use qbft::{Controller, Unsigned};
 use types::{BeaconRole, OperatorId, Root, Round, SignatureBytes, SignedSsvMessage, ValidatorIndex};
 
-use crate::seeded::Rng;
-use crate::standin::part;
+use super::seeded::Rng;
+use super::standin::part;
 
 /// One place of the committee.
 #[derive(Clone, Copy)]

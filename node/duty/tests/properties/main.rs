@@ -10,6 +10,7 @@
 //!
 //! BLS and RSA are stand-ins: recombination is an effect that the harness answers, and tags stand for RSA.
 //! `CAPSTAN_PROPERTY_HISTORIES` says how many histories each runner lives through (`scripts/properties`: a hundred thousand).
+//! The fuzz target `runners` uses these modules too.
 
 #![allow(clippy::unwrap_used, clippy::panic, clippy::print_stdout)]
 
@@ -19,6 +20,7 @@ mod doubled;
 mod forge;
 mod machine;
 mod pool;
+mod recipes;
 mod roles;
 mod runner;
 #[path = "../../../types/tests/properties/seeded.rs"]

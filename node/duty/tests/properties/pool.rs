@@ -6,7 +6,7 @@ use types::{BeaconFork, SignedSsvMessage, SsvFork};
 
 use crate::forge::signed_by;
 use crate::machine::{Done, Machine};
-use crate::roles::aggregator_committee_plan;
+use crate::recipes::aggregator_committee_plan;
 use crate::runner::{Recipe, Selects, Walking, setup};
 use crate::seeded::Rng;
 use crate::standin::{MEMBERS, own, recombine};

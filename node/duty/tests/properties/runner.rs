@@ -18,10 +18,10 @@ use types::{
     Round, SignatureBytes, SignedSsvMessage, Slot, SsvFork,
 };
 
-use crate::machine::{Claim, Done, Machine, Own, Turn, beacon, vault};
-use crate::seeded::Rng;
-use crate::standin::{SLOT, STANDING, recombine, whole};
-use crate::tag::Tag;
+use super::machine::{Claim, Done, Machine, Own, Turn, beacon, vault};
+use super::seeded::Rng;
+use super::standin::{SLOT, STANDING, recombine, whole};
+use super::tag::Tag;
 
 /// One duty under one fork.
 pub struct Recipe {

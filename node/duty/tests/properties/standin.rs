@@ -12,8 +12,8 @@ use types::{
     CommitteeId, OperatorId, PublicKeyBytes, Root, SignatureBytes, Slot, Thresholds, ValidatorIndex,
 };
 
-use crate::machine::Own;
-use crate::seeded::Rng;
+use super::machine::Own;
+use super::seeded::Rng;
 
 pub const SLOT: Slot = Slot(41);
 pub const QUORUM: usize = 3;

@@ -5,11 +5,11 @@ use std::sync::Arc;
 use duty::End;
 use types::{OperatorId, Round, SignedSsvMessage};
 
-use crate::books::{Ends, Roots, Seen, check_bounds};
-use crate::forge::{Forger, bend_proposal, signed_by};
-use crate::machine::{Done, Machine, Own};
-use crate::seeded::Rng;
-use crate::standin::{MEMBERS, SLOT, STANDING};
+use super::books::{Ends, Roots, Seen, check_bounds};
+use super::forge::{Forger, bend_proposal, signed_by};
+use super::machine::{Done, Machine, Own};
+use super::seeded::Rng;
+use super::standin::{MEMBERS, SLOT, STANDING};
 
 /// Enough for all messages of a committee in some rounds.
 const ACTIONS: usize = 600;

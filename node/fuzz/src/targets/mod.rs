@@ -1,11 +1,16 @@
 //! The targets and their seeds.
 
 mod ceremony;
+mod collector;
+mod consensus;
+mod contract_events;
 mod gossip;
+mod interchange;
 mod peers;
+mod runners;
 mod ssz;
 
-use crate::seeds;
+use crate::{seeds, tape};
 
 pub use gossip::reaches_the_signatures;
 
@@ -37,6 +42,11 @@ pub const TARGETS: &[Target] = &[
     Target { name: "ceremony_round", run: ceremony::round, seeds: ceremony::rounds },
     Target { name: "ceremony_request", run: ceremony::request, seeds: ceremony::requests },
     Target { name: "ceremony_text", run: ceremony::text, seeds: ceremony::texts },
+    Target { name: "qbft", run: consensus::run, seeds: tape::seeds },
+    Target { name: "runners", run: runners::run, seeds: tape::seeds },
+    Target { name: "collector", run: collector::run, seeds: tape::seeds },
+    Target { name: "contract_events", run: contract_events::run, seeds: tape::seeds },
+    Target { name: "interchange", run: interchange::run, seeds: interchange::seeds },
 ];
 
 /// The target of this name.

@@ -1,4 +1,4 @@
-//! Nodes, the messages between them, and their timers.
+//! Nodes, the messages between them, and their timers. The fuzz target `qbft` uses this too.
 
 use std::sync::Arc;
 
@@ -58,6 +58,8 @@ struct Flight {
 pub struct World {
     nodes: Vec<Node>,
     flights: Vec<Flight>,
+    /// Everything that was sent.
+    pub published: Vec<SignedSsvMessage>,
     height: Slot,
 }
 
@@ -87,7 +89,12 @@ impl World {
             timer: None,
             decided: None,
         };
-        Self { nodes: present.iter().map(node).collect(), flights: Vec::new(), height: Slot(0) }
+        Self {
+            nodes: present.iter().map(node).collect(),
+            flights: Vec::new(),
+            published: Vec::new(),
+            height: Slot(0),
+        }
     }
 
     pub fn start_all(&mut self, height: Slot) {
@@ -209,7 +216,8 @@ impl World {
     }
 
     /// To everyone, the sender included.
-    fn publish(&mut self, message: &SignedSsvMessage) {
+    pub fn publish(&mut self, message: &SignedSsvMessage) {
+        self.published.push(message.clone());
         let flights = (0..self.nodes.len()).map(|to| Flight { to, message: message.clone() });
         self.flights.extend(flights);
     }
