@@ -12,7 +12,7 @@ const WORDS: &[&str] = &["contracts-abi", "types"];
 const RULES: &[&str] = &["crypto", "qbft", "duty", "validation", "dkg"];
 const ROOMS: &[&str] = &["store", "vault", "registry", "beacon", "network", "journal", "events"];
 /// Never in the release tree: only dev-dependencies of `app` and each other may name them.
-const SIDE: &[&str] = &["testkit", "conformance", "bench", "fuzz"];
+const SIDE: &[&str] = &["testkit", "simulator", "conformance", "bench", "fuzz"];
 
 /// Who may depend on whom.
 fn table() -> BTreeMap<&'static str, Vec<&'static str>> {
@@ -45,6 +45,7 @@ fn table() -> BTreeMap<&'static str, Vec<&'static str>> {
         ("standby", vec!["types", "crypto", "store", "vault", "operator"]),
         ("api", api),
         ("app", everything.clone()),
+        ("simulator", testkit.clone()),
         ("testkit", testkit),
         ("conformance", [everything.as_slice(), &["app", "bench"]].concat()),
         ("bench", [everything.as_slice(), &["app", "conformance"]].concat()),

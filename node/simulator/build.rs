@@ -1,0 +1,97 @@
+//! Makes the sources of `qbft`, `duty`, `vault` and `operator` modules of the simulator.
+//!
+//! Each file gets imports that shadow the outside world with `src/doubles`, and the probes and switchable defects of `src/edits.rs`. Line
+//! numbers stay as they are. The crates themselves are not touched, so nothing of this can reach the released program.
+
+use std::error::Error;
+use std::fs;
+use std::path::{Path, PathBuf};
+
+#[allow(dead_code, reason = "the rest is for the program")]
+#[path = "src/edits.rs"]
+mod edits;
+
+type Result<T> = std::result::Result<T, Box<dyn Error>>;
+
+/// Each crate, and the names that mean something else in it.
+const CRATES: [(&str, &str); 4] = [
+    ("qbft", "doubles::crypto"),
+    ("duty", "doubles::crypto, product::qbft"),
+    ("vault", "doubles::{crypto, store}"),
+    (
+        "operator",
+        "doubles::{beacon, crypto, journal, network, rand, registry, tokio, tokio_util}, product::{duty, qbft, vault}",
+    ),
+];
+
+fn main() -> Result<()> {
+    let out = PathBuf::from(std::env::var("OUT_DIR")?);
+    let (mut modules, mut edited) = (String::new(), 0);
+    for (name, imports) in CRATES {
+        println!("cargo::rerun-if-changed=../{name}/src");
+        for source in sources(&Path::new("..").join(name).join("src"))? {
+            let file = source.strip_prefix("..")?;
+            let mut text = as_module(&fs::read_to_string(&source)?, name, imports);
+            edited += edit(file, &mut text)?;
+            let target = out.join(file);
+            fs::create_dir_all(target.parent().unwrap_or(&out))?;
+            fs::write(target, text)?;
+        }
+        modules += &format!("#[path = {:?}]\npub mod {name};\n", out.join(name).join("src/lib.rs"));
+    }
+    if edited != edits::PROBES.len() + edits::DEFECTS.len() {
+        return Err("node/simulator/src/edits.rs names a file that no longer exists".into());
+    }
+    Ok(fs::write(out.join("product.rs"), modules)?)
+}
+
+fn sources(folder: &Path) -> Result<Vec<PathBuf>> {
+    let mut found = Vec::new();
+    for entry in fs::read_dir(folder)? {
+        let path = entry?.path();
+        if path.is_dir() {
+            found.extend(sources(&path)?);
+        } else if path.extension().is_some_and(|extension| extension == "rs") {
+            found.push(path);
+        }
+    }
+    Ok(found)
+}
+
+fn as_module(text: &str, name: &str, imports: &str) -> String {
+    let text = text
+        .replace("crate::", &format!("crate::product::{name}::"))
+        .replace("cfg(test)", "cfg(false)")
+        .replace("#![deny(", "#![allow(")
+        // These exist for the randomly keyed hasher only.
+        .replace("HashMap::from(", "HashMap::from_iter(")
+        .replace("HashSet::from(", "HashSet::from_iter(");
+    format!("{text}\nuse crate::{{doubles::std, doubles::std::Constructors as _, {imports}}};\n")
+}
+
+/// Puts in the probes and defects of one file, and returns their number.
+fn edit(file: &Path, text: &mut String) -> Result<usize> {
+    let probes = edits::PROBES
+        .iter()
+        .map(|probe| (probe.file, probe.after, format!("{} crate::probes::{};", probe.after, probe.call)));
+    let defects = edits::DEFECTS.iter().enumerate().map(|(number, defect)| {
+        let edits::Defect { file, sound, broken, .. } = defect;
+        (
+            *file,
+            *sound,
+            format!("(if crate::probes::is_injected({number}) {{ {broken} }} else {{ {sound} }})"),
+        )
+    });
+    let mut count = 0;
+    for (name, old, new) in probes.chain(defects).filter(|(name, ..)| Path::new(name) == file) {
+        let code = text.split("\nmod tests {").next().unwrap_or_default();
+        if code.matches(old).count() != 1 {
+            return Err(
+                format!("node/simulator/src/edits.rs expects `{old}` exactly once in node/{name}").into()
+            );
+        }
+        *text = text.replacen(old, &new, 1);
+        count += 1;
+    }
+    Ok(count)
+}

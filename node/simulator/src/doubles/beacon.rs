@@ -1,0 +1,248 @@
+//! The current host's wall clock, and its beacon node: [`crate::world::chain`] behind delays and failures.
+
+pub use ::beacon::*;
+use tokio::sync::{mpsc, watch};
+use types::beacon::gloas::payload_attestation::{PayloadAttestationData, PayloadAttestationMessage};
+use types::beacon::gloas::preferences::SignedProposerPreferences;
+use types::beacon::gloas::proposal::{OwnPayload, SignedEnvelopeContents};
+use types::beacon::{
+    AnyContribution, AnyProposedBlock, AnySignedProposal, AttestationData, SignedAggregate,
+    SignedContribution, SignedValidatorRegistration, SignedVoluntaryExit, SyncCommitteeMessage,
+};
+use types::{
+    Address, BeaconFork, CommitteeIndex, Epoch, PublicKeyBytes, Root, SignatureBytes, Slot, ValidatorIndex,
+};
+
+use crate::executor::{self, draw, now, sleep_until};
+use crate::scenario::{Fault, SLOT_MS};
+use crate::world::submissions::Submitted;
+use crate::world::{self, World, blocks};
+
+type Answer<T> = Result<T, BeaconError>;
+
+pub fn unix_micros() -> u64 {
+    world::with(|world| world.wall_clock())
+}
+
+pub struct BeaconEvent {
+    pub node: NodeId,
+    pub first_byte_unix_micros: u64,
+    pub kind: EventKind,
+}
+
+pub struct DataAnswer {
+    pub data: AttestationData,
+}
+
+pub struct ProducedBlock {
+    pub proposal: AnyProposedBlock,
+    pub payload: Option<Box<OwnPayload>>,
+    pub node: &'static str,
+}
+
+pub struct Submission {
+    pub refused: Vec<ItemFailure>,
+}
+
+/// For what the simulated node does not serve, and for everything while it fails.
+const fn unavailable<T>() -> Answer<T> {
+    Err(BeaconError::NoUsableNode { call: Call::Syncing, nodes: Vec::new() })
+}
+
+async fn ask<T>(question: impl FnOnce(&mut World) -> T) -> Answer<T> {
+    let longest = if world::with(|world| world.suffers(Fault::BeaconLate)) { 6_000_000 } else { 10_000 };
+    sleep_until(now() + 1 + draw(longest)).await;
+    world::with(|world| if world.suffers(Fault::BeaconFailing) { unavailable() } else { Ok(question(world)) })
+}
+
+async fn submit(objects: &[impl Submitted]) -> Answer<Submission> {
+    ask(|world| objects.iter().for_each(|object| world.submit(object))).await?;
+    Ok(Submission { refused: Vec::new() })
+}
+
+#[derive(Clone)]
+pub struct BeaconNodes(watch::Receiver<u64>);
+
+impl BeaconNodes {
+    pub fn new() -> Self {
+        Self(watch::channel(0).1)
+    }
+
+    pub fn subscribe(&self) -> mpsc::Receiver<BeaconEvent> {
+        let (events, receiver) = mpsc::channel(8);
+        executor::spawn(async move {
+            let head_ms = world::with(|world| world.scenario.head_ms);
+            for slot in now() / 1_000 / SLOT_MS + 1.. {
+                sleep_until((slot * SLOT_MS + head_ms) * 1_000).await;
+                if let Ok(Some(head)) = ask(|world| world.head_event()).await {
+                    let kind = EventKind::Head(head);
+                    let _ = events.try_send(BeaconEvent {
+                        node: NodeId(0),
+                        first_byte_unix_micros: unix_micros(),
+                        kind,
+                    });
+                }
+            }
+        });
+        receiver
+    }
+
+    pub async fn validators(&self, keys: &[PublicKeyBytes]) -> Answer<Vec<Validator>> {
+        ask(|world| world.validators(keys)).await
+    }
+
+    pub async fn attester_duties(&self, epoch: Epoch, of: &[ValidatorIndex]) -> Answer<AttesterDuties> {
+        ask(|world| world.attester_duties(epoch, of)).await
+    }
+
+    pub async fn proposer_duties(&self, epoch: Epoch) -> Answer<ProposerDuties> {
+        ask(|world| world.proposer_duties(epoch)).await
+    }
+
+    pub async fn proposers_to_prefer(&self, epoch: Epoch) -> Answer<ProposerDuties> {
+        self.proposer_duties(epoch).await
+    }
+
+    pub async fn ptc_duties(&self, epoch: Epoch, _: &[ValidatorIndex]) -> Answer<PtcDuties> {
+        ask(|world| world.payload_duties(epoch)).await
+    }
+
+    pub async fn sync_duties(&self, _: Epoch, _: &[ValidatorIndex]) -> Answer<SyncDuties> {
+        ask(|world| world.sync_duties()).await
+    }
+
+    pub async fn attestation_data(
+        &self,
+        slot: Slot,
+        _: CommitteeIndex,
+        _: Option<NodeId>,
+    ) -> Answer<DataAnswer> {
+        ask(|world| DataAnswer { data: world.attestation_data(slot) }).await
+    }
+
+    pub async fn payload_attestation_data(&self, slot: Slot) -> Answer<Option<PayloadAttestationData>> {
+        ask(|world| Some(world.payload_data(slot))).await
+    }
+
+    pub async fn aggregate(
+        &self,
+        slot: Slot,
+        _: BeaconFork,
+        _: Root,
+        _: CommitteeIndex,
+    ) -> Answer<Aggregate> {
+        ask(|world| blocks::aggregate(world.attestation_data(slot))).await
+    }
+
+    pub async fn contribution(&self, slot: Slot, subcommittee: u64, head: Root) -> Answer<AnyContribution> {
+        ask(|_| blocks::contribution(slot, subcommittee, head)).await
+    }
+
+    pub async fn produce_block(
+        &self,
+        slot: Slot,
+        randao: SignatureBytes,
+        _graffiti: [u8; 32],
+        _boost: u64,
+        _: Option<NodeId>,
+    ) -> Answer<ProducedBlock> {
+        ask(|world| ProducedBlock { proposal: world.block(slot, randao), payload: None, node: "simulated" })
+            .await
+    }
+
+    pub async fn submit_attestations(&self, _: BeaconFork, votes: Attestations<'_>) -> Answer<Submission> {
+        match votes {
+            Attestations::Single(votes) => submit(votes).await,
+            Attestations::Committee(_) => unavailable(),
+        }
+    }
+
+    pub async fn submit_sync_messages(&self, all: &[SyncCommitteeMessage]) -> Answer<Submission> {
+        submit(all).await
+    }
+
+    pub async fn submit_aggregates(&self, _: BeaconFork, all: &[SignedAggregate]) -> Answer<Submission> {
+        submit(all).await
+    }
+
+    pub async fn submit_contributions(&self, all: &[SignedContribution]) -> Answer<Submission> {
+        submit(all).await
+    }
+
+    pub async fn submit_payload_attestations(&self, all: &[PayloadAttestationMessage]) -> Answer<Submission> {
+        submit(all).await
+    }
+
+    pub async fn submit_proposer_preferences(&self, all: &[SignedProposerPreferences]) -> Answer<Submission> {
+        submit(all).await
+    }
+
+    pub async fn register_validators(&self, all: &[SignedValidatorRegistration]) -> Answer<()> {
+        submit(all).await.map(drop)
+    }
+
+    pub async fn publish_block(&self, block: &AnySignedProposal) -> Answer<()> {
+        ask(|world| world.submit(block)).await
+    }
+
+    pub async fn submit_exit(&self, exit: &SignedVoluntaryExit) -> Answer<()> {
+        ask(|world| world.submit(exit)).await
+    }
+}
+
+/// What has no part in a history.
+impl BeaconNodes {
+    pub const fn status(&self) -> Status {
+        Status { nodes: Vec::new(), events_dropped: 0 }
+    }
+
+    pub const fn fork_notices(&self) -> Vec<ForkNotice> {
+        Vec::new()
+    }
+
+    pub const fn slot_of(&self, _: Root) -> Option<Slot> {
+        None
+    }
+
+    pub const fn tell_again(&self) {}
+
+    pub fn uninformed(&self) -> watch::Receiver<u64> {
+        self.0.clone()
+    }
+
+    pub async fn prepare_proposers(&self, _: &[(ValidatorIndex, Address)]) -> Answer<()> {
+        Ok(())
+    }
+
+    pub async fn subscribe_committees(&self, _: &[CommitteeSubscription]) -> Answer<()> {
+        Ok(())
+    }
+
+    pub async fn subscribe_sync_committees(&self, _: &[SyncSubscription]) -> Answer<()> {
+        Ok(())
+    }
+
+    pub async fn has_payload(&self, _: Root) -> bool {
+        false
+    }
+
+    pub async fn publish_payload(&self, _: SignedEnvelopeContents) -> Answer<()> {
+        unavailable()
+    }
+
+    pub async fn block_votes(&self, _: Root) -> Answer<BlockVotes> {
+        unavailable()
+    }
+
+    pub async fn committees(&self, _: Slot) -> Answer<Vec<Vec<ValidatorIndex>>> {
+        unavailable()
+    }
+
+    pub async fn finality(&self) -> Answer<Finality> {
+        unavailable()
+    }
+
+    pub async fn liveness(&self, _: Epoch, _: &[ValidatorIndex]) -> Answer<Vec<(ValidatorIndex, bool)>> {
+        unavailable()
+    }
+}

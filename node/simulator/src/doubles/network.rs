@@ -1,0 +1,118 @@
+//! The current host's way into [`crate::world::gossip`].
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::time::SystemTime;
+
+pub use ::network::*;
+use bytes::Bytes;
+use tokio::sync::{mpsc, watch};
+use types::{NetworkRules, SsvFork};
+
+use crate::executor::Host;
+use crate::world;
+pub use crate::world::gossip::Delivery as Receipt;
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct PeerId(pub Host);
+
+impl PeerId {
+    pub fn to_bytes(self) -> Vec<u8> {
+        self.0.to_le_bytes().to_vec()
+    }
+}
+
+impl std::fmt::Display for PeerId {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        write!(f, "host {}", self.0 + 1)
+    }
+}
+
+#[allow(dead_code, reason = "the product matches on them")]
+pub enum NetworkEvent {
+    Message(InboundMessage),
+    PeerConnected { peer: PeerId },
+    PeerDisconnected { peer: PeerId, reason: DisconnectReason },
+    PeerRefused { peer: PeerId, reason: DisconnectReason },
+    PeerSubscribed {},
+    PeerUnsubscribed {},
+}
+
+pub struct InboundMessage {
+    pub receipt: Receipt,
+    pub topic: Topic,
+    pub data: Bytes,
+    pub from: PeerId,
+    pub received_at: SystemTime,
+}
+
+pub struct PeerRecord {
+    pub state: PeerState,
+    pub meshed: Vec<Topic>,
+    pub subscribed: Vec<Topic>,
+}
+
+pub struct Network;
+
+impl Network {
+    pub async fn start(
+        _: NetworkConfig,
+        _: Arc<NetworkRules>,
+    ) -> Result<(NetworkHandle, mpsc::Receiver<NetworkEvent>), &'static str> {
+        Err("a simulated host has one network identity")
+    }
+}
+
+/// Connections are not simulated: there always is a peer on the host's topics, though it may hear nothing.
+#[derive(Clone)]
+pub struct NetworkHandle(watch::Receiver<usize>);
+
+impl NetworkHandle {
+    pub fn new() -> Self {
+        Self(watch::channel(1).1)
+    }
+
+    pub async fn publish(&self, topic: Topic, data: impl Into<Bytes>) -> Result<(), PublishError> {
+        world::with(|world| world.publish(topic, data.into()))
+    }
+
+    pub fn verdict(&self, receipt: Receipt, verdict: Verdict) {
+        world::with(|world| world.judged(receipt, verdict));
+    }
+
+    pub async fn subscribe(&self, topics: Vec<Topic>) -> Result<(), CommandError> {
+        world::with(|world| world.here().topics = topics);
+        Ok(())
+    }
+
+    pub async fn withdraw(&self) -> Result<(), CommandError> {
+        self.subscribe(Vec::new()).await
+    }
+
+    pub async fn peers(&self) -> Result<Vec<PeerRecord>, CommandError> {
+        let topics = world::with(|world| world.here().topics.clone());
+        Ok(vec![PeerRecord { state: PeerState::Connected, meshed: topics.clone(), subscribed: topics }])
+    }
+
+    pub fn connected(&self) -> watch::Receiver<usize> {
+        self.0.clone()
+    }
+
+    pub async fn set_load(&self, _: BTreeMap<Topic, Vec<CommitteeLoad>>) -> Result<(), CommandError> {
+        Ok(())
+    }
+
+    pub async fn set_fork(&self, _: SsvFork) -> Result<(), CommandError> {
+        Ok(())
+    }
+
+    pub async fn known(&self) -> Result<Vec<String>, CommandError> {
+        Ok(Vec::new())
+    }
+
+    pub async fn meet(&self, _: Vec<String>) -> Result<(), CommandError> {
+        Ok(())
+    }
+
+    pub async fn shutdown(&self) {}
+}

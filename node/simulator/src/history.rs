@@ -1,0 +1,103 @@
+//! Runs one scenario, with the invariants checked after every event.
+
+use std::cell::Cell;
+use std::hash::{Hash, Hasher};
+use std::panic::{self, AssertUnwindSafe};
+
+use futures::FutureExt;
+
+use crate::executor::{self, host, now};
+use crate::invariants::{Invariant, VIOLATION, Violation, ledger, liveness, require, violate};
+use crate::report::Totals;
+use crate::scenario::{Choice, SLOT_MS, Scenario};
+use crate::world::{self, WORLD, World, process};
+use crate::{keys, probes};
+
+/// A history with more events than this for each slot and host has a task that spins.
+const MOST_EVENTS: u64 = 20_000;
+/// Nine minutes.
+const EXIT_SLOTS: u64 = 45;
+
+thread_local! {
+    static IS_RUNNING: Cell<bool> = const { Cell::new(false) };
+}
+
+pub struct History {
+    pub violation: Option<Violation>,
+    pub totals: Totals,
+}
+
+/// Makes a panic within a history a violation, also one that the product catches.
+pub fn record_panics() {
+    let usual = panic::take_hook();
+    panic::set_hook(Box::new(move |panic| {
+        if IS_RUNNING.get() {
+            violate(Invariant::NoPanic, panic.to_string());
+        } else {
+            usual(panic);
+        }
+    }));
+}
+
+/// `defect` is a place in [`crate::edits::DEFECTS`].
+pub fn run(scenario: &Scenario, defect: Option<usize>) -> History {
+    executor::reset(scenario.noise);
+    keys::REAL.set(scenario.has(Choice::RealCryptography));
+    probes::DEFECT.set(defect);
+    WORLD.set(Some(World::new(scenario)));
+    let hosts = world::with(|world| world.machines.len());
+    let (slots, mut events) = (scenario.slots(), 0);
+    IS_RUNNING.set(true);
+    let _recorded = panic::catch_unwind(AssertUnwindSafe(|| {
+        process::schedule();
+        run_until(slots, hosts, &mut events);
+        if world::with(|world| liveness::awaits_exit(world)) {
+            run_until(slots + EXIT_SLOTS, hosts, &mut events);
+        }
+        world::with(|world| at_end(world));
+    }));
+    IS_RUNNING.set(false);
+    let totals = world::with(|world| Totals::of(world, events, world.trace.finish()));
+    for host in 0..hosts {
+        executor::kill(host, world::with(|world| world.machines[host].process.take()));
+    }
+    WORLD.set(None);
+    History { violation: VIOLATION.take(), totals }
+}
+
+fn run_until(slots: u64, hosts: usize, events: &mut u64) {
+    while VIOLATION.with_borrow(Option::is_none) && executor::step(slots * SLOT_MS * 1_000) {
+        *events += 1;
+        require!(*events < MOST_EVENTS * slots * hosts as u64, Invariant::Liveness, "a task spins");
+        if world::with(after_event) {
+            process::kill();
+        }
+    }
+}
+
+/// Returns whether the event was its host's last.
+fn after_event(world: &mut World) -> bool {
+    (now() << 8 | host() as u64).hash(&mut world.trace);
+    let machine = world.here();
+    if let Some(process) = &machine.process {
+        ledger::check_sums(&process.ledger);
+    }
+    let was_last = machine.events_left == Some(0);
+    machine.events_left = machine.events_left.and_then(|left| left.checked_sub(1));
+    was_last
+}
+
+fn at_end(world: &World) {
+    for machine in world.machines.iter().filter(|machine| machine.conduct.is_none()) {
+        let operator = machine.operator;
+        let Some(process) = &machine.process else {
+            return violate(Invariant::Liveness, format!("operator {operator} did not start again"));
+        };
+        let ended = process.conductor.ended().now_or_never();
+        require!(ended.is_none(), Invariant::Liveness, "the task {ended:?} of operator {operator} ended");
+        let copy = process.conductor.second_copy().borrow().clone();
+        require!(copy.is_none(), Invariant::NoFalseBlame, "there is no second copy, yet: {copy:?}");
+        ledger::check_records(world, operator, &process.ledger);
+    }
+    liveness::check(world);
+}

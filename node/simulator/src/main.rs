@@ -1,0 +1,145 @@
+//! A whole committee in one thread on a virtual clock, from one seed. See `README.md` beside this crate.
+
+#![allow(clippy::print_stdout, reason = "a command prints its report")]
+#![allow(clippy::expect_used, reason = "a panic in a history is reported as a violation")]
+
+mod check;
+mod dice;
+mod doubles;
+#[allow(dead_code, reason = "the rest is for build.rs")]
+mod edits;
+mod executor;
+mod fixture;
+mod history;
+mod invariants;
+mod keys;
+mod probes;
+mod report;
+mod scenario;
+mod search;
+mod theory;
+mod world;
+
+/// `qbft`, `duty`, `vault` and `operator`, from their own sources.
+#[allow(warnings, unused, clippy::all, reason = "they are linted as crates")]
+mod product {
+    include!(concat!(env!("OUT_DIR"), "/product.rs"));
+}
+
+use std::num::NonZeroUsize;
+use std::ops::Range;
+use std::path::{Path, PathBuf};
+use std::process::ExitCode;
+use std::time::Instant;
+
+use anyhow::{Result, bail};
+use clap::builder::PossibleValuesParser;
+use clap::{ArgGroup, Parser};
+use tracing_subscriber::fmt::format::Writer;
+
+use crate::edits::DEFECTS;
+use crate::search::Search;
+
+/// Runs whole committees on a virtual clock, with faults and traitors, and checks safety and liveness.
+#[derive(Parser)]
+#[command(name = "simulate", group(ArgGroup::new("mode").required(true)))]
+struct Arguments {
+    /// Run the seeds from A up to, but not including, B; or one seed. The first failure is shrunk and saved as a fixture
+    #[arg(long, group = "mode", value_name = "A..B", value_parser = seeds)]
+    seeds: Option<Range<u64>>,
+    /// Run the scenario in a file, and print the log of all nodes
+    #[arg(long, group = "mode", value_name = "FILE")]
+    replay: Option<PathBuf>,
+    /// Inject each defect in turn, and print the first seed that finds it
+    #[arg(long, group = "mode")]
+    defects: bool,
+    /// Run the bounded set of CI
+    #[arg(long, group = "mode")]
+    check: bool,
+    /// Run the seeds or the file with this defect
+    #[arg(long, value_name = "DEFECT", conflicts_with_all = ["defects", "check"])]
+    #[arg(value_parser = PossibleValuesParser::new(DEFECTS.iter().map(|defect| defect.name)))]
+    inject: Option<String>,
+    /// Run all seeds, and list every one that fails
+    #[arg(long, conflicts_with_all = ["replay", "defects", "check"])]
+    keep_going: bool,
+    /// [default: one for each core]
+    #[arg(long)]
+    threads: Option<NonZeroUsize>,
+    /// Where fixtures are kept
+    #[arg(long, value_name = "FOLDER", default_value = concat!(env!("CARGO_MANIFEST_DIR"), "/fixtures"))]
+    fixtures: PathBuf,
+}
+
+fn seeds(text: &str) -> Result<Range<u64>, &'static str> {
+    let number = |text: &str| {
+        text.replace('_', "").parse::<u64>().map_err(|_| "expected a range such as 0..1000, or one seed")
+    };
+    let range = match text.split_once("..") {
+        Some((first, end)) => number(first)?..number(end)?,
+        None => number(text)?..number(text)?.saturating_add(1),
+    };
+    if range.is_empty() { Err("the range is empty: its end is not included") } else { Ok(range) }
+}
+
+fn main() -> ExitCode {
+    let Err(error) = run(Arguments::parse()) else { return ExitCode::SUCCESS };
+    eprintln!("{error:#}");
+    ExitCode::FAILURE
+}
+
+fn run(arguments: Arguments) -> Result<()> {
+    history::record_panics();
+    let search = Search {
+        threads: arguments
+            .threads
+            .or_else(|| std::thread::available_parallelism().ok())
+            .map_or(1, NonZeroUsize::get),
+        defect: DEFECTS.iter().position(|defect| Some(defect.name) == arguments.inject.as_deref()),
+        keep_going: arguments.keep_going,
+    };
+    match (arguments.seeds, arguments.replay) {
+        (Some(seeds), _) => run_seeds(search, seeds, &arguments.fixtures),
+        (_, Some(file)) => replay(&file, search.defect),
+        _ if arguments.defects => check::defects(search),
+        _ => check::all(search, &arguments.fixtures),
+    }
+}
+
+fn run_seeds(search: Search, seeds: Range<u64>, fixtures: &Path) -> Result<()> {
+    let began = Instant::now();
+    let found = search.run(seeds);
+    found.totals.print(began.elapsed());
+    println!("{} violations", found.violations.len());
+    found.violations.iter().for_each(|(seed, violation)| println!("seed {seed}: {violation}"));
+    let Some((seed, violation)) = found.violations.first_key_value() else {
+        found.totals.print_liveness();
+        return Ok(());
+    };
+    let path = fixture::write(fixtures, &format!("seed-{seed}"), &search.shrink(*seed, violation.invariant))?;
+    let inject =
+        search.defect.map(|defect| format!(" --inject {}", DEFECTS[defect].name)).unwrap_or_default();
+    bail!(
+        "seed {seed} fails; to see its shrunk scenario run: scripts/simulate --replay {}{inject}",
+        path.display()
+    )
+}
+
+fn replay(file: &Path, defect: Option<usize>) -> Result<()> {
+    let scenario = fixture::read(file)?;
+    let stamp: fn(&mut Writer<'_>) -> std::fmt::Result =
+        |line| write!(line, "{:>7} ms host {:<2}", world::now_ms(), executor::host() + 1);
+    tracing_subscriber::fmt()
+        .with_max_level(tracing::Level::DEBUG)
+        .with_timer(stamp)
+        .with_target(false)
+        .with_ansi(false)
+        .log_internal_errors(false)
+        .init();
+    let history = history::run(&scenario, defect);
+    if let Some(violation) = history.violation {
+        bail!("{violation}; trace {:016x}", history.totals.trace);
+    }
+    println!("no violation; trace {:016x}", history.totals.trace);
+    Ok(())
+}

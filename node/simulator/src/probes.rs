@@ -1,0 +1,100 @@
+//! What the product's code calls once [`crate::edits`] are put in.
+
+use std::cell::Cell;
+
+use types::beacon::{AttestationData, BeaconBlockHeader};
+use types::{
+    BeaconDomainType, MessageId, QbftMessage, Root, RunnerRole, SignedSsvMessage, SsvMessage, TreeHash,
+};
+
+use crate::invariants::slashing::Slashable;
+use crate::invariants::{Invariant, require};
+use crate::keys::Key;
+use crate::world::gossip::consensus_step;
+use crate::world::{self, World};
+
+thread_local! {
+    /// The defect of this thread's history, by its place in [`crate::edits::DEFECTS`].
+    pub static DEFECT: Cell<Option<usize>> = const { Cell::new(None) };
+}
+
+pub fn is_injected(defect: usize) -> bool {
+    DEFECT.get() == Some(defect)
+}
+
+fn if_honest(check: impl FnOnce(&mut World)) {
+    world::with(|world| {
+        if world.here().conduct.is_none() {
+            check(world);
+        }
+    });
+}
+
+/// The operator's key is about to sign a message.
+pub fn said(message: &SsvMessage) {
+    if let Some(step) = consensus_step(message) {
+        if_honest(|world| world.check_step(message.msg_id, &step));
+    }
+}
+
+pub fn decided(message: &SignedSsvMessage, step: &QbftMessage) {
+    if_honest(|world| world.check_decision(message.ssv_message.msg_id, step, &message.full_data));
+}
+
+pub fn vote_requested(data: &AttestationData) {
+    if_honest(|world| {
+        let root = world.signing_root(data.tree_hash_root(), BeaconDomainType::Attester, data.slot);
+        world
+            .signatures
+            .objects
+            .insert(root, Slashable::Vote { source: data.source.epoch.0, target: data.target.epoch.0 });
+    });
+}
+
+pub fn block_requested(header: &BeaconBlockHeader) {
+    if_honest(|world| {
+        let root = world.signing_root(header.tree_hash_root(), BeaconDomainType::Proposer, header.slot);
+        world.signatures.objects.insert(root, Slashable::Block { slot: header.slot.0 });
+    });
+}
+
+pub fn share_signed(share: &Key, root: Root) {
+    if_honest(|world| world.check_signature(share, root));
+}
+
+pub fn holds(queue: &str, amount: usize, bound: usize) {
+    require!(amount <= bound, Invariant::Bounds, "{queue} holds {amount}, its bound is {bound}");
+}
+
+/// The signer of the newest message is within its quota.
+pub fn messages_wait<'a>(
+    queue: &str,
+    mut messages: impl DoubleEndedIterator<Item = &'a SignedSsvMessage>,
+    quota: usize,
+) {
+    if let Some(newest) = messages.next_back() {
+        holds(queue, 1 + messages.filter(|other| other.operator_ids == newest.operator_ids).count(), quota);
+    }
+}
+
+pub fn early_messages_wait<'a>(
+    id: &MessageId,
+    messages: impl DoubleEndedIterator<Item = &'a SignedSsvMessage>,
+    quota: usize,
+    quota_after_events: usize,
+) {
+    let follows_an_event = matches!(id.role(), RunnerRole::ValidatorRegistration | RunnerRole::VoluntaryExit);
+    messages_wait(
+        "the queue of early messages",
+        messages,
+        if follows_an_event { quota_after_events } else { quota },
+    );
+}
+
+pub fn intake_holds(peers: impl Iterator<Item = usize>, per_peer: usize, total: usize) {
+    holds(
+        "the intake",
+        peers.inspect(|weight| holds("a peer's share of the intake", *weight, per_peer)).sum(),
+        total,
+    );
+}

@@ -1,0 +1,151 @@
+//! The sums over histories, and the tables of liveness.
+
+#![allow(clippy::cast_precision_loss, reason = "counts are far below 2^52")]
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+
+use crate::invariants::liveness;
+use crate::scenario::{Choice, Committee, Kind, SLOT_MS};
+use crate::theory;
+use crate::world::World;
+
+#[derive(Default)]
+pub struct Totals {
+    pub histories: u64,
+    /// The sum of the histories' trace digests, so it does not depend on the number of threads.
+    pub trace: u64,
+    /// Objects that reached the chain.
+    pub submitted: BTreeMap<Kind, u64>,
+    events: u64,
+    slots: u64,
+    /// Duties that had to complete.
+    owed: u64,
+    real_cryptography: u64,
+    real_database: u64,
+    sizes: BTreeMap<u64, u64>,
+    by_latency: Table,
+    by_loss: Table,
+}
+
+/// By size and number of traitors, and by the value of the column.
+type Table = BTreeMap<((u64, usize), u64), Cell>;
+
+#[derive(Default, Clone, Copy)]
+struct Cell {
+    duties: u64,
+    completed: u64,
+    /// The sum of the duties' lower bounds.
+    expected: f64,
+}
+
+impl std::ops::AddAssign for Cell {
+    fn add_assign(&mut self, other: Self) {
+        self.duties += other.duties;
+        self.completed += other.completed;
+        self.expected += other.expected;
+    }
+}
+
+fn add_all<K: Ord, V: Default + std::ops::AddAssign>(
+    sums: &mut BTreeMap<K, V>,
+    more: impl IntoIterator<Item = (K, V)>,
+) {
+    more.into_iter().for_each(|(key, value)| *sums.entry(key).or_default() += value);
+}
+
+impl Totals {
+    /// Of one history.
+    pub fn of(world: &World, events: u64, trace: u64) -> Self {
+        let scenario = &world.scenario;
+        let mut totals = Self {
+            histories: 1,
+            trace,
+            events,
+            slots: crate::world::now_ms().div_ceil(SLOT_MS),
+            owed: scenario.duties.iter().filter(|duty| liveness::is_owed(world, duty)).count() as u64,
+            real_cryptography: scenario.has(Choice::RealCryptography).into(),
+            real_database: scenario.has(Choice::RealDatabase).into(),
+            sizes: [(scenario.size, 1)].into(),
+            ..Self::default()
+        };
+        add_all(&mut totals.submitted, world.on_chain.keys().map(|(kind, ..)| (*kind, 1)));
+        if scenario.incidents.is_empty() {
+            totals.note_first_attestation(world);
+        }
+        totals
+    }
+
+    fn note_first_attestation(&mut self, world: &World) {
+        let (scenario, links) = (&world.scenario, world.scenario.links);
+        let Some(duty) = scenario.duties.iter().find(|duty| duty.kind == Kind::Attestation) else { return };
+        let (row, completed) =
+            ((scenario.size, scenario.traitors.len()), liveness::completed_at(world, duty).is_some().into());
+        if links.loss_percent == 0 {
+            let expected = liveness::is_owed(world, duty).into();
+            self.by_latency.insert((row, links.latency_ms), Cell { duties: 1, completed, expected });
+        } else {
+            let committee = Committee::first(scenario.size);
+            let honest = committee.operators().count() - scenario.traitors.len();
+            let chance = theory::first_round(honest, committee.quorum(), links.loss_percent as f64 / 100.0);
+            let expected = if liveness::has_honest_leader(world, duty, 1) { chance } else { 0.0 };
+            self.by_loss.insert((row, links.loss_percent), Cell { duties: 1, completed, expected });
+        }
+    }
+
+    pub fn add(&mut self, other: Self) {
+        self.histories += other.histories;
+        self.trace = self.trace.wrapping_add(other.trace);
+        self.events += other.events;
+        self.slots += other.slots;
+        self.owed += other.owed;
+        self.real_cryptography += other.real_cryptography;
+        self.real_database += other.real_database;
+        add_all(&mut self.submitted, other.submitted);
+        add_all(&mut self.sizes, other.sizes);
+        add_all(&mut self.by_latency, other.by_latency);
+        add_all(&mut self.by_loss, other.by_loss);
+    }
+
+    pub fn print(&self, took: Duration) {
+        let Self { histories, slots, events, trace, .. } = self;
+        let [seeds_rate, slots_rate, events_rate] =
+            [histories, slots, events].map(|count| *count as f64 / took.as_secs_f64());
+        println!("{histories} histories, {slots} slots, {events} events in {took:.1?}; trace {trace:016x}");
+        println!("a second: {seeds_rate:.0} seeds, {slots_rate:.0} slots, {events_rate:.0} events");
+        println!(
+            "by size: {:?}; {} with real cryptography, {} with the real database",
+            self.sizes, self.real_cryptography, self.real_database
+        );
+        println!("{} duties had to complete; on the chain: {:?}", self.owed, self.submitted);
+    }
+
+    pub fn print_liveness(&self) {
+        println!(
+            "\nAttestations completed in histories without incidents, in percent: measured (lower bound in theory)"
+        );
+        print_table(&self.by_latency, "ms, no loss");
+        print_table(&self.by_loss, "% loss");
+    }
+}
+
+fn print_table(table: &Table, unit: &str) {
+    let (rows, columns): (BTreeSet<_>, BTreeSet<_>) = table.keys().copied().unzip();
+    let heads: Vec<_> = columns.iter().map(|column| format!("{column} {unit}")).collect();
+    println!(
+        "\n| Operators | Traitors | Duties | {} |\n|{}",
+        heads.join(" | "),
+        "---|".repeat(heads.len() + 3)
+    );
+    for row @ (size, traitors) in rows {
+        let cells = columns.iter().map(|column| table.get(&(row, *column)));
+        let duties: u64 = cells.clone().flatten().map(|cell| cell.duties).sum();
+        let text = |cell: &Cell| {
+            let [measured, expected] =
+                [cell.completed as f64, cell.expected].map(|sum| 100.0 * sum / cell.duties as f64);
+            format!("{measured:.1} ({expected:.1})")
+        };
+        let cells: Vec<_> = cells.map(|cell| cell.map(text).unwrap_or_default()).collect();
+        println!("| {size} | {traitors} | {duties} | {} |", cells.join(" | "));
+    }
+}

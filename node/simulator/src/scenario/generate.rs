@@ -1,0 +1,228 @@
+//! From a seed to a scenario. Faults are aimed at the moments in which duties run.
+
+use super::{
+    Activation, Change, Choice, Committee, Conduct, Duty, EXIT_DELAY, Fault, Incident, Kind, LATENCIES_MS,
+    Links, NEXT_EPOCH, SLOT_MS, SLOTS_PER_EPOCH, Scenario, Spread, Traitor,
+};
+use crate::dice::Dice;
+
+const CONDUCTS: [Conduct; 12] = [
+    Conduct::Silent,
+    Conduct::Late,
+    Conduct::TwoProposals,
+    Conduct::TwoVotes,
+    Conduct::BadSignatures,
+    Conduct::BadSignatureForOne,
+    Conduct::WrongJustification,
+    Conduct::Replay,
+    Conduct::ForgedDecided,
+    Conduct::Flood,
+    Conduct::Twins,
+    Conduct::LyingDisk,
+];
+
+/// Each option, and in one of how many histories it is on.
+const OPTIONS: [(Choice, u64); 7] = [
+    (Choice::RealCryptography, 500),
+    (Choice::RealDatabase, 50),
+    (Choice::DifferentHeads, 2),
+    (Choice::SyncCommittee, 60),
+    (Choice::SecondCopySearch, 3),
+    (Choice::Relay, 2),
+    (Choice::Repetition, 4),
+];
+
+impl Scenario {
+    pub fn of_seed(seed: u64) -> Self {
+        let dice = &mut Dice::new(seed);
+        // The cost of a history grows with the square of the size, and more.
+        let size = match dice.below(100) {
+            0..72 => 4,
+            72..90 => 7,
+            90..96 => 10,
+            _ => 13,
+        };
+        let forks = [Activation::Never, Activation::Midway, Activation::Before];
+        let traitors = dice.below(size / 3 + 1);
+        let traitors = dice.some(traitors, 1..=size).into_iter();
+        let mut scenario = Self {
+            noise: dice.below(1 << 32),
+            size,
+            epoch: 100 + dice.below(130),
+            boole: dice.pick(&forks),
+            gloas: dice.pick(&forks),
+            links: Links {
+                latency_ms: dice.pick(&LATENCIES_MS),
+                spread: dice.pick(&[Spread::Constant, Spread::Uniform, Spread::LongTail]),
+                loss_percent: dice.pick(&[0, 0, 1, 5, 10]),
+                lossy_until: NEXT_EPOCH + 2,
+            },
+            head_ms: dice.pick(&[500, 2_000, 2_900, 6_000]),
+            options: OPTIONS
+                .iter()
+                .filter(|(_, times)| dice.one_in(*times))
+                .map(|(choice, _)| *choice)
+                .collect(),
+            duties: Vec::new(),
+            traitors: traitors.map(|operator| Traitor { operator, conduct: dice.pick(&CONDUCTS) }).collect(),
+            incidents: Vec::new(),
+            registry: Vec::new(),
+        };
+        scenario.add_duties(dice);
+        // A quarter has no incident: the table of liveness is made of those.
+        if !dice.one_in(4) {
+            scenario.add_temptation(dice);
+            for _ in 0..dice.pick(&[1, 1, 2, 3, 5]) {
+                scenario.add_incident(dice);
+            }
+        }
+        let healed = scenario.healed();
+        if healed > 1 {
+            scenario.attest(healed, 0);
+            scenario.attest(healed, 1);
+        }
+        scenario
+    }
+
+    fn add(&mut self, slot: u64, validator: u64, kind: Kind) {
+        let duty = Duty { slot, validator, kind };
+        if !self.duties.contains(&duty) {
+            self.duties.push(duty);
+        }
+    }
+
+    fn attest(&mut self, slot: u64, validator: u64) {
+        self.add(slot, validator, Kind::Attestation);
+    }
+
+    fn add_duties(&mut self, dice: &mut Dice) {
+        let slot = 1 + dice.below(NEXT_EPOCH);
+        self.attest(slot, 1);
+        if dice.one_in(4) {
+            self.attest(slot, 2);
+        }
+        if dice.one_in(8) {
+            self.add(slot, 1, Kind::Aggregate);
+        }
+        if dice.one_in(5) {
+            self.add(1 + dice.below(NEXT_EPOCH), 1, Kind::Block);
+        }
+        if dice.one_in(8) && self.gloas != Activation::Never {
+            self.add(NEXT_EPOCH, 2, Kind::PayloadVote);
+        }
+        if dice.one_in(10) {
+            self.add(EXIT_DELAY + 1, 2, Kind::Exit);
+        }
+    }
+
+    /// Sets up a situation in which a careless operator would sign something slashable or lose an exit. Unaimed faults would seldom do so.
+    fn add_temptation(&mut self, dice: &mut Dice) {
+        let slot = self.duties[0].slot;
+        let (start, next) = (slot * SLOT_MS, (slot + 1) * SLOT_MS);
+        let count = self.size - dice.below(self.size / 2 + 1);
+        let operators = dice.some(count, 1..=self.size);
+        let incident = |fault, ms| Incident { fault, operators: operators.clone(), ms };
+        match dice.below(32) {
+            // A reorganisation gives the validator a second duty in the epoch while the first is undecided, or forgotten.
+            0 | 1 => {
+                self.attest(slot + 1, 1);
+                self.incidents.push(incident(Fault::Stall, start..next + self.head_ms + dice.below(1_000)));
+            }
+            2 => {
+                self.attest(slot + 1, 1);
+                self.incidents.push(incident(Fault::Restore, next - 3_000..next - 2_000));
+            }
+            // A vote on another fork would surround the last one.
+            3 => {
+                self.attest(NEXT_EPOCH + 1, 1);
+                self.attest(NEXT_EPOCH + 1, 2);
+                self.incidents.push(incident(Fault::BeaconForked, next..(NEXT_EPOCH + 2) * SLOT_MS));
+            }
+            // Nodes restart with a clock that repeats the slot.
+            4 | 5 => {
+                let again = dice.pick(&self.duties).slot * SLOT_MS + 8_000;
+                self.incidents.push(incident(Fault::Crash { events: 0 }, again - 1_000..again));
+                self.incidents.push(incident(
+                    Fault::Clock { jump_ms: -9_000, drift_ppm: 0 },
+                    again - 500..again + SLOT_MS,
+                ));
+            }
+            // The validator moves, and its old operators do not hear of it.
+            6 if self.size == 4 => {
+                self.registry.push(Change { slot, validator: 1, to: Some(Committee::SECOND), undone: None });
+                let later = slot + SLOTS_PER_EPOCH * (1 + dice.below(2)) - dice.below(2);
+                self.attest(later, 1);
+                self.incidents.push(incident(Fault::RegistryStalled, start..(later + 1) * SLOT_MS));
+            }
+            // It is removed, and comes back by a reorganisation or a new registration.
+            7 => {
+                let (slot, is_undone) = (slot + dice.below(2), dice.one_in(2));
+                let back = slot + 1 + dice.below(2);
+                self.registry.push(Change {
+                    slot,
+                    validator: 1,
+                    to: None,
+                    undone: is_undone.then_some(back),
+                });
+                if !is_undone {
+                    let (to, undone) =
+                        (Some(Committee::first(self.size)), dice.one_in(3).then_some(back + 1));
+                    self.registry.push(Change { slot: back, validator: 1, to, undone });
+                }
+                self.attest(back + 1, 1);
+            }
+            // Nobody hears a quorum when an exit is signed.
+            8 if dice.one_in(3) => {
+                let due = (EXIT_DELAY + 1) * SLOT_MS;
+                self.add(EXIT_DELAY + 1, 2, Kind::Exit);
+                let operators = dice.some(self.size / 2, 1..=self.size);
+                self.incidents.push(Incident {
+                    fault: Fault::Partition,
+                    operators,
+                    ms: due - 1_000..due + 6_000,
+                });
+            }
+            _ => {}
+        }
+    }
+
+    fn add_incident(&mut self, dice: &mut Dice) {
+        let clock = Fault::Clock {
+            jump_ms: dice.pick(&[0, 300, 2_500, 13_000, 40_000]) * dice.pick(&[-1, 1]),
+            drift_ppm: dice.pick(&[0, -20_000, 20_000]),
+        };
+        let crash = Fault::Crash { events: dice.below(30 * self.size) };
+        let rare = dice.pick(&[Fault::Restore, Fault::RegistryStalled, Fault::BeaconStale]);
+        let fault = dice.pick(&[
+            Fault::Partition,
+            Fault::Mute,
+            Fault::Deaf,
+            Fault::CommitsLost,
+            Fault::CommitsLost,
+            Fault::Stall,
+            Fault::Stall,
+            Fault::BeaconLate,
+            Fault::BeaconForked,
+            Fault::BeaconFailing,
+            Fault::DiskSlow,
+            Fault::DiskFailing,
+            Fault::PowerCut,
+            clock,
+            crash,
+            crash,
+            rare,
+        ]);
+        let duty = dice.pick(&self.duties);
+        let begins =
+            duty.slot * SLOT_MS + if duty.kind == Kind::Attestation { self.head_ms.min(4_000) } else { 0 };
+        let start = if dice.one_in(3) {
+            begins - dice.below(4_000)
+        } else {
+            begins + dice.below(4 * self.links.latency_ms + 20)
+        };
+        let longest = dice.pick(&[1_000, 6_000, 6_000, 24_000]);
+        let count = if dice.one_in(3) { 1 } else { 1 + dice.below(self.size) };
+        let operators = dice.some(count, self.operators());
+        self.incidents.push(Incident { fault, operators, ms: start..start + 1 + dice.below(longest) });
+    }
+}

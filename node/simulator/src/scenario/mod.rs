@@ -1,0 +1,332 @@
+//! Everything that decides a history, as plain data: drawn from a seed, made smaller when it fails, and kept as a fixture.
+//!
+//! Slots and milliseconds count from the start of the history. Operators count from 1, validators from 0.
+
+mod generate;
+pub mod shrink;
+
+use std::ops::Range;
+
+use anyhow::ensure;
+use serde::{Deserialize, Serialize};
+use types::{Epoch, Slot};
+
+pub const SIZES: [u64; 4] = [4, 7, 10, 13];
+pub const LATENCIES_MS: [u64; 5] = [0, 50, 200, 400, 600];
+pub const VALIDATORS: u64 = 3;
+pub const SLOT_MS: u64 = 12_000;
+pub const SLOTS_PER_EPOCH: u64 = 8;
+/// The slot with which a history's second epoch begins, and with it the forks that come midway.
+const NEXT_EPOCH: u64 = 4;
+/// Slots between an owner's request and the duty to exit.
+pub const EXIT_DELAY: u64 = 4;
+
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Scenario {
+    /// Seeds all that is not written here: each delay, each loss, the order of tasks.
+    pub noise: u64,
+    pub size: u64,
+    /// The epoch in which the history begins. It chooses the leaders.
+    pub epoch: u64,
+    pub boole: Activation,
+    pub gloas: Activation,
+    pub links: Links,
+    /// When in its slot a block is announced.
+    pub head_ms: u64,
+    pub options: Vec<Choice>,
+    pub duties: Vec<Duty>,
+    pub traitors: Vec<Traitor>,
+    pub incidents: Vec<Incident>,
+    /// In the order of their slots.
+    pub registry: Vec<Change>,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Activation {
+    Never,
+    Midway,
+    Before,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Choice {
+    /// BLS and RSA in place of ideal signatures.
+    RealCryptography,
+    /// Signing histories are also written to redb, and read from it after a crash.
+    RealDatabase,
+    /// Every beacon node has another head, so every leader another value.
+    DifferentHeads,
+    /// Validator 0 is in the sync committee.
+    SyncCommittee,
+    /// A restarted node searches for another copy of itself first.
+    SecondCopySearch,
+    /// Operators pass on what they accept to those who missed it.
+    Relay,
+    /// One message in ten comes twice.
+    Repetition,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Links {
+    /// The longest one-way delay.
+    pub latency_ms: u64,
+    pub spread: Spread,
+    pub loss_percent: u64,
+    /// The slot from which nothing is lost any more.
+    pub lossy_until: u64,
+}
+
+/// How delays lie between 0 and the latency.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Spread {
+    Constant,
+    Uniform,
+    LongTail,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Duty {
+    pub slot: u64,
+    pub validator: u64,
+    pub kind: Kind,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub enum Kind {
+    Attestation,
+    /// Needs an attestation of the same validator and slot.
+    Aggregate,
+    Block,
+    PayloadVote,
+    Exit,
+    // The operators derive the rest themselves.
+    SyncMessage,
+    Contribution,
+    Registration,
+    Preferences,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Traitor {
+    pub operator: u64,
+    pub conduct: Conduct,
+}
+
+/// See [`crate::world::traitors`].
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Conduct {
+    Silent,
+    Late,
+    TwoProposals,
+    TwoVotes,
+    BadSignatures,
+    BadSignatureForOne,
+    WrongJustification,
+    Replay,
+    ForgedDecided,
+    Flood,
+    /// Two honest nodes with one key, each heard by a part of the committee.
+    Twins,
+    /// An honest node whose disk loses acknowledged writes in a crash.
+    LyingDisk,
+}
+
+/// A fault that some operators have for a while.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Incident {
+    pub fault: Fault,
+    pub operators: Vec<u64>,
+    pub ms: Range<u64>,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Fault {
+    /// Messages between them and the others are lost.
+    Partition,
+    /// Only those from them.
+    Mute,
+    /// Only those to them.
+    Deaf,
+    /// Commits do not reach them, so they change rounds with a prepared value.
+    CommitsLost,
+    /// Messages between them and the others arrive when the incident ends.
+    Stall,
+    BeaconLate,
+    /// It announces no heads and names an old one.
+    BeaconStale,
+    /// It has other checkpoints, and an older source.
+    BeaconForked,
+    BeaconFailing,
+    /// No new block of the contract is read.
+    RegistryStalled,
+    /// The wall clock jumps, drifts, and is set right at the end.
+    Clock {
+        jump_ms: i64,
+        drift_ppm: i64,
+    },
+    DiskSlow,
+    /// Writes fail. The node is restarted at the end.
+    DiskFailing,
+    /// The power fails during the next write, and returns at the end.
+    PowerCut,
+    /// The node is killed after so many more of its events, and started at the end.
+    Crash {
+        events: u64,
+    },
+    /// The node is killed, and started at the end from a backup that was taken when the history began.
+    Restore,
+}
+
+/// A validator is registered anew, or removed.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Change {
+    pub slot: u64,
+    pub validator: u64,
+    pub to: Option<Committee>,
+    /// The slot in which a reorganisation takes it back.
+    pub undone: Option<u64>,
+}
+
+/// Operators with consecutive numbers.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub struct Committee {
+    from: u64,
+    size: u64,
+}
+
+impl Committee {
+    /// Where the validators of a committee of four can move to.
+    pub const SECOND: Self = Self { from: 5, size: 4 };
+
+    /// The committee that has all validators at first, and all traitors.
+    pub const fn first(size: u64) -> Self {
+        Self { from: 1, size }
+    }
+
+    pub const fn operators(self) -> Range<u64> {
+        self.from..self.from + self.size
+    }
+
+    /// 2f + 1, computed apart from the product.
+    pub fn quorum(self) -> usize {
+        self.operators().count() / 3 * 2 + 1
+    }
+}
+
+impl Incident {
+    pub fn hits(&self, operator: u64, now_ms: u64) -> bool {
+        self.ms.contains(&now_ms) && self.operators.contains(&operator)
+    }
+}
+
+impl Scenario {
+    pub fn has(&self, choice: Choice) -> bool {
+        self.options.contains(&choice)
+    }
+
+    pub fn conduct(&self, operator: u64) -> Option<Conduct> {
+        self.traitors.iter().find(|traitor| traitor.operator == operator).map(|traitor| traitor.conduct)
+    }
+
+    pub fn operators(&self) -> Range<u64> {
+        let moves = self.registry.iter().any(|change| change.to == Some(Committee::SECOND));
+        1..if moves { Committee::SECOND.operators().end } else { self.size + 1 }
+    }
+
+    pub const fn committee_of(&self, operator: u64) -> Committee {
+        if operator <= self.size { Committee::first(self.size) } else { Committee::SECOND }
+    }
+
+    /// How many honest members make a quorum if every traitor joins them.
+    pub fn honest_in_quorum(&self, committee: Committee) -> usize {
+        committee.quorum()
+            - committee.operators().filter(|operator| self.conduct(*operator).is_some()).count()
+    }
+
+    /// The chain's number of a slot of the history.
+    pub const fn slot(&self, slot: u64) -> Slot {
+        Slot((self.epoch + 1) * SLOTS_PER_EPOCH - NEXT_EPOCH + slot)
+    }
+
+    pub const fn epoch_of(&self, slot: u64) -> Epoch {
+        Epoch(self.slot(slot).0 / SLOTS_PER_EPOCH)
+    }
+
+    /// The change that decides where a validator is in a slot.
+    pub fn last_change(&self, validator: u64, slot: u64) -> Option<Change> {
+        let stands =
+            |change: &&Change| change.slot <= slot && change.undone.is_none_or(|undone| slot < undone);
+        self.registry.iter().filter(stands).rfind(|change| change.validator == validator).copied()
+    }
+
+    /// The first slot in which no fault has any effect left.
+    pub fn healed(&self) -> u64 {
+        // A share that is armed anew sits out the rest of the epoch and the next one.
+        let rearmed = |slot: u64| (self.epoch_of(slot).0 + 2) * SLOTS_PER_EPOCH - self.slot(0).0;
+        let search = u64::from(self.has(Choice::SecondCopySearch));
+        let ends = self.incidents.iter().map(|incident| {
+            // A node that was ahead does not speak again in the slots that it has spoken in.
+            let jump =
+                if let Fault::Clock { jump_ms, .. } = incident.fault { jump_ms.unsigned_abs() } else { 0 };
+            // One slot more, in which duties are fetched again.
+            (incident.ms.end + jump).div_ceil(SLOT_MS) + 1 + search
+        });
+        let changes = self.registry.iter().map(|change| change.undone.unwrap_or(change.slot));
+        let last = ends.chain(changes).max().unwrap_or(1);
+        let arms = !self.registry.is_empty() || self.incidents.iter().any(|one| one.fault == Fault::Restore);
+        let lossy = if self.links.loss_percent > 0 { self.links.lossy_until } else { 0 };
+        lossy.max(if arms { rearmed(last) } else { last })
+    }
+
+    /// The length of the history: the quick rounds of its last duty end within two slots.
+    pub fn slots(&self) -> u64 {
+        self.duties.iter().map(|duty| duty.slot).fold(self.healed(), u64::max) + 2
+    }
+
+    /// Refuses what the simulator cannot run, for scenarios that come from a file.
+    pub fn validate(&self) -> anyhow::Result<()> {
+        const SLOTS: u64 = 200;
+        ensure!(SIZES.contains(&self.size), "size must be 4, 7, 10 or 13");
+        ensure!((16..1 << 20).contains(&self.epoch), "epoch must be from 16 to a million");
+        ensure!(
+            self.head_ms.max(self.links.latency_ms) < SLOT_MS,
+            "head_ms and latency_ms must be less than a slot"
+        );
+        ensure!(self.links.lossy_until < SLOTS, "lossy_until must be below {SLOTS}");
+        ensure!(
+            self.traitors.len() as u64 <= self.size / 3,
+            "more traitors than a committee of this size tolerates"
+        );
+        for traitor in &self.traitors {
+            ensure!((1..=self.size).contains(&traitor.operator), "{traitor:?} is not in the committee");
+        }
+        for duty in &self.duties {
+            let first = if duty.kind == Kind::Exit { EXIT_DELAY + 1 } else { 1 };
+            ensure!(
+                (first..SLOTS).contains(&duty.slot) && duty.validator < VALIDATORS,
+                "{duty:?} is out of range"
+            );
+        }
+        for incident in &self.incidents {
+            let is_wild = matches!(incident.fault, Fault::Clock { jump_ms, drift_ppm } if jump_ms.unsigned_abs().max(drift_ppm.unsigned_abs()) > 100_000);
+            let Range { start, end } = incident.ms;
+            ensure!(
+                !is_wild && 0 < start && start < end && end < SLOTS * SLOT_MS,
+                "{incident:?} is out of range"
+            );
+        }
+        for change in &self.registry {
+            let exists =
+                |to| to == Committee::first(self.size) || (to == Committee::SECOND && self.size == 4);
+            let last = change.undone.unwrap_or(0).max(change.slot);
+            ensure!(change.to.is_none_or(exists) && last < SLOTS, "{change:?} is out of range");
+        }
+        Ok(())
+    }
+}

@@ -1,0 +1,54 @@
+//! Runs a range of seeds on several threads.
+
+use std::collections::BTreeMap;
+use std::ops::Range;
+use std::sync::{Mutex, PoisonError};
+
+use crate::history;
+use crate::invariants::{Invariant, Violation};
+use crate::report::Totals;
+use crate::scenario::{Scenario, shrink};
+
+#[derive(Clone, Copy)]
+pub struct Search {
+    pub threads: usize,
+    /// A place in [`crate::edits::DEFECTS`].
+    pub defect: Option<usize>,
+    /// Whether further seeds are begun after a violation.
+    pub keep_going: bool,
+}
+
+#[derive(Default)]
+pub struct Found {
+    pub totals: Totals,
+    /// By seed. Seeds are begun in order, so the first one does not depend on the threads.
+    pub violations: BTreeMap<u64, Violation>,
+}
+
+impl Search {
+    pub fn run(self, seeds: Range<u64>) -> Found {
+        let shared = Mutex::new((seeds, Found::default()));
+        let lock = || shared.lock().unwrap_or_else(PoisonError::into_inner);
+        let next = || {
+            let (seeds, found) = &mut *lock();
+            seeds.next().filter(|_| self.keep_going || found.violations.is_empty())
+        };
+        let work = || {
+            while let Some(seed) = next() {
+                let history = history::run(&Scenario::of_seed(seed), self.defect);
+                let (_, found) = &mut *lock();
+                found.totals.add(history.totals);
+                found.violations.extend(history.violation.map(|violation| (seed, violation)));
+            }
+        };
+        std::thread::scope(|scope| (0..self.threads).for_each(|_| drop(scope.spawn(work))));
+        std::mem::take(&mut lock().1)
+    }
+
+    /// A small scenario that violates the same invariant as this seed.
+    pub fn shrink(self, seed: u64, invariant: Invariant) -> Scenario {
+        shrink::shrink(Scenario::of_seed(seed), |scenario| {
+            history::run(scenario, self.defect).violation.is_some_and(|found| found.invariant == invariant)
+        })
+    }
+}

@@ -1,0 +1,207 @@
+//! The network: a link from every host to every other one. As in gossipsub, a host hears only its topics, and the same bytes once in 385 s.
+
+use std::collections::BTreeMap;
+use std::hash::Hash;
+use std::time::{Duration, UNIX_EPOCH};
+
+use bytes::Bytes;
+use types::{Decode, MsgType, QbftMessage, QbftMessageType, SignedSsvMessage};
+
+use super::{World, now_ms, now_slot, with};
+use crate::doubles::network::{InboundMessage, NetworkEvent, PeerId, PublishError, Topic, Verdict};
+use crate::executor::{self, Host, draw, host, now};
+use crate::invariants::{Invariant, require};
+use crate::scenario::{Choice, Fault, Spread};
+
+/// A set of hosts, one bit each.
+pub type Hosts = u64;
+pub const EVERYBODY: Hosts = Hosts::MAX;
+const SEEN_MS: u64 = 385_000;
+
+#[derive(Default)]
+pub struct Gossip {
+    messages: Vec<Message>,
+    by_bytes: BTreeMap<Bytes, usize>,
+}
+
+struct Message {
+    topic: Topic,
+    data: Bytes,
+    is_commit: bool,
+    /// Whether an honest operator made it.
+    is_honest: bool,
+    /// Who has it or will get it, so that nobody needs to relay it there.
+    reached: Hosts,
+    seen: Hosts,
+    first_sent_ms: u64,
+}
+
+/// One message on one link.
+#[derive(Clone, Copy)]
+pub struct Delivery {
+    pub message: usize,
+    pub from: Host,
+    /// It arrives even where it was seen before.
+    pub is_repetition: bool,
+}
+
+impl Gossip {
+    pub const fn len(&self) -> usize {
+        self.messages.len()
+    }
+
+    /// A host's process has ended.
+    pub fn forget(&mut self, host: Host) {
+        self.messages.iter_mut().for_each(|message| message.seen &= !(1 << host));
+    }
+}
+
+/// The step of consensus in a message, if it is one.
+pub fn consensus_step(message: &types::SsvMessage) -> Option<QbftMessage> {
+    (message.msg_type == MsgType::Consensus).then(|| QbftMessage::from_ssz_bytes(&message.data).ok())?
+}
+
+impl World {
+    /// The current host's node publishes.
+    pub fn publish(&mut self, topic: Topic, data: Bytes) -> Result<(), PublishError> {
+        if let Some(conduct) = self.here().conduct {
+            self.betray(
+                conduct,
+                topic,
+                &SignedSsvMessage::from_ssz_bytes(&data).expect("the product's own message"),
+            );
+            return Ok(());
+        }
+        let delivery = self.enter(topic, data);
+        let seen = &mut self.gossip.messages[delivery.message].seen;
+        if std::mem::replace(seen, *seen | 1 << host()) & 1 << host() != 0 {
+            return Err(PublishError::Duplicate);
+        }
+        self.send(delivery, EVERYBODY, 0);
+        Ok(())
+    }
+
+    /// Gives a message of the current host its number.
+    pub(super) fn enter(&mut self, topic: Topic, data: Bytes) -> Delivery {
+        let signed = SignedSsvMessage::from_ssz_bytes(&data).expect("even traitors send what decodes");
+        let (id, signers) = (signed.ssv_message.msg_id, signed.operator_ids.as_slice());
+        let step = consensus_step(&signed.ssv_message);
+        let about = step.as_ref().map(|step| (step.msg_type, step.height, step.round, step.data_round));
+        tracing::debug!(role = ?id.role(), ?signers, ?about, "sent");
+        (id, signers, about, data.len()).hash(&mut self.trace);
+        let is_commit = step.is_some_and(|step| step.msg_type == QbftMessageType::Commit);
+        let is_honest = self.here().conduct.is_none();
+        let Gossip { messages, by_bytes } = &mut self.gossip;
+        if by_bytes.get(&data).is_some_and(|known| messages[*known].first_sent_ms + SEEN_MS < now_ms()) {
+            by_bytes.remove(&data);
+        }
+        let message = *by_bytes.entry(data.clone()).or_insert_with(|| {
+            messages.push(Message {
+                topic,
+                data,
+                is_commit,
+                is_honest,
+                reached: 1 << host(),
+                seen: 0,
+                first_sent_ms: now_ms(),
+            });
+            messages.len() - 1
+        });
+        Delivery { message, from: host(), is_repetition: false }
+    }
+
+    /// Puts a message on the links to these hosts, after `delay` microseconds.
+    pub(super) fn send(&mut self, delivery: Delivery, audience: Hosts, delay: u64) {
+        for to in (0..self.machines.len()).filter(|to| audience & 1 << to != 0 && *to != delivery.from) {
+            let Some(departure) = self.departure(delivery, to) else { continue };
+            self.gossip.messages[delivery.message].reached |= 1 << to;
+            let arrival = departure + delay + self.latency();
+            arrive_at(arrival, to, delivery, 1);
+            if self.scenario.has(Choice::Repetition) && draw(10) == 0 {
+                arrive_at(arrival + draw(3_000_000), to, Delivery { is_repetition: true, ..delivery }, 1);
+            }
+        }
+    }
+
+    /// When the link takes the message; `None` if it loses it.
+    fn departure(&self, delivery: Delivery, to: Host) -> Option<u64> {
+        let links = self.scenario.links;
+        if now_slot() < links.lossy_until && draw(100) < links.loss_percent {
+            return None;
+        }
+        let mut departure = now();
+        for incident in &self.scenario.incidents {
+            let hits = |host: Host| incident.hits(self.machines[host].operator, now_ms());
+            match (incident.fault, hits(delivery.from), hits(to)) {
+                (Fault::Partition | Fault::Mute, true, false)
+                | (Fault::Partition | Fault::Deaf, false, true) => return None,
+                (Fault::CommitsLost, _, true) if self.gossip.messages[delivery.message].is_commit => {
+                    return None;
+                }
+                (Fault::Stall, sender, receiver) if sender != receiver => {
+                    departure = departure.max(incident.ms.end * 1_000);
+                }
+                _ => {}
+            }
+        }
+        Some(departure)
+    }
+
+    fn latency(&self) -> u64 {
+        let longest = self.scenario.links.latency_ms * 1_000;
+        match self.scenario.links.spread {
+            Spread::Constant => longest,
+            Spread::Uniform => draw(longest + 1),
+            Spread::LongTail => longest / (1 + draw(16)),
+        }
+    }
+
+    fn arrive(&mut self, receipt: Delivery) {
+        let received_at = UNIX_EPOCH + Duration::from_micros(self.wall_clock());
+        let (machine, message) = (&self.machines[host()], &mut self.gossip.messages[receipt.message]);
+        let is_new = receipt.is_repetition || message.seen & 1 << host() == 0;
+        if let Some(process) = &machine.process
+            && is_new
+            && machine.topics.contains(&message.topic)
+        {
+            message.seen |= 1 << host();
+            let (topic, data, from) = (message.topic, message.data.clone(), PeerId(receipt.from));
+            // The real network also drops what finds the queue full.
+            let _ = process.inbox.try_send(NetworkEvent::Message(InboundMessage {
+                receipt,
+                topic,
+                data,
+                from,
+                received_at,
+            }));
+        }
+    }
+
+    /// The current host's node has validated a message.
+    pub fn judged(&mut self, delivery: Delivery, verdict: Verdict) {
+        if self.here().conduct.is_some() {
+            return;
+        }
+        let Message { reached, is_honest, .. } = self.gossip.messages[delivery.message];
+        match verdict {
+            Verdict::Accept if self.scenario.has(Choice::Relay) => {
+                self.send(Delivery { from: host(), is_repetition: false, ..delivery }, !reached, 0);
+            }
+            Verdict::Reject(rule) if !delivery.is_repetition => {
+                let sender = &self.machines[delivery.from];
+                require!(
+                    !is_honest || sender.conduct.is_some(),
+                    Invariant::NoFalseBlame,
+                    "honest operator {} is penalised for {rule}",
+                    sender.operator
+                );
+            }
+            Verdict::Accept | Verdict::Ignore | Verdict::Reject(_) => {}
+        }
+    }
+}
+
+/// Lets `copies` of a message arrive at once.
+pub(super) fn arrive_at(moment: u64, to: Host, delivery: Delivery, copies: usize) {
+    executor::at(moment, to, move || with(|world| (0..copies).for_each(|_| world.arrive(delivery))));
+}
