@@ -121,6 +121,12 @@ impl BeaconNodes {
     /// # Errors
     /// One is on another chain, or fewer than must agree are ready after `patience`.
     pub async fn try_others(&self, settings: &Settings, patience: Duration) -> Result<NodeSet, ReplaceError> {
+        let agreement = &self.supervision().agreement;
+        if agreement.spec().is_none() {
+            // While the chain is not settled, a node of another one would end the process. So they are tried apart first.
+            let apart = Self::start(settings, agreement.expected)?;
+            NodeSet::ready(settings, apart.supervision(), patience).await?;
+        }
         NodeSet::ready(settings, self.supervision(), patience).await
     }
 

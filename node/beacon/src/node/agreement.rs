@@ -42,7 +42,7 @@ impl Expectations {
 /// The chain, once known, and who said so.
 #[derive(Debug)]
 pub(crate) struct Agreement {
-    expected: Expectations,
+    pub expected: Expectations,
     nodes: usize,
     state: Mutex<State>,
     changed: watch::Sender<u64>,

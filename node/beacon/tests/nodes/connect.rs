@@ -220,3 +220,13 @@ async fn a_node_that_is_named_twice_counts_once() {
     ));
     assert_eq!(BeaconNodes::start(&settings(1), ANYTHING).unwrap().status().nodes.len(), 1);
 }
+
+#[tokio::test]
+async fn a_refused_replacement_does_not_end_the_wait_for_the_chain() {
+    let ((_held, silent), other) = (silent_port(), FakeNode::start().await);
+    let expected = beacon::Expectations { seconds_per_slot: Some(99), ..ANYTHING };
+    let nodes = BeaconNodes::start(&settings_of(vec![silent]), expected).unwrap();
+    let refused = nodes.try_others(&settings(&[&other]), std::time::Duration::from_secs(60)).await;
+    assert!(matches!(refused, Err(beacon::ReplaceError::Chain(_))));
+    assert!(futures::FutureExt::now_or_never(nodes.chain()).is_none());
+}
