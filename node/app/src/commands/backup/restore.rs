@@ -166,7 +166,8 @@ impl Restored {
         if ahead > 0 {
             return Err(decide(format!(
                 "the backup is older than {shown}, which has later entries for {ahead} shares: no data was restored. Start the node with \
-                 the history that it has, or restore a newer backup"
+                 the history that it has, or restore a newer backup. If the operator has run elsewhere since it ran here, move that file \
+                 away and restore again"
             )));
         }
         saved.restore(&db)?;
