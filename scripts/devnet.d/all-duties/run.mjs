@@ -16,6 +16,7 @@ import { runCopies } from "./copies.mjs";
 import { EVENTS, runEvents } from "./events.mjs";
 import { runFaults } from "./faults.mjs";
 import { FORKS as GLOAS_FORKS, runGloas } from "./gloas.mjs";
+import { KILLS, runKills } from "./kills.mjs";
 import { buildTool, faketimeLibrary } from "./liars.mjs";
 import { runMoved } from "./moved.mjs";
 import { runPool } from "./pool.mjs";
@@ -72,6 +73,7 @@ export const PARTS = {
   events: { plan: EVENTS, needs: natsServer, run: runEvents, isOnRequest: true },
   finality: { plan: { ...EVENTS, name: "finality" }, run: runFinality, isOnRequest: true },
   upkeep: { plan: UPKEEP, run: runUpkeep, isOnRequest: true },
+  kills: { plan: KILLS, run: runKills, isOnRequest: true },
   // A slot for each execution block, as the runway assumes.
   pool: { plan: POOL, run: runPool, secondsPerSlot: 2, isOnRequest: true },
 };
