@@ -30,7 +30,10 @@ pub(super) async fn wait(view: &View, slots: u64, patience: Duration) -> anyhow:
     tracing::info!(slots, "draining: waiting for slots without a proposal");
     let began = Instant::now();
     loop {
-        let signing = view.overview.load_full().filter(|overview| overview.can_sign());
+        // A node that searches for a second copy, or has no beacon node, has no duty to lose.
+        let signing = view.overview.load_full().filter(|overview| {
+            overview.can_sign() && overview.status().searching.is_none() && view.beacon.status().is_ready()
+        });
         let started = view.known.load_full().filter(|known| known.clock.now().is_some());
         let (Some(overview), Some(known)) = (signing, started) else {
             return Ok(Drained { last_slot: None });
