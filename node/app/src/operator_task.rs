@@ -115,8 +115,8 @@ async fn follow_registry(
     let mut copies = conductor.second_copy();
     let overview = conductor.overview();
     place.store(Some(Arc::clone(&overview)));
-    let mut takeover = std::pin::pin!(async {
-        if let Some(takeover) = takeover {
+    let mut taking_over = std::pin::pin!(async {
+        if let Some(takeover) = takeover.clone() {
             takeover.finish(&overview).await?;
         }
         std::future::pending().await
@@ -124,9 +124,14 @@ async fn follow_registry(
     loop {
         tokio::select! {
             biased;
-            copy = heard(&mut copies) => return Err(decide(copy.to_string())),
+            copy = heard(&mut copies) => {
+                if let Some(takeover) = takeover.clone() {
+                    takeover.abandon().await;
+                }
+                return Err(decide(copy.to_string()));
+            }
             task = conductor.ended() => return ended(task),
-            failed = &mut takeover => return failed,
+            failed = &mut taking_over => return failed,
             notice = &mut fork => return Err(anyhow!("{notice}. It ends now for its service manager to do that")),
             changed = sets.changed() => if changed.is_err() { return Ok(()) },
         }

@@ -1,4 +1,4 @@
-//! A node with a restored or new signing history takes over from a copy of the operator that may still be signing.
+//! A node with a restored, new or long unused signing history takes over from a copy of the operator that may still be signing.
 //!
 //! The floor of the moment when the shares were armed is not enough: the other copy may have been stopped only after that. So the floor follows
 //! the present until the search for another copy has ended.
@@ -6,12 +6,51 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use operator::{Armory, Overview};
+use anyhow::Context;
+use beacon::BeaconNodes;
+use operator::{Armory, Justified, Overview, unix_millis};
 use tokio::task::spawn_blocking;
 use types::ChainRules;
-use vault::Vault;
+use vault::{HistoryBackup, Vault, interchange};
+
+/// After a silence this long the operator may have worked elsewhere. A node with one validator speaks at least every 13 minutes.
+const LONG_ABSENCE_MILLIS: u64 = 15 * 60 * 1_000;
+
+/// Checks an imported history, and lets a restored one wait for the synced beacon node that its floor needs. Call before shares are armed.
+pub(crate) async fn prepare(
+    vault: &Arc<Vault>,
+    beacon: &BeaconNodes,
+    justified: &Justified,
+    chain: &ChainRules,
+) -> anyhow::Result<()> {
+    let vault = Arc::clone(vault);
+    let is_restored = spawn_blocking(move || {
+        refuse_future_import(&vault)?;
+        anyhow::Ok(vault.is_restored()? && HistoryBackup::of(vault.history())?.shares() > 0)
+    });
+    let is_restored = is_restored.await??;
+    while is_restored && justified.get().is_none() {
+        tracing::warn!("the restored node waits for a synced beacon node");
+        tokio::time::sleep(Duration::from_millis(chain.network.slot_millis())).await;
+        justified.refresh(beacon).await;
+    }
+    Ok(())
+}
+
+/// An import before the first start may not have known the chain's time. Importing the same marks again checks them and changes nothing.
+fn refuse_future_import(vault: &Vault) -> anyhow::Result<()> {
+    let db = vault.history();
+    if vault.last_consensus()?.is_none()
+        && interchange::show(db)?.iter().all(|share| share.validator.is_none())
+    {
+        interchange::import(db, &interchange::export(db)?, unix_millis() / 1_000)
+            .context("the imported history would silence its shares: move history.redb away and import a correct document")?;
+    }
+    Ok(())
+}
 
 /// A takeover that is not finished.
+#[derive(Clone)]
 pub(crate) struct Takeover {
     vault: Arc<Vault>,
     armory: Arc<Armory>,
@@ -26,7 +65,10 @@ impl Takeover {
         chain: &ChainRules,
     ) -> anyhow::Result<Option<Self>> {
         let asked = Arc::clone(&vault);
-        if !spawn_blocking(move || asked.is_provisional()).await?? {
+        let (is_provisional, spoken) =
+            spawn_blocking(move || anyhow::Ok((asked.is_provisional()?, asked.last_consensus()?))).await??;
+        let silent_for = unix_millis().saturating_sub(chain.slot_start_millis(spoken.unwrap_or_default()));
+        if !is_provisional && silent_for < LONG_ABSENCE_MILLIS {
             return Ok(None);
         }
         let takeover = Self { vault, armory, slot: Duration::from_millis(chain.network.slot_millis()) };
@@ -44,6 +86,14 @@ impl Takeover {
             tokio::time::sleep(self.slot / 4).await;
         }
         Ok(spawn_blocking(move || self.vault.confirm_restore()).await??)
+    }
+
+    /// Another copy was heard after all, as other clients do not answer the search. It goes on signing, so this history is as good as a backup.
+    pub(crate) async fn abandon(self) {
+        let reset = move || HistoryBackup::of(self.vault.history())?.restore(self.vault.history());
+        if let Ok(Err(error)) = spawn_blocking(reset).await {
+            tracing::error!(%error, "wait two epochs between stopping the other copy and starting this node");
+        }
     }
 
     async fn raise(&self) -> anyhow::Result<()> {

@@ -112,6 +112,11 @@ async fn start_tasks(
     if stop.run_until_cancelled(justified.refresh(&beacon)).await.is_none() {
         return Ok(());
     }
+    if let Some((_, vault)) = &signing {
+        let prepare = crate::takeover::prepare(vault, &beacon, &justified, &chain);
+        let Some(prepared) = stop.run_until_cancelled(prepare).await else { return Ok(()) };
+        prepared?;
+    }
     let nodes = beacon.clone();
     let witness = move || ChainWitness::of(&nodes.status());
     let signing = signing.map(|(key, vault)| {

@@ -68,7 +68,8 @@ impl HistoryBackup {
         self.shares.len()
     }
 
-    /// How many shares of `db` are missing here, or have signed since.
+    /// How many shares of `db` are missing here, or have signed since. Zero if this is ahead for any share: then each has what the other lacks,
+    /// and only their merger is safe.
     ///
     /// # Errors
     /// [`HistoryError::OtherChain`]; a failure of the history.
@@ -83,7 +84,11 @@ impl HistoryBackup {
         let is_ahead = |(share, row): &&(PublicKeyBytes, MarksRow)| {
             saved.get(share).is_none_or(|floor| floor.raise(Some(row.marks)) != floor.raise(None))
         };
-        Ok(history::shares(db)?.iter().filter(is_ahead).count())
+        let is_behind = |(share, row): &(PublicKeyBytes, MarksRow)| {
+            saved.get(share).is_some_and(|floor| floor.raise(Some(row.marks)) != row.marks)
+        };
+        let shares = history::shares(db)?;
+        Ok(if shares.iter().any(is_behind) { 0 } else { shares.iter().filter(is_ahead).count() })
     }
 
     /// Merges this into a history, in one transaction. No mark is lowered, and the history is provisional afterwards.
@@ -132,7 +137,15 @@ impl Vault {
     /// # Errors
     /// A failure of the history.
     pub fn is_provisional(&self) -> Result<bool, HistoryError> {
-        Ok(self.history.get(HistoryTable::Binding, RESTORED)?.is_some() || self.last_consensus()?.is_none())
+        Ok(self.is_restored()? || self.last_consensus()?.is_none())
+    }
+
+    /// Whether the history is restored and the node has not worked with it yet.
+    ///
+    /// # Errors
+    /// A failure of the history.
+    pub fn is_restored(&self) -> Result<bool, HistoryError> {
+        Ok(self.history.get(HistoryTable::Binding, RESTORED)?.is_some())
     }
 
     /// Raises the marks of every armed share to this floor. The others get a floor when they are armed.

@@ -135,7 +135,7 @@ async fn open_or_create(node: &NodeArgs, out: Output) -> anyhow::Result<HistoryD
     out.note(format_args!("beginning a new signing history in {}", folder.display()));
     let Some(config) = config else {
         out.note(
-            "warning: without --config the document's chain and epochs are not checked against a beacon node",
+            "warning: without --config the document's chain and epochs are checked only when the node starts",
         );
         return Ok(db);
     };

@@ -76,3 +76,17 @@ fn a_history_is_imported_before_the_first_start() {
     place.json(&["history", "import", "history.json", "--data-dir", "data"]);
     assert_eq!(share(&place)["target"], 20);
 }
+
+#[test]
+fn a_newer_backup_is_merged_with_rows_that_it_lacks() {
+    let place = Place::new();
+    let own = signed(&place.path("data"), 7, &[20]).to_string();
+    signed(&place.path("newer"), 7, &[30]);
+    place.json(&["history", "export", "--data-dir", "data", "--out", "other.json"]);
+    let other = fs::read_to_string(place.path("other.json")).unwrap().replace(&own[2..], &"f".repeat(96));
+    place.write("other.json", &other, 0o600);
+    place.json(&["history", "import", "other.json", "--data-dir", "data"]);
+    place.json(&["backup", "--data-dir", "newer", "--out", "saved.tar"]);
+    place.json(&["restore", "saved.tar", "--data-dir", "data"]);
+    assert_eq!(share(&place)["target"], 30);
+}

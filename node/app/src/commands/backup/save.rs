@@ -18,7 +18,7 @@ use crate::commands::node_args::NodeArgs;
 use crate::commands::{history, operator_key};
 use crate::control::Request;
 use crate::control::client::Control;
-use crate::exit::usage;
+use crate::exit::{decide, usage};
 use crate::files;
 use crate::output::Output;
 
@@ -64,6 +64,16 @@ pub fn run(args: &BackupArgs, out: Output) -> anyhow::Result<()> {
     let has_history = is_there("history.redb")?;
     if !has_history && !is_there(JOURNAL)? {
         return Err(usage(format!("no node has run in {}: check data_dir", folder.display())));
+    }
+    if !has_history {
+        let lack = format!("{} has no signing history", folder.display());
+        match &config {
+            Some(config) if config.operator.key_file.is_some() => {
+                return Err(decide(format!("{lack}: keep the earlier backups, and restore one")));
+            }
+            Some(_) => {}
+            None => out.note(format_args!("warning: {lack}, which is right for an observer only")),
+        }
     }
     let beside = files::folder_of(&args.out);
     let work = work_folder(&beside)?;

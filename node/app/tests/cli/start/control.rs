@@ -66,3 +66,39 @@ fn a_running_node_is_backed_up_and_starts_from_its_backup() {
     assert_eq!(first(&node.get("/v1/events")), first(&event));
     node.stop();
 }
+
+/// A node behind a syncing beacon node, with a vote for this epoch imported before its first start.
+fn imported(target: u64) -> Place {
+    let place = place(&node::start_syncing());
+    let genesis: Value =
+        serde_json::from_str(include_str!("../../../../beacon/tests/answers/genesis.json")).unwrap();
+    let document = serde_json::json!({
+        "metadata": { "interchange_format_version": "5", "genesis_validators_root": genesis["data"]["genesis_validators_root"] },
+        "data": [{
+            "pubkey": format!("0x{}", "a".repeat(96)),
+            "signed_blocks": [],
+            "signed_attestations": [{ "source_epoch": "0", "target_epoch": target.to_string() }],
+        }],
+    });
+    place.write("history.json", &document.to_string(), 0o600);
+    place.json(&["history", "import", "history.json", "--data-dir", "data"]);
+    place
+}
+
+#[test]
+fn an_import_of_the_future_is_refused_at_the_first_start() {
+    let (code, said) = ended(&imported(node::epoch_in(86_400)));
+    assert!(code == 2 && said.contains("would silence its shares"), "{said}");
+}
+
+#[test]
+fn a_restored_node_waits_for_its_beacon_node_and_a_lost_history_fails_the_backup() {
+    let place = imported(1);
+    assert_eq!(command(&place, &["backup", "--out", "saved.tar"]).code, 0);
+    assert_eq!(command(&place, &["restore", "saved.tar"]).code, 0);
+    let mut node = Node::start(&place);
+    node.until("waits for a synced beacon node");
+    node.stop();
+    std::fs::remove_file(place.path("data/history.redb")).unwrap();
+    assert_eq!(command(&place, &["backup", "--out", "empty.tar"]).code, 3);
+}
