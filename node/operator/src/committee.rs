@@ -276,6 +276,7 @@ impl Committee {
     async fn message(&mut self, id: RunId, message: SignedSsvMessage) {
         let micros = self.context.clock.micros_into(id.slot, unix_micros());
         self.context.ledger.hear(id.slot, self.id, &message, micros);
+        self.exits.heard(&id);
         if self.runs.contains_key(&id) {
             return self.feed(id, Input::Message(message)).await;
         }
@@ -301,7 +302,10 @@ impl Committee {
             let request = vault::PendingExit { slot: id.slot, validator: id.message_id.validator_key() };
             self.runs.contains_key(id) && self.context.exits.is_pending(request)
         };
-        for (id, message) in self.exits.due(is_wanted) {
+        if let Some((id, message)) = self.exits.due(is_wanted)
+            && self.context.exits.may_repeat()
+        {
+            self.exits.sent(id, message.clone());
             self.outgoing.extend(self.runs.get(&id).map(|run| Outgoing::of(run, message)));
         }
     }
@@ -324,6 +328,8 @@ impl Committee {
                     && let Effect::Broadcast(message) = &effect
                 {
                     self.exits.sent(id, message.clone());
+                } else if matches!(effect, Effect::Submit(_)) {
+                    self.exits.finished(&id);
                 }
                 if is_patient && let Effect::Broadcast(message) = effect {
                     self.outgoing.push(Outgoing::of(run, message));

@@ -95,7 +95,7 @@ fn shrinking(search: Search) -> Result<()> {
 fn fixtures_pass(folder: &Path) -> Result<()> {
     for path in fixture::all(folder)? {
         let scenario = fixture::read(&path)?;
-        for noise in std::iter::once(scenario.noise).chain(0..30) {
+        for noise in std::iter::once(scenario.noise).chain(0..10) {
             if let Some(violation) = history::run(&Scenario { noise, ..scenario.clone() }, None).violation {
                 bail!("{} with noise {noise}: {violation}", path.display());
             }

@@ -211,8 +211,15 @@ pub const DEFECTS: &[Defect] = &[
         name: "exit-not-repeated",
         rule: "liveness",
         file: "operator/src/committee/unfinished_exits.rs",
-        sound: "is_wanted(&id)",
+        sound: "is_wanted(id)",
         broken: "false",
+    },
+    Defect {
+        name: "exit-repeated-too-soon",
+        rule: "gossip",
+        file: "operator/src/committee/unfinished_exits.rs",
+        sound: "exit.last + PAUSE",
+        broken: "exit.last + Duration::from_mins(8)",
     },
     Defect {
         name: "intake-unbounded",

@@ -15,8 +15,8 @@ use crate::{keys, probes};
 
 /// A history with more events than this for each slot and host has a task that spins.
 const MOST_EVENTS: u64 = 20_000;
-/// Nine minutes.
-const EXIT_SLOTS: u64 = 45;
+/// Time for two repetitions of an exit.
+const EXIT_SLOTS: u64 = 215;
 
 thread_local! {
     static IS_RUNNING: Cell<bool> = const { Cell::new(false) };
@@ -51,8 +51,8 @@ pub fn run(scenario: &Scenario, defect: Option<usize>) -> History {
     let _recorded = panic::catch_unwind(AssertUnwindSafe(|| {
         process::schedule();
         run_until(slots, hosts, &mut events);
-        if world::with(|world| liveness::awaits_exit(world)) {
-            run_until(slots + EXIT_SLOTS, hosts, &mut events);
+        for more in (1..=EXIT_SLOTS).take_while(|_| world::with(|world| liveness::awaits_exit(world))) {
+            run_until(slots + more, hosts, &mut events);
         }
         world::with(|world| at_end(world));
     }));

@@ -32,6 +32,7 @@ fn if_honest(check: impl FnOnce(&mut World)) {
 
 /// The operator's key is about to sign a message.
 pub fn said(message: &SsvMessage) {
+    if_honest(|world| world.here().peer_memory.sent(message.msg_id));
     if let Some(step) = consensus_step(message) {
         if_honest(|world| world.check_step(message.msg_id, &step));
     }

@@ -36,8 +36,8 @@ const STRIKES = 75;
 const STRIKES_PER_EXIT = 6;
 /** A node needs two or three slots to be at work again, so some die while they start. */
 const LONGEST_PAUSE_SLOTS = 3;
-/** Operators repeat their partial signature of an unfinished exit after eight minutes. */
-const EXIT_DEADLINE_MILLIS = 540_000;
+/** Operators repeat their partial signature of an unfinished exit after 21 minutes. */
+const EXIT_DEADLINE_MILLIS = 1_500_000;
 
 /** @param {Network} net */
 export async function runKills(net) {

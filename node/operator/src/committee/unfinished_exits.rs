@@ -1,9 +1,12 @@
-//! Own partial signatures of exits, sent again while their duties run. An exit never expires, and a signature that a peer missed in a
+//! Own partial signatures of exits that have no quorum, kept to be sent again. An exit never expires, and a signature that a peer missed in a
 //! partition or a restart would otherwise be missing for ever.
 //!
-//! **Bound**: one message for each exit duty that runs, or that ended less than [`PAUSE`] ago.
+//! Other clients penalise a repetition while they remember the first message, and every message of the exit that we send or relay renews that
+//! memory. So ours is repeated only after a silence of [`FORGOTTEN`].
+//!
+//! **Bound**: one message for each exit duty that runs.
 
-use std::collections::VecDeque;
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 use qbft::Unsigned;
@@ -11,32 +14,45 @@ use tokio::time::Instant;
 
 use crate::committee::run::RunId;
 
-/// Gossip drops the same bytes for 385 s, and the Go node penalises a repetition for 408 s.
-const PAUSE: Duration = Duration::from_secs(480);
-/// Messages repeated in one slot: enough for the largest committee within a pause, and few enough not to delay the slot's votes.
-const PER_SLOT: usize = 80;
+/// 100 slots of 12 s. The Go node remembers 34, Anchor 64.
+const FORGOTTEN: Duration = Duration::from_mins(20);
+/// When we end the silence ourselves. By then it has been long enough for the other members too, and they follow.
+const PAUSE: Duration = Duration::from_mins(21);
 
-/// In the order in which they are due.
 #[derive(Default)]
-pub(crate) struct UnfinishedExits(VecDeque<(Instant, RunId, Unsigned)>);
+pub(crate) struct UnfinishedExits(BTreeMap<RunId, Unfinished>);
+
+struct Unfinished {
+    message: Unsigned,
+    /// When a message of this exit was last sent or heard.
+    last: Instant,
+    /// Another member has ended a silence in which peers forgot our message.
+    is_prompted: bool,
+}
 
 impl UnfinishedExits {
-    /// The message is sent now.
     pub(crate) fn sent(&mut self, id: RunId, message: Unsigned) {
-        self.0.push_back((Instant::now() + PAUSE, id, message));
+        self.0.insert(id, Unfinished { message, last: Instant::now(), is_prompted: false });
     }
 
-    /// What to send again in this slot. Messages that are due and not `is_wanted` are forgotten.
-    pub(crate) fn due(&mut self, is_wanted: impl Fn(&RunId) -> bool) -> Vec<(RunId, Unsigned)> {
-        let (now, mut due) = (Instant::now(), Vec::new());
-        while due.len() < PER_SLOT
-            && let Some((_, id, message)) = self.0.pop_front_if(|(at, ..)| *at <= now)
-        {
-            if is_wanted(&id) {
-                self.sent(id, message.clone());
-                due.push((id, message));
-            }
+    /// A message of a duty was accepted, and so relayed.
+    pub(crate) fn heard(&mut self, id: &RunId) {
+        if let Some(exit) = self.0.get_mut(id) {
+            let now = Instant::now();
+            exit.is_prompted |= exit.last + FORGOTTEN <= now;
+            exit.last = now;
         }
-        due
+    }
+
+    /// The validator's signature is complete.
+    pub(crate) fn finished(&mut self, id: &RunId) {
+        self.0.remove(id);
+    }
+
+    /// The message that is most due, if any is. Those that are not `is_wanted` are forgotten.
+    pub(crate) fn due(&mut self, is_wanted: impl Fn(&RunId) -> bool) -> Option<(RunId, Unsigned)> {
+        self.0.retain(|id, _| is_wanted(id));
+        let (id, exit) = self.0.iter().min_by_key(|(_, exit)| (!exit.is_prompted, exit.last))?;
+        (exit.is_prompted || exit.last + PAUSE <= Instant::now()).then(|| (*id, exit.message.clone()))
     }
 }

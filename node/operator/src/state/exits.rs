@@ -19,10 +19,12 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::time::Duration;
 
 use registry::ExitRequest;
 use tokio::sync::Semaphore;
 use tokio::sync::broadcast::{self, error::RecvError};
+use tokio::time::Instant;
 use types::{PublicKeyBytes, Slot};
 use vault::{PendingExit, Vault};
 
@@ -35,6 +37,8 @@ const ANNOUNCED: usize = 1 << 16;
 
 /// Exits that are offered at once. Hundreds of refused ones would otherwise take every connection, slot after slot.
 const OFFERS: usize = 8;
+/// The time between two repeated partial signatures of this node, whatever their exits: a peer that penalises them after all sees few.
+const BETWEEN_REPETITIONS: Duration = Duration::from_mins(5);
 
 /// The exits that are asked for.
 pub(crate) struct Exits {
@@ -53,6 +57,7 @@ struct Requests {
     pending: BTreeSet<PendingExit>,
     /// Own requests whose duty was begun by this process.
     begun: BTreeSet<PendingExit>,
+    last_repetition: Option<Instant>,
 }
 
 impl Exits {
@@ -66,7 +71,7 @@ impl Exits {
             tracing::info!(exits = pending.len(), "resuming exits from before the restart");
         }
         let announced = pending.iter().map(|exit| ((exit.slot, exit.validator), 1)).collect();
-        let requests = Mutex::new(Requests { announced, pending, begun: BTreeSet::new() });
+        let requests = Mutex::new(Requests { announced, pending, ..Requests::default() });
         Ok(Self { vault, clock, requests, offers: Semaphore::new(OFFERS) })
     }
 
@@ -130,6 +135,16 @@ impl Exits {
 
     pub(crate) fn is_pending(&self, exit: PendingExit) -> bool {
         self.requests().pending.contains(&exit)
+    }
+
+    /// Whether a partial signature may be sent again now; if so, it counts as sent.
+    pub(crate) fn may_repeat(&self) -> bool {
+        let (mut requests, now) = (self.requests(), Instant::now());
+        let is_time = requests.last_repetition.is_none_or(|last| last + BETWEEN_REPETITIONS <= now);
+        if is_time {
+            requests.last_repetition = Some(now);
+        }
+        is_time
     }
 
     /// Forgets the requests that the history holds no more: their validators were removed.

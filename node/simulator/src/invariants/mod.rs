@@ -4,6 +4,7 @@
 pub mod consensus;
 pub mod ledger;
 pub mod liveness;
+pub mod repetition;
 pub mod slashing;
 
 use std::cell::RefCell;

@@ -25,6 +25,7 @@ pub struct Gossip {
 }
 
 struct Message {
+    id: types::MessageId,
     topic: Topic,
     data: Bytes,
     is_commit: bool,
@@ -97,6 +98,7 @@ impl World {
         }
         let message = *by_bytes.entry(data.clone()).or_insert_with(|| {
             messages.push(Message {
+                id,
                 topic,
                 data,
                 is_commit,
@@ -182,7 +184,10 @@ impl World {
         if self.here().conduct.is_some() {
             return;
         }
-        let Message { reached, is_honest, .. } = self.gossip.messages[delivery.message];
+        let Message { id, reached, is_honest, .. } = self.gossip.messages[delivery.message];
+        if verdict == Verdict::Accept {
+            self.here().peer_memory.relayed(&id);
+        }
         match verdict {
             Verdict::Accept if self.scenario.has(Choice::Relay) => {
                 self.send(Delivery { from: host(), is_repetition: false, ..delivery }, !reached, 0);

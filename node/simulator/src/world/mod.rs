@@ -23,7 +23,7 @@ use types::{ChainRules, Slot};
 
 use crate::doubles::journal::DutyLog;
 use crate::executor::{draw, host, now};
-use crate::invariants::{consensus, slashing};
+use crate::invariants::{consensus, repetition, slashing};
 use crate::scenario::{Conduct, Fault, Kind, SLOT_MS, Scenario};
 
 /// Clocks without an incident are so far apart at most, in microseconds.
@@ -59,6 +59,7 @@ pub struct Machine {
     /// Events until it is killed.
     pub events_left: Option<u64>,
     pub topics: Vec<Topic>,
+    pub peer_memory: repetition::PeerMemory,
     pub disk: disk::Disk,
     journal: DutyLog,
     /// The slot of the last block of the contract that it applied.
@@ -80,6 +81,7 @@ impl World {
             process: None,
             events_left: None,
             topics: Vec::new(),
+            peer_memory: repetition::PeerMemory::default(),
             disk: disk::Disk::new(scenario),
             journal: DutyLog::default(),
             registry_slot: 0,

@@ -117,6 +117,7 @@ pub fn kill() {
         let machine = world.here();
         machine.events_left = None;
         machine.topics.clear();
+        machine.peer_memory = Default::default();
         machine.disk.recover();
         if machine.conduct == Some(Conduct::LyingDisk) {
             machine.disk.restore();
