@@ -95,11 +95,15 @@ impl Intake {
             return false;
         }
         let (slot, role, voice) = (candidate.slot(), message.ssv_message.msg_id.role(), identity.voice());
-        if identity.own_slots().is_some_and(|own| !own.is_exclusive(role, slot)) {
+        let question = Call::of(&message.ssv_message).filter(|call| call.kind == Kind::Question);
+        if let Some(own) = identity.own_slots().filter(|own| !own.is_exclusive(role, slot)) {
+            if question.is_some() {
+                own.heard_question(slot);
+            }
             return false;
         }
         let since = (slot, said_from(self.context.clock.rules(), role, slot));
-        if let Some(question) = Call::of(&message.ssv_message).filter(|call| call.kind == Kind::Question)
+        if let Some(question) = question
             && *voice.presence().borrow() == Presence::AtWork
         {
             if voice.is_foreign(&message.ssv_message, since) {

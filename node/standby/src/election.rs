@@ -1,6 +1,6 @@
 //! Decides which machine is active: keeps the lease, takes a free one, and hands it to a machine that is better off.
 //!
-//! A machine whose history is not up with the shared one never takes over. One with any other obstacle does when no machine is eligible: some duties
+//! A machine whose history is not up with the shared one never takes over. One with any other obstacle does when no machine is fitter: some duties
 //! are better than none. The lease does not move back by itself.
 
 use std::sync::Arc;
@@ -8,6 +8,7 @@ use std::time::{Duration, Instant};
 
 use operator::{Lease as _, SlotClock, unix_millis};
 use tokio::sync::watch;
+use tokio::task::spawn_blocking;
 use tokio::time::{sleep, timeout};
 use tokio_util::sync::CancellationToken;
 use types::{Epoch, Slot};
@@ -15,6 +16,7 @@ use vault::Vault;
 
 use crate::error::StandbyError;
 use crate::group::{GroupState, Head, MachineReport};
+use crate::health::{Fitness, Health, Machine};
 use crate::member::Member;
 use crate::replica::Replica;
 
@@ -24,31 +26,18 @@ const LOOKS: u32 = 24;
 const RENEWALS: u32 = 6;
 /// How long a node that stops waits for etcd.
 const LEAVING: Duration = Duration::from_secs(2);
+/// Slots after which a schedule that has begun no other is stuck. A search takes two.
+const STUCK_SLOTS: u32 = 3;
+/// Slots without an active machine in which a person cannot have run the operator elsewhere.
+const SHORT_PAUSE: u64 = 3;
 
+const STUCK: &str = "this machine's schedule is stuck: if that lasts, restart it";
 const STARTING: &str = "this machine is starting";
 const NO_LEASE: &str = "this machine has no lease of etcd: if that lasts, see `etcdctl alarm list`";
 const CLOCK_JUMPED: &str = "this machine's clock has just jumped";
 const CUT_OFF: &str = "another machine of the standby group has heard later votes of the committees than this one: if that lasts, check its network";
 const NEW: &str = "this machine has just joined the standby group: its shares vote from the next epoch on";
 const SAME_KEY: &str = "another machine of the standby group has the same network key: unless that is this one before a crash, delete p2p.key_file on one of them";
-
-/// How the rest of the node stands.
-#[derive(Debug, Clone, Default)]
-pub struct Health {
-    /// What keeps this machine from its duties, and might not keep another one.
-    pub obstacles: Vec<String>,
-    /// It searches for a second copy, and is off the network under its own name for that.
-    pub is_searching: bool,
-}
-
-/// The rest of the node.
-pub trait Machine: Send + Sync {
-    /// `None` while no conductor runs.
-    fn health(&self) -> Option<Health>;
-
-    /// Whether duties of this slot are running.
-    fn is_busy(&self, slot: Slot) -> bool;
-}
 
 /// The task that takes part in a group's election.
 pub struct Election {
@@ -142,6 +131,7 @@ impl Election {
     async fn take_part(&mut self, lease: &watch::Sender<Option<i64>>) {
         let mut failing = None;
         loop {
+            self.member.shared().looked = Some(Instant::now());
             let lease = *lease.borrow();
             let failure = self.look(lease).await.err().map(|error| error.to_string());
             if let Some(why) = &failure {
@@ -172,20 +162,26 @@ impl Election {
         bars.extend(health.is_none().then(|| STARTING.to_owned()));
         bars.extend(member.clock_has_jumped().then(|| CLOCK_JUMPED.to_owned()));
         bars.extend(lease.is_none().then(|| NO_LEASE.to_owned()));
+        let is_stuck =
+            member.shared().scheduled.is_some_and(|at| at.elapsed() > member.slot_length * STUCK_SLOTS);
+        bars.extend(is_stuck.then(|| STUCK.to_owned()));
         let is_new_bar = |bar: &&String| {
             ![STARTING, NO_LEASE].contains(&bar.as_str()) && !self.report.obstacles.contains(bar)
         };
         bars.iter().filter(is_new_bar).for_each(|bar| tracing::warn!("this machine cannot be active: {bar}"));
 
+        let Health { obstacles, fitness, .. } =
+            health.map(|health| self.in_group(&state, health)).unwrap_or_default();
+        let fitness = if bars.is_empty() { fitness } else { Fitness::Barred };
+        (self.report.obstacles, self.report.fitness) = ([bars, obstacles].concat(), fitness);
+
         let own_lease = state.holder.filter(|holder| holder.writer == member.id);
-        if let Some(why) = bars.first() {
-            self.resign(why).await;
+        if fitness == Fitness::Barred {
+            self.resign(&self.report.obstacles.join("; ")).await;
         } else if own_lease.is_none() {
             self.resign("its lease has expired").await;
         }
 
-        let obstacles = health.map(|health| self.obstacles(&state, health)).unwrap_or_default();
-        self.report.obstacles = [&bars[..], &obstacles].concat();
         {
             let mut shared = member.shared();
             self.report.heard = shared.heard;
@@ -195,11 +191,10 @@ impl Election {
             member.group.report(&self.report, lease).await?;
         }
 
-        let is_outdone = !obstacles.is_empty()
-            && state.machines.iter().any(|other| other.id != member.id && other.obstacles.is_empty());
+        let is_outdone = state.machines.iter().any(|other| other.id != member.id && other.fitness < fitness);
         if has_lasted(&mut self.outdone, is_outdone && member.term().is_some(), member.slot_length / 6) {
             self.finish_slot().await;
-            self.resign(&obstacles.join("; ")).await;
+            self.resign(&self.report.obstacles.join("; ")).await;
         }
         if let Some(holder) = own_lease.filter(|_| member.term().is_none()) {
             member.group.release(&holder).await?;
@@ -207,12 +202,27 @@ impl Election {
         // The machine that is better off may be stuck.
         let is_overdue = has_lasted(&mut self.vacant, state.holder.is_none(), member.slot_length);
         if let (Some(head), None, Some(lease)) = (&state.head, state.holder, lease)
-            && bars.is_empty()
+            && fitness != Fitness::Barred
             && (!is_outdone || is_overdue)
         {
-            self.replica.take_over(head, lease).await?;
+            let is_raised = self.raise_after_pause(head.head.slot).await?;
+            self.replica.take_over(head, lease, is_raised).await?;
         }
         Ok(())
+    }
+
+    /// While the group was down, a person may have run the operator from a backup. Such a node votes from the epoch after its start on, so
+    /// after a pause that reaches into a new epoch the group leaves that epoch out. Returns whether it does.
+    async fn raise_after_pause(&self, last_claim: Option<Slot>) -> Result<bool, StandbyError> {
+        let (now, network) = (self.clock.slot(), &self.clock.rules().network);
+        let last = last_claim.unwrap_or(Slot(0));
+        if now <= last.saturating_add(SHORT_PAUSE) || network.epoch_of(last) == network.epoch_of(now) {
+            return Ok(false);
+        }
+        let machine = Arc::clone(&self.machine);
+        spawn_blocking(move || machine.raise_to_present()).await?.map_err(StandbyError::NoFloor)?;
+        tracing::warn!(%last, "no machine of the standby group has been active in this epoch: shares vote from the next one on");
+        Ok(true)
     }
 
     /// Checks that etcd has lost nothing. A standby merges the shared history twice a slot, and before it tries to take over.
@@ -221,7 +231,7 @@ impl Election {
         state: &GroupState,
         seen: Option<vault::group::Position>,
     ) -> Result<(), StandbyError> {
-        let stored = state.head_after(seen)?;
+        let stored = self.member.group.intact_head(state, seen).await?;
         if self.member.term().is_some() {
             return Ok(());
         }
@@ -236,8 +246,8 @@ impl Election {
         Ok(())
     }
 
-    /// Why another machine may be the better holder.
-    fn obstacles(&mut self, state: &GroupState, health: Health) -> Vec<String> {
+    /// Adds the obstacles that only the group shows.
+    fn in_group(&mut self, state: &GroupState, mut health: Health) -> Health {
         let others = || state.machines.iter().filter(|other| other.id != self.member.id);
         // No message is about a slot to come, whatever a machine with a wrong clock has accepted.
         let latest = others()
@@ -245,22 +255,29 @@ impl Election {
             .filter(|slot| *slot <= self.clock.slot().get())
             .max()
             .unwrap_or(0);
-        if health.is_searching {
+        if health.is_searching && health.fitness != Fitness::Barred {
             // It is not expected to hear anything meanwhile, and a successor would only begin the search again.
             self.member.heard_committee(Slot(latest));
-            return Vec::new();
+            return Health::default();
         }
         let heard = self.member.shared().heard;
         let waiting = self.unheard.filter(|(slot, _)| *slot > heard);
         self.unheard = (latest > heard).then(|| waiting.unwrap_or((latest, Instant::now())));
         let epoch = self.clock.epoch();
         let found = [
-            (self.unheard.is_some_and(|(_, since)| since.elapsed() >= self.member.slot_length / 4), CUT_OFF),
-            (self.is_joining && *self.joined.get_or_insert(epoch) == epoch, NEW),
-            (others().any(|other| other.peer_id == self.report.peer_id), SAME_KEY),
+            (
+                self.unheard.is_some_and(|(_, since)| since.elapsed() >= self.member.slot_length / 4),
+                Fitness::Unproven,
+                CUT_OFF,
+            ),
+            (self.is_joining && *self.joined.get_or_insert(epoch) == epoch, Fitness::Impaired, NEW),
+            (others().any(|other| other.peer_id == self.report.peer_id), Fitness::Impaired, SAME_KEY),
         ];
-        let found = found.into_iter().filter(|(holds, _)| *holds).map(|(_, why)| why.to_owned());
-        health.obstacles.into_iter().chain(found).collect()
+        for (_, fitness, why) in found.into_iter().filter(|(holds, ..)| *holds) {
+            health.fitness = health.fitness.max(fitness);
+            health.obstacles.push(why.to_owned());
+        }
+        health
     }
 
     /// Claims no further slot, and waits until the duties of this one are done or the successor needs the lease for the next one.
@@ -294,7 +311,11 @@ async fn keep_lease(member: &Member, lease: &watch::Sender<Option<i64>>) {
     let etcd = &member.group.etcd;
     loop {
         let current = *lease.borrow();
+        // The election waits for the signing history, so a disk that hangs lets the lease expire.
+        let hangs =
+            member.shared().looked.is_some_and(|at| at.elapsed() > member.slot_length + member.lease_length);
         let is_alive = match current {
+            Some(_) if hangs => true,
             Some(id) => etcd.renew(id).await.unwrap_or(true),
             None => false,
         };

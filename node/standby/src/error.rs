@@ -24,7 +24,7 @@ pub enum StandbyError {
     NoGroup,
     /// etcd is behind this machine's history.
     #[error(
-        "etcd does not hold what this machine has seen of its standby group: check standby.etcd_urls. If the group was dissolved or etcd lost data, \
+        "etcd does not hold what a machine has seen of its standby group: check standby.etcd_urls. If the group was dissolved or etcd lost data, \
          stop every machine and run `capstan standby dissolve --force` on the one that is to go on"
     )]
     Lost,
@@ -47,6 +47,9 @@ pub enum StandbyError {
     /// The group changed during the command.
     #[error("the standby group changed meanwhile: stop its machines and try again")]
     Changed,
+    /// The marks could not be raised after a pause.
+    #[error("the takeover waits until the signing history can be raised to the present: {0}")]
+    NoFloor(String),
     /// The own history failed, or does not fit.
     #[error(transparent)]
     History(#[from] HistoryError),

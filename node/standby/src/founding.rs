@@ -29,6 +29,7 @@ pub async fn found(group: &Group, db: &HistoryDb) -> Result<usize, StandbyError>
         slot: history::last_consensus(&rows),
         is_alone: false,
         cleared: None,
+        is_lost: false,
     };
     if !group.create(&head, &rows).await? {
         return Err(StandbyError::Exists);
@@ -62,7 +63,8 @@ async fn remove(group: &Group, db: &HistoryDb, force: bool) -> Result<(), Standb
         return Err(StandbyError::Running(names.join(", ")));
     }
     let seen = history::position(db)?;
-    let stored = state.head_after(seen.filter(|_| !force))?;
+    let stored =
+        if force { state.head.as_ref().ok_or(StandbyError::NoGroup) } else { state.head_after(seen) }?;
     // After a failure from here on, the history must still know that etcd is behind it.
     let position = seen.filter(|_| force).unwrap_or(stored.head.position);
     history::merge(db, stored.head.chain, position, &group.rows(&stored.head, 0).await?)?;

@@ -14,6 +14,7 @@ use vault::group::{Position, SharedRow};
 
 use crate::error::StandbyError;
 use crate::etcd::{Etcd, absent, delete, equals, put};
+use crate::health::Fitness;
 
 /// etcd takes 128 changes in a transaction unless it is told otherwise.
 pub(crate) const ROWS_PER_WRITE: usize = 100;
@@ -36,6 +37,8 @@ pub(crate) struct Head {
     pub slot: Option<Slot>,
     pub is_alone: bool,
     pub cleared: Option<Root>,
+    /// A machine has seen a later head than this one: etcd has lost records.
+    pub is_lost: bool,
 }
 
 impl Head {
@@ -69,6 +72,8 @@ pub struct MachineReport {
     pub peer_id: String,
     /// Why it should not be active; empty if it is eligible.
     pub obstacles: Vec<String>,
+    /// How bad the worst of them is.
+    pub fitness: Fitness,
     /// The last slot in whose vote it has heard another operator.
     pub heard: u64,
 }
@@ -103,9 +108,11 @@ impl GroupState {
             StandbyError::NoGroup
         })?;
         let now = stored.head.position;
-        if seen.is_some_and(|seen| {
-            seen.group == now.group && (seen.sequence > now.sequence || seen.term > now.term)
-        }) {
+        if stored.head.is_lost
+            || seen.is_some_and(|seen| {
+                seen.group == now.group && (seen.sequence > now.sequence || seen.term > now.term)
+            })
+        {
             return Err(StandbyError::Lost);
         }
         Ok(stored)
@@ -146,6 +153,24 @@ impl Group {
             }
         }
         Ok(state)
+    }
+
+    /// As [`GroupState::head_after`]. A loss is noted in the head, which stops the machines that have seen too little to notice it.
+    pub(crate) async fn intact_head<'a>(
+        &self,
+        state: &'a GroupState,
+        seen: Option<Position>,
+    ) -> Result<&'a StoredHead, StandbyError> {
+        let intact = state.head_after(seen);
+        if let Some(stored) = state.head.as_ref().filter(|stored| intact.is_err() && !stored.head.is_lost) {
+            self.advance(
+                &[equals(&self.key(HEAD), &stored.bytes)],
+                &Head { is_lost: true, ..stored.head.next() },
+                Vec::new(),
+            )
+            .await?;
+        }
+        intact
     }
 
     fn rows_prefix(&self, head: &Head) -> Vec<u8> {

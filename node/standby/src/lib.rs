@@ -9,15 +9,17 @@ mod error;
 mod etcd;
 mod founding;
 mod group;
+mod health;
 mod member;
 mod replica;
 mod term;
 
-pub use election::{Election, Health, Machine};
+pub use election::Election;
 pub use error::StandbyError;
 pub use etcd::{Etcd, Tls};
 pub use founding::{dissolve, found};
 pub use group::{Group, GroupState, MachineReport};
+pub use health::{Fitness, Health, Machine};
 pub use member::{Member, MemberStatus};
 
 #[cfg(test)]

@@ -2,7 +2,7 @@
 
 use std::pin::Pin;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError, mpsc};
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use operator::{Lease, SlotClaim};
 use tokio::runtime::Handle;
@@ -54,6 +54,10 @@ pub(crate) struct Shared {
     pub head: Option<Head>,
     /// The holder finishes its slot and claims no further one.
     pub is_handing_over: bool,
+    /// When the election last began to read the group.
+    pub looked: Option<Instant>,
+    /// When the schedule last began a slot.
+    pub scheduled: Option<Instant>,
     pub heard: u64,
     pub heard_second_copy: bool,
     pub status: MemberStatus,
@@ -92,10 +96,10 @@ impl Member {
     }
 
     /// Lets this process write. Its history must cover everything before `head`.
-    pub(crate) fn activate(&self, head: Head) {
+    pub(crate) fn activate(&self, term: Term, head: Head) {
         tracing::info!(term = head.position.term, "this machine is now the active one of its standby group");
         let mut shared = self.shared();
-        shared.term = Some(Arc::new(Term::new(Arc::clone(&self.group), head, self.lease_length)));
+        shared.term = Some(Arc::new(term));
         shared.head = Some(head);
         shared.is_handing_over = false;
         shared.status.takeovers += 1;
@@ -164,6 +168,10 @@ impl Lease for Member {
 
     fn claim(&self, claim: SlotClaim) -> Pin<Box<dyn Future<Output = bool> + Send + '_>> {
         Box::pin(async move { self.claim_slot(claim).await.is_some() })
+    }
+
+    fn tick(&self) {
+        self.shared().scheduled = Some(Instant::now());
     }
 
     fn heard_committee(&self, slot: Slot) {

@@ -9,6 +9,7 @@ use vault::group::{self, Position};
 use crate::error::StandbyError;
 use crate::group::{Head, StoredHead};
 use crate::member::Member;
+use crate::term::Term;
 
 /// A machine's copy of the shared history.
 pub(crate) struct Replica {
@@ -23,10 +24,14 @@ impl Replica {
         Self { member, vault, followed: None }
     }
 
-    /// What the own history has seen of its group.
+    /// What the own history has seen of its group. Waits for a write that is under way.
     pub(crate) async fn position(&self) -> Result<Option<Position>, StandbyError> {
         let vault = Arc::clone(&self.vault);
-        Ok(spawn_blocking(move || group::position(vault.history())).await??)
+        Ok(spawn_blocking(move || {
+            let _written = vault.history_mark();
+            group::position(vault.history())
+        })
+        .await??)
     }
 
     /// Merges what was written since the last call.
@@ -40,12 +45,26 @@ impl Replica {
     }
 
     /// Fences every earlier holder, merges the whole shared history, and only then lets this machine write. False if another machine was faster.
-    pub(crate) async fn take_over(&self, last: &StoredHead, lease: i64) -> Result<bool, StandbyError> {
+    /// With `share_all` the group first gets the whole own history, so that its floor holds for successors too.
+    pub(crate) async fn take_over(
+        &self,
+        last: &StoredHead,
+        lease: i64,
+        share_all: bool,
+    ) -> Result<bool, StandbyError> {
         let Some(head) = self.member.group.begin_term(last, self.member.id, lease).await? else {
             return Ok(false);
         };
         self.merge(head, 0).await?;
-        self.member.activate(head);
+        let term = Term::new(Arc::clone(&self.member.group), head, self.member.lease_length);
+        if share_all {
+            let vault = Arc::clone(&self.vault);
+            term.record(spawn_blocking(move || group::rows(vault.history())).await??).await;
+        }
+        if term.has_ended() {
+            return Ok(false);
+        }
+        self.member.activate(term, head);
         Ok(true)
     }
 

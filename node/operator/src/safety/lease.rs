@@ -33,6 +33,9 @@ pub trait Lease: Send + Sync {
     /// Claims a slot. True if its duties are this machine's.
     fn claim(&self, claim: SlotClaim) -> Pin<Box<dyn Future<Output = bool> + Send + '_>>;
 
+    /// The schedule has come to another slot. A machine whose schedule is stuck must not keep the lease.
+    fn tick(&self);
+
     /// Another operator was heard in the vote of this slot. The machines compare that to find one that is cut off.
     fn heard_committee(&self, slot: Slot);
 
@@ -51,6 +54,8 @@ struct Claimed {
     slots: VecDeque<Slot>,
     /// Earlier holders have voted up to this slot, which lies ahead if a clock did.
     spoken: Option<Slot>,
+    /// The latest slot of another machine, or of none, in which a newcomer has asked for this operator.
+    asked: Option<Slot>,
 }
 
 impl OwnSlots {
@@ -75,6 +80,16 @@ impl OwnSlots {
 
     pub(crate) fn set_spoken(&self, slot: Option<Slot>) {
         self.claimed().spoken = slot;
+    }
+
+    pub(crate) fn heard_question(&self, slot: Slot) {
+        let mut claimed = self.claimed();
+        claimed.asked = claimed.asked.max(Some(slot));
+    }
+
+    /// Whether the group is still alone after this claim. A newcomer that has asked since may have had no answer from a holder that failed.
+    pub(crate) fn is_alone_after(&self, claim: SlotClaim) -> bool {
+        claim.is_alone && self.claimed().asked < Some(claim.slot)
     }
 
     /// Whether a duty on this machine may need a message about this slot.

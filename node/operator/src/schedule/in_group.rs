@@ -33,6 +33,7 @@ impl Schedule {
                 continue;
             };
             last = Some(slot);
+            own.lease.tick();
             let is_held = self.wait_for_lease(own, slot).await;
             let recent = own.lease.last_claim().filter(|claim| is_recent(claim, slot));
             if let Some(digest) = recent.and_then(|claim| claim.cleared) {
@@ -43,7 +44,8 @@ impl Schedule {
                 own.set_spoken(self.last_vote().await);
             }
             let has_searched = silent.take().map(Slot::next) == Some(slot);
-            let is_alone = has_searched || (!is_cut_off && recent.is_some_and(|claim| claim.is_alone));
+            let is_alone =
+                has_searched || (!is_cut_off && recent.is_some_and(|claim| own.is_alone_after(claim)));
             let has_committee = self.context.directory.load().own_committees().next().is_some();
             if let Some(newcomer) = self.newcomer.as_ref().filter(|_| is_held && has_committee && !is_alone) {
                 silent = self.search(newcomer, own).await;
@@ -73,7 +75,8 @@ impl Schedule {
             }
             tokio::time::sleep(Duration::from_millis(slot_millis / LOOKS)).await;
         }
-        true
+        // The process may have been frozen meanwhile.
+        clock.slot() == slot
     }
 
     /// The latest slot in whose vote any machine of the group has spoken.
@@ -84,16 +87,19 @@ impl Schedule {
 
     /// Searches for a copy outside the group, for as long as this machine can claim slots to ask in. Returns the slot that was silent.
     async fn search(&self, newcomer: &Newcomer, own: &OwnSlots) -> Option<Slot> {
+        let claim_next = || async move {
+            let slot = self.context.clock.slot().next();
+            own.lease.tick();
+            own.claim(SlotClaim { slot, is_alone: false, cleared: None }).await.then_some(slot)
+        };
+        // First the claim: a holder that was replaced while it was frozen need not leave the network.
+        let mut claimed = claim_next().await?;
         tracing::info!(
             "searching for a copy of this operator outside the standby group before taking on duties"
         );
         let voice = self.context.identity.voice();
         let (mut search, mut silent) = (newcomer.search().await, None);
         for tries in 0_u64.. {
-            let claimed = self.context.clock.slot().next();
-            if !own.claim(SlotClaim { slot: claimed, is_alone: false, cleared: None }).await {
-                break;
-            }
             let (slot, found) = search.through_a_slot().await;
             if found != Found::Nothing {
                 silent = (found == Found::Silence && slot == claimed).then_some(slot);
@@ -103,6 +109,8 @@ impl Schedule {
                 voice.search_in_vain(true);
                 self.miss(slot, Some(SEARCHING)).await;
             }
+            let Some(next) = claim_next().await else { break };
+            claimed = next;
         }
         search.end();
         voice.search_in_vain(false);

@@ -5,14 +5,18 @@ use tokio::task::JoinHandle;
 use tokio_util::sync::CancellationToken;
 
 use super::*;
-use crate::{Election, Health, Machine};
+use crate::{Election, Fitness, Health, Machine};
 
-#[derive(Default)]
-struct Obstacles(Mutex<Vec<String>>);
+/// A node whose fitness the test sets, and for which it is epoch 7.
+struct Host(Mutex<Fitness>, Arc<Vault>);
 
-impl Machine for Obstacles {
+impl Machine for Host {
     fn health(&self) -> Option<Health> {
-        Some(Health { obstacles: self.0.lock().unwrap().clone(), is_searching: false })
+        Some(Health { fitness: *self.0.lock().unwrap(), ..Health::default() })
+    }
+
+    fn raise_to_present(&self) -> Result<(), String> {
+        self.1.raise_all(Floor::now(Epoch(7), Slot(224), None)).map_err(|error| error.to_string())
     }
 
     fn is_busy(&self, _: Slot) -> bool {
@@ -23,26 +27,26 @@ impl Machine for Obstacles {
 struct Candidate {
     node: Node,
     line: Arc<Line>,
-    obstacles: Arc<Obstacles>,
+    host: Arc<Host>,
     stop: CancellationToken,
     task: JoinHandle<()>,
 }
 
 impl Candidate {
     async fn start(server: &Server, folder: TempDir, lease_length: Duration) -> Self {
-        let (line, obstacles, stop) =
-            (Line::to(server).await, Arc::<Obstacles>::default(), CancellationToken::new());
+        let (line, stop) = (Line::to(server).await, CancellationToken::new());
         let mut node = Node::start(group(&[&line.url]), folder, lease_length);
         // A machine that has just joined would not be eligible in this epoch.
         node.replica.follow(&server.group().state().await.unwrap().head.unwrap()).await.unwrap();
+        let host = Arc::new(Host(Mutex::default(), node.vault.clone()));
         let election = Election::new(
             node.member.clone(),
             node.vault.clone(),
-            obstacles.clone(),
+            host.clone(),
             SlotClock::new(chain()),
             line.url.to_string(),
         );
-        Self { task: tokio::spawn(election.run(stop.clone())), node, line, obstacles, stop }
+        Self { task: tokio::spawn(election.run(stop.clone())), node, line, host, stop }
     }
 
     async fn replaces(&self, other: &Self, when: &str) {
@@ -62,14 +66,21 @@ async fn the_lease_is_handed_to_the_machine_that_is_better_off() {
     let server = Server::start().await;
     // No lease expires within the test.
     let (first, second) = pair(&server, LONG * 10).await;
-    first.obstacles.0.lock().unwrap().push("no beacon node".to_owned());
-    second.replaces(&first, "a holder with an obstacle hands over").await;
-    first.obstacles.0.lock().unwrap().clear();
+    assert!(vote(&first.node.vault, (6, 7), 1).is_err(), "the group has paused since slot 1");
+    let target = || second.node.vault.marks(&[share().share]).unwrap()[0].unwrap().target;
+    assert_eq!(target(), Epoch(7), "and that floor is shared");
+    *second.host.0.lock().unwrap() = Fitness::Impaired;
+    *first.host.0.lock().unwrap() = Fitness::Unable;
+    second.replaces(&first, "a holder with a worse obstacle hands over").await;
+    *first.host.0.lock().unwrap() = Fitness::Impaired;
     first.node.member.heard_committee(Slot(5));
     first.replaces(&second, "a holder that hears nothing hands over").await;
     first.stop.cancel();
     second.replaces(&first, "the last machine takes over despite its obstacle").await;
     first.task.await.unwrap();
+    *second.host.0.lock().unwrap() = Fitness::Barred;
+    until("even the last machine resigns when it is barred", async || !second.node.member.status().is_active)
+        .await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -85,5 +96,17 @@ async fn the_lease_of_a_machine_that_is_cut_off_or_dead_expires() {
     first.line.set(Fault::None);
     second.task.abort();
     until("a dead holder is replaced", async || first.node.member.status().is_active).await;
-    assert_eq!(vote(&second.node.vault, (1, 2), 1), Err(Refused::Fenced));
+    assert_eq!(vote(&second.node.vault, (7, 8), 1), Err(Refused::Fenced));
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_holder_whose_disk_or_schedule_hangs_is_replaced() {
+    let server = Server::start().await;
+    let (first, second) = pair(&server, Duration::from_secs(2)).await;
+    let (vault, (disk, hangs)) = (first.node.vault.clone(), std::sync::mpsc::channel::<()>());
+    tokio::task::spawn_blocking(move || vault.history().transact(|_| Ok::<_, HistoryError>(hangs.recv())));
+    until("a holder whose write hangs is replaced", async || second.node.member.status().is_active).await;
+    drop(disk);
+    second.node.member.tick();
+    first.replaces(&second, "a holder that begins no further slot hands over").await;
 }

@@ -41,6 +41,10 @@ async fn nothing_is_signed_over_an_etcd_that_has_lost_data() {
         group.etcd.transact(&[], &[loss]).await.unwrap();
         assert_eq!(vote(&node.vault, (2, 3), 1), Err(Refused::Fenced));
         assert!(matches!(node.take_over(&server).await, Err(StandbyError::Lost)));
+        assert!(
+            server.node(folder()).take_over(&server).await.is_err(),
+            "nor by a machine that has seen nothing"
+        );
         assert!(matches!(dissolve(&group, node.vault.history(), false).await, Err(StandbyError::Lost)));
     }
     let folder = node.stop();

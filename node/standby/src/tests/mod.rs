@@ -164,7 +164,11 @@ impl Node {
             group.release(&holder).await?;
         }
         self.replica
-            .take_over(state.head_after(self.replica.position().await?)?, group.etcd.grant(LONG).await?)
+            .take_over(
+                group.intact_head(&state, self.replica.position().await?).await?,
+                group.etcd.grant(LONG).await?,
+                false,
+            )
             .await
     }
 }

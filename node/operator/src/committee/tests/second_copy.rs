@@ -329,6 +329,8 @@ impl Lease for Believed {
         Box::pin(async { true })
     }
 
+    fn tick(&self) {}
+
     fn heard_committee(&self, _: Slot) {}
 
     fn heard_second_copy(&self) {
