@@ -188,3 +188,26 @@ groups:
         annotations:
           summary: "The subscriber {{ $labels.subscriber }} refused {{ $value }} events of {{ $labels.instance }}"
           description: "`capstan events dead-letters` shows its answers. Repair it, then run `capstan events resend`."
+
+      - alert: CapstanStandbyNobodyActive
+        expr: capstan_standby_lease_held == 0
+        for: 2m
+        labels: { severity: page }
+        annotations:
+          summary: "{{ $labels.instance }} sees no active machine in its standby group"
+          description: "If every machine says so, the operator signs nothing. Look at etcd first."
+
+      - alert: CapstanStandbyNoSpare
+        expr: capstan_standby_spare_machines == 0 and capstan_standby_active == 1
+        for: 30m
+        labels: { severity: ticket }
+        annotations:
+          summary: "No machine could take over from {{ $labels.instance }}"
+          description: "`capstan status` lists the machines and their obstacles."
+
+      - alert: CapstanStandbyFlapping
+        expr: increase(capstan_standby_takeovers_total[1h]) > 3
+        labels: { severity: ticket }
+        annotations:
+          summary: "{{ $labels.instance }} keeps losing and taking the lease"
+          description: "Its log says why each time."

@@ -118,3 +118,24 @@ tests:
           - { labels: '{alertname="CapstanEventsBacklog", subscriber="down"}', value: 1 }
           - { labels: '{alertname="CapstanEventsBacklog", subscriber="slow"}', value: 1 }
           - { labels: '{alertname="CapstanEventsDeadLetters", subscriber="refusing"}', value: 1 }
+
+  - name: standby groups
+    interval: 1m
+    input_series:
+      - { series: 'capstan_standby_lease_held{job="capstan", instance="well"}', values: '1x90' }
+      - { series: 'capstan_standby_active{job="capstan", instance="well"}', values: '1x90' }
+      - { series: 'capstan_standby_spare_machines{job="capstan", instance="well"}', values: '1x90' }
+      - { series: 'capstan_standby_takeovers_total{job="capstan", instance="well"}', values: '0x50 1x40' }
+      - { series: 'capstan_standby_lease_held{job="capstan", instance="cut"}', values: '0x90' }
+      - { series: 'capstan_standby_active{job="capstan", instance="cut"}', values: '0x90' }
+      - { series: 'capstan_standby_spare_machines{job="capstan", instance="cut"}', values: '0x90' }
+      - { series: 'capstan_standby_active{job="capstan", instance="last"}', values: '1x90' }
+      - { series: 'capstan_standby_spare_machines{job="capstan", instance="last"}', values: '0x90' }
+      - { series: 'capstan_standby_takeovers_total{job="capstan", instance="flapping"}', values: '0+1x90' }
+    promql_expr_test:
+      - expr: 'count by (alertname, instance) (ALERTS{alertstate="firing"})'
+        eval_time: 85m
+        exp_samples:
+          - { labels: '{alertname="CapstanStandbyNobodyActive", instance="cut"}', value: 1 }
+          - { labels: '{alertname="CapstanStandbyNoSpare", instance="last"}', value: 1 }
+          - { labels: '{alertname="CapstanStandbyFlapping", instance="flapping"}', value: 1 }

@@ -7,6 +7,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::forks::Fork;
 use crate::safety::Safety;
+use crate::standby::Standby;
 
 /// `GET /v1/status`.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
@@ -46,6 +47,9 @@ pub struct Status {
     /// What protects the validators beside the signing history.
     #[serde(default)]
     pub safety: Safety,
+    /// This machine in its standby group; absent if it runs alone.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub standby: Option<Standby>,
     /// Forks of the beacon chain that this node cannot follow as things are.
     #[serde(default)]
     pub forks: Vec<Fork>,

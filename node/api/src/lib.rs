@@ -26,6 +26,7 @@ mod safety;
 mod series;
 mod server;
 mod slots;
+mod standby;
 mod validators;
 mod view;
 
@@ -46,5 +47,6 @@ pub use reasons::{Reason, Reasons};
 pub use safety::{Clock, Doppelganger, RegistrationDifference, RegistryAge, Safety};
 pub use server::{Server, ServerError};
 pub use slots::{SlotSummary, Slots};
+pub use standby::{Standby, StandbyMachine};
 pub use validators::{MAX_VALIDATORS, VALIDATOR_STATES, Validator, Validators};
 pub use view::{NodeView, ViewError};

@@ -12,7 +12,9 @@ use crate::http::answer::{Answer, Refusal};
 use crate::http::node::Node;
 use crate::series::{by, count, gauge, gauges};
 use crate::view::NodeView;
-use crate::{clusters, committees, counters, events, figures, forks, go_metrics, safety, validators};
+use crate::{
+    clusters, committees, counters, events, figures, forks, go_metrics, safety, standby, validators,
+};
 
 const CONTENT_TYPE: &str = "application/openmetrics-text; version=1.0.0; charset=utf-8";
 
@@ -106,5 +108,6 @@ fn register_status(registry: &mut Registry, status: &Status) {
         gauge(registry, name, help, value);
     }
     safety::register(registry, &status.safety);
+    standby::register(registry, status.standby.as_ref());
     forks::register(registry, &status.forks);
 }

@@ -24,6 +24,7 @@ use crate::commands::operators::{self, OperatorsArgs};
 use crate::commands::registry::{self, RegistryCommand};
 use crate::commands::run::{self, RunArgs};
 use crate::commands::staking_help;
+use crate::commands::standby::{self, StandbyCommand};
 use crate::commands::status::{self, StatusArgs};
 use crate::commands::validator_ready::{self, ValidatorReadyArgs};
 use crate::commands::validator_register::{self, ValidatorRegisterArgs};
@@ -112,6 +113,9 @@ pub enum Command {
     /// The signing history: account, export and import (EIP-3076)
     #[command(subcommand)]
     History(HistoryCommand),
+    /// One operator on several machines: found or dissolve the group
+    #[command(subcommand)]
+    Standby(StandbyCommand),
     /// The contract's state as this node knows it: digest, comparison, snapshot
     #[command(subcommand)]
     Registry(RegistryCommand),
@@ -195,6 +199,7 @@ impl Cli {
             Command::Account(command) => wait(account::run(&command, out)),
             Command::Dkg(command) => wait(Box::pin(dkg::run(command, out))),
             Command::Network(NetworkCommand::Key(command)) => network_key::run(command, out),
+            Command::Standby(command) => wait(standby::run(command, out)),
             Command::Status(args) => wait(status::tell(&args, out)),
             Command::Validators(args) => wait(validators::list(&args, out)),
             Command::Duty(args) => wait(duty::tell(&args, out)),

@@ -31,6 +31,7 @@ mod redact;
 mod schedule_change;
 pub mod setup;
 mod spoiled;
+mod standby_group;
 mod takeover;
 pub mod text;
 pub mod view;

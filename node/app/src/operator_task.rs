@@ -10,8 +10,8 @@ use crypto::rsa::OperatorPrivateKey;
 use journal::DutyLog;
 use network::{NetworkConfig, NetworkEvent, NetworkHandle};
 use operator::{
-    Armory, Conductor, CryptoPool, Directory, Identity, Overview, Parts, Proposals, Safety, SecondCopy,
-    Surveyor,
+    Armory, Conductor, CryptoPool, Directory, Identity, Lease, Overview, Parts, Proposals, Safety,
+    SecondCopy, Surveyor,
 };
 use registry::{Registry, RegistryStatus, ValidatorSet};
 use tokio::sync::{mpsc, watch};
@@ -30,6 +30,8 @@ pub(crate) struct OperatorParts {
     pub key: Arc<OperatorPrivateKey>,
     pub beacon: BeaconNodes,
     pub vault: Arc<Vault>,
+    /// The lease of the standby group, if there is one.
+    pub lease: Option<Arc<dyn Lease>>,
     pub armory: Arc<Armory>,
     pub network: NetworkHandle,
     pub events: mpsc::Receiver<NetworkEvent>,
@@ -88,14 +90,18 @@ async fn follow_registry(
     }
     let Some(id) = registered(sets).await else { return Ok(()) };
     tracing::info!(operator = %id, "this operator is registered");
-    let takeover = Takeover::begin(Arc::clone(&parts.vault), parts.armory, &parts.chain).await?;
+    let takeover = match parts.lease {
+        None => Takeover::begin(Arc::clone(&parts.vault), parts.armory, &parts.chain).await?,
+        // The shared history is complete. A standby does not search, so it must not declare a restored history complete by itself.
+        Some(_) => None,
+    };
     let set = sets.borrow_and_update().clone();
     let (mut surveyor, first) = survey(Surveyor::default(), set).await?;
     let (directories, followed) = watch::channel(first);
     let (beacon, chain) = (parts.beacon.clone(), Arc::clone(&parts.chain));
     let parts = Parts {
         rules: parts.chain,
-        identity: Identity::new(id, parts.key),
+        identity: Identity::new(id, parts.key).with_lease(parts.lease),
         pool: CryptoPool::start()?,
         beacon: parts.beacon,
         vault: parts.vault,

@@ -5,6 +5,7 @@
 
 mod contract;
 mod counters;
+pub(crate) mod standby_group;
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -43,6 +44,8 @@ pub struct View {
     pub known: ArcSwapOption<Known>,
     /// Validators, duties and gossip, once the operator is registered.
     pub overview: Arc<ArcSwapOption<Overview>>,
+    /// This machine in its standby group, if it has one.
+    pub standby: Option<Arc<standby::Member>>,
     /// Cancelled when the node stops.
     pub stop: CancellationToken,
 }
@@ -148,6 +151,17 @@ impl View {
 
     /// Everything that keeps the node from its duties, the nearest cause first.
     fn obstacles(&self, known: Option<&Known>, conductor: Option<&operator::Status>) -> Vec<String> {
+        let mut why = self.own_obstacles(known, conductor);
+        for obstacle in self.standby.iter().flat_map(|member| member.status().obstacles) {
+            if !why.contains(&obstacle) {
+                why.push(obstacle);
+            }
+        }
+        why
+    }
+
+    /// The obstacles that do not come from a standby group.
+    fn own_obstacles(&self, known: Option<&Known>, conductor: Option<&operator::Status>) -> Vec<String> {
         if self.stop.is_cancelled() {
             return vec!["the node is stopping".to_owned()];
         }
@@ -239,6 +253,7 @@ impl NodeView for View {
             refused: told.refusals.iter().map(|(rule, count)| ((*rule).to_owned(), *count)).collect(),
             dropped: self.dropped(known, &told),
             safety: safety(&told),
+            standby: self.standby.as_deref().map(standby_group::status),
             forks: self.beacon.fork_notices().iter().map(fork).collect(),
             slot: known.map(|known| known.clock.slot().get()).unwrap_or_default(),
             slots_per_epoch: known.map_or(0, |known| known.clock.rules().network.slots_per_epoch()),

@@ -14,6 +14,7 @@ use journal::DutyLog;
 use network::Network;
 use operator::{Armory, ChainWitness, Justified, SlotClock};
 use registry::{Armer, Nobody, Registry, RegistryConfig, ShareDecryptor, Timing};
+use standby::Election;
 use store::{HistoryDb, JournalDb};
 use tokio::signal::unix::Signal;
 use tokio::task::spawn_blocking;
@@ -32,6 +33,8 @@ use crate::lifecycle::Tasks;
 use crate::observer_task::Observing;
 use crate::operator_task::{OperatorParts, run_operator};
 use crate::setup::{Setup, key_text};
+use crate::standby_group;
+use crate::view::standby_group::Candidate;
 use crate::view::{Known, View};
 
 /// How long a task may take to stop.
@@ -60,8 +63,13 @@ async fn start_tasks(
     let (key, selection) = (setup.operator_key.clone(), setup.config.observer.selection());
     let ceremonies = endpoint::certificate(&setup.config.dkg)?;
     let event_settings = EventSettings::read(&setup.config)?;
-    let Databases { journal, history, history_at_start, chain } =
+    let member = standby_group::member(&setup)?;
+    let Databases { journal, history, history_at_start, chain, is_in_group } =
         Databases::open(setup.config.data_dir.clone(), key.is_some()).await?;
+    // The vault refuses too, but only once a beacon node has answered.
+    if is_in_group && member.is_none() {
+        return Err(vault::HistoryError::InGroup.into());
+    }
     let journal = Arc::new(journal);
     let socket = Socket::bind(&setup.config.data_dir);
     let server = Server::bind((setup.config.api.listen, setup.config.api.port).into()).await?;
@@ -77,6 +85,7 @@ async fn start_tasks(
         log: DutyLog::new(journal),
         known: ArcSwapOption::empty(),
         overview: Arc::clone(&overview),
+        standby: member.clone(),
         stop: stop.clone(),
     });
     let mut servers = vec![("api", server)];
@@ -104,8 +113,10 @@ async fn start_tasks(
     tracing::info!(network = %chain.network, genesis_time = chain.beacon.genesis.genesis_time, "on the chain");
     let clock = SlotClock::new(Arc::clone(&chain));
     let rules = Arc::clone(&chain);
+    let fence = member.clone().map(|member| member as _);
     let vault =
-        spawn_blocking(move || history.map(|history| Vault::open(history, rules)).transpose()).await??;
+        spawn_blocking(move || history.map(|history| Vault::open_fenced(history, rules, fence)).transpose())
+            .await??;
     let signing = key.zip(vault.map(|vault| Arc::clone(control.vault.get_or_init(|| Arc::new(vault)))));
 
     let justified = Justified::default();
@@ -184,6 +195,11 @@ async fn start_tasks(
         let (chain, registry) = (Arc::clone(&chain), registry.clone());
         tasks.open("key ceremonies", CLOSING, |stop| endpoint::run(config, tls, key, chain, registry, stop));
     }
+    let election = member.clone().map(|member| {
+        let (clock, peer_id) = (SlotClock::new(Arc::clone(&chain)), network.peer_id().to_string());
+        let candidate = Arc::new(Candidate { view: Arc::clone(&view), armory: Arc::clone(&armory) });
+        Election::new(member, Arc::clone(&vault), candidate, clock, peer_id)
+    });
     let safety = setup.safety();
     let proposals = setup.proposals();
     let parts = OperatorParts {
@@ -195,12 +211,20 @@ async fn start_tasks(
         network,
         events,
         stranger,
+        lease: member.map(|member| member as _),
         registry,
         log,
         safety,
         proposals,
     };
     tasks.open("conductor", CLOSING, |stop| run_operator(parts, overview, stop));
+    // Stopped first, while the conductor can still finish its slot.
+    if let Some(election) = election {
+        tasks.open("standby", election.closing() + CLOSING, |stop| async move {
+            election.run(stop).await;
+            Ok(())
+        });
+    }
     Ok(())
 }
 
@@ -213,6 +237,8 @@ struct Databases {
     history_at_start: Option<HistoryBackup>,
     /// The chain that the history belongs to, by its genesis validators root; none at the first start.
     chain: Option<Root>,
+    /// Whether the history belongs to a standby group.
+    is_in_group: bool,
 }
 
 impl Databases {
@@ -223,7 +249,8 @@ impl Databases {
             let history = signs.then(|| HistoryDb::open(&folder)).transpose().map_err(history::unopened)?;
             let chain = history.as_ref().map(interchange::chain).transpose()?.flatten();
             let history_at_start = history.as_ref().map(HistoryBackup::of).transpose()?;
-            Ok(Self { journal: JournalDb::open(&folder)?, history, history_at_start, chain })
+            let is_in_group = history.as_ref().map(vault::group::position).transpose()?.flatten().is_some();
+            Ok(Self { journal: JournalDb::open(&folder)?, history, history_at_start, chain, is_in_group })
         };
         spawn_blocking(open).await?
     }

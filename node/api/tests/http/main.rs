@@ -72,6 +72,11 @@ impl NodeView for Node {
             duties: Balance { scheduled: 3, submitted: 2, failed: 0, running: 1, not_selected: 5 },
             refused: [("WrongDomain".to_owned(), 4)].into(),
             safety: safety(),
+            standby: Some(api::Standby {
+                fenced: 3,
+                machines: vec![api::StandbyMachine::default()],
+                ..Default::default()
+            }),
             forks: vec![fork()],
             ..Status::default()
         }
@@ -204,6 +209,9 @@ async fn what_the_guards_found_is_in_the_status_and_the_metrics() {
     for line in [
         "capstan_clock_ahead_milliseconds -212",
         "capstan_clock_off 1",
+        "capstan_standby_lease_held 0",
+        "capstan_standby_spare_machines 1",
+        "capstan_standby_fenced_total 3",
         "capstan_registry_age_seconds 400",
         "capstan_registry_too_old 1",
         "capstan_blocks_with_other_fee_recipient 5",

@@ -10,6 +10,7 @@ use std::path::Path;
 use std::time::Duration;
 
 use beacon::{BeaconNodes, ForkNotice};
+use crypto::rsa::OperatorPrivateKey;
 use rustix::fs::{Access, access};
 use serde::Serialize;
 use tokio::time::timeout;
@@ -23,6 +24,7 @@ use crate::events::EventSettings;
 use crate::exit::{Exit, told, usage};
 use crate::output::Output;
 use crate::setup::{beacon_settings, check_registry_max_age, open_operator_key, rules};
+use crate::standby_group;
 
 /// How long a client or node has to answer.
 const PATIENCE: Duration = Duration::from_secs(10);
@@ -81,7 +83,14 @@ pub async fn run(loaded: Loaded, out: Output) -> anyhow::Result<()> {
         }
         Err(error) => checks.push(Finding::bad("network", Exit::of(&error), format!("{error:#}"))),
     }
-    checks.push(Finding::of("operator key", operator_key(config, out)));
+    let key = open_operator_key(config, out);
+    if let (true, Ok(Some(key)), Ok(rules)) = (config.standby.is_on(), &key, rules(config)) {
+        checks.push(Finding::of(
+            "standby group",
+            standby_group::probe(&config.standby, &rules, key.public_key()).await,
+        ));
+    }
+    checks.push(Finding::of("operator key", key.map(|key| operator_key(key.as_ref()))));
     checks.push(Finding::of("network key", network_key_file(&config.p2p.key_file)));
     match certificate(&config.dkg) {
         Ok(None) => {}
@@ -109,9 +118,9 @@ fn registry_max_age(config: &NodeConfig, rules: &NetworkRules) -> Option<Finding
     Some(Finding::of("registry age", checked.map(|warning| format!("dangerous: {warning}"))))
 }
 
-fn operator_key(config: &NodeConfig, out: Output) -> anyhow::Result<String> {
-    let Some(key) = open_operator_key(config, out)? else { return Ok("none: this is an observer".into()) };
-    Ok(format!("opens; fingerprint 0x{}", hex::encode(key.public_key().fingerprint())))
+fn operator_key(key: Option<&OperatorPrivateKey>) -> String {
+    let Some(key) = key else { return "none: this is an observer".into() };
+    format!("opens; fingerprint 0x{}", hex::encode(key.public_key().fingerprint()))
 }
 
 pub(super) fn network_key_file(path: &Path) -> anyhow::Result<String> {

@@ -24,6 +24,7 @@ pub mod operators;
 pub mod registry;
 pub mod run;
 pub(crate) mod staking_help;
+pub mod standby;
 pub mod status;
 pub mod validator_ready;
 pub mod validator_register;

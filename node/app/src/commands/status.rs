@@ -98,6 +98,25 @@ fn troubles(cluster: &Cluster) -> Vec<String> {
     found
 }
 
+fn write_standby(f: &mut fmt::Formatter<'_>, standby: &api::Standby) -> fmt::Result {
+    let role = |is_active| if is_active { "active" } else { "standing by" };
+    let number = standby.fencing_number.map_or_else(|| "unknown".to_owned(), |number| number.to_string());
+    writeln!(
+        f,
+        "standby     this is {}, {}; fencing number {number}",
+        standby.name,
+        role(standby.is_active)
+    )?;
+    for one in &standby.machines {
+        let fit = one
+            .not_eligible_because
+            .first()
+            .map_or_else(|| "eligible".to_owned(), |why| format!("NOT ELIGIBLE: {why}"));
+        writeln!(f, "            {} ({}): {}, {fit}", one.name, one.version, role(one.is_active))?;
+    }
+    Ok(())
+}
+
 struct Told<'a>(&'a Status);
 
 impl fmt::Display for Told<'_> {
@@ -119,6 +138,7 @@ impl fmt::Display for Told<'_> {
         let Status { beacon, peers, validators, duties, slot, .. } = self.0;
         let who = if self.0.is_observer { "none: an observer".to_owned() } else { number(operator.id) };
         writeln!(f, "operator    {who}")?;
+        self.0.standby.iter().try_for_each(|standby| write_standby(f, standby))?;
         writeln!(f, "slot        {slot}, beacon head {}", number(beacon.head_slot))?;
         writeln!(f, "peers       {}", peers.connected)?;
         writeln!(f, "validators  {}, {} shares can sign", validators.mine, validators.ready)?;

@@ -11,12 +11,14 @@ mod layers;
 mod observer;
 mod problem;
 mod relations;
+mod standby;
 
 use std::net::{IpAddr, SocketAddr};
 use std::path::PathBuf;
 
 use serde::Deserialize;
 
+pub use self::standby::StandbySection;
 pub use effective::Row;
 pub use keys::{KEYS, Key, Kind};
 pub use layers::{Flag, Layers, Loaded, load};
@@ -46,6 +48,9 @@ pub struct NodeConfig {
     pub proposals: ProposalsSection,
     /// What protects the validators beside the signing history.
     pub safety: SafetySection,
+    /// The other machines of this operator.
+    #[serde(default)]
+    pub standby: StandbySection,
     /// How other operators are reached.
     pub p2p: P2pSection,
     /// The HTTP interface.

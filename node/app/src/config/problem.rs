@@ -51,6 +51,8 @@ pub(super) enum Fault {
         "is set, and so is [observer]: an observer has no operator. Keep one of the two, or run two nodes"
     )]
     NotForObservers,
+    #[error("is set, and needs {0}")]
+    Needs(&'static str),
     #[error("has {given} addresses, at most {limit} are used")]
     TooMany { given: usize, limit: usize },
     #[error("is {needed}, and beacon.urls has {nodes} different addresses: so many nodes can never agree")]

@@ -12,7 +12,7 @@ pub const MAX_GRAFFITI: usize = 32;
 const MAX_URLS: usize = 16;
 
 /// Parts of the node, as log lines name them.
-pub(super) const PARTS: [&str; 16] = [
+pub(super) const PARTS: [&str; 17] = [
     "api",
     "app",
     "beacon",
@@ -25,6 +25,7 @@ pub(super) const PARTS: [&str; 16] = [
     "operator",
     "qbft",
     "registry",
+    "standby",
     "store",
     "types",
     "validation",
@@ -69,7 +70,11 @@ pub(super) fn check(config: &NodeConfig, rows: &[Row]) -> Result<(), Vec<Problem
             problems.push(Problem::TwoNetworks { name, file });
         }
     }
-    for (key, urls) in [("execution.urls", &config.execution.urls), ("beacon.urls", &config.beacon.urls)] {
+    for (key, urls) in [
+        ("execution.urls", &config.execution.urls),
+        ("beacon.urls", &config.beacon.urls),
+        ("standby.etcd_urls", &config.standby.etcd_urls),
+    ] {
         if urls.len() > MAX_URLS {
             problems.push(value(key, Fault::TooMany { given: urls.len(), limit: MAX_URLS }));
         }
@@ -100,13 +105,16 @@ pub(super) fn check(config: &NodeConfig, rows: &[Row]) -> Result<(), Vec<Problem
         }
         taken.push((key, port));
     }
-    for (key, is_set) in
-        [("operator.key_file", config.operator.key_file.is_some()), ("dkg.enabled", config.dkg.enabled)]
-    {
+    for (key, is_set) in [
+        ("operator.key_file", config.operator.key_file.is_some()),
+        ("dkg.enabled", config.dkg.enabled),
+        ("standby.etcd_urls", config.standby.is_on()),
+    ] {
         if is_set && config.observer.selection().is_observer() {
             problems.push(value(key, Fault::NotForObservers));
         }
     }
+    problems.extend(config.standby.unmet().map(|(key, needs)| value(key, Fault::Needs(needs))));
     let graffiti = config.proposals.graffiti.len();
     if graffiti > MAX_GRAFFITI {
         problems.push(value("proposals.graffiti", Fault::TooLong { given: graffiti, limit: MAX_GRAFFITI }));

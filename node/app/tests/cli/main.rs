@@ -14,5 +14,6 @@ mod node;
 mod registry;
 mod run;
 mod staking;
+mod standby;
 mod start;
 mod support;

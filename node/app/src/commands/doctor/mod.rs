@@ -5,6 +5,7 @@ mod execution;
 mod machine;
 mod peers;
 mod report;
+mod standby;
 
 use std::net::SocketAddr;
 use std::path::PathBuf;
@@ -82,6 +83,7 @@ pub async fn run(args: &DoctorArgs, out: Output) -> anyhow::Result<()> {
     };
     let status = node.status().await.ok().filter(is_ours);
     if let Some(key) = &key {
+        checks.extend(standby::check(&config.standby, &rules, key, status.as_ref()).await);
         let running_as = status.as_ref().and_then(|status| status.operator.id);
         checks.push(execution::registration(&urls, &rules, &key.to_base64(), running_as, out).await);
     }

@@ -1,0 +1,61 @@
+//! The standby group: each member of etcd, and whether a machine could take over.
+
+use crypto::rsa::OperatorPublicKey;
+use futures::future::join_all;
+use types::NetworkRules;
+use url::Url;
+
+use super::report::{Finding, Grade};
+use crate::config::StandbySection;
+use crate::standby_group::probe;
+
+/// The fewest members with which etcd survives the loss of one.
+const MEMBERS: usize = 3;
+
+pub(super) async fn check(
+    section: &StandbySection,
+    rules: &NetworkRules,
+    key: &OperatorPublicKey,
+    status: Option<&api::Status>,
+) -> Vec<Finding> {
+    if !section.is_on() {
+        return Vec::new();
+    }
+    let ask = async |url: &String| {
+        let found =
+            probe(&StandbySection { etcd_urls: vec![url.clone()], ..section.clone() }, rules, key).await?;
+        anyhow::Ok(format!("{}: {found}", Url::parse(url)?.origin().ascii_serialization()))
+    };
+    let answers = join_all(section.etcd_urls.iter().map(ask)).await;
+    let (members, grade) =
+        (answers.len(), if answers.iter().any(Result::is_ok) { Grade::Warning } else { Grade::Failed });
+    let mut findings: Vec<_> = answers
+        .into_iter()
+        .map(|answer| grade.on_error("etcd", answer, "without most members of etcd no machine signs"))
+        .collect();
+    if members < MEMBERS {
+        findings.push(Grade::Warning.of("etcd members", members, "name three members in standby.etcd_urls"));
+    }
+    if section.cert_file.is_none() {
+        findings.push(Grade::Warning.of(
+            "etcd access",
+            "no client certificate",
+            "whoever can write to etcd can undo the protection against slashing: require certificates",
+        ));
+    }
+    findings.push(match status.and_then(|status| status.standby.as_ref()) {
+        Some(standby) => {
+            let active = standby.machines.iter().find(|one| one.is_active).map(|one| one.name.as_str());
+            let grade = Grade::Failed.when(active.is_none()).max(Grade::Warning.when(standby.spare() == 0));
+            let detail =
+                format!("{} is active, {} could take over", active.unwrap_or("no machine"), standby.spare());
+            grade.of("standby", detail, "`capstan status` lists the machines and their obstacles")
+        }
+        None => Grade::Skipped.of(
+            "standby",
+            "the node is not running in its group",
+            "start it and run this again",
+        ),
+    });
+    findings
+}

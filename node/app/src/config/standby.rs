@@ -1,0 +1,50 @@
+//! `[standby]`: one operator on several machines.
+
+use std::path::PathBuf;
+
+use serde::Deserialize;
+
+/// `[standby]`
+#[derive(Debug, Clone, Default, PartialEq, Eq, Deserialize)]
+#[serde(default, deny_unknown_fields)]
+pub struct StandbySection {
+    /// The members of one etcd. Without any the node runs alone.
+    pub etcd_urls: Vec<String>,
+    /// This machine's name in the status of the others.
+    pub name: Option<String>,
+    /// Seconds after which a silent machine loses the lease; half a slot when absent.
+    pub lease_s: Option<u64>,
+    /// The authorities of etcd's certificates, PEM; the system's when absent.
+    pub ca_file: Option<PathBuf>,
+    /// This machine's certificate for etcd, PEM.
+    pub cert_file: Option<PathBuf>,
+    /// Its secret key, PEM.
+    pub key_file: Option<PathBuf>,
+}
+
+impl StandbySection {
+    /// Whether the node is one machine of a group.
+    #[must_use]
+    pub const fn is_on(&self) -> bool {
+        !self.etcd_urls.is_empty()
+    }
+
+    /// Each key that is set, with what it needs and lacks. A machine that is meant as a standby must never run alone for want of a line.
+    pub(super) fn unmet(&self) -> impl Iterator<Item = (&'static str, &'static str)> {
+        const URLS: &str = "standby.etcd_urls";
+        const HTTPS: &str = "https addresses in standby.etcd_urls";
+        let is_https = |url: &String| url.to_ascii_lowercase().starts_with("https:");
+        let has_tls = self.is_on() && self.etcd_urls.iter().all(is_https);
+        [
+            (URLS, self.is_on() && self.name.is_none(), "standby.name"),
+            ("standby.name", self.name.is_some() && !self.is_on(), URLS),
+            ("standby.lease_s", self.lease_s.is_some() && !self.is_on(), URLS),
+            ("standby.ca_file", self.ca_file.is_some() && !has_tls, HTTPS),
+            ("standby.cert_file", self.cert_file.is_some() && !has_tls, HTTPS),
+            ("standby.cert_file", self.cert_file.is_some() && self.key_file.is_none(), "standby.key_file"),
+            ("standby.key_file", self.key_file.is_some() && self.cert_file.is_none(), "standby.cert_file"),
+        ]
+        .into_iter()
+        .filter_map(|(key, is_unmet, needs)| is_unmet.then_some((key, needs)))
+    }
+}
