@@ -55,14 +55,23 @@ export async function startFar(net, { operator, millis }) {
 }
 
 /**
+ * The library that sends a process's connections to its peers through forwarders.
+ * @param {Layout} layout
+ */
+export async function buildFarLibrary(layout) {
+  const library = layout.path("far.so");
+  await runVisibly("cc", ["-shared", "-fPIC", "-O2", "-o", library, path.join(packageDir, "far", "far.c"), "-ldl"]);
+  return library;
+}
+
+/**
  * Starts `operator` behind the forwarders.
  * @param {Network} net
  * @param {number} operator
  */
 export async function startFromFar(net, operator) {
   const { layout, plan } = net;
-  const library = layout.path("far.so");
-  await runVisibly("cc", ["-shared", "-fPIC", "-O2", "-o", library, path.join(packageDir, "far", "far.c"), "-ldl"]);
+  const library = await buildFarLibrary(layout);
   const ports = plan.operators.map((each) => layout.ports(each).tcp);
   const env = { LD_PRELOAD: library, FAR_FIRST: Math.min(...ports), FAR_LAST: Math.max(...ports), FAR_OUT: SHIFT.out, FAR_IN: SHIFT.in };
   net.startOperator(operator, { env: Object.fromEntries(Object.entries(env).map(([name, value]) => [name, String(value)])) });

@@ -6,6 +6,7 @@
 //! listener --network network.toml --out heard.jsonl --committee 1,2,3,4 [--committee ..] [--bootnode enr:..]
 //! ```
 
+use std::collections::BTreeSet;
 use std::error::Error;
 use std::fs::File;
 use std::io::Write;
@@ -26,36 +27,45 @@ struct Heard {
     operators: Vec<String>,
     /// Whose each partial signature is, as often as there is one of it.
     validators: Vec<String>,
+    /// The type and round of a consensus message, or the type of a bundle.
+    step: String,
+    /// What is voted for or signed, each root once.
+    roots: BTreeSet<String>,
 }
 
 /// Reads a message; nothing of it is verified. None if it is none.
 fn read(bytes: &[u8]) -> Option<Heard> {
     let message = SignedSsvMessage::from_ssz_bytes(bytes).ok()?;
     let data = &message.ssv_message.data;
-    let (kind, slot, validators) = match message.ssv_message.msg_type {
-        MsgType::Consensus => ("consensus", QbftMessage::from_ssz_bytes(data).ok()?.height, Vec::new()),
+    let (kind, slot, validators, step, roots) = match message.ssv_message.msg_type {
+        MsgType::Consensus => {
+            let QbftMessage { height, msg_type, round, root, .. } = QbftMessage::from_ssz_bytes(data).ok()?;
+            ("consensus", height, Vec::new(), format!("{msg_type:?} {round}"), [root.to_string()].into())
+        }
         MsgType::PartialSignature => {
             let bundle = PartialSignatureMessages::from_ssz_bytes(data).ok()?;
             let validators = bundle.messages.iter().map(|one| one.validator_index.to_string()).collect();
-            ("partial_signatures", bundle.slot, validators)
+            let roots = bundle.messages.iter().map(|one| one.signing_root.to_string()).collect();
+            ("partial_signatures", bundle.slot, validators, format!("{:?}", bundle.msg_type), roots)
         }
         MsgType::Dkg | MsgType::Other(_) => return None,
     };
     let operators = message.operator_ids.iter().map(ToString::to_string).collect();
-    Some(Heard { slot, id: message.ssv_message.msg_id, kind, operators, validators })
+    Some(Heard { slot, id: message.ssv_message.msg_id, kind, operators, validators, step, roots })
 }
 
 /// The line about a message on the topic of this name.
 fn line(topic: &str, bytes: &[u8]) -> String {
-    let Some(Heard { slot, id, kind, operators, validators }) = read(bytes) else {
+    let Some(Heard { slot, id, kind, operators, validators, step, roots }) = read(bytes) else {
         return format!(r#"{{"topic":"{topic}","unreadable_bytes":{}}}"#, bytes.len());
     };
     format!(
-        r#"{{"topic":"{topic}","slot":{slot},"domain":"{}","role":{},"kind":"{kind}","operators":[{}],"validators":[{}]}}"#,
+        r#"{{"topic":"{topic}","slot":{slot},"domain":"{}","role":{},"kind":"{kind}","operators":[{}],"validators":[{}],"step":"{step}","roots":{:?}}}"#,
         id.domain(),
         id.role().number(),
         operators.join(","),
-        validators.join(",")
+        validators.join(","),
+        Vec::from_iter(roots)
     )
 }
 
@@ -136,7 +146,7 @@ mod tests {
         let bytes = sealed(RunnerRole::Committee, MsgType::Consensus, commit.as_ssz_bytes(), &[1, 3, 4]);
         assert_eq!(
             line("ssv.v2.114", &bytes),
-            r#"{"topic":"ssv.v2.114","slot":40,"domain":"0x00000403","role":0,"kind":"consensus","operators":[1,3,4],"validators":[]}"#
+            r#"{"topic":"ssv.v2.114","slot":40,"domain":"0x00000403","role":0,"kind":"consensus","operators":[1,3,4],"validators":[],"step":"Commit 1","roots":["ROOT"]}"#.replace("ROOT", &Root::ZERO.to_string())
         );
         let entry = PartialSignatureMessage {
             partial_signature: SignatureBytes([7; 96]),
@@ -153,7 +163,7 @@ mod tests {
             sealed(RunnerRole::AggregatorCommittee, MsgType::PartialSignature, bundle.as_ssz_bytes(), &[2]);
         assert_eq!(
             line("/ssv/local/boole/11", &bytes),
-            r#"{"topic":"/ssv/local/boole/11","slot":41,"domain":"0x00000403","role":6,"kind":"partial_signatures","operators":[2],"validators":[9,9]}"#
+            r#"{"topic":"/ssv/local/boole/11","slot":41,"domain":"0x00000403","role":6,"kind":"partial_signatures","operators":[2],"validators":[9,9],"step":"AggregatorCommittee","roots":["ROOT"]}"#.replace("ROOT", &Root::ZERO.to_string())
         );
     }
 
