@@ -103,7 +103,7 @@ async fn the_lease_of_a_machine_that_is_cut_off_or_dead_expires() {
 async fn a_holder_whose_disk_or_schedule_hangs_is_replaced() {
     let server = Server::start().await;
     let (first, second) = pair(&server, Duration::from_secs(2)).await;
-    let (vault, (disk, hangs)) = (first.node.vault.clone(), std::sync::mpsc::channel::<()>());
+    let (vault, (disk, hangs)) = (first.node.vault.clone(), std::sync::mpsc::sync_channel::<()>(1));
     tokio::task::spawn_blocking(move || vault.history().transact(|_| Ok::<_, HistoryError>(hangs.recv())));
     until("a holder whose write hangs is replaced", async || second.node.member.status().is_active).await;
     drop(disk);
