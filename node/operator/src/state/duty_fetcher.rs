@@ -128,7 +128,8 @@ impl DutyFetcher {
             due.ring_for_pages();
             let next = self.clock.start_of(self.clock.now().map_or(Slot(0), Slot::next));
             tokio::select! {
-                () = self.clock.sleep_until(next) => {}
+                // Also when the clock is set back: `next` may be hours away then.
+                _ = self.clock.reach(next) => {}
                 () = self.bell.notified() => {}
             }
         }
