@@ -219,6 +219,12 @@ fn the_table_of_keys_and_the_structs_are_the_same() {
         variable("CAPSTAN__METRICS__PORT", "15000"),
         variable("CAPSTAN__API__TOKEN_FILE", "token"),
         variable("CAPSTAN__EVENTS__SUBSCRIBERS_FILE", "subscribers.toml"),
+        variable("CAPSTAN__STANDBY__NAME", "one"),
+        variable("CAPSTAN__STANDBY__ETCD_URLS", "https://127.0.0.1:2379"),
+        variable("CAPSTAN__STANDBY__LEASE_S", "6"),
+        variable("CAPSTAN__STANDBY__CA_FILE", "ca.pem"),
+        variable("CAPSTAN__STANDBY__CERT_FILE", "own.pem"),
+        variable("CAPSTAN__STANDBY__KEY_FILE", "own.key"),
     ];
     let loaded = load(&layers).unwrap();
     // Only network.file is not set, as it excludes network.name. A key that no struct has would have been refused.
