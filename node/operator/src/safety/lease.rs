@@ -92,9 +92,11 @@ impl OwnSlots {
         claim.is_alone && self.claimed().asked < Some(claim.slot)
     }
 
-    /// Whether a duty on this machine may need a message about this slot.
+    /// Whether a duty on this machine may need a message about this slot. A slot that nobody has claimed may still become its own.
     pub(crate) fn needs(&self, slot: Slot) -> bool {
-        self.lease.is_held() || self.contains(slot)
+        self.lease.is_held()
+            || self.contains(slot)
+            || self.lease.last_claim().is_none_or(|claim| claim.slot < slot)
     }
 
     /// Whether no other machine of the group sends such a message. Only votes count: a successor begins exits, registrations and preferences
