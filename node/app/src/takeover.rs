@@ -101,3 +101,56 @@ impl Takeover {
         spawn_blocking(move || armory.raise_to_present()).await?.map_err(anyhow::Error::from_boxed)
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use operator::SlotClock;
+    use store::HistoryDb;
+    use types::rules::{BeaconGenesis, BeaconSpec};
+    use types::{CommitteeId, NetworkRules, Root, RunnerRole};
+
+    use super::*;
+
+    fn chain() -> Arc<ChainRules> {
+        let config = [("PRESET_BASE", "mainnet"), ("SECONDS_PER_SLOT", "12"), ("CONFIG_NAME", "mainnet")];
+        let config = config.into_iter().map(|(key, value)| (key.to_owned(), value.to_owned()));
+        let forks =
+            (1..).zip(["ALTAIR", "BELLATRIX", "CAPELLA", "DENEB", "ELECTRA"]).flat_map(|(number, fork)| {
+                let version = (format!("{fork}_FORK_VERSION"), format!("0x0{number}000000"));
+                [(format!("{fork}_FORK_EPOCH"), number.to_string()), version]
+            });
+        let genesis = BeaconGenesis {
+            genesis_time: 0,
+            genesis_validators_root: Root::repeat_byte(1),
+            genesis_fork_version: "0x00000000".parse().unwrap(),
+        };
+        let beacon = BeaconSpec::new(&config.chain(forks).collect(), genesis).unwrap();
+        let network = NetworkRules::builtin("mainnet").unwrap();
+        Arc::new(ChainRules::new(Arc::new(network), Arc::new(beacon)).unwrap())
+    }
+
+    #[tokio::test]
+    async fn a_long_silence_or_an_abandoned_takeover_makes_the_next_start_a_takeover() {
+        let (folder, chain) = (tempfile::tempdir().unwrap(), chain());
+        let vault =
+            Arc::new(Vault::open(HistoryDb::open(folder.path()).unwrap(), Arc::clone(&chain)).unwrap());
+        let clock = SlotClock::new(Arc::clone(&chain));
+        let now = clock.slot();
+        let armory = Arc::new(Armory::new(
+            Arc::clone(&vault),
+            clock,
+            Justified::default(),
+            operator::ChainWitness::default,
+        ));
+        let start = async || Takeover::begin(Arc::clone(&vault), Arc::clone(&armory), &chain).await.unwrap();
+        let speak =
+            |slot| vault.begin_consensus(&[(CommitteeId([1; 32]), RunnerRole::Committee)], slot).unwrap();
+
+        speak(now.saturating_sub(80));
+        let takeover = start().await.expect("it was silent for 16 minutes");
+        speak(now);
+        assert!(start().await.is_none(), "an ordinary restart");
+        takeover.abandon().await;
+        assert!(start().await.is_some());
+    }
+}
