@@ -12,7 +12,7 @@ use serde::de::DeserializeOwned;
 use store::StoreError;
 use types::Slot;
 
-use crate::config::{Layers, load};
+use crate::config::{Layers, NodeConfig, load};
 use crate::exit::{decide, usage};
 use crate::output::Output;
 
@@ -43,8 +43,7 @@ impl PlaceArgs {
         if let Some(file) = &self.config {
             let config = load(&Layers::of_process(Some(file.clone()), Vec::new()))?.config;
             if folder.is_none() {
-                let address = std::net::SocketAddr::new(reachable(config.api.listen), config.api.port);
-                url = url.or_else(|| Some(format!("http://{address}")));
+                url = url.or_else(|| Some(local_url(&config)));
             }
             folder = folder.or(Some(config.data_dir));
         } else if folder.is_none() {
@@ -109,6 +108,11 @@ impl Source {
     pub(crate) fn running(place: &PlaceArgs) -> anyhow::Result<Self> {
         let (url, _) = place.resolve()?;
         Self::at(&url.ok_or_else(|| usage("this needs a running node: name it with --api-url or --config"))?)
+    }
+
+    /// As [`Self::running`], for a configuration that is loaded already.
+    pub(crate) fn configured(config: &NodeConfig) -> anyhow::Result<Self> {
+        Self::at(&local_url(config))
     }
 
     async fn node(url: &str) -> anyhow::Result<Self> {
@@ -248,8 +252,12 @@ struct Told {
     error: String,
 }
 
+fn local_url(config: &NodeConfig) -> String {
+    format!("http://{}", std::net::SocketAddr::new(reachable(config.api.listen), config.api.port))
+}
+
 /// Where a node that listens on this address is reached from its own machine.
-pub(crate) const fn reachable(listen: std::net::IpAddr) -> std::net::IpAddr {
+const fn reachable(listen: std::net::IpAddr) -> std::net::IpAddr {
     use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
     match listen {
         IpAddr::V4(address) if address.is_unspecified() => IpAddr::V4(Ipv4Addr::LOCALHOST),

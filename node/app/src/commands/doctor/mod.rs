@@ -7,7 +7,6 @@ mod peers;
 mod report;
 mod standby;
 
-use std::net::SocketAddr;
 use std::path::PathBuf;
 use std::time::Duration;
 
@@ -20,7 +19,7 @@ use crate::config::{Layers, NodeConfig, load};
 use crate::control::Request;
 use crate::control::client::Control;
 use crate::exit::{Exit, told};
-use crate::ledger::source::{PlaceArgs, Source, reachable};
+use crate::ledger::source::Source;
 use crate::output::Output;
 use crate::setup::{execution_urls, open_operator_key, rules};
 
@@ -74,8 +73,7 @@ pub async fn run(args: &DoctorArgs, out: Output) -> anyhow::Result<()> {
     let (clients, beacon_nodes) = tokio::join!(clients, beacon_node::check(&config, &rules));
     checks.extend(clients.into_iter().flatten().chain(beacon_nodes));
 
-    let api_url = Some(format!("http://{}", SocketAddr::new(reachable(config.api.listen), config.api.port)));
-    let node = Source::running(&PlaceArgs { api_url, ..PlaceArgs::default() })?;
+    let node = Source::configured(&config)?;
     // Another operator's node may have this port.
     let is_ours = |status: &api::Status| {
         key.as_ref()
