@@ -71,23 +71,26 @@ struct Report {
 pub async fn run(loaded: Loaded, out: Output) -> anyhow::Result<()> {
     let config = &loaded.config;
     let mut checks = Vec::new();
-    match rules(config) {
+    let rules = rules(config);
+    match &rules {
         Ok(rules) => {
             checks.push(Finding::good(
                 "network",
                 format!("{} (chain {}, {} preset)", rules.name, rules.chain_id, rules.preset),
             ));
-            checks.extend(registry_max_age(config, &rules));
-            checks.extend(execution_clients(config, &rules).await);
-            checks.extend(beacon_nodes(config, &rules).await);
+            checks.extend(registry_max_age(config, rules));
+            checks.extend(execution_clients(config, rules).await);
+            checks.extend(beacon_nodes(config, rules).await);
         }
-        Err(error) => checks.push(Finding::bad("network", Exit::of(&error), format!("{error:#}"))),
+        Err(error) => checks.push(Finding::bad("network", Exit::of(error), format!("{error:#}"))),
     }
     let key = open_operator_key(config, out);
-    if let (true, Ok(Some(key)), Ok(rules)) = (config.standby.is_on(), &key, rules(config)) {
+    if config.standby.is_on()
+        && let (Ok(Some(key)), Ok(rules)) = (&key, &rules)
+    {
         checks.push(Finding::of(
             "standby group",
-            standby_group::probe(&config.standby, &rules, key.public_key()).await,
+            standby_group::probe(&config.standby, rules, key.public_key()).await,
         ));
     }
     checks.push(Finding::of("operator key", key.map(|key| operator_key(key.as_ref()))));
