@@ -74,7 +74,7 @@ impl Work {
     /// How many of these batches one run can take. Calls that are not sent stop before the second one to any cluster, whose tuple nobody
     /// knows yet (decision 0070).
     #[must_use]
-    pub fn possible(self, caller: &Caller<'_>, batches: &[Batch]) -> usize {
+    pub fn count_in_one_run(self, caller: &Caller<'_>, batches: &[Batch]) -> usize {
         let (takes_all, mut seen) = (caller.sends() || self == Self::Exit, BTreeSet::new());
         batches.iter().take_while(|batch| takes_all || seen.insert(&batch.operators)).count()
     }

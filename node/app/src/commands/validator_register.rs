@@ -105,7 +105,7 @@ pub async fn register_all(args: &ValidatorRegisterArgs, out: Output) -> anyhow::
     let paid = if args.send.calldata { &[] } else { done };
     let deposits = deposits(&args.funding, &registry, &caller, &history, paid, &batches, out).await?;
     caller.must_afford(&deposits).await?;
-    let mut count = Work::Register.possible(&caller, &batches);
+    let mut count = Work::Register.count_in_one_run(&caller, &batches);
     if !caller.sends() {
         count = count_in_order(args, &registry, &history, &batches[..count], out);
     }

@@ -104,7 +104,7 @@ pub async fn leave(work: Work, args: &ValidatorRemoveArgs, out: Output) -> anyho
     let batches = batches(&clusters, size);
     let action =
         |n: usize, of| Action::new(work.describe(&batches[n]), call(work, &batches[n].validators, of));
-    let count = work.possible(&caller, &batches);
+    let count = work.count_in_one_run(&caller, &batches);
     let bulk = Bulk::run(caller, history, &batches, count, action).await?;
     Ok(ValidatorsLeft {
         work,

@@ -21,7 +21,7 @@ use crate::setup::{beacon_settings, execution_urls};
 use crate::view::View;
 
 /// The settings that need no restart.
-const RELOADED: [&str; 5] =
+const RELOADABLE: [&str; 5] =
     ["execution.urls", "beacon.urls", "beacon.agreement", "log.level", "events.subscribers_file"];
 /// How long a new client has to answer.
 const PATIENCE: Duration = Duration::from_secs(5);
@@ -117,10 +117,10 @@ impl Reloader {
         self.config = new;
         let value =
             |rows: &[Row], key: &str| rows.iter().find(|row| row.key == key).map(|row| row.value.clone());
-        let waits = |key: &&str| !RELOADED.contains(key) && value(&rows, key) != value(&self.at_start, key);
-        let overridden = rows.iter().filter(|row| RELOADED.contains(&row.key) && row.overrides_file());
+        let waits = |key: &&str| !RELOADABLE.contains(key) && value(&rows, key) != value(&self.at_start, key);
+        let overridden = rows.iter().filter(|row| RELOADABLE.contains(&row.key) && row.overrides_file());
         Ok(Reloaded {
-            changed: RELOADED
+            changed: RELOADABLE
                 .iter()
                 .zip(differs)
                 .filter(|(_, differs)| *differs)

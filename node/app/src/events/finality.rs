@@ -14,7 +14,7 @@ use crate::view::{Known, View};
 /// Slots between two attempts. Finality moves once an epoch.
 const PAUSE_SLOTS: u64 = 8;
 /// Failed attempts in a row after which the operator is warned, and a proposal that cannot be looked up stops holding back later events.
-const PATIENCE: u32 = 16;
+const MAX_FAILURES: u32 = 16;
 /// Slots that are searched for the block after an empty slot.
 const SEARCHED_SLOTS: u64 = 32;
 
@@ -28,7 +28,7 @@ pub(super) async fn run(view: &View, mut claims: watch::Receiver<Option<Finalize
             Ok(()) => (confirmed, failures, failed_lookups) = (Some(claim), 0, 0),
             Err(error) => {
                 failures = failures.saturating_add(1);
-                if failures == PATIENCE {
+                if failures == MAX_FAILURES {
                     tracing::warn!(error = format!("{error:#}"), "events do not become final");
                 }
             }
@@ -60,7 +60,7 @@ async fn confirm(
         match proposer_of(open.slot, |id| block_at(view, id)).await {
             Ok(found) if found == Some(open.validator_index) => verdicts.push((open, Verdict::Canonical)),
             Ok(_) => verdicts.push((open, Verdict::Orphaned)),
-            Err(_) if *failed_lookups >= PATIENCE => verdicts.push((open, Verdict::Unknown)),
+            Err(_) if *failed_lookups >= MAX_FAILURES => verdicts.push((open, Verdict::Unknown)),
             Err(error) => {
                 *failed_lookups = failed_lookups.saturating_add(1);
                 outcome = Err(error).with_context(|| format!("the block of slot {}", open.slot));

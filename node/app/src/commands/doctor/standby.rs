@@ -10,7 +10,7 @@ use crate::config::StandbySection;
 use crate::standby_group::probe;
 
 /// The fewest members with which etcd survives the loss of one.
-const MEMBERS: usize = 3;
+const MIN_MEMBERS: usize = 3;
 
 pub(super) async fn check(
     section: &StandbySection,
@@ -33,7 +33,7 @@ pub(super) async fn check(
         .into_iter()
         .map(|answer| grade.on_error("etcd", answer, "without most members of etcd no machine signs"))
         .collect();
-    if members < MEMBERS {
+    if members < MIN_MEMBERS {
         findings.push(Grade::Warning.of("etcd members", members, "name three members in standby.etcd_urls"));
     }
     if section.cert_file.is_none() {

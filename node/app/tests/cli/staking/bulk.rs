@@ -97,11 +97,11 @@ fn batches_for_a_safe_execute_later_and_only_in_order() {
 
 #[test]
 fn no_safe_file_follows_one_whose_failure_it_would_not_notice() {
-    for is_first in [0, 1] {
+    for first_generation in [0, 1] {
         let Some(chain) = Chain::start(&SMALL_BLOCKS) else { return };
-        chain.set("setFirstGeneration(bool)", is_first);
+        chain.set("setFirstGeneration(bool)", first_generation);
         let prepare = "validator register --keyshares keys --days 9 --safe-batch";
-        if is_first == 0 {
+        if first_generation == 0 {
             chain.keyshares("keys", &[FOUR, FOUR, FOUR, OTHER]);
             chain.ok(&format!("{prepare} first"));
             assert!(chain.execute("first"));
