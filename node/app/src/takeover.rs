@@ -58,7 +58,7 @@ pub(crate) struct Takeover {
 }
 
 impl Takeover {
-    /// Raises the marks of a provisional history to the present; `None` for a complete one. Call before any duty can begin.
+    /// Raises the marks of a provisional or long unused history to the present; `None` for any other. Call before any duty can begin.
     pub(crate) async fn begin(
         vault: Arc<Vault>,
         armory: Arc<Armory>,
@@ -88,7 +88,7 @@ impl Takeover {
         Ok(spawn_blocking(move || self.vault.confirm_restore()).await??)
     }
 
-    /// Another copy was heard after all, as other clients do not answer the search. It goes on signing, so this history is as good as a backup.
+    /// Another copy was heard after all, as other clients do not answer the search. It goes on signing, so this history is marked as restored.
     pub(crate) async fn abandon(self) {
         let reset = move || HistoryBackup::of(self.vault.history())?.restore(self.vault.history());
         if let Ok(Err(error)) = spawn_blocking(reset).await {

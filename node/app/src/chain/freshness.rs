@@ -48,7 +48,7 @@ impl Registry {
         Ok(history)
     }
 
-    /// The head, if it includes so many transactions of the account. A client may take a moment to show a new block in all its answers.
+    /// The head, if the account has at least this many transactions by then. A client may take a moment to show a new block in all its answers.
     async fn head_with(&self, account: Address, transactions: u64) -> Result<Option<u64>, ChainError> {
         for _ in 0..ATTEMPTS {
             let head = self.rpc.block_number().await?;

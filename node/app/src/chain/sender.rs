@@ -145,7 +145,7 @@ impl<'a> Sender<'a> {
         Ok(mined)
     }
 
-    /// Each batch builds on all before it. While the last one is in the same block, so are the others.
+    /// Each batch builds on all before it. If the last one is still in its block, the earlier ones are still in theirs.
     async fn confirm_previous(&self) -> Result<(), ChainError> {
         let Some((hash, block_hash)) = self.previous.get() else { return Ok(()) };
         match self.wait_for(hash, None, RECHECK).await {

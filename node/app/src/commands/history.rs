@@ -124,7 +124,7 @@ fn not_usable(error: StoreError, folder: &Path) -> anyhow::Error {
     unopened(error)
 }
 
-/// The history to import into, created if the node has not run yet. With a configuration, its beacon nodes say which chain a new one is of.
+/// The history to import into, created if the node has not run yet. With a configuration, a new one is bound to the beacon nodes' chain.
 async fn open_or_create(node: &NodeArgs, out: Output) -> anyhow::Result<HistoryDb> {
     let (folder, config) = node.resolve()?;
     create_folder(&folder)?;

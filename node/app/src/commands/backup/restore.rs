@@ -103,7 +103,7 @@ impl Restored {
         Ok(())
     }
 
-    /// Safe to interrupt: the history is provisional before a registry appears that is not bound to it.
+    /// Safe to interrupt: the history becomes provisional first, and only then is the unbound registry moved in.
     fn databases(&mut self, archive: &Archive, folder: &Path) -> anyhow::Result<()> {
         let shown = folder.display();
         files::create_folder(folder)?;

@@ -76,7 +76,7 @@ async fn ask_listener(registry: &Registry, args: &ValidatorReadyArgs, validators
     for one in validators {
         let Some(known) = known.get(&one.public_key) else { continue };
         one.index = one.index.or(known.index);
-        // The user chose this node, so no operator answers in its place.
+        // The user chose this node, so its answer replaces those of the operators.
         one.is_absent = known.on_beacon_chain == Some(false);
     }
 }
