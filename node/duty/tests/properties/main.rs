@@ -17,6 +17,8 @@
 mod books;
 mod committee;
 mod doubled;
+#[path = "../common/duties.rs"]
+mod duties;
 mod forge;
 mod machine;
 mod pool;

@@ -3,27 +3,16 @@
 use duty::runner::Plan;
 use types::beacon::{ValidatorRegistration, VoluntaryExit};
 use types::{
-    Address, AggregatorCommitteeDuty, BeaconFork, BeaconRole, CommitteeIndex, Epoch, List, SsvFork,
-    ValidatorDuty, ValidatorIndex,
+    Address, AggregatorCommitteeDuty, BeaconFork, BeaconRole, Epoch, SsvFork, ValidatorDuty, ValidatorIndex,
 };
 
+use super::duties;
 use super::runner::{Recipe, Selects};
 use super::standin::{FIRST, SLOT, STANDING};
 
 /// A duty of one of the two validators.
 pub fn entry(role: BeaconRole, index: u64) -> ValidatorDuty {
-    let positions = if role == BeaconRole::SyncCommitteeContribution { vec![5, 130, 140] } else { vec![] };
-    ValidatorDuty {
-        role,
-        public_key: STANDING.public_keys[usize::from(index != FIRST)],
-        slot: SLOT,
-        validator_index: ValidatorIndex(index),
-        committee_index: CommitteeIndex(index % 2),
-        committee_length: 64,
-        committees_at_slot: 2,
-        validator_committee_index: index % 8,
-        validator_sync_committee_indices: List::new(positions).unwrap(),
-    }
+    duties::entry(role, index, STANDING.public_keys[usize::from(index != FIRST)])
 }
 
 fn recipe(plan: Plan, fork: SsvFork, beacon_fork: BeaconFork, selects: Selects) -> Recipe {

@@ -8,14 +8,12 @@ use duty::{CommitteeKeys, RecombineTask, Recombined, ValidatorKeys};
 use qbft::{Leader, RoundRobin};
 use rand_chacha::ChaCha20Rng;
 use rand_chacha::rand_core::SeedableRng;
-use types::{
-    CommitteeId, OperatorId, PublicKeyBytes, Root, SignatureBytes, Slot, Thresholds, ValidatorIndex,
-};
+use types::{CommitteeId, OperatorId, PublicKeyBytes, Root, SignatureBytes, Thresholds, ValidatorIndex};
 
+pub use super::duties::SLOT;
 use super::machine::Own;
 use super::seeded::Rng;
 
-pub const SLOT: Slot = Slot(41);
 pub const QUORUM: usize = 3;
 pub const MEMBERS: usize = 4;
 /// The first validator; the second one follows.

@@ -5,6 +5,8 @@
 
 #[path = "../common/deal.rs"]
 mod deal;
+#[path = "../common/duties.rs"]
+mod duties;
 #[path = "../common/tag.rs"]
 mod tag;
 

@@ -27,13 +27,13 @@ use types::{
     AggregatorCommitteeDuty, BeaconFork, BeaconRole, ByteList, CommitteeId, CommitteeIndex, DataVersion,
     Decode, DomainType, Epoch, List, Mainnet, MsgType, OperatorId, PresetName, PublicKeyBytes, RefusalCode,
     Root, Round, SignatureBytes, SignedSsvMessage, Slot, SsvFork, SsvMessage, Thresholds, TreeHash,
-    ValidatorDuty, ValidatorIndex,
+    ValidatorIndex,
 };
 
 use crate::deal::{Dealt, deal};
+pub use crate::duties::{SLOT, entry};
 use crate::tag::Tag;
 
-pub const SLOT: Slot = Slot(41);
 const BLOCK: &[u8] = include_bytes!("../../../types/src/beacon/block/fixtures/capella.ssz");
 const GLOAS_BLOCK: &[u8] = include_bytes!("../../../types/src/beacon/gloas/fixtures/block.ssz");
 const GLOAS_ENVELOPE: &[u8] = include_bytes!("../../../types/src/beacon/gloas/fixtures/envelope.ssz");
@@ -108,21 +108,6 @@ pub struct World {
     pub weather: Weather,
     wire: VecDeque<(usize, SignedSsvMessage)>,
     rng: ChaCha20Rng,
-}
-
-pub fn entry(role: BeaconRole, index: u64, public_key: PublicKeyBytes) -> ValidatorDuty {
-    let positions = if role == BeaconRole::SyncCommitteeContribution { vec![5, 130, 140] } else { vec![] };
-    ValidatorDuty {
-        role,
-        public_key,
-        slot: SLOT,
-        validator_index: ValidatorIndex(index),
-        committee_index: CommitteeIndex(index % 2),
-        committee_length: 64,
-        committees_at_slot: 2,
-        validator_committee_index: index % 8,
-        validator_sync_committee_indices: List::new(positions).unwrap(),
-    }
 }
 
 /// A committee's duty: two aggregators, the first of them in the sync committee too.

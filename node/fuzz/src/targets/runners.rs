@@ -6,6 +6,8 @@
 mod books;
 #[path = "../../../duty/tests/properties/committee.rs"]
 mod committee;
+#[path = "../../../duty/tests/common/duties.rs"]
+mod duties;
 #[path = "../../../duty/tests/properties/forge.rs"]
 mod forge;
 #[path = "../../../duty/tests/properties/machine.rs"]
