@@ -69,7 +69,7 @@ impl Totals {
             sizes: [(scenario.size, 1)].into(),
             ..Self::default()
         };
-        add_all(&mut totals.submitted, world.on_chain.keys().map(|(kind, ..)| (*kind, 1)));
+        add_all(&mut totals.submitted, world.on_chain.iter().map(|(kind, ..)| (*kind, 1)));
         if scenario.incidents.is_empty() {
             totals.note_first_attestation(world);
         }
@@ -80,7 +80,7 @@ impl Totals {
         let (scenario, links) = (&world.scenario, world.scenario.links);
         let Some(duty) = scenario.duties.iter().find(|duty| duty.kind == Kind::Attestation) else { return };
         let (row, completed) =
-            ((scenario.size, scenario.traitors.len()), liveness::completed_at(world, duty).is_some().into());
+            ((scenario.size, scenario.traitors.len()), liveness::is_completed(world, duty).into());
         if links.loss_percent == 0 {
             let expected = liveness::is_owed(world, duty).into();
             self.by_latency.insert((row, links.latency_ms), Cell { duties: 1, completed, expected });

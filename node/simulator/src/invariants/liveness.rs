@@ -25,17 +25,17 @@ pub fn check(world: &World) {
     });
     for duty in scenario.duties.iter().chain(sync.iter().filter(|_| scenario.has(Choice::SyncCommittee))) {
         require!(
-            completed_at(world, duty).is_some() || !is_owed(world, duty),
+            is_completed(world, duty) || !is_owed(world, duty),
             Invariant::Liveness,
             "{duty:?} did not complete"
         );
     }
 }
 
-/// When an honest operator first handed it to the chain, in milliseconds.
-pub fn completed_at(world: &World, duty: &Duty) -> Option<u64> {
+/// Whether an honest operator handed it to the chain.
+pub fn is_completed(world: &World, duty: &Duty) -> bool {
     let slot = if duty.kind == Kind::Exit { NO_SLOT } else { world.scenario.slot(duty.slot) };
-    world.on_chain.get(&(duty.kind, duty.validator, slot)).copied()
+    world.on_chain.contains(&(duty.kind, duty.validator, slot))
 }
 
 pub fn has_honest_leader(world: &World, duty: &Duty, round: u64) -> bool {
@@ -95,7 +95,6 @@ fn delayed_until(scenario: &Scenario) -> Option<u64> {
 
 /// Whether the history must go on until operators have repeated their partial signatures of an exit.
 pub fn awaits_exit(world: &World) -> bool {
-    let is_open =
-        |duty: &Duty| duty.kind == Kind::Exit && is_owed(world, duty) && completed_at(world, duty).is_none();
+    let is_open = |duty: &Duty| duty.kind == Kind::Exit && is_owed(world, duty) && !is_completed(world, duty);
     world.scenario.duties.iter().any(is_open)
 }

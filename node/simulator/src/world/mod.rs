@@ -13,7 +13,7 @@ pub mod submissions;
 pub mod traitors;
 
 use std::cell::RefCell;
-use std::collections::BTreeMap;
+use std::collections::BTreeSet;
 use std::hash::DefaultHasher;
 use std::rc::Rc;
 use std::sync::Arc;
@@ -42,8 +42,8 @@ pub struct World {
     pub rules: Arc<ChainRules>,
     pub machines: Vec<Machine>,
     pub gossip: gossip::Gossip,
-    /// When the chain first had each object with a valid signature, in milliseconds. By kind, validator and slot.
-    pub on_chain: BTreeMap<(Kind, u64, Slot), u64>,
+    /// The kind, validator and slot of each object that an honest operator submitted.
+    pub on_chain: BTreeSet<(Kind, u64, Slot)>,
     pub consensus: consensus::Transcript,
     pub signatures: slashing::Signatures,
     /// Takes in every event, message and submission, but no bytes of signatures.
@@ -93,7 +93,7 @@ impl World {
             machines: scenario.operators().chain(twins).map(machine).collect(),
             rules,
             gossip: gossip::Gossip::default(),
-            on_chain: BTreeMap::new(),
+            on_chain: BTreeSet::new(),
             consensus: consensus::Transcript::default(),
             signatures: slashing::Signatures::default(),
             trace: DefaultHasher::new(),

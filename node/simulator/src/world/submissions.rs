@@ -11,7 +11,7 @@ use types::beacon::{
 use types::preset::ByPreset;
 use types::{BeaconDomainType as Domain, Root, SignatureBytes, Slot, TreeHash, ValidatorIndex};
 
-use super::{World, now_ms};
+use super::World;
 use crate::invariants::{Invariant, require, violate};
 use crate::keys::Key;
 use crate::scenario::Kind;
@@ -125,6 +125,6 @@ impl World {
         );
         tracing::info!(?kind, validator, %slot, "on the chain");
         (kind as u8, validator, slot).hash(&mut self.trace);
-        self.on_chain.entry((kind, validator, slot)).or_insert_with(now_ms);
+        self.on_chain.insert((kind, validator, slot));
     }
 }
