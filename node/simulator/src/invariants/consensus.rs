@@ -20,7 +20,7 @@ struct Instance {
     decided: Option<Root>,
     /// Operators that spoke in it and then had an older signing history restored.
     forgetful: Vec<u64>,
-    /// One of them spoke again, which takes a clock that is set back too. It counts as faulty then, so more than f may be.
+    /// One of them spoke again, its clock being set back too. More than f operators may then be faulty, so only durability is checked.
     is_void: bool,
 }
 

@@ -1,5 +1,6 @@
-//! What must hold for honest operators in every history. The checks use none of the product's rules, and assume that traitors have signed
-//! whatever would do harm.
+//! What must hold for honest operators in every history. The checks assume that traitors have signed whatever would do harm.
+//!
+//! They have their own rules for quorums, justification and slashing. Leaders, signing roots and the bounds of queues are the product's.
 
 pub mod consensus;
 pub mod ledger;

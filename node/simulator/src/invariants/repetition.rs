@@ -11,7 +11,7 @@ use crate::world::now_ms;
 /// Longer than any client's memory, which each message of the exit renews.
 const MEMORY_MS: u64 = 96 * SLOT_MS;
 
-/// The exits whose own message peers remember of one node, and until when.
+/// For each exit, until when peers remember this node's partial signature.
 #[derive(Default)]
 pub struct PeerMemory(BTreeMap<MessageId, u64>);
 

@@ -174,7 +174,7 @@ impl Follower {
             self.committee(validator, slot).filter(|of| of.operators().contains(&self.operator))?;
         let key = Key::of_share(validator, committee, self.operator);
         let place = SharePlace { validator: Key::of_validator(validator).bytes(), share: key.bytes() };
-        // A block of long ago has no time.
+        // A share from before the history dates from time 0.
         let since = self.scenario.last_change(validator, slot).map_or(0, |change| self.time(change.slot));
         Some(ShareToArm { place, secret: SecretKey(key), since: Some(since) })
     }

@@ -108,7 +108,7 @@ fn wire() -> Option<Process> {
     Some(Process { ledger: Arc::clone(&conductor.overview().ledger), conductor, inbox })
 }
 
-/// Ends the node at once. Only its disk remains.
+/// Ends the node at once. Its signing history, its journal and its place in the registry remain.
 pub fn kill() {
     tracing::info!("node killed");
     executor::kill(host(), with(|world| world.here().process.take()));
