@@ -5,8 +5,8 @@ use types::{PublicKeyBytes, Root, Slot};
 
 use crate::backup::{HistoryBackup, RESTORED};
 use crate::error::HistoryError;
-use crate::floor::Floor;
-use crate::history::{self, Books, Marks, MarksRow, read_u64, started_slot};
+use crate::history::{self, Books, MarksRow, read_u64, started_slot};
+use crate::interchange::higher;
 
 const MEMBERSHIP: &[u8] = b"group";
 /// The first byte of a shared key names the table of the row.
@@ -89,13 +89,12 @@ impl Books<'_, '_> {
                 let share = PublicKeyBytes::try_from(share).map_err(|_| HistoryError::SharedLayout)?;
                 let shared = MarksRow::decode(&row.value).map_err(|_| HistoryError::SharedLayout)?;
                 let old = self.marks(&share)?;
-                let Marks { source, target, slot } = shared.marks;
                 let first = old.map(|old| old.validator).filter(|key| *key != PublicKeyBytes::default());
                 let merged = MarksRow {
                     // Each machine arms by its own registry, with its own floor.
                     armed: old.is_some_and(|old| old.armed),
                     validator: first.unwrap_or(shared.validator),
-                    marks: Floor { source, target, slot }.raise(old.map(|old| old.marks)),
+                    marks: old.map_or(shared.marks, |old| higher(old.marks, shared.marks)),
                 };
                 if old != Some(merged) {
                     self.set_marks(&share, &merged)?;
