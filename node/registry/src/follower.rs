@@ -77,7 +77,7 @@ pub struct Follower {
     skipped: u64,
     ahead: Option<Ahead>,
     /// A head, the cursor that was found in its chain, and the cursor's time: while both stand, the client is not asked again.
-    confirmed: Option<(Header, BlockRef, u64)>,
+    confirmed: Option<(BlockRef, BlockRef, u64)>,
     finality_asked_at: Option<BlockRef>,
     /// The log has said that finality is not known.
     lacks_finality: bool,
@@ -377,17 +377,17 @@ impl Follower {
         cursor: BlockRef,
         head: &Header,
     ) -> Result<Option<u64>, Trouble> {
-        if let Some((known_head, known_cursor, time)) = &self.confirmed
-            && (known_head.hash, *known_cursor) == (head.hash, cursor)
+        if let Some((known_head, known_cursor, time)) = self.confirmed
+            && (known_head.hash, known_cursor) == (head.hash, cursor)
         {
-            return Ok(Some(*time));
+            return Ok(Some(time));
         }
         let header = match cursor.number == head.number() {
             true => Some(head.clone()),
             false => client.header(cursor.number).await.map_err(|error| lost(client, &error))?,
         };
         let time = header.filter(|header| header.hash == cursor.hash).map(|header| header.timestamp());
-        self.confirmed = time.map(|time| (head.clone(), cursor, time));
+        self.confirmed = time.map(|time| (head.block(), cursor, time));
         Ok(time)
     }
 
