@@ -314,12 +314,12 @@ async fn keep_lease(member: &Member, lease: &watch::Sender<Option<i64>>) {
         // The election waits for the signing history, so a disk that hangs lets the lease expire.
         let hangs =
             member.shared().looked.is_some_and(|at| at.elapsed() > member.slot_length + member.lease_length);
-        let is_alive = match current {
-            Some(_) if hangs => true,
-            Some(id) => etcd.renew(id).await.unwrap_or(true),
-            None => false,
+        let needs_new = match current {
+            Some(_) if hangs => false,
+            Some(id) => matches!(etcd.renew(id).await, Ok(false)),
+            None => true,
         };
-        if !is_alive {
+        if needs_new {
             lease.send_replace(None);
             match etcd.grant(member.lease_length).await {
                 Ok(id) => drop(lease.send_replace(Some(id))),

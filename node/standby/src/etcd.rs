@@ -111,7 +111,7 @@ pub(crate) fn put(key: &[u8], value: &[u8], lease: Option<i64>) -> Value {
 }
 
 /// Deletes the keys that begin with this.
-pub(crate) fn delete(prefix: &[u8]) -> Value {
+pub(crate) fn delete_prefix(prefix: &[u8]) -> Value {
     json!({ "request_delete_range": { "key": encoded(prefix), "range_end": end_of(prefix) } })
 }
 

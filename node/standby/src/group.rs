@@ -13,7 +13,7 @@ use types::{Root, Slot};
 use vault::group::{Position, SharedRow};
 
 use crate::error::StandbyError;
-use crate::etcd::{Etcd, absent, delete, equals, put};
+use crate::etcd::{Etcd, absent, delete_prefix, equals, put};
 use crate::health::Fitness;
 
 /// etcd takes 128 changes in a transaction unless it is told otherwise.
@@ -254,7 +254,10 @@ impl Group {
     /// Frees the lease that this process took with this head.
     pub(crate) async fn release(&self, holder: &Head) -> Result<(), StandbyError> {
         let key = self.key(HOLDER);
-        self.etcd.transact(&[equals(&key, &serde_json::to_vec(holder)?)], &[delete(&key)]).await.map(drop)
+        self.etcd
+            .transact(&[equals(&key, &serde_json::to_vec(holder)?)], &[delete_prefix(&key)])
+            .await
+            .map(drop)
     }
 
     pub(crate) async fn report(&self, report: &MachineReport, lease: i64) -> Result<(), StandbyError> {
@@ -264,6 +267,6 @@ impl Group {
 
     /// Deletes the group if nothing was written since `last`.
     pub(crate) async fn remove(&self, last: &StoredHead) -> Result<bool, StandbyError> {
-        self.etcd.transact(&[equals(&self.key(HEAD), &last.bytes)], &[delete(&self.key(""))]).await
+        self.etcd.transact(&[equals(&self.key(HEAD), &last.bytes)], &[delete_prefix(&self.key(""))]).await
     }
 }

@@ -1,6 +1,6 @@
 use super::*;
 use crate::MachineReport;
-use crate::etcd::{delete, put};
+use crate::etcd::{delete_prefix, put};
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_group_begins_and_ends_with_a_complete_history() {
@@ -37,7 +37,7 @@ async fn nothing_is_signed_over_an_etcd_that_has_lost_data() {
     node.take_over(&server).await.unwrap();
     let earlier = serde_json::to_vec(&group.state().await.unwrap().head.unwrap().head).unwrap();
     vote(&node.vault, (1, 2), 1).unwrap();
-    for loss in [put(&group.key("state/head"), &earlier, None), delete(&group.key(""))] {
+    for loss in [put(&group.key("state/head"), &earlier, None), delete_prefix(&group.key(""))] {
         group.etcd.transact(&[], &[loss]).await.unwrap();
         assert_eq!(vote(&node.vault, (2, 3), 1), Err(Refused::Fenced));
         assert!(matches!(node.take_over(&server).await, Err(StandbyError::Lost)));
