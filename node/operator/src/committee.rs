@@ -303,7 +303,7 @@ impl Committee {
             self.runs.contains_key(id) && self.context.exits.is_pending(request)
         };
         if let Some((id, message)) = self.exits.due(is_wanted)
-            && self.context.exits.may_repeat()
+            && self.context.exits.claim_repetition()
         {
             self.exits.sent(id, message.clone());
             self.outgoing.extend(self.runs.get(&id).map(|run| Outgoing::of(run, message)));

@@ -138,7 +138,7 @@ impl Exits {
     }
 
     /// Whether a partial signature may be sent again now; if so, it counts as sent.
-    pub(crate) fn may_repeat(&self) -> bool {
+    pub(crate) fn claim_repetition(&self) -> bool {
         let (mut requests, now) = (self.requests(), Instant::now());
         let is_time = requests.last_repetition.is_none_or(|last| last + BETWEEN_REPETITIONS <= now);
         if is_time {
