@@ -26,9 +26,9 @@ const LOOKS: u32 = 24;
 const RENEWALS: u32 = 6;
 /// How long a node that stops waits for etcd.
 const LEAVING: Duration = Duration::from_secs(2);
-/// Slots after which a schedule that has begun no other is stuck. A search takes two.
+/// A schedule that begins no slot for so many slots is stuck. A search takes two.
 const STUCK_SLOTS: u32 = 3;
-/// Slots without an active machine in which a person cannot have run the operator elsewhere.
+/// So many slots without an active machine are too few for a person to have run the operator elsewhere.
 const SHORT_PAUSE: u64 = 3;
 
 const STUCK: &str = "this machine's schedule is stuck: if that lasts, restart it";

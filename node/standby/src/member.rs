@@ -58,6 +58,7 @@ pub(crate) struct Shared {
     pub looked: Option<Instant>,
     /// When the schedule last began a slot.
     pub scheduled: Option<Instant>,
+    /// The last slot in whose vote another operator was heard.
     pub heard: u64,
     pub heard_second_copy: bool,
     pub status: MemberStatus,

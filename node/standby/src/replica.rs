@@ -28,6 +28,7 @@ impl Replica {
     pub(crate) async fn position(&self) -> Result<Option<Position>, StandbyError> {
         let vault = Arc::clone(&self.vault);
         Ok(spawn_blocking(move || {
+            // Called only because it takes the lock of the writer.
             let _written = vault.history_mark();
             group::position(vault.history())
         })
@@ -44,7 +45,8 @@ impl Replica {
         Ok(())
     }
 
-    /// Fences every earlier holder, merges the whole shared history, and only then lets this machine write. False if another machine was faster.
+    /// Fences every earlier holder, merges the whole shared history, and only then lets this machine write.
+    /// False if another machine was faster, or a write was not confirmed.
     /// With `share_all` the group first gets the whole own history, so that its floor holds for successors too.
     pub(crate) async fn take_over(
         &self,

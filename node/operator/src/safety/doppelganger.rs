@@ -306,7 +306,6 @@ mod tests {
         assert_eq!(rules.answer(Epoch(epoch), &all).len(), alive.len());
     }
 
-    /// Nobody else is there.
     #[test]
     fn a_standby_inherits_only_that_the_same_validators_are_cleared() {
         let watching = |count| {
@@ -325,6 +324,7 @@ mod tests {
         assert!(same.is_safe(ValidatorIndex(0)) && !more.is_safe(ValidatorIndex(1)));
     }
 
+    /// Nobody else is there.
     #[test]
     fn two_silent_epochs_clear_a_validator() {
         let (mut rules, own) = (Doppelganger::default(), own(&[A]));

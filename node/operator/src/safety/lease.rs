@@ -52,9 +52,9 @@ pub(crate) struct OwnSlots {
 #[derive(Default)]
 struct Claimed {
     slots: VecDeque<Slot>,
-    /// Earlier holders have voted up to this slot, which lies ahead if a clock did.
+    /// Earlier holders have voted up to this slot, which may be in the future if one had a wrong clock.
     spoken: Option<Slot>,
-    /// The latest slot of another machine, or of none, in which a newcomer has asked for this operator.
+    /// The latest slot in which a newcomer has asked for this operator and this machine was not the one to answer.
     asked: Option<Slot>,
 }
 
