@@ -57,6 +57,7 @@ const settled = (name, forks) => ({ ...ALL_DUTIES, name, forks, doppelganger: []
  * @property {(layout: Layout) => BeaconOptions} [beaconOptions]
  * @property {number} [secondsPerSlot]
  * @property {boolean} [isOnRequest] it runs only when it is named
+ * @property {boolean} [isOpenEnded] its length is configurable, so a run with it has no deadline
  */
 
 /** @type {Record<string, Part>} */
@@ -77,7 +78,7 @@ export const PARTS = {
   upkeep: { plan: UPKEEP, run: runUpkeep, isOnRequest: true },
   kills: { plan: KILLS, run: runKills, isOnRequest: true },
   // etcd's shortest lease is two seconds: half a slot, as on the public networks.
-  standby: { plan: STANDBY, needs: faketimeLibrary, before: startEtcd, run: runStandby, tools: ["listener", "records"], secondsPerSlot: 4, isOnRequest: true },
+  standby: { plan: STANDBY, needs: faketimeLibrary, before: startEtcd, run: runStandby, tools: ["listener", "records"], secondsPerSlot: 4, isOnRequest: true, isOpenEnded: true },
   // A slot for each execution block, as the runway assumes.
   pool: { plan: POOL, run: runPool, secondsPerSlot: 2, isOnRequest: true },
 };
@@ -127,6 +128,6 @@ export async function runAllDuties({ parts, isSlow, ...options }) {
     report.note(`the part ${name} took ${Math.round((Date.now() - before) / 1000)} s`);
   }
   const seconds = Math.round((Date.now() - started) / 1000);
-  if (!isSlow && !parts.includes("standby")) report.check("all of this in time", seconds <= DEADLINE_SECONDS, `${seconds} s of at most ${DEADLINE_SECONDS} s`);
+  if (!isSlow && !chosen.some(([, part]) => part.isOpenEnded)) report.check("all of this in time", seconds <= DEADLINE_SECONDS, `${seconds} s of at most ${DEADLINE_SECONDS} s`);
   return report.finish();
 }
