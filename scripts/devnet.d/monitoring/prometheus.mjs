@@ -1,5 +1,5 @@
 // A real Prometheus that scrapes a local network, with alert rules that wait seconds instead of minutes.
-import { readFileSync, writeFileSync } from "node:fs";
+import { readFileSync, rmSync, writeFileSync } from "node:fs";
 import path from "node:path";
 import { request } from "../lib/http.mjs";
 import { repository } from "../lib/layout.mjs";
@@ -11,8 +11,9 @@ const PORT = 7;
 /**
  * Rules with the same conditions, and times that fit a run of minutes.
  * @param {string} rules
+ * @param {boolean} [keepsRanges] for a rule that counts more events than fit into seconds
  */
-export const hurried = (rules) => rules.replace(/\bfor: \d+[mhd]/g, "for: 6s").replace(/\[\d+[mhd]\]/g, "[30s]");
+export const hurried = (rules, keepsRanges) => rules.replace(/\bfor: \d+[mhd]/g, "for: 6s").replace(/\[\d+[mhd]\]/g, (range) => (keepsRanges ? range : "[30s]"));
 
 /** @typedef {{ title: string, targets?: { expr?: string }[], panels?: Panel[] }} Panel */
 
@@ -27,10 +28,11 @@ export const panelsOf = ({ panels = [] }) =>
 export class Prometheus {
   /**
    * @param {Network} net
-   * @param {{ ruleFiles: string[], jobs: Record<string, Record<string, string>> }} input `jobs` has the URLs of the nodes of each job, by name
+   * @param {{ ruleFiles: string[], jobs: Record<string, Record<string, string>>, keepsRanges?: boolean }} input `jobs` has the URLs of the nodes of each job, by name
    */
-  constructor({ layout, processes }, { ruleFiles, jobs }) {
-    const rules = ruleFiles.map((file) => hurried(readFileSync(file, "utf8")));
+  constructor({ layout, processes }, { ruleFiles, jobs, keepsRanges }) {
+    rmSync(layout.path("prometheus"), { recursive: true, force: true });
+    const rules = ruleFiles.map((file) => hurried(readFileSync(file, "utf8"), keepsRanges));
     rules.forEach((text, index) => writeFileSync(layout.path(`rules-${index}.yml`), text));
     /** The names of all alerts. */
     this.alerts = [...rules.join("\n").matchAll(/- alert: (\w+)/g)].map(([, name]) => name);

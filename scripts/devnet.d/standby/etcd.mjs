@@ -1,5 +1,5 @@
 // An etcd of three members that asks its clients for certificates.
-import { mkdirSync } from "node:fs";
+import { mkdirSync, rmSync } from "node:fs";
 import path from "node:path";
 import { capture } from "../lib/command.mjs";
 import { repository } from "../lib/layout.mjs";
@@ -31,9 +31,16 @@ export function startMember({ layout, processes }, member) {
   processes.start(`etcd-${member}`, { command: ETCD, args, cwd: layout.path("etcd") });
 }
 
+/**
+ * @param {Network} net
+ * @param {number} member
+ */
+export const killMember = (net, member) => net.processes.stop(`etcd-${member}`, { signal: "SIGKILL" });
+
 /** @param {Network} net */
 export async function startEtcd(net) {
   const cwd = net.layout.path("etcd");
+  rmSync(cwd, { recursive: true, force: true });
   mkdirSync(cwd, { recursive: true });
   /** @type {(command: string, args: string) => Promise<void>} */
   const run = async (command, args) => {

@@ -6,25 +6,22 @@ import { request } from "../lib/http.mjs";
 import { packageDir, range } from "../lib/layout.mjs";
 import { operatorName } from "../setup/operators.mjs";
 import { MEMBERS, clientPort } from "./etcd.mjs";
+import { PLACES } from "./plan.mjs";
 /** @import { Network } from "../judge/network.mjs" */
 
 /** @typedef {{ is_active: boolean, is_eligible: boolean, fencing_number: number | null, fenced: number }} Standby */
 
-/** The operator that runs on several machines. */
-export const OPERATOR = 4;
-/** Further machines take the ports and folders of operators that do not exist. */
-export const PLACES = [OPERATOR, 5];
-
 /**
  * A folder with the operator's key and configuration, and nothing else.
  * @param {Network} net
+ * @param {number} operator
  * @param {number} place
  */
-export function newFolder({ layout }, place) {
-  const [from, to] = [layout.operatorDir(OPERATOR), layout.operatorDir(place)];
+export function newFolder({ layout }, operator, place) {
+  const [from, to] = [layout.operatorDir(operator), layout.operatorDir(place)];
   mkdirSync(to, { mode: 0o700 });
   for (const file of ["operator.json", "operator.pass"]) copyFileSync(path.join(from, file), path.join(to, file));
-  const moved = readFileSync(path.join(from, "capstan.toml"), "utf8").replace(/(?<=port = )\d+/g, (port) => String(Number(port) + place - OPERATOR));
+  const moved = readFileSync(path.join(from, "capstan.toml"), "utf8").replace(/(?<=port = )\d+/g, (port) => String(Number(port) + place - operator));
   writeFileSync(path.join(to, "capstan.toml"), moved);
 }
 
