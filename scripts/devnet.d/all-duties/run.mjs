@@ -1,6 +1,7 @@
 // `check --all-duties`: each part brings its own network up from nothing and down again.
 import { runFinality } from "../events/finality.mjs";
 import { natsServer } from "../events/nats.mjs";
+import { INSTALL, beforeInstall, needsContainers, runInstall } from "../install/run.mjs";
 import { Network } from "../judge/network.mjs";
 import { Report } from "../judge/report.mjs";
 import { Layout } from "../lib/layout.mjs";
@@ -26,7 +27,7 @@ import { runPool } from "./pool.mjs";
 import { beforeRelay, runRelay } from "./relay.mjs";
 import { runSlow } from "./slow.mjs";
 import { runStatuses } from "./statuses.mjs";
-import { UPKEEP, runUpkeep } from "./upkeep.mjs";
+import { UPKEEP, countOfChanges, runUpkeep } from "./upkeep.mjs";
 /** @import { Forks, Plan } from "../lib/types.mjs" */
 /** @import { BeaconOptions } from "../setup/consensus.mjs" */
 /** @import { Fault } from "./faults.mjs" */
@@ -76,7 +77,8 @@ export const PARTS = {
   monitoring: { plan: MONITORING, needs: faketimeLibrary, run: runMonitoring, isOnRequest: true },
   events: { plan: EVENTS, needs: natsServer, run: runEvents, isOnRequest: true },
   finality: { plan: { ...EVENTS, name: "finality" }, run: runFinality, isOnRequest: true },
-  upkeep: { plan: UPKEEP, run: runUpkeep, isOnRequest: true },
+  install: { plan: INSTALL, needs: needsContainers, before: beforeInstall, run: runInstall, isOnRequest: true },
+  upkeep: { plan: UPKEEP, needs: countOfChanges, run: runUpkeep, isOnRequest: true, isOpenEnded: true },
   kills: { plan: KILLS, run: runKills, isOnRequest: true },
   // etcd's shortest lease is two seconds: half a slot, as on the public networks.
   standby: { plan: STANDBY, needs: faketimeLibrary, before: startEtcd, run: runStandby, tools: ["listener", "records"], secondsPerSlot: 4, isOnRequest: true, isOpenEnded: true },

@@ -8,6 +8,7 @@ import { epochOf } from "../lib/beacon-api.mjs";
 import { capture } from "../lib/command.mjs";
 import { countBy } from "../lib/maps.mjs";
 import { STATUSES, range } from "../lib/plans.mjs";
+import { waitFor } from "../lib/wait.mjs";
 import { inWindow } from "../lib/window.mjs";
 import { operatorName } from "../setup/operators.mjs";
 import { claimVotes, span } from "./claims.mjs";
@@ -19,10 +20,16 @@ export const UPKEEP = { ...STATUSES, name: "upkeep", operators: [1, 2, 3, 4], cl
 
 const CHANGED = 2;
 const WITNESS = 3;
-const CHANGES = Number(process.env.UPKEEP_CHANGES ?? 21);
+const KINDS = ["reload", "restart", "drain"];
 /** After the slot in which it is up, a node searches a whole one for a second copy. */
 const SEARCH_SLOTS = 1;
 const DRAIN_SLOTS = 4;
+
+/** @param {string} [text] */
+export function countOfChanges(text = process.env.UPKEEP_CHANGES || "21") {
+  if (!/^\d{1,5}$/.test(text) || Number(text) < KINDS.length) throw new Error(`UPKEEP_CHANGES must be a whole number from ${KINDS.length} to 99999, not "${text}"`);
+  return Number(text);
+}
 
 /**
  * @param {Network} net
@@ -81,16 +88,35 @@ function missed(net, window) {
 const listed = (rows) => [...countBy(rows, ({ slot, role }) => `${role}@${slot}`)].map(([what, count]) => `${count} ${what}`).join(", ") || "nothing";
 
 /** @param {Network} net */
+async function drainInOutage(net) {
+  const { report } = net;
+  report.section("a drain without a beacon node");
+  await net.carry(CHANGED, "beacon", { manner: "freeze" });
+  await waitFor("unready beacon node", async () => (await net.status(CHANGED))?.not_ready_because.some((why) => why.includes("beacon.urls")));
+  // Four epochs, whose proposers nobody knows.
+  const drain = (/** @type {number} */ seconds) => attempt(net, "drain", "--slots", "32", "--timeout", String(seconds));
+  const brief = await drain(1);
+  report.check("a moment without one does not stop the node", brief.code === 1 && net.isRunning(CHANGED), `code ${brief.code}`);
+  const began = net.slot;
+  const { code } = await drain(100);
+  report.check("a lasting outage does", code === 0, `code ${code} after ${net.slot - began} slots`);
+  await net.carry(CHANGED, "beacon", { manner: "pass" });
+  await net.stopOperator(CHANGED);
+  await net.reach((await start(net)) + 1);
+}
+
+/** @param {Network} net */
 async function changeOften(net) {
   const { report } = net;
-  report.section(`${CHANGES} reloads, restarts and drains`);
+  const count = countOfChanges();
+  report.section(`${count} reloads, restarts and drains`);
   const first = net.slot + 1;
   /** @type {(Window & { kind: string })[]} */
   const changes = [];
-  for (const number of range({ first: 0, last: CHANGES - 1 })) {
+  for (const number of range({ first: 0, last: count - 1 })) {
     // At ever other moments of a slot, and after a whole slot of work.
     await net.reach((changes.at(-1)?.to ?? first) + 2, (number * 0.37) % 1);
-    const kind = ["reload", "restart", "drain"][number % 3];
+    const kind = KINDS[number % KINDS.length];
     let from = net.slot;
     if (kind === "reload") await reload(net);
     if (kind === "restart") await net.stopOperator(CHANGED);
@@ -144,6 +170,7 @@ async function restoreOutdated(net) {
 export async function runUpkeep(net) {
   await net.reachEndOf(1);
   await command(net, "backup", "--out", "early.tar");
+  await drainInOutage(net);
   await changeOften(net);
   await restoreOutdated(net);
 }

@@ -1,0 +1,18 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { capture } from "../lib/command.mjs";
+import { repository } from "../lib/layout.mjs";
+
+process.env.LODESTAR_PRESET = "minimal";
+const { PARTS } = await import("../all-duties/run.mjs");
+const { countOfChanges } = await import("../all-duties/upkeep.mjs");
+
+test("the usage names every part", async () => {
+  const { stdout } = await capture("scripts/devnet", ["--help"], { cwd: repository });
+  assert.deepEqual(/--part ([\w|-]+)/.exec(stdout)[1].split("|").sort(), Object.keys(PARTS).sort());
+});
+
+test("the part upkeep refuses a count that would leave out a kind of change", () => {
+  assert.equal(countOfChanges("20"), 20);
+  for (const text of ["twenty", "0", "2", "-3", "4.5"]) assert.throws(() => countOfChanges(text), /UPKEEP_CHANGES/);
+});
