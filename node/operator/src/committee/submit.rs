@@ -1,7 +1,9 @@
 //! Signed objects, in the form of the beacon fork, to the beacon nodes.
 
 use std::fmt;
+use std::sync::Arc;
 use std::sync::atomic::{AtomicU32, Ordering};
+use std::time::Duration;
 
 use beacon::{Attestations, BeaconError, CallError};
 use duty::collector::SignatureSlot;
@@ -13,11 +15,12 @@ use types::beacon::gloas::proposal::SignedEnvelopeContents;
 use types::beacon::{
     AnySignedProposal, Attestation, SignedVoluntaryExit, SingleAttestation, SyncCommitteeMessage,
 };
-use types::{BeaconRole, Slot, ValidatorIndex};
+use types::{BeaconRole, RunnerRole, Slot, ValidatorIndex};
 
 use crate::batching::submissions::Refused;
 use crate::clock::unix_millis;
 use crate::committee::context::Context;
+use crate::committee::deadlines;
 use crate::ledger::scope::Scope;
 
 /// How long to wait before it is looked again whether the chain has a block, in milliseconds.
@@ -30,16 +33,41 @@ pub(crate) type Answer<K> = (Vec<K>, Result<(), SubmitError>);
 type Entry = (ValidatorIndex, BeaconRole);
 
 /// Submits all votes or all sync committee messages; the answer says for each what became of it.
-pub(crate) async fn submit_votes(context: &Context, submission: duty::VoteSubmission) -> Vec<Answer<Entry>> {
+pub(crate) async fn submit_votes(
+    context: &Arc<Context>,
+    submission: duty::VoteSubmission,
+) -> Vec<Answer<Entry>> {
     let objects = submission.objects;
     let is_sync = objects.first().is_some_and(|object| object.duty.role == BeaconRole::SyncCommittee);
     let result =
         if is_sync { sync_messages(context, &objects).await } else { attestations(context, &objects).await };
     let all: Vec<_> = objects.iter().map(|object| (object.duty.validator_index, object.duty.role)).collect();
     let slot = submission.slot;
+    if !is_sync && result.as_ref().is_err_and(is_unanswered) {
+        tokio::spawn(submit_again(Arc::clone(context), slot, objects));
+    }
     answers(all, result, |entry, said| {
         context.ledger.note_one(slot, entry, |record| record.note_answer(said));
     })
+}
+
+/// Offers attestations once a slot until a beacon node answers, for an epoch at most: the other operators' nodes may have been down too.
+/// Their duty does not wait for this.
+async fn submit_again(context: Arc<Context>, slot: Slot, objects: Vec<SignedObject>) {
+    let network = &context.clock.rules().network;
+    for _ in 0..network.slots_per_epoch() {
+        tokio::time::sleep(Duration::from_millis(network.slot_millis())).await;
+        let is_replaced = context.identity.own_slots().is_some_and(|own| !own.lease.is_held());
+        if is_replaced || deadlines::is_over(network, RunnerRole::Committee, slot, context.clock.slot()) {
+            return;
+        }
+        if context.beacon.status().is_ready()
+            && !attestations(&context, &objects).await.as_ref().is_err_and(is_unanswered)
+        {
+            tracing::info!(%slot, count = objects.len(), "attestations submitted again after an outage");
+            return;
+        }
+    }
 }
 
 /// Submits a block, or objects of one kind; the answer says for each what became of it.
@@ -237,6 +265,11 @@ fn answers<K: Copy + PartialEq>(
             vec![(all, Err(if refused { SubmitError::Refused } else { SubmitError::Unanswered }))]
         }
     }
+}
+
+/// Whether the same request may succeed later.
+fn is_unanswered(error: &BeaconError) -> bool {
+    !was_refused(error) && !matches!(error, BeaconError::Unsendable { .. })
 }
 
 /// Whether some node answered, and said no.
