@@ -21,8 +21,10 @@ use std::time::{Duration, SystemTime, UNIX_EPOCH};
 const SPAN: Duration = Duration::from_secs(3);
 /// Spans that are held and count.
 const KEPT: usize = 60;
-/// With fewer exchanges nothing is said.
+/// With fewer exchanges nothing is said, unless they prove [`BEHIND_MICROS`].
 const FEWEST: u64 = 12;
+/// A clock that is certainly so far behind is reported at once: a node that starts builds its slashing floor on it.
+const BEHIND_MICROS: i64 = 500_000;
 /// The wall clock was set if it moved this far against the steady one between two exchanges.
 const SET_MICROS: i64 = 20_000;
 
@@ -151,7 +153,8 @@ impl OffsetEstimate {
 
     /// What follows at `now`; `None` while too little is known.
     pub(crate) fn offset(&self, now_unix_micros: u64) -> Option<ClockOffset> {
-        let left = self.left(now_unix_micros).filter(|left| left.exchanges >= FEWEST)?;
+        let left =
+            self.left(now_unix_micros).filter(|left| left.exchanges >= FEWEST || left.low > BEHIND_MICROS)?;
         let error_micros = left.half().unsigned_abs().saturating_add(left.round_trip / 2);
         Some(ClockOffset { ahead_micros: left.middle().saturating_neg(), error_micros })
     }
@@ -268,6 +271,14 @@ mod tests {
             let wait = estimate.telling_moment(now) - now;
             assert!(wait < 1_000_000, "{wait}");
         }
+    }
+
+    #[test]
+    fn one_exchange_shows_a_clock_that_is_seconds_behind() {
+        let mut estimate = OffsetEstimate::default();
+        estimate.note(Node::ahead(2_000_000).exchange(last(1)));
+        let offset = estimate.offset(last(1)).unwrap();
+        assert!(offset.ahead_micros.abs_diff(-2_000_000) <= offset.error_micros, "{offset:?}");
     }
 
     #[test]

@@ -65,6 +65,14 @@ impl ChainWitness {
     }
 }
 
+/// The slot of our clock (`now`, Unix milliseconds); if that is certainly behind the beacon nodes' clocks, the latest slot that theirs may show.
+pub(crate) fn dated_slot(rules: &ChainRules, now: u64, witness: &ChainWitness) -> Slot {
+    let dates = ClockState::default().after(&witness.clocks);
+    let behind = dates.ahead_millis.filter(|ahead| dates.is_off && *ahead < 0);
+    let behind = behind.map_or(0, |ahead| ahead.unsigned_abs().saturating_add(dates.error_millis));
+    rules.slot_at(now.saturating_add(behind)).unwrap_or(Slot(0))
+}
+
 /// The current slot, by our clock (`now`, Unix milliseconds) and by those who know better. `last_block` is when the newest execution block was made that
 /// something is done for, in Unix seconds.
 ///
@@ -85,7 +93,7 @@ pub(crate) fn current_slot(
         return Err(ClockDoubt::AheadOfDates { millis: ahead_millis.unsigned_abs() });
     }
     let given = last_block.map_or(Slot(0), |time| slot_at(time.saturating_mul(1_000)));
-    let dated = slot_at(now.saturating_add(ahead_millis.unsigned_abs()));
+    let dated = dated_slot(rules, now, witness);
     let (ours, latest) = (slot_at(now), dated.max(head).max(given));
     let tolerated = TOLERATED_EPOCHS.saturating_mul(rules.network.slots_per_epoch());
     if latest > head.saturating_add(tolerated) {
