@@ -2,7 +2,7 @@
 //! partition or a restart would otherwise be missing for ever.
 //!
 //! Other clients penalise a repetition while they remember the first message, and every message of the exit that we send or relay renews that
-//! memory. So ours is repeated only after a silence of [`FORGOTTEN`].
+//! memory. So ours is repeated only after a silence of [`FORGOTTEN`], or when it is [`OVERDUE`].
 //!
 //! **Bound**: one message for each exit duty that runs.
 
@@ -18,12 +18,15 @@ use crate::committee::run::RunId;
 const FORGOTTEN: Duration = Duration::from_mins(20);
 /// When we end the silence ourselves. By then it has been long enough for the other members too, and they follow.
 const PAUSE: Duration = Duration::from_mins(21);
+/// One peer that replays a message can prevent every silence. So long after our own last message, the exit is worth a penalty.
+const OVERDUE: Duration = Duration::from_hours(1);
 
 #[derive(Default)]
 pub(crate) struct UnfinishedExits(BTreeMap<RunId, Unfinished>);
 
 struct Unfinished {
     message: Unsigned,
+    sent: Instant,
     /// When a message of this exit was last sent or heard.
     last: Instant,
     /// Another member has ended a silence in which peers forgot our message.
@@ -32,7 +35,8 @@ struct Unfinished {
 
 impl UnfinishedExits {
     pub(crate) fn sent(&mut self, id: RunId, message: Unsigned) {
-        self.0.insert(id, Unfinished { message, last: Instant::now(), is_prompted: false });
+        let now = Instant::now();
+        self.0.insert(id, Unfinished { message, sent: now, last: now, is_prompted: false });
     }
 
     /// A message of a duty was accepted, and so relayed.
@@ -52,7 +56,8 @@ impl UnfinishedExits {
     /// The message that is most due, if any is. Those that are not `is_wanted` are forgotten.
     pub(crate) fn due(&mut self, is_wanted: impl Fn(&RunId) -> bool) -> Option<(RunId, Unsigned)> {
         self.0.retain(|id, _| is_wanted(id));
-        let (id, exit) = self.0.iter().min_by_key(|(_, exit)| (!exit.is_prompted, exit.last))?;
-        (exit.is_prompted || exit.last + PAUSE <= Instant::now()).then(|| (*id, exit.message.clone()))
+        let due_at = |exit: &Unfinished| Instant::min(exit.last + PAUSE, exit.sent + OVERDUE);
+        let (id, exit) = self.0.iter().min_by_key(|(_, exit)| (!exit.is_prompted, due_at(exit)))?;
+        (exit.is_prompted || due_at(exit) <= Instant::now()).then(|| (*id, exit.message.clone()))
     }
 }
