@@ -15,7 +15,7 @@ use validation::SeenState;
 use vault::Vault;
 
 use crate::batching::single_flight::SingleFlight;
-use crate::clock::SlotClock;
+use crate::clock::{SlotClock, unix_millis};
 use crate::committee::consensus_starts::ConsensusStarts;
 use crate::committee::context::{Context, sign_together, together};
 use crate::committee::patience::patience;
@@ -33,11 +33,13 @@ use crate::ledger::journal_writer::JournalWriter;
 use crate::ledger::{Ledger, settle};
 use crate::overview::Overview;
 use crate::pool::CryptoPool;
+use crate::safety::clock_check::ChainWitness;
 use crate::safety::doppelganger::Watch;
 use crate::safety::freshness::Freshness;
 use crate::safety::guards::{Guards, Monitors};
 use crate::safety::identity::Identity;
 use crate::safety::second_copy::{Presence, SecondCopy};
+use crate::safety::used_slots::UsedSlots;
 use crate::schedule::Schedule;
 use crate::schedule::begun_preferences::BegunPreferences;
 use crate::schedule::fee_recipient_changes::FeeRecipientChanges;
@@ -148,8 +150,19 @@ impl Conductor {
         let clock = Arc::new(SlotClock::new(Arc::clone(&rules)));
         // What was said under a clock that was ahead is not another copy's.
         let spoken = vault.last_consensus()?.unwrap_or(Slot(0));
+        let used = if identity.own_slots().is_some() {
+            UsedSlots::default()
+        } else {
+            UsedSlots::at_start(
+                &rules,
+                unix_millis(),
+                &ChainWitness::of(&beacon.status()),
+                vault.last_slot()?,
+            )
+        };
         if safety.second_copy {
-            identity.voice().begin(clock.slot().max(spoken));
+            let now = clock.slot();
+            identity.voice().begin(now.max(spoken).max(used.last(now).unwrap_or(now)));
             // Before genesis nobody is at work. In a standby group only the machine with the lease searches.
             if clock.now().is_some() && identity.own_slots().is_none() {
                 let is_hidden = stranger.is_some();
@@ -240,12 +253,19 @@ impl Conductor {
             seen,
             verdicts: verdicts.clone(),
         };
-        let newcomer = Newcomer { context: Arc::clone(&context), intake: intake.apart(), stranger, spoken };
+        let newcomer = Newcomer {
+            context: Arc::clone(&context),
+            intake: intake.apart(),
+            stranger,
+            spoken,
+            used: used.clone(),
+        };
         let schedule = Schedule {
             newcomer: safety.second_copy.then(|| Arc::new(newcomer)),
             context: Arc::clone(&context),
             duty_cache: Arc::clone(&duty_cache),
             routes: Arc::clone(&routes),
+            used,
             heads: seen_heads,
             changes: FeeRecipientChanges::new(recipient_changes),
             preferences: BegunPreferences::of_journal(&log, &rules.network, clock.slot()),

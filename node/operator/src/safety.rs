@@ -11,3 +11,4 @@ pub(crate) mod lease;
 pub(crate) mod quorum_watch;
 pub(crate) mod registration_mismatch;
 pub(crate) mod second_copy;
+pub(crate) mod used_slots;

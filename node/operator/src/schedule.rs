@@ -28,6 +28,7 @@ use crate::committee::run::RunId;
 use crate::committee::signer::Standing;
 use crate::committee::{CommitteeEvent, Mailbox, Start};
 use crate::intake::newcomer::{Found, Newcomer, PATIENCE};
+use crate::safety::used_slots::UsedSlots;
 use crate::schedule::assign::{Assigned, RunnerFactory};
 use crate::schedule::begun_preferences::BegunPreferences;
 use crate::schedule::fee_recipient_changes::FeeRecipientChanges;
@@ -48,6 +49,7 @@ pub(crate) struct Schedule {
     pub preferences: BegunPreferences,
     /// How another copy of this operator is searched for; `None` if that is not wished.
     pub newcomer: Option<Arc<Newcomer>>,
+    pub used: UsedSlots,
 }
 
 /// Who has validators, and what the chain says of them, as one slot begins: everything about that slot is planned by the same.
@@ -147,9 +149,11 @@ impl Schedule {
                 next = first;
                 continue;
             }
-            let votes = self.prepare(slot).await;
-            self.send_registrations(slot);
-            self.begin(slot, votes).await;
+            if !self.used.contains(slot) {
+                let votes = self.prepare(slot).await;
+                self.send_registrations(slot);
+                self.begin(slot, votes).await;
+            }
             self.routes.tick(slot).await;
             next = slot.next();
         }
@@ -215,6 +219,9 @@ impl Schedule {
         }
         exits::strike_out(&self.context, &self.routes).await;
         self.add_exits(slot, &snapshot, &mut plans);
+        if let Some(newcomer) = self.newcomer.as_ref().filter(|_| !plans.is_empty()) {
+            newcomer.record(slot).await;
+        }
         for (id, plan) in plans {
             let Assigned { at_once, vote, refused } = self.assign(slot, (id, &plan), &snapshot, &standing);
             for (duty, refusal) in refused {

@@ -44,6 +44,7 @@ pub mod group;
 mod history;
 pub mod interchange;
 mod keys;
+mod last_slot;
 mod object;
 mod permit;
 pub mod rules;

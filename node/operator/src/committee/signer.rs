@@ -90,6 +90,14 @@ impl Signer {
         }
     }
 
+    /// See [`Vault::record_slot`]. After a failure the history refuses every write, so no consensus begins and nothing slashable is signed.
+    pub(crate) async fn record_slot(&self, slot: Slot, reach: u64) {
+        let vault = Arc::clone(&self.vault);
+        if let Ok(Err(error)) = tokio::task::spawn_blocking(move || vault.record_slot(slot, reach)).await {
+            tracing::error!(%error, "the signing history cannot be written");
+        }
+    }
+
     /// What these shares have signed so far.
     pub(crate) async fn standing(&self, shares: Vec<PublicKeyBytes>) -> Standing {
         let vault = Arc::clone(&self.vault);

@@ -20,6 +20,7 @@ use crate::committee::context::Context;
 use crate::intake::Intake;
 use crate::intake::call::{Call, Kind};
 use crate::safety::second_copy::Presence;
+use crate::safety::used_slots::UsedSlots;
 use crate::state::subscriptions::Subscriptions;
 
 /// Moments of a slot are told in its twelfths: the seconds of the public networks.
@@ -43,6 +44,7 @@ pub(crate) struct Newcomer {
     pub stranger: Option<NetworkConfig>,
     /// The latest slot in whose consensus an earlier process of this operator has spoken.
     pub spoken: Slot,
+    pub used: UsedSlots,
 }
 
 /// What one slot has told.
@@ -90,6 +92,13 @@ impl Newcomer {
         Search { newcomer: self, network: context.network.clone(), events: None, slots: 0 }
     }
 
+    /// Records a slot before the first message in it, so that the next run takes none of them for another copy's. A standby group has its claims for that.
+    pub(crate) async fn record(&self, slot: Slot) {
+        if self.context.identity.own_slots().is_none() {
+            self.context.signer.record_slot(slot, self.used.reach).await;
+        }
+    }
+
     /// Hears what is said in this operator's name, for ever.
     async fn listen(&self, network: &NetworkHandle, events: &mut mpsc::Receiver<NetworkEvent>) {
         while let Some(event) = events.recv().await {
@@ -129,8 +138,8 @@ impl Newcomer {
         own.into_iter().map(|(_, id)| id).collect()
     }
 
-    /// The committee to ask in. An earlier process of this operator may have spoken in this slot, if its clock was ahead. That we speak in it now is not
-    /// written down: if it is our clock that is ahead, the committee would be without our voice until that slot has come, whatever the clock says by then.
+    /// The committee to ask in. An earlier process of this operator may have spoken in this slot, if its clock was ahead. Our question is not recorded
+    /// as a start of consensus: if it is our clock that is ahead, the committee would be without our voice until that slot has come, whatever the clock says by then.
     async fn place_to_ask(&self, slot: Slot) -> Option<CommitteeId> {
         let committees = self.committees();
         let last = self.context.signer.last_votes(committees.clone()).await;
@@ -145,13 +154,17 @@ impl Newcomer {
 impl Search<'_> {
     /// Searches through the next slot. It does not return if there is another copy: then this node ends.
     pub(crate) async fn through_a_slot(&mut self) -> (Slot, Found) {
-        let (context, clock) = (&self.newcomer.context, &self.newcomer.context.clock);
-        context.identity.voice().begin(clock.slot().max(self.newcomer.spoken));
+        let newcomer = self.newcomer;
+        let (context, clock) = (&newcomer.context, &newcomer.context.clock);
+        let used = newcomer.used.last(clock.slot()).unwrap_or_default();
+        context.identity.voice().begin(clock.slot().max(newcomer.spoken.max(used)));
         let next = clock.slot().next();
         let is_due = self.wait(clock.start_of(next)).await;
         let slot = clock.slot();
         self.slots = self.slots.saturating_add(1);
-        let found = if is_due { self.through(slot).await } else { Found::Nothing };
+        // In a used slot no answer would count.
+        let found =
+            if is_due && !newcomer.used.contains(slot) { self.through(slot).await } else { Found::Nothing };
         let voice = context.identity.voice();
         if voice.is_doubled() {
             std::future::pending::<()>().await;
@@ -190,6 +203,8 @@ impl Search<'_> {
             return false;
         }
         let Some(committee) = newcomer.place_to_ask(slot).await else { return false };
+        newcomer.used.add(slot);
+        newcomer.record(slot).await;
         let mut is_out = false;
         for (from, to, round) in QUESTIONS {
             let twelfth = newcomer.context.clock.rules().network.slot_millis() / TWELFTHS;

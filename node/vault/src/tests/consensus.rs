@@ -50,3 +50,13 @@ fn a_restarted_node_does_not_speak_for_the_slot_it_died_in() {
     assert_eq!(vault.begin_consensus(&[ONE], Slot(5)).unwrap(), [Consensus::AlreadySpoken { last: Slot(5) }]);
     assert_eq!(vault.begin_consensus(&[ONE], Slot(6)).unwrap(), [Consensus::Started]);
 }
+
+#[test]
+fn the_last_slot_outlasts_a_restart_and_goes_back_only_from_far_ahead() {
+    let folder = tempfile::tempdir().unwrap();
+    assert_eq!(open(folder.path()).last_slot().unwrap(), None);
+    for (slot, last) in [(50, 50), (100, 100), (90, 100), (89, 89)] {
+        open(folder.path()).record_slot(Slot(slot), 10).unwrap();
+        assert_eq!(open(folder.path()).last_slot().unwrap(), Some(Slot(last)));
+    }
+}

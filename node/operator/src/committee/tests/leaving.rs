@@ -47,6 +47,7 @@ async fn asked() -> (World, Schedule) {
         changes,
         preferences: BegunPreferences::default(),
         newcomer: None,
+        used: Default::default(),
     };
     (world, schedule)
 }

@@ -44,6 +44,7 @@ async fn a_new_recipient_is_registered_once_the_directory_has_it() {
         changes: FeeRecipientChanges::new(told),
         preferences: BegunPreferences::default(),
         newcomer: None,
+        used: Default::default(),
     };
     let timestamp = context.clock.start_of(world.slot.saturating_sub(8)) / 1_000;
     tell.send(RecipientChange { owner: own_validator(&world).owner, block: EVENT, timestamp }).unwrap();

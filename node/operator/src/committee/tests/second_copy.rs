@@ -254,7 +254,7 @@ async fn newcomer(world: &mut World) -> (Newcomer, Witness) {
     let (context, intake) = (Arc::clone(&world.context), intake(world));
     context.identity.voice().begin(context.clock.slot());
     let stranger = NetworkConfig { bootnodes: vec![other.handle.local_enr()], ..NetworkConfig::loopback() };
-    (Newcomer { context, intake, stranger: Some(stranger), spoken: Slot(0) }, other)
+    (Newcomer { context, intake, stranger: Some(stranger), spoken: Slot(0), used: Default::default() }, other)
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -45,6 +45,7 @@ fn schedule(world: &World, duty_cache: DutyCache) -> Schedule {
         changes: FeeRecipientChanges::new(tokio::sync::broadcast::channel(1).1),
         preferences: BegunPreferences::default(),
         newcomer: None,
+        used: Default::default(),
     }
 }
 

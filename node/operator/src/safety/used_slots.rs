@@ -1,0 +1,111 @@
+//! The slots in which this operator may have sent messages that its duties know nothing of: those of an earlier run, and the questions of a search.
+//!
+//! Only a wrong clock brings a node to such a slot again. It neither works nor searches there: it could contradict itself, and would take a
+//! replay of its own message for a second copy. See `decisions/0081-used-slots.md`.
+
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+
+use types::{ChainRules, Slot};
+
+use crate::safety::clock_check::{ChainWitness, dated_slot};
+
+/// A slot further ahead of the clock is disregarded, so no wrong clock or beacon node silences a node for longer.
+const REACH_EPOCHS: u64 = 2;
+
+/// Shared by its clones. By default it has no slots, for a standby group, whose claims do this job.
+#[derive(Clone, Default)]
+pub(crate) struct UsedSlots {
+    last: Arc<Mutex<Option<Slot>>>,
+    /// [`REACH_EPOCHS`] in slots.
+    pub reach: u64,
+}
+
+impl UsedSlots {
+    /// All slots up to the present and to the one `recorded` on disk. `now` is our clock in Unix milliseconds; the beacon nodes may know a later time.
+    pub(crate) fn at_start(
+        rules: &ChainRules,
+        now: u64,
+        witness: &ChainWitness,
+        recorded: Option<Slot>,
+    ) -> Self {
+        let reach = REACH_EPOCHS.saturating_mul(rules.network.slots_per_epoch());
+        let last = rules.slot_at(now).map(|own| {
+            let others = [Some(dated_slot(rules, now, witness)), witness.newest_block, recorded];
+            let last = others.into_iter().flatten().filter(|slot| *slot <= own.saturating_add(reach)).fold(own, Slot::max);
+            if last > own {
+                tracing::warn!(
+                    clock = %own, until = %last,
+                    "duties wait: this machine's clock is behind the beacon nodes or its own last run; check that time synchronisation runs"
+                );
+            }
+            last
+        });
+        Self { last: Arc::new(Mutex::new(last)), reach }
+    }
+
+    /// The last used slot, when the clock shows `now`.
+    pub(crate) fn last(&self, now: Slot) -> Option<Slot> {
+        *self.within_reach(now)
+    }
+
+    /// Whether the slot that the clock shows is used.
+    pub(crate) fn contains(&self, now: Slot) -> bool {
+        self.last(now) >= Some(now)
+    }
+
+    /// The slot that the clock shows is used from now on.
+    pub(crate) fn add(&self, now: Slot) {
+        let mut last = self.within_reach(now);
+        *last = (*last).max(Some(now));
+    }
+
+    /// A slot beyond reach is forgotten for good, or the node would fall silent when it comes near.
+    fn within_reach(&self, now: Slot) -> MutexGuard<'_, Option<Slot>> {
+        let mut last = self.last.lock().unwrap_or_else(PoisonError::into_inner);
+        last.take_if(|last| *last > now.saturating_add(self.reach));
+        last
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use beacon::ClockOffset;
+
+    use super::*;
+    use crate::schedule::plan::tests::chain;
+
+    const NOW: Slot = Slot(1_000);
+
+    /// A start in the middle of [`NOW`].
+    fn start(head: u64, ahead_seconds: i64, recorded: u64) -> UsedSlots {
+        let clocks = vec![ClockOffset { ahead_micros: ahead_seconds * 1_000_000, error_micros: 5_000 }];
+        let (rules, witness) = (chain(), ChainWitness { newest_block: Some(Slot(head)), clocks });
+        UsedSlots::at_start(&rules, rules.slot_start_millis(NOW) + 6_000, &witness, Some(Slot(recorded)))
+    }
+
+    #[test]
+    fn an_ordinary_restart_loses_only_its_own_slot() {
+        let used = start(999, 0, 1_000);
+        assert!(used.contains(NOW) && !used.contains(NOW.next()));
+    }
+
+    #[test]
+    fn the_latest_of_block_date_and_record_counts_within_two_epochs() {
+        assert_eq!(start(1_003, 0, 0).last(NOW), Some(Slot(1_003)));
+        assert_eq!(start(999, -7, 0).last(NOW), Some(Slot(1_001)));
+        assert_eq!(start(999, 0, 1_064).last(NOW), Some(Slot(1_064)));
+        assert_eq!(start(1_065, -3_600, 1_002).last(NOW), Some(Slot(1_002)));
+    }
+
+    #[test]
+    fn a_start_with_a_clock_far_ahead_silences_no_later_slot() {
+        let used = start(700, 3_600, 700);
+        assert!((700..1_100).all(|slot| !used.contains(Slot(slot))));
+    }
+
+    #[test]
+    fn nothing_is_used_before_genesis() {
+        let witness = ChainWitness { newest_block: Some(Slot(0)), clocks: Vec::new() };
+        assert!(!UsedSlots::at_start(&chain(), 0, &witness, None).contains(Slot(0)));
+    }
+}
