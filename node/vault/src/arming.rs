@@ -5,7 +5,7 @@ use types::PublicKeyBytes;
 
 use crate::error::{ArmError, HistoryError};
 use crate::floor::Floor;
-use crate::history::{Books, MarksRow};
+use crate::history::{Books, Marks, MarksRow};
 use crate::interchange::higher;
 use crate::keys::ArmShare;
 use crate::permit::Signer;
@@ -40,9 +40,23 @@ impl Vault {
                 return Err(ArmError::KeyMismatch { share: share.share });
             }
         }
+        self.record_armed(shares.iter().map(|(share, floor)| (share.signer(), *floor)), arming)?;
+        for (share, _) in shares {
+            self.keys.hold(share.signer(), Some(share.secret));
+        }
+        Ok(())
+    }
+
+    /// Writes the marks of shares that are being armed, in one transaction, and returns them.
+    pub(crate) fn record_armed(
+        &self,
+        shares: impl Iterator<Item = (Signer, Floor)>,
+        arming: Arming,
+    ) -> Result<Vec<Marks>, HistoryError> {
         self.history.transact(|transaction| {
             let mut books = Books(transaction);
-            for (share, floor) in &shares {
+            let mut recorded = Vec::new();
+            for (share, floor) in shares {
                 let old = books.marks(&share.share)?;
                 let kept = old.filter(|row| row.armed && arming == Arming::Resume);
                 let marks = kept.map_or_else(|| floor.raise(old.map(|row| row.marks)), |row| row.marks);
@@ -54,13 +68,10 @@ impl Vault {
                 if old != Some(row) {
                     books.set_marks(&share.share, &row)?;
                 }
+                recorded.push(marks);
             }
-            Ok::<(), HistoryError>(())
-        })?;
-        for (share, _) in shares {
-            self.keys.hold(share);
-        }
-        Ok(())
+            Ok(recorded)
+        })
     }
 
     /// Notes the validator that each share was given to us for, in this order, in one transaction. A share belongs to its first validator for ever:
@@ -107,6 +118,9 @@ impl Vault {
     /// A failure of the history. The secrets are gone all the same.
     pub fn disarm(&self, signers: &[Signer]) -> Result<(), HistoryError> {
         let unused: Vec<&Signer> = signers.iter().filter(|signer| self.keys.release(**signer)).collect();
+        if let Some(remote) = &self.remote {
+            unused.iter().for_each(|signer| remote.release(**signer));
+        }
         self.history.transact(|transaction| {
             let mut books = Books(transaction);
             for signer in unused {

@@ -39,6 +39,12 @@ pub enum Refused {
     /// Nobody asked for this exit, as far as the history knows.
     #[error("the signing history holds no request for this exit")]
     NotRequested,
+    /// The remote signer gave no usable answer.
+    #[error("the remote signer is not available: see `capstan status`")]
+    SignerDown,
+    /// The remote signer answered with a refusal.
+    #[error("the remote signer refused")]
+    SignerRefused,
     /// Signing it could be slashed for.
     #[error("slashable: {0}")]
     Slashable(#[from] Breach),
@@ -71,6 +77,11 @@ pub enum HistoryError {
     /// A row of the standby group is not understood.
     #[error("the shared signing history has a row that this version cannot read: upgrade this machine")]
     SharedLayout,
+    /// A node counts slots otherwise than the history of its signer.
+    #[error(
+        "the signing history was begun with another genesis time or slot length: check the network and the data folder"
+    )]
+    OtherClock,
     /// The history belongs to another beacon chain.
     #[error(
         "the signing history belongs to the chain with genesis validators root {found}, the beacon node serves {expected}: \
@@ -90,7 +101,11 @@ impl HistoryError {
     pub const fn operator_must_decide(&self) -> bool {
         match self {
             Self::Store(error) => error.operator_must_decide(),
-            Self::Layout { .. } | Self::OtherChain { .. } | Self::InGroup | Self::SharedLayout => true,
+            Self::Layout { .. }
+            | Self::OtherChain { .. }
+            | Self::InGroup
+            | Self::OtherClock
+            | Self::SharedLayout => true,
             Self::Fenced => false,
         }
     }
@@ -105,6 +120,9 @@ pub enum ArmError {
         /// Public key of the share.
         share: PublicKeyBytes,
     },
+    /// Nobody here can decrypt the shares.
+    #[error("encrypted shares need a remote signer")]
+    NoRemote,
     /// The history failed; nothing was armed.
     #[error(transparent)]
     History(#[from] HistoryError),

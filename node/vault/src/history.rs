@@ -183,6 +183,19 @@ impl Books<'_, '_> {
         }
     }
 
+    /// As [`Self::set_clock`], but a clock that is noted already must be this one.
+    pub(crate) fn bind_clock(&mut self, clock: ChainClock) -> Result<(), HistoryError> {
+        match self
+            .0
+            .get(HistoryTable::Binding, CLOCK_KEY)?
+            .map(|bytes| ChainClock::decode(&bytes))
+            .transpose()?
+        {
+            Some(noted) if noted != clock && noted != ChainClock::FASTEST => Err(HistoryError::OtherClock),
+            Some(_) | None => self.set_clock(clock),
+        }
+    }
+
     /// Notes how the chain counts its slots.
     pub(crate) fn set_clock(&mut self, clock: ChainClock) -> Result<(), HistoryError> {
         let bytes = clock.encode();

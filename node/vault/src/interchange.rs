@@ -201,18 +201,31 @@ pub(crate) fn higher(one: Marks, other: Marks) -> Marks {
 /// [`ImportError::Unbound`]; a failure of the history.
 pub fn export(db: &HistoryDb) -> Result<Interchange, ImportError> {
     let genesis_validators_root = history::bound_chain(db)?.ok_or(ImportError::Unbound)?;
-    let entry = |(pubkey, row): (PublicKeyBytes, MarksRow)| Entry {
-        pubkey,
-        signed_blocks: vec![SignedBlock { slot: row.marks.slot, signing_root: None }],
-        signed_attestations: vec![SignedAttestation {
-            source_epoch: row.marks.source,
-            target_epoch: row.marks.target,
-            signing_root: None,
-        }],
-    };
-    let data = history::shares(db)?.into_iter().map(entry).collect();
-    let interchange_format_version = FORMAT_VERSION.to_owned();
-    Ok(Interchange { metadata: Metadata { interchange_format_version, genesis_validators_root }, data })
+    Ok(Interchange::of_marks(
+        genesis_validators_root,
+        history::shares(db)?.into_iter().map(|(share, row)| (share, row.marks)),
+    ))
+}
+
+impl Interchange {
+    /// The minimal document of these shares.
+    pub fn of_marks(
+        genesis_validators_root: Root,
+        shares: impl IntoIterator<Item = (PublicKeyBytes, Marks)>,
+    ) -> Self {
+        let entry = |(pubkey, marks): (PublicKeyBytes, Marks)| Entry {
+            pubkey,
+            signed_blocks: vec![SignedBlock { slot: marks.slot, signing_root: None }],
+            signed_attestations: vec![SignedAttestation {
+                source_epoch: marks.source,
+                target_epoch: marks.target,
+                signing_root: None,
+            }],
+        };
+        let data = shares.into_iter().map(entry).collect();
+        let interchange_format_version = FORMAT_VERSION.to_owned();
+        Self { metadata: Metadata { interchange_format_version, genesis_validators_root }, data }
+    }
 }
 
 /// The chain a history is bound to, by its genesis validators root; `None` before a vault was first opened over it.

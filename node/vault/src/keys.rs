@@ -29,7 +29,8 @@ impl ArmShare {
 
 /// One share. Nothing keeps two validators from being registered with the same share key, so it knows all of them.
 struct Held {
-    secret: Arc<SecretKey>,
+    /// `None` if a remote signer has it.
+    secret: Option<Arc<SecretKey>>,
     validators: BTreeSet<PublicKeyBytes>,
     stopped: bool,
 }
@@ -42,14 +43,14 @@ pub(crate) struct KeyRing {
 
 impl KeyRing {
     /// Takes a share in. A stopped one stays stopped.
-    pub(crate) fn hold(&self, share: ArmShare) {
+    pub(crate) fn hold(&self, signer: Signer, secret: Option<SecretKey>) {
         let mut held = self.write();
-        let entry = held.entry(share.share).or_insert_with(|| Held {
-            secret: Arc::new(share.secret),
+        let entry = held.entry(signer.share).or_insert_with(|| Held {
+            secret: secret.map(Arc::new),
             validators: BTreeSet::new(),
             stopped: false,
         });
-        entry.validators.insert(share.validator);
+        entry.validators.insert(signer.validator);
     }
 
     /// Lets a share go for one validator. True when no validator needs it any more and the secret is gone.
@@ -67,6 +68,15 @@ impl KeyRing {
 
     /// The secret of a signer that may sign.
     pub(crate) fn secret(&self, signer: &Signer) -> Result<Arc<SecretKey>, Refused> {
+        self.find(signer)?.ok_or(Refused::NotArmed)
+    }
+
+    /// Whether a signer may sign, here or remotely.
+    pub(crate) fn check(&self, signer: &Signer) -> Result<(), Refused> {
+        self.find(signer).map(drop)
+    }
+
+    fn find(&self, signer: &Signer) -> Result<Option<Arc<SecretKey>>, Refused> {
         let held = self.read();
         let entry = held.get(&signer.share).ok_or(Refused::NotArmed)?;
         if entry.stopped {
@@ -75,7 +85,7 @@ impl KeyRing {
         if !entry.validators.contains(&signer.validator) {
             return Err(Refused::NotArmed);
         }
-        Ok(Arc::clone(&entry.secret))
+        Ok(entry.secret.clone())
     }
 
     /// Stops shares: they sign nothing more in this process.

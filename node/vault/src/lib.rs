@@ -19,6 +19,7 @@
 //!    it ([`Vault::put_exit`]), which survives a restart.
 //! 8. Secrets live in memory only, in one place ([`Vault::arm`] moves them in), zeroized when dropped.
 //! 9. **In a standby group the shared history has every record first** ([`group`]). What its fence refuses is not recorded.
+//! 10. **With a [`Remote`] signer two histories must agree:** that of the node, and that of the signer ([`ServedVault`]).
 //!
 //! # The records
 //!
@@ -47,7 +48,10 @@ mod keys;
 mod last_slot;
 mod object;
 mod permit;
+mod remote;
+mod request;
 pub mod rules;
+mod served;
 mod sign;
 mod vault;
 
@@ -60,6 +64,9 @@ pub use history::Marks;
 pub use keys::ArmShare;
 pub use object::{Object, ObjectRequest};
 pub use permit::{AttestationRequest, BlockRequest, Permit, Signer};
+pub use remote::{Answers, EncryptedShare, Remote};
+pub use request::{Message, Request};
+pub use served::{MAX_SERVED_SHARES, ServedVault, Session};
 pub use sign::Signed;
 pub use vault::{Consensus, HistoryMark, Vault};
 

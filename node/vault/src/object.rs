@@ -81,6 +81,12 @@ pub enum Object {
 }
 
 impl Object {
+    /// The root that is signed for a duty of this slot.
+    pub(crate) fn signing_root(&self, duty: Slot, chain: &ChainRules) -> Root {
+        let epoch = chain.network.epoch_of(self.slot().unwrap_or(duty));
+        signing::signing_root(self.root(), chain.beacon.domain(self.domain(), epoch))
+    }
+
     fn root(&self) -> Root {
         match self {
             Self::Randao(epoch) => epoch.tree_hash_root(),
@@ -146,12 +152,4 @@ pub struct ObjectRequest {
     pub slot: Slot,
     /// What.
     pub object: Object,
-}
-
-impl ObjectRequest {
-    /// The root that is signed.
-    pub(crate) fn signing_root(&self, chain: &ChainRules) -> Root {
-        let epoch = chain.network.epoch_of(self.object.slot().unwrap_or(self.slot));
-        signing::signing_root(self.object.root(), chain.beacon.domain(self.object.domain(), epoch))
-    }
 }

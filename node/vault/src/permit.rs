@@ -1,6 +1,6 @@
 //! Leave to sign one slashable object, granted after it was recorded.
 
-use types::{PublicKeyBytes, Root};
+use types::{PublicKeyBytes, Root, SignatureBytes};
 
 /// Whose signature: a validator, and the share that signs for it here.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -35,7 +35,7 @@ pub struct BlockRequest {
 ///
 /// ```compile_fail
 /// # fn forge(signer: vault::Signer, root: types::Root) {
-/// let permit = vault::Permit { signer, root };
+/// let permit = vault::Permit { signer, root, remote: None };
 /// # }
 /// ```
 ///
@@ -77,12 +77,22 @@ pub struct BlockRequest {
 pub struct Permit {
     signer: Signer,
     root: Root,
+    /// The answer of the remote signer, whose history had to permit it too.
+    remote: Option<SignatureBytes>,
 }
 
 impl Permit {
     /// Only to be called once the record is durable.
     pub(crate) const fn granted(signer: Signer, root: Root) -> Self {
-        Self { signer, root }
+        Self { signer, root, remote: None }
+    }
+
+    pub(crate) const fn signed_remotely(self, signature: SignatureBytes) -> Self {
+        Self { remote: Some(signature), ..self }
+    }
+
+    pub(crate) const fn remote_signature(&self) -> Option<SignatureBytes> {
+        self.remote
     }
 
     /// Whose signature it is for.

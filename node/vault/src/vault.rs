@@ -6,9 +6,7 @@ use std::sync::Arc;
 
 use store::{FileId, Generation, HistoryDb};
 use types::rules::ChainRules;
-use types::{
-    BeaconDomainType, CommitteeId, Epoch, PublicKeyBytes, Root, RunnerRole, Slot, TreeHash, signing,
-};
+use types::{CommitteeId, PublicKeyBytes, Root, RunnerRole, Slot};
 
 use crate::error::{HistoryError, Refused};
 use crate::group::{Fence, SharedRow};
@@ -16,6 +14,8 @@ use crate::history::{Books, ChainClock, Marks, MarksRow, Vote, started_key, star
 use crate::keys::KeyRing;
 use crate::object::{Object, ObjectRequest};
 use crate::permit::{AttestationRequest, BlockRequest, Permit, Signer};
+use crate::remote::Remote;
+use crate::request::{Message, Request};
 use crate::rules::{Breach, Safe};
 use crate::sign::{self, Job, Signed};
 
@@ -42,10 +42,11 @@ pub struct HistoryMark {
 
 /// Shares, and the history of what they signed. See the crate's page for the rules.
 pub struct Vault {
-    pub(crate) history: HistoryDb,
-    pub(crate) keys: KeyRing,
-    chain: Arc<ChainRules>,
-    fence: Option<Arc<dyn Fence>>,
+    pub(crate) history: Arc<HistoryDb>,
+    pub(crate) keys: Arc<KeyRing>,
+    pub(crate) chain: Arc<ChainRules>,
+    pub(crate) fence: Option<Arc<dyn Fence>>,
+    pub(crate) remote: Option<Arc<dyn Remote>>,
 }
 
 impl Vault {
@@ -75,7 +76,7 @@ impl Vault {
             }
             books.set_clock(ChainClock::of(&chain))
         })?;
-        Ok(Self { history, keys: KeyRing::default(), chain, fence })
+        Ok(Self { history: Arc::new(history), keys: Arc::default(), chain, fence, remote: None })
     }
 
     /// Asks for leave to sign votes, in the order of the requests. Those that are granted are recorded, all in one transaction,
@@ -88,7 +89,7 @@ impl Vault {
         let mut roots = RootOfVote::new(&self.chain);
         let checked = requests.iter().map(|request| {
             let data = &request.data;
-            self.keys.secret(&request.signer)?;
+            self.keys.check(&request.signer)?;
             if data.slot > now {
                 return Err(Refused::Future { slot: data.slot, now });
             }
@@ -98,33 +99,52 @@ impl Vault {
             let (source, target) = (data.source.epoch, data.target.epoch);
             Ok(Asked { signer: request.signer, what: Vote { source, target, root: roots.of(data) } })
         });
-        self.permit(&checked.collect::<Vec<_>>(), |books, asked| {
-            let verdict = books.attestation(&asked.signer.share, asked.what)?;
-            Ok((verdict, asked.what.root))
-        })
+        let checked: Vec<_> = checked.collect();
+        let record = || {
+            self.permit(&checked, |books, asked| {
+                let verdict = books.attestation(&asked.signer.share, asked.what)?;
+                Ok((verdict, asked.what.root))
+            })
+        };
+        let typed =
+            requests.iter().map(|one| Request { signer: one.signer, message: Message::Vote(one.data) });
+        self.permit_and_ask(typed, checked.iter().all(Result::is_ok), record)
     }
 
     /// As [`Vault::permit_attestations`], for blocks.
     pub fn permit_blocks(&self, now: Slot, requests: &[BlockRequest]) -> Vec<Result<Permit, Refused>> {
         let checked = requests.iter().map(|request| {
-            self.keys.secret(&request.signer)?;
+            self.keys.check(&request.signer)?;
             let slot = request.header.slot;
             if slot > now {
                 return Err(Refused::Future { slot, now });
             }
             Ok(Asked { signer: request.signer, what: request.header })
         });
-        self.permit(&checked.collect::<Vec<_>>(), |books, asked| {
-            let root =
-                self.signing_root(asked.what.tree_hash_root(), BeaconDomainType::Proposer, asked.what.slot);
-            let verdict = books.block(&asked.signer.share, asked.what.slot, &root)?;
-            Ok((verdict, root))
-        })
+        let checked: Vec<_> = checked.collect();
+        let record = || {
+            self.permit(&checked, |books, asked| {
+                let root = Message::Block(asked.what).signing_root(&self.chain);
+                let verdict = books.block(&asked.signer.share, asked.what.slot, &root)?;
+                Ok((verdict, root))
+            })
+        };
+        let typed =
+            requests.iter().map(|one| Request { signer: one.signer, message: Message::Block(one.header) });
+        self.permit_and_ask(typed, checked.iter().all(Result::is_ok), record)
     }
 
     /// Signs what was permitted, in the order of the permits; all that share a root share its hash to the curve. A share
     /// that was disarmed or stopped in between does not sign.
     pub fn sign_many(&self, permits: Vec<Permit>) -> Vec<Result<Signed, Refused>> {
+        if self.remote.is_some() {
+            let signed = |permit: Permit| {
+                self.keys.check(&permit.signer())?;
+                let signature = permit.remote_signature().ok_or(Refused::NotArmed)?;
+                Ok(Signed { signer: permit.signer(), root: permit.root(), signature })
+            };
+            return permits.into_iter().map(signed).collect();
+        }
         let job = |permit: Permit| self.job(permit.signer(), permit.root());
         sign::sign(&permits.into_iter().map(job).collect::<Vec<_>>())
     }
@@ -137,7 +157,12 @@ impl Vault {
         beacon_block_root: Root,
         signers: &[Signer],
     ) -> Vec<Result<Signed, Refused>> {
-        let root = self.signing_root(beacon_block_root, BeaconDomainType::SyncCommittee, slot);
+        let message = Message::Sync(slot, beacon_block_root);
+        if let Some(remote) = self.remote.as_deref() {
+            let typed = signers.iter().map(|&signer| Request { signer, message: message.clone() });
+            return self.sign_remotely(remote, &typed.collect::<Vec<_>>());
+        }
+        let root = message.signing_root(&self.chain);
         let jobs: Vec<Job> = signers.iter().map(|signer| self.job(*signer, root)).collect();
         sign::sign(&jobs)
     }
@@ -145,8 +170,15 @@ impl Vault {
     /// Signs objects that cannot be slashed for, in the order of the requests; all that share a root share its hash to the curve.
     /// A stopped share signs none of them, and an exit is signed only if it was requested ([`Vault::put_exit`]).
     pub fn sign_objects(&self, requests: &[ObjectRequest]) -> Vec<Result<Signed, Refused>> {
+        if let Some(remote) = self.remote.as_deref() {
+            let typed = |one: &ObjectRequest| Request {
+                signer: one.signer,
+                message: Message::Object(one.slot, one.object.clone()),
+            };
+            return self.sign_remotely(remote, &requests.iter().map(typed).collect::<Vec<_>>());
+        }
         let job = |request: &ObjectRequest| {
-            let mut job = self.job(request.signer, request.signing_root(&self.chain));
+            let mut job = self.job(request.signer, request.object.signing_root(request.slot, &self.chain));
             if let Object::Exit(exit) = &request.object
                 && job.secret.is_ok()
                 && let Err(refused) = self.check_exit(&request.signer, exit)
@@ -246,7 +278,7 @@ impl Vault {
 
     /// The history, for export while the node runs.
     #[must_use]
-    pub const fn history(&self) -> &HistoryDb {
+    pub fn history(&self) -> &HistoryDb {
         &self.history
     }
 
@@ -263,6 +295,10 @@ impl Vault {
             &Asked<W>,
         ) -> Result<(Option<Result<Safe, Breach>>, Root), HistoryError>,
     ) -> Vec<Result<Permit, Refused>> {
+        // Even an empty transaction would wait for the one that is being written.
+        if checked.is_empty() {
+            return Vec::new();
+        }
         let recorded = self.history.transact(|transaction| {
             let mut books = Books(transaction);
             let mut decide = |asked: &Result<Asked<W>, Refused>| match asked {
@@ -313,11 +349,6 @@ impl Vault {
     fn job(&self, signer: Signer, root: Root) -> Job {
         Job { signer, root, secret: self.keys.secret(&signer) }
     }
-
-    fn signing_root(&self, object: Root, kind: BeaconDomainType, slot: Slot) -> Root {
-        let epoch = self.chain.network.epoch_of(slot);
-        signing::signing_root(object, self.chain.beacon.domain(kind, epoch))
-    }
 }
 
 /// Refuses every request; those that were refused already keep their reason.
@@ -348,9 +379,7 @@ impl<'a> RootOfVote<'a> {
         {
             return *root;
         }
-        let epoch: Epoch = data.target.epoch;
-        let domain = self.chain.beacon.domain(BeaconDomainType::Attester, epoch);
-        let root = signing::signing_root(data.tree_hash_root(), domain);
+        let root = Message::Vote(*data).signing_root(self.chain);
         self.last = Some((*data, root));
         root
     }

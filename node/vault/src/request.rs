@@ -1,0 +1,81 @@
+//! Everything a share can be asked to sign, as one type: what travels to a remote signer.
+
+use types::beacon::{AttestationData, BeaconBlockHeader};
+use types::{BeaconDomainType, ChainRules, Root, Slot, TreeHash, signing};
+
+use crate::history::Marks;
+use crate::object::Object;
+use crate::permit::Signer;
+use crate::rules;
+
+/// A message of the beacon chain. There is no variant for bytes or for a signing root.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Message {
+    /// An attestation.
+    Vote(AttestationData),
+    /// A block.
+    Block(BeaconBlockHeader),
+    /// A sync committee message: the slot and its head block.
+    Sync(Slot, Root),
+    /// Anything else, with the slot of its duty.
+    Object(Slot, Object),
+}
+
+/// A message and the share that is to sign it.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Request {
+    /// Who signs.
+    pub signer: Signer,
+    /// What.
+    pub message: Message,
+}
+
+impl Message {
+    /// The slot of its duty.
+    #[must_use]
+    pub const fn slot(&self) -> Slot {
+        match self {
+            Self::Vote(data) => data.slot,
+            Self::Block(header) => header.slot,
+            Self::Sync(slot, _) | Self::Object(slot, _) => *slot,
+        }
+    }
+
+    /// The root that is signed on this chain.
+    #[must_use]
+    pub fn signing_root(&self, chain: &ChainRules) -> Root {
+        let epoch = chain.network.epoch_of(self.slot());
+        let (root, kind, epoch) = match self {
+            Self::Vote(data) => (data.tree_hash_root(), BeaconDomainType::Attester, data.target.epoch),
+            Self::Block(header) => (header.tree_hash_root(), BeaconDomainType::Proposer, epoch),
+            Self::Sync(_, block) => (*block, BeaconDomainType::SyncCommittee, epoch),
+            Self::Object(slot, object) => return object.signing_root(*slot, chain),
+        };
+        signing::signing_root(root, chain.beacon.domain(kind, epoch))
+    }
+
+    /// The marks of a share after it has signed this.
+    #[must_use]
+    pub fn raise(&self, marks: Marks) -> Marks {
+        match self {
+            Self::Vote(data) => Marks {
+                source: marks.source.max(data.source.epoch),
+                target: marks.target.max(data.target.epoch),
+                ..marks
+            },
+            Self::Block(header) => Marks { slot: marks.slot.max(header.slot), ..marks },
+            Self::Sync(..) | Self::Object(..) => marks,
+        }
+    }
+
+    /// Whether a share with these marks may sign it as something new.
+    pub(crate) fn is_above(&self, marks: &Marks) -> bool {
+        match self {
+            Self::Vote(data) => {
+                rules::attestation(marks, data.source.epoch, data.target.epoch, false).is_ok()
+            }
+            Self::Block(header) => rules::block(marks, header.slot, false).is_ok(),
+            Self::Sync(..) | Self::Object(..) => true,
+        }
+    }
+}
