@@ -45,7 +45,7 @@ pub use safety::clock_offset::ClockState;
 pub use safety::doppelganger::Observation;
 pub use safety::freshness::{Freshness, RegistryAge};
 pub use safety::guards::LIVENESS_FLAGS;
-pub use safety::identity::{Identity, SignError};
+pub use safety::identity::{Identity, MessageSigner, OperatorKey, SignError};
 pub use safety::lease::{Lease, SlotClaim};
 pub use safety::quorum_watch::Shortage;
 pub use safety::registration_mismatch::{Difference, Disagreement};

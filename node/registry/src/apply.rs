@@ -8,13 +8,10 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use contracts_abi::RegistryEvent;
-use crypto::bls::SecretKey;
-use crypto::rsa::ShareError;
 use types::{Address, OperatorId, PublicKeyBytes, SignatureBytes};
 
 use crate::blob::ShareBlob;
-use crate::faults::ShareFault;
-use crate::ports::ShareDecryptor;
+use crate::ports::{ArmFailed, ShareKey, ShareOpener, SharePlace};
 use crate::rows::{Member, OperatorRow, OwnerRow, ShareRow, ValidatorRow};
 use crate::state::{Change, Changed, State, cluster_of};
 
@@ -96,15 +93,18 @@ pub enum Outcome {
 pub(crate) struct Applied {
     pub changes: Vec<Change>,
     pub outcome: Outcome,
-    pub secret: Option<SecretKey>,
+    pub secret: Opened,
 }
+
+/// The usable share of ours that an event brought, if any. After an error nothing is known of it, and the event must not count.
+pub(crate) type Opened = Result<Option<(SharePlace, ShareKey)>, ArmFailed>;
 
 /// What an event is judged with, besides the state.
 pub(crate) struct Judge<'a> {
     /// The text of our own operator's key, as it would be registered; `None` where nobody's shares are ours.
     pub own_text: Option<&'a [u8]>,
     /// Opens our own shares.
-    pub decryptor: &'a dyn ShareDecryptor,
+    pub decryptor: &'a dyn ShareOpener,
     /// Whether a signature ties a validator key to an owner and nonce.
     pub owner_nonce: &'a dyn Fn(&PublicKeyBytes, &SignatureBytes, &Address, u16) -> bool,
 }
@@ -112,7 +112,7 @@ pub(crate) struct Judge<'a> {
 /// Applies one event. The changes are not entered into the state.
 pub(crate) fn apply(state: &State, event: &RegistryEvent, judge: &Judge<'_>) -> Applied {
     let mut changes = Vec::new();
-    let mut secret = None;
+    let mut secret = Ok(None);
     let outcome = match event {
         RegistryEvent::OperatorAdded { operator_id, owner, public_key, fee: _ } => {
             operator_added(state, OperatorId(*operator_id), *owner, public_key, &mut changes)
@@ -185,7 +185,7 @@ fn validator_added(
     registration: &Registration<'_>,
     judge: &Judge<'_>,
     changes: &mut Vec<Change>,
-    secret: &mut Option<SecretKey>,
+    secret: &mut Opened,
 ) -> Result<Outcome, Malformed> {
     let owner = registration.owner;
     let nonce = state.next_nonce(&owner);
@@ -207,11 +207,14 @@ fn validator_added(
     let own = judge.own_text.and_then(|text| state.operator_with(text));
     let own = own.and_then(|own| own_part(&row, &blob, own));
     let Some((share, ciphertext)) = own else { return Ok(Outcome::Applied) };
-    let opened: Result<SecretKey, ShareError> = judge.decryptor.decrypt(ciphertext, &share);
-    let fault = opened.as_ref().err().map(|error| ShareFault::from(*error));
+    let opened = judge.decryptor.check(ciphertext, &share).map_err(|error| {
+        *secret = Err(error);
+        Malformed::OwnShare
+    })?;
+    let fault = opened.as_ref().err().copied();
     let stored = Arc::new(ShareRow { usable: opened.is_ok(), ciphertext: ciphertext.to_vec(), fault });
     changes.push(Change::Share(Changed { key, before: None, after: Some(stored) }));
-    *secret = Some(opened.map_err(|_| Malformed::OwnShare)?);
+    *secret = Ok(Some((SharePlace { validator: key, share }, opened.map_err(|_| Malformed::OwnShare)?)));
     Ok(Outcome::Applied)
 }
 

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use crypto::rsa::ShareError;
 use types::OperatorId;
 
-use crate::ports::ShareDecryptor;
+use crate::ports::ShareOpener;
 use crate::state::State;
 
 /// The check that our own share of a validator does not pass.
@@ -20,6 +20,9 @@ pub enum ShareFault {
     /// It decrypts to the key of another share.
     #[error("it decrypts to another key than the registration names")]
     OtherKey,
+    /// One of the three above. A remote signer does not tell which, as that would help to decrypt other shares.
+    #[error("the signer finds that it does not decrypt to the key that the registration names")]
+    Rejected,
     /// It was registered for another validator before.
     #[error("it belongs to another validator, which was registered with it first")]
     OtherValidator,
@@ -36,17 +39,16 @@ impl From<ShareError> for ShareFault {
 }
 
 /// Finds out again what the rows on disk do not say: why a share is not usable.
-pub(crate) fn explain(state: &mut State, own: Option<OperatorId>, decryptor: &dyn ShareDecryptor) {
+pub(crate) fn explain(state: &mut State, own: Option<OperatorId>, decryptor: &dyn ShareOpener) {
     let Some(own) = own else { return };
     let is_open = |(_, row): &(_, &Arc<crate::rows::ShareRow>)| !row.usable && row.fault.is_none();
     let open: Vec<_> = state.shares.iter().filter(is_open).map(|(key, _)| *key).collect();
     for validator in open {
         let Some(key) = state.validators.get(&validator).and_then(|row| row.share_of(own)) else { continue };
         if let Some(row) = Arc::make_mut(&mut state.shares).get_mut(&validator) {
-            let fault = match decryptor.decrypt(&row.ciphertext, &key) {
-                Ok(_) => ShareFault::OtherValidator,
-                Err(error) => error.into(),
-            };
+            // A remote signer that is down is asked again with the next blocks.
+            let Ok(opened) = decryptor.check(&row.ciphertext, &key) else { return };
+            let fault = opened.err().unwrap_or(ShareFault::OtherValidator);
             Arc::make_mut(row).fault = Some(fault);
         }
     }

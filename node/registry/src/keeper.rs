@@ -24,7 +24,6 @@ use std::path::PathBuf;
 use std::sync::Arc;
 
 use contracts_abi::RegistryEvent;
-use crypto::bls::SecretKey;
 use store::{Batch, RegistryDb};
 use types::rules::NetworkRules;
 use types::{PublicKeyBytes, Root};
@@ -38,7 +37,7 @@ use crate::digest::RowsDigest;
 use crate::error::RegistryError;
 use crate::faults;
 use crate::origin::{self, Milestone, Origin};
-use crate::ports::{Armer, ShareDecryptor, SharePlace, ShareToArm};
+use crate::ports::{Armer, ShareKey, ShareOpener, SharePlace, ShareToArm};
 use crate::proofs::{NextNonces, OwnerNonces};
 use crate::set::{BlockRef, ExitRequest, RecipientChange, ValidatorSet, places};
 use crate::shares::Shares;
@@ -58,7 +57,7 @@ pub(crate) struct KeeperSetup {
     pub folder: PathBuf,
     pub rules: Arc<NetworkRules>,
     pub own_text: Arc<[u8]>,
-    pub decryptor: Arc<dyn ShareDecryptor>,
+    pub decryptor: Arc<dyn ShareOpener>,
     pub armer: Arc<dyn Armer>,
     /// Threads that verify the signatures of a range.
     pub threads: usize,
@@ -233,12 +232,11 @@ impl Keeper {
             return Err(KeeperError::NotAfter { end: range.end.number, cursor: cursor.number });
         }
         let mut work = Work::default();
-        for block in &range.blocks {
-            self.apply_block(block, nonces, &mut work);
-        }
+        self.explain_shares();
+        let applied = range.blocks.iter().try_for_each(|block| self.apply_block(block, nonces, &mut work));
         let was_proven = self.proven;
         self.proven &= range.is_proven;
-        let answer = self.commit(&mut work, range.end);
+        let answer = applied.and_then(|()| self.commit(&mut work, range.end));
         if let Err(error) = answer {
             self.proven = was_proven;
             self.take_back(work.changes);
@@ -247,7 +245,12 @@ impl Keeper {
         Ok(work.report)
     }
 
-    fn apply_block(&mut self, block: &EventBlock, nonces: &OwnerNonces, work: &mut Work) {
+    fn apply_block(
+        &mut self,
+        block: &EventBlock,
+        nonces: &OwnerNonces,
+        work: &mut Work,
+    ) -> Result<(), KeeperError> {
         let first = work.changes.len();
         for at in &block.events {
             let own_text = Arc::clone(&self.setup.own_text);
@@ -259,7 +262,7 @@ impl Keeper {
             let outcome =
                 applied.as_ref().map_or(Outcome::Skipped(Malformed::Undecodable), |done| done.outcome);
             if let Some(done) = applied {
-                work.notice(&done.changes, done.secret, block.timestamp);
+                work.notice(&done.changes, done.secret.map_err(KeeperError::Arm)?, block.timestamp);
                 work.notice_removal(&done.changes, &self.setup.own_text);
                 done.changes.iter().for_each(|change| self.state.absorb(change));
                 work.changes.extend(done.changes);
@@ -268,6 +271,7 @@ impl Keeper {
         }
         let rows = db::undo_rows(work.changes.get(first..).unwrap_or_default());
         work.undo.insert(block.block.number, UndoBlock { hash: block.block.hash, rows });
+        Ok(())
     }
 
     fn note(&self, outcome: Outcome, block: &EventBlock, at: &EventAt, work: &mut Work) {
@@ -376,8 +380,8 @@ impl Keeper {
         places(&self.set()).collect()
     }
 
-    fn open_share(&self, place: &SharePlace) -> Option<SecretKey> {
+    fn open_share(&self, place: &SharePlace) -> Option<ShareKey> {
         let row = self.state.shares.get(&place.validator)?;
-        self.setup.decryptor.decrypt(&row.ciphertext, &place.share).ok()
+        self.setup.decryptor.reopen(&row.ciphertext, &place.share)
     }
 }

@@ -83,7 +83,9 @@ pub use follower::Follower;
 pub use keeper::UNDO_BLOCKS;
 pub use nobody::Nobody;
 pub use origin::{Finding, Milestone, Origin};
-pub use ports::{ArmFailed, Armer, Arming, HistoryMark, ShareDecryptor, SharePlace, ShareToArm};
+pub use ports::{
+    ArmFailed, Armer, Arming, HistoryMark, ShareDecryptor, ShareKey, ShareOpener, SharePlace, ShareToArm,
+};
 pub use probe::{Probe, ProbeError};
 pub use registry::{Registry, RegistryConfig, Timing};
 pub use rows::{Member, OperatorRow, OwnerRow, ValidatorRow};

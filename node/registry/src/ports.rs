@@ -5,10 +5,11 @@ use crypto::rsa::{OperatorPrivateKey, ShareError};
 use store::{FileId, Generation};
 use types::PublicKeyBytes;
 
+use crate::faults::ShareFault;
 use crate::set::ExitRequest;
 
 /// Opens our own shares. A pure call: the same bytes give the same answer.
-pub trait ShareDecryptor: Send + Sync {
+pub trait ShareDecryptor: ShareOpener {
     /// The secret in a ciphertext, if it is that of the registered share key.
     ///
     /// # Errors
@@ -19,6 +20,44 @@ pub trait ShareDecryptor: Send + Sync {
 impl ShareDecryptor for OperatorPrivateKey {
     fn decrypt(&self, ciphertext: &[u8], registered: &PublicKeyBytes) -> Result<SecretKey, ShareError> {
         self.decrypt_share(ciphertext, registered).map(|(secret, _)| secret)
+    }
+}
+
+/// What a share is armed with.
+pub enum ShareKey {
+    /// Its secret, to sign in this process.
+    Plain(SecretKey),
+    /// Its ciphertext, for a remote signer.
+    Encrypted(Vec<u8>),
+}
+
+/// Tells which of our shares are usable: the operator key itself, or the remote signer that has it. Calls block.
+pub trait ShareOpener: Send + Sync {
+    /// Whether a ciphertext holds the secret of the registered share key.
+    ///
+    /// # Errors
+    /// Nobody can tell now; the blocks are not applied, and tried again.
+    fn check(
+        &self,
+        ciphertext: &[u8],
+        registered: &PublicKeyBytes,
+    ) -> Result<Result<ShareKey, ShareFault>, ArmFailed>;
+
+    /// For a share that has passed [`Self::check`] before. Needs no remote signer, so that a node starts without one.
+    fn reopen(&self, ciphertext: &[u8], registered: &PublicKeyBytes) -> Option<ShareKey>;
+}
+
+impl<T: ShareDecryptor> ShareOpener for T {
+    fn check(
+        &self,
+        ciphertext: &[u8],
+        registered: &PublicKeyBytes,
+    ) -> Result<Result<ShareKey, ShareFault>, ArmFailed> {
+        Ok(self.decrypt(ciphertext, registered).map(ShareKey::Plain).map_err(Into::into))
+    }
+
+    fn reopen(&self, ciphertext: &[u8], registered: &PublicKeyBytes) -> Option<ShareKey> {
+        self.decrypt(ciphertext, registered).ok().map(ShareKey::Plain)
     }
 }
 
@@ -35,8 +74,8 @@ pub struct SharePlace {
 pub struct ShareToArm {
     /// Whose.
     pub place: SharePlace,
-    /// The secret.
-    pub secret: SecretKey,
+    /// The secret, plain or encrypted.
+    pub secret: ShareKey,
     /// Unix seconds of the block that gave it to us. `None` when no block did: it is ours
     /// after a restart, or again because a block that took it away is in the chain no more.
     pub since: Option<u64>,

@@ -14,7 +14,7 @@ use crate::counts::{Counter, Counts};
 use crate::error::{RegistryError, check_urls};
 use crate::follower::{Follower, Outlets};
 use crate::keeper::{Keeper, KeeperSetup};
-use crate::ports::{Armer, ShareDecryptor};
+use crate::ports::{Armer, ShareOpener};
 use crate::set::{ExitRequest, RecipientChange, ValidatorSet};
 use crate::status::{Completeness, RegistryStatus};
 
@@ -99,7 +99,7 @@ impl Registry {
     /// [`RegistryError`]; `operator_must_decide` tells whether trying again can help.
     pub fn open(
         config: RegistryConfig,
-        decryptor: Arc<dyn ShareDecryptor>,
+        decryptor: Arc<dyn ShareOpener>,
         armer: Arc<dyn Armer>,
     ) -> Result<(Self, Follower), RegistryError> {
         check_urls(&config.urls)?;

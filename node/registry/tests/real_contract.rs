@@ -47,7 +47,7 @@ struct Willing;
 
 impl Armer for Willing {
     fn arm(&self, shares: Vec<ShareToArm>, _arming: Arming) -> Result<(), ArmFailed> {
-        assert!(shares.iter().all(|share| share.secret.public_key().to_bytes() == share.place.share));
+        assert!(shares.iter().all(|share| matches!(&share.secret, registry::ShareKey::Plain(key) if key.public_key().to_bytes() == share.place.share)));
         Ok(())
     }
 

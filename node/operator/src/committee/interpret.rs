@@ -221,7 +221,8 @@ impl Interpreter {
         }
         let (identity, ledger) = (self.context.identity.clone(), &self.context.ledger);
         let sign = move |one: Outgoing| (one.id, one.scope, identity.sign(one.message));
-        let signed = self.context.pool.run(move || all.into_iter().map(sign).collect::<Vec<_>>()).await;
+        let sign_all = move || all.into_iter().map(sign).collect::<Vec<_>>();
+        let signed = self.context.identity.run(&self.context.pool, sign_all).await;
         let signed = signed.inspect_err(|closed| tracing::debug!(%closed, "own messages not signed"));
         let mut sent = Vec::new();
         for (id, scope, message) in signed.unwrap_or_default() {
@@ -238,6 +239,7 @@ impl Interpreter {
                 }
                 Err(error) => {
                     tracing::error!(%slot, committee = %self.committee, %error, "own message not signed");
+                    ledger.note(scope, |record| warn(record, Warning::NotPublished));
                 }
             }
         }

@@ -91,7 +91,9 @@ impl Call {
             return false;
         };
         let (identity, sizes) = (context.identity.clone(), rules.forks_at(self.slot).sizes());
-        let Ok(Ok(signed)) = context.pool.run(move || identity.sign(message)).await else { return false };
+        let Ok(Ok(signed)) = context.identity.run(&context.pool, move || identity.sign(message)).await else {
+            return false;
+        };
         let Ok(bytes) = signed.to_wire(sizes) else { return false };
         match network.publish(topic, bytes).await {
             Ok(_) | Err(PublishError::Duplicate) => true,

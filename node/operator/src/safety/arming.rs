@@ -9,9 +9,9 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 use beacon::BeaconNodes;
-use registry::{ArmFailed, Armer, Arming, ExitRequest, HistoryMark, SharePlace, ShareToArm};
+use registry::{ArmFailed, Armer, Arming, ExitRequest, HistoryMark, ShareKey, SharePlace, ShareToArm};
 use types::{ChainRules, Epoch, PublicKeyBytes, Slot};
-use vault::{ArmShare, ExitError, Floor, Signer, Vault};
+use vault::{ArmShare, EncryptedShare, ExitError, Floor, Signer, Vault};
 
 use crate::clock::{SlotClock, unix_millis};
 use crate::safety::clock_check::{ChainWitness, current_slot};
@@ -131,16 +131,26 @@ impl Armer for Armory {
 
     fn arm(&self, shares: Vec<ShareToArm>, arming: Arming) -> Result<(), ArmFailed> {
         let now = self.slot(&shares, arming)?;
-        let armed = |share: ShareToArm| {
-            let floor = self.floor(now, share.since, arming);
-            let SharePlace { validator, share: key } = share.place;
-            (ArmShare { validator, share: key, secret: share.secret }, floor)
-        };
+        let (mut plain, mut encrypted) = (Vec::new(), Vec::new());
+        for ShareToArm { place, secret, since } in shares {
+            let (SharePlace { validator, share }, floor) = (place, self.floor(now, since, arming));
+            match secret {
+                ShareKey::Plain(secret) => plain.push((ArmShare { validator, share, secret }, floor)),
+                ShareKey::Encrypted(ciphertext) => {
+                    encrypted.push((EncryptedShare { signer: signer(&place), ciphertext }, floor));
+                }
+            }
+        }
         let how = match arming {
             Arming::Resume => vault::Arming::Resume,
             Arming::Anew => vault::Arming::Anew,
         };
-        self.vault.arm_each(shares.into_iter().map(armed).collect(), how)?;
+        if !plain.is_empty() {
+            self.vault.arm_each(plain, how)?;
+        }
+        if !encrypted.is_empty() {
+            self.vault.arm_encrypted(encrypted, how)?;
+        }
         Ok(())
     }
 

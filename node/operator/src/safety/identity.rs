@@ -4,17 +4,57 @@ use std::sync::Arc;
 
 use crypto::rsa::{OperatorPrivateKey, RsaError};
 use qbft::Unsigned;
-use types::{ByteList, OperatorId, SignedSsvMessage};
+use types::{ByteList, OperatorId, RsaSignature, SignedSsvMessage, SsvMessage};
 
+use crate::pool::{CryptoPool, PoolClosed};
 use crate::safety::lease::{Lease, OwnSlots};
 use crate::safety::second_copy::Voice;
+
+/// A remote signer that has the operator key.
+pub trait MessageSigner: Send + Sync {
+    /// Signs a message to the other operators. Blocks for a bounded time.
+    ///
+    /// # Errors
+    /// [`SignError::Remote`].
+    fn sign_message(&self, message: &SsvMessage) -> Result<RsaSignature, SignError>;
+}
+
+/// Where the operator's RSA key is.
+#[derive(Clone)]
+pub enum OperatorKey {
+    /// In this process.
+    Local(Arc<OperatorPrivateKey>),
+    /// At a remote signer.
+    Remote(Arc<dyn MessageSigner>),
+}
+
+impl OperatorKey {
+    /// The operator's signature of a message. Blocks.
+    ///
+    /// # Errors
+    /// [`SignError`].
+    pub fn sign(&self, message: &SsvMessage) -> Result<RsaSignature, SignError> {
+        match self {
+            Self::Local(key) => {
+                ByteList::new(key.sign(&message.signed_bytes())?.to_vec()).map_err(|_| SignError::Length)
+            }
+            Self::Remote(signer) => signer.sign_message(message),
+        }
+    }
+}
+
+impl From<Arc<OperatorPrivateKey>> for OperatorKey {
+    fn from(key: Arc<OperatorPrivateKey>) -> Self {
+        Self::Local(key)
+    }
+}
 
 /// The operator's number and its RSA key.
 #[derive(Clone)]
 pub struct Identity {
     /// The operator's number in the registry.
     pub id: OperatorId,
-    key: Arc<OperatorPrivateKey>,
+    key: OperatorKey,
     voice: Voice,
     own_slots: Option<Arc<OwnSlots>>,
 }
@@ -25,6 +65,9 @@ pub enum SignError {
     /// The RSA library refused.
     #[error("the operator key does not sign: {0}")]
     Rsa(#[from] RsaError),
+    /// The remote signer is down, or refused.
+    #[error(transparent)]
+    Remote(Box<dyn std::error::Error + Send + Sync>),
     /// A signature of another length than the network's.
     #[error("the operator key makes signatures that the network does not carry")]
     Length,
@@ -36,8 +79,8 @@ pub enum SignError {
 impl Identity {
     /// This operator with its key.
     #[must_use]
-    pub fn new(id: OperatorId, key: Arc<OperatorPrivateKey>) -> Self {
-        Self { id, key, voice: Voice::default(), own_slots: None }
+    pub fn new(id: OperatorId, key: impl Into<OperatorKey>) -> Self {
+        Self { id, key: key.into(), voice: Voice::default(), own_slots: None }
     }
 
     /// With a lease, this is one machine of a standby group: it takes on only the slots that it can claim.
@@ -56,7 +99,19 @@ impl Identity {
         &self.voice
     }
 
-    /// Signs a message of ours; some hundred microseconds, so on the crypto pool. It is remembered as ours before anybody has it.
+    /// Runs work that signs: on the crypto pool, unless it would only wait there for a remote signer and hold up the checking of gossip.
+    pub(crate) async fn run<T: Send + 'static>(
+        &self,
+        pool: &CryptoPool,
+        work: impl FnOnce() -> T + Send + 'static,
+    ) -> Result<T, PoolClosed> {
+        match self.key {
+            OperatorKey::Local(_) => pool.run(work).await,
+            OperatorKey::Remote(_) => tokio::task::spawn_blocking(work).await.map_err(|_| PoolClosed),
+        }
+    }
+
+    /// Signs a message of ours, which blocks. It is remembered as ours before anybody has it.
     ///
     /// # Errors
     /// [`SignError`].
@@ -65,8 +120,7 @@ impl Identity {
             return Err(SignError::SecondCopy);
         }
         self.voice.say(&message.message);
-        let signature = self.key.sign(&message.message.signed_bytes())?;
-        let signature = ByteList::new(signature.to_vec()).map_err(|_| SignError::Length)?;
+        let signature = self.key.sign(&message.message)?;
         Ok(message.signed(self.id, signature))
     }
 }

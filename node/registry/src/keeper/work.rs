@@ -3,7 +3,6 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use crypto::bls::SecretKey;
 use types::{PublicKeyBytes, Root};
 
 use super::Report;
@@ -11,7 +10,7 @@ use crate::activity::{Activity, Entry};
 use crate::apply::Malformed;
 use crate::db::{LogPlace, UndoBlock};
 use crate::origin::{Milestone, Origin};
-use crate::ports::SharePlace;
+use crate::ports::{ShareKey, SharePlace};
 use crate::state::{Change, Changed};
 
 /// What a range of blocks has done so far.
@@ -21,7 +20,7 @@ pub(super) struct Work {
     pub undo: BTreeMap<u64, UndoBlock>,
     pub forgotten: Vec<u64>,
     pub skipped: Vec<(LogPlace, Malformed, Root)>,
-    pub secrets: BTreeMap<SharePlace, SecretKey>,
+    pub secrets: BTreeMap<SharePlace, ShareKey>,
     /// Shares that registrations gave us, in their order.
     pub given: Vec<SharePlace>,
     /// When validators were added or reactivated, in Unix seconds: the last time, if it was more than once.
@@ -54,19 +53,13 @@ impl Work {
     }
 
     /// Keeps what a registration's share is armed with, and forgets the exits that a removal makes void.
-    pub fn notice(&mut self, changes: &[Change], secret: Option<SecretKey>, timestamp: u64) {
+    pub fn notice(&mut self, changes: &[Change], secret: Option<(SharePlace, ShareKey)>, timestamp: u64) {
         self.returned.extend(returned(changes).into_iter().map(|validator| (validator, timestamp)));
         for validator in changes.iter().filter_map(lost_share) {
             let void = self.report.exits.iter_mut().filter(|exit| exit.validator == validator);
             void.for_each(|exit| exit.own = false);
         }
-        let row = changes.iter().find_map(|change| match change {
-            Change::Validator(changed) => changed.after.as_ref(),
-            Change::Operator(_) | Change::Share(_) | Change::Owner(_) => None,
-        });
-        if let (Some(row), Some(secret)) = (row, secret) {
-            let share = secret.public_key().to_bytes();
-            let place = SharePlace { validator: row.key, share };
+        if let Some((place, secret)) = secret {
             self.secrets.insert(place, secret);
             self.given.push(place);
         }

@@ -119,6 +119,45 @@ fn shares_are_armed_anew_with_each_return_and_let_go_with_each_leave() {
 }
 
 #[test]
+fn a_signer_that_does_not_answer_makes_no_share_unusable() {
+    use std::sync::Arc;
+    use std::sync::atomic::{AtomicUsize, Ordering};
+
+    use crate::{ArmFailed, ShareFault, ShareKey, ShareOpener};
+
+    /// Fails at its second check.
+    struct Flaky(Arc<dyn ShareOpener>, AtomicUsize);
+    impl ShareOpener for Flaky {
+        fn check(
+            &self,
+            bytes: &[u8],
+            key: &types::PublicKeyBytes,
+        ) -> Result<Result<ShareKey, ShareFault>, ArmFailed> {
+            if self.1.fetch_add(1, Ordering::Relaxed) == 1 {
+                Err("down".into())
+            } else {
+                self.0.check(bytes, key)
+            }
+        }
+
+        fn reopen(&self, bytes: &[u8], key: &types::PublicKeyBytes) -> Option<ShareKey> {
+            self.0.reopen(bytes, key)
+        }
+    }
+
+    let folder = tempfile::tempdir().unwrap();
+    let mut setup = setup(folder.path(), 1, &Spy::new());
+    setup.decryptor = Arc::new(Flaky(setup.decryptor, AtomicUsize::new(0)));
+    let mut keeper = Keeper::open(&setup).unwrap();
+    keeper.apply(&events(1, operators(4))).unwrap();
+    let added = events(2, vec![registration(owner(1), 0, &FOUR, 50), registration(owner(1), 1, &FOUR, 51)]);
+    assert!(matches!(keeper.apply(&added), Err(KeeperError::Arm(_))));
+    assert!(keeper.set().validators().is_empty());
+    keeper.apply(&added).unwrap();
+    assert_eq!(keeper.set().own_active().count(), 2);
+}
+
+#[test]
 fn blocks_whose_shares_cannot_be_armed_leave_no_trace() {
     let folder = tempfile::tempdir().unwrap();
     let spy = Spy::new();

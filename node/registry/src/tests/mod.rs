@@ -161,7 +161,9 @@ impl Armer for Spy {
 
     fn arm(&self, shares: Vec<ShareToArm>, arming: Arming) -> Result<(), ArmFailed> {
         for share in &shares {
-            assert_eq!(share.secret.public_key().to_bytes(), share.place.share);
+            assert!(
+                matches!(&share.secret, crate::ShareKey::Plain(key) if key.public_key().to_bytes() == share.place.share)
+            );
         }
         let places: Vec<SharePlace> = shares.iter().map(|share| share.place).collect();
         if let Some(watch) = &*self.watch.lock().unwrap() {

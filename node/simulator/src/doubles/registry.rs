@@ -6,9 +6,15 @@ use std::sync::Arc;
 pub use ::registry::*;
 use types::{Address, OperatorId, PublicKeyBytes};
 
+pub enum ShareKey {
+    Plain(super::crypto::bls::SecretKey),
+    #[allow(dead_code, reason = "no remote signer is simulated")]
+    Encrypted(Vec<u8>),
+}
+
 pub struct ShareToArm {
     pub place: SharePlace,
-    pub secret: super::crypto::bls::SecretKey,
+    pub secret: ShareKey,
     pub since: Option<u64>,
 }
 

@@ -10,8 +10,8 @@ use types::{Address, ChainRules, Epoch, OperatorId, Root};
 use super::{now_slot, with};
 use crate::doubles::crypto::bls::SecretKey;
 use crate::doubles::registry::{
-    ArmFailed, Armer, Arming, BlockRef, ExitRequest, Member, OperatorRow, RegistryStatus, SharePlace,
-    ShareToArm, ValidatorRow, ValidatorSet,
+    ArmFailed, Armer, Arming, BlockRef, ExitRequest, Member, OperatorRow, RegistryStatus, ShareKey,
+    SharePlace, ShareToArm, ValidatorRow, ValidatorSet,
 };
 use crate::executor::{draw, now, sleep_until};
 use crate::keys::Key;
@@ -75,10 +75,9 @@ impl Follower {
     fn arm_long_ago(&self, vault: &Vault, shares: impl Iterator<Item = ShareToArm>) -> Result<(), ArmFailed> {
         let epoch = Epoch(self.scenario.epoch - 4);
         let floor = Floor::now(epoch, self.rules.network.first_slot(epoch), None);
-        let shares = shares.map(|ShareToArm { place, secret, .. }| ArmShare {
-            validator: place.validator,
-            share: place.share,
-            secret,
+        let shares = shares.filter_map(|ShareToArm { place, secret, .. }| {
+            let ShareKey::Plain(secret) = secret else { return None };
+            Some(ArmShare { validator: place.validator, share: place.share, secret })
         });
         vault.arm(shares.collect(), floor, vault::Arming::Anew)?;
         with(|world| world.here().disk.back_up());
@@ -176,7 +175,7 @@ impl Follower {
         let place = SharePlace { validator: Key::of_validator(validator).bytes(), share: key.bytes() };
         // A share from before the history dates from time 0.
         let since = self.scenario.last_change(validator, slot).map_or(0, |change| self.time(change.slot));
-        Some(ShareToArm { place, secret: SecretKey(key), since: Some(since) })
+        Some(ShareToArm { place, secret: ShareKey::Plain(SecretKey(key)), since: Some(since) })
     }
 
     /// Unix seconds.

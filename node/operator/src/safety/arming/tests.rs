@@ -34,7 +34,7 @@ impl World {
         let secret = SecretKey::from_be_bytes(&[number; 32]).unwrap();
         let share = secret.public_key().to_bytes();
         let place = SharePlace { validator: PublicKeyBytes([number; 48]), share };
-        self.armory.arm(vec![ShareToArm { place, secret, since }], arming)
+        self.armory.arm(vec![ShareToArm { place, secret: ShareKey::Plain(secret), since }], arming)
     }
 
     fn marks(&self, number: u8) -> Option<Marks> {
