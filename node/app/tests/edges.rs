@@ -23,7 +23,7 @@ fn table() -> BTreeMap<&'static str, Vec<&'static str>> {
         .collect();
     let api = [conductor.as_slice(), &["operator", "events"]].concat();
     let testkit = [WORDS, RULES, ROOMS, &["migrations", "operator"]].concat();
-    let everything = [testkit.as_slice(), &["standby", "api", "testkit"]].concat();
+    let everything = [testkit.as_slice(), &["standby", "signer", "api", "testkit"]].concat();
     BTreeMap::from([
         ("contracts-abi", vec![]),
         ("migrations", vec![]),
@@ -43,6 +43,7 @@ fn table() -> BTreeMap<&'static str, Vec<&'static str>> {
         ("events", vec!["types", "store", "registry", "journal"]),
         ("operator", conductor),
         ("standby", vec!["types", "crypto", "store", "vault", "operator"]),
+        ("signer", vec!["types", "crypto", "store", "vault", "registry", "operator"]),
         ("api", api),
         ("app", everything.clone()),
         ("simulator", testkit.clone()),

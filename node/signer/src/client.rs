@@ -1,0 +1,254 @@
+//! A node's side of `capstan signer`.
+
+use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
+use std::time::{Duration, Instant};
+
+use operator::{MessageSigner, SignError, unix_millis};
+use registry::{ArmFailed, ShareFault, ShareKey, ShareOpener};
+use types::{ByteList, ChainRules, PublicKeyBytes, RsaSignature, SignatureBytes, SsvMessage};
+use vault::{Answers, EncryptedShare, Marks, Refused, Remote, Request, Signer};
+
+use crate::RemoteSigner;
+use crate::connection::{Connection, Target};
+use crate::error::SignerError;
+use crate::health::{Health, Status};
+use crate::pool::{Borrowed, Pool};
+use crate::shares::Shares;
+use crate::wire::{
+    Answer, BATCH, Ciphertext, Load, Question, ShareToLoad, SignRequest, Verdict, batch, frame,
+};
+
+/// Between two attempts to reach a signer that is restarting.
+const PAUSE: Duration = Duration::from_millis(25);
+
+/// The signer of a node that has neither its operator key nor a share.
+pub struct Client {
+    target: Target,
+    chain: Arc<ChainRules>,
+    pool: Pool,
+    health: Health,
+    shares: Shares,
+    /// The run of the signer that the shares were loaded into.
+    instance: AtomicU64,
+}
+
+impl Client {
+    /// Nothing is sent yet.
+    #[must_use]
+    pub fn new(target: Target, chain: Arc<ChainRules>) -> Self {
+        let health = Health::new("capstan", target.endpoint.to_string());
+        Self {
+            target,
+            chain,
+            pool: Pool::default(),
+            health,
+            shares: Shares::default(),
+            instance: AtomicU64::new(0),
+        }
+    }
+
+    fn borrow(&self) -> Result<Borrowed<'_>, SignerError> {
+        self.pool.take(self.target.timeout, || self.target.open(&self.chain))
+    }
+
+    /// Repeats a failed exchange on a new connection until the timeout, which bridges a restart of the signer.
+    fn retry<T>(
+        &self,
+        begun: Instant,
+        mut attempt: impl FnMut() -> Result<T, SignerError>,
+    ) -> Result<T, SignerError> {
+        loop {
+            let outcome = attempt();
+            if matches!(outcome, Err(SignerError::Unreachable(_))) {
+                self.pool.close_idle();
+                if begun.elapsed() + PAUSE < self.target.timeout && self.health.require_up().is_ok() {
+                    std::thread::sleep(PAUSE);
+                    continue;
+                }
+            }
+            return outcome.inspect_err(|error| self.health.note_error(error));
+        }
+    }
+
+    /// Sends a question now. The returned function waits for its answer.
+    fn begin(&self, question: &Question) -> impl FnOnce() -> Result<Answer, SignerError> + use<'_> {
+        let (begun, frame) = (Instant::now(), frame(question));
+        let send = move || {
+            let mut borrowed = self.borrow()?;
+            borrowed.connection.send(&frame).map(|()| borrowed)
+        };
+        let first = self.health.require_up().map(|()| send());
+        move || {
+            let mut first = Some(first?);
+            self.retry(begun, || finish(first.take().unwrap_or_else(&send)?, Connection::receive))
+        }
+    }
+
+    fn ask(&self, question: &Question) -> Result<Answer, SignerError> {
+        self.begin(question)()
+    }
+
+    fn load(&self, shares: &[(EncryptedShare, Marks)]) -> Result<(), SignerError> {
+        let to_load = |&(ref share, Marks { source, target, slot }): &(EncryptedShare, Marks)| ShareToLoad {
+            validator: share.signer.validator,
+            ciphertext: ciphertext(&share.ciphertext, share.signer.share),
+            source,
+            target,
+            slot,
+        };
+        let load = Load { unix_millis: unix_millis(), shares: batch(shares.iter().map(to_load)) };
+        let Answer::Loaded(taken) = self.ask(&Question::Load(load))? else {
+            return Err(SignerError::Malformed);
+        };
+        for (place, (share, _)) in shares.iter().enumerate() {
+            let is_taken = taken.get(place) == Some(&true);
+            if !is_taken {
+                tracing::error!(validator = %share.signer.validator, "the signer rejects this share: its history is full, or has it for another validator");
+            }
+            self.shares.note_offered(&share.signer, is_taken);
+        }
+        Ok(())
+    }
+
+    /// The verdicts in an answer. If the signer lacks shares, as after its restart, they are loaded and the batch is asked for again.
+    fn verdicts(&self, requests: &[Request], answer: Answer) -> Result<Vec<Verdict>, SignerError> {
+        let read = |answer| {
+            if let Answer::Signed(verdicts) = answer
+                && verdicts.len() == requests.len()
+            {
+                return Ok(verdicts.into_vec());
+            }
+            Err(SignerError::Malformed)
+        };
+        let verdicts = read(answer)?;
+        let lacking =
+            requests.iter().zip(&verdicts).filter(|(_, verdict)| matches!(verdict, Verdict::NotLoaded(_)));
+        let lacking: Vec<_> = lacking.filter_map(|(request, _)| self.shares.get(&request.signer)).collect();
+        if lacking.is_empty() || self.load(&lacking).is_err() {
+            return Ok(verdicts);
+        }
+        read(self.ask(&sign_question(requests))?)
+    }
+
+    fn signature(&self, request: &Request, verdict: Verdict) -> Result<SignatureBytes, Refused> {
+        let why = match verdict {
+            Verdict::Signed((root, signature)) if root == request.message.signing_root(&self.chain) => {
+                return Ok(signature);
+            }
+            Verdict::Signed(_) => {
+                "it computes another signing root: upgrade it to the node's version".to_owned()
+            }
+            Verdict::NotLoaded(_) => "it does not hold the share".to_owned(),
+            Verdict::Refused(why) => why.read(),
+        };
+        tracing::warn!(validator = %request.signer.validator, "the signer refused: {why}");
+        Err(Refused::SignerRefused)
+    }
+
+    fn try_maintain(&self) -> Result<bool, SignerError> {
+        let check = || finish(self.borrow()?, |connection| self.target.check(connection));
+        let (about, round_trip) = self.retry(Instant::now(), check)?;
+        self.health.note_up(Some(about.version.read()), round_trip);
+        if self.instance.swap(about.instance, Ordering::Relaxed) != about.instance {
+            self.shares.note_held(|_| false);
+        }
+        let released = self.shares.released(BATCH);
+        if !released.is_empty() {
+            self.ask(&Question::Unload(batch(released.iter().map(|signer| (*signer).into()))))?;
+            self.shares.note_dropped(&released);
+        }
+        let missing = self.shares.missing(BATCH);
+        if !missing.is_empty() {
+            self.load(&missing)?;
+        }
+        Ok(missing.len().max(released.len()) == BATCH)
+    }
+}
+
+/// Completes an exchange, and keeps the connection if it went well.
+fn finish<T>(
+    mut borrowed: Borrowed<'_>,
+    exchange: impl FnOnce(&mut Connection) -> Result<T, SignerError>,
+) -> Result<T, SignerError> {
+    exchange(&mut borrowed.connection).inspect(|_| borrowed.give_back())
+}
+
+fn sign_question(requests: &[Request]) -> Question {
+    Question::Sign(batch(requests.iter().map(SignRequest::of)))
+}
+
+/// One that is too long goes as an empty one: neither decrypts.
+fn ciphertext(bytes: &[u8], share: PublicKeyBytes) -> Ciphertext {
+    Ciphertext { share, bytes: ByteList::try_from(bytes).unwrap_or_default() }
+}
+
+impl Remote for Client {
+    fn hold(&self, share: EncryptedShare, marks: Marks) {
+        self.shares.hold(share, marks);
+    }
+
+    fn release(&self, signer: Signer) {
+        self.shares.release(signer);
+    }
+
+    fn sign<'a>(&'a self, requests: &'a [Request]) -> Answers<'a> {
+        let mut batches = requests.chunks(BATCH).map(|part| (part, self.begin(&sign_question(part))));
+        let first = batches.next();
+        Box::new(move || {
+            let mut answers = Vec::with_capacity(requests.len());
+            for (part, wait) in first.into_iter().chain(batches) {
+                match wait().and_then(|answer| self.verdicts(part, answer)) {
+                    Ok(verdicts) => answers.extend(
+                        part.iter().zip(verdicts).map(|(request, verdict)| self.signature(request, verdict)),
+                    ),
+                    Err(error) => answers.extend(part.iter().map(|_| Err(error.refusal()))),
+                }
+            }
+            self.shares.note_signed(requests, &answers);
+            self.health.count(&answers);
+            answers
+        })
+    }
+
+    fn keeps_history(&self) -> bool {
+        true
+    }
+}
+
+impl ShareOpener for Client {
+    fn check(
+        &self,
+        bytes: &[u8],
+        registered: &PublicKeyBytes,
+    ) -> Result<Result<ShareKey, ShareFault>, ArmFailed> {
+        let Answer::Accepted(is_usable) = self.ask(&Question::Check(ciphertext(bytes, *registered)))? else {
+            return Err(SignerError::Malformed.into());
+        };
+        Ok(is_usable.then(|| ShareKey::Encrypted(bytes.to_vec())).ok_or(ShareFault::Rejected))
+    }
+
+    fn reopen(&self, bytes: &[u8], _registered: &PublicKeyBytes) -> Option<ShareKey> {
+        Some(ShareKey::Encrypted(bytes.to_vec()))
+    }
+}
+
+impl MessageSigner for Client {
+    fn sign_message(&self, message: &SsvMessage) -> Result<RsaSignature, SignError> {
+        match self.ask(&Question::SignMessage(message.clone())) {
+            Ok(Answer::MessageSigned(signature)) => Ok(signature),
+            other => Err(SignError::Remote(other.err().unwrap_or(SignerError::Malformed).into())),
+        }
+    }
+}
+
+impl RemoteSigner for Client {
+    fn maintain(&self) -> bool {
+        // Each failure is logged where it happens.
+        self.try_maintain().unwrap_or(false)
+    }
+
+    fn status(&self) -> Status {
+        self.health.status(&self.shares)
+    }
+}

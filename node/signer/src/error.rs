@@ -1,0 +1,56 @@
+//! Why a node got no answer that it can use.
+
+use std::io;
+
+/// A failure of a remote signer, with its remedy.
+#[derive(Clone, Debug, thiserror::Error)]
+pub enum SignerError {
+    /// No connection, or no answer in time.
+    #[error("{0}: check that the signer runs and can be reached")]
+    Unreachable(String),
+    /// One side does not accept the certificate of the other.
+    #[error(
+        "{0}: check that both certificates are valid and from the authority in the CA file, and that the signer's names its address"
+    )]
+    Certificate(String),
+    /// It is the signer of another operator, network or chain.
+    #[error("{0}")]
+    Mismatch(String),
+    /// It answers, and cannot do its work.
+    #[error("{0}")]
+    Unfit(String),
+    /// It refused one request.
+    #[error("the signer refused: {0}")]
+    Refused(String),
+    /// All connections were in use for the whole timeout.
+    #[error("the signer is overloaded: check its processor and disk")]
+    Busy,
+    /// The answer is not of the protocol.
+    #[error("the answer is not understood: check the signer's address and version")]
+    Malformed,
+}
+
+impl From<io::Error> for SignerError {
+    fn from(error: io::Error) -> Self {
+        if error.get_ref().is_some_and(|inner| inner.is::<rustls::Error>()) {
+            Self::Certificate(error.to_string())
+        } else if matches!(error.kind(), io::ErrorKind::WouldBlock | io::ErrorKind::TimedOut) {
+            Self::Unreachable("no answer in time".to_owned())
+        } else if error.kind() == io::ErrorKind::UnexpectedEof {
+            Self::Unreachable("the connection was closed".to_owned())
+        } else {
+            Self::Unreachable(error.to_string())
+        }
+    }
+}
+
+impl SignerError {
+    /// What it means for a request to the vault.
+    pub(crate) const fn refusal(&self) -> vault::Refused {
+        if matches!(self, Self::Refused(_)) {
+            vault::Refused::SignerRefused
+        } else {
+            vault::Refused::SignerDown
+        }
+    }
+}

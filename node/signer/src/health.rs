@@ -1,0 +1,90 @@
+//! Whether a signer is up, and what it has done.
+
+use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::time::Duration;
+
+use types::SignatureBytes;
+use vault::Refused;
+
+use crate::error::SignerError;
+use crate::shares::Shares;
+
+/// How a node's signer is.
+#[derive(Clone, Debug, Default)]
+pub struct Status {
+    /// `capstan` or `web3signer`.
+    pub kind: &'static str,
+    /// Where it is.
+    pub address: String,
+    /// Its version, if it tells one.
+    pub version: Option<String>,
+    /// Why it cannot be used.
+    pub problem: Option<SignerError>,
+    /// What will keep it from its work later.
+    pub warning: Option<String>,
+    /// How long its last answer to a check took.
+    pub round_trip: Option<Duration>,
+    /// Shares that it holds for this node.
+    pub shares_loaded: usize,
+    /// Shares that it should hold and does not.
+    pub shares_missing: usize,
+    /// Validator signatures that it made.
+    pub signed: u64,
+    /// Those that it refused.
+    pub refused: u64,
+    /// Those that it did not answer.
+    pub unanswered: u64,
+}
+
+pub(crate) struct Health(Mutex<Status>);
+
+impl Health {
+    pub(crate) fn new(kind: &'static str, address: String) -> Self {
+        Self(Mutex::new(Status { kind, address, ..Status::default() }))
+    }
+
+    /// While the signer is down requests fail at once, so that no thread and no duty waits for it.
+    pub(crate) fn require_up(&self) -> Result<(), SignerError> {
+        self.lock().problem.clone().map_or(Ok(()), Err)
+    }
+
+    pub(crate) fn note_up(&self, version: Option<String>, round_trip: Duration) {
+        let mut status = self.lock();
+        if status.problem.take().is_some() || status.round_trip.is_none() {
+            tracing::info!(address = status.address, "the signer is up");
+        }
+        (status.version, status.round_trip) = (version, Some(round_trip));
+    }
+
+    /// Marks the signer as down, unless the error concerns one request only.
+    pub(crate) fn note_error(&self, error: &SignerError) {
+        let mut status = self.lock();
+        if matches!(error, SignerError::Refused(_) | SignerError::Busy) {
+            tracing::warn!(address = status.address, "{error}");
+        } else if status.problem.replace(error.clone()).is_none_or(|old| old.to_string() != error.to_string())
+        {
+            tracing::error!(address = status.address, "the signer is down, nothing is signed: {error}");
+        }
+    }
+
+    pub(crate) fn count(&self, answers: &[Result<SignatureBytes, Refused>]) {
+        let mut status = self.lock();
+        for answer in answers {
+            let count = match answer {
+                Ok(_) => &mut status.signed,
+                Err(Refused::SignerDown) => &mut status.unanswered,
+                Err(_) => &mut status.refused,
+            };
+            *count = count.saturating_add(1);
+        }
+    }
+
+    pub(crate) fn status(&self, shares: &Shares) -> Status {
+        let (shares_loaded, shares_missing) = shares.counts();
+        Status { shares_loaded, shares_missing, ..self.lock().clone() }
+    }
+
+    fn lock(&self) -> MutexGuard<'_, Status> {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}

@@ -1,0 +1,75 @@
+//! A node's connections to its signer.
+//!
+//! **Bound**: [`CONNECTIONS`]; a further request waits for one, and fails after the timeout.
+
+use std::collections::VecDeque;
+use std::sync::{Condvar, Mutex, MutexGuard, PoisonError};
+use std::time::Duration;
+
+use crate::connection::Connection;
+use crate::error::SignerError;
+
+const CONNECTIONS: usize = 16;
+
+#[derive(Default)]
+pub(crate) struct Pool {
+    state: Mutex<State>,
+    freed: Condvar,
+}
+
+#[derive(Default)]
+struct State {
+    /// Used in turn, so that the regular checks keep all of them open.
+    idle: VecDeque<Connection>,
+    in_use: usize,
+}
+
+/// The right to one connection. Dropping it closes the connection; [`Borrowed::give_back`] keeps it.
+pub(crate) struct Borrowed<'a> {
+    pub connection: Connection,
+    place: Place<'a>,
+}
+
+struct Place<'a>(&'a Pool);
+
+impl Pool {
+    /// An idle connection, or a new one.
+    pub(crate) fn take(
+        &self,
+        timeout: Duration,
+        open: impl FnOnce() -> Result<Connection, SignerError>,
+    ) -> Result<Borrowed<'_>, SignerError> {
+        let waited = self.freed.wait_timeout_while(self.lock(), timeout, |state| state.in_use >= CONNECTIONS);
+        let (mut state, waited) = waited.unwrap_or_else(PoisonError::into_inner);
+        if waited.timed_out() {
+            return Err(SignerError::Busy);
+        }
+        state.in_use += 1;
+        let idle = state.idle.pop_front();
+        drop(state);
+        let place = Place(self);
+        Ok(Borrowed { connection: idle.map_or_else(open, Ok)?, place })
+    }
+
+    /// When one connection has failed, the others are most likely dead too.
+    pub(crate) fn close_idle(&self) {
+        self.lock().idle.clear();
+    }
+
+    fn lock(&self) -> MutexGuard<'_, State> {
+        self.state.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+impl Borrowed<'_> {
+    pub(crate) fn give_back(self) {
+        self.place.0.lock().idle.push_back(self.connection);
+    }
+}
+
+impl Drop for Place<'_> {
+    fn drop(&mut self) {
+        self.0.lock().in_use -= 1;
+        self.0.freed.notify_one();
+    }
+}

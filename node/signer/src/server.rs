@@ -1,0 +1,192 @@
+//! The connections of `capstan signer`.
+//!
+//! **Bounds**: [`HANDSHAKES`] connections that have shown no certificate yet, of which the oldest gives way, so that idle strangers cannot lock a
+//! node out; [`CONNECTIONS`] of nodes, beyond which a new one is closed; one question at a time on each.
+
+use std::collections::VecDeque;
+use std::fs::{self, Permissions};
+use std::io;
+use std::net::SocketAddr;
+use std::os::unix::fs::{FileTypeExt, PermissionsExt};
+use std::path::{Path, PathBuf};
+use std::sync::{Arc, Mutex, PoisonError};
+use std::time::{Duration, Instant};
+
+use rustls::ServerConfig;
+use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt, BufReader};
+use tokio::net::{TcpListener, UnixListener, UnixSocket, UnixStream};
+use tokio::sync::Semaphore;
+use tokio::task::{JoinSet, spawn_blocking};
+use tokio::time::timeout;
+use tokio_rustls::TlsAcceptor;
+use tokio_util::sync::CancellationToken;
+
+use crate::service::Service;
+use crate::wire;
+
+pub(crate) const HANDSHAKES: usize = 128;
+const CONNECTIONS: usize = 128;
+const HANDSHAKE_TIME: Duration = Duration::from_secs(5);
+/// For a question to arrive, or an answer to be taken. A node uses each of its connections every few seconds.
+const IDLE_TIME: Duration = Duration::from_secs(30);
+/// Refused connections are logged no more often.
+const LOG_INTERVAL: Duration = Duration::from_secs(10);
+
+/// Where a signer listens.
+pub struct Listener(Socket);
+
+enum Socket {
+    Tls(TcpListener, TlsAcceptor),
+    Unix(UnixListener, PathBuf),
+}
+
+impl Listener {
+    /// Listens for mutual TLS; port 0 takes any free one.
+    ///
+    /// # Errors
+    /// The address cannot be listened on.
+    pub async fn tls(address: SocketAddr, config: Arc<ServerConfig>) -> io::Result<Self> {
+        Ok(Self(Socket::Tls(TcpListener::bind(address).await?, config.into())))
+    }
+
+    /// Listens on a socket that only its owner and group can use. One that a dead process left is replaced.
+    ///
+    /// # Errors
+    /// The path is taken or cannot be written.
+    pub async fn unix(path: &Path) -> io::Result<Self> {
+        if path.symlink_metadata().is_ok_and(|found| found.file_type().is_socket())
+            && UnixStream::connect(path)
+                .await
+                .is_err_and(|error| error.kind() == io::ErrorKind::ConnectionRefused)
+        {
+            fs::remove_file(path)?;
+        }
+        let socket = UnixSocket::new_stream()?;
+        socket.bind(path)?;
+        // Nobody can connect before `listen`.
+        fs::set_permissions(path, Permissions::from_mode(0o660))?;
+        Ok(Self(Socket::Unix(socket.listen(128)?, path.to_owned())))
+    }
+
+    /// Its address or path.
+    #[must_use]
+    pub fn address(&self) -> String {
+        match &self.0 {
+            Socket::Tls(listener, _) => {
+                listener.local_addr().map(|address| address.to_string()).unwrap_or_default()
+            }
+            Socket::Unix(_, path) => path.display().to_string(),
+        }
+    }
+
+    /// Answers until `stop`. A node asks again for an answer that it did not get.
+    pub async fn serve(self, service: Service, stop: CancellationToken) {
+        let server =
+            Arc::new(Server { service, places: Semaphore::new(CONNECTIONS), refusals: Mutex::default() });
+        let (mut tasks, mut handshakes) = (JoinSet::new(), VecDeque::new());
+        while let Some(accepted) =
+            stop.run_until_cancelled(self.accept(Arc::clone(&server), &mut tasks, &mut handshakes)).await
+        {
+            while tasks.try_join_next().is_some() {}
+            if let Err(error) = accepted {
+                // Usually out of files, of which some will be closed.
+                server.log_refusal(&error.to_string());
+                tokio::time::sleep(Duration::from_millis(100)).await;
+            }
+        }
+        tasks.shutdown().await;
+    }
+
+    async fn accept(
+        &self,
+        server: Arc<Server>,
+        tasks: &mut JoinSet<()>,
+        handshakes: &mut VecDeque<CancellationToken>,
+    ) -> io::Result<()> {
+        match &self.0 {
+            Socket::Unix(listener, _) => {
+                tasks.spawn(server.serve(listener.accept().await?.0));
+            }
+            Socket::Tls(listener, tls) => {
+                let (stream, from) = listener.accept().await?;
+                stream.set_nodelay(true)?;
+                if handshakes.len() >= HANDSHAKES
+                    && let Some(oldest) = handshakes.pop_front()
+                {
+                    oldest.cancel();
+                }
+                let evicted = CancellationToken::new();
+                handshakes.push_back(evicted.clone());
+                let handshake = timeout(HANDSHAKE_TIME, tls.accept(stream).into_fallible());
+                tasks.spawn(async move {
+                    match evicted.run_until_cancelled(handshake).await {
+                        Some(Ok(Ok(stream))) => server.serve(stream).await,
+                        Some(Ok(Err((error, mut stream)))) => {
+                            server.log_refusal(&format!("{from}: {error}"));
+                            // Closing with unread data resets the connection, and the node would never read why it was refused.
+                            let _ = stream.shutdown().await;
+                            let mut unread = Vec::new();
+                            evicted
+                                .run_until_cancelled(timeout(
+                                    HANDSHAKE_TIME,
+                                    stream.take(4096).read_to_end(&mut unread),
+                                ))
+                                .await;
+                        }
+                        Some(Err(_)) | None => server.log_refusal(&format!("{from}: no handshake in time")),
+                    }
+                });
+            }
+        }
+        Ok(())
+    }
+}
+
+struct Server {
+    service: Service,
+    places: Semaphore,
+    /// How many connections were refused, and when that was last logged.
+    refusals: Mutex<(u64, Option<Instant>)>,
+}
+
+impl Server {
+    async fn serve(self: Arc<Self>, stream: impl AsyncRead + AsyncWrite + Unpin) {
+        let Ok(_place) = self.places.try_acquire() else { return self.log_refusal("too many connections") };
+        if let Err(error) = self.answer_all(BufReader::new(stream)).await {
+            tracing::debug!(%error, "connection ended");
+        }
+    }
+
+    async fn answer_all(self: &Arc<Self>, mut stream: impl AsyncRead + AsyncWrite + Unpin) -> io::Result<()> {
+        let mut session = None;
+        loop {
+            let read = async {
+                let mut header = [0; 4];
+                stream.read_exact(&mut header).await?;
+                let mut question =
+                    wire::buffer(header).ok_or_else(|| io::Error::other("the frame is too long"))?;
+                stream.read_exact(&mut question).await.map(|_| question)
+            };
+            let (question, server) = (timeout(IDLE_TIME, read).await??, Arc::clone(self));
+            let answer;
+            (answer, session) = spawn_blocking(move || {
+                (wire::frame(&server.service.answer(&mut session, &question)), session)
+            })
+            .await?;
+            let write = async {
+                stream.write_all(&answer).await?;
+                stream.flush().await
+            };
+            timeout(IDLE_TIME, write).await??;
+        }
+    }
+
+    fn log_refusal(&self, why: &str) {
+        let (total, logged) = &mut *self.refusals.lock().unwrap_or_else(PoisonError::into_inner);
+        *total = total.saturating_add(1);
+        if logged.is_none_or(|at| at.elapsed() >= LOG_INTERVAL) {
+            *logged = Some(Instant::now());
+            tracing::warn!(total = *total, "connection refused: {why}");
+        }
+    }
+}

@@ -1,0 +1,191 @@
+//! What `capstan signer` answers. A node is authenticated, but may be faulty or in an attacker's hands.
+
+use std::error::Error;
+use std::sync::{Arc, Mutex, PoisonError};
+use std::time::{Duration, Instant};
+
+use crypto::bls::SecretKey;
+use crypto::rsa::OperatorPrivateKey;
+use operator::unix_millis;
+use ssz::Decode;
+use types::{ByteList, MsgType, NetworkRules, PartialSignatureMessages, QbftMessage, SsvMessage};
+use vault::{ArmShare, HistoryError, Marks, Message, Object, Refused, Request, ServedVault, Session, Signer};
+
+use crate::wire::{
+    About, Answer, Batch, Ciphertext, Load, PROTOCOL, Question, ShareToLoad, SignRequest, Text, Verdict,
+    batch,
+};
+
+/// Every failed decryption takes this long, far longer than the work in it.
+const FAILED_DECRYPTION: Duration = Duration::from_millis(10);
+const NOT_UNDERSTOOD: &str = "the request is not understood: upgrade the signer to the node's version";
+
+type Refusal = Box<dyn Error>;
+
+/// The operator key, the shares and the signing history.
+pub struct Service {
+    key: OperatorPrivateKey,
+    vault: ServedVault,
+    network: Arc<NetworkRules>,
+    signs_exits: bool,
+    instance: u64,
+    decrypting: Mutex<()>,
+}
+
+impl Service {
+    /// The signer of one operator on one network.
+    #[must_use]
+    pub fn new(key: OperatorPrivateKey, vault: ServedVault, network: Arc<NetworkRules>) -> Self {
+        Self {
+            key,
+            vault,
+            network,
+            signs_exits: true,
+            instance: rand::random(),
+            decrypting: Mutex::default(),
+        }
+    }
+
+    /// The same, refusing every voluntary exit.
+    #[must_use]
+    pub fn without_exits(self) -> Self {
+        Self { signs_exits: false, ..self }
+    }
+
+    /// Answers one question of a connection. Blocks.
+    pub(crate) fn answer(&self, session: &mut Option<Session>, question: &[u8]) -> Answer {
+        self.try_answer(session, question).unwrap_or_else(|why| {
+            let why = Text::new(why);
+            tracing::warn!("request refused: {}", why.read());
+            Answer::Refused(why)
+        })
+    }
+
+    fn try_answer(&self, session: &mut Option<Session>, question: &[u8]) -> Result<Answer, Refusal> {
+        let begun = session.as_ref().ok_or("the node has not named its chain");
+        Ok(match Question::from_ssz_bytes(question).map_err(|_| NOT_UNDERSTOOD)? {
+            Question::Status(PROTOCOL) => Answer::Status(self.about()),
+            Question::Status(other) => {
+                return Err(format!(
+                    "the node speaks protocol {other} and the signer {PROTOCOL}: run the same version on both"
+                )
+                .into());
+            }
+            Question::Chain(chain) => {
+                *session = match self.vault.session(Arc::new(chain.rules(&self.network)?)) {
+                    Err(HistoryError::OtherChain { .. } | HistoryError::OtherClock) => None,
+                    other => Some(other?),
+                };
+                Answer::Accepted(session.is_some())
+            }
+            Question::Check(ciphertext) => Answer::Accepted(self.decrypt(&ciphertext).is_some()),
+            Question::Load(load) => self.load(begun?, &load)?,
+            Question::Unload(shares) => {
+                shares.into_iter().for_each(|share| self.vault.unload(share.into()));
+                tracing::info!(held = self.vault.ready(), "shares unloaded");
+                Answer::Accepted(true)
+            }
+            Question::Sign(requests) => self.sign(begun?, requests)?,
+            Question::SignMessage(message) => self.sign_message(&message)?,
+        })
+    }
+
+    fn about(&self) -> About {
+        About {
+            version: Text::new(env!("CARGO_PKG_VERSION")),
+            network: Text::new(&self.network.name),
+            operator: self.key.public_key().fingerprint().into(),
+            instance: self.instance,
+            unix_millis: unix_millis(),
+            has_stopped_shares: self.vault.stopped() > 0,
+        }
+    }
+
+    /// Shares are encrypted with RSA PKCS#1 v1.5: whoever can tell bad padding from a bad plaintext can decrypt them all (Bleichenbacher). So every
+    /// failure gives the same answer after the same time, one at a time.
+    fn decrypt(&self, ciphertext: &Ciphertext) -> Option<SecretKey> {
+        let _alone = self.decrypting.lock().unwrap_or_else(PoisonError::into_inner);
+        let begun = Instant::now();
+        let secret = self.key.decrypt_share(&ciphertext.bytes, &ciphertext.share).ok();
+        if secret.is_none() {
+            std::thread::sleep(FAILED_DECRYPTION.saturating_sub(begun.elapsed()));
+        }
+        secret.map(|(secret, _)| secret)
+    }
+
+    fn load(&self, session: &Session, load: &Load) -> Result<Answer, Refusal> {
+        let now = unix_millis();
+        if now.abs_diff(load.unix_millis) > self.network.slot_millis() {
+            return Err("the clocks of node and signer are more than a slot apart: synchronize both".into());
+        }
+        let open = |&ShareToLoad { validator, ref ciphertext, source, target, slot }: &ShareToLoad| {
+            Some((
+                ArmShare { validator, share: ciphertext.share, secret: self.decrypt(ciphertext)? },
+                Marks { source, target, slot },
+            ))
+        };
+        let shares = load.shares.iter().filter_map(open).collect();
+        let loaded = session.load(session.chain().slot_at(now).unwrap_or_default(), shares)?;
+        tracing::info!(
+            offered = load.shares.len(),
+            taken = loaded.len(),
+            held = self.vault.ready(),
+            "shares loaded"
+        );
+        let is_loaded = |one: &ShareToLoad| {
+            loaded.contains(&Signer { validator: one.validator, share: one.ciphertext.share })
+        };
+        Ok(Answer::Loaded(batch(load.shares.iter().map(is_loaded))))
+    }
+
+    fn sign(&self, session: &Session, requests: Batch<SignRequest>) -> Result<Answer, Refusal> {
+        let mut allowed = Vec::new();
+        let allow = |request: SignRequest| {
+            let request: Request = request.typed(self.network.preset).map_err(|_| NOT_UNDERSTOOD)?;
+            if let Message::Object(_, Object::Exit(exit)) = &request.message {
+                tracing::warn!(validator = %exit.validator_index, allowed = self.signs_exits, "a node asks for a voluntary exit");
+                if !self.signs_exits {
+                    return Err("it runs with --refuse-exits");
+                }
+            }
+            allowed.push(request);
+            Ok(())
+        };
+        let places: Vec<_> = requests.into_iter().map(allow).collect();
+        // The node's clock may be up to a slot ahead.
+        let now = session.chain().slot_at(unix_millis()).unwrap_or_default().next();
+        let mut verdicts =
+            allowed.iter().zip(session.sign(now, &allowed)).map(|(request, signed)| match signed {
+                Ok(signed) => Verdict::Signed((signed.root, signed.signature)),
+                Err(Refused::NotArmed) => Verdict::NotLoaded(request.signer.share),
+                Err(refused) => {
+                    tracing::warn!(validator = %request.signer.validator, %refused, "not signed");
+                    Verdict::Refused(Text::new(refused))
+                }
+            });
+        Ok(Answer::Signed(batch(places.into_iter().filter_map(|place| match place {
+            Ok(()) => verdicts.next(),
+            Err(why) => Some(Verdict::Refused(Text::new(why))),
+        }))))
+    }
+
+    /// The operator key signs consensus messages and partial signatures of this network, and nothing else.
+    fn sign_message(&self, message: &SsvMessage) -> Result<Answer, Refusal> {
+        let is_well_formed = match message.msg_type {
+            MsgType::Consensus => QbftMessage::from_ssz_bytes(&message.data)
+                .is_ok_and(|inner| inner.message_id() == Some(message.msg_id)),
+            MsgType::PartialSignature => PartialSignatureMessages::from_ssz_bytes(&message.data).is_ok(),
+            MsgType::Dkg | MsgType::Other(_) => false,
+        };
+        if !is_well_formed {
+            return Err("the operator key signs consensus messages and partial signatures only".into());
+        }
+        if !self.network.forks.rows().iter().any(|fork| fork.domain == message.msg_id.domain()) {
+            return Err(
+                "the message is of an unknown network or fork: check the signer's --network and version"
+                    .into(),
+            );
+        }
+        Ok(Answer::MessageSigned(ByteList::new(self.key.sign(&message.signed_bytes())?.to_vec())?))
+    }
+}

@@ -1,0 +1,124 @@
+//! The shares that a node wants its signer to hold, and which of them it does hold.
+//!
+//! **Bound**: one entry for each share that the registry has armed in this process.
+
+use std::collections::BTreeMap;
+use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::time::{Duration, Instant};
+
+use types::{PublicKeyBytes, SignatureBytes};
+use vault::{EncryptedShare, Marks, Refused, Request, Signer};
+
+/// A share that the signer did not take is offered again after this time.
+const RETRY: Duration = Duration::from_secs(30);
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum State {
+    Missing,
+    Rejected(Instant),
+    Loaded,
+    /// The signer has yet to be told to drop it.
+    Released,
+}
+
+struct Entry {
+    share: EncryptedShare,
+    /// They cover what was signed, but no request that is under way: a signer that loads the share in between must still sign that one.
+    marks: Marks,
+    state: State,
+}
+
+#[derive(Default)]
+pub(crate) struct Shares(Mutex<BTreeMap<PublicKeyBytes, Entry>>);
+
+impl Shares {
+    pub(crate) fn hold(&self, share: EncryptedShare, marks: Marks) {
+        self.lock().insert(share.signer.share, Entry { share, marks, state: State::Missing });
+    }
+
+    pub(crate) fn release(&self, signer: Signer) {
+        self.set(&signer, State::Released);
+    }
+
+    /// Up to `limit` shares that are due to be loaded.
+    pub(crate) fn missing(&self, limit: usize) -> Vec<(EncryptedShare, Marks)> {
+        let is_due = |entry: &&Entry| match entry.state {
+            State::Missing => true,
+            State::Rejected(at) => at.elapsed() >= RETRY,
+            State::Loaded | State::Released => false,
+        };
+        self.lock()
+            .values()
+            .filter(is_due)
+            .take(limit)
+            .map(|entry| (entry.share.clone(), entry.marks))
+            .collect()
+    }
+
+    /// A share that the node still wants.
+    pub(crate) fn get(&self, signer: &Signer) -> Option<(EncryptedShare, Marks)> {
+        self.lock()
+            .get(&signer.share)
+            .filter(|entry| entry.state != State::Released)
+            .map(|entry| (entry.share.clone(), entry.marks))
+    }
+
+    /// Up to `limit` shares that the signer is to drop.
+    pub(crate) fn released(&self, limit: usize) -> Vec<Signer> {
+        self.lock()
+            .values()
+            .filter(|entry| entry.state == State::Released)
+            .take(limit)
+            .map(|entry| entry.share.signer)
+            .collect()
+    }
+
+    pub(crate) fn note_dropped(&self, signers: &[Signer]) {
+        self.lock()
+            .retain(|_, entry| entry.state != State::Released || !signers.contains(&entry.share.signer));
+    }
+
+    pub(crate) fn note_offered(&self, signer: &Signer, is_taken: bool) {
+        self.set(signer, if is_taken { State::Loaded } else { State::Rejected(Instant::now()) });
+    }
+
+    /// Notes which shares the signer holds now.
+    pub(crate) fn note_held(&self, is_held: impl Fn(&PublicKeyBytes) -> bool) {
+        for (share, entry) in self.lock().iter_mut().filter(|(_, entry)| entry.state != State::Released) {
+            if is_held(share) {
+                entry.state = State::Loaded;
+            } else if entry.state == State::Loaded {
+                entry.state = State::Missing;
+            }
+        }
+    }
+
+    pub(crate) fn note_signed(&self, requests: &[Request], answers: &[Result<SignatureBytes, Refused>]) {
+        let mut all = self.lock();
+        for (request, _) in requests.iter().zip(answers).filter(|(_, answer)| answer.is_ok()) {
+            if let Some(entry) = all.get_mut(&request.signer.share) {
+                entry.marks = request.message.raise(entry.marks);
+            }
+        }
+    }
+
+    /// How many are loaded, and how many are not.
+    pub(crate) fn counts(&self) -> (usize, usize) {
+        self.lock().values().fold((0, 0), |(loaded, missing), entry| match entry.state {
+            State::Loaded => (loaded + 1, missing),
+            State::Missing | State::Rejected(_) => (loaded, missing + 1),
+            State::Released => (loaded, missing),
+        })
+    }
+
+    fn set(&self, signer: &Signer, state: State) {
+        if let Some(entry) = self.lock().get_mut(&signer.share).filter(|entry| entry.state != State::Released)
+        {
+            entry.state = state;
+        }
+    }
+
+    fn lock(&self) -> MutexGuard<'_, BTreeMap<PublicKeyBytes, Entry>> {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}

@@ -1,0 +1,221 @@
+//! What a signer refuses, and which signers a node refuses.
+
+use std::net::TcpStream;
+use std::os::unix::fs::MetadataExt;
+
+use operator::MessageSigner;
+use ssz::Encode;
+use types::{
+    ByteList, CommitteeId, DomainType, List, MessageId, MsgType, PartialSignatureMessages,
+    PartialSignatureType, RunnerRole, SsvMessage,
+};
+use vault::{Marks, Remote, Request};
+
+use super::signing::{EXIT, SLOT};
+use super::*;
+use crate::SignerError;
+use crate::wire::{Answer, Ciphertext, Load, MAX_FRAME, Question, SignRequest, batch};
+
+fn fresh() -> Running {
+    Running::over_tls(service(in_memory(), 2))
+}
+
+#[test]
+fn both_sides_need_a_certificate_of_the_authority() {
+    let signer = fresh();
+    let address = signer.target.endpoint.to_string();
+    let probe = |address: &str, config| target(Endpoint::tls(address, config).unwrap()).probe();
+    let (certificate, key) =
+        (include_str!("../../certificates/stranger.pem"), include_str!("../../certificates/stranger.key"));
+    for wrong in [Tls { certificate, key, ..NODE }, SIGNER, Tls { authorities: certificate, ..NODE }] {
+        assert!(matches!(probe(&address, wrong.client().unwrap()), Err(SignerError::Certificate(_))));
+    }
+    let mut roots = rustls::RootCertStore::empty();
+    roots
+        .add(rustls::pki_types::pem::PemObject::from_pem_slice(NODE.authorities.as_bytes()).unwrap())
+        .unwrap();
+    let builder =
+        rustls::ClientConfig::builder_with_provider(Arc::clone(NODE.client().unwrap().crypto_provider()));
+    let anonymous = builder
+        .with_safe_default_protocol_versions()
+        .unwrap()
+        .with_root_certificates(roots)
+        .with_no_client_auth();
+    assert!(matches!(probe(&address, Arc::new(anonymous)), Err(SignerError::Certificate(_))));
+    let other_name = address.replace("127.0.0.1", "localhost");
+    assert!(matches!(probe(&other_name, NODE.client().unwrap()), Err(SignerError::Certificate(_))));
+    assert!(Tls { key, ..NODE }.client().is_err() && Tls { key, ..SIGNER }.server().is_err());
+
+    let _idle: Vec<_> =
+        (0..=crate::server::HANDSHAKES).map(|_| TcpStream::connect(&address).unwrap()).collect();
+    signer.target.probe().unwrap();
+}
+
+#[test]
+fn a_socket_is_private_and_replaces_neither_a_live_one_nor_a_file() {
+    let folder = old_folder(1);
+    let signer = Running::start(folder.path());
+    assert_eq!(folder.path().join("socket").metadata().unwrap().mode() & 0o777, 0o660);
+    for taken in ["socket", "history.redb"] {
+        assert!(runtime().block_on(Listener::unix(&folder.path().join(taken))).is_err());
+    }
+    signer.target.probe().unwrap();
+}
+
+#[test]
+fn another_operator_network_or_genesis_is_a_mismatch() {
+    let signer = fresh();
+    let ours = || signer.target.clone();
+    ours().open(&chain()).unwrap();
+    for (target, chain, said) in [
+        (
+            Target { operator: OperatorPrivateKey::generate().unwrap().public_key().clone(), ..ours() },
+            chain(),
+            "another operator key",
+        ),
+        (
+            Target { network: Arc::new(NetworkRules::builtin("hoodi").unwrap()), ..ours() },
+            chain(),
+            "serves mainnet",
+        ),
+        (ours(), chain_with(8, 0, 6), "another genesis"),
+        (ours(), chain_with(7, 12, 6), "another genesis"),
+    ] {
+        assert!(
+            matches!(target.open(&chain), Err(SignerError::Mismatch(why)) if why.contains(said)),
+            "{said}"
+        );
+    }
+    assert!(ours().open(&chain_with(7, 0, 7)).is_ok(), "a fork may be scheduled later");
+}
+
+#[test]
+fn every_bad_ciphertext_gets_the_same_answer() {
+    let signer = fresh();
+    let mut connection = signer.target.open(&chain()).unwrap();
+    let mut check = |bytes| {
+        connection
+            .ask(&Question::Check(Ciphertext { share: share(1).share, bytes: ByteList::new(bytes).unwrap() }))
+            .unwrap()
+    };
+    assert_eq!(check(encrypted(1).ciphertext), Answer::Accepted(true));
+    for bad in [
+        Vec::new(),
+        vec![1; 256],
+        KEY.public_key().encrypt(b"no key").unwrap().to_vec(),
+        encrypted(2).ciphertext,
+    ] {
+        assert_eq!(check(bad), Answer::Accepted(false));
+    }
+}
+
+#[test]
+fn the_operator_key_signs_only_duty_messages_of_its_network() {
+    let signer = fresh();
+    let client = signer.client();
+    let id = |domain| MessageId::committee(domain, RunnerRole::Committee, &CommitteeId([1; 32]));
+    let parts = PartialSignatureMessages {
+        msg_type: PartialSignatureType::PostConsensus,
+        slot: SLOT,
+        messages: List::empty(),
+    };
+    let data = ByteList::new(parts.as_ssz_bytes()).unwrap();
+    let good =
+        SsvMessage { msg_type: MsgType::PartialSignature, msg_id: id(chain().network.domain_at(SLOT)), data };
+    for bad in [
+        SsvMessage { data: ByteList::new(vec![7; 32]).unwrap(), ..good.clone() },
+        SsvMessage { msg_type: MsgType::Consensus, ..good.clone() },
+        SsvMessage { msg_type: MsgType::Dkg, ..good.clone() },
+        SsvMessage { msg_id: id(DomainType([9; 4])), ..good.clone() },
+    ] {
+        assert!(client.sign_message(&bad).is_err(), "{bad:?}");
+    }
+    assert!(KEY.public_key().verify(&good.signed_bytes(), &client.sign_message(&good).unwrap()));
+}
+
+#[test]
+fn a_new_signer_signs_for_neither_the_past_nor_the_future() {
+    let (epoch, signer) = (this_epoch(), fresh());
+    let vault = node(&signer.client(), 1);
+    for epoch in [epoch, epoch + 3] {
+        assert_eq!(sign(&vault, vote(epoch - 1, epoch, 1)), Err(Refused::SignerRefused));
+        assert_eq!(sign(&vault, block(epoch * 32, 1)), Err(Refused::SignerRefused));
+    }
+}
+
+#[test]
+fn marks_of_the_far_future_do_not_silence_a_share_for_good() {
+    let folder = old_folder(1);
+    let signer = Running::start(folder.path());
+    let client = signer.client();
+    client
+        .hold(encrypted(1), Marks { source: Epoch(u64::MAX), target: Epoch(u64::MAX), slot: Slot(u64::MAX) });
+    client.maintain();
+    drop(signer);
+    let marks = vault::interchange::show(&HistoryDb::open(folder.path()).unwrap()).unwrap().remove(0);
+    for epoch in [marks.source.get(), marks.target.get(), marks.slot.get() / 32] {
+        assert!(epoch.abs_diff(this_epoch()) <= 1);
+    }
+}
+
+#[test]
+fn shares_beyond_the_limit_or_of_another_validator_are_not_loaded() {
+    let signer = fresh();
+    let (one, other) = (signer.client(), signer.client());
+    node(&one, 2);
+    let mut foreign = encrypted(1);
+    foreign.signer.validator = share(9).validator;
+    for share in [foreign, encrypted(2), encrypted(3)] {
+        other.hold(share, Marks::default());
+    }
+    other.maintain();
+    assert_eq!((other.status().shares_loaded, other.status().shares_missing), (1, 2));
+}
+
+#[test]
+fn exits_can_be_refused() {
+    let signer = Running::over_tls(service(in_memory(), 1).without_exits());
+    let client = signer.client();
+    node(&client, 1);
+    let requests =
+        [EXIT, Message::Sync(SLOT, Root::ZERO)].map(|message| Request { signer: share(1).signer(), message });
+    assert!(matches!(client.sign(&requests)()[..], [Err(Refused::SignerRefused), Ok(_)]));
+}
+
+#[test]
+fn bad_questions_are_refused_and_a_long_frame_ends_the_connection() {
+    let signer = fresh();
+    let mut connection = signer.target.open(&chain()).unwrap();
+    let late = Question::Load(Load { unix_millis: unix_millis() - 60_000, shares: List::empty() });
+    for (question, said) in [(late, "clocks"), (Question::Status(99), "protocol 99")] {
+        assert!(connection.ask(&question).unwrap_err().to_string().contains(said));
+    }
+    connection.send(&(MAX_FRAME + 1).to_le_bytes()).unwrap();
+    assert!(connection.receive().unwrap_err().to_string().contains("closed"));
+    let mut without_chain = signer.target.endpoint.connect(PATIENCE).unwrap();
+    assert!(matches!(without_chain.ask(&Question::Sign(List::empty())), Err(SignerError::Refused(_))));
+}
+
+#[test]
+fn a_damaged_question_gets_an_answer() {
+    let folder = old_folder(1);
+    let signer = Running::start(folder.path());
+    node(&signer.client(), 1);
+    let mut connection = signer.target.open(&chain()).unwrap();
+    let question =
+        |message| Question::Sign(batch([SignRequest::of(&Request { signer: share(1).signer(), message })]));
+    let questions = signing::messages_before_gloas().chain(signing::messages_of_gloas()).map(question);
+    for bytes in questions
+        .chain([Question::Chain(crate::wire::Chain::of(&chain().beacon))])
+        .map(|question| question.as_ssz_bytes())
+    {
+        for at in (0..bytes.len()).step_by(3) {
+            let mut damaged = bytes.clone();
+            damaged.iter_mut().skip(at).take(10).for_each(|byte| *byte = 0xff);
+            for content in [damaged, bytes[..at].to_vec()] {
+                connection.send(&crate::wire::frame(&content)).unwrap();
+                assert!(matches!(connection.receive(), Ok(_) | Err(SignerError::Refused(_))));
+            }
+        }
+    }
+}

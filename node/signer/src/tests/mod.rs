@@ -1,0 +1,215 @@
+//! Nodes and signers over real sockets and files.
+
+mod guards;
+mod outages;
+mod signing;
+mod web3signer;
+
+use std::collections::BTreeMap;
+use std::path::Path;
+use std::sync::{Arc, LazyLock};
+use std::time::Duration;
+
+use crypto::bls::SecretKey;
+use crypto::rsa::{OperatorPrivateKey, encrypt_share};
+use operator::unix_millis;
+use store::HistoryDb;
+use tempfile::{TempDir, tempdir};
+use tokio::runtime::{Builder, Runtime};
+use tokio_util::sync::CancellationToken;
+use types::beacon::{AttestationData, BeaconBlockHeader};
+use types::rules::{BeaconGenesis, BeaconSpec};
+use types::{
+    ChainRules, Checkpoint, CommitteeIndex, Epoch, ForkVersion, NetworkRules, PublicKeyBytes, Root, Slot,
+    ValidatorIndex,
+};
+use vault::{
+    ArmShare, Arming, AttestationRequest, BlockRequest, EncryptedShare, Floor, MAX_SERVED_SHARES, Message,
+    ObjectRequest, Refused, ServedVault, Signed, Vault,
+};
+
+use crate::{Client, Endpoint, Listener, RemoteSigner, Service, Target, Tls};
+
+const SIGNER: Tls<'_> = Tls {
+    authorities: include_str!("../../certificates/ca.pem"),
+    certificate: include_str!("../../certificates/signer.pem"),
+    key: include_str!("../../certificates/signer.key"),
+};
+const NODE: Tls<'_> = Tls {
+    certificate: include_str!("../../certificates/node.pem"),
+    key: include_str!("../../certificates/node.key"),
+    ..SIGNER
+};
+const LONG_AGO: Floor = Floor { source: Epoch(9), target: Epoch(10), slot: Slot(320) };
+const PATIENCE: Duration = Duration::from_secs(60);
+
+static KEY: LazyLock<Arc<OperatorPrivateKey>> =
+    LazyLock::new(|| Arc::new(OperatorPrivateKey::generate().unwrap()));
+
+/// The main network with a fork in each of its first `forks` epochs.
+fn chain_with(root: u8, genesis_time: u64, forks: u8) -> Arc<ChainRules> {
+    let mut config = BTreeMap::from([("PRESET_BASE".to_owned(), "mainnet".to_owned())]);
+    for (number, fork) in
+        (1..=forks).zip(["ALTAIR", "BELLATRIX", "CAPELLA", "DENEB", "ELECTRA", "FULU", "GLOAS"])
+    {
+        config.insert(format!("{fork}_FORK_EPOCH"), number.to_string());
+        config.insert(format!("{fork}_FORK_VERSION"), format!("0x0{number}000000"));
+    }
+    let genesis = BeaconGenesis {
+        genesis_time,
+        genesis_validators_root: Root::repeat_byte(root),
+        genesis_fork_version: ForkVersion::default(),
+    };
+    let network = Arc::new(NetworkRules::builtin("mainnet").unwrap());
+    Arc::new(ChainRules::new(network, Arc::new(BeaconSpec::new(&config, genesis).unwrap())).unwrap())
+}
+
+fn chain() -> Arc<ChainRules> {
+    chain_with(7, 0, 6)
+}
+
+fn this_epoch() -> u64 {
+    chain().epoch_at(unix_millis()).unwrap().get()
+}
+
+fn share(number: u8) -> ArmShare {
+    let secret = SecretKey::from_be_bytes(&Root::with_last_byte(number).0).unwrap();
+    ArmShare { validator: PublicKeyBytes([number; 48]), share: secret.public_key().to_bytes(), secret }
+}
+
+fn encrypted(number: u8) -> EncryptedShare {
+    let share = share(number);
+    EncryptedShare {
+        signer: share.signer(),
+        ciphertext: encrypt_share(KEY.public_key(), &share.secret).unwrap().to_vec(),
+    }
+}
+
+fn data(source: u64, target: u64, head: u8) -> AttestationData {
+    let root = Root::repeat_byte(head);
+    let checkpoint = |epoch| Checkpoint { epoch: Epoch(epoch), root };
+    AttestationData {
+        slot: Slot(target * 32),
+        index: CommitteeIndex(0),
+        beacon_block_root: root,
+        source: checkpoint(source),
+        target: checkpoint(target),
+    }
+}
+
+fn vote(source: u64, target: u64, head: u8) -> Message {
+    Message::Vote(data(source, target, head))
+}
+
+fn block(slot: u64, body: u8) -> Message {
+    let root = Root::repeat_byte(body);
+    Message::Block(BeaconBlockHeader {
+        slot: Slot(slot),
+        proposer_index: ValidatorIndex(1),
+        parent_root: root,
+        state_root: root,
+        body_root: root,
+    })
+}
+
+/// Has share 1 sign, by the calls that the operator makes. The node's own clock forbids nothing.
+fn sign(vault: &Vault, message: Message) -> Result<Signed, Refused> {
+    let (signer, now) = (share(1).signer(), Slot(u64::MAX));
+    let mut signed = match message {
+        Message::Vote(data) => vault.sign_many(vec![
+            vault.permit_attestations(now, &[AttestationRequest { signer, data }]).remove(0)?,
+        ]),
+        Message::Block(header) => {
+            vault.sign_many(vec![vault.permit_blocks(now, &[BlockRequest { signer, header }]).remove(0)?])
+        }
+        Message::Sync(slot, root) => vault.sign_sync_messages(slot, root, &[signer]),
+        Message::Object(slot, object) => vault.sign_objects(&[ObjectRequest { signer, slot, object }]),
+    };
+    signed.remove(0)
+}
+
+fn in_memory() -> HistoryDb {
+    HistoryDb::open_on(store::faulty_disk::FaultyDisk::new().0).unwrap()
+}
+
+/// A vault that has shares 1 to `count` itself.
+fn local(history: HistoryDb, count: u8) -> Vault {
+    let vault = Vault::open(history, chain()).unwrap();
+    vault.arm((1..=count).map(share).collect(), LONG_AGO, Arming::Anew).unwrap();
+    vault
+}
+
+/// The folder of a signer that has known shares 1 to `count` for long, so that they may sign for past epochs.
+fn old_folder(count: u8) -> TempDir {
+    let folder = tempdir().unwrap();
+    local(HistoryDb::open(folder.path()).unwrap(), count);
+    folder
+}
+
+fn service(history: HistoryDb, limit: usize) -> Service {
+    let key = OperatorPrivateKey::from_pem(&KEY.to_pem()).unwrap();
+    Service::new(key, ServedVault::open(history, limit).unwrap(), Arc::clone(&chain().network))
+}
+
+fn runtime() -> Runtime {
+    Builder::new_multi_thread().worker_threads(1).enable_all().build().unwrap()
+}
+
+fn target(endpoint: Endpoint) -> Target {
+    Target {
+        endpoint,
+        operator: KEY.public_key().clone(),
+        network: Arc::clone(&chain().network),
+        timeout: PATIENCE,
+    }
+}
+
+/// A signer. Dropping it cuts its connections.
+struct Running {
+    target: Target,
+    _runtime: Runtime,
+}
+
+impl Running {
+    /// On a socket in its folder.
+    fn start(folder: &Path) -> Self {
+        let (runtime, path) = (runtime(), folder.join("socket"));
+        let listener = runtime.block_on(Listener::unix(&path)).unwrap();
+        runtime.spawn(
+            listener.serve(
+                service(HistoryDb::open(folder).unwrap(), MAX_SERVED_SHARES),
+                CancellationToken::new(),
+            ),
+        );
+        Self { target: target(Endpoint::Unix(path)), _runtime: runtime }
+    }
+
+    fn over_tls(service: Service) -> Self {
+        let runtime = runtime();
+        let listener = runtime
+            .block_on(Listener::tls("127.0.0.1:0".parse().unwrap(), SIGNER.server().unwrap()))
+            .unwrap();
+        let target = target(Endpoint::tls(&listener.address(), NODE.client().unwrap()).unwrap());
+        runtime.spawn(listener.serve(service, CancellationToken::new()));
+        Self { target, _runtime: runtime }
+    }
+
+    fn client(&self) -> Arc<Client> {
+        Arc::new(Client::new(self.target.clone(), chain()))
+    }
+}
+
+/// Starts a node with shares 1 to `count` at this signer.
+fn connect(vault: Vault, signer: &Arc<impl RemoteSigner + 'static>, count: u8) -> Vault {
+    let vault = vault.with_remote(Some(Arc::clone(signer) as _));
+    vault
+        .arm_encrypted((1..=count).map(|number| (encrypted(number), LONG_AGO)).collect(), Arming::Resume)
+        .unwrap();
+    while signer.maintain() {}
+    vault
+}
+
+/// The same with a new history.
+fn node(signer: &Arc<impl RemoteSigner + 'static>, count: u8) -> Vault {
+    connect(Vault::open(in_memory(), chain()).unwrap(), signer, count)
+}

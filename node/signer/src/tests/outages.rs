@@ -1,0 +1,113 @@
+//! A signer that restarts, hangs, or loses an answer or its history.
+
+use std::io::{Read, Write};
+use std::os::unix::net::{UnixListener, UnixStream};
+
+use registry::ShareOpener;
+use ssz::Decode;
+
+use super::*;
+use crate::wire::{self, Answer};
+
+#[test]
+fn a_request_outlasts_a_restart_of_the_signer() {
+    let folder = old_folder(1);
+    let signer = Running::start(folder.path());
+    let vault = node(&signer.client(), 1);
+    drop(signer);
+    std::thread::scope(|scope| {
+        let asked = scope.spawn(|| sign(&vault, vote(19, 20, 1)));
+        let _signer = Running::start(folder.path());
+        asked.join().unwrap().unwrap();
+    });
+    let signer = Running::start(folder.path());
+    assert_eq!(sign(&node(&signer.client(), 1), vote(19, 20, 2)), Err(Refused::SignerRefused));
+}
+
+#[test]
+fn a_node_starts_while_its_signer_hangs_and_heals_when_that_is_back() {
+    let folder = old_folder(1);
+    let path = folder.path().join("socket");
+    let frozen = UnixListener::bind(&path).unwrap();
+    let client = Arc::new(Client::new(
+        Target { timeout: Duration::from_secs(3), ..target(Endpoint::Unix(path)) },
+        chain(),
+    ));
+    let vault = node(&client, 1);
+    assert_eq!(sign(&vault, vote(19, 20, 1)), Err(Refused::SignerDown));
+    assert!(client.check(&encrypted(2).ciphertext, &share(2).share).is_err(), "no verdict on a share");
+    let status = client.status();
+    assert_eq!((status.shares_missing, status.unanswered), (1, 1));
+    assert!(status.problem.unwrap().to_string().contains("no answer in time"));
+
+    drop(frozen);
+    let _signer = Running::start(folder.path());
+    let is_healed = |_| {
+        client.maintain();
+        sign(&vault, vote(19, 20, 1)).is_ok()
+    };
+    assert!((0..20).any(is_healed), "a slow disk may need more than one timeout");
+}
+
+fn read_frame(stream: &mut UnixStream) -> Vec<u8> {
+    let mut header = [0; 4];
+    stream.read_exact(&mut header).unwrap();
+    let mut content = wire::buffer(header).unwrap();
+    stream.read_exact(&mut content).unwrap();
+    content
+}
+
+#[test]
+fn a_lost_answer_is_asked_for_again() {
+    let folder = old_folder(1);
+    let _signer = Running::start(folder.path());
+    let (socket, path) = (folder.path().join("socket"), folder.path().join("relay"));
+    let listener = UnixListener::bind(&path).unwrap();
+    let relay = std::thread::spawn(move || {
+        [true, false].map(|loses| {
+            let (mut node, mut signer) =
+                (listener.accept().unwrap().0, UnixStream::connect(&socket).unwrap());
+            loop {
+                signer.write_all(&wire::frame(&read_frame(&mut node))).unwrap();
+                let answer = Answer::from_ssz_bytes(&read_frame(&mut signer)).unwrap();
+                let is_signed = matches!(answer, Answer::Signed(_));
+                if !(is_signed && loses) {
+                    node.write_all(&wire::frame(&answer)).unwrap();
+                }
+                if is_signed {
+                    return answer;
+                }
+            }
+        })
+    });
+    sign(&node(&Arc::new(Client::new(target(Endpoint::Unix(path)), chain())), 1), vote(19, 20, 1)).unwrap();
+    let [lost, repeated] = relay.join().unwrap();
+    assert_eq!(lost, repeated);
+}
+
+#[test]
+fn a_signer_on_an_old_copy_of_its_history_learns_from_the_node_what_was_signed() {
+    let (folder, old) = (old_folder(1), old_folder(1));
+    let signer = Running::start(folder.path());
+    let client = signer.client();
+    sign(&node(&client, 1), vote(19, 20, 1)).unwrap();
+    drop(signer);
+    std::fs::remove_dir_all(&folder).unwrap();
+    std::fs::rename(&old, &folder).unwrap();
+    let signer = Running::start(folder.path());
+    client.maintain();
+    assert_eq!(sign(&node(&signer.client(), 1), vote(19, 20, 2)), Err(Refused::SignerRefused));
+}
+
+#[test]
+fn a_signer_whose_disk_fails_is_down() {
+    let (disk, is_broken) = store::faulty_disk::FaultyDisk::new();
+    let signer = Running::over_tls(service(HistoryDb::open_on(disk).unwrap(), 1));
+    let client = signer.client();
+    let vault = node(&client, 1);
+    is_broken.store(true, std::sync::atomic::Ordering::SeqCst);
+    let next = chain().slot_at(unix_millis()).unwrap().next();
+    assert_eq!(sign(&vault, block(next.get(), 1)), Err(Refused::SignerRefused));
+    client.maintain();
+    assert!(client.status().problem.unwrap().to_string().contains("cannot write its history"));
+}

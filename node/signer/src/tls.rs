@@ -1,0 +1,93 @@
+//! Mutual TLS 1.3. Each side trusts the authorities of one file, and never those of the system.
+
+use std::sync::Arc;
+
+use rustls::client::Resumption;
+use rustls::crypto::aws_lc_rs::default_provider;
+use rustls::pki_types::pem::PemObject;
+use rustls::pki_types::{CertificateDer, PrivateKeyDer};
+use rustls::server::WebPkiClientVerifier;
+use rustls::version::TLS13;
+use rustls::{ClientConfig, RootCertStore, ServerConfig};
+
+/// The PEM texts of one side.
+pub struct Tls<'a> {
+    /// Who issues the certificate of the other side.
+    pub authorities: &'a str,
+    /// The own certificate (chain).
+    pub certificate: &'a str,
+    /// Its secret key.
+    pub key: &'a str,
+}
+
+/// Why the files cannot be used.
+#[derive(Debug, thiserror::Error)]
+pub enum TlsError {
+    /// Of [`Tls::authorities`].
+    #[error("holds no usable PEM certificate")]
+    Authorities,
+    /// Of [`Tls::certificate`].
+    #[error("holds no PEM certificate")]
+    Certificate,
+    /// Of [`Tls::key`].
+    #[error("holds no PEM key without a password")]
+    Key,
+    /// Certificate and key together.
+    #[error("must be an X.509 version 3 certificate of the given key ({0})")]
+    Pair(#[from] rustls::Error),
+}
+
+impl Tls<'_> {
+    /// For a signer, which lets in only those with a certificate.
+    ///
+    /// # Errors
+    /// [`TlsError`].
+    pub fn server(&self) -> Result<Arc<ServerConfig>, TlsError> {
+        let provider = Arc::new(default_provider());
+        let verifier =
+            WebPkiClientVerifier::builder_with_provider(self.roots()?, Arc::clone(&provider)).build();
+        let (chain, key) = self.own()?;
+        let mut config = ServerConfig::builder_with_provider(provider)
+            .with_protocol_versions(&[&TLS13])?
+            .with_client_cert_verifier(verifier.map_err(|_| TlsError::Authorities)?)
+            .with_single_cert(chain, key)?;
+        // A resumed session would not notice that a certificate has expired.
+        config.send_tls13_tickets = 0;
+        Ok(Arc::new(config))
+    }
+
+    /// For a node.
+    ///
+    /// # Errors
+    /// [`TlsError`].
+    pub fn client(&self) -> Result<Arc<ClientConfig>, TlsError> {
+        let (roots, (chain, key)) = (self.roots()?, self.own()?);
+        let mut config = ClientConfig::builder_with_provider(Arc::new(default_provider()))
+            // A web3signer may know TLS 1.2 only.
+            .with_safe_default_protocol_versions()?
+            .with_root_certificates(roots)
+            .with_client_auth_cert(chain, key)?;
+        config.resumption = Resumption::disabled();
+        Ok(Arc::new(config))
+    }
+
+    fn roots(&self) -> Result<Arc<RootCertStore>, TlsError> {
+        let mut roots = RootCertStore::empty();
+        for authority in certificates(self.authorities).ok_or(TlsError::Authorities)? {
+            roots.add(authority).map_err(|_| TlsError::Authorities)?;
+        }
+        Ok(Arc::new(roots))
+    }
+
+    fn own(&self) -> Result<(Vec<CertificateDer<'static>>, PrivateKeyDer<'static>), TlsError> {
+        let chain = certificates(self.certificate).ok_or(TlsError::Certificate)?;
+        Ok((chain, PrivateKeyDer::from_pem_slice(self.key.as_bytes()).map_err(|_| TlsError::Key)?))
+    }
+}
+
+fn certificates(pem: &str) -> Option<Vec<CertificateDer<'static>>> {
+    CertificateDer::pem_slice_iter(pem.as_bytes())
+        .collect::<Result<Vec<_>, _>>()
+        .ok()
+        .filter(|all| !all.is_empty())
+}

@@ -1,0 +1,149 @@
+//! What a node and `capstan signer` say to each other: one question, then its answer, each as SSZ after its length (4 bytes, little-endian).
+//!
+//! Every question is safe to repeat. Variants are numbered by their place, so new ones go last; any other change raises [`PROTOCOL`].
+
+mod chain;
+mod message;
+
+use ssz::Encode as _;
+use ssz_derive::{Decode, Encode};
+use types::{ByteList, Epoch, List, PublicKeyBytes, Root, RsaSignature, SignatureBytes, Slot, SsvMessage};
+use vault::Signer;
+
+pub(crate) use chain::Chain;
+pub(crate) use message::SignRequest;
+
+pub(crate) const PROTOCOL: u32 = 1;
+/// Shares or requests in one question; a node sends more in several.
+pub(crate) const BATCH: usize = 128;
+/// A batch of the largest aggregates fits. A longer frame ends the connection unread.
+pub(crate) const MAX_FRAME: u32 = 4 << 20;
+
+pub(crate) type Batch<T> = List<T, BATCH>;
+
+#[derive(Encode, Decode)]
+#[ssz(enum_behaviour = "union")]
+pub(crate) enum Question {
+    /// With the node's [`PROTOCOL`].
+    Status(u32),
+    /// Comes before shares are loaded or sign on a connection.
+    Chain(Chain),
+    /// Is this the share that was registered?
+    Check(Ciphertext),
+    Load(Load),
+    Unload(Batch<ShareId>),
+    Sign(Batch<SignRequest>),
+    /// For the operator key.
+    SignMessage(SsvMessage),
+}
+
+#[derive(Debug, PartialEq, Encode, Decode)]
+#[ssz(enum_behaviour = "union")]
+pub(crate) enum Answer {
+    Refused(Text),
+    Status(About),
+    /// To `Chain`, `Check` and `Unload`.
+    Accepted(bool),
+    Loaded(Batch<bool>),
+    Signed(Batch<Verdict>),
+    MessageSigned(RsaSignature),
+}
+
+#[derive(Debug, PartialEq, Encode, Decode)]
+pub(crate) struct About {
+    pub version: Text,
+    pub network: Text,
+    /// Fingerprint of the operator key.
+    pub operator: Root,
+    /// Another one at each start, when the shares must be loaded again.
+    pub instance: u64,
+    pub unix_millis: u64,
+    pub has_stopped_shares: bool,
+}
+
+#[derive(Encode, Decode)]
+pub(crate) struct Ciphertext {
+    pub share: PublicKeyBytes,
+    pub bytes: ByteList<256>,
+}
+
+#[derive(Encode, Decode)]
+pub(crate) struct Load {
+    /// The node's time. Loading sets floors, which a wrong clock would spoil for good.
+    pub unix_millis: u64,
+    pub shares: Batch<ShareToLoad>,
+}
+
+#[derive(Encode, Decode)]
+pub(crate) struct ShareToLoad {
+    pub validator: PublicKeyBytes,
+    pub ciphertext: Ciphertext,
+    pub source: Epoch,
+    pub target: Epoch,
+    pub slot: Slot,
+}
+
+#[derive(Encode, Decode)]
+pub(crate) struct ShareId {
+    validator: PublicKeyBytes,
+    share: PublicKeyBytes,
+}
+
+#[derive(Debug, PartialEq, Encode, Decode)]
+#[ssz(enum_behaviour = "union")]
+pub(crate) enum Verdict {
+    /// With the root that the signer computed.
+    Signed((Root, SignatureBytes)),
+    NotLoaded(PublicKeyBytes),
+    Refused(Text),
+}
+
+/// Words for a person.
+#[derive(Debug, PartialEq, Encode, Decode)]
+#[ssz(struct_behaviour = "transparent")]
+pub(crate) struct Text(ByteList<MAX_TEXT>);
+
+const MAX_TEXT: usize = 512;
+
+impl Text {
+    pub(crate) fn new(text: impl std::fmt::Display) -> Self {
+        let mut bytes = text.to_string().into_bytes();
+        bytes.truncate(MAX_TEXT);
+        Self(ByteList::new(bytes).unwrap_or_default())
+    }
+
+    /// Without control characters, which would let the other side forge log lines.
+    pub(crate) fn read(&self) -> String {
+        String::from_utf8_lossy(&self.0).replace(char::is_control, " ")
+    }
+}
+
+impl From<Signer> for ShareId {
+    fn from(Signer { validator, share }: Signer) -> Self {
+        Self { validator, share }
+    }
+}
+
+impl From<ShareId> for Signer {
+    fn from(ShareId { validator, share }: ShareId) -> Self {
+        Self { validator, share }
+    }
+}
+
+/// The first [`BATCH`] items.
+pub(crate) fn batch<T>(items: impl IntoIterator<Item = T>) -> Batch<T> {
+    List::collect(items.into_iter().take(BATCH)).unwrap_or_default()
+}
+
+/// Length and content in one buffer, so that they leave in one packet.
+pub(crate) fn frame(content: &impl ssz::Encode) -> Vec<u8> {
+    let mut bytes = u32::try_from(content.ssz_bytes_len()).unwrap_or(u32::MAX).as_ssz_bytes();
+    content.ssz_append(&mut bytes);
+    bytes
+}
+
+/// A buffer for the content of the frame with this header; `None` above [`MAX_FRAME`].
+pub(crate) fn buffer(header: [u8; 4]) -> Option<Vec<u8>> {
+    let length = Some(u32::from_le_bytes(header)).filter(|length| *length <= MAX_FRAME)?;
+    Some(vec![0; usize::try_from(length).ok()?])
+}
