@@ -19,10 +19,11 @@ fn main() -> Result<()> {
         Some("first-start") => commands::registry::first_start::run(&mut out),
         Some("flood") => commands::flood::run(&mut out),
         Some("registry") => commands::registry::run(&mut out),
+        Some("signer") => commands::signer::run(&mut out),
         Some("transport") => commands::transport::run(&mut out),
         Some("validation") => commands::validation::run(&mut out),
         _ => bail!(
-            "usage: scripts/bench bls | validation | flood | transport | registry | first-start | committee | burst | api | dkg"
+            "usage: scripts/bench bls | validation | flood | transport | registry | first-start | committee | burst | api | dkg | signer"
         ),
     }
 }

@@ -5,5 +5,6 @@ pub mod committee;
 pub mod dkg;
 pub mod flood;
 pub mod registry;
+pub mod signer;
 pub mod transport;
 pub mod validation;
