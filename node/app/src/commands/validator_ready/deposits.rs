@@ -18,8 +18,6 @@ use crate::{address, text};
 /// The largest file that is read: some 80,000 deposits.
 const MAX_FILE_BYTES: u64 = 64 * 1024 * 1024;
 const WEI_PER_GWEI: u64 = 1_000_000_000;
-const NOT_ASKED: &str = "an earlier deposit is not ruled out: --api-url must name a node that follows the validator and has asked \
-                         its beacon node. Just after a registration, try again in an epoch";
 
 #[derive(Debug, Args)]
 pub struct DepositArgs {
@@ -79,10 +77,12 @@ impl Deposits {
     pub fn check(mut self, validators: &mut Vec<Candidate>) {
         for one in validators.iter_mut() {
             let deposits = self.by_key.remove(&one.public_key).unwrap_or_default();
-            let verdict = match self.judge(one, &deposits) {
-                Ok(words) if one.is_absent => (Answer::Yes, words),
-                Ok(words) => (Answer::Unknown, format!("{words}, but {NOT_ASKED}")),
-                Err(error) => (Answer::No, error.to_string()),
+            let verdict = match (self.judge(one, &deposits), &one.deposit_doubt) {
+                (Ok(words), None) => (Answer::Yes, words),
+                (Ok(words), Some(why)) => {
+                    (Answer::Unknown, format!("{words}, but an earlier deposit is not ruled out: {why}"))
+                }
+                (Err(error), _) => (Answer::No, error.to_string()),
             };
             one.record("deposit", verdict);
         }

@@ -13,6 +13,8 @@ use crate::chain::nodes::{Activity, Answer, Node, NodeStatus, NodeValidator};
 
 /// Blocks that a node may lag beyond the follow distance: it polls, and its execution client is not ours.
 const LAG_BLOCKS: u64 = 8;
+const NOT_CONFIRMED: &str = "--api-url must name a node that follows the validator and has asked its beacon node. Just after a \
+                             registration, try again in an epoch";
 
 type Known = BTreeMap<PublicKeyBytes, NodeValidator>;
 
@@ -46,7 +48,13 @@ pub async fn check(
             one.record("operator_share", named(share));
         }
     }
-    ask_listener(registry, args, validators).await;
+    let listener = ask_listener(registry, args, validators).await;
+    for one in validators {
+        one.deposit_doubt = match &listener {
+            Ok(known) => (!is_absent(one, known)).then(|| NOT_CONFIRMED.to_owned()),
+            Err(error) => Some(format!("the node at --api-url failed ({error})")),
+        };
+    }
     Ok(())
 }
 
@@ -67,18 +75,27 @@ async fn ask_operator(
     Ok((status, node.validators(keys).await?))
 }
 
-/// An observer cannot vouch for shares, but it knows of an earlier deposit. If it does not answer, `operator_heard` says so.
-async fn ask_listener(registry: &Registry, args: &ValidatorReadyArgs, validators: &mut [Candidate]) {
-    let Some(url) = &args.listener.api_url else { return };
-    let Ok((node, _)) = Node::open(url, registry).await else { return };
+/// An observer cannot vouch for shares, but it knows of an earlier deposit.
+async fn ask_listener(
+    registry: &Registry,
+    args: &ValidatorReadyArgs,
+    validators: &mut [Candidate],
+) -> anyhow::Result<Known> {
+    let Some(url) = &args.listener.api_url else { return Ok(Known::new()) };
+    let (node, _) = Node::open(url, registry).await?;
     let keys: Vec<_> = validators.iter().map(|one| one.public_key).collect();
-    let known = node.validators(&keys).await.unwrap_or_default();
+    let known = node.validators(&keys).await?;
     for one in validators {
-        let Some(known) = known.get(&one.public_key) else { continue };
-        one.index = one.index.or(known.index);
-        // The user chose this node, so its answer replaces those of the operators.
-        one.is_absent = known.on_beacon_chain == Some(false);
+        one.index = one.index.or_else(|| known.get(&one.public_key)?.index);
     }
+    Ok(known)
+}
+
+/// Whether the beacon chain is known not to have the validator. The user chose the listener, so it decides if it follows the validator.
+/// Otherwise it takes a quorum of the operators.
+fn is_absent(one: &Candidate, listener: &Known) -> bool {
+    let has_quorum = one.absent_at.saturating_mul(3) > one.operators.len().saturating_mul(2);
+    listener.get(&one.public_key).map_or(has_quorum, |known| known.on_beacon_chain == Some(false))
 }
 
 /// An operator without duties sends no messages, so its own node's connections stand in for them. They never outweigh what the
@@ -119,7 +136,7 @@ fn share(one: &mut Candidate, known: &Known) -> Verdict {
         return (Answer::No, "its node has no share of this validator".to_owned());
     };
     one.index = one.index.or(*index);
-    one.is_absent |= *on_beacon_chain == Some(false);
+    one.absent_at = one.absent_at.saturating_add((*on_beacon_chain == Some(false)).into());
     match state.as_str() {
         "ready" | "not_yet_active" if Some(*owner) != one.owner => {
             (Answer::No, format!("it runs this validator for {owner}, who registered it first"))

@@ -35,23 +35,27 @@ pub struct Candidate {
     pub block: Option<u64>,
     /// Its index on the beacon chain, if a node knows one.
     pub index: Option<u64>,
-    /// A beacon node was asked for it and does not know it.
+    /// Its operators whose beacon nodes do not know it.
     #[serde(skip)]
-    pub is_absent: bool,
+    pub absent_at: usize,
+    /// Why an earlier deposit is not ruled out; `None` if it is.
+    #[serde(skip)]
+    pub deposit_doubt: Option<String>,
     ready: Answer,
     /// In the report, only the findings that are not a yes.
     causes: Vec<Finding>,
 }
 
 impl Candidate {
-    pub const fn new(public_key: PublicKeyBytes, owner: Option<Address>) -> Self {
+    pub fn new(public_key: PublicKeyBytes, owner: Option<Address>) -> Self {
         Self {
             public_key,
             owner,
             operators: Vec::new(),
             block: None,
             index: None,
-            is_absent: false,
+            absent_at: 0,
+            deposit_doubt: Some("no node was asked".to_owned()),
             ready: Answer::Yes,
             causes: Vec::new(),
         }

@@ -146,7 +146,7 @@ async fn an_operator_that_claims_to_be_idle_does_not_overrule_the_observer() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_deposit_is_the_first_only_if_a_beacon_node_was_asked() {
+async fn a_deposit_is_the_first_only_if_the_listener_or_a_quorum_says_so() {
     let Some(chain) = registered() else { return };
     let (_, words, answers) = serve_nodes(&chain).await;
     chain.place.write("deposits", &json!([deposit(0, 0, 1, OWNER)]).to_string(), 0o600);
@@ -160,7 +160,13 @@ async fn a_deposit_is_the_first_only_if_a_beacon_node_was_asked() {
     set(0, "on_beacon_chain", json!(false));
     chain.ok(&words);
     answers.lock().unwrap()[0]["validators"]["validators"] = json!([]);
+    for id in [2, 3] {
+        expect(&chain, 3, &words, "an earlier deposit");
+        set(id, "on_beacon_chain", json!(false));
+    }
     chain.ok(&words);
+    answers.lock().unwrap()[0]["validators"] = json!("broken");
+    expect(&chain, 3, &words, "an earlier deposit is not ruled out: the node at --api-url failed");
     set(2, "index", json!(7));
     expect(&chain, 1, &words, "already on the beacon chain");
 }
