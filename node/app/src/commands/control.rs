@@ -70,8 +70,10 @@ pub fn drain(args: &DrainArgs, out: Output) -> anyhow::Result<()> {
     let done: Drained = node.ask(&Request::Drain { slots, timeout_s: timeout })?;
     node.until_closed()?;
     match done.last_slot {
-        Some(slot) => out
-            .result(&done, format_args!("stopped after slot {slot}; no proposal in the next {slots} slots")),
+        Some(slot) => out.result(
+            &done,
+            format_args!("stopped after slot {slot}; no proposal is known for the next {slots} slots"),
+        ),
         None => out.result(&done, "stopped; the node had no duties"),
     }
 }

@@ -14,6 +14,8 @@ const LOOKS: u64 = 48;
 const DUTIES_BEGUN: u64 = 70;
 /// Percent of a slot after which duties are not waited for: those of a committee without a quorum run for an epoch.
 const DUTIES_OVERDUE: u64 = 90;
+/// Slots without a ready beacon node after which unknown proposers are no longer waited for.
+const OUTAGE_SLOTS: u64 = 2;
 
 #[derive(Debug, PartialEq, Eq, thiserror::Error)]
 enum Obstacle {
@@ -25,15 +27,30 @@ enum Obstacle {
     Duties,
 }
 
+/// Tells an outage of the beacon nodes from a single failed call.
+#[derive(Default)]
+struct Outage {
+    since: Option<Slot>,
+}
+
+impl Outage {
+    /// Notes their state; true once none has been ready for [`OUTAGE_SLOTS`].
+    fn lasts(&mut self, is_ready: bool, now: Slot) -> bool {
+        self.since = (!is_ready).then(|| self.since.unwrap_or(now));
+        self.since.is_some_and(|since| now >= since.saturating_add(OUTAGE_SLOTS))
+    }
+}
+
 /// Returns when the node can be away for the next `slots` slots.
 pub(super) async fn wait(view: &View, slots: u64, patience: Duration) -> anyhow::Result<Drained> {
     tracing::info!(slots, "draining: waiting for slots without a proposal");
-    let began = Instant::now();
+    let (began, mut outage) = (Instant::now(), Outage::default());
     loop {
-        // A node that searches for a second copy, or has no beacon node, has no duty to lose.
-        let signing = view.overview.load_full().filter(|overview| {
-            overview.can_sign() && overview.status().searching.is_none() && view.beacon.status().is_ready()
-        });
+        // A node that searches for a second copy has no duty to lose.
+        let signing = view
+            .overview
+            .load_full()
+            .filter(|overview| overview.can_sign() && overview.status().searching.is_none());
         let started = view.known.load_full().filter(|known| known.clock.now().is_some());
         let (Some(overview), Some(known)) = (signing, started) else {
             return Ok(Drained { last_slot: None });
@@ -44,7 +61,10 @@ pub(super) async fn wait(view: &View, slots: u64, patience: Duration) -> anyhow:
         let duties = if percent < DUTIES_BEGUN { Vec::new() } else { overview.duties(now)? };
         let running: Vec<_> =
             duties.iter().filter(|duty| duty.outcome == Outcome::Running).map(|duty| duty.role).collect();
-        match obstacle(now, percent, &running, slots, |slot| overview.proposes(slot)) {
+        // Known proposals count in an outage too: a beacon node may be back in time for them.
+        let is_cut_off = outage.lasts(view.beacon.status().is_ready(), now);
+        let proposes = |slot| overview.proposes(slot).or_else(|| is_cut_off.then_some(false));
+        match obstacle(now, percent, &running, slots, proposes) {
             None => return Ok(Drained { last_slot: Some(now.get()) }),
             Some(why) if began.elapsed() >= patience => anyhow::bail!(
                 "the node keeps running: no moment to stop within {} s ({why}). Try fewer --slots or a longer --timeout",
@@ -79,6 +99,14 @@ fn obstacle(
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn only_an_unbroken_outage_lasts() {
+        let mut outage = Outage::default();
+        let looks = [(false, 1), (false, 2), (true, 2), (false, 3), (false, 4), (false, 5), (true, 5)];
+        let lasts = looks.map(|(is_ready, slot)| outage.lasts(is_ready, Slot(slot)));
+        assert_eq!(lasts, [false, false, false, false, false, true, false]);
+    }
 
     #[test]
     fn a_stop_waits_for_this_slots_duties_and_keeps_clear_of_proposals() {
