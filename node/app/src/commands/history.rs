@@ -19,6 +19,7 @@ use vault::Vault;
 use vault::interchange::{self, Interchange, ShareAccount};
 
 use super::node_args::NodeArgs;
+use crate::config::Loaded;
 use crate::exit::{decide, usage};
 use crate::files::{create_folder, write_new_secret};
 use crate::output::Output;
@@ -125,15 +126,14 @@ fn not_usable(error: StoreError, folder: &Path) -> anyhow::Error {
 }
 
 /// The history to import into, created if the node has not run yet. With a configuration, a new one is bound to the beacon nodes' chain.
-async fn open_or_create(node: &NodeArgs, out: Output) -> anyhow::Result<HistoryDb> {
-    let (folder, config) = node.resolve()?;
-    create_folder(&folder)?;
-    let db = HistoryDb::open(&folder).map_err(|error| not_usable(error, &folder))?;
+async fn open_or_create(folder: &Path, config: Option<Loaded>, out: Output) -> anyhow::Result<HistoryDb> {
+    create_folder(folder)?;
+    let db = HistoryDb::open(folder).map_err(|error| not_usable(error, folder))?;
     if interchange::chain(&db)?.is_some() {
         return Ok(db);
     }
     out.note(format_args!("beginning a new signing history in {}", folder.display()));
-    let Some(config) = config else {
+    let Some(Loaded { config, .. }) = config else {
         out.note(
             "warning: without --config the document's chain and epochs are checked only when the node starts",
         );
@@ -145,7 +145,7 @@ async fn open_or_create(node: &NodeArgs, out: Output) -> anyhow::Result<HistoryD
     let spec =
         spec.context("no beacon node answers: start one, or import unchecked with --data-dir alone")??;
     drop(Vault::open(db, Arc::new(ChainRules::new(rules, spec)?))?);
-    open(&folder)
+    open(folder)
 }
 
 /// What to say of a history that cannot be opened. An engine that fails while opening cannot tell a bad disk from a file that is
@@ -181,8 +181,12 @@ fn export(args: &ExportArgs, out: Output) -> anyhow::Result<()> {
 async fn import(args: &ImportArgs, out: Output) -> anyhow::Result<()> {
     let document = read(&args.file)?;
     let now = beacon::unix_micros() / 1_000_000;
-    let db = open_or_create(&args.node, out).await?;
-    let strangers = Strangers::of(&document, &interchange::show(&db)?);
+    let (folder, config) = args.node.resolve()?;
+    let (data_dir, new_folder) = (std::path::absolute(&folder)?, !folder.exists());
+    let db = open_or_create(&folder, config, out).await?;
+    let accounts = interchange::show(&db)?;
+    let unused_history = accounts.iter().all(|account| account.validator.is_none());
+    let strangers = Strangers::of(&document, &accounts);
     let shares = interchange::import_and_bind(&db, &document, now).with_context(|| {
         let nothing = format!("nothing was imported from {}", args.file.display());
         match strangers.whole_validators {
@@ -190,7 +194,7 @@ async fn import(args: &ImportArgs, out: Output) -> anyhow::Result<()> {
             whole => format!("{nothing}; {whole} of its keys are those of whole validators"),
         }
     })?;
-    let done = Imported { file: &args.file, shares, strangers };
+    let done = Imported { file: &args.file, data_dir, new_folder, unused_history, shares, strangers };
     out.result(&done, &done)
 }
 
@@ -226,6 +230,11 @@ impl Strangers {
 #[derive(Serialize)]
 struct Imported<'a> {
     file: &'a Path,
+    data_dir: PathBuf,
+    /// The import has made the folder.
+    new_folder: bool,
+    /// No node has had a share in this history.
+    unused_history: bool,
     /// Every key of the document.
     shares: usize,
     #[serde(flatten)]
@@ -248,6 +257,15 @@ impl Display for Imported<'_> {
             write!(
                 f,
                 "\n{unknown} keys are unknown here: their marks hold for shares or validators that this operator is given later"
+            )?;
+        }
+        if self.unused_history {
+            let found = if self.new_folder { "made the new folder" } else { "no node has signed in" };
+            write!(
+                f,
+                "\nWARNING: {found} {}. That is right before a first start. If the node uses another folder, it is not \
+                 protected: import again with that --data-dir",
+                self.data_dir.display()
             )?;
         }
         Ok(())

@@ -5,7 +5,7 @@ use std::path::PathBuf;
 use anyhow::Context;
 use clap::Args;
 
-use crate::config::{Layers, NodeConfig, load};
+use crate::config::{Layers, Loaded, load};
 
 /// Which node of this machine. Variables count as for `capstan run`.
 #[derive(Debug, Args)]
@@ -19,15 +19,20 @@ pub struct NodeArgs {
 }
 
 impl NodeArgs {
+    /// The data folder and the configuration.
+    pub(crate) fn load(&self) -> anyhow::Result<(PathBuf, Loaded)> {
+        let loaded = load(&Layers::of_process(self.config.clone(), Vec::new()))?;
+        Ok((self.data_dir.as_ref().unwrap_or(&loaded.config.data_dir).clone(), loaded))
+    }
+
     /// The data folder, and the configuration unless only the folder was named.
-    pub(crate) fn resolve(&self) -> anyhow::Result<(PathBuf, Option<NodeConfig>)> {
-        let loaded = || load(&Layers::of_process(self.config.clone(), Vec::new()));
-        let config = match (&self.config, &self.data_dir) {
+    pub(crate) fn resolve(&self) -> anyhow::Result<(PathBuf, Option<Loaded>)> {
+        let (folder, loaded) = match (&self.config, &self.data_dir) {
             (None, Some(folder)) => return Ok((folder.clone(), None)),
-            (None, None) => loaded().context("name the node with --config or --data-dir")?.config,
-            (Some(_), _) => loaded()?.config,
+            (None, None) => self.load().context("name the node with --config or --data-dir")?,
+            (Some(_), _) => self.load()?,
         };
-        Ok((self.data_dir.as_ref().unwrap_or(&config.data_dir).clone(), Some(config)))
+        Ok((folder, Some(loaded)))
     }
 
     pub(crate) fn folder(&self) -> anyhow::Result<PathBuf> {

@@ -1,14 +1,13 @@
 //! `capstan standby`: founds and dissolves a standby group.
 
-use std::path::PathBuf;
-
-use clap::{Args, Subcommand};
+use clap::Subcommand;
 use serde_json::json;
 use standby::Group;
 use store::{HistoryDb, StoreError};
 
 use super::history::unopened;
-use crate::config::{Layers, load};
+use super::node_args::NodeArgs;
+use crate::config::Loaded;
 use crate::exit::{decide, usage};
 use crate::output::Output;
 use crate::setup::{open_operator_key, rules};
@@ -28,7 +27,7 @@ Example:
 Exit codes:
   0 founded   1 etcd does not answer   2 configuration
   3 the node runs, there is a group already, or this history may be incomplete")]
-    Init(GroupArgs),
+    Init(NodeArgs),
     /// Delete the group from etcd, so that this machine can run alone
     #[command(after_long_help = "\
 Stop every machine first. This one takes over all that the group has signed; remove [standby] from
@@ -42,43 +41,29 @@ Exit codes:
     Dissolve {
         /// Which node
         #[command(flatten)]
-        node: GroupArgs,
+        node: NodeArgs,
         /// Leave even if etcd is down or has lost data. Only you can make sure then that no other machine runs. Costs this operator's votes until the next epoch
         #[arg(long)]
         force: bool,
     },
 }
 
-/// Which node of this machine.
-#[derive(Debug, Args)]
-pub struct GroupArgs {
-    /// Configuration file of the node; variables count as for `capstan run`
-    #[arg(long, value_name = "FILE")]
-    pub config: Option<PathBuf>,
-    /// Its data folder; wins over the configuration
-    #[arg(long, value_name = "DIR")]
-    pub data_dir: Option<PathBuf>,
-}
-
-impl GroupArgs {
-    fn open(self, out: Output) -> anyhow::Result<(Group, HistoryDb)> {
-        let config = load(&Layers::of_process(self.config, Vec::new()))?.config;
-        let Some(key) = open_operator_key(&config, out)?.filter(|_| config.standby.is_on()) else {
-            return Err(usage("standby.etcd_urls is not set: add [standby] to the node's configuration"));
-        };
-        let group = group(&config.standby, &rules(&config)?, key.public_key())?;
-        let folder = self.data_dir.unwrap_or(config.data_dir);
-        match HistoryDb::open_existing(&folder) {
-            Ok(history) => Ok((group, history)),
-            Err(StoreError::InUse { .. }) => {
-                Err(decide(format!("a node is running on {}: stop it first", folder.display())))
-            }
-            Err(StoreError::Missing { .. }) => Err(usage(format!(
-                "{} has no signing history: use the machine that signed last. A new operator starts its node once first",
-                folder.display()
-            ))),
-            Err(error) => Err(unopened(error)),
+fn open(node: &NodeArgs, out: Output) -> anyhow::Result<(Group, HistoryDb)> {
+    let (folder, Loaded { config, .. }) = node.load()?;
+    let Some(key) = open_operator_key(&config, out)?.filter(|_| config.standby.is_on()) else {
+        return Err(usage("standby.etcd_urls is not set: add [standby] to the node's configuration"));
+    };
+    let group = group(&config.standby, &rules(&config)?, key.public_key())?;
+    match HistoryDb::open_existing(&folder) {
+        Ok(history) => Ok((group, history)),
+        Err(StoreError::InUse { .. }) => {
+            Err(decide(format!("a node is running on {}: stop it first", folder.display())))
         }
+        Err(StoreError::Missing { .. }) => Err(usage(format!(
+            "{} has no signing history: use the machine that signed last. A new operator starts its node once first",
+            folder.display()
+        ))),
+        Err(error) => Err(unopened(error)),
     }
 }
 
@@ -89,12 +74,12 @@ impl GroupArgs {
 pub async fn run(command: StandbyCommand, out: Output) -> anyhow::Result<()> {
     match command {
         StandbyCommand::Init(node) => {
-            let (group, history) = node.open(out)?;
+            let (group, history) = open(&node, out)?;
             let rows = standby::found(&group, &history).await.map_err(with_exit_code)?;
             out.result(&json!({ "rows": rows }), format!("standby group founded with {rows} rows of signing history: start this node, then the other machines"))
         }
         StandbyCommand::Dissolve { node, force } => {
-            let (group, history) = node.open(out)?;
+            let (group, history) = open(&node, out)?;
             let is_removed = standby::dissolve(&group, &history, force).await.map_err(with_exit_code)?;
             let others = if is_removed {
                 "The group is gone from etcd."

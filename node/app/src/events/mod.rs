@@ -1,7 +1,7 @@
 //! The event log in a running node: its settings, and the thread that feeds it and delivers from it.
 
 mod finality;
-mod subscribers;
+pub(crate) mod subscribers;
 mod watcher;
 
 use std::path::Path;

@@ -76,6 +76,16 @@ pub(super) fn read(path: &Path) -> anyhow::Result<Vec<Subscriber>> {
     if problems.is_empty() { Ok(subscribers) } else { Err(refused(problems.join("\n  "))) }
 }
 
+/// The secrets and certificates that the file names; none if it is unusable, which [`read`] reports.
+pub(crate) fn named_files(path: &Path) -> BTreeSet<PathBuf> {
+    let file: File =
+        text::read(path, MAX_FILE).ok().and_then(|text| toml::from_str(&text).ok()).unwrap_or_default();
+    let entries = file.webhook.into_iter().chain(file.nats);
+    let names =
+        entries.flat_map(|entry| [entry.secret_file, entry.token_file, entry.password_file, entry.ca_file]);
+    names.flatten().map(|name| path.parent().unwrap_or(path).join(name)).collect()
+}
+
 fn is_name(text: &str) -> bool {
     (1..=64).contains(&text.len())
         && text.chars().all(|letter| letter.is_ascii_alphanumeric() || "-_".contains(letter))

@@ -90,3 +90,44 @@ fn a_newer_backup_is_merged_with_rows_that_it_lacks() {
     place.json(&["restore", "saved.tar", "--data-dir", "data"]);
     assert_eq!(share(&place)["target"], 30);
 }
+
+#[test]
+fn an_import_says_if_no_node_has_run_in_the_folder() {
+    let place = Place::new();
+    signed(&place.path("data"), 7, &[20]);
+    place.json(&["history", "export", "--data-dir", "data", "--out", "history.json"]);
+    let import = |folder| place.run(&["history", "import", "history.json", "--data-dir", folder]).stdout;
+    let said = import("dtaa");
+    assert!(said.contains(&format!("made the new folder {}", place.path("dtaa").display())), "{said}");
+    assert!(import("dtaa").contains("no node has signed"));
+    assert!(!import("data").contains("WARNING"));
+}
+
+#[test]
+fn a_refused_restore_leaves_no_configuration() {
+    let (old, new) = (place(nowhere()), Place::new());
+    signed(&old.path("data"), 7, &[20]);
+    signed(&new.path("data"), 7, &[21]);
+    old.json(&["backup", "--config", "capstan.toml", "--out", new.path("saved.tar").to_str().unwrap()]);
+    assert_eq!(new.run(&["restore", "saved.tar", "--config", "capstan.toml"]).code, 3);
+    assert!(!new.path("capstan.toml").exists());
+}
+
+#[test]
+fn every_file_that_a_backup_leaves_out_is_named() {
+    let (old, new) = (place(nowhere()), Place::new());
+    signed(&old.path("data"), 7, &[20]);
+    let more = format!(
+        "[events]\nsubscribers_file = 'hooks.toml'\n[standby]\nname = 'a'\netcd_urls = ['{}']\n\
+         ca_file = 'ca.pem'\ncert_file = 'own.pem'\nkey_file = 'own.key'",
+        nowhere().replace("http", "https")
+    );
+    old.write("capstan.toml", &(fs::read_to_string(old.path("capstan.toml")).unwrap() + &more), 0o600);
+    old.write("hooks.toml", "[[webhook]]\nsecret_file = 'hook.secret'", 0o600);
+    old.json(&["network", "key", "new", "--out", "network.key"]);
+    let saved =
+        old.json(&["backup", "--config", "capstan.toml", "--out", new.path("saved.tar").to_str().unwrap()]);
+    let expected = serde_json::json!(["operator.pass", "ca.pem", "own.pem", "own.key", "hook.secret"]);
+    assert_eq!(saved["left_out"], expected);
+    assert_eq!(new.json(&["restore", "saved.tar", "--config", "capstan.toml"])["missing"], expected);
+}

@@ -11,7 +11,8 @@ use std::path::{Path, PathBuf};
 use anyhow::Context;
 use tempfile::TempDir;
 
-use crate::config::NodeConfig;
+use crate::config::{Key, Kind, Loaded};
+use crate::events::subscribers;
 
 /// Members of the archive, besides the folders of the databases.
 const HISTORY: &str = "history.json";
@@ -21,7 +22,7 @@ const REGISTRY: &str = store::DatabaseFile::Registry.name();
 const JOURNAL: &str = store::DatabaseFile::Journal.name();
 
 /// The files of a configuration that a backup holds, by their names in it.
-fn saved_files(config: &NodeConfig) -> impl Iterator<Item = (&'static str, &PathBuf)> {
+fn saved_files(Loaded { config, .. }: &Loaded) -> impl Iterator<Item = (&'static str, &PathBuf)> {
     let files = [
         (OPERATOR_KEY, config.operator.key_file.as_ref()),
         ("network.key", Some(&config.p2p.key_file)),
@@ -31,16 +32,14 @@ fn saved_files(config: &NodeConfig) -> impl Iterator<Item = (&'static str, &Path
     files.into_iter().filter_map(|(name, path)| Some((name, path?)))
 }
 
-/// The files of a configuration that a backup leaves out.
-fn unsaved_files(config: &NodeConfig) -> impl Iterator<Item = &PathBuf> {
-    [
-        &config.operator.password_file,
-        &config.api.token_file,
-        &config.dkg.tls_cert_file,
-        &config.dkg.tls_key_file,
-    ]
-    .into_iter()
-    .flatten()
+/// Every other file that the configuration or its subscribers name: passwords, tokens and certificates.
+fn unsaved_files(loaded: &Loaded) -> impl Iterator<Item = PathBuf> {
+    let is_file = |key: &Key| key.kind == Kind::Path && key.path.ends_with("file");
+    let settings = loaded.rows.iter().filter(move |row| Key::find(row.key).is_some_and(is_file));
+    settings
+        .map(|row| PathBuf::from(&row.value))
+        .chain(loaded.config.events.subscribers_file.iter().flat_map(|path| subscribers::named_files(path)))
+        .filter(|path| saved_files(loaded).all(|(_, saved)| saved != path))
 }
 
 /// A private folder on the same file system, removed on drop.

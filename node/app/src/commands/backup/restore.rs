@@ -15,6 +15,7 @@ use super::archive::Archive;
 use super::{CONFIG, HISTORY, JOURNAL, OPERATOR_KEY, REGISTRY, saved_files, unsaved_files, work_folder};
 use crate::commands::node_args::NodeArgs;
 use crate::commands::{history, operator_key};
+use crate::config::Loaded;
 use crate::exit::{decide, usage};
 use crate::output::Output;
 use crate::{files, text};
@@ -63,15 +64,18 @@ pub fn run(args: &RestoreArgs, out: Output) -> anyhow::Result<()> {
     if let Some(path) = &args.node.config {
         done.file(&archive, CONFIG, path)?;
     }
-    let (folder, config) = args.node.resolve()?;
-    if let Some(path) = config.as_ref().and_then(|config| config.operator.key_file.as_ref()) {
-        refuse_other_operator(&archive, path)?;
-    }
-    done.databases(&archive, &folder)?;
+    // Only the configuration says where the data belongs, so it is written first and taken back after a refusal.
+    let new_config = done.written.first().cloned();
+    let config = done.data(&archive, &args.node).map_err(|error| match new_config {
+        Some(path) if fs::remove_file(&path).is_ok() => {
+            error.context(format!("with the backup's configuration ({} is not written)", path.display()))
+        }
+        _ => error,
+    })?;
     for (name, path) in config.iter().flat_map(saved_files) {
         done.file(&archive, name, path)?;
     }
-    done.missing.extend(config.iter().flat_map(unsaved_files).filter(|path| !path.exists()).cloned());
+    done.missing.extend(config.iter().flat_map(unsaved_files).filter(|path| !path.exists()));
     out.result(&done, &done)
 }
 
@@ -101,6 +105,16 @@ impl Restored {
         };
         list.push(path.to_owned());
         Ok(())
+    }
+
+    /// Restores the data folder if the backup fits the node, and returns the node's configuration.
+    fn data(&mut self, archive: &Archive, node: &NodeArgs) -> anyhow::Result<Option<Loaded>> {
+        let (folder, config) = node.resolve()?;
+        if let Some(path) = config.as_ref().and_then(|loaded| loaded.config.operator.key_file.as_ref()) {
+            refuse_other_operator(archive, path)?;
+        }
+        self.databases(archive, &folder)?;
+        Ok(config)
     }
 
     /// Safe to interrupt: the history becomes provisional first, and only then is the unbound registry moved in.
@@ -181,6 +195,9 @@ impl fmt::Display for Restored {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         for (word, paths) in [("restored", &self.written), ("kept", &self.kept), ("MISSING", &self.missing)] {
             paths.iter().try_for_each(|path| writeln!(f, "{word:9} {}", path.display()))?;
+        }
+        if !self.missing.is_empty() {
+            writeln!(f, "The backup does not hold the MISSING files: copy them here before the start.")?;
         }
         write!(
             f,

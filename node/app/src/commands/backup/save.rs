@@ -45,7 +45,7 @@ struct Saved<'a> {
     file: &'a Path,
     shares: usize,
     contents: Vec<&'static str>,
-    left_out: Vec<&'a PathBuf>,
+    left_out: Vec<PathBuf>,
 }
 
 /// Runs the command.
@@ -68,7 +68,7 @@ pub fn run(args: &BackupArgs, out: Output) -> anyhow::Result<()> {
     if !has_history {
         let lack = format!("{} has no signing history", folder.display());
         match &config {
-            Some(config) if config.operator.key_file.is_some() => {
+            Some(loaded) if loaded.config.operator.key_file.is_some() => {
                 return Err(decide(format!("{lack}: keep the earlier backups, and restore one")));
             }
             Some(_) => {}
