@@ -20,6 +20,7 @@ mod hex_key;
 mod keystores;
 pub mod ledger;
 pub mod lifecycle;
+mod lock_wait;
 pub mod logging;
 pub mod networks;
 mod observer_task;

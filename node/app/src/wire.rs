@@ -30,6 +30,7 @@ use crate::dkg::endpoint;
 use crate::events::{self, EventSettings};
 use crate::files;
 use crate::lifecycle::Tasks;
+use crate::lock_wait::when_free;
 use crate::observer_task::Observing;
 use crate::operator_task::{OperatorParts, run_operator};
 use crate::setup::{Setup, key_text};
@@ -246,11 +247,18 @@ impl Databases {
         let open = move || {
             files::create_folder(&folder)?;
             // First the irreplaceable one: what is wrong with it is what an operator must hear.
-            let history = signs.then(|| HistoryDb::open(&folder)).transpose().map_err(history::unopened)?;
+            let history =
+                signs.then(|| when_free(&folder, HistoryDb::open)).transpose().map_err(history::unopened)?;
             let chain = history.as_ref().map(interchange::chain).transpose()?.flatten();
             let history_at_start = history.as_ref().map(HistoryBackup::of).transpose()?;
             let is_in_group = history.as_ref().map(vault::group::position).transpose()?.flatten().is_some();
-            Ok(Self { journal: JournalDb::open(&folder)?, history, history_at_start, chain, is_in_group })
+            Ok(Self {
+                journal: when_free(&folder, JournalDb::open)?,
+                history,
+                history_at_start,
+                chain,
+                is_in_group,
+            })
         };
         spawn_blocking(open).await?
     }

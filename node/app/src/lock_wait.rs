@@ -1,0 +1,33 @@
+//! A starting node waits for a command that has one of its databases open.
+//!
+//! A health check or a nightly backup reads the files of a node that does not answer yet. Without the wait, the node would take it for a
+//! second node and end with the code after which nothing restarts it.
+
+use std::path::Path;
+use std::time::{Duration, Instant};
+
+use store::StoreError;
+
+use crate::control::client::Control;
+
+const PATIENCE: Duration = Duration::from_secs(30);
+const PAUSE: Duration = Duration::from_millis(500);
+
+/// Opens a database in `folder` once its lock is free. Blocks; fails at once if another node answers there.
+pub(crate) fn when_free<T>(
+    folder: &Path,
+    open: impl Fn(&Path) -> Result<T, StoreError>,
+) -> Result<T, StoreError> {
+    let began = Instant::now();
+    loop {
+        match open(folder) {
+            Err(StoreError::InUse { file, .. })
+                if began.elapsed() < PATIENCE && Control::connect(folder).is_err() =>
+            {
+                tracing::info!(%file, "waiting for another process to close the database");
+                std::thread::sleep(PAUSE);
+            }
+            opened => return opened,
+        }
+    }
+}
