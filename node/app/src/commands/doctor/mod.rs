@@ -7,6 +7,7 @@ mod peers;
 mod report;
 mod standby;
 
+use std::net::SocketAddr;
 use std::path::PathBuf;
 use std::time::Duration;
 
@@ -18,6 +19,8 @@ use super::check;
 use crate::config::{Layers, NodeConfig, load};
 use crate::control::Request;
 use crate::control::client::Control;
+use crate::dkg::endpoint;
+use crate::events::EventSettings;
 use crate::exit::{Exit, told};
 use crate::ledger::source::Source;
 use crate::output::Output;
@@ -25,6 +28,8 @@ use crate::setup::{execution_urls, open_operator_key, rules};
 
 /// How long a client has to answer.
 const PATIENCE: Duration = Duration::from_secs(10);
+/// The checks that only a running node can answer.
+const NEED_THE_NODE: [&str; 3] = ["peers", "committees", "reachable"];
 
 /// `capstan doctor`
 #[derive(Debug, Args)]
@@ -51,7 +56,9 @@ pub struct DoctorArgs {
 pub async fn run(args: &DoctorArgs, out: Output) -> anyhow::Result<()> {
     let config = load(&Layers::of_process(args.config.clone(), Vec::new()))?.config;
     let (rules, urls) = (rules(&config)?, execution_urls(&config)?);
-    let process = Control::connect(&config.data_dir).and_then(|mut node| node.ask(&Request::Process));
+    let control = Control::connect(&config.data_dir);
+    let is_running = control.is_ok();
+    let process = control.and_then(|mut node| node.ask(&Request::Process));
     let mut checks = machine::check(&config.data_dir, process.ok());
 
     let key = open_operator_key(&config, out).map(|key| key.map(|key| key.public_key().clone()));
@@ -66,6 +73,15 @@ pub async fn run(args: &DoctorArgs, out: Output) -> anyhow::Result<()> {
         check::network_key_file(&config.p2p.key_file),
         "check p2p.key_file",
     ));
+    checks.push(
+        Grade::Failed.on_error(
+            "other files",
+            EventSettings::read(&config)
+                .and_then(|_| endpoint::certificate(&config.dkg))
+                .map(|_| "those of [api], [events] and [dkg] are usable"),
+            "the node does not start like this: correct the file, or remove the setting that names it",
+        ),
+    );
     let key = key.ok().flatten();
 
     out.note("testing the clients; this takes a few slots");
@@ -89,6 +105,7 @@ pub async fn run(args: &DoctorArgs, out: Output) -> anyhow::Result<()> {
         Some(status) => peers::check(&node, status, &config.p2p)
             .await
             .unwrap_or_else(|error| vec![Grade::Failed.of("node", error, "see its log")]),
+        None if is_running => without_api(&config),
         None => without_node(&config),
     });
 
@@ -98,10 +115,22 @@ pub async fn run(args: &DoctorArgs, out: Output) -> anyhow::Result<()> {
     if report.grade == Grade::Failed { Err(told(Exit::Failed, "checks failed, see above")) } else { Ok(()) }
 }
 
+fn without_api(config: &NodeConfig) -> Vec<Finding> {
+    let address = SocketAddr::new(config.api.listen, config.api.port);
+    let silent = Grade::Failed.of(
+        "node",
+        format!("it runs, but its API does not answer for this operator at {address}"),
+        "restart the node if [api] or the key has changed since its start; otherwise see its log",
+    );
+    let skipped =
+        |what| Grade::Skipped.of(what, "only the node's API knows", "run this again when it answers");
+    std::iter::once(silent).chain(NEED_THE_NODE.map(skipped)).collect()
+}
+
 fn without_node(config: &NodeConfig) -> Vec<Finding> {
     let ports = check::ports(config).into_iter().map(|port| {
         Grade::Failed.when(!port.ok).of(port.what, port.detail, "free the port before the start")
     });
     let skipped = |what| Grade::Skipped.of(what, "the node is not running", "start it and run this again");
-    ports.chain(["peers", "committees", "reachable"].map(skipped)).collect()
+    ports.chain(NEED_THE_NODE.map(skipped)).collect()
 }

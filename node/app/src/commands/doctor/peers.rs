@@ -30,7 +30,20 @@ pub(super) async fn check(node: &Source, status: &Status, p2p: &P2pSection) -> a
         findings.push(Grade::at_least(meshed().count(), 3, 1).of("committee peers", detail, OPEN_PORTS));
     }
     findings.extend([participation(&committees), reachable(&peers, p2p.external_address)]);
+    if status.validators.mine == 0 {
+        excuse_idle(&mut findings);
+    }
     Ok(findings)
+}
+
+/// Peers are sought by subnet, and a node without validators is on none: their absence says nothing about its ports.
+fn excuse_idle(findings: &mut [Finding]) {
+    for finding in findings.iter_mut().filter(|finding| finding.advice == Some(OPEN_PORTS)) {
+        finding.grade = Grade::Skipped;
+        finding.advice = Some(
+            "others seek this node only once it has validators; until then, test p2p.tcp_port from another machine",
+        );
+    }
 }
 
 fn versions<'a>(peers: impl Iterator<Item = &'a Peer>) -> String {
