@@ -40,6 +40,70 @@ fn a_reload_changes_all_or_nothing() {
     assert_eq!(command(&place, &["drain"]).code, 1);
 }
 
+#[tokio::test(flavor = "multi_thread")]
+async fn a_reload_adds_a_webhook_and_moves_it_without_repeating_an_event() {
+    let (sender, received) = mpsc::sync_channel(16);
+    let receive = move |uri: axum::http::Uri, body: String| {
+        let event: Value = serde_json::from_str(&body).unwrap();
+        sender.try_send((uri.path().to_owned(), event["id"].clone())).unwrap();
+        std::future::ready(())
+    };
+    let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
+    let address = listener.local_addr().unwrap();
+    tokio::spawn(axum::serve(listener, axum::Router::new().fallback(receive)).into_future());
+
+    let place = place(nowhere());
+    let config = std::fs::read_to_string(place.path("capstan.toml")).unwrap() + "token_file = 'secret'\n";
+    place.write("secret", &"abcd".repeat(10), 0o600);
+    place.write("capstan.toml", &config, 0o600);
+    let mut node = Node::start(&place);
+    node.until("beacon node is not ready");
+    place.write("capstan.toml", &format!("{config}[events]\nsubscribers_file = 'hooks.toml'"), 0o600);
+    for path in ["/first", "/second"] {
+        let hook = format!(
+            "[[webhook]]\nname = 'one'\nurl = 'http://{address}{path}'\nsecret_file = 'secret'\n\
+             allow_private = ['127.0.0.1']\ntypes = ['log.test']"
+        );
+        place.write("hooks.toml", &hook, 0o600);
+        assert_eq!(place.json(&["reload", "--config", "capstan.toml"])["subscribers"], 1);
+        let sent = place.json(&["events", "test", "--config", "capstan.toml"]);
+        assert_eq!(received.recv_timeout(PATIENCE).unwrap(), (path.to_owned(), sent["id"].clone()));
+    }
+}
+
+#[test]
+fn a_node_without_duties_is_drained_at_once() {
+    for (beacon, words) in
+        [(nowhere().to_owned(), "beacon node is not ready"), (node::start(), "listening for other operators")]
+    {
+        let place = place(&beacon);
+        let mut node = Node::start(&place);
+        node.until(words);
+        // No proposer is known, so a drain that waited for these slots would fail.
+        let drained = command(&place, &["drain", "--slots", "32", "--timeout", "1"]);
+        assert_eq!(drained.stdout, "stopped; the node had no duties\n", "{}", drained.stderr);
+        assert_eq!(node.end().0, 0);
+    }
+}
+
+#[test]
+fn the_doctor_takes_neither_idleness_for_closed_ports_nor_a_silent_api_for_a_stop() {
+    let place = place(&node::start());
+    let mut node = Node::start(&place);
+    node.until("listening for other operators");
+    let said = command(&place, &["doctor"]).stdout;
+    assert!(said.contains("only once it has validators") && !said.contains("open and forward"), "{said}");
+    let config = std::fs::read_to_string(place.path("capstan.toml")).unwrap();
+    place.write("capstan.toml", &config.replace("26000", "26001"), 0o600);
+    let said = command(&place, &["doctor"]).stdout;
+    assert!(
+        said.contains("runs, but its API")
+            && !said.contains("not running")
+            && !said.contains("free the port"),
+        "{said}"
+    );
+}
+
 #[test]
 fn a_running_node_is_backed_up_and_starts_from_its_backup() {
     let place = place(&node::start());
@@ -101,4 +165,20 @@ fn a_restored_node_waits_for_its_beacon_node_and_a_lost_history_fails_the_backup
     node.stop();
     std::fs::remove_file(place.path("data/history.redb")).unwrap();
     assert_eq!(command(&place, &["backup", "--out", "empty.tar"]).code, 3);
+}
+
+#[test]
+fn a_start_waits_for_a_command_that_reads_the_databases() {
+    let place = place(nowhere());
+    let folder = place.path("data");
+    std::fs::create_dir(&folder).unwrap();
+    let (history, journal) =
+        (store::HistoryDb::open(&folder).unwrap(), store::JournalDb::open(&folder).unwrap());
+    let mut node = Node::start(&place);
+    node.until("close the database file=history");
+    drop(history);
+    node.until("close the database file=journal");
+    drop(journal);
+    node.until("answering");
+    node.stop();
 }
