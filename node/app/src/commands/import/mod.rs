@@ -86,7 +86,7 @@ pub fn run(ImportCommand::Ssv(args): &ImportCommand, out: Output) -> anyhow::Res
         )));
     }
     let mut plan = Plan { args, go, config, files: Vec::new() };
-    plan.network()?;
+    plan.network(out)?;
     plan.operator_key(out)?;
     plan.data_folder()?;
     plan.write()?;
@@ -112,7 +112,7 @@ impl Plan<'_> {
         self.files.push((files::folder_of(&self.args.out).join(name), content));
     }
 
-    fn network(&mut self) -> anyhow::Result<()> {
+    fn network(&mut self, out: Output) -> anyhow::Result<()> {
         let named = self.go.take(("ssv.Network", "NETWORK"));
         let is_custom =
             self.go.names().any(|name| name.starts_with("ssv.Custom") || name.starts_with("CUSTOM_"));
@@ -125,6 +125,9 @@ impl Plan<'_> {
             }
             None => named.as_ref().map_or("mainnet", |name| name.as_str()),
         };
+        if named.is_none() && self.args.network.is_none() {
+            out.note("the file names no network, which means mainnet; --network names another");
+        }
         networks::by_name_or_file(network).context("name the network with --network")?;
         match networks::built_in(network) {
             Some(name) => set(&mut self.config, "network.name", name),

@@ -40,12 +40,15 @@ impl GoSettings {
     /// `None` unless every line is `NAME=value`.
     fn variables(text: &str) -> Option<Self> {
         let mut settings = Self::default();
-        for line in text.lines().map(str::trim).filter(|line| !line.is_empty() && !line.starts_with('#')) {
+        for line in
+            text.split(['\n', '\r']).map(str::trim).filter(|line| !line.is_empty() && !line.starts_with('#'))
+        {
             let (name, value) = line.trim_start_matches("export ").split_once('=')?;
+            let name = name.trim();
             if !name.bytes().all(|byte| byte.is_ascii_alphanumeric() || byte == b'_') {
                 return None;
             }
-            let quoted = |quote| Some(value.strip_prefix(quote)?.split_once(quote)?.0);
+            let quoted = |quote| Some(value.trim_start().strip_prefix(quote)?.split_once(quote)?.0);
             let value =
                 quoted('"').or_else(|| quoted('\'')).or_else(|| value.split(" #").next().map(str::trim))?;
             settings.0.remove(name);
@@ -74,7 +77,8 @@ impl GoSettings {
                 Event::MappingEnd | Event::SequenceEnd => drop(levels.pop()),
                 Event::Scalar(value, style, ..) => {
                     if let Some(Level::Mapping(key @ None)) = levels.last_mut() {
-                        *key = Some(value);
+                        // A no-break space is left from a web page.
+                        *key = Some(value.trim().to_owned());
                         continue;
                     }
                     let value = Zeroizing::new(value);
