@@ -59,10 +59,11 @@ mod value;
 use std::collections::{BTreeMap, BTreeSet};
 
 use qbft::Controller;
-use types::beacon::AnyProposedBlock;
 use types::beacon::gloas::proposal::OwnPayload;
+use types::beacon::{AnyContribution, AnyProposedBlock};
 use types::{
-    BeaconRole, MessageId, OperatorId, PartialSignatureMessages, RefusalCode, SignatureBytes, ValidatorIndex,
+    BeaconRole, CommitteeIndex, MessageId, OperatorId, PartialSignatureMessages, RefusalCode, SignatureBytes,
+    ValidatorIndex,
 };
 
 use crate::answer::Withheld;
@@ -120,6 +121,10 @@ pub struct Runner {
     fetching: bool,
     /// Questions about aggregates that are not answered.
     answers_due: usize,
+    /// The aggregates of all answers so far, the newest first: answers come in any order.
+    aggregates: Vec<(CommitteeIndex, Aggregate)>,
+    /// The same for contributions.
+    contributions: Vec<AnyContribution>,
     /// The own beacon node was asked at least once: there is something to agree on.
     asked: bool,
     /// Operators of which a round change came before the own start.
@@ -178,6 +183,8 @@ impl Runner {
             selected: Vec::new(),
             fetching: false,
             answers_due: 0,
+            aggregates: Vec::new(),
+            contributions: Vec::new(),
             asked: false,
             ahead: BTreeSet::new(),
             own_block: None,

@@ -355,7 +355,7 @@ impl Runner {
         out: &mut Vec<Effect>,
     ) -> Result<(), Refusal> {
         self.answers_due = self.answers_due.saturating_sub(1);
-        // Of a committee's answers the last one has the most in it.
+        // Each answer may add to a committee's value.
         let has_value = self.consensus.is_started() && self.saw_own_value && !self.is_committee();
         let over = has_value || self.consensus.is_decided() || self.has_ended();
         if !self.fetching || over {
@@ -373,7 +373,9 @@ impl Runner {
                 value
             }
             (plan, Some(Fetched::Aggregates { aggregates, contributions })) => {
-                value::of_aggregates(plan, &self.setup, &self.selected, &aggregates, &contributions)
+                self.aggregates.splice(..0, aggregates);
+                self.contributions.splice(..0, contributions);
+                value::of_aggregates(plan, &self.setup, &self.selected, &self.aggregates, &self.contributions)
             }
             (_, Some(Fetched::Block(_) | Fetched::SelfBuilt(..)) | None) => None,
         };

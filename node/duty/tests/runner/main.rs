@@ -229,12 +229,15 @@ fn a_proposal_of_a_round_that_nobody_asked_for_starts_no_timer() {
 /// A bad part keeps one proof from being whole with the others. The beacon node is still being asked when the good parts are there.
 #[test]
 fn a_selection_proof_that_is_whole_after_the_first_still_counts() {
-    for seed in 0..6 {
+    for (seed, is_reversed) in (0..6).flat_map(|seed| [(seed, false), (seed, true)]) {
         let leader = World::new(seed, &COMMITTEE, &[Conduct::Honest; 4]).leader(Round(1));
         let bad = (leader + 1) % 4;
         let mut conducts = [Conduct::Late; 4];
         conducts[bad] = Conduct::BadForOne;
         let mut world = run(seed, &COMMITTEE, &conducts, 1);
+        if is_reversed {
+            world.nodes[leader].asked.reverse();
+        }
         world.answer_late();
         (0..4).filter(|place| *place != bad).for_each(|place| assert_submitted(&world, place));
     }

@@ -94,7 +94,8 @@ pub struct Node {
     pub objects: Vec<Submission>,
     /// What it was asked to sign after consensus.
     pub post_requests: Vec<ShareRequest>,
-    asked: Vec<Fetch>,
+    /// What its late beacon node has not answered yet.
+    pub asked: Vec<Fetch>,
     timers: BTreeSet<u64>,
     shares: BTreeMap<ValidatorIndex, SecretKey>,
 }
