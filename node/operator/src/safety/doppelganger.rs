@@ -11,12 +11,13 @@
 //! * In a cluster that runs, a validator shows life all the time, because the other operators sign for it. So a quorum that this node
 //!   sees with its own eyes clears it: a quorum of these operators cannot be at work for it elsewhere too. Whoever is under observation
 //!   therefore follows consensus as always; only signatures are withheld ([`duty::Withheld::Doppelganger`]).
-//! * Withheld are attestations, blocks and the randomness for them; and selection proofs and aggregates too, since beacon nodes count an
-//!   aggregate as a sign of life: a committee that starts as a whole would see itself for ever.
+//! * Withheld are attestations, blocks and the randomness for them; and aggregates too, since beacon nodes count an
+//!   aggregate as a sign of life: a committee that starts as a whole would see itself for ever. Selection proofs are signed: they reach
+//!   no beacon node on their own, and a leader that lacks one leaves its aggregator out for the whole committee.
 //! * An epoch that nobody asked about (the machine slept, the clock jumped) starts the two epochs anew; a question without an answer
 //!   changes nothing. Nothing is kept on disk: every start begins from the beginning.
 //!
-//! Source: `ssv doppelganger/`. Deviations: selection proofs and aggregates are withheld, and in the
+//! Source: `ssv doppelganger/`. Deviations: aggregates are withheld, and in the
 //! first epoch of a chain the epoch before it counts as silent, since there was none.
 //!
 //! **Bound**: one entry for each validator of ours that takes part.
@@ -76,8 +77,9 @@ pub(crate) const fn guarded(object: &ShareObject) -> Option<BeaconRole> {
         ShareObject::Randao(_) | ShareObject::Block(_) | ShareObject::Envelope(_) => {
             Some(BeaconRole::Proposer)
         }
-        ShareObject::SlotSelection(_) | ShareObject::Aggregate(_) => Some(BeaconRole::Aggregator),
-        ShareObject::SyncSelection(_)
+        ShareObject::Aggregate(_) => Some(BeaconRole::Aggregator),
+        ShareObject::SlotSelection(_)
+        | ShareObject::SyncSelection(_)
         | ShareObject::Contribution(_)
         | ShareObject::Registration(_)
         | ShareObject::Exit(_)
@@ -441,6 +443,11 @@ mod tests {
         let mut rules = Doppelganger::default();
         assert_eq!(rules.tick(last(10), &own(&[])), None);
         assert_eq!(rules.tick(first(11), &own(&[A])), question(10, &[A]), "that is the start");
+    }
+
+    #[test]
+    fn selection_proofs_are_signed_under_observation() {
+        assert_eq!(guarded(&ShareObject::SlotSelection(types::Slot(1))), None);
     }
 
     #[test]
