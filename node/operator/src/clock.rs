@@ -86,6 +86,15 @@ impl SlotClock {
         }
     }
 
+    /// Waits for the middle of the next slot. A clock that is set back meanwhile does not prolong the wait.
+    pub(crate) async fn sleep_into_next_slot(&self) {
+        let now = unix_millis();
+        let next = self.rules.slot_at(now).unwrap_or(Slot(0)).next();
+        let length = self.rules.network.slot_millis();
+        let rest = self.start_of(next).saturating_sub(now).min(length);
+        tokio::time::sleep(Duration::from_millis(rest.saturating_add(length / 2))).await;
+    }
+
     /// Waits for a moment, in milliseconds since 1970.
     pub async fn sleep_until(&self, unix_millis: u64) {
         loop {

@@ -31,7 +31,7 @@ pub(crate) struct Early {
     messages: Held,
     /// Those of registrations and exits.
     following: Held,
-    /// The newest slot whose duties were prepared.
+    /// The slot whose duties were prepared last. It goes back with the clock.
     prepared: Option<Slot>,
     /// In the order of their slots.
     ended: BTreeSet<RunId>,
@@ -91,7 +91,7 @@ impl Early {
         let helps_nobody = if follows_an_event(&id) {
             self.ended.contains(&id)
         } else {
-            self.prepared >= Some(id.slot) || id.slot < now
+            self.prepared == Some(id.slot) || id.slot < now
         };
         if helps_nobody {
             return true;
@@ -113,7 +113,7 @@ impl Early {
         slot: Slot,
         is_there: impl Fn(&RunId) -> bool,
     ) -> Vec<(RunId, SignedSsvMessage)> {
-        self.prepared = self.prepared.max(Some(slot));
+        self.prepared = Some(slot);
         let mut ready = self.messages.take(&is_there);
         // All duties up to this slot are prepared: the rest is nobody's.
         self.messages.take(|id| id.slot <= slot);
@@ -191,6 +191,17 @@ mod tests {
         keep(&mut early, other);
         assert_eq!(early.len(), 1, "its slot is prepared, and it is not ours");
         assert_eq!(early.take(Slot(11), |id| *id == later).len(), 1);
+    }
+
+    #[test]
+    fn messages_are_held_after_a_clock_that_was_ahead_is_corrected() {
+        let mut early = Early::default();
+        early.take(Slot(900), |_| false);
+        let duty = id(10, RunnerRole::Proposer, 1);
+        keep(&mut early, duty);
+        assert_eq!(early.take(Slot(10), |id| *id == duty).len(), 1);
+        keep(&mut early, duty);
+        assert_eq!(early.len(), 0, "its slot is prepared now");
     }
 
     #[test]

@@ -234,8 +234,7 @@ async fn hand_in(context: &Context, slot: Slot, exit: &SignedVoluntaryExit) -> R
             Err(error) => {
                 tracing::warn!(%validator, %error, "the exit was not accepted; submitting it again in the next slot");
                 // Blocks and votes come first in a slot.
-                let half = clock.rules().network.slot_millis() / 2;
-                clock.sleep_until(clock.start_of(clock.slot().next()).saturating_add(half)).await;
+                clock.sleep_into_next_slot().await;
                 if request.is_some_and(|request| context.exits.is_pending(request)) {
                     continue;
                 }

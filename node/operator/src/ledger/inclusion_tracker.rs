@@ -260,6 +260,8 @@ impl<B: Blocks> InclusionTracker<B> {
     /// Closes what is an epoch old. Returns what is to be written to the journal.
     fn tick(&mut self, now: Slot) -> Vec<(Slot, CommitteeId)> {
         let due = now.saturating_sub(self.slots_per_epoch().saturating_add(SETTLED));
+        // A clock that was ahead has closed slots whose duties are still to come.
+        self.closed = self.closed.min(Some(now.saturating_sub(1)));
         let next = self.closed.map_or(due, Slot::next).max(now.saturating_sub(Ledger::SLOTS));
         for slot in (next.get()..=due.get()).map(Slot) {
             let (window, slots_per_epoch) = (&self.window, self.slots_per_epoch());

@@ -59,3 +59,13 @@ async fn an_aggregate_in_the_form_of_another_fork_costs_no_other() {
         tokio::join!(submitted(&world, in_form_of_electra(data)), submitted(&world, in_form_of_phase0(data)));
     assert_eq!((ours, theirs), (Ok(()), Err(SubmitError::Unanswered)));
 }
+
+/// Under tokio's paused clock the wall clock falls behind, as if it were set back.
+#[tokio::test(start_paused = true)]
+async fn a_clock_that_is_set_back_does_not_delay_the_next_offer_of_an_exit() {
+    let clock = SlotClock::new(chain());
+    let slot = std::time::Duration::from_millis(clock.rules().network.slot_millis());
+    let began = tokio::time::Instant::now();
+    tokio::time::timeout(slot * 2, clock.sleep_into_next_slot()).await.unwrap();
+    assert!(began.elapsed() >= slot / 2);
+}

@@ -268,3 +268,13 @@ async fn the_committees_of_an_old_slot_stay_while_it_is_judged() {
     assert_eq!(asked(&tracker), ["block 111", "committees 101"]);
     assert_eq!(included(&ledger, 101), Some(111));
 }
+
+#[test]
+fn accounts_are_closed_after_a_clock_that_was_ahead_is_corrected() {
+    let ledger = ledger(100..=110);
+    let mut tracker = tracker(&ledger, Vec::new(), None);
+    for now in [9_000, 100, 115] {
+        tracker.tick(Slot(now));
+    }
+    assert_eq!(warnings(&ledger, 104), "not_checked");
+}
