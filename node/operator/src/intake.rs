@@ -26,7 +26,7 @@ use arc_swap::ArcSwap;
 use network::{InboundMessage, NetworkEvent, Verdict};
 use qbft::CommitteeKeys;
 use tokio::sync::mpsc;
-use types::{CommitteeId, MessageId, OperatorId, RunnerRole};
+use types::{CommitteeId, MessageId, OperatorId, RunnerRole, Thresholds};
 use validation::{Candidate, Inbound, PeerKey, Refusal, SeenState};
 
 pub use self::believe::{SignerKeys, believe};
@@ -131,17 +131,28 @@ impl Intake {
     /// To the committee's mailbox; its task is started by its first message if that comes before its first duty.
     fn deliver(&self, candidate: Candidate) {
         let (slot, committee) = (candidate.slot(), candidate.committee);
-        if !self.context.directory.load().committee(committee).is_some_and(|committee| committee.ours) {
+        let Some(size) = self
+            .context
+            .directory
+            .load()
+            .committee(committee)
+            .filter(|known| known.ours)
+            .map(|own| own.members.len())
+        else {
             tracing::debug!(%slot, %committee, "no committee of ours takes the message");
             return;
-        }
+        };
         self.context.guards.quorums.hear(committee, &candidate.message.operator_ids, slot);
         let id = RunId { slot, message_id: candidate.message.ssv_message.msg_id };
         if let Some(own) = self.context.identity.own_slots() {
-            if id.role() == RunnerRole::Committee
-                && candidate.message.operator_ids.as_slice() != [self.context.identity.id]
-            {
-                own.lease.heard_committee(slot);
+            if id.role() == RunnerRole::Committee {
+                let others = candidate
+                    .message
+                    .operator_ids
+                    .iter()
+                    .copied()
+                    .filter(|id| *id != self.context.identity.id);
+                own.heard_vote(committee, Thresholds::of_size(size), others, slot);
             }
             if !own.needs(slot) {
                 return;

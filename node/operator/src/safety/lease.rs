@@ -1,12 +1,12 @@
 //! Which slots are this machine's, when several machines run one operator. The vault's fence does not depend on any of this.
 //!
-//! **Bound**: the last [`REMEMBERED`] slots that were claimed.
+//! **Bound**: the last [`REMEMBERED`] slots that were claimed, and one slot for each operator of each committee.
 
-use std::collections::VecDeque;
+use std::collections::{BTreeMap, VecDeque};
 use std::pin::Pin;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
-use types::{Root, RunnerRole, Slot};
+use types::{CommitteeId, OperatorId, Root, RunnerRole, Slot, Thresholds};
 
 /// More slots than gossip accepts late messages for.
 const REMEMBERED: usize = 128;
@@ -36,7 +36,7 @@ pub trait Lease: Send + Sync {
     /// The schedule has come to another slot. A machine whose schedule is stuck must not keep the lease.
     fn tick(&self);
 
-    /// Another operator was heard in the vote of this slot. The machines compare that to find one that is cut off.
+    /// An honest operator was heard in the vote of this slot. The machines compare that to find one that is cut off.
     fn heard_committee(&self, slot: Slot);
 
     /// A copy of this operator outside the group was heard: the next holder must search for it.
@@ -56,6 +56,10 @@ struct Claimed {
     spoken: Option<Slot>,
     /// The latest slot in which a newcomer has asked for this operator and this machine was not the one to answer.
     asked: Option<Slot>,
+    /// The last slot that was passed to [`Lease::heard_committee`].
+    heard: Option<Slot>,
+    /// The newest vote of each operator that has spoken in a later slot.
+    voters: BTreeMap<CommitteeId, BTreeMap<OperatorId, Slot>>,
 }
 
 impl OwnSlots {
@@ -85,6 +89,31 @@ impl OwnSlots {
     pub(crate) fn heard_question(&self, slot: Slot) {
         let mut claimed = self.claimed();
         claimed.asked = claimed.asked.max(Some(slot));
+    }
+
+    /// Other operators have spoken in a vote. It counts from f + 1 of them on: a liar could speak to one machine alone, and so make
+    /// the others look cut off.
+    pub(crate) fn heard_vote(
+        &self,
+        committee: CommitteeId,
+        thresholds: Thresholds,
+        signers: impl Iterator<Item = OperatorId>,
+        slot: Slot,
+    ) {
+        let mut claimed = self.claimed();
+        if claimed.heard >= Some(slot) {
+            return;
+        }
+        let voters = claimed.voters.entry(committee).or_default();
+        for signer in signers {
+            voters.entry(signer).and_modify(|newest| *newest = slot.max(*newest)).or_insert(slot);
+        }
+        if thresholds.has_partial_quorum(voters.values().filter(|newest| **newest >= slot).count()) {
+            claimed.heard = Some(slot);
+            claimed.voters.retain(|_, voters| voters.values().any(|newest| *newest > slot));
+            drop(claimed);
+            self.lease.heard_committee(slot);
+        }
     }
 
     /// Whether the group is still alone after this claim. A newcomer that has asked since may have had no answer from a holder that failed.

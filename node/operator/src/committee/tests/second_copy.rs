@@ -69,8 +69,12 @@ fn step(world: &World, msg_type: QbftMessageType) -> qbft::Unsigned {
 
 /// What another node with the operator's key makes of it.
 fn made_elsewhere(world: &World, unsigned: qbft::Unsigned) -> SignedSsvMessage {
-    let signature = world.rsa[place(world.own)].sign(&unsigned.message.signed_bytes()).unwrap();
-    unsigned.signed(world.own, ByteList::new(signature.to_vec()).unwrap())
+    signed_by(world, world.own, unsigned)
+}
+
+fn signed_by(world: &World, signer: OperatorId, unsigned: qbft::Unsigned) -> SignedSsvMessage {
+    let signature = world.rsa[place(signer)].sign(&unsigned.message.signed_bytes()).unwrap();
+    unsigned.signed(signer, ByteList::new(signature.to_vec()).unwrap())
 }
 
 /// Another node, from which messages reach ours.
@@ -312,9 +316,12 @@ async fn a_newcomer_ends_at_an_answer() {
     searching.abort();
 }
 
-/// The lease of a machine that has not heard of a takeover. It remembers being told of a second copy.
+/// The lease of a machine that has not heard of a takeover. It remembers what it is told.
 #[derive(Default)]
-struct Believed(std::sync::OnceLock<()>);
+struct Believed {
+    second_copy: std::sync::OnceLock<()>,
+    heard: std::sync::OnceLock<Slot>,
+}
 
 impl Lease for Believed {
     fn is_held(&self) -> bool {
@@ -331,10 +338,12 @@ impl Lease for Believed {
 
     fn tick(&self) {}
 
-    fn heard_committee(&self, _: Slot) {}
+    fn heard_committee(&self, slot: Slot) {
+        self.heard.get_or_init(|| slot);
+    }
 
     fn heard_second_copy(&self) {
-        self.0.set(()).unwrap();
+        self.second_copy.set(()).unwrap();
     }
 }
 
@@ -353,6 +362,26 @@ async fn in_a_standby_group_a_second_copy_is_one_that_speaks_in_our_slot() {
         let message = made_elsewhere(&world, step(&world, kind));
         bring(&mut world, &other, &intake, &message).await;
         assert_eq!(intake.verdicts.refusals(), []);
-        assert_eq!([identity.voice().is_doubled(), lease.0.get().is_some()], [is_copy; 2]);
+        assert_eq!([identity.voice().is_doubled(), lease.second_copy.get().is_some()], [is_copy; 2]);
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn one_member_alone_does_not_make_a_standby_report_a_vote() {
+    let lease = Arc::<Believed>::default();
+    let mut world = World::with_lease(chain(), &nobody(), Watch::default(), Some(lease.clone())).await;
+    let other = neighbour(&mut world).await;
+    let intake = intake(&world);
+    let peers: Vec<_> = members().into_iter().filter(|member| *member != world.own).collect();
+    for (signer, kind, heard) in [
+        (peers[0], QbftMessageType::Prepare, None),
+        (peers[0], QbftMessageType::Commit, None),
+        (world.own, QbftMessageType::Prepare, None),
+        (peers[1], QbftMessageType::Prepare, Some(world.slot)),
+    ] {
+        let message = signed_by(&world, signer, step(&world, kind));
+        bring(&mut world, &other, &intake, &message).await;
+        assert_eq!(intake.verdicts.refusals(), []);
+        assert_eq!(lease.heard.get().copied(), heard);
     }
 }
