@@ -63,10 +63,15 @@ async fn remove(group: &Group, db: &HistoryDb, force: bool) -> Result<(), Standb
         return Err(StandbyError::Running(names.join(", ")));
     }
     let seen = history::position(db)?;
+    if let (None, Some(seen)) = (&state.head, seen)
+        && group.was_removed_by(db.id(), seen).await?
+    {
+        return Ok(());
+    }
     let stored =
         if force { state.head.as_ref().ok_or(StandbyError::NoGroup) } else { state.head_after(seen) }?;
     // After a failure from here on, the history must still know that etcd is behind it.
     let position = seen.filter(|_| force).unwrap_or(stored.head.position);
     history::merge(db, stored.head.chain, position, &group.rows(&stored.head, 0).await?)?;
-    if group.remove(stored).await? { Ok(()) } else { Err(StandbyError::Changed) }
+    if group.remove(stored, db.id()).await? { Ok(()) } else { Err(StandbyError::Changed) }
 }

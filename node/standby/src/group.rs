@@ -6,9 +6,11 @@
 //! | `state/holder` | the head of the takeover, for as long as the lease of that machine lasts |
 //! | `state/machines/ID` | [`MachineReport`], for as long as the lease of that machine lasts |
 //! | `rows/GROUP/KEY` | the shared history |
+//! | `dissolved` | which history took over the last group, until a new one is founded |
 
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
+use store::FileId;
 use types::{Root, Slot};
 use vault::group::{Position, SharedRow};
 
@@ -24,6 +26,7 @@ const MAX_ROWS: usize = 1 << 20;
 const HEAD: &str = "state/head";
 const HOLDER: &str = "state/holder";
 const MACHINES: &str = "state/machines/";
+const DISSOLVED: &str = "dissolved";
 
 /// The last write to a group.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
@@ -74,7 +77,7 @@ pub struct MachineReport {
     pub obstacles: Vec<String>,
     /// How bad the worst of them is.
     pub fitness: Fitness,
-    /// The last slot in whose vote it has heard another operator.
+    /// The last slot in whose vote it has heard other operators.
     pub heard: u64,
 }
 
@@ -223,7 +226,7 @@ impl Group {
                 return Ok(false);
             }
         }
-        self.advance(&no_group, head, Vec::new()).await
+        self.advance(&no_group, head, vec![delete_prefix(&self.key(DISSOLVED))]).await
     }
 
     /// Begins the next term, if nobody holds the lease and nothing was written since `last`.
@@ -265,8 +268,30 @@ impl Group {
         self.etcd.transact(&[], &[put(&key, &serde_json::to_vec(report)?, Some(lease))]).await.map(drop)
     }
 
-    /// Deletes the group if nothing was written since `last`.
-    pub(crate) async fn remove(&self, last: &StoredHead) -> Result<bool, StandbyError> {
-        self.etcd.transact(&[equals(&self.key(HEAD), &last.bytes)], &[delete_prefix(&self.key(""))]).await
+    /// Deletes the group if nothing was written since `last`, which the history `heir` covers.
+    pub(crate) async fn remove(&self, last: &StoredHead, heir: FileId) -> Result<bool, StandbyError> {
+        let position = last.head.position;
+        let changes = [
+            delete_prefix(&self.key("state/")),
+            delete_prefix(&self.key("rows/")),
+            put(&self.key(DISSOLVED), &receipt(heir, position)?, None),
+        ];
+        Ok(self.etcd.transact(&[equals(&self.key(HEAD), &last.bytes)], &changes).await?
+            || self.was_removed_by(heir, position).await?)
     }
+
+    /// Whether an earlier [`Self::remove`] has succeeded. A missing head does not show that: another machine may have dissolved the group.
+    pub(crate) async fn was_removed_by(
+        &self,
+        heir: FileId,
+        position: Position,
+    ) -> Result<bool, StandbyError> {
+        let conditions = [absent(&self.key(HEAD)), equals(&self.key(DISSOLVED), &receipt(heir, position)?)];
+        self.etcd.transact(&conditions, &[]).await
+    }
+}
+
+/// The value of the key `dissolved`.
+fn receipt(heir: FileId, position: Position) -> serde_json::Result<Vec<u8>> {
+    serde_json::to_vec(&(heir.0, position))
 }

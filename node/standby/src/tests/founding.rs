@@ -67,3 +67,26 @@ async fn a_machine_that_ran_alone_while_etcd_was_away_does_not_rejoin() {
         Err(StandbyError::SignedOutside(Slot(9)))
     ));
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn only_the_machine_that_dissolved_the_group_leaves_it_after_a_lost_answer() {
+    let server = Server::start().await;
+    let line = Line::to(&server).await;
+    line.set(Fault::LosesAnswersToWrites);
+    let first = founder(&server).await;
+    let repeats_at_another_member = group(&[&line.url, &server.url]);
+    assert!(dissolve(&repeats_at_another_member, &db(&first), false).await.unwrap());
+
+    found(&server.group(), &db(&first)).await.unwrap();
+    let second = server.node(folder());
+    second.take_over(&server).await.unwrap();
+    vote(&second.vault, (1, 2), 2).unwrap();
+    assert!(matches!(dissolve(&group(&[&line.url]), &db(&first), false).await, Err(StandbyError::Etcd(_))));
+    assert!(matches!(
+        dissolve(&server.group(), second.vault.history(), false).await,
+        Err(StandbyError::Lost)
+    ));
+    assert!(dissolve(&server.group(), &db(&first), false).await.unwrap());
+    let first = alone(&first);
+    assert!(vote(&first, (1, 2), 1).is_err() && vote(&first, (2, 3), 1).is_ok());
+}

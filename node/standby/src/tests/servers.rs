@@ -68,6 +68,8 @@ pub(super) enum Fault {
     None,
     LosesRequests,
     LosesAnswers,
+    LosesAnswersToWrites,
+    LosesReads,
 }
 
 pub(super) struct Line {
@@ -112,10 +114,12 @@ impl Line {
     async fn pass(&self, path: &str, body: Bytes) -> Option<Bytes> {
         self.sent.lock().unwrap().extend(path.ends_with("txn").then(|| body.clone()));
         let fault = *self.fault.lock().unwrap();
-        if fault == Fault::LosesRequests {
+        if fault == Fault::LosesRequests || (fault == Fault::LosesReads && path.ends_with("range")) {
             return None;
         }
-        self.forward(path, body).await.filter(|_| fault == Fault::None)
+        let is_lost =
+            fault == Fault::LosesAnswers || (fault == Fault::LosesAnswersToWrites && path.ends_with("txn"));
+        self.forward(path, body).await.filter(|_| !is_lost)
     }
 
     async fn forward(&self, path: &str, body: Bytes) -> Option<Bytes> {
