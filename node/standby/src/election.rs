@@ -131,7 +131,6 @@ impl Election {
     async fn take_part(&mut self, lease: &watch::Sender<Option<i64>>) {
         let mut failing = None;
         loop {
-            self.member.shared().looked = Some(Instant::now());
             let lease = *lease.borrow();
             let failure = self.look(lease).await.err().map(|error| error.to_string());
             if let Some(why) = &failure {
@@ -153,6 +152,7 @@ impl Election {
         let member = Arc::clone(&self.member);
         let seen = self.replica.position().await?;
         let state = member.group.state().await?;
+        member.shared().looked = Some(Instant::now());
         let health = self.machine.health();
         self.is_joining |= seen.is_none();
 
@@ -280,11 +280,11 @@ impl Election {
         health
     }
 
-    /// Claims no further slot, and waits until the duties of this one are done or the successor needs the lease for the next one.
-    async fn finish_slot(&self) {
+    /// Claims no later slot, and waits until the duties of this one are done or the successor needs the lease for the next one.
+    pub(crate) async fn finish_slot(&self) {
         let length = self.member.slot_length;
-        self.member.shared().is_handing_over = true;
         let slot = self.clock.slot();
+        self.member.shared().last_slot = Some(slot);
         let passed = Duration::from_millis(unix_millis().saturating_sub(self.clock.start_of(slot)));
         let finished = async {
             // The duties may not be scheduled yet.
@@ -311,7 +311,7 @@ async fn keep_lease(member: &Member, lease: &watch::Sender<Option<i64>>) {
     let etcd = &member.group.etcd;
     loop {
         let current = *lease.borrow();
-        // The election waits for the signing history, so a disk that hangs lets the lease expire.
+        // A machine that cannot read its history or its group lets the lease expire, and with it a report that may still say "eligible".
         let hangs =
             member.shared().looked.is_some_and(|at| at.elapsed() > member.slot_length + member.lease_length);
         let needs_new = match current {

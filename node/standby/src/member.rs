@@ -52,13 +52,13 @@ pub(crate) struct Shared {
     jumps: ClockJumps,
     /// The head with the latest claim that is known.
     pub head: Option<Head>,
-    /// The holder finishes its slot and claims no further one.
-    pub is_handing_over: bool,
-    /// When the election last began to read the group.
+    /// The last slot that a holder claims while it hands over.
+    pub last_slot: Option<Slot>,
+    /// When the election last read its history and the group.
     pub looked: Option<Instant>,
     /// When the schedule last began a slot.
     pub scheduled: Option<Instant>,
-    /// The last slot in whose vote another operator was heard.
+    /// The last slot in whose vote other operators were heard.
     pub heard: u64,
     pub heard_second_copy: bool,
     pub status: MemberStatus,
@@ -102,7 +102,7 @@ impl Member {
         let mut shared = self.shared();
         shared.term = Some(Arc::new(term));
         shared.head = Some(head);
-        shared.is_handing_over = false;
+        shared.last_slot = None;
         shared.status.takeovers += 1;
     }
 
@@ -134,7 +134,8 @@ impl Member {
     }
 
     async fn claim_slot(&self, SlotClaim { slot, is_alone, cleared }: SlotClaim) -> Option<()> {
-        let term = self.term().filter(|_| self.is_held())?;
+        let is_successors = self.shared().last_slot.is_some_and(|last| slot > last);
+        let term = self.term().filter(|_| self.is_held() && !is_successors)?;
         if self
             .last_claim()
             .is_some_and(|last| (slot..=slot.saturating_add(CLAIM_REACH)).contains(&last.slot))
@@ -159,7 +160,7 @@ impl Fence for Member {
 
 impl Lease for Member {
     fn is_held(&self) -> bool {
-        self.term().is_some() && !self.clock_has_jumped() && !self.shared().is_handing_over
+        self.term().is_some() && !self.clock_has_jumped()
     }
 
     fn last_claim(&self) -> Option<SlotClaim> {

@@ -1,6 +1,6 @@
 use std::sync::Mutex;
 
-use operator::{Lease as _, SlotClock};
+use operator::{Lease as _, SlotClaim, SlotClock};
 use tokio::task::JoinHandle;
 use tokio_util::sync::CancellationToken;
 
@@ -109,4 +109,33 @@ async fn a_holder_whose_disk_or_schedule_hangs_is_replaced() {
     drop(disk);
     second.node.member.tick();
     first.replaces(&second, "a holder that begins no further slot hands over").await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_standby_that_cannot_read_its_group_is_not_listed_as_a_successor() {
+    let server = Server::start().await;
+    let (_first, second) = pair(&server, Duration::from_secs(2)).await;
+    let group = server.group();
+    let is_listed =
+        async || group.state().await.unwrap().machines.iter().any(|one| one.id == second.node.member.id);
+    until("it has reported", is_listed).await;
+    second.line.set(Fault::LosesReads);
+    until("its outdated report is gone", async || !is_listed().await).await;
+    second.line.set(Fault::None);
+    until("it reports again", is_listed).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_holder_that_stops_as_a_slot_begins_still_takes_that_slot() {
+    let server = Server::start().await;
+    let (node, clock) = (server.node(founder(&server).await), SlotClock::new(chain()));
+    node.take_over(&server).await.unwrap();
+    let host = Arc::new(Host(Mutex::default(), node.vault.clone()));
+    let slot = clock.slot();
+    Election::new(node.member.clone(), node.vault.clone(), host, clock.clone(), String::new())
+        .finish_slot()
+        .await;
+    let claim = |slot| node.member.claim(SlotClaim { slot, is_alone: true, cleared: None });
+    assert!(node.member.is_held() && claim(slot).await);
+    assert!(!claim(clock.slot().next()).await);
 }
