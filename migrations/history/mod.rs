@@ -6,10 +6,12 @@ use crate::lineage::{DatabaseFile, Lineage, Table};
 mod step_0001;
 #[path = "0002_exits.rs"]
 mod step_0002;
+#[path = "0003_groups.rs"]
+mod step_0003;
 
 /// The steps of the history file.
 pub static LINEAGE: Lineage =
-    Lineage { file: DatabaseFile::History, steps: &[step_0001::STEP, step_0002::STEP] };
+    Lineage { file: DatabaseFile::History, steps: &[step_0001::STEP, step_0002::STEP, step_0003::STEP] };
 
 /// Tables of the history file; the steps tell their layout.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -17,7 +19,7 @@ pub enum HistoryTable {
     /// The chain these signatures belong to. Beside the row of schema 1 there may be `clock`, how it counts its slots: genesis time in Unix seconds,
     /// milliseconds of a slot, slots of an epoch, each u64. An empty row `restored` stands from a restore until the node knows that it runs alone.
     /// There may be `last_slot`, the last slot in which the node may have sent a message, u64.
-    /// In a standby group there is `group`: its number, the fencing number and the sequence number that this history covers, each u64.
+    /// In a standby group there is `group` (schema 3).
     Binding,
     /// Highest source, target and block slot of each share.
     Marks,
