@@ -8,6 +8,8 @@ import { adapt, blocks } from "./pages.mjs";
 /** @import { Network } from "../judge/network.mjs" */
 /** @import { Machine } from "./machine.mjs" */
 
+/** An earlier version to upgrade from while it works. */
+export const EARLIER_PROGRAM = process.env.CAPSTAN_INSTALL_FROM;
 const CONFIG = "/etc/capstan/capstan.toml";
 const INSTALL = "sudo apt install ./capstan_*.deb";
 /** Leaves the machine as a new one, but for the user's home. */
@@ -81,6 +83,27 @@ async function tryFailures(net, machine) {
   const errors = (await machine.shell("sudo journalctl --unit capstan --output cat")).match(/^error:.*/gm);
   const last = errors?.at(-1) ?? "no error";
   net.report.check("a start with it is not repeated, and the log ends with the cause", (await machine.unit("NRestarts")) === "2" && last.includes("configuration"), last);
+}
+
+/**
+ * @param {Network} net
+ * @param {Machine} machine
+ */
+async function upgradeEarlier(net, machine) {
+  net.report.section("from an earlier version");
+  await net.stopOperator(MOVER);
+  await machine.shell("cd earlier", INSTALL);
+  for (const name of ["capstan.toml", "operator.json", "operator.pass"]) cpSync(path.join(net.layout.operatorDir(MOVER), name), machine.path(`/etc/capstan/${name}`));
+  configure(machine, { "../../": "/srv/" });
+  await machine.shell("sudo chown -R capstan: /etc/capstan", "sudo systemctl enable --now capstan");
+  const running = async () => machine.shell(`sudo /proc/${await machine.unit("MainPID")}/exe --version`);
+  await claimAtWork(net, "the earlier version works");
+  const before = await running();
+  await machine.shell(INSTALL);
+  await claimAtWork(net, "after apt install it works on the same data");
+  const after = await running();
+  net.report.check("with the new program", before !== after, `${before}, then ${after}`);
+  await machine.shell(WIPE);
 }
 
 /**
@@ -164,6 +187,7 @@ export async function runPackage(net, machine) {
     start: () => machine.shell("sudo systemctl start capstan"),
   });
   await machine.shell(WIPE);
+  if (EARLIER_PROGRAM) await upgradeEarlier(net, machine);
   await moveFromGo(net, machine);
   await upgradeAndMove(net, machine);
 }

@@ -6,7 +6,7 @@ import path from "node:path";
 import { findSlashable } from "../judge/slashing.mjs";
 import { repository } from "../lib/layout.mjs";
 import { CLUSTER } from "../lib/plans.mjs";
-import { runPackage } from "./debian.mjs";
+import { EARLIER_PROGRAM, runPackage } from "./debian.mjs";
 import { runImage } from "./image.mjs";
 import { Machine, run } from "./machine.mjs";
 import { blocks } from "./pages.mjs";
@@ -37,11 +37,13 @@ export async function beforeInstall(net) {
   mkdirSync(layout.path("install"), { mode: 0o700 });
   const machine = new Machine(net);
   await machine.create();
-  const pack = [path.join(repository, "scripts/package"), "--binary", program, "--out"];
+  const script = path.join(repository, "scripts/package");
+  const pack = [script, "--binary", program, "--out"];
   const sums = await run(...pack, layout.path("install", "first"));
   report.check("two runs give the same bytes", sums === (await run(...pack, layout.path("install", "second"))), sums.replace(/\w{56} /g, "").replaceAll("\n", ", "));
   cpSync(layout.path("install", "first"), machine.path("."), { recursive: true });
   await run("env", `SOURCE_DATE_EPOCH=${Math.floor(Date.now() / 1000)}`, ...pack, machine.path("next"), "deb");
+  if (EARLIER_PROGRAM) await run("env", "SOURCE_DATE_EPOCH=1", script, "--binary", EARLIER_PROGRAM, "--out", machine.path("earlier"), "deb");
 }
 
 /** @param {Network} net */
