@@ -6,11 +6,12 @@
 //!
 //! **Bound**: one message for each exit duty that runs.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use qbft::Unsigned;
 use tokio::time::Instant;
+use types::RunnerRole;
 
 use crate::committee::run::RunId;
 
@@ -22,7 +23,11 @@ const PAUSE: Duration = Duration::from_mins(21);
 const OVERDUE: Duration = Duration::from_hours(1);
 
 #[derive(Default)]
-pub(crate) struct UnfinishedExits(BTreeMap<RunId, Unfinished>);
+pub(crate) struct UnfinishedExits {
+    waiting: BTreeMap<RunId, Unfinished>,
+    /// The others may have made a quorum before our own message is sent.
+    complete: BTreeSet<RunId>,
+}
 
 struct Unfinished {
     message: Unsigned,
@@ -36,12 +41,12 @@ struct Unfinished {
 impl UnfinishedExits {
     pub(crate) fn sent(&mut self, id: RunId, message: Unsigned) {
         let now = Instant::now();
-        self.0.insert(id, Unfinished { message, sent: now, last: now, is_prompted: false });
+        self.waiting.insert(id, Unfinished { message, sent: now, last: now, is_prompted: false });
     }
 
     /// A message of a duty was accepted, and so relayed.
     pub(crate) fn heard(&mut self, id: &RunId) {
-        if let Some(exit) = self.0.get_mut(id) {
+        if let Some(exit) = self.waiting.get_mut(id) {
             let now = Instant::now();
             exit.is_prompted |= exit.last + FORGOTTEN <= now;
             exit.last = now;
@@ -50,14 +55,17 @@ impl UnfinishedExits {
 
     /// The validator's signature is complete.
     pub(crate) fn finished(&mut self, id: &RunId) {
-        self.0.remove(id);
+        if id.role() == RunnerRole::VoluntaryExit {
+            self.complete.insert(*id);
+        }
     }
 
     /// The message that is most due, if any is. Those that are not `is_wanted` are forgotten.
     pub(crate) fn due(&mut self, is_wanted: impl Fn(&RunId) -> bool) -> Option<(RunId, Unsigned)> {
-        self.0.retain(|id, _| is_wanted(id));
+        self.waiting.retain(|id, _| is_wanted(id) && !self.complete.contains(id));
+        self.complete.retain(is_wanted);
         let due_at = |exit: &Unfinished| Instant::min(exit.last + PAUSE, exit.sent + OVERDUE);
-        let (id, exit) = self.0.iter().min_by_key(|(_, exit)| (!exit.is_prompted, due_at(exit)))?;
+        let (id, exit) = self.waiting.iter().min_by_key(|(_, exit)| (!exit.is_prompted, due_at(exit)))?;
         (exit.is_prompted || due_at(exit) <= Instant::now()).then(|| (*id, exit.message.clone()))
     }
 }
