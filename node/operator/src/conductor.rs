@@ -181,7 +181,8 @@ impl Conductor {
         let watch = Watch::new(safety.doppelganger);
         let guards = Arc::new(Guards::new(watch.clone()));
         let freshness = Freshness::new(Arc::clone(&clock), registry, safety.registry_max_age);
-        let signer = Signer::new(vault, Arc::clone(&clock), watch, freshness.clone());
+        let signer =
+            Signer::new(vault, Arc::clone(&clock), watch, freshness.clone()).with_time_of(beacon.clone());
         let (aggregates, contributions, registering) = together(&beacon, rules.network.slot_millis());
         let patience = patience(rules.network.slot_millis());
         let recombiner = Recombiner::start(pool.clone(), patience);

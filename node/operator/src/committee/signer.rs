@@ -3,6 +3,7 @@
 use std::collections::{HashMap, HashSet};
 use std::sync::Arc;
 
+use beacon::BeaconNodes;
 use duty::runner::{AggregateObject, ShareObject, ShareRequest, ShareTask};
 use duty::{SignRequest, Signed, SigningObject, SigningTask, Watermark, Withheld};
 use types::{
@@ -10,7 +11,8 @@ use types::{
 };
 use vault::{AttestationRequest, BlockRequest, Consensus, Marks, Object, ObjectRequest, Vault};
 
-use crate::clock::SlotClock;
+use crate::clock::{SlotClock, unix_millis};
+use crate::safety::clock_check::{ChainWitness, SigningHorizon};
 use crate::safety::doppelganger::{Watch, guarded};
 use crate::safety::freshness::Freshness;
 
@@ -42,6 +44,7 @@ pub(crate) struct Signer {
     clock: Arc<SlotClock>,
     watch: Watch,
     freshness: Freshness,
+    beacon: Option<BeaconNodes>,
 }
 
 impl Signer {
@@ -52,7 +55,17 @@ impl Signer {
         watch: Watch,
         freshness: Freshness,
     ) -> Self {
-        Self { vault, clock, watch, freshness }
+        Self { vault, clock, watch, freshness, beacon: None }
+    }
+
+    /// Signs nothing slashable for a time that these beacon nodes know to be in the future.
+    pub(crate) fn with_time_of(self, beacon: BeaconNodes) -> Self {
+        Self { beacon: Some(beacon), ..self }
+    }
+
+    fn horizon(&self) -> SigningHorizon {
+        let witness = self.beacon.as_ref().map(|beacon| ChainWitness::of(&beacon.status()));
+        SigningHorizon::at(self.clock.rules(), unix_millis(), &witness.unwrap_or_default())
     }
 
     /// Writes down that these speak in the consensus of a slot, in one write. Answers in their order; none if nothing could be written:
@@ -144,7 +157,7 @@ impl Signer {
         signers: Arc<HashMap<ValidatorIndex, vault::Signer>>,
         request: SignRequest,
     ) -> Vec<Signed> {
-        let (vault, now) = (Arc::clone(&self.vault), self.clock.slot());
+        let (vault, now) = (Arc::clone(&self.vault), self.horizon().votes);
         let (request, withheld) = self.withhold_votes(request);
         let work = move || sign(&vault, now, &signers, &request);
         let mut signed = tokio::task::spawn_blocking(work).await.unwrap_or_default();
@@ -183,7 +196,7 @@ impl Signer {
 
     /// As [`Self::sign_objects`], for many duties at once: those of one root share its hash to the curve.
     pub(crate) async fn sign_all(&self, preferences: Vec<Wish>) -> Vec<Vec<Answer>> {
-        let (vault, now) = (Arc::clone(&self.vault), self.clock.slot());
+        let (vault, now) = (Arc::clone(&self.vault), self.horizon().blocks);
         let (watch, freshness) = (self.watch.clone(), self.freshness.clone());
         let withheld = move |task: &ShareTask, duty: Slot| {
             // The block that was decided may be of a later slot than its duty.

@@ -106,7 +106,8 @@ impl Armory {
         let (rules, justified) = (self.clock.rules(), self.justified.get());
         let epoch = rules.network.epoch_of(now);
         let since = match (arming, since) {
-            (Arming::Resume, _) => None,
+            // The lost history may hold the next block, signed with a clock that was ahead.
+            (Arming::Resume, _) => return Floor::now(epoch, now.next(), justified),
             (Arming::Anew, None) => Some(epoch),
             // Nobody signs before genesis; a block of long ago has no time, which is before it as well.
             (Arming::Anew, Some(time)) => rules.epoch_at(time.saturating_mul(1_000)),

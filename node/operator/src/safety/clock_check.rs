@@ -73,6 +73,28 @@ pub(crate) fn dated_slot(rules: &ChainRules, now: u64, witness: &ChainWitness) -
     rules.slot_at(now.saturating_add(behind)).unwrap_or(Slot(0))
 }
 
+/// The latest slots for which something slashable may be signed.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) struct SigningHorizon {
+    pub votes: Slot,
+    pub blocks: Slot,
+}
+
+impl SigningHorizon {
+    /// The slot of our clock (`now`, Unix milliseconds). If that is certainly ahead of the beacon nodes' clocks, no later than what the floor
+    /// after a restore would cover: the chain's epoch, and the block after its slot.
+    pub(crate) fn at(rules: &ChainRules, now: u64, witness: &ChainWitness) -> Self {
+        let slot_at = |millis| rules.slot_at(millis).unwrap_or(Slot(0));
+        let dates = ClockState::default().after(&witness.clocks);
+        let ahead = dates.ahead_millis.filter(|ahead| dates.is_off && *ahead > 0);
+        let ahead = ahead.map_or(0, |ahead| ahead.unsigned_abs().saturating_sub(dates.error_millis));
+        // Blocks prove the time where it is the dates that are wrong.
+        let chain = slot_at(now.saturating_sub(ahead)).max(witness.newest_block.unwrap_or_default());
+        let (own, end_of_epoch) = (slot_at(now), rules.network.last_slot(rules.network.epoch_of(chain)));
+        Self { votes: own.min(end_of_epoch), blocks: own.min(chain.next()) }
+    }
+}
+
 /// The current slot, by our clock (`now`, Unix milliseconds) and by those who know better. `last_block` is when the newest execution block was made that
 /// something is done for, in Unix seconds.
 ///

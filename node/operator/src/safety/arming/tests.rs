@@ -108,3 +108,11 @@ fn a_restart_waits_for_nothing_with_shares_that_are_armed() {
     assert_eq!(world.marks(1), marks);
     assert!(world.arm(2, None, Arming::Resume).is_err(), "one that the history does not know needs a floor");
 }
+
+#[test]
+fn a_share_without_its_history_leaves_out_the_next_block_too() {
+    let world = World::new();
+    let now = world.clock.slot();
+    world.arm(1, None, Arming::Resume).unwrap();
+    assert!(world.marks(1).unwrap().slot > now);
+}

@@ -66,3 +66,19 @@ fn without_a_witness_nothing_is_relied_on() {
         "a date is not the chain's time"
     );
 }
+
+#[test]
+fn a_clock_that_is_ahead_signs_no_further_than_a_floor_would_cover() {
+    let rules = crate::schedule::plan::tests::chain();
+    // One second into the first slot of an epoch.
+    let horizon = |head, ahead_seconds: i64| {
+        let clocks = vec![ClockOffset { ahead_micros: ahead_seconds * 1_000_000, error_micros: 5_000 }];
+        let witness = ChainWitness { newest_block: Some(Slot(head)), clocks };
+        let horizon = SigningHorizon::at(&rules, rules.slot_start_millis(Slot(1_024)) + 1_000, &witness);
+        (horizon.votes.get(), horizon.blocks.get())
+    };
+    assert_eq!(horizon(900, 0), (1_024, 1_024), "a right clock needs no blocks");
+    assert_eq!(horizon(1_023, 2), (1_023, 1_024));
+    assert_eq!(horizon(1_020, 30), (1_023, 1_022));
+    assert_eq!(horizon(1_024, 3_600), (1_024, 1_024), "the dates are wrong");
+}
