@@ -54,7 +54,7 @@ pub enum NatsLogin {
 
 pub(super) struct Connection {
     context: Context,
-    stream: String,
+    stream: Stream,
     subject: String,
     publisher: String,
 }
@@ -117,20 +117,20 @@ impl Nats {
         {
             progress.cursor = cursor;
         }
-        Ok(Connection { context, stream: self.stream.clone(), subject: self.subject.clone(), publisher })
+        Ok(Connection { context, stream, subject: self.subject.clone(), publisher })
     }
 }
 
 /// Whether the last acknowledged message is gone, as after a power cut. Another node may have filled its place since.
 async fn has_lost(stream: &Stream, progress: &Progress) -> Result<bool, Failure> {
     let Some(expected) = progress.acknowledged_id else { return Ok(false) };
-    if stream.cached_info().state.last_sequence < progress.acknowledged {
-        return Ok(true);
-    }
     let id_of = |found: StreamMessage| {
         found.headers.get(header::NATS_MESSAGE_ID).map(|id| crc32fast::hash(id.as_str().as_bytes()))
     };
-    Ok(message(stream, progress.acknowledged).await?.is_some_and(|found| id_of(found) != Some(expected)))
+    Ok(match message(stream, progress.acknowledged).await? {
+        Some(found) => id_of(found) != Some(expected),
+        None => stream.get_info().await.map_err(unavailable)?.state.last_sequence < progress.acknowledged,
+    })
 }
 
 /// The cursor of our newest message among the `count` that end with sequence `last`.
@@ -171,15 +171,20 @@ impl Connection {
         if self.context.client().statistics().connects.load(Ordering::Relaxed) > 1 {
             return Err(unavailable("the connection was interrupted"));
         }
+        // The acknowledgement would tell too late: this event would then stand before those that are published again.
+        if Box::pin(has_lost(&self.stream, progress)).await? {
+            return Err(unavailable("the stream was replaced"));
+        }
         let mut headers = HeaderMap::new();
         headers.insert(header::NATS_MESSAGE_ID, event.id.as_str());
-        headers.insert(header::NATS_EXPECTED_STREAM, self.stream.as_str());
+        headers.insert(header::NATS_EXPECTED_STREAM, self.stream.cached_info().config.name.as_str());
         headers.insert("Content-Type", MEDIA_TYPE);
         headers.insert(PUBLISHER, self.publisher.as_str());
         let subject = format!("{}.{}", self.subject, event.kind);
         let published =
             async { self.context.publish_with_headers(subject, headers, body.into()).await?.await };
         match published.await {
+            // Replaced since the check above.
             Ok(stored) if !stored.duplicate && stored.sequence <= progress.acknowledged => {
                 Err(unavailable("the stream was replaced"))
             }

@@ -162,9 +162,25 @@ async fn a_stream_that_is_replaced_under_an_open_connection_is_filled_again() {
         until(&deliveries, |_| is_stored(&journal)).await;
     })
     .await;
-    let mut found = server.ids().await;
-    found.sort();
-    assert_eq!(found, journal.ids());
+    assert_eq!(server.ids().await, journal.ids());
+}
+
+#[tokio::test]
+async fn an_open_connection_notices_a_loss_after_another_node_has_filled_the_stream_again() {
+    let (server, ours, theirs) = (Server::new(), Journal::new(), Journal::new());
+    let _process = server.start();
+    let [own, other] = [&ours, &theirs].map(|journal| journal.deliveries([("one", server.target())]));
+    own.test(None).unwrap();
+    (0..3).for_each(|_| drop(other.test(None).unwrap()));
+    let replace = async {
+        until(&own, |_| is_stored(&ours)).await;
+        server.context().await.delete_stream("SSV").await.unwrap();
+        while_delivering(&other, until(&other, |_| is_stored(&theirs))).await;
+        own.test(None).unwrap();
+        until(&own, |_| is_stored(&ours)).await;
+    };
+    while_delivering(&own, Box::pin(replace)).await;
+    assert_eq!(server.ids().await, [theirs.ids(), ours.ids()].concat());
 }
 
 #[tokio::test]
