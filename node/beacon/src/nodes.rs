@@ -10,7 +10,7 @@ use crate::http::clock_offset::unix_micros;
 use crate::http::error::{BeaconError, CallError, ChainError, NodeName, SettingsError};
 use crate::http::event::{BeaconEvent, NodeId};
 use crate::node::Node;
-use crate::node::agreement::{Agreement, Expectations};
+use crate::node::agreement::Expectations;
 use crate::node::forks::{self, ForkNotice, watch_forks};
 use crate::node::heads::Heads;
 use crate::node::requests::RequestKind;
@@ -21,8 +21,8 @@ use crate::node::stream::{Sink, follow};
 use crate::node::supervise::{Asking, Supervision};
 use bytes::Bytes;
 use serde::Serialize;
+use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 use tokio::sync::{mpsc, watch};
 use tokio::task::AbortHandle;
@@ -71,13 +71,7 @@ impl BeaconNodes {
     /// The addresses cannot be used, or the process has no TLS provider installed.
     pub fn start(settings: &Settings, expected: Expectations) -> Result<Self, SettingsError> {
         let nodes = build_nodes(settings)?;
-        let supervision = Arc::new(Supervision {
-            budgets: settings.budgets.clone(),
-            agreement: Agreement::new(expected, nodes.len()),
-            spare_connections: settings.spare_connections,
-            preparations: Mutex::new(Arc::from([])),
-            uninformed: watch::Sender::new(0),
-        });
+        let supervision = Supervision::new(settings, expected, nodes.len());
         let set = watch::Sender::new(NodeSet::start(nodes, settings.agreement, &supervision));
         let forks = tokio::spawn(watch_forks(Arc::clone(&supervision), set.subscribe())).abort_handle();
         let events_dropped = Arc::new(AtomicU64::new(0));
@@ -124,8 +118,8 @@ impl BeaconNodes {
         let agreement = &self.supervision().agreement;
         if agreement.spec().is_none() {
             // While the chain is not settled, a node of another one would end the process. So they are tried apart first.
-            let apart = Self::start(settings, agreement.expected)?;
-            NodeSet::ready(settings, apart.supervision(), patience).await?;
+            let apart = Supervision::new(settings, agreement.expected, settings.urls.len());
+            NodeSet::ready(settings, &apart, patience).await?;
         }
         NodeSet::ready(settings, self.supervision(), patience).await
     }

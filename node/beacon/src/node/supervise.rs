@@ -11,9 +11,10 @@ use crate::http::call::{Budgets, Call};
 use crate::http::error::CallError;
 use crate::http::{Reply, Request};
 use crate::node::Node;
-use crate::node::agreement::Agreement;
+use crate::node::agreement::{Agreement, Expectations};
 use crate::node::chain::{self, Reported};
 use crate::node::health::{Identity, SyncState};
+use crate::node::settings::Settings;
 use crate::node::state;
 use std::sync::{Arc, Mutex, PoisonError};
 use tokio::sync::watch;
@@ -33,6 +34,17 @@ pub(crate) struct Supervision {
 }
 
 impl Supervision {
+    /// For `nodes` nodes whose chain is not settled yet.
+    pub fn new(settings: &Settings, expected: Expectations, nodes: usize) -> Arc<Self> {
+        Arc::new(Self {
+            budgets: settings.budgets.clone(),
+            agreement: Agreement::new(expected, nodes),
+            spare_connections: settings.spare_connections,
+            preparations: Mutex::new(Arc::from([])),
+            uninformed: watch::Sender::new(0),
+        })
+    }
+
     /// Remembers what nodes that come back are to be told.
     pub fn remember(&self, preparations: Vec<Request>) {
         *self.preparations.lock().unwrap_or_else(PoisonError::into_inner) = preparations.into();

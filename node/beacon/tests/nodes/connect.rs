@@ -230,3 +230,14 @@ async fn a_refused_replacement_does_not_end_the_wait_for_the_chain() {
     assert!(matches!(refused, Err(beacon::ReplaceError::Chain(_))));
     assert!(futures::FutureExt::now_or_never(nodes.chain()).is_none());
 }
+
+#[tokio::test]
+async fn a_replacement_is_identified_once_on_trial_and_once_for_use() {
+    let ((_held, silent), other) = (silent_port(), FakeNode::start().await);
+    let mut settings = settings(&[&other]);
+    settings.budgets.reverify = Duration::from_secs(3600);
+    let first = Settings { budgets: settings.budgets.clone(), ..settings_of(vec![silent]) };
+    let nodes = BeaconNodes::start(&first, ANYTHING).unwrap();
+    nodes.try_others(&settings, Duration::from_secs(60)).await.unwrap();
+    assert_eq!(other.seen(PATH_GENESIS).len(), 2);
+}
