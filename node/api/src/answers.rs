@@ -7,6 +7,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::forks::Fork;
 use crate::safety::Safety;
+use crate::signer::Signer;
 use crate::standby::Standby;
 
 /// `GET /v1/status`.
@@ -50,6 +51,9 @@ pub struct Status {
     /// This machine in its standby group; absent if it runs alone.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub standby: Option<Standby>,
+    /// The remote signer; absent if the node signs by itself, and until a beacon node has answered.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub signer: Option<Signer>,
     /// Forks of the beacon chain that this node cannot follow as things are.
     #[serde(default)]
     pub forks: Vec<Fork>,

@@ -13,7 +13,7 @@ use crate::http::node::Node;
 use crate::series::{by, count, gauge, gauges};
 use crate::view::NodeView;
 use crate::{
-    clusters, committees, counters, events, figures, forks, go_metrics, safety, standby, validators,
+    clusters, committees, counters, events, figures, forks, go_metrics, safety, signer, standby, validators,
 };
 
 const CONTENT_TYPE: &str = "application/openmetrics-text; version=1.0.0; charset=utf-8";
@@ -108,6 +108,7 @@ fn register_status(registry: &mut Registry, status: &Status) {
         gauge(registry, name, help, value);
     }
     safety::register(registry, &status.safety);
+    signer::register(registry, status.signer.as_ref());
     standby::register(registry, status.standby.as_ref());
     forks::register(registry, &status.forks);
 }

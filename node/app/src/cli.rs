@@ -23,6 +23,7 @@ use crate::commands::operator_show::{self, OperatorShowArgs};
 use crate::commands::operators::{self, OperatorsArgs};
 use crate::commands::registry::{self, RegistryCommand};
 use crate::commands::run::{self, RunArgs};
+use crate::commands::signer::{self, SignerArgs};
 use crate::commands::staking_help;
 use crate::commands::standby::{self, StandbyCommand};
 use crate::commands::status::{self, StatusArgs};
@@ -116,6 +117,8 @@ pub enum Command {
     /// One operator on several machines: found or dissolve the group
     #[command(subcommand)]
     Standby(StandbyCommand),
+    /// Run a remote signer, so that the node holds no key and no share
+    Signer(Box<SignerArgs>),
     /// The contract's state as this node knows it: digest, comparison, snapshot
     #[command(subcommand)]
     Registry(RegistryCommand),
@@ -200,6 +203,7 @@ impl Cli {
             Command::Dkg(command) => wait(Box::pin(dkg::run(command, out))),
             Command::Network(NetworkCommand::Key(command)) => network_key::run(command, out),
             Command::Standby(command) => wait(standby::run(command, out)),
+            Command::Signer(args) => wait(signer::run(&args, out)),
             Command::Status(args) => wait(status::tell(&args, out)),
             Command::Validators(args) => wait(validators::list(&args, out)),
             Command::Duty(args) => wait(duty::tell(&args, out)),

@@ -29,6 +29,7 @@ pub mod output;
 pub mod password;
 mod readiness;
 mod redact;
+mod remote_signer;
 mod schedule_change;
 pub mod setup;
 mod spoiled;

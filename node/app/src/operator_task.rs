@@ -6,12 +6,11 @@ use std::sync::Arc;
 use anyhow::anyhow;
 use arc_swap::ArcSwapOption;
 use beacon::BeaconNodes;
-use crypto::rsa::OperatorPrivateKey;
 use journal::DutyLog;
 use network::{NetworkConfig, NetworkEvent, NetworkHandle};
 use operator::{
-    Armory, Conductor, CryptoPool, Directory, Identity, Lease, Overview, Parts, Proposals, Safety,
-    SecondCopy, Surveyor,
+    Armory, Conductor, CryptoPool, Directory, Identity, Lease, OperatorKey, Overview, Parts, Proposals,
+    Safety, SecondCopy, Surveyor,
 };
 use registry::{Registry, RegistryStatus, ValidatorSet};
 use tokio::sync::{mpsc, watch};
@@ -27,7 +26,7 @@ use crate::takeover::Takeover;
 /// What the conductor needs of the rest of the node.
 pub(crate) struct OperatorParts {
     pub chain: Arc<ChainRules>,
-    pub key: Arc<OperatorPrivateKey>,
+    pub key: OperatorKey,
     pub beacon: BeaconNodes,
     pub vault: Arc<Vault>,
     /// The lease of the standby group, if there is one.

@@ -4,7 +4,7 @@ use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
-use crypto::rsa::OperatorPrivateKey;
+use crypto::rsa::{OperatorPrivateKey, OperatorPublicKey};
 use network::NetworkKey;
 use tokio_util::sync::CancellationToken;
 use types::{NetworkRules, Root, SsvFork};
@@ -13,9 +13,9 @@ use url::Url;
 use crate::commands::{network_key, operator_key};
 use crate::config::{MAX_GRAFFITI, NodeConfig, SafetySection};
 use crate::exit::usage;
+use crate::files;
 use crate::networks::{by_name_or_file, from_file};
 use crate::output::Output;
-use crate::{files, password};
 
 /// Everything `crate::wire` needs.
 pub struct Setup {
@@ -24,6 +24,8 @@ pub struct Setup {
     /// The network.
     pub rules: Arc<NetworkRules>,
     /// The operator's identity; an observer has none.
+    pub public_key: Option<OperatorPublicKey>,
+    /// Its secret, unless a remote signer has that.
     pub operator_key: Option<Arc<OperatorPrivateKey>>,
     /// The node's name among peers.
     pub network_key: NetworkKey,
@@ -39,11 +41,13 @@ impl Setup {
     pub fn open(config: NodeConfig, stop: CancellationToken, out: Output) -> anyhow::Result<Self> {
         let rules = Arc::new(rules(&config)?);
         let operator_key = open_operator_key(&config, out)?.map(Arc::new);
+        let public_key =
+            operator_key.as_ref().map(|key| key.public_key().clone()).or(stated_public_key(&config)?);
         let network_key = open_network_key(&config.p2p.key_file)?;
         if let Some(warning) = check_registry_max_age(config.safety.registry_max_age_s, &rules)? {
             tracing::warn!("{warning}");
         }
-        Ok(Self { config, rules, operator_key, network_key, stop })
+        Ok(Self { config, rules, public_key, operator_key, network_key, stop })
     }
 
     /// How to reach the beacon nodes.
@@ -167,8 +171,8 @@ pub(crate) fn execution_urls(config: &NodeConfig) -> anyhow::Result<Vec<Url>> {
 
 /// What binds a data folder to its node: the operator's public key as it is registered, or a word for an observer.
 #[must_use]
-pub fn key_text(key: Option<&OperatorPrivateKey>) -> String {
-    key.map_or_else(|| "observer".to_owned(), |key| key.public_key().to_base64())
+pub fn key_text(key: Option<&OperatorPublicKey>) -> String {
+    key.map_or_else(|| "observer".to_owned(), OperatorPublicKey::to_base64)
 }
 
 /// Opens the operator key, if the node has one; asks for the password when the file is encrypted and no password file is configured.
@@ -177,14 +181,26 @@ pub fn key_text(key: Option<&OperatorPrivateKey>) -> String {
 /// The file cannot be read or opened.
 pub fn open_operator_key(config: &NodeConfig, out: Output) -> anyhow::Result<Option<OperatorPrivateKey>> {
     let Some(path) = &config.operator.key_file else { return Ok(None) };
-    let password_file = config.operator.password_file.as_deref();
-    if password_file.is_none() && operator_key::is_encrypted(path)? {
-        let what = path.display().to_string();
-        let password =
-            password::existing(None, &what, "operator.password_file or --operator-password-file", out)?;
-        return operator_key::open_with(path, &password).map(Some);
-    }
-    operator_key::open(path, password_file, out).map(Some)
+    let setting = "operator.password_file or --operator-password-file";
+    operator_key::open_or_ask(path, config.operator.password_file.as_deref(), setting, out).map(Some)
+}
+
+/// `operator.public_key`, which a node has whose key is at its signer.
+pub(crate) fn stated_public_key(config: &NodeConfig) -> anyhow::Result<Option<OperatorPublicKey>> {
+    let unreadable = |error| {
+        usage(format!(
+            "operator.public_key: {error}; copy the public key that `capstan operator key show` prints"
+        ))
+    };
+    config.operator.public_key.as_deref().map(|text| text.parse().map_err(unreadable)).transpose()
+}
+
+/// The operator's public key, wherever its secret is; an observer has none.
+pub(crate) fn operator_public_key(
+    config: &NodeConfig,
+    out: Output,
+) -> anyhow::Result<Option<OperatorPublicKey>> {
+    Ok(open_operator_key(config, out)?.map(|key| key.public_key().clone()).or(stated_public_key(config)?))
 }
 
 fn open_network_key(path: &Path) -> anyhow::Result<NetworkKey> {

@@ -59,14 +59,9 @@ pub(crate) fn group(
 /// This node in its group; `None` if it runs alone.
 pub(crate) fn member(setup: &Setup) -> anyhow::Result<Option<Arc<Member>>> {
     let (section, rules) = (&setup.config.standby, &setup.rules);
-    let Some(key) = setup.operator_key.as_ref().filter(|_| section.is_on()) else { return Ok(None) };
+    let Some(key) = setup.public_key.as_ref().filter(|_| section.is_on()) else { return Ok(None) };
     let (name, slot) = (section.name.clone().unwrap_or_default(), Duration::from_millis(rules.slot_millis()));
-    Ok(Some(Arc::new(Member::new(
-        group(section, rules, key.public_key())?,
-        name,
-        lease_length(section, rules),
-        slot,
-    ))))
+    Ok(Some(Arc::new(Member::new(group(section, rules, key)?, name, lease_length(section, rules), slot))))
 }
 
 /// Reads the group once, and says how it stands.

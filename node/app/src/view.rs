@@ -5,6 +5,7 @@
 
 mod contract;
 mod counters;
+mod remote_signer;
 pub(crate) mod standby_group;
 
 use std::collections::BTreeMap;
@@ -62,6 +63,8 @@ pub struct Known {
     pub peer_id: String,
     /// The validators that it looks after.
     pub selection: operator::Selection,
+    /// The remote signer, if there is one.
+    pub signer: Option<Arc<dyn signer::RemoteSigner>>,
     /// Funds and fees.
     pub accounting: Accounting,
     /// The text of own blocks.
@@ -166,6 +169,7 @@ impl View {
             return vec!["the node is stopping".to_owned()];
         }
         let mut why: Vec<String> = self.beacon_obstacle().into_iter().collect();
+        why.extend(known.and_then(Known::signer_obstacle));
         let forks = self.beacon.fork_notices();
         why.extend(forks.iter().filter(|fork| fork.is_urgent()).map(ToString::to_string));
         match known {
@@ -253,6 +257,7 @@ impl NodeView for View {
             refused: told.refusals.iter().map(|(rule, count)| ((*rule).to_owned(), *count)).collect(),
             dropped: self.dropped(known, &told),
             safety: safety(&told),
+            signer: known.and_then(Known::signer_status),
             standby: self.standby.as_deref().map(standby_group::status),
             forks: self.beacon.fork_notices().iter().map(fork).collect(),
             slot: known.map(|known| known.clock.slot().get()).unwrap_or_default(),

@@ -10,10 +10,11 @@ use std::time::Duration;
 use api::Server;
 use arc_swap::ArcSwapOption;
 use beacon::BeaconNodes;
+use crypto::rsa::OperatorPublicKey;
 use journal::DutyLog;
 use network::Network;
 use operator::{Armory, ChainWitness, Justified, SlotClock};
-use registry::{Armer, Nobody, Registry, RegistryConfig, ShareDecryptor, Timing};
+use registry::{Armer, Nobody, Registry, RegistryConfig, ShareOpener, Timing};
 use standby::Election;
 use store::{HistoryDb, JournalDb};
 use tokio::signal::unix::Signal;
@@ -33,6 +34,7 @@ use crate::lifecycle::Tasks;
 use crate::lock_wait::when_free;
 use crate::observer_task::Observing;
 use crate::operator_task::{OperatorParts, run_operator};
+use crate::remote_signer::{self, ConfiguredSigner};
 use crate::setup::{Setup, key_text};
 use crate::standby_group;
 use crate::view::standby_group::Candidate;
@@ -61,9 +63,10 @@ async fn start_tasks(
     tasks: &mut Tasks,
 ) -> anyhow::Result<()> {
     let stop = setup.stop.clone();
-    let (key, selection) = (setup.operator_key.clone(), setup.config.observer.selection());
+    let (key, selection) = (setup.public_key.clone(), setup.config.observer.selection());
     let ceremonies = endpoint::certificate(&setup.config.dkg)?;
     let event_settings = EventSettings::read(&setup.config)?;
+    let signer = ConfiguredSigner::read(&setup.config, &setup.rules)?;
     let member = standby_group::member(&setup)?;
     let Databases { journal, history, history_at_start, chain, is_in_group } =
         Databases::open(setup.config.data_dir.clone(), key.is_some()).await?;
@@ -80,7 +83,7 @@ async fn start_tasks(
     let overview = Arc::new(ArcSwapOption::empty());
     let view = Arc::new(View {
         network_name: setup.rules.name.clone(),
-        fingerprint: key.as_ref().map(|key| key.public_key().fingerprint()),
+        fingerprint: key.as_ref().map(OperatorPublicKey::fingerprint),
         beacon: beacon.clone(),
         events: event_settings.open(&journal, &setup.rules, &stop).await?,
         log: DutyLog::new(journal),
@@ -118,6 +121,15 @@ async fn start_tasks(
     let vault =
         spawn_blocking(move || history.map(|history| Vault::open_fenced(history, rules, fence)).transpose())
             .await??;
+    let (signer, key) = match signer {
+        Some(configured) => {
+            let (signer, key) = configured.start(setup.operator_key.clone(), Arc::clone(&chain)).await?;
+            tasks.open("signer", CLOSING, |stop| remote_signer::maintain(Arc::clone(&signer), stop));
+            (Some(signer), Some(key))
+        }
+        None => (None, setup.operator_key.clone().map(Into::into)),
+    };
+    let vault = vault.map(|vault| vault.with_remote(signer.clone().map(|signer| signer as _)));
     let signing = key.zip(vault.map(|vault| Arc::clone(control.vault.get_or_init(|| Arc::new(vault)))));
 
     let justified = Justified::default();
@@ -135,9 +147,14 @@ async fn start_tasks(
         let armory = Armory::new(Arc::clone(&vault), clock.clone(), justified.clone(), witness);
         (key, vault, Arc::new(armory))
     });
-    let (decryptor, armory): (Arc<dyn ShareDecryptor>, Arc<dyn Armer>) = match signing.clone() {
-        Some((key, _, armory)) => (key, armory),
-        None => (Arc::new(Nobody), Arc::new(Nobody)),
+    let decryptor: Arc<dyn ShareOpener> = match (signer.clone(), setup.operator_key.clone()) {
+        (Some(signer), _) => signer,
+        (None, Some(key)) => key,
+        (None, None) => Arc::new(Nobody),
+    };
+    let armory: Arc<dyn Armer> = match signing.clone() {
+        Some((_, _, armory)) => armory,
+        None => Arc::new(Nobody),
     };
     let config = registry_config(&setup, execution_urls.borrow_and_update().clone());
     let (registry, follower) = spawn_blocking(move || Registry::open(config, decryptor, armory)).await??;
@@ -156,6 +173,7 @@ async fn start_tasks(
         network: network.clone(),
         peer_id,
         selection: selection.clone(),
+        signer,
         accounting: accounting.clone(),
         graffiti: setup.config.proposals.graffiti.clone(),
     })));
@@ -191,8 +209,8 @@ async fn start_tasks(
         tasks.open("observer", CLOSING, |stop| observing.run(overview, stop));
         return Ok(());
     };
-    if let Some(tls) = ceremonies {
-        let (config, key) = (setup.config.clone(), Arc::clone(&key));
+    if let Some((tls, key)) = ceremonies.zip(setup.operator_key.clone()) {
+        let config = setup.config.clone();
         let (chain, registry) = (Arc::clone(&chain), registry.clone());
         tasks.open("key ceremonies", CLOSING, |stop| endpoint::run(config, tls, key, chain, registry, stop));
     }
@@ -269,7 +287,7 @@ fn registry_config(setup: &Setup, urls: Vec<Url>) -> RegistryConfig {
         folder: setup.config.data_dir.clone(),
         rules: Arc::clone(&setup.rules),
         urls,
-        operator_key_text: key_text(setup.operator_key.as_deref()),
+        operator_key_text: key_text(setup.public_key.as_ref()),
         timing: Timing::of(&setup.rules),
     }
 }

@@ -72,6 +72,13 @@ impl NodeView for Node {
             duties: Balance { scheduled: 3, submitted: 2, failed: 0, running: 1, not_selected: 5 },
             refused: [("WrongDomain".to_owned(), 4)].into(),
             safety: safety(),
+            signer: Some(api::Signer {
+                is_up: true,
+                round_trip_micros: Some(1_500),
+                shares_missing: 2,
+                refused: 4,
+                ..api::Signer::default()
+            }),
             standby: Some(api::Standby {
                 fenced: 3,
                 machines: vec![api::StandbyMachine::default()],
@@ -209,6 +216,10 @@ async fn what_the_guards_found_is_in_the_status_and_the_metrics() {
     for line in [
         "capstan_clock_ahead_milliseconds -212",
         "capstan_clock_off 1",
+        "capstan_signer_up 1",
+        "capstan_signer_round_trip_seconds 0.0015",
+        "capstan_signer_shares{state=\"missing\"} 2",
+        "capstan_signer_requests_total{outcome=\"refused\"} 4",
         "capstan_standby_lease_held 0",
         "capstan_standby_spare_machines 1",
         "capstan_standby_fenced_total 3",

@@ -10,7 +10,7 @@ use std::path::Path;
 use std::time::Duration;
 
 use beacon::{BeaconNodes, ForkNotice};
-use crypto::rsa::OperatorPrivateKey;
+use crypto::rsa::OperatorPublicKey;
 use rustix::fs::{Access, access};
 use serde::Serialize;
 use tokio::time::timeout;
@@ -23,7 +23,8 @@ use crate::dkg::endpoint::certificate;
 use crate::events::EventSettings;
 use crate::exit::{Exit, told, usage};
 use crate::output::Output;
-use crate::setup::{beacon_settings, check_registry_max_age, open_operator_key, rules};
+use crate::remote_signer::ConfiguredSigner;
+use crate::setup::{beacon_settings, check_registry_max_age, operator_public_key, rules};
 use crate::standby_group;
 
 /// How long a client or node has to answer.
@@ -81,19 +82,19 @@ pub async fn run(loaded: Loaded, out: Output) -> anyhow::Result<()> {
             checks.extend(registry_max_age(config, rules));
             checks.extend(execution_clients(config, rules).await);
             checks.extend(beacon_nodes(config, rules).await);
+            if let Some(signer) = ConfiguredSigner::read(config, rules).transpose() {
+                checks.push(Finding::of("signer", async { Ok(signer?.probe().await?.0) }.await));
+            }
         }
         Err(error) => checks.push(Finding::bad("network", Exit::of(error), format!("{error:#}"))),
     }
-    let key = open_operator_key(config, out);
+    let key = operator_public_key(config, out);
     if config.standby.is_on()
         && let (Ok(Some(key)), Ok(rules)) = (&key, &rules)
     {
-        checks.push(Finding::of(
-            "standby group",
-            standby_group::probe(&config.standby, rules, key.public_key()).await,
-        ));
+        checks.push(Finding::of("standby group", standby_group::probe(&config.standby, rules, key).await));
     }
-    checks.push(Finding::of("operator key", key.map(|key| operator_key(key.as_ref()))));
+    checks.push(Finding::of("operator key", key.map(|key| operator_key(config, key.as_ref()))));
     checks.push(Finding::of("network key", network_key_file(&config.p2p.key_file)));
     match certificate(&config.dkg) {
         Ok(None) => {}
@@ -121,9 +122,10 @@ fn registry_max_age(config: &NodeConfig, rules: &NetworkRules) -> Option<Finding
     Some(Finding::of("registry age", checked.map(|warning| format!("dangerous: {warning}"))))
 }
 
-fn operator_key(key: Option<&OperatorPrivateKey>) -> String {
+fn operator_key(config: &NodeConfig, key: Option<&OperatorPublicKey>) -> String {
     let Some(key) = key else { return "none: this is an observer".into() };
-    format!("opens; fingerprint 0x{}", hex::encode(key.public_key().fingerprint()))
+    let place = if config.operator.key_file.is_some() { "opens" } else { "not on this node" };
+    format!("{place}; fingerprint 0x{}", hex::encode(key.fingerprint()))
 }
 
 pub(super) fn network_key_file(path: &Path) -> anyhow::Result<String> {

@@ -23,6 +23,7 @@ pub mod operator_show;
 pub mod operators;
 pub mod registry;
 pub mod run;
+pub mod signer;
 pub(crate) mod staking_help;
 pub mod standby;
 pub mod status;

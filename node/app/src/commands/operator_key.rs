@@ -119,6 +119,22 @@ pub fn open(path: &Path, password_file: Option<&Path>, out: Output) -> anyhow::R
     })
 }
 
+/// As [`open`], but without a password file it asks at the terminal. `setting` names where such a file would be given.
+///
+/// # Errors
+/// As [`open`].
+pub fn open_or_ask(
+    path: &Path,
+    password_file: Option<&Path>,
+    setting: &str,
+    out: Output,
+) -> anyhow::Result<OperatorPrivateKey> {
+    if password_file.is_none() && is_encrypted(path)? {
+        return open_with(path, &password::existing(None, &path.display().to_string(), setting, out)?);
+    }
+    open(path, password_file, out)
+}
+
 /// Whether the file needs a password.
 ///
 /// # Errors

@@ -10,7 +10,7 @@ use super::node_args::NodeArgs;
 use crate::config::Loaded;
 use crate::exit::{decide, usage};
 use crate::output::Output;
-use crate::setup::{open_operator_key, rules};
+use crate::setup::{operator_public_key, rules};
 use crate::standby_group::{group, with_exit_code};
 
 /// `capstan standby ...`
@@ -50,10 +50,10 @@ Exit codes:
 
 fn open(node: &NodeArgs, out: Output) -> anyhow::Result<(Group, HistoryDb)> {
     let (folder, Loaded { config, .. }) = node.load()?;
-    let Some(key) = open_operator_key(&config, out)?.filter(|_| config.standby.is_on()) else {
+    let Some(key) = operator_public_key(&config, out)?.filter(|_| config.standby.is_on()) else {
         return Err(usage("standby.etcd_urls is not set: add [standby] to the node's configuration"));
     };
-    let group = group(&config.standby, &rules(&config)?, key.public_key())?;
+    let group = group(&config.standby, &rules(&config)?, &key)?;
     match HistoryDb::open_existing(&folder) {
         Ok(history) => Ok((group, history)),
         Err(StoreError::InUse { .. }) => {

@@ -98,6 +98,18 @@ fn troubles(cluster: &Cluster) -> Vec<String> {
     found
 }
 
+fn write_signer(f: &mut fmt::Formatter<'_>, signer: &api::Signer) -> fmt::Result {
+    let api::Signer { kind, address, shares_loaded, shares_missing, signed, refused, unanswered, .. } =
+        signer;
+    let state = if signer.is_up { "up" } else { "down" };
+    writeln!(
+        f,
+        "signer      {kind} at {address}, {state}; {shares_loaded} shares loaded, {shares_missing} missing"
+    )?;
+    writeln!(f, "            {signed} signed, {refused} refused, {unanswered} unanswered")?;
+    signer.warning.iter().try_for_each(|warning| writeln!(f, "            {warning}"))
+}
+
 fn write_standby(f: &mut fmt::Formatter<'_>, standby: &api::Standby) -> fmt::Result {
     let role = |is_active| if is_active { "active" } else { "standing by" };
     let number = standby.fencing_number.map_or_else(|| "unknown".to_owned(), |number| number.to_string());
@@ -138,6 +150,7 @@ impl fmt::Display for Told<'_> {
         let Status { beacon, peers, validators, duties, slot, .. } = self.0;
         let who = if self.0.is_observer { "none: an observer".to_owned() } else { number(operator.id) };
         writeln!(f, "operator    {who}")?;
+        self.0.signer.iter().try_for_each(|signer| write_signer(f, signer))?;
         self.0.standby.iter().try_for_each(|standby| write_standby(f, standby))?;
         writeln!(f, "slot        {slot}, beacon head {}", number(beacon.head_slot))?;
         writeln!(f, "peers       {}", peers.connected)?;

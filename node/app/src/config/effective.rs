@@ -9,6 +9,7 @@ use url::Url;
 
 use super::keys::{KEYS, Key, Kind, PREFIX};
 use super::problem::{Fault, Problem};
+use super::signer::WITHOUT_KEY_FILE;
 
 /// One value as it is shown.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
@@ -49,10 +50,10 @@ pub(super) fn check(merged: Value, base: &Path) -> Result<(Vec<Row>, Values), Ve
     let observes = |(path, value): &(String, Value)| {
         path.starts_with("observer.") && value.kind != ValueKind::Array(Vec::new())
     };
-    let is_observer = leaves.iter().any(observes);
+    let has_no_key = leaves.iter().any(|leaf| observes(leaf) || WITHOUT_KEY_FILE.contains(&leaf.0.as_str()));
     for key in KEYS {
         let Some((_, value)) = leaves.iter().find(|(path, _)| path == key.path) else {
-            let is_needed = key.required && !(is_observer && key.path == "operator.key_file");
+            let is_needed = key.required && !(has_no_key && key.path == "operator.key_file");
             problems.extend(is_needed.then_some(Problem::Missing(key)));
             continue;
         };

@@ -11,6 +11,7 @@ mod layers;
 mod observer;
 mod problem;
 mod relations;
+mod signer;
 mod standby;
 
 use std::net::{IpAddr, SocketAddr};
@@ -18,6 +19,7 @@ use std::path::PathBuf;
 
 use serde::Deserialize;
 
+pub use self::signer::SignerSection;
 pub use self::standby::StandbySection;
 pub use effective::Row;
 pub use keys::{KEYS, Key, Kind};
@@ -51,6 +53,8 @@ pub struct NodeConfig {
     /// The other machines of this operator.
     #[serde(default)]
     pub standby: StandbySection,
+    /// Where the shares are, if not in this process.
+    pub signer: SignerSection,
     /// How other operators are reached.
     pub p2p: P2pSection,
     /// The HTTP interface.
@@ -101,6 +105,8 @@ pub struct OperatorSection {
     pub key_file: Option<PathBuf>,
     /// File with its password; asked for at the terminal when absent.
     pub password_file: Option<PathBuf>,
+    /// Instead of both, where `capstan signer` has the key: its public half, as registered.
+    pub public_key: Option<String>,
 }
 
 /// `[proposals]`

@@ -53,6 +53,8 @@ pub(super) enum Fault {
     NotForObservers,
     #[error("is set, and needs {0}")]
     Needs(&'static str),
+    #[error("is set, and so is {other}: {remedy}")]
+    Conflict { other: &'static str, remedy: &'static str },
     #[error("has {given} addresses, at most {limit} are used")]
     TooMany { given: usize, limit: usize },
     #[error("is {needed}, and beacon.urls has {nodes} different addresses: so many nodes can never agree")]

@@ -12,7 +12,7 @@ pub const MAX_GRAFFITI: usize = 32;
 const MAX_URLS: usize = 16;
 
 /// Parts of the node, as log lines name them.
-pub(super) const PARTS: [&str; 17] = [
+pub(super) const PARTS: [&str; 18] = [
     "api",
     "app",
     "beacon",
@@ -25,6 +25,7 @@ pub(super) const PARTS: [&str; 17] = [
     "operator",
     "qbft",
     "registry",
+    "signer",
     "standby",
     "store",
     "types",
@@ -115,6 +116,7 @@ pub(super) fn check(config: &NodeConfig, rows: &[Row]) -> Result<(), Vec<Problem
         }
     }
     problems.extend(config.standby.unmet().map(|(key, needs)| value(key, Fault::Needs(needs))));
+    problems.extend(super::signer::faults(config).into_iter().map(|(key, fault)| value(key, fault)));
     let graffiti = config.proposals.graffiti.len();
     if graffiti > MAX_GRAFFITI {
         problems.push(value("proposals.graffiti", Fault::TooLong { given: graffiti, limit: MAX_GRAFFITI }));

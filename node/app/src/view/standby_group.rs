@@ -32,6 +32,7 @@ impl Machine for Candidate {
             || known.connected() == 0
             || status.registry_age.is_too_old()
             || status.stopped_shares > 0
+            || known.signer_obstacle().is_some()
             || status.searches_in_vain
             || !status.duties_known
             || status.clock.obstacle().is_some()

@@ -3,6 +3,7 @@
 
 mod control;
 mod events;
+mod signer;
 
 use std::io::{BufRead, BufReader, Read, Write};
 use std::net::TcpStream;
@@ -31,7 +32,11 @@ struct Node<'a> {
 
 impl<'a> Node<'a> {
     fn start(place: &'a Place) -> Self {
-        let mut command = place.command(&["run", "--config", "capstan.toml"]);
+        Self::with(place, &["run", "--config", "capstan.toml"])
+    }
+
+    fn with(place: &'a Place, args: &[&str]) -> Self {
+        let mut command = place.command(args);
         let mut process = command.stderr(Stdio::piped()).spawn().unwrap();
         let lines = BufReader::new(process.stderr.take().unwrap());
         let (alive, ended) = mpsc::sync_channel::<()>(0);

@@ -68,7 +68,7 @@ pub fn run(args: &BackupArgs, out: Output) -> anyhow::Result<()> {
     if !has_history {
         let lack = format!("{} has no signing history", folder.display());
         match &config {
-            Some(loaded) if loaded.config.operator.key_file.is_some() => {
+            Some(loaded) if !loaded.config.observer.selection().is_observer() => {
                 return Err(decide(format!("{lack}: keep the earlier backups, and restore one")));
             }
             Some(_) => {}
@@ -107,6 +107,10 @@ pub fn run(args: &BackupArgs, out: Output) -> anyhow::Result<()> {
     }
     if config.is_none() {
         out.note("warning: without --config the backup holds no keys");
+    }
+
+    if config.as_ref().is_some_and(|loaded| loaded.config.operator.public_key.is_some()) {
+        out.note("warning: the operator key is at the signer and not in this backup: keep a copy of it");
     }
 
     let file = writer.finish()?;

@@ -18,7 +18,7 @@ use crate::dkg::server::{Server, tls};
 use crate::dkg::{VERSION, version};
 use crate::lifecycle::stop_on_signals;
 use crate::output::Output;
-use crate::{logging, networks, password};
+use crate::{logging, networks};
 
 /// `capstan dkg operator`
 #[derive(Debug, Args)]
@@ -64,12 +64,7 @@ pub struct OperatorArgs {
 /// A file cannot be used, or the port is taken.
 pub async fn run(args: &OperatorArgs, out: Output) -> anyhow::Result<()> {
     logging::start(&LogSection { level: "info".to_owned(), format: LogFormat::Text })?;
-    let what = args.key.display().to_string();
-    let key = if args.password_file.is_none() && operator_key::is_encrypted(&args.key)? {
-        operator_key::open_with(&args.key, &password::existing(None, &what, "--password-file", out)?)?
-    } else {
-        operator_key::open(&args.key, args.password_file.as_deref(), out)?
-    };
+    let key = operator_key::open_or_ask(&args.key, args.password_file.as_deref(), "--password-file", out)?;
     let tls = tls(&args.tls_cert, &args.tls_key)?;
     let (chain, chain_id) = match &args.network {
         None => (None, None),

@@ -5,6 +5,7 @@ mod execution;
 mod machine;
 mod peers;
 mod report;
+mod signer;
 mod standby;
 
 use std::net::SocketAddr;
@@ -24,7 +25,7 @@ use crate::events::EventSettings;
 use crate::exit::{Exit, told};
 use crate::ledger::source::Source;
 use crate::output::Output;
-use crate::setup::{execution_urls, open_operator_key, rules};
+use crate::setup::{execution_urls, operator_public_key, rules};
 
 /// How long a client has to answer.
 const PATIENCE: Duration = Duration::from_secs(10);
@@ -61,8 +62,9 @@ pub async fn run(args: &DoctorArgs, out: Output) -> anyhow::Result<()> {
     let process = control.and_then(|mut node| node.ask(&Request::Process));
     let mut checks = machine::check(&config.data_dir, process.ok());
 
-    let key = open_operator_key(&config, out).map(|key| key.map(|key| key.public_key().clone()));
-    let opens = key.as_ref().map(|key| if key.is_some() { "opens" } else { "none: this is an observer" });
+    let key = operator_public_key(&config, out);
+    let place = if config.operator.key_file.is_some() { "opens" } else { "not on this node" };
+    let opens = key.as_ref().map(|key| if key.is_some() { place } else { "none: this is an observer" });
     checks.push(Grade::Failed.on_error(
         "operator key",
         opens,
@@ -98,6 +100,7 @@ pub async fn run(args: &DoctorArgs, out: Output) -> anyhow::Result<()> {
     let status = node.status().await.ok().filter(is_ours);
     if let Some(key) = &key {
         checks.extend(standby::check(&config.standby, &rules, key, status.as_ref()).await);
+        checks.extend(signer::check(&config, &rules, status.as_ref()).await);
         let running_as = status.as_ref().and_then(|status| status.operator.id);
         checks.push(execution::registration(&urls, &rules, &key.to_base64(), running_as, out).await);
     }

@@ -36,7 +36,7 @@ const INSTEAD: [(&[&str], &str); 8] = [
     (&["db.", "DB_"], "the Go node's database is not read; the state is rebuilt from the chain"),
     (&["global.Log", "LOG_"], "logs go to standard error"),
     (&["ssv.Custom", "CUSTOM_"], "the file of --network describes the network"),
-    (&["SSVSigner.", "SSV_SIGNER_"], "there is no remote signer; the node holds the operator key"),
+    (&["SSVSigner.", "SSV_SIGNER_"], "ssv-signer is not supported; see SIGNER.md for `capstan signer`"),
     (&["exporter.", "EXPORTER", "WebSocketAPIPort", "WS_API_PORT"], "see the observer and the event log"),
     (&["p2p.HostDNS", "HOST_DNS"], "the node learns its address from its peers"),
     (&["SSVAPIAddress", "SSV_API_ADDRESS"], "set api.listen if 127.0.0.1 will not do"),

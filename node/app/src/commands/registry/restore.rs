@@ -11,7 +11,7 @@ use crate::config::{Layers, load};
 use crate::exit::usage;
 use crate::files::create_folder;
 use crate::output::Output;
-use crate::setup::{key_text, open_operator_key, rules};
+use crate::setup::{key_text, operator_public_key, rules};
 
 /// `capstan registry restore`
 #[derive(Debug, Args)]
@@ -57,7 +57,7 @@ pub(super) fn run(args: &RestoreArgs, out: Output) -> anyhow::Result<()> {
     if let Some(wanted) = args.digest.filter(|wanted| *wanted != digest) {
         return Err(usage(format!("{} has digest {digest}, not {wanted}", args.file.display())));
     }
-    let key = key_text(open_operator_key(&config, out)?.as_ref());
+    let key = key_text(operator_public_key(&config, out)?.as_ref());
     create_folder(&config.data_dir)?;
     snapshot.restore(&config.data_dir, &rules, &key)?;
     let restored = Restored { data_dir: config.data_dir, state: Shown::of(&snapshot) };

@@ -1,0 +1,49 @@
+//! The remote signer: whether it fits, how far away it is, and whether it holds the shares.
+
+use std::time::Duration;
+
+use types::NetworkRules;
+
+use super::report::{Finding, Grade, millis};
+use crate::config::NodeConfig;
+use crate::remote_signer::ConfiguredSigner;
+
+/// A vote waits for up to five round trips.
+const GOOD: Duration = Duration::from_millis(20);
+const BEARABLE: Duration = Duration::from_millis(200);
+
+pub(super) async fn check(
+    config: &NodeConfig,
+    rules: &NetworkRules,
+    status: Option<&api::Status>,
+) -> Vec<Finding> {
+    const ADVICE: &str = "without its signer this operator signs nothing";
+    let Some(signer) = ConfiguredSigner::read(config, rules).transpose() else { return Vec::new() };
+    let (found, round_trip) = match async { signer?.probe().await }.await {
+        Ok(answer) => answer,
+        Err(error) => return vec![Grade::Failed.of("signer", error, ADVICE)],
+    };
+    // The running node also knows whether the chain fits.
+    let seen = status.and_then(|status| status.signer.as_ref());
+    let problem = seen.and_then(|seen| seen.problem.as_ref());
+    let mut findings = vec![
+        Grade::Failed.on_error("signer", problem.map_or(Ok(found), Err), ADVICE),
+        Grade::at_most(round_trip, GOOD, BEARABLE).of(
+            "signer delay",
+            millis(round_trip),
+            "move the signer nearer to the node",
+        ),
+    ];
+    if let Some(seen) = seen {
+        let shares = format!("{} loaded, {} missing", seen.shares_loaded, seen.shares_missing);
+        findings.push(Grade::Warning.when(seen.shares_missing > 0).of(
+            "signer shares",
+            shares,
+            "if it stays so, the node's log says why",
+        ));
+        findings.extend(
+            seen.warning.iter().map(|warning| Grade::Warning.of("signer fork", warning, "see SIGNER.md")),
+        );
+    }
+    findings
+}

@@ -1,0 +1,115 @@
+//! `capstan signer`: operator key, shares and signing history, apart from the node.
+
+use std::net::SocketAddr;
+use std::path::PathBuf;
+use std::sync::Arc;
+
+use anyhow::Context;
+use clap::{ArgGroup, Args};
+use signer::{Listener, Service};
+use store::HistoryDb;
+use vault::{MAX_SERVED_SHARES, ServedVault};
+
+use super::{history, operator_key};
+use crate::config::{LogFormat, LogSection};
+use crate::exit::usage;
+use crate::lifecycle::stop_on_signals;
+use crate::output::Output;
+use crate::{files, logging, networks, remote_signer};
+
+/// `capstan signer`
+#[derive(Debug, Args)]
+#[command(group(ArgGroup::new("place").required(true).args(["listen", "socket"])), after_long_help = "\
+Signs for the nodes of one operator, which name it under [signer] and hold no key themselves. It
+checks every vote and block against its own signing history, and connects to nothing.
+
+Examples:
+  capstan signer --network mainnet --data-dir signer-data --key operator.json \\
+    --listen 10.0.0.5:16100 --tls-ca ca.pem --tls-cert signer.pem --tls-key signer.key
+  capstan signer --network mainnet --data-dir signer-data --key operator.json --socket signer.sock
+
+Exit codes:
+  0 stopped as asked   1 failed   2 command line, or a file that it names
+  3 an operator must decide: damaged or foreign history")]
+pub struct SignerArgs {
+    /// Name of a built-in network, or a network file
+    #[arg(long, value_name = "NAME|FILE")]
+    pub network: String,
+    /// Folder of the signer's own signing history; created when absent
+    #[arg(long, value_name = "DIR")]
+    pub data_dir: PathBuf,
+    /// The operator key file
+    #[arg(long, value_name = "FILE")]
+    pub key: PathBuf,
+    /// File with its password; asked for at the terminal when absent
+    #[arg(long, value_name = "FILE")]
+    pub password_file: Option<PathBuf>,
+    /// Listen here for mutual TLS
+    #[arg(long, value_name = "IP:PORT", requires_all = ["tls_ca", "tls_cert", "tls_key"])]
+    pub listen: Option<SocketAddr>,
+    /// The authority of the nodes' certificates, PEM; whoever has one from it is let in
+    #[arg(long, value_name = "FILE")]
+    pub tls_ca: Option<PathBuf>,
+    /// The signer's certificate (chain), PEM
+    #[arg(long, value_name = "FILE")]
+    pub tls_cert: Option<PathBuf>,
+    /// Its secret key, PEM
+    #[arg(long, value_name = "FILE")]
+    pub tls_key: Option<PathBuf>,
+    /// Listen on this unix socket instead; the signer's user and group are let in
+    #[arg(long, value_name = "PATH", conflicts_with_all = ["tls_ca", "tls_cert", "tls_key"])]
+    pub socket: Option<PathBuf>,
+    /// Sign no voluntary exit, even if the validator's owner asked for it
+    #[arg(long)]
+    pub refuse_exits: bool,
+    /// Log filter: a level, or crate=level pairs
+    #[arg(long, value_name = "FILTER", default_value = "info")]
+    pub log_level: String,
+    /// How log lines look
+    #[arg(long, value_name = "FORMAT", default_value = "text", value_parser = ["text", "json"])]
+    pub log_format: String,
+}
+
+impl SignerArgs {
+    async fn listener(&self) -> anyhow::Result<Listener> {
+        if let (Some(address), Some(authority), Some(certificate), Some(key)) =
+            (self.listen, &self.tls_ca, &self.tls_cert, &self.tls_key)
+        {
+            let tls = remote_signer::tls(
+                [("--tls-ca", authority), ("--tls-cert", certificate), ("--tls-key", key)],
+                |tls| tls.server(),
+            )?;
+            return Listener::tls(address, tls)
+                .await
+                .with_context(|| format!("cannot listen on {address} (--listen)"));
+        }
+        let path = self.socket.as_ref().context("--listen or --socket is needed")?;
+        Listener::unix(path).await.with_context(|| format!("cannot listen on {} (--socket)", path.display()))
+    }
+}
+
+/// Runs the signer until it is stopped.
+///
+/// # Errors
+/// A file cannot be used, or the address is taken.
+pub async fn run(args: &SignerArgs, out: Output) -> anyhow::Result<()> {
+    let format = if args.log_format == "json" { LogFormat::Json } else { LogFormat::Text };
+    logging::start(&LogSection { level: args.log_level.clone(), format })?;
+    let network = Arc::new(networks::by_name_or_file(&args.network)?);
+    if args.data_dir.join(store::DatabaseFile::Journal.name()).exists() {
+        return Err(usage(format!(
+            "{} is the data folder of a node: give the signer one of its own",
+            args.data_dir.display()
+        )));
+    }
+    let key = operator_key::open_or_ask(&args.key, args.password_file.as_deref(), "--password-file", out)?;
+    files::create_folder(&args.data_dir)?;
+    let vault =
+        ServedVault::open(HistoryDb::open(&args.data_dir).map_err(history::unopened)?, MAX_SERVED_SHARES)?;
+    let (listener, stop) = (args.listener().await?, stop_on_signals()?);
+    let operator = types::Root::from(key.public_key().fingerprint());
+    tracing::info!(address = listener.address(), network = network.name, %operator, "ready to sign");
+    let service = Service::new(key, vault, network);
+    listener.serve(if args.refuse_exits { service.without_exits() } else { service }, stop).await;
+    Ok(())
+}

@@ -1,0 +1,28 @@
+//! What the node shows of its remote signer.
+
+use super::Known;
+
+impl Known {
+    pub(super) fn signer_status(&self) -> Option<api::Signer> {
+        let status = self.signer.as_ref()?.status();
+        Some(api::Signer {
+            kind: status.kind.to_owned(),
+            address: status.address,
+            version: status.version,
+            is_up: status.problem.is_none(),
+            problem: status.problem.map(|problem| problem.to_string()),
+            warning: status.warning,
+            round_trip_micros: status.round_trip.and_then(|time| time.as_micros().try_into().ok()),
+            shares_loaded: status.shares_loaded,
+            shares_missing: status.shares_missing,
+            signed: status.signed,
+            refused: status.refused,
+            unanswered: status.unanswered,
+        })
+    }
+
+    pub(super) fn signer_obstacle(&self) -> Option<String> {
+        let status = self.signer.as_ref()?.status();
+        Some(format!("the signer at {} is down: {}", status.address, status.problem?))
+    }
+}
