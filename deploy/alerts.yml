@@ -211,3 +211,35 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} keeps losing and taking the lease"
           description: "Its log says why each time."
+
+      - alert: CapstanSignerDown
+        expr: capstan_signer_up == 0
+        for: 1m
+        labels: { severity: page }
+        annotations:
+          summary: "{{ $labels.instance }} cannot use its remote signer"
+          description: "This node signs nothing. `capstan status` gives the cause."
+
+      - alert: CapstanSignerSharesMissing
+        expr: capstan_signer_shares{state="missing"} > 0 and ignoring (state) capstan_signer_up == 1
+        for: 15m
+        labels: { severity: ticket }
+        annotations:
+          summary: "The signer of {{ $labels.instance }} lacks {{ $value }} shares"
+          description: "The node's log names the validators and the cause."
+
+      - alert: CapstanSignerFailing
+        expr: sum without (outcome) (increase(capstan_signer_requests_total{outcome!="signed"}[10m])) > 0 and capstan_signer_up == 1
+        for: 20m
+        labels: { severity: page }
+        annotations:
+          summary: "The signer of {{ $labels.instance }} keeps refusing or missing requests"
+          description: "The node's log says why. If it says slashable, look for another node on this signer."
+
+      - alert: CapstanSignerForkUnsupported
+        expr: capstan_signer_fork_unsupported == 1
+        for: 10m
+        labels: { severity: ticket }
+        annotations:
+          summary: "The signer of {{ $labels.instance }} cannot sign the duties of a scheduled fork"
+          description: "Move to `capstan signer` before the epoch that `capstan status` names."

@@ -139,3 +139,28 @@ tests:
           - { labels: '{alertname="CapstanStandbyNobodyActive", instance="cut"}', value: 1 }
           - { labels: '{alertname="CapstanStandbyNoSpare", instance="last"}', value: 1 }
           - { labels: '{alertname="CapstanStandbyFlapping", instance="flapping"}', value: 1 }
+
+  - name: remote signers
+    interval: 1m
+    input_series:
+      - { series: 'capstan_signer_up{job="capstan", instance="well"}', values: '1x83 0 1x5' }
+      - { series: 'capstan_signer_shares{job="capstan", instance="well", state="missing"}', values: '0x80 9x9' }
+      - { series: 'capstan_signer_requests_total{job="capstan", instance="well", outcome="signed"}', values: '0+9x90' }
+      - { series: 'capstan_signer_fork_unsupported{job="capstan", instance="well"}', values: '0x90' }
+      - { series: 'capstan_signer_up{job="capstan", instance="new"}', values: '1x90' }
+      - { series: 'capstan_signer_requests_total{job="capstan", instance="new", outcome="refused"}', values: '0x69 0+5x7 35x12' }
+      - { series: 'capstan_signer_up{job="capstan", instance="down"}', values: '0x90' }
+      - { series: 'capstan_signer_shares{job="capstan", instance="down", state="missing"}', values: '9x90' }
+      - { series: 'capstan_signer_requests_total{job="capstan", instance="down", outcome="unanswered"}', values: '0+9x90' }
+      - { series: 'capstan_signer_up{job="capstan", instance="poor"}', values: '1x90' }
+      - { series: 'capstan_signer_shares{job="capstan", instance="poor", state="missing"}', values: '2x90' }
+      - { series: 'capstan_signer_requests_total{job="capstan", instance="poor", outcome="refused"}', values: '0+1x90' }
+      - { series: 'capstan_signer_fork_unsupported{job="capstan", instance="poor"}', values: '1x90' }
+    promql_expr_test:
+      - expr: 'count by (alertname, instance) (ALERTS{alertstate="firing"})'
+        eval_time: 84m
+        exp_samples:
+          - { labels: '{alertname="CapstanSignerDown", instance="down"}', value: 1 }
+          - { labels: '{alertname="CapstanSignerSharesMissing", instance="poor"}', value: 1 }
+          - { labels: '{alertname="CapstanSignerFailing", instance="poor"}', value: 1 }
+          - { labels: '{alertname="CapstanSignerForkUnsupported", instance="poor"}', value: 1 }

@@ -164,10 +164,10 @@ class Run {
     await Promise.all([3, 4, 5, 6, OBSERVER].map((operator) => net.stopOperator(operator)));
     startObserverNode(net, [address(1)]);
     await this.claimAlerts({ CapstanNothingObserved: OBSERVER, CapstanFewPeers: 1, CapstanRegistryTooOld: 1, CapstanFundsUnread: 1, SSVLowPeerCount: 1, SSVNodeBehindChain: 1, SSVNodeBehindExecution: 1, SSVBeaconNodeInactive: 1 });
-    // This network has no standby group: the part `standby` fires those alerts.
-    const expected = prometheus.alerts.filter((name) => !name.startsWith("CapstanStandby"));
+    // This network has no standby group and no remote signer: the part `standby` fires those alerts.
+    const expected = prometheus.alerts.filter((name) => !/^Capstan(Standby|Signer)/.test(name));
     const left = expected.filter((name) => !this.#claimed.has(name));
-    net.report.check("every alert had its cause, except those of standby groups", left.length === 0, left.join(", ") || `${expected.length} alerts`);
+    net.report.check("every alert had its cause, except those of standby groups and remote signers", left.length === 0, left.join(", ") || `${expected.length} alerts`);
   }
 }
 
