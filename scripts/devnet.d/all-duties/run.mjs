@@ -10,6 +10,7 @@ import { Processes } from "../lib/processes.mjs";
 import { buildProgram } from "../lib/programs.mjs";
 import { MONITORING, runMonitoring } from "../monitoring/run.mjs";
 import { clearFolder, stepPrinter } from "../setup/up.mjs";
+import { SIGNER, runSigner } from "../signer/run.mjs";
 import { startEtcd } from "../standby/etcd.mjs";
 import { STANDBY } from "../standby/plan.mjs";
 import { runStandby } from "../standby/run.mjs";
@@ -82,6 +83,7 @@ export const PARTS = {
   kills: { plan: KILLS, run: runKills, isOnRequest: true },
   // etcd's shortest lease is two seconds: half a slot, as on the public networks.
   standby: { plan: STANDBY, needs: faketimeLibrary, before: startEtcd, run: runStandby, tools: ["listener", "records"], secondsPerSlot: 4, isOnRequest: true, isOpenEnded: true },
+  signer: { plan: SIGNER, run: runSigner, secondsPerSlot: 5, isOnRequest: true },
   // A slot for each execution block, as the runway assumes.
   pool: { plan: POOL, run: runPool, secondsPerSlot: 2, isOnRequest: true },
 };
