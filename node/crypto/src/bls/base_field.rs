@@ -9,7 +9,7 @@ use blst::{blst_fp, blst_fp2, blst_p2, blst_p2_affine};
 use zeroize::Zeroize;
 
 /// The prime `p`.
-const MODULUS: Fp = [
+pub(super) const MODULUS: Fp = [
     0xb9fe_ffff_ffff_aaab,
     0x1eab_fffe_b153_ffff,
     0x6730_d2a0_f6b0_f624,
@@ -18,7 +18,7 @@ const MODULUS: Fp = [
     0x1a01_11ea_397f_e69a,
 ];
 /// `-p^-1 mod 2^64`.
-const NEGATED_INVERSE: u64 = 0x89f3_fffc_fffc_fffd;
+pub(super) const NEGATED_INVERSE: u64 = 0x89f3_fffc_fffc_fffd;
 
 /// One: `2^384 mod p`.
 pub(super) const ONE: Fp = [

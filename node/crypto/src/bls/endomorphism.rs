@@ -11,7 +11,7 @@ use blst::blst_p2_affine;
 /// The parameter of the curve without its sign, `u`. The order of the group is `u^4 - u^2 + 1`.
 pub(crate) const PARAMETER: u64 = 0xd201_0000_0001_0000;
 /// The imaginary part of `c_x = (1 + i)^-((p - 1) / 3)`; its real part is zero.
-const PSI_X: [u64; 6] = [
+pub(super) const PSI_X: [u64; 6] = [
     0x890d_c9e4_8675_45c3,
     0x2af3_2253_3285_a5d5,
     0x5088_0866_309b_7e2c,
@@ -20,7 +20,7 @@ const PSI_X: [u64; 6] = [
     0x14e5_6d3f_1564_853a,
 ];
 /// The real part of `c_y = (1 + i)^-((p - 1) / 2)`; its imaginary part is the negative.
-const PSI_Y: [u64; 6] = [
+pub(super) const PSI_Y: [u64; 6] = [
     0x3e2f_585d_a55c_9ad1,
     0x4294_213d_86c1_8183,
     0x3828_44c8_8b62_3732,

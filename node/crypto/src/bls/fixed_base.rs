@@ -15,6 +15,11 @@
 //! of these keys there is no answer, and the caller multiplies one by one. The lists that tell about keys are wiped, and the
 //! results are affine, so they tell nothing of the way they were made.
 
+#[cfg(target_arch = "x86_64")]
+mod avx2;
+#[cfg(target_arch = "x86_64")]
+mod lanes;
+
 use super::SecretKey;
 use super::base_field::{Fp2, ONE, invert, mul};
 use super::digits::{Digit, Digits};
@@ -106,8 +111,16 @@ impl Table {
     /// The multiples by the keys, in their order; `None` when one of the keys is 2 or `r - 2`.
     pub(super) fn multiply(&self, keys: &[&SecretKey]) -> Option<Vec<blst_p2_affine>> {
         let digits: Vec<Digits> = keys.iter().map(|key| Digits::of(key)).collect();
+        #[cfg(target_arch = "x86_64")]
+        if let Some(avx2) = fearless_simd::Level::new().as_avx2() {
+            return avx2::multiply(avx2, self, &digits);
+        }
+        self.multiply_portably(&digits)
+    }
+
+    fn multiply_portably(&self, keys: &[Digits]) -> Option<Vec<blst_p2_affine>> {
         // All lowest digits, then all second ones, and so on.
-        let digits = || (0..4usize).flat_map(|place| digits.iter().map(move |digits| digits.0[place]));
+        let digits = || (0..4usize).flat_map(|place| keys.iter().map(move |digits| digits.0[place]));
         let count = keys.len().saturating_mul(4);
         let (mut sums, mut terms) = (points(count), points(count));
         let (lowest, others) = self.0.split_first()?;
@@ -143,13 +156,19 @@ fn quarters(points: &[Point]) -> Option<[&[Point]; 4]> {
 }
 
 impl Row {
-    /// The point for this window of the digit.
-    fn select(&self, digit: Digit) -> Point {
+    /// The place of the entry for this window of the digit, and a mask that is set where its opposite is meant.
+    fn place_of(&self, digit: Digit) -> (u64, u64) {
         // With bits b_i that stand for ±1 an odd number below 2^64 is the sum of b_i 2^i: half of it, below a leading one.
         let signs = digit.magnitude >> 1 | 1 << 63;
         let window = signs.unbounded_shr(self.start);
         let is_negative = mask_of(window.unbounded_shr(self.bits.saturating_sub(1)) & 1 == 0);
         let wanted = (window ^ is_negative) & 1u64.unbounded_shl(self.bits.saturating_sub(1)).wrapping_sub(1);
+        (wanted, is_negative ^ digit.negative)
+    }
+
+    /// The point for this window of the digit.
+    fn select(&self, digit: Digit) -> Point {
+        let (wanted, negative) = self.place_of(digit);
         let mut masks = [0u64; MOST_ENTRIES];
         for (place, mask) in (0u64..).zip(&mut masks) {
             *mask = u64::from(place == wanted).wrapping_neg();
@@ -162,7 +181,7 @@ impl Row {
                 *limb |= other & mask;
             }
         }
-        Point::from_limbs(&limbs).negated_where(is_negative ^ digit.negative)
+        Point::from_limbs(&limbs).negated_where(negative)
     }
 }
 
