@@ -1,4 +1,4 @@
-//! Finds the commit that `capstan --version` names.
+//! Links the allocator's settings, and finds the commit that `capstan --version` names.
 //!
 //! `CAPSTAN_COMMIT` wins. Without it only optimised builds look at the repository, so that a commit costs a developer no recompilation.
 
@@ -6,7 +6,13 @@ use std::path::Path;
 use std::process::Command;
 use std::{env, fs};
 
+const ALLOCATOR_SETTINGS: &str = "src/allocator.c";
+
 fn main() {
+    watch(Path::new(ALLOCATOR_SETTINGS));
+    for object in cc::Build::new().file(ALLOCATOR_SETTINGS).debug(false).compile_intermediates() {
+        println!("cargo::rustc-link-arg-bins={}", object.display());
+    }
     println!("cargo::rerun-if-env-changed=CAPSTAN_COMMIT");
     let commit = env::var("CAPSTAN_COMMIT").ok().filter(|commit| !commit.is_empty());
     let source = if commit.is_none() && env::var("OPT_LEVEL").is_ok_and(|level| level == "0") {
