@@ -139,13 +139,13 @@ async function runLive({ dir, report, plan, work, startNetwork }) {
     const { layout, state } = loadState(dir);
     ctx = new Context({ layout, program: state.program, report });
     await ctx.open();
-    await ctx.yardstick.start();
+    await ctx.yardstick.start(ctx);
     await work(ctx, plan);
     report.note(`it took ${Math.round(ctx.elapsedSeconds)} s`);
   } catch (error) {
     report.broken("the check itself", error);
   } finally {
-    await ctx?.yardstick.stop();
+    ctx?.yardstick.stop();
     await end?.();
   }
 }

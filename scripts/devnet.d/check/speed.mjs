@@ -7,8 +7,6 @@ import { valueAt } from "../lib/maps.mjs";
 /** @import { Traffic } from "../judge/traffic.mjs" */
 /** @import { Context } from "./context.mjs" */
 
-/** Steps between head event and publication: a proposal, its prepares, the commits, the partial signatures; and as much again for making and recombining these. */
-const STEPS = 8;
 /** How much longer a node may take than its steps and the beacon node's answer by themselves: one that works on several things at once has to wait for itself. */
 const LIMIT = 3;
 const ATTESTATION_DATA = /^\/eth\/v1\/validator\/attestation_data\?(?:.*&)?slot=(\d+)/;
@@ -89,16 +87,14 @@ export function checkSpeed(ctx, { minSlots, isTimed }) {
   judge(`measured over at least ${minSlots} slots`, slots >= minSlots, `${slots} slots from slot ${from} on, ${total.count} samples`);
   const counted = new Set(all.map((sample) => sample.slot));
   const answers = summary([...evidence.traffic.values()].flatMap((traffic) => answerTimes(traffic, counted)));
-  // Four operators and a beacon node work at once then, which makes each of them slower.
-  const isMeanwhile = (/** @type {number} */ at) => all.some(({ headMicros, postMicros }) => headMicros <= at && at <= postMicros);
-  const step = summary(microsOf(ctx.yardstick.steps.filter(({ atMicros }) => isMeanwhile(atMicros))));
+  const steps = summary(microsOf(ctx.yardstick.samples.filter(({ slot }) => counted.has(slot))));
   report.note(`from the first byte of the head event to the first byte of the publishing request: ${shown(total)}`);
   report.note(`the beacon node's answer in it, attestation data from request to the end: ${shown(answers)}`);
-  report.note(`a signed message over loopback, verified and answered, meanwhile: ${shown(step)}`);
+  report.note(`the bare steps of a vote (signatures, disk writes, loopback) in the same slots: ${shown(steps)}`);
   for (const part of /** @type {const} */ (["p50", "p99"])) {
-    const [took, alone] = [total[part], (answers[part] ?? Number.NaN) + STEPS * (step[part] ?? Number.NaN)];
+    const [took, alone] = [total[part], (answers[part] ?? Number.NaN) + (steps[part] ?? Number.NaN)];
     const ratio = (took ?? Number.NaN) / alone;
-    judge(`${part} at most ${LIMIT} times the beacon node's answer and ${STEPS} such messages`, ratio <= LIMIT, `${ratio.toFixed(2)} (${millis(took)} to ${millis(alone)})`);
+    judge(`${part} at most ${LIMIT} times the beacon node's answer and the bare steps`, ratio <= LIMIT, `${ratio.toFixed(2)} (${millis(took)} to ${millis(alone)})`);
   }
   for (const [operator, samples] of byOperator) report.note(`operator ${operator}: ${shown(summary(microsOf(samples)))}`);
   report.note(`sync messages: ${shown(summary(OPERATORS.flatMap((operator) => microsOf(samplesOf(ctx, operator, { role: "sync_committee", from })))))}`);

@@ -1,73 +1,61 @@
-// What one step of a duty costs on this machine while it is checked: a message is signed with an operator's kind of key, sent over loopback to another
-// thread, verified there, and answered. Latency is judged by it, so that a slow or busy machine is held to what it can do.
-import { createVerify, generateKeyPairSync, sign } from "node:crypto";
+// What the bare steps of a vote cost on this machine while it is checked. Latency is judged by it, so that a slow or busy machine is held to what it can do.
+// As many processes as there are operators take each step at once: a single short step would miss how long they wait for a core.
+import { spawn } from "node:child_process";
 import { once } from "node:events";
 import net from "node:net";
-import { fileURLToPath } from "node:url";
-import { Worker, isMainThread, parentPort, workerData } from "node:worker_threads";
+import path from "node:path";
+import { setTimeout as sleep } from "node:timers/promises";
+import { OPERATORS, packageDir } from "../lib/layout.mjs";
+/** @import { Network } from "../judge/network.mjs" */
 
-/** As long as a message of consensus. */
-const MESSAGE = Buffer.alloc(585, 1);
-const EVERY_MILLIS = 100;
+export const STEPS = /** @type {const} */ (["proposal", "prepare", "commit", "signing", "verification"]);
+/** In the middle of a slot the votes are out and the aggregates not due, so the yardstick and the operators do not disturb each other. */
+const AT_FRACTION = 0.5;
 
-/** The other end: verifies what comes, and answers with one byte. */
-function answer() {
-  const { publicKey, signatureBytes } = workerData;
-  const server = net.createServer({ noDelay: true }, (socket) => {
-    let read = Buffer.alloc(0);
-    socket.on("data", (bytes) => {
-      read = Buffer.concat([read, bytes]);
-      while (read.length >= signatureBytes + MESSAGE.length) {
-        const isGood = createVerify("sha256").update(MESSAGE).verify(publicKey, read.subarray(0, signatureBytes));
-        read = read.subarray(signatureBytes + MESSAGE.length);
-        socket.write(Buffer.of(isGood ? 1 : 0));
-      }
-    });
-    socket.on("error", () => socket.destroy());
-  });
-  server.listen(0, "127.0.0.1", () => parentPort?.postMessage(/** @type {net.AddressInfo} */ (server.address()).port));
-}
-
-/** Measures until it is stopped. */
+/** Measures once in every slot until it is stopped. */
 export class Yardstick {
   /**
-   * When each step was begun, since the Unix epoch, and how long it took.
-   * @type {{ atMicros: number, micros: number }[]}
+   * How long all steps took together.
+   * @type {{ slot: number, micros: number }[]}
    */
-  steps = [];
-  /** @type {Worker | null} */
-  #worker = null;
-  /** @type {net.Socket | null} */
-  #socket = null;
-  /** @type {NodeJS.Timeout | undefined} */
-  #timer;
+  samples = [];
+  /** @type {net.Socket[]} */
+  #standIns = [];
+  #stopped = new AbortController();
 
-  async start() {
-    const { privateKey, publicKey } = generateKeyPairSync("rsa", { modulusLength: 2048, publicKeyEncoding: { type: "spki", format: "pem" }, privateKeyEncoding: { type: "pkcs8", format: "pem" } });
-    const signatureBytes = sign("sha256", MESSAGE, privateKey).length;
-    this.#worker = new Worker(fileURLToPath(import.meta.url), { workerData: { publicKey, signatureBytes } });
-    const [port] = await once(this.#worker, "message");
-    const socket = net.connect({ port, host: "127.0.0.1", noDelay: true });
-    await once(socket, "connect");
-    this.#socket = socket;
-    let isUnderWay = false;
-    this.#timer = setInterval(() => {
-      if (isUnderWay) return;
-      isUnderWay = true;
-      const [atMicros, begun] = [Date.now() * 1000, process.hrtime.bigint()];
-      socket.once("data", () => {
-        this.steps.push({ atMicros, micros: Number(process.hrtime.bigint() - begun) / 1000 });
-        isUnderWay = false;
-      });
-      socket.write(Buffer.concat([sign("sha256", MESSAGE, privateKey), MESSAGE]));
-    }, EVERY_MILLIS);
+  /** @param {Network} network */
+  async start(network) {
+    const server = net.createServer({ noDelay: true }).listen(0, "127.0.0.1").unref();
+    await once(server, "listening");
+    const { port } = /** @type {net.AddressInfo} */ (server.address());
+    for (const operator of OPERATORS) {
+      const args = [path.join(packageDir, "check", "stand-in.mjs"), String(port), path.join(network.layout.dir, `yardstick-${operator}`)];
+      // Detached like the operators: Linux shares the cores out by session.
+      spawn(process.execPath, args, { detached: true, stdio: ["ignore", "ignore", "inherit"] }).once("exit", () => this.stop());
+      const [socket] = await once(server, "connection", { signal: this.#stopped.signal });
+      this.#standIns.push(socket.on("error", () => this.stop()));
+    }
+    server.close();
+    this.#measure(network).catch(() => this.stop());
   }
 
-  async stop() {
-    clearInterval(this.#timer);
-    this.#socket?.destroy();
-    await this.#worker?.terminate();
+  /** @param {Network} network */
+  async #measure(network) {
+    const { signal } = this.#stopped;
+    for (;;) {
+      const slot = network.slot + 1;
+      await sleep(network.slotStartMicros(slot + AT_FRACTION) / 1000 - Date.now(), null, { signal });
+      const begun = performance.now();
+      for (const step of STEPS.keys()) {
+        for (const socket of this.#standIns) socket.write(Buffer.of(step));
+        await Promise.all(this.#standIns.map((socket) => once(socket, "data", { signal })));
+      }
+      this.samples.push({ slot, micros: (performance.now() - begun) * 1000 });
+    }
+  }
+
+  stop() {
+    this.#stopped.abort();
+    for (const socket of this.#standIns) socket.destroy();
   }
 }
-
-if (!isMainThread) answer();
