@@ -3,6 +3,7 @@
 #![allow(clippy::unwrap_used, reason = "a test fails by panicking")]
 
 mod contract;
+mod released;
 
 use std::sync::Arc;
 
@@ -71,6 +72,7 @@ impl NodeView for Node {
             network: "local".to_owned(),
             duties: Balance { scheduled: 3, submitted: 2, failed: 0, running: 1, not_selected: 5 },
             refused: [("WrongDomain".to_owned(), 4)].into(),
+            dropped: [("operator_mailbox_full".to_owned(), 1)].into(),
             safety: safety(),
             signer: Some(api::Signer {
                 is_up: true,

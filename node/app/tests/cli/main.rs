@@ -13,6 +13,7 @@ mod inputs;
 mod keys;
 mod node;
 mod registry;
+mod released;
 mod run;
 mod staking;
 mod standby;

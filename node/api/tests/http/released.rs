@@ -1,0 +1,39 @@
+//! What was released keeps working: lines are added to the lists in `tests/released`, and never changed or removed.
+
+use serde_json::Value;
+
+use super::{get, start};
+
+/// Whether `schema` describes the field that `names` lead to, through lists and optional values.
+fn has_field(document: &Value, schema: &Value, names: &[&str]) -> bool {
+    let Some((name, rest)) = names.split_first() else { return true };
+    let referred = schema["$ref"].as_str().and_then(|to| document.pointer(to.trim_start_matches('#')));
+    let alternatives = ["anyOf", "oneOf", "allOf"].iter().filter_map(|key| schema[key].as_array()).flatten();
+    schema["properties"].get(name).is_some_and(|field| has_field(document, field, rest))
+        || alternatives
+            .chain(referred)
+            .chain(schema.get("items"))
+            .any(|inner| has_field(document, inner, names))
+}
+
+#[tokio::test]
+async fn every_released_route_has_its_fields() {
+    let (_, text) = get(format!("{}/openapi.json", start().await)).await;
+    let document: Value = serde_json::from_str(&text).unwrap();
+    let is_described = |line: &str| {
+        let names: Vec<_> = line.split('.').collect();
+        let answer = &document["paths"][names[0]]["get"]["responses"]["200"]["content"]["application/json"];
+        has_field(&document, &answer["schema"], &names[1..])
+    };
+    for line in include_str!("../released/fields.txt").lines() {
+        assert!(is_described(line) && !is_described(&format!("{line}_other")), "{line}");
+    }
+}
+
+#[tokio::test]
+async fn every_released_metric_has_its_type() {
+    let (_, text) = get(format!("{}/metrics", start().await)).await;
+    let released = include_str!("../released/metrics.txt").lines();
+    let missing: Vec<_> = released.filter(|line| !text.contains(&format!("# TYPE {line}\n"))).collect();
+    assert!(missing.is_empty(), "{missing:?}");
+}
