@@ -81,7 +81,7 @@ fn stray_spaces_and_old_line_ends_change_nothing_and_a_default_network_is_named(
     let variables = "BEACON_NODE_ADDR = 'http://127.0.0.1:1'\rETH_1_ADDR=ws://127.0.0.1:3\r\
                      PRIVATE_KEY_FILE=operator.json\rPASSWORD_FILE=operator.pass\r";
     for (text, network) in
-        [(YAML.replace("Network:", "Network\u{a0}:").as_str(), "hoodi"), (variables, "mainnet")]
+        [(YAML.replace(" Network: ", "\u{a0}Network:\u{a0}").as_str(), "hoodi"), (variables, "mainnet")]
     {
         place.write("go", text, 0o600);
         let said = place.run(&["import", "ssv", "go", "--out", network]).stderr;

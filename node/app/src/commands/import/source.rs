@@ -24,9 +24,20 @@ enum Level {
     List,
 }
 
+/// Web pages put no-break spaces into indentation and around colons, where YAML takes them for letters. Those inside values stay.
+fn with_plain_spaces(text: &str) -> Zeroizing<String> {
+    let mut plain = Zeroizing::new(String::with_capacity(text.len()));
+    for line in text.split_inclusive(['\n', '\r']) {
+        let value = line.split_once(':').map_or(line, |(_, value)| value).trim_start();
+        plain.push_str(&line.strip_suffix(value).unwrap_or_default().replace('\u{a0}', " "));
+        plain.push_str(value);
+    }
+    plain
+}
+
 impl GoSettings {
     pub(super) fn parse(text: &str) -> anyhow::Result<Self> {
-        Self::variables(text).map_or_else(|| Self::yaml(text), Ok)
+        Self::variables(text).map_or_else(|| Self::yaml(&with_plain_spaces(text)), Ok)
     }
 
     pub(super) fn take(&mut self, (path, variable): Name) -> Option<Zeroizing<String>> {
@@ -77,8 +88,7 @@ impl GoSettings {
                 Event::MappingEnd | Event::SequenceEnd => drop(levels.pop()),
                 Event::Scalar(value, style, ..) => {
                     if let Some(Level::Mapping(key @ None)) = levels.last_mut() {
-                        // A no-break space is left from a web page.
-                        *key = Some(value.trim().to_owned());
+                        *key = Some(value);
                         continue;
                     }
                     let value = Zeroizing::new(value);
