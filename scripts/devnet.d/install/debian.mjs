@@ -62,6 +62,8 @@ async function followHandbook(net, machine) {
   const said = await machine.shell(`${status} --api-url ${layout.apiUrl(NEWCOMER)}`);
   report.check("systemd runs it", said.startsWith("ready"), said.split("\n")[0]);
   claimHealthy(net, await machine.shell(doctor));
+  const denied = await machine.shell(`${adapt(doctor, { "sudo -u capstan ": "" })} 2>&1 || true`);
+  report.check("another user is told what to do", denied.includes("as the node's user"), denied);
   await machine.shell(adapt(step("7. Watch")[0], { "sudo docker compose": "# needs a Docker engine:" }));
   report.note((await machine.shell(...step("8. Back up"))).split("\n")[0]);
 }

@@ -101,7 +101,12 @@ impl Given {
         if path.is_dir() {
             return Err(usage(format!("{shown} is a folder: name the configuration file in it")));
         }
-        if !path.exists() {
+        let hidden = |error| {
+            usage(format!(
+                "configuration file {shown}: {error}; check the path, and run this as the node's user"
+            ))
+        };
+        if !path.try_exists().map_err(hidden)? {
             return Err(usage(format!("there is no configuration file {shown}")));
         }
         let text = text::read(path, MAX_FILE)
