@@ -33,10 +33,14 @@ export async function claimAtWork(net, claim) {
   await net.reachEndOf(net.epoch);
   await net.stopOperator(4);
   const window = { from: net.slot + 1, to: net.slot + SLOTS_PER_EPOCH / 2 };
-  await net.reach(window.to + 1);
+  await net.reach(window.to);
+  const ended = async () => {
+    await net.readBooks(window, [1]);
+    const rows = net.rows(1, window).filter(({ role }) => role === "attester");
+    return rows.every(({ outcome }) => outcome !== "running") && rows;
+  };
+  const votes = await waitFor("end of the votes", ended, { deadlineMillis: 2 * SLOTS_PER_EPOCH * net.slotMillis, everyMillis: 1_000 });
   await net.restart(4);
-  await net.readBooks(window, [1]);
-  const votes = net.rows(1, window).filter(({ role }) => role === "attester");
   const submitted = votes.filter(({ outcome }) => outcome === "submitted").length;
   net.report.check(claim, submitted > 0 && submitted === votes.length, `${submitted} of ${votes.length} votes that need its share`);
 }
