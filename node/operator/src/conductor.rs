@@ -153,12 +153,9 @@ impl Conductor {
         let used = if identity.own_slots().is_some() {
             UsedSlots::default()
         } else {
-            UsedSlots::at_start(
-                &rules,
-                unix_millis(),
-                &ChainWitness::of(&beacon.status()),
-                vault.last_slot()?,
-            )
+            let status = beacon.status();
+            let witness = ChainWitness::of(&status).without_minority_clocks(status.nodes.len());
+            UsedSlots::at_start(&rules, unix_millis(), &witness, vault.last_slot()?)
         };
         if safety.second_copy {
             let now = clock.slot();

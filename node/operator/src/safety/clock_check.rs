@@ -63,6 +63,14 @@ impl ChainWitness {
             clocks: nodes.filter_map(|node| node.clock).collect(),
         }
     }
+
+    /// Without the clocks, unless half of `nodes` have one. A beacon node's clock that runs fast is known sooner than the right ones.
+    pub(crate) fn without_minority_clocks(mut self, nodes: usize) -> Self {
+        if self.clocks.len() < nodes.div_ceil(2) {
+            self.clocks.clear();
+        }
+        self
+    }
 }
 
 /// The slot of our clock (`now`, Unix milliseconds); if that is certainly behind the beacon nodes' clocks, the latest slot that theirs may show.

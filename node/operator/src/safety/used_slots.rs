@@ -104,6 +104,17 @@ mod tests {
     }
 
     #[test]
+    fn one_fast_clock_among_three_beacon_nodes_costs_no_slot() {
+        let (rules, fast) = (chain(), ClockOffset { ahead_micros: -600_000_000, error_micros: 5_000 });
+        let last = |nodes| {
+            let witness = ChainWitness { newest_block: None, clocks: vec![fast] };
+            let witness = witness.without_minority_clocks(nodes);
+            UsedSlots::at_start(&rules, rules.slot_start_millis(NOW), &witness, None).last(NOW)
+        };
+        assert_eq!((last(3), last(1)), (Some(NOW), Some(Slot(1_050))));
+    }
+
+    #[test]
     fn nothing_is_used_before_genesis() {
         let witness = ChainWitness { newest_block: Some(Slot(0)), clocks: Vec::new() };
         assert!(!UsedSlots::at_start(&chain(), 0, &witness, None).contains(Slot(0)));
