@@ -94,7 +94,7 @@ export function checkSpeed(ctx, { minSlots, isTimed }) {
   for (const part of /** @type {const} */ (["p50", "p99"])) {
     const [took, alone] = [total[part], (answers[part] ?? Number.NaN) + (steps[part] ?? Number.NaN)];
     const ratio = (took ?? Number.NaN) / alone;
-    judge(`${part} at most ${LIMIT} times the beacon node's answer and the bare steps`, ratio <= LIMIT, `${ratio.toFixed(2)} (${millis(took)} to ${millis(alone)})`);
+    judge(`${part} at most ${LIMIT} times the beacon node's answer and the bare steps`, ratio <= LIMIT && ctx.yardstick.isRunning, `${ratio.toFixed(2)} (${millis(took)} to ${millis(alone)})`);
   }
   for (const [operator, samples] of byOperator) report.note(`operator ${operator}: ${shown(summary(microsOf(samples)))}`);
   report.note(`sync messages: ${shown(summary(OPERATORS.flatMap((operator) => microsOf(samplesOf(ctx, operator, { role: "sync_committee", from })))))}`);

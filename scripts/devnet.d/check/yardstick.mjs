@@ -54,6 +54,11 @@ export class Yardstick {
     }
   }
 
+  /** False once a stand-in has died: the samples then cover only a part of the check. */
+  get isRunning() {
+    return !this.#stopped.signal.aborted;
+  }
+
   stop() {
     this.#stopped.abort();
     for (const socket of this.#standIns) socket.destroy();
