@@ -29,7 +29,8 @@ pub struct Service {
     network: Arc<NetworkRules>,
     signs_exits: bool,
     instance: u64,
-    decrypting: Mutex<()>,
+    /// Locked for each decryption.
+    failed_decryptions: Mutex<u64>,
 }
 
 impl Service {
@@ -42,7 +43,7 @@ impl Service {
             network,
             signs_exits: true,
             instance: rand::random(),
-            decrypting: Mutex::default(),
+            failed_decryptions: Mutex::default(),
         }
     }
 
@@ -103,14 +104,27 @@ impl Service {
 
     /// Shares are encrypted with RSA PKCS#1 v1.5: whoever can tell bad padding from a bad plaintext can decrypt them all (Bleichenbacher). So every
     /// failure gives the same answer after the same time, one at a time.
+    ///
+    /// A key below 2^192 fails too. Its text may be a single digit, which a multiple of a real ciphertext hits by chance, and that "yes" would
+    /// tell a byte of the real share. A random share is so small once in 2^62.
     fn decrypt(&self, ciphertext: &Ciphertext) -> Option<SecretKey> {
-        let _alone = self.decrypting.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut failed = self.failed_decryptions.lock().unwrap_or_else(PoisonError::into_inner);
         let begun = Instant::now();
         let secret = self.key.decrypt_share(&ciphertext.bytes, &ciphertext.share).ok();
+        let secret =
+            secret.map(|(secret, _)| secret).filter(|secret| !secret.to_be_bytes().starts_with(&[0; 8]));
         if secret.is_none() {
             std::thread::sleep(FAILED_DECRYPTION.saturating_sub(begun.elapsed()));
+            *failed = failed.saturating_add(1);
+            let total = *failed;
+            if total.is_power_of_two() {
+                tracing::warn!(
+                    total,
+                    "a share does not decrypt: a bad registration, or a node that probes the key"
+                );
+            }
         }
-        secret.map(|(secret, _)| secret)
+        secret
     }
 
     fn load(&self, session: &Session, load: &Load) -> Result<Answer, Refusal> {

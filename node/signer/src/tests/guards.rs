@@ -110,6 +110,15 @@ fn every_bad_ciphertext_gets_the_same_answer() {
 }
 
 #[test]
+fn a_key_that_can_be_guessed_is_no_share() {
+    let signer = fresh();
+    let share = SecretKey::from_be_bytes(&Root::with_last_byte(1).0).unwrap().public_key().to_bytes();
+    let bytes = KEY.public_key().encrypt(b"1").unwrap().to_vec();
+    let question = Question::Check(Ciphertext { share, bytes: ByteList::new(bytes).unwrap() });
+    assert_eq!(signer.target.open(&chain()).unwrap().ask(&question).unwrap(), Answer::Accepted(false));
+}
+
+#[test]
 fn the_operator_key_signs_only_duty_messages_of_its_network() {
     let signer = fresh();
     let client = signer.client();

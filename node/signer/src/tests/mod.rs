@@ -73,7 +73,9 @@ fn this_epoch() -> u64 {
 }
 
 fn share(number: u8) -> ArmShare {
-    let secret = SecretKey::from_be_bytes(&Root::with_last_byte(number).0).unwrap();
+    let mut bytes = [number; 32];
+    bytes[0] = 1;
+    let secret = SecretKey::from_be_bytes(&bytes).unwrap();
     ArmShare { validator: PublicKeyBytes([number; 48]), share: secret.public_key().to_bytes(), secret }
 }
 
