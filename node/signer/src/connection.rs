@@ -110,7 +110,7 @@ impl Target {
             != Answer::Accepted(true)
         {
             return Err(SignerError::Mismatch(
-                "the signer's history belongs to a chain with another genesis: check beacon.urls and the signer's --data-dir".to_owned(),
+                "the signer serves a chain with another genesis: check beacon.urls, and the signer's --network and --data-dir".to_owned(),
             ));
         }
         Ok(connection)

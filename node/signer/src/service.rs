@@ -8,7 +8,9 @@ use crypto::bls::SecretKey;
 use crypto::rsa::OperatorPrivateKey;
 use operator::unix_millis;
 use ssz::Decode;
-use types::{ByteList, MsgType, NetworkRules, PartialSignatureMessages, QbftMessage, SsvMessage};
+use types::{
+    ByteList, ChainRules, MsgType, NetworkRules, PartialSignatureMessages, QbftMessage, Slot, SsvMessage,
+};
 use vault::{ArmShare, HistoryError, Marks, Message, Object, Refused, Request, ServedVault, Session, Signer};
 
 use crate::wire::{
@@ -18,6 +20,9 @@ use crate::wire::{
 
 /// Every failed decryption takes this long, far longer than the work in it.
 const FAILED_DECRYPTION: Duration = Duration::from_millis(10);
+/// A node that named a later genesis to a new signer would move its floor into the past.
+const GENESIS_TIMES: [(&str, u64); 3] =
+    [("mainnet", 1_606_824_023), ("hoodi", 1_742_213_400), ("sepolia", 1_655_733_600)];
 const NOT_UNDERSTOOD: &str = "the request is not understood: upgrade the signer to the node's version";
 
 type Refusal = Box<dyn Error>;
@@ -73,10 +78,7 @@ impl Service {
                 .into());
             }
             Question::Chain(chain) => {
-                *session = match self.vault.session(Arc::new(chain.rules(&self.network)?)) {
-                    Err(HistoryError::OtherChain { .. } | HistoryError::OtherClock) => None,
-                    other => Some(other?),
-                };
+                *session = self.session(chain.rules(&self.network)?)?;
                 Answer::Accepted(session.is_some())
             }
             Question::Check(ciphertext) => Answer::Accepted(self.decrypt(&ciphertext).is_some()),
@@ -89,6 +91,18 @@ impl Service {
             Question::Sign(requests) => self.sign(begun?, requests)?,
             Question::SignMessage(message) => self.sign_message(&message)?,
         })
+    }
+
+    /// `None` for another chain than the signer's.
+    fn session(&self, chain: ChainRules) -> Result<Option<Session>, HistoryError> {
+        let told = chain.beacon.genesis.genesis_time;
+        if GENESIS_TIMES.iter().any(|&(name, time)| self.network.name == name && time != told) {
+            return Ok(None);
+        }
+        match self.vault.session(Arc::new(chain)) {
+            Err(HistoryError::OtherChain { .. } | HistoryError::OtherClock) => Ok(None),
+            other => other.map(Some),
+        }
     }
 
     fn about(&self) -> About {
@@ -139,7 +153,7 @@ impl Service {
             ))
         };
         let shares = load.shares.iter().filter_map(open).collect();
-        let loaded = session.load(session.chain().slot_at(now).unwrap_or_default(), shares)?;
+        let loaded = session.load(latest_slot(session, now), shares)?;
         tracing::info!(
             offered = load.shares.len(),
             taken = loaded.len(),
@@ -166,8 +180,7 @@ impl Service {
             Ok(())
         };
         let places: Vec<_> = requests.into_iter().map(allow).collect();
-        // The node's clock may be up to a slot ahead.
-        let now = session.chain().slot_at(unix_millis()).unwrap_or_default().next();
+        let now = latest_slot(session, unix_millis());
         let mut verdicts =
             allowed.iter().zip(session.sign(now, &allowed)).map(|(request, signed)| match signed {
                 Ok(signed) => Verdict::Signed((signed.root, signed.signature)),
@@ -202,4 +215,9 @@ impl Service {
         }
         Ok(Answer::MessageSigned(ByteList::new(self.key.sign(&message.signed_bytes())?.to_vec())?))
     }
+}
+
+/// The latest slot that is signed for at this time, and so the floor of a new share. A node's clock may be up to a slot ahead.
+fn latest_slot(session: &Session, unix_millis: u64) -> Slot {
+    session.chain().slot_at(unix_millis).map_or(Slot(0), Slot::next)
 }

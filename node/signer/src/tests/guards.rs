@@ -66,6 +66,7 @@ fn a_socket_is_private_and_replaces_neither_a_live_one_nor_a_file() {
 fn another_operator_network_or_genesis_is_a_mismatch() {
     let signer = fresh();
     let ours = || signer.target.clone();
+    assert!(ours().open(&chain_with(7, GENESIS + 12, 6)).is_err(), "not even the first node sets the time");
     ours().open(&chain()).unwrap();
     for (target, chain, said) in [
         (
@@ -78,7 +79,7 @@ fn another_operator_network_or_genesis_is_a_mismatch() {
             chain(),
             "serves mainnet",
         ),
-        (ours(), chain_with(8, 0, 6), "another genesis"),
+        (ours(), chain_with(8, GENESIS, 6), "another genesis"),
         (ours(), chain_with(7, 12, 6), "another genesis"),
     ] {
         assert!(
@@ -86,7 +87,14 @@ fn another_operator_network_or_genesis_is_a_mismatch() {
             "{said}"
         );
     }
-    assert!(ours().open(&chain_with(7, 0, 7)).is_ok(), "a fork may be scheduled later");
+    assert!(ours().open(&chain_with(7, GENESIS, 7)).is_ok(), "a fork may be scheduled later");
+}
+
+#[test]
+fn a_history_keeps_the_genesis_time_of_its_first_node() {
+    let served = ServedVault::open(in_memory(), 1).unwrap();
+    served.session(chain()).unwrap();
+    assert!(matches!(served.session(chain_with(7, 12, 6)), Err(vault::HistoryError::OtherClock)));
 }
 
 #[test]
@@ -144,8 +152,11 @@ fn the_operator_key_signs_only_duty_messages_of_its_network() {
 
 #[test]
 fn a_new_signer_signs_for_neither_the_past_nor_the_future() {
+    let next = chain().slot_at(unix_millis()).unwrap().next();
     let (epoch, signer) = (this_epoch(), fresh());
     let vault = node(&signer.client(), 1);
+    // Its predecessor may have signed this block a moment ago.
+    assert_eq!(sign(&node(&signer.client(), 1), block(next.get(), 1)), Err(Refused::SignerRefused));
     for epoch in [epoch, epoch + 3] {
         assert_eq!(sign(&vault, vote(epoch - 1, epoch, 1)), Err(Refused::SignerRefused));
         assert_eq!(sign(&vault, block(epoch * 32, 1)), Err(Refused::SignerRefused));
@@ -163,7 +174,7 @@ fn marks_of_the_far_future_do_not_silence_a_share_for_good() {
     drop(signer);
     let marks = vault::interchange::show(&HistoryDb::open(folder.path()).unwrap()).unwrap().remove(0);
     for epoch in [marks.source.get(), marks.target.get(), marks.slot.get() / 32] {
-        assert!(epoch.abs_diff(this_epoch()) <= 1);
+        assert!(epoch.abs_diff(this_epoch()) <= 2);
     }
 }
 

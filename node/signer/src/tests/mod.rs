@@ -41,6 +41,7 @@ const NODE: Tls<'_> = Tls {
     ..SIGNER
 };
 const LONG_AGO: Floor = Floor { source: Epoch(9), target: Epoch(10), slot: Slot(320) };
+const GENESIS: u64 = 1_606_824_023;
 const PATIENCE: Duration = Duration::from_secs(60);
 
 static KEY: LazyLock<Arc<OperatorPrivateKey>> =
@@ -65,7 +66,7 @@ fn chain_with(root: u8, genesis_time: u64, forks: u8) -> Arc<ChainRules> {
 }
 
 fn chain() -> Arc<ChainRules> {
-    chain_with(7, 0, 6)
+    chain_with(7, GENESIS, 6)
 }
 
 fn this_epoch() -> u64 {

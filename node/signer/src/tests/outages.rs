@@ -102,12 +102,14 @@ fn a_signer_on_an_old_copy_of_its_history_learns_from_the_node_what_was_signed()
 #[test]
 fn a_signer_whose_disk_fails_is_down() {
     let (disk, is_broken) = store::faulty_disk::FaultyDisk::new();
-    let signer = Running::over_tls(service(HistoryDb::open_on(disk).unwrap(), 1));
+    let served = ServedVault::open(HistoryDb::open_on(disk).unwrap(), 1).unwrap();
+    served.session(chain()).unwrap().load(LONG_AGO.slot, vec![(share(1), vault::Marks::default())]).unwrap();
+    let key = OperatorPrivateKey::from_pem(&KEY.to_pem()).unwrap();
+    let signer = Running::over_tls(Service::new(key, served, Arc::clone(&chain().network)));
     let client = signer.client();
     let vault = node(&client, 1);
     is_broken.store(true, std::sync::atomic::Ordering::SeqCst);
-    let next = chain().slot_at(unix_millis()).unwrap().next();
-    assert_eq!(sign(&vault, block(next.get(), 1)), Err(Refused::SignerRefused));
+    assert_eq!(sign(&vault, vote(19, 20, 1)), Err(Refused::SignerRefused));
     client.maintain();
     assert!(client.status().problem.unwrap().to_string().contains("cannot write its history"));
 }
