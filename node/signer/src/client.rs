@@ -104,7 +104,7 @@ impl Client {
         for (place, (share, _)) in shares.iter().enumerate() {
             let is_taken = taken.get(place) == Some(&true);
             if !is_taken {
-                tracing::error!(validator = %share.signer.validator, "the signer rejects this share: its history is full, or has it for another validator");
+                tracing::error!(validator = %share.signer.validator, "the signer rejects this share: its history is full, or the share does not decrypt there");
             }
             self.shares.note_offered(&share.signer, is_taken);
         }

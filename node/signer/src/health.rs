@@ -81,7 +81,12 @@ impl Health {
 
     pub(crate) fn status(&self, shares: &Shares) -> Status {
         let (shares_loaded, shares_missing) = shares.counts();
-        Status { shares_loaded, shares_missing, ..self.lock().clone() }
+        let mut status = Status { shares_loaded, shares_missing, ..self.lock().clone() };
+        if status.problem.is_none() && shares.is_none_taken() {
+            status.problem =
+                Some(SignerError::Unfit("it takes none of the shares: see the node's log".to_owned()));
+        }
+        status
     }
 
     fn lock(&self) -> MutexGuard<'_, Status> {

@@ -102,6 +102,13 @@ impl Shares {
         }
     }
 
+    /// Whether the signer has rejected a share and holds none.
+    pub(crate) fn is_none_taken(&self) -> bool {
+        let all = self.lock();
+        all.values().all(|entry| entry.state != State::Loaded)
+            && all.values().any(|entry| matches!(entry.state, State::Rejected(_)))
+    }
+
     /// How many are loaded, and how many are not.
     pub(crate) fn counts(&self) -> (usize, usize) {
         self.lock().values().fold((0, 0), |(loaded, missing), entry| match entry.state {

@@ -66,6 +66,13 @@ impl KeyRing {
         unused
     }
 
+    /// Lets a share go for every validator but this one.
+    pub(crate) fn release_others(&self, signer: Signer) {
+        if let Some(entry) = self.write().get_mut(&signer.share) {
+            entry.validators.retain(|validator| *validator == signer.validator);
+        }
+    }
+
     /// The secret of a signer that may sign.
     pub(crate) fn secret(&self, signer: &Signer) -> Result<Arc<SecretKey>, Refused> {
         self.find(signer)?.ok_or(Refused::NotArmed)

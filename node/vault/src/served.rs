@@ -88,8 +88,8 @@ impl Session {
         self.vault.chain()
     }
 
-    /// Takes shares in, each with the marks of the node's history, and returns those that can sign now. Left out are shares of another validator,
-    /// and new ones beyond the limit. A share that is new here, or restored, gets the floor of slot `now` whatever the node says.
+    /// Takes shares in, each with the marks of the node's history, and returns those that can sign now. Left out are new ones
+    /// beyond the limit. A share that is new here, or restored, gets the floor of slot `now` whatever the node says.
     ///
     /// # Errors
     /// As [`Vault::arm`].
@@ -115,12 +115,12 @@ impl Session {
             }
             taken.push((share, floor));
         }
-        let signers =
-            |taken: &[(ArmShare, Floor)]| taken.iter().map(|(share, _)| share.signer()).collect::<Vec<_>>();
-        let foreign = self.vault.claim(&signers(&taken))?;
-        taken.retain(|(share, _)| !foreign.contains(&share.signer()));
-        let loaded = signers(&taken);
+        let loaded: Vec<Signer> = taken.iter().map(|(share, _)| share.signer()).collect();
         self.vault.arm_each(taken, Arming::Anew)?;
+        // The latest word on a share's validator counts: the signer cannot check it, and the marks belong to the share.
+        for signer in &loaded {
+            self.vault.keys.release_others(*signer);
+        }
         Ok(loaded)
     }
 

@@ -179,17 +179,28 @@ fn marks_of_the_far_future_do_not_silence_a_share_for_good() {
 }
 
 #[test]
-fn shares_beyond_the_limit_or_of_another_validator_are_not_loaded() {
+fn a_signer_that_takes_no_share_is_down() {
     let signer = fresh();
     let (one, other) = (signer.client(), signer.client());
     node(&one, 2);
-    let mut foreign = encrypted(1);
-    foreign.signer.validator = share(9).validator;
-    for share in [foreign, encrypted(2), encrypted(3)] {
-        other.hold(share, Marks::default());
-    }
+    // One more than its history takes.
+    other.hold(encrypted(3), Marks::default());
     other.maintain();
-    assert_eq!((other.status().shares_loaded, other.status().shares_missing), (1, 2));
+    assert!(other.status().problem.is_some());
+    other.hold(encrypted(2), Marks::default());
+    other.maintain();
+    let status = other.status();
+    assert_eq!((status.shares_loaded, status.shares_missing, status.problem.is_none()), (1, 1, true));
+}
+
+#[test]
+fn a_share_that_was_loaded_for_a_wrong_validator_still_signs_for_its_own() {
+    let signer = fresh();
+    let (wrong, mut misplaced) = (signer.client(), encrypted(1));
+    misplaced.signer.validator = share(9).validator;
+    wrong.hold(misplaced, Marks::default());
+    wrong.maintain();
+    sign(&node(&signer.client(), 1), Message::Sync(SLOT, Root::ZERO)).unwrap();
 }
 
 #[test]
