@@ -7,6 +7,7 @@ import { claimSelected, selectedIn } from "../all-duties/ledger-claims.mjs";
 import { findSlashable } from "../judge/slashing.mjs";
 import { epochOf, firstSlotOf } from "../lib/beacon-api.mjs";
 import { countBy } from "../lib/maps.mjs";
+import { waitFor } from "../lib/wait.mjs";
 import { windowOf } from "../lib/window.mjs";
 import { SignerMachine } from "./machine.mjs";
 import { claimNoSecrets } from "./secrets.mjs";
@@ -22,7 +23,7 @@ export const SIGNER = {
   helper: null,
   clusters: [{ account: 7, operators: [1, 2, 3, 4], first: 0, last: 63 }],
   beacons: ["beacon"],
-  forks: { fulu: 0, boole: 4, gloas: 12 },
+  forks: { fulu: 0, boole: 4, gloas: 13 },
   shardCommitteePeriod: 1,
   asksBuilder: true,
 };
@@ -45,7 +46,11 @@ async function votesOf({ net, operator }, window) {
  * @param {SignerMachine[]} machines
  */
 async function allDuties(net, machines) {
-  const window = windowOf(3, 4);
+  for (const machine of machines) {
+    await waitFor(`loaded shares at ${machine.name}`, async () => (await machine.status()).signer.shares_loaded === net.plan.validators, { deadlineMillis: 120_000, everyMillis: 1_000 });
+  }
+  const first = Math.max(SIGNER.forks.boole - 1, epochOf(net.slot + 2) + 1);
+  const window = windowOf(first, first + 1);
   await net.reach(window.from, 0.1);
   const before = await Promise.all(machines.map((machine) => machine.status()));
   const exit = await requestExit(net, 23);
