@@ -1,7 +1,7 @@
 //! A node's side of `capstan signer`.
 
-use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
 use operator::{MessageSigner, SignError, unix_millis};
@@ -31,6 +31,8 @@ pub struct Client {
     shares: Shares,
     /// The run of the signer that the shares were loaded into.
     instance: AtomicU64,
+    /// Held while shares are loaded. After a restart of the signer every duty lacks the same ones, and each costs it a decryption.
+    loading: Mutex<()>,
 }
 
 impl Client {
@@ -45,6 +47,7 @@ impl Client {
             health,
             shares: Shares::default(),
             instance: AtomicU64::new(0),
+            loading: Mutex::default(),
         }
     }
 
@@ -122,6 +125,12 @@ impl Client {
             Err(SignerError::Malformed)
         };
         let verdicts = read(answer)?;
+        if !verdicts.iter().any(|verdict| matches!(verdict, Verdict::NotLoaded(_))) {
+            return Ok(verdicts);
+        }
+        let _alone = self.loading.lock().unwrap_or_else(PoisonError::into_inner);
+        // Another duty may have loaded them meanwhile.
+        let verdicts = read(self.ask(&sign_question(requests))?)?;
         let lacking =
             requests.iter().zip(&verdicts).filter(|(_, verdict)| matches!(verdict, Verdict::NotLoaded(_)));
         let lacking: Vec<_> = lacking.filter_map(|(request, _)| self.shares.get(&request.signer)).collect();
@@ -158,6 +167,7 @@ impl Client {
             self.ask(&Question::Unload(batch(released.iter().map(|signer| (*signer).into()))))?;
             self.shares.note_dropped(&released);
         }
+        let _alone = self.loading.lock().unwrap_or_else(PoisonError::into_inner);
         let missing = self.shares.missing(BATCH);
         if !missing.is_empty() {
             self.load(&missing)?;
