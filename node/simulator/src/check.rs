@@ -1,22 +1,44 @@
 //! The bounded set for CI: the tests of the simulator itself, the fixtures, and the first seeds.
 
+use std::cell::RefCell;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
+use std::rc::Rc;
 use std::time::Instant;
 
 use anyhow::{Context, Result, bail, ensure};
 
 use crate::edits::DEFECTS;
-use crate::scenario::{Choice, Scenario};
+use crate::injection::Injection;
+use crate::invariants::Invariant;
+use crate::scenario::{Change, Choice, Kind, Scenario};
 use crate::search::Search;
-use crate::{fixture, history, theory};
+use crate::{executor, fixture, history, theory};
 
 const SEEDS: u64 = 1_500;
 /// Each injected defect must be found within so many seeds.
 const DEFECT_SEEDS: u64 = 10_000;
 
+/// Harm that another invariant or another safeguard normally stops first: the defects, what they lead to, and the only invariant that is checked.
+const DEEP: [(&[&str], &str, Invariant); 3] = [
+    (&["operator-signature-unchecked"], "two decisions", Invariant::Agreement),
+    (
+        &["speaks-again-after-restart", "works-in-used-slots"],
+        "two votes in a round",
+        Invariant::NoEquivocation,
+    ),
+    (
+        &["block-mark-not-raised", "speaks-again-after-restart", "works-in-used-slots"],
+        "two blocks in a slot",
+        Invariant::NoSlashing,
+    ),
+];
+
 pub fn all(search: Search, fixtures: &Path) -> Result<()> {
-    let tests: [(&str, &dyn Fn() -> Result<()>); 7] = [
-        ("the same seed gives the same trace", &|| same_trace(search)),
+    let tests: [(&str, &dyn Fn() -> Result<()>); 9] = [
+        ("the same seed gives the same trace", &same_trace),
+        ("ready tasks run in every order", &task_orders),
+        ("seeds give valid scenarios, and mistakes in a file are refused", &|| validation(fixtures)),
         ("real and ideal signatures give the same trace", &ideal_signatures),
         ("the lower bound matches a case computed on paper", &lower_bound),
         ("a failing scenario shrinks, and fails again from its file", &|| shrinking(search)),
@@ -40,19 +62,64 @@ pub fn all(search: Search, fixtures: &Path) -> Result<()> {
 }
 
 fn trace(scenario: &Scenario) -> u64 {
-    history::run(scenario, None).totals.trace
+    history::run(scenario, Injection::NONE).totals.trace
 }
 
-/// On other threads and in another order, so that nothing is carried from one history to the next.
-fn same_trace(search: Search) -> Result<()> {
-    let backwards = (0..150).rev().map(|seed| trace(&Scenario::of_seed(seed))).fold(0, u64::wrapping_add);
-    let forwards = Search { threads: 3, keep_going: true, ..search }.run(0..150).totals.trace;
-    ensure!(forwards == backwards, "the traces differ");
-    let scenario = Scenario::of_seed(0);
-    ensure!(
-        trace(&scenario) != trace(&Scenario { noise: scenario.noise + 1, ..scenario }),
-        "the trace does not show the schedule"
-    );
+/// On another thread and in another order, so that nothing is carried from one history to the next.
+fn same_trace() -> Result<()> {
+    let of_seed = |seed| (seed, trace(&Scenario::of_seed(seed)));
+    let backwards = std::thread::spawn(move || (0..150).rev().map(of_seed).collect::<BTreeMap<_, _>>());
+    let forwards: BTreeMap<_, _> = (0..150).map(of_seed).collect();
+    for (seed, trace) in backwards.join().ok().context("a panic")? {
+        ensure!(forwards[&seed] == trace, "seed {seed} has two traces");
+    }
+    ensure!(forwards.values().collect::<BTreeSet<_>>().len() == forwards.len(), "two seeds have one trace");
+    Ok(())
+}
+
+fn task_orders() -> Result<()> {
+    let order = |seed| {
+        executor::reset(seed);
+        let polled = Rc::new(RefCell::new(Vec::new()));
+        for task in 0..4 {
+            let polled = Rc::clone(&polled);
+            executor::spawn(async move { polled.borrow_mut().push(task) });
+        }
+        while executor::step(0) {}
+        polled.take()
+    };
+    let orders = (0..500).map(order).collect::<BTreeSet<_>>().len();
+    ensure!(orders == 24, "four tasks run in {orders} orders");
+    Ok(())
+}
+
+fn validation(fixtures: &Path) -> Result<()> {
+    for seed in 0..DEFECT_SEEDS {
+        Scenario::of_seed(seed).validate().with_context(|| format!("seed {seed}"))?;
+    }
+    let sound = fixture::read(&fixtures.join("exit-not-repeated.json"))?;
+    const REMOVAL: Change = Change { slot: 2, validator: 1, to: None, undone: None };
+    type Mistake = fn(&mut Scenario);
+    let mistakes: [(Mistake, &str); 9] = [
+        (|it| it.incidents[0].operators.push(5), "operators must"),
+        (|it| it.incidents[0].operators.clear(), "operators must"),
+        (|it| it.links.loss_percent = 101, "loss_percent"),
+        (|it| it.duties[0].kind = Kind::Aggregate, "needs an attestation"),
+        (|it| it.duties[0].kind = Kind::Registration, "derive"),
+        (|it| it.duties.push(it.duties[0]), "twice"),
+        (|it| it.registry = vec![Change { validator: 3, ..REMOVAL }], "validator must"),
+        (|it| it.registry = vec![Change { undone: Some(2), ..REMOVAL }], "undone must"),
+        (|it| it.registry = vec![REMOVAL, Change { slot: 1, ..REMOVAL }], "order"),
+    ];
+    for (mistake, expected) in mistakes {
+        let mut scenario = sound.clone();
+        mistake(&mut scenario);
+        let parsed = fixture::parse(&fixture::text(&scenario)?);
+        ensure!(
+            parsed.is_err_and(|error| format!("{error:#}").contains(expected)),
+            "no \"{expected}\" for {scenario:?}"
+        );
+    }
     Ok(())
 }
 
@@ -77,28 +144,35 @@ fn lower_bound() -> Result<()> {
 
 /// This defect needs one duty and one failing disk.
 fn shrinking(search: Search) -> Result<()> {
-    let search = Search {
-        defect: DEFECTS.iter().position(|defect| defect.name == "speaks-after-failed-write"),
-        ..search
-    };
+    let search = Search { injection: Injection::of(&["speaks-after-failed-write"]), ..search };
     let (seed, violation) = search.run(0..DEFECT_SEEDS).violations.pop_first().context("nothing fails")?;
     let small = fixture::parse(&fixture::text(&search.shrink(seed, violation.invariant))?)?;
     ensure!(
         small.duties.len() == 1 && small.incidents.len() == 1 && small.traitors.is_empty(),
         "not minimal: {small:?}"
     );
-    ensure!(history::run(&small, search.defect).violation.is_some(), "it does not fail again");
+    ensure!(history::run(&small, search.injection).violation.is_some(), "it does not fail again");
     Ok(())
 }
 
-/// Any change of the product shifts the schedule, so each fixture runs with other noise too.
+/// Any change of the product shifts the schedule, so each fixture runs with other noise too. One that is named after a defect must fail with it.
 fn fixtures_pass(folder: &Path) -> Result<()> {
     for path in fixture::all(folder)? {
         let scenario = fixture::read(&path)?;
-        for noise in std::iter::once(scenario.noise).chain(0..10) {
-            if let Some(violation) = history::run(&Scenario { noise, ..scenario.clone() }, None).violation {
-                bail!("{} with noise {noise}: {violation}", path.display());
-            }
+        let failure = |injection| {
+            std::iter::once(scenario.noise).chain(0..10).find_map(|noise| {
+                Some((noise, history::run(&Scenario { noise, ..scenario.clone() }, injection).violation?))
+            })
+        };
+        if let Some((noise, violation)) = failure(Injection::NONE) {
+            bail!("{} with noise {noise}: {violation}", path.display());
+        }
+        if let Some(defect) = DEFECTS.iter().find(|defect| path.file_stem() == Some(defect.name.as_ref())) {
+            ensure!(
+                failure(Injection::of(&[defect.name])).is_some(),
+                "{} passes with its defect",
+                path.display()
+            );
         }
     }
     Ok(())
@@ -107,17 +181,22 @@ fn fixtures_pass(folder: &Path) -> Result<()> {
 pub fn defects(search: Search) -> Result<()> {
     let mut missed = Vec::new();
     println!("| Defect | Rule | First seed | Invariant |\n|---|---|---|---|");
-    for (number, defect) in DEFECTS.iter().enumerate() {
-        let mut found = Search { defect: Some(number), keep_going: false, ..search }.run(0..DEFECT_SEEDS);
+    let single = DEFECTS.iter().map(|defect| (std::slice::from_ref(&defect.name), defect.rule, None));
+    let deep = DEEP.into_iter().map(|(names, rule, invariant)| (names, rule, Some(invariant)));
+    for (names, rule, only) in single.chain(deep) {
+        let inject = |names| only.into_iter().fold(Injection::of(names), Injection::checking_only);
+        let mut found = Search { injection: inject(names), keep_going: false, ..search }.run(0..DEFECT_SEEDS);
         let Some((seed, violation)) = found.violations.pop_first() else {
-            missed.push(defect.name);
+            missed.push(names);
             continue;
         };
         ensure!(
-            history::run(&Scenario::of_seed(seed), None).violation.is_none(),
-            "seed {seed} fails without a defect too"
+            history::run(&Scenario::of_seed(seed), inject(&names[1..])).violation.is_none(),
+            "seed {seed} fails without {} too",
+            names[0]
         );
-        println!("| `{}` | {} | {seed} | {:?} |", defect.name, defect.rule, violation.invariant);
+        let alone = if only.is_some() { ", checked alone" } else { "" };
+        println!("| `{}` | {rule} | {seed} | {:?}{alone} |", names.join("` + `"), violation.invariant);
     }
     ensure!(missed.is_empty(), "not found within {DEFECT_SEEDS} seeds: {missed:?}");
     Ok(())

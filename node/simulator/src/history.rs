@@ -7,16 +7,17 @@ use std::panic::{self, AssertUnwindSafe};
 use futures::FutureExt;
 
 use crate::executor::{self, host, now};
+use crate::injection::{INJECTION, Injection};
 use crate::invariants::{Invariant, VIOLATION, Violation, ledger, liveness, require, violate};
+use crate::keys;
 use crate::report::Totals;
 use crate::scenario::{Choice, SLOT_MS, Scenario};
 use crate::world::{self, WORLD, World, process};
-use crate::{keys, probes};
 
 /// A history with more events than this for each slot and host has a task that spins.
 const MOST_EVENTS: u64 = 20_000;
-/// Time for two repetitions of an exit.
-const EXIT_SLOTS: u64 = 215;
+/// 70 minutes: a traitor can hold the repetition of an exit back for an hour, and the next exit follows five minutes later.
+const EXIT_SLOTS: u64 = 350;
 
 thread_local! {
     static IS_RUNNING: Cell<bool> = const { Cell::new(false) };
@@ -39,11 +40,10 @@ pub fn record_panics() {
     }));
 }
 
-/// `defect` is a place in [`crate::edits::DEFECTS`].
-pub fn run(scenario: &Scenario, defect: Option<usize>) -> History {
+pub fn run(scenario: &Scenario, injection: Injection) -> History {
     executor::reset(scenario.noise);
     keys::REAL.set(scenario.has(Choice::RealCryptography));
-    probes::DEFECT.set(defect);
+    INJECTION.set(injection);
     WORLD.set(Some(World::new(scenario)));
     let hosts = world::with(|world| world.machines.len());
     let (slots, mut events) = (scenario.slots(), 0);
@@ -51,10 +51,14 @@ pub fn run(scenario: &Scenario, defect: Option<usize>) -> History {
     let _recorded = panic::catch_unwind(AssertUnwindSafe(|| {
         process::schedule();
         run_until(slots, hosts, &mut events);
+        world::with(|world| check_nodes(world));
         for more in (1..=EXIT_SLOTS).take_while(|_| world::with(|world| liveness::awaits_exit(world))) {
             run_until(slots + more, hosts, &mut events);
         }
-        world::with(|world| at_end(world));
+        world::with(|world| {
+            check_nodes(world);
+            liveness::check(world);
+        });
     }));
     IS_RUNNING.set(false);
     let totals = world::with(|world| Totals::of(world, events, world.trace.finish()));
@@ -71,6 +75,10 @@ fn run_until(slots: u64, hosts: usize, events: &mut u64) {
         require!(*events < MOST_EVENTS * slots * hosts as u64, Invariant::Liveness, "a task spins");
         if world::with(after_event) {
             process::kill();
+        } else if world::with(World::check_second_copy) {
+            // As its operator would, who finds no other copy.
+            process::kill();
+            process::start();
         }
     }
 }
@@ -87,7 +95,8 @@ fn after_event(world: &mut World) -> bool {
     was_last
 }
 
-fn at_end(world: &World) {
+/// Also before a long wait for exits, in which the ledgers drop their oldest records.
+fn check_nodes(world: &World) {
     for machine in world.machines.iter().filter(|machine| machine.conduct.is_none()) {
         let operator = machine.operator;
         let Some(process) = &machine.process else {
@@ -95,9 +104,6 @@ fn at_end(world: &World) {
         };
         let ended = process.conductor.ended().now_or_never();
         require!(ended.is_none(), Invariant::Liveness, "the task {ended:?} of operator {operator} ended");
-        let copy = process.conductor.second_copy().borrow().clone();
-        require!(copy.is_none(), Invariant::NoFalseBlame, "there is no second copy, yet: {copy:?}");
         ledger::check_records(world, operator, &process.ledger);
     }
-    liveness::check(world);
 }

@@ -11,6 +11,7 @@ mod edits;
 mod executor;
 mod fixture;
 mod history;
+mod injection;
 mod invariants;
 mod keys;
 mod probes;
@@ -38,6 +39,7 @@ use clap::{ArgGroup, Parser};
 use tracing_subscriber::fmt::format::Writer;
 
 use crate::edits::DEFECTS;
+use crate::injection::Injection;
 use crate::search::Search;
 
 /// Runs whole committees on a virtual clock, with faults and traitors, and checks safety and liveness.
@@ -56,10 +58,10 @@ struct Arguments {
     /// Run the bounded set of CI
     #[arg(long, group = "mode")]
     check: bool,
-    /// Run the seeds or the file with this defect
+    /// Run the seeds or the file with this defect; may be repeated
     #[arg(long, value_name = "DEFECT", conflicts_with_all = ["defects", "check"])]
     #[arg(value_parser = PossibleValuesParser::new(DEFECTS.iter().map(|defect| defect.name)))]
-    inject: Option<String>,
+    inject: Vec<String>,
     /// Run all seeds, and list every one that fails
     #[arg(long, conflicts_with_all = ["replay", "defects", "check"])]
     keep_going: bool,
@@ -90,23 +92,24 @@ fn main() -> ExitCode {
 
 fn run(arguments: Arguments) -> Result<()> {
     history::record_panics();
+    let defects: Vec<_> = arguments.inject.iter().map(String::as_str).collect();
     let search = Search {
         threads: arguments
             .threads
             .or_else(|| std::thread::available_parallelism().ok())
             .map_or(1, NonZeroUsize::get),
-        defect: DEFECTS.iter().position(|defect| Some(defect.name) == arguments.inject.as_deref()),
+        injection: Injection::of(&defects),
         keep_going: arguments.keep_going,
     };
     match (arguments.seeds, arguments.replay) {
-        (Some(seeds), _) => run_seeds(search, seeds, &arguments.fixtures),
-        (_, Some(file)) => replay(&file, search.defect),
+        (Some(seeds), _) => run_seeds(search, seeds, &arguments.fixtures, &defects),
+        (_, Some(file)) => replay(&file, search.injection),
         _ if arguments.defects => check::defects(search),
         _ => check::all(search, &arguments.fixtures),
     }
 }
 
-fn run_seeds(search: Search, seeds: Range<u64>, fixtures: &Path) -> Result<()> {
+fn run_seeds(search: Search, seeds: Range<u64>, fixtures: &Path, defects: &[&str]) -> Result<()> {
     let began = Instant::now();
     let found = search.run(seeds);
     found.totals.print(began.elapsed());
@@ -117,15 +120,14 @@ fn run_seeds(search: Search, seeds: Range<u64>, fixtures: &Path) -> Result<()> {
         return Ok(());
     };
     let path = fixture::write(fixtures, &format!("seed-{seed}"), &search.shrink(*seed, violation.invariant))?;
-    let inject =
-        search.defect.map(|defect| format!(" --inject {}", DEFECTS[defect].name)).unwrap_or_default();
+    let inject = defects.iter().flat_map(|name| [" --inject ", name]).collect::<String>();
     bail!(
         "seed {seed} fails; to see its shrunk scenario run: scripts/simulate --replay {}{inject}",
         path.display()
     )
 }
 
-fn replay(file: &Path, defect: Option<usize>) -> Result<()> {
+fn replay(file: &Path, injection: Injection) -> Result<()> {
     let scenario = fixture::read(file)?;
     let stamp: fn(&mut Writer<'_>) -> std::fmt::Result =
         |line| write!(line, "{:>7} ms host {:<2}", world::now_ms(), executor::host() + 1);
@@ -136,7 +138,7 @@ fn replay(file: &Path, defect: Option<usize>) -> Result<()> {
         .with_ansi(false)
         .log_internal_errors(false)
         .init();
-    let history = history::run(&scenario, defect);
+    let history = history::run(&scenario, injection);
     if let Some(violation) = history.violation {
         bail!("{violation}; trace {:016x}", history.totals.trace);
     }

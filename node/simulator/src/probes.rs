@@ -1,25 +1,19 @@
 //! What the product's code calls once [`crate::edits`] are put in.
 
-use std::cell::Cell;
-
 use types::beacon::{AttestationData, BeaconBlockHeader};
 use types::{
     BeaconDomainType, MessageId, QbftMessage, Root, RunnerRole, SignedSsvMessage, SsvMessage, TreeHash,
 };
 
+use crate::injection::INJECTION;
 use crate::invariants::slashing::Slashable;
 use crate::invariants::{Invariant, require};
 use crate::keys::Key;
 use crate::world::gossip::consensus_step;
 use crate::world::{self, World};
 
-thread_local! {
-    /// The defect of this thread's history, by its place in [`crate::edits::DEFECTS`].
-    pub static DEFECT: Cell<Option<usize>> = const { Cell::new(None) };
-}
-
 pub fn is_injected(defect: usize) -> bool {
-    DEFECT.get() == Some(defect)
+    INJECTION.get().has(defect)
 }
 
 fn if_honest(check: impl FnOnce(&mut World)) {
@@ -33,6 +27,7 @@ fn if_honest(check: impl FnOnce(&mut World)) {
 /// The operator's key is about to sign a message.
 pub fn said(message: &SsvMessage) {
     if_honest(|world| world.here().peer_memory.sent(message.msg_id));
+    if_honest(World::note_message);
     if let Some(step) = consensus_step(message) {
         if_honest(|world| world.check_step(message.msg_id, &step));
     }
@@ -57,6 +52,11 @@ pub fn block_requested(header: &BeaconBlockHeader) {
         let root = world.signing_root(header.tree_hash_root(), BeaconDomainType::Proposer, header.slot);
         world.signatures.objects.insert(root, Slashable::Block { slot: header.slot.0 });
     });
+}
+
+/// The signing root of something that nobody can be slashed for.
+pub fn harmless_requested(root: Root) {
+    if_honest(|world| _ = world.signatures.harmless.insert(root));
 }
 
 pub fn share_signed(share: &Key, root: Root) {

@@ -21,6 +21,7 @@ pub struct Totals {
     slots: u64,
     /// Duties that had to complete.
     owed: u64,
+    excused: u64,
     real_cryptography: u64,
     real_database: u64,
     sizes: BTreeMap<u64, u64>,
@@ -64,6 +65,7 @@ impl Totals {
             events,
             slots: crate::world::now_ms().div_ceil(SLOT_MS),
             owed: scenario.duties.iter().filter(|duty| liveness::is_owed(world, duty)).count() as u64,
+            excused: world.is_excused.into(),
             real_cryptography: scenario.has(Choice::RealCryptography).into(),
             real_database: scenario.has(Choice::RealDatabase).into(),
             sizes: [(scenario.size, 1)].into(),
@@ -99,6 +101,7 @@ impl Totals {
         self.events += other.events;
         self.slots += other.slots;
         self.owed += other.owed;
+        self.excused += other.excused;
         self.real_cryptography += other.real_cryptography;
         self.real_database += other.real_database;
         add_all(&mut self.submitted, other.submitted);
@@ -118,6 +121,7 @@ impl Totals {
             self.sizes, self.real_cryptography, self.real_database
         );
         println!("{} duties had to complete; on the chain: {:?}", self.owed, self.submitted);
+        println!("{} histories needed the exemption for lost records of future slots", self.excused);
     }
 
     pub fn print_liveness(&self) {

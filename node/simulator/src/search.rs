@@ -5,6 +5,7 @@ use std::ops::Range;
 use std::sync::{Mutex, PoisonError};
 
 use crate::history;
+use crate::injection::Injection;
 use crate::invariants::{Invariant, Violation};
 use crate::report::Totals;
 use crate::scenario::{Scenario, shrink};
@@ -12,8 +13,7 @@ use crate::scenario::{Scenario, shrink};
 #[derive(Clone, Copy)]
 pub struct Search {
     pub threads: usize,
-    /// A place in [`crate::edits::DEFECTS`].
-    pub defect: Option<usize>,
+    pub injection: Injection,
     /// Whether further seeds are begun after a violation.
     pub keep_going: bool,
 }
@@ -35,7 +35,7 @@ impl Search {
         };
         let work = || {
             while let Some(seed) = next() {
-                let history = history::run(&Scenario::of_seed(seed), self.defect);
+                let history = history::run(&Scenario::of_seed(seed), self.injection);
                 let (_, found) = &mut *lock();
                 found.totals.add(history.totals);
                 found.violations.extend(history.violation.map(|violation| (seed, violation)));
@@ -48,7 +48,7 @@ impl Search {
     /// A small scenario that violates the same invariant as this seed.
     pub fn shrink(self, seed: u64, invariant: Invariant) -> Scenario {
         shrink::shrink(Scenario::of_seed(seed), |scenario| {
-            history::run(scenario, self.defect).violation.is_some_and(|found| found.invariant == invariant)
+            history::run(scenario, self.injection).violation.is_some_and(|found| found.invariant == invariant)
         })
     }
 }

@@ -30,6 +30,23 @@ pub struct BeaconEvent {
     pub kind: EventKind,
 }
 
+pub struct Status {
+    pub nodes: [NodeStatus; 1],
+    pub is_ready: bool,
+}
+
+impl Status {
+    pub const fn is_ready(&self) -> bool {
+        self.is_ready
+    }
+}
+
+pub struct NodeStatus {
+    pub head_slot: Option<Slot>,
+    pub score: Option<()>,
+    pub clock: Option<ClockOffset>,
+}
+
 pub struct DataAnswer {
     pub data: AttestationData,
 }
@@ -66,6 +83,10 @@ pub struct BeaconNodes(watch::Receiver<u64>);
 impl BeaconNodes {
     pub fn new() -> Self {
         Self(watch::channel(0).1)
+    }
+
+    pub fn status(&self) -> Status {
+        world::with(|world| world.beacon_status())
     }
 
     pub fn subscribe(&self) -> mpsc::Receiver<BeaconEvent> {
@@ -186,16 +207,16 @@ impl BeaconNodes {
     }
 
     pub async fn submit_exit(&self, exit: &SignedVoluntaryExit) -> Answer<()> {
+        world::with(|world| world.here().peer_memory.completed(exit.message.validator_index));
+        if world::with(|world| world.suffers(Fault::ExitsRefused)) {
+            return unavailable();
+        }
         ask(|world| world.submit(exit)).await
     }
 }
 
 /// What has no part in a history.
 impl BeaconNodes {
-    pub const fn status(&self) -> Status {
-        Status { nodes: Vec::new(), events_dropped: 0 }
-    }
-
     pub const fn fork_notices(&self) -> Vec<ForkNotice> {
         Vec::new()
     }

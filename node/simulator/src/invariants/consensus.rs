@@ -4,11 +4,13 @@ use std::collections::BTreeMap;
 
 use sha2::{Digest, Sha256};
 use store::HistoryTable;
-use types::{CommitteeId, MessageId, OperatorId, QbftMessage, QbftMessageType as Step, Root, Round, Slot};
+use types::{
+    CommitteeId, MessageId, OperatorId, QbftMessage, QbftMessageType as Step, Root, Round, RunnerRole, Slot,
+};
 
 use super::{Invariant, require};
 use crate::scenario::Committee;
-use crate::world::World;
+use crate::world::{World, now_ms};
 
 /// What honest operators said and decided.
 #[derive(Default)]
@@ -18,9 +20,10 @@ pub struct Transcript(BTreeMap<(Committee, Slot, MessageId), Instance>);
 struct Instance {
     said: Vec<Said>,
     decided: Option<Root>,
-    /// Operators that spoke in it and then had an older signing history restored.
+    decided_ms: Option<u64>,
+    /// Operators that spoke in it with a clock that was ahead, and were restored from a backup before its slot had come.
     forgetful: Vec<u64>,
-    /// One of them spoke again, its clock being set back too. More than f operators may then be faulty, so only durability is checked.
+    /// One of them spoke again. More than f operators may then be faulty, so only durability is checked.
     is_void: bool,
 }
 
@@ -34,11 +37,20 @@ struct Said {
 }
 
 impl Transcript {
-    /// An operator loses its record of where it has spoken.
-    pub fn forget(&mut self, operator: u64) {
-        let spoken =
-            self.0.values_mut().filter(|instance| instance.said.iter().any(|said| said.operator == operator));
-        spoken.for_each(|instance| instance.forgetful.push(operator));
+    /// An operator loses its record of where it has spoken. Up to `now` the time tells it where it may have.
+    pub fn forget(&mut self, operator: u64, now: Slot) {
+        for ((_, slot, _), instance) in &mut self.0 {
+            if *slot > now && instance.said.iter().any(|said| said.operator == operator) {
+                instance.forgetful.push(operator);
+            }
+        }
+    }
+
+    /// When the first honest operator decided on the votes of a slot.
+    pub fn vote_decided_ms(&self, slot: Slot) -> Option<u64> {
+        let votes =
+            self.0.iter().filter(|((_, of, id), _)| *of == slot && id.role() == RunnerRole::Committee);
+        votes.filter_map(|(_, instance)| instance.decided_ms).min()
     }
 }
 
@@ -75,8 +87,17 @@ impl World {
         let (instance, needed) = self.instance(id, slot);
         instance.is_void |= instance.forgetful.contains(&operator);
         if instance.is_void {
+            self.is_excused = true;
             return;
         }
+        // A round change promises that no earlier round gets another vote.
+        let has_left =
+            |old: &Said| old.operator == operator && old.kind == Step::RoundChange && old.round > round;
+        require!(
+            !matches!(kind, Step::Prepare | Step::Commit) || !instance.said.iter().any(has_left),
+            Invariant::Justification,
+            "{kind:?} in slot {slot}, round {round} after a change to a later round"
+        );
         let said =
             Said { operator, kind, round, root: if kind == Step::RoundChange { Root::ZERO } else { root } };
         match instance.said.iter().find(|old| (old.operator, old.kind, old.round) == (operator, kind, round))
@@ -131,6 +152,7 @@ impl World {
         let (slot, root) = (step.height, Root::from_slice(&Sha256::digest(value)));
         tracing::debug!(role = ?id.role(), %slot, round = %step.round, %root, "decided");
         let (instance, needed) = self.instance(id, slot);
+        instance.decided_ms.get_or_insert(now_ms());
         if instance.is_void {
             return;
         }

@@ -19,12 +19,13 @@ pub fn check_records(world: &World, operator: u64, ledger: &Ledger) {
     let (first, end) = (world.scenario.slot(0).0, world.scenario.slot(now_slot() + 1).0);
     // A wrong clock leaves records outside the history.
     let slots = first - 3 * SLOTS_PER_EPOCH..end + 3 * SLOTS_PER_EPOCH;
+    let has_all = slots.end - slots.start <= Ledger::SLOTS;
     let records: Vec<_> = slots.filter_map(|slot| ledger.of_slot(Slot(slot))).flatten().collect();
     let count = |outcome| records.iter().filter(|record| record.outcome == outcome).count() as u64;
     let (balance, counted) =
         (ledger.balance(), [Outcome::Submitted, Outcome::Failed, Outcome::Running].map(count));
     require!(
-        [balance.submitted, balance.failed, balance.running] == counted,
+        !has_all || [balance.submitted, balance.failed, balance.running] == counted,
         Invariant::Ledger,
         "operator {operator} has {balance:?}, and records of {counted:?}"
     );

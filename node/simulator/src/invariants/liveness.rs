@@ -1,9 +1,9 @@
-//! Every duty completes that the protocol can still complete once the faults are over.
+//! Every duty completes that the protocol can complete: after the faults, and during those of a minority.
 
 use types::{OperatorId, Round};
 
 use super::{Invariant, require};
-use crate::scenario::{Choice, Duty, Fault, Kind, SLOT_MS, Scenario};
+use crate::scenario::{Choice, Committee, Duty, Fault, Incident, Kind, SLOT_MS, Scenario};
 use crate::world::World;
 use crate::world::submissions::NO_SLOT;
 
@@ -13,6 +13,8 @@ const PROPOSER_ROUND_MS: u64 = 1_500;
 const QUICK_ROUNDS: u64 = 8;
 /// Rounds of votes count from 4 s into the slot, and from 3 s with Gloas.
 const VOTES_DUE_MS: u64 = 3_000;
+/// The longest pause before a failed question for attestation data is asked again.
+const BEACON_RETRY_MS: u64 = 1_000;
 /// For disks, beacon nodes and clocks.
 const MARGIN_MS: u64 = 100;
 
@@ -38,11 +40,16 @@ pub fn is_completed(world: &World, duty: &Duty) -> bool {
     world.on_chain.contains(&(duty.kind, duty.validator, slot))
 }
 
+fn leader(world: &World, duty: &Duty, round: u64) -> u64 {
+    let slot = world.scenario.slot(duty.slot);
+    let members: Vec<_> = (1..=world.scenario.size).map(OperatorId).collect();
+    types::leader(world.rules.network.fork_at(slot), &members, slot, Round(round))
+        .expect("it has members")
+        .get()
+}
+
 pub fn has_honest_leader(world: &World, duty: &Duty, round: u64) -> bool {
-    let (scenario, slot) = (&world.scenario, world.scenario.slot(duty.slot));
-    let members: Vec<_> = (1..=scenario.size).map(OperatorId).collect();
-    let leader = types::leader(world.rules.network.fork_at(slot), &members, slot, Round(round));
-    leader.is_some_and(|leader| scenario.conduct(leader.get()).is_none())
+    world.scenario.conduct(leader(world, duty, round)).is_none()
 }
 
 pub fn is_owed(world: &World, duty: &Duty) -> bool {
@@ -50,19 +57,36 @@ pub fn is_owed(world: &World, duty: &Duty) -> bool {
     if scenario.last_change(duty.validator, duty.slot).is_some_and(|change| change.to.is_none()) {
         return false;
     }
-    // A round needs an honest leader and time for proposal, prepare and commit; later ones for the round change too.
+    let is_honest = |operator| scenario.conduct(operator).is_none();
+    let is_spared = |operator| {
+        is_honest(operator) && scenario.incidents.iter().all(|one| !one.operators.contains(&operator))
+    };
+    // Faults of up to f operators must not stop the others, even while they last.
+    let is_quorum_spared = scenario.registry.is_empty()
+        && duty.slot >= scenario.links.lossless_from()
+        && scenario.operators().filter(|operator| is_spared(*operator)).count()
+            >= Committee::first(scenario.size).quorum();
+    can_complete(world, duty, duty.slot >= scenario.healed(), is_honest)
+        || (is_quorum_spared && can_complete(world, duty, true, is_spared))
+}
+
+/// `is_healed`: the operators that are `reliable` have no fault from the duty's slot on.
+fn can_complete(world: &World, duty: &Duty, is_healed: bool, reliable: impl Fn(u64) -> bool) -> bool {
+    let scenario = &world.scenario;
+    // A round needs a reliable leader and time for proposal, prepare and commit; later ones for the round change too.
     let succeeds = |round: u64, length_ms: u64, more_hops: u64| {
         let hops = 3 + u64::from(round > 1) + more_hops;
-        hops * scenario.links.latency_ms + MARGIN_MS <= length_ms && has_honest_leader(world, duty, round)
+        hops * scenario.links.latency_ms + MARGIN_MS <= length_ms && reliable(leader(world, duty, round))
     };
     let any_of = |first: u64, last: u64| (first..=last).any(|round| succeeds(round, ROUND_MS, 0));
-    let is_healed = duty.slot >= scenario.healed();
     match duty.kind {
         Kind::Attestation | Kind::Aggregate if !is_only_vote(scenario, duty) => false,
+        Kind::Attestation | Kind::Aggregate if is_overtaken(world, duty) => false,
         Kind::Attestation | Kind::SyncMessage if is_healed => any_of(1, QUICK_ROUNDS),
-        Kind::Attestation => delayed_until(scenario).is_some_and(|end| {
+        Kind::Attestation => outages_end(world, duty).is_some_and(|end| {
             let late = (end + scenario.links.latency_ms).saturating_sub(duty.slot * SLOT_MS + VOTES_DUE_MS);
-            any_of(late.div_ceil(ROUND_MS) + 1, QUICK_ROUNDS)
+            // The first round may begin early, at the head.
+            any_of(late.div_ceil(ROUND_MS).max(1) + 1, QUICK_ROUNDS)
         }),
         // Aggregators wait for the committee's votes first.
         Kind::Aggregate => is_healed && any_of(3, QUICK_ROUNDS - 1),
@@ -86,11 +110,35 @@ fn is_only_vote(scenario: &Scenario, duty: &Duty) -> bool {
     slots.eq([duty.slot])
 }
 
-/// When the last message is released, if delay is the only fault. Only exits are sent twice, so another duty in flight may not survive loss.
-fn delayed_until(scenario: &Scenario) -> Option<u64> {
-    let is_lossless = scenario.links.loss_percent == 0 && scenario.registry.is_empty();
-    let only_stalls = scenario.incidents.iter().all(|incident| incident.fault == Fault::Stall);
-    scenario.incidents.iter().map(|incident| incident.ms.end).max().filter(|_| is_lossless && only_stalls)
+/// Whether the validator's vote of the next slot was decided while this one was in flight. EIP-3076 forbids the older target after the newer.
+fn is_overtaken(world: &World, duty: &Duty) -> bool {
+    let scenario = &world.scenario;
+    let decided = |slot| world.consensus.vote_decided_ms(scenario.slot(slot));
+    let delay = outages_end(world, duty).unwrap_or(0);
+    let signed = decided(duty.slot).map(|ms| ms.max(delay) + scenario.links.latency_ms + MARGIN_MS);
+    scenario.duties.contains(&Duty { slot: duty.slot + 1, kind: Kind::Attestation, ..*duty })
+        && decided(duty.slot + 1).is_some_and(|next| signed.is_none_or(|signed| next <= signed))
+}
+
+/// When the last outage of links or beacon nodes ends, if an attestation in flight must survive them. It need not if messages are lost
+/// after a decision, because decisions and partial signatures are sent once.
+fn outages_end(world: &World, duty: &Duty) -> Option<u64> {
+    let scenario = &world.scenario;
+    let (mut losses_end, mut delays_end) = (scenario.links.lossless_from() * SLOT_MS, 0);
+    for Incident { fault, ms, .. } in &scenario.incidents {
+        if matches!(fault, Fault::Partition | Fault::Mute | Fault::Deaf | Fault::CommitsLost) {
+            losses_end = losses_end.max(ms.end);
+        } else if *fault == Fault::Stall {
+            delays_end = delays_end.max(ms.end);
+        } else if *fault == Fault::BeaconFailing {
+            delays_end = delays_end.max(ms.end + BEACON_RETRY_MS);
+        } else {
+            return None;
+        }
+    }
+    let decided = world.consensus.vote_decided_ms(scenario.slot(duty.slot));
+    (scenario.registry.is_empty() && decided.is_none_or(|ms| ms >= losses_end))
+        .then_some(losses_end.max(delays_end))
 }
 
 /// Whether the history must go on until operators have repeated their partial signatures of an exit.

@@ -6,12 +6,14 @@ pub mod consensus;
 pub mod ledger;
 pub mod liveness;
 pub mod repetition;
+pub mod second_copy;
 pub mod slashing;
 
 use std::cell::RefCell;
 use std::fmt;
 
 use crate::executor::{Host, host};
+use crate::injection::INJECTION;
 use crate::world::now_ms;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -57,6 +59,9 @@ thread_local! {
 }
 
 pub fn violate(invariant: Invariant, what: String) {
+    if !INJECTION.get().checks(invariant) {
+        return;
+    }
     VIOLATION.with_borrow_mut(|first| {
         first.get_or_insert(Violation { invariant, ms: now_ms(), host: host(), what });
     });

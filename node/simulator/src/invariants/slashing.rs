@@ -34,6 +34,8 @@ impl Slashable {
 pub struct Signatures {
     /// By signing root.
     pub objects: BTreeMap<Root, Slashable>,
+    /// The signing roots of all other objects. No share signs a root that is in neither.
+    pub harmless: BTreeSet<Root>,
     /// The honest operators that signed, by validator, committee and signing root.
     signers: BTreeMap<(u64, Committee, Root), BTreeSet<u64>>,
 }
@@ -42,20 +44,24 @@ impl World {
     pub fn check_signature(&mut self, share: &Key, root: Root) {
         let (Some(&object), Some((committee, operator))) = (self.signatures.objects.get(&root), share.holder)
         else {
-            return;
+            let is_harmless = self.signatures.harmless.contains(&root);
+            return require!(is_harmless, Invariant::NoSlashing, "a share signed the unknown root {root}");
         };
-        let (table, number) = match object {
-            Slashable::Vote { target, .. } => (HistoryTable::Attestations, target),
-            Slashable::Block { slot } => (HistoryTable::Proposals, slot),
+        // The layout is that of `migrations/history`.
+        let (table, number, mark_at) = match object {
+            Slashable::Vote { target, .. } => (HistoryTable::Attestations, target, 57),
+            Slashable::Block { slot } => (HistoryTable::Proposals, slot, 65),
         };
+        let marks = self.here().disk.get(HistoryTable::Marks, &share.bytes().0);
+        let mark = marks.and_then(|row| row.get(mark_at..)?.first_chunk().copied()).map(u64::from_le_bytes);
         let record = [&share.bytes().0[..], &number.to_be_bytes(), root.as_slice()].concat();
         require!(
-            self.here().disk.get(table, &record).is_some(),
+            self.here().disk.get(table, &record).is_some() && mark >= Some(number),
             Invariant::Durability,
             "{object:?} signed before it was on disk"
         );
 
-        let (Signatures { objects, signers }, validator) = (&mut self.signatures, share.validator);
+        let (Signatures { objects, signers, .. }, validator) = (&mut self.signatures, share.validator);
         let own = signers.entry((validator, committee, root)).or_default();
         own.insert(operator);
         let is_whole = own.len() >= self.scenario.honest_in_quorum(committee);

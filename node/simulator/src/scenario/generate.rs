@@ -91,6 +91,12 @@ impl Scenario {
         }
     }
 
+    fn choose(&mut self, choice: Choice) {
+        if !self.has(choice) {
+            self.options.push(choice);
+        }
+    }
+
     fn attest(&mut self, slot: u64, validator: u64) {
         self.add(slot, validator, Kind::Attestation);
     }
@@ -152,6 +158,7 @@ impl Scenario {
                 self.registry.push(Change { slot, validator: 1, to: Some(Committee::SECOND), undone: None });
                 let later = slot + SLOTS_PER_EPOCH * (1 + dice.below(2)) - dice.below(2);
                 self.attest(later, 1);
+                self.add(later, 1, Kind::Block);
                 self.incidents.push(incident(Fault::RegistryStalled, start..(later + 1) * SLOT_MS));
             }
             // It is removed, and comes back by a reorganisation or a new registration.
@@ -171,18 +178,90 @@ impl Scenario {
                 }
                 self.attest(back + 1, 1);
             }
-            // Nobody hears a quorum when an exit is signed.
-            8 if dice.one_in(3) => {
-                let due = (EXIT_DELAY + 1) * SLOT_MS;
-                self.add(EXIT_DELAY + 1, 2, Kind::Exit);
-                let operators = dice.some(self.size / 2, 1..=self.size);
+            8 if dice.one_in(2) => self.hinder_exits(dice),
+            9 | 10 => self.restart_with_wrong_clock(dice, &operators),
+            // Nodes are restored right after the first vote of an epoch, while neither their clocks nor a block show that epoch.
+            11 if dice.one_in(2) => {
+                let (start, jump_ms) = (NEXT_EPOCH * SLOT_MS, -dice.pick(&[6_000, 9_000, 11_000]));
+                self.head_ms = 6_000;
+                self.attest(NEXT_EPOCH, 2);
+                self.attest(NEXT_EPOCH + 3, 2);
+                self.incidents.push(incident(Fault::Restore, start + 5_000..start + 5_900));
+                self.incidents
+                    .push(incident(Fault::Clock { jump_ms, drift_ppm: 0 }, start + 5_000..start + SLOT_MS));
+            }
+            // They are restored after a block that they signed before its slot.
+            12 if dice.one_in(2) => {
+                self.add(slot, 1, Kind::Block);
+                let ahead = Fault::Clock { jump_ms: 9_000, drift_ppm: 0 };
+                self.incidents.push(incident(ahead, 500..start - 4_000));
+                self.incidents.push(incident(Fault::Restore, start - 4_000..start - 3_000));
+            }
+            // They search for a second copy twice in one slot, and get the questions of the first search back.
+            13 if dice.one_in(2) => {
+                self.choose(Choice::SecondCopySearch);
+                self.invite_replays(dice);
+                self.incidents.push(incident(Fault::Clock { jump_ms: 13_000, drift_ppm: 0 }, 500..22_000));
+                self.incidents.extend(
+                    [1_000..3_500, 19_500..22_500].map(|ms| incident(Fault::Crash { events: 0 }, ms)),
+                );
+            }
+            // Every beacon node fails between the start of a vote and its submission.
+            14 => {
+                let fails = start + self.head_ms.min(4_000) + 50;
+                let operators = self.operators().collect();
                 self.incidents.push(Incident {
-                    fault: Fault::Partition,
+                    fault: Fault::BeaconFailing,
                     operators,
-                    ms: due - 1_000..due + 6_000,
+                    ms: fails..fails + 4_000,
                 });
             }
             _ => {}
+        }
+    }
+
+    /// Nobody hears a quorum when two exits are signed, or the chain refuses them until they are due for repetition.
+    fn hinder_exits(&mut self, dice: &mut Dice) {
+        let due = (EXIT_DELAY + 1) * SLOT_MS;
+        self.add(EXIT_DELAY + 1, 0, Kind::Exit);
+        self.add(EXIT_DELAY + 1, 2, Kind::Exit);
+        self.invite_replays(dice);
+        let (fault, count, length) = if dice.one_in(4) {
+            (Fault::ExitsRefused, self.size, 110 * SLOT_MS)
+        } else {
+            (Fault::Partition, self.size / 2, 6_000)
+        };
+        self.incidents.push(Incident {
+            fault,
+            operators: dice.some(count, 1..=self.size),
+            ms: due - 1_000..due + length,
+        });
+    }
+
+    /// Nodes come to a slot again after a restart or a restore: their clocks were ahead before it, or are behind after it.
+    fn restart_with_wrong_clock(&mut self, dice: &mut Dice, operators: &[u64]) {
+        let reached = dice.pick(&self.duties).slot * SLOT_MS + dice.pick(&[200, 4_200, 8_000]);
+        let jump: u64 = dice.pick(&[9_000, 13_000, 25_000]);
+        let (stop, jump_ms, wrong) = if dice.one_in(2) && reached > jump + 1_000 {
+            (reached - jump, jump.cast_signed(), 500..reached - jump + 100)
+        } else {
+            (reached, -jump.cast_signed(), reached..reached + 1_000 + dice.below(2 * jump))
+        };
+        let restart = dice.pick(&[Fault::Crash { events: 0 }, Fault::Restore]);
+        // The floor keeps a restored node out of the consensus on attestations, but not of that on sync messages.
+        if restart == Fault::Restore && jump_ms < 0 && self.size == 4 {
+            self.choose(Choice::SyncCommittee);
+        }
+        for (fault, ms) in [(restart, stop..stop + 500), (Fault::Clock { jump_ms, drift_ppm: 0 }, wrong)] {
+            self.incidents.push(Incident { fault, operators: operators.to_vec(), ms });
+        }
+        self.invite_replays(dice);
+    }
+
+    fn invite_replays(&mut self, dice: &mut Dice) {
+        if dice.one_in(2) {
+            let operator = self.traitors.pop().map_or(self.size, |traitor| traitor.operator);
+            self.traitors.push(Traitor { operator, conduct: Conduct::Replay });
         }
     }
 

@@ -4,10 +4,10 @@
 
 mod generate;
 pub mod shrink;
+mod validate;
 
 use std::ops::Range;
 
-use anyhow::ensure;
 use serde::{Deserialize, Serialize};
 use types::{Epoch, Slot};
 
@@ -162,6 +162,8 @@ pub enum Fault {
     /// It has other checkpoints, and an older source.
     BeaconForked,
     BeaconFailing,
+    /// As for a validator that is too young.
+    ExitsRefused,
     /// No new block of the contract is read.
     RegistryStalled,
     /// The wall clock jumps, drifts, and is set right at the end.
@@ -195,6 +197,7 @@ pub struct Change {
 
 /// Operators with consecutive numbers.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
 pub struct Committee {
     from: u64,
     size: u64,
@@ -216,6 +219,13 @@ impl Committee {
     /// 2f + 1, computed apart from the product.
     pub fn quorum(self) -> usize {
         self.operators().count() / 3 * 2 + 1
+    }
+}
+
+impl Links {
+    /// The first slot without random loss.
+    pub const fn lossless_from(self) -> u64 {
+        if self.loss_percent > 0 { self.lossy_until } else { 0 }
     }
 }
 
@@ -280,53 +290,11 @@ impl Scenario {
         let changes = self.registry.iter().map(|change| change.undone.unwrap_or(change.slot));
         let last = ends.chain(changes).max().unwrap_or(1);
         let arms = !self.registry.is_empty() || self.incidents.iter().any(|one| one.fault == Fault::Restore);
-        let lossy = if self.links.loss_percent > 0 { self.links.lossy_until } else { 0 };
-        lossy.max(if arms { rearmed(last) } else { last })
+        self.links.lossless_from().max(if arms { rearmed(last) } else { last })
     }
 
     /// The length of the history: the quick rounds of its last duty end within two slots.
     pub fn slots(&self) -> u64 {
         self.duties.iter().map(|duty| duty.slot).fold(self.healed(), u64::max) + 2
-    }
-
-    /// Refuses what the simulator cannot run, for scenarios that come from a file.
-    pub fn validate(&self) -> anyhow::Result<()> {
-        const SLOTS: u64 = 200;
-        ensure!(SIZES.contains(&self.size), "size must be 4, 7, 10 or 13");
-        ensure!((16..1 << 20).contains(&self.epoch), "epoch must be from 16 to a million");
-        ensure!(
-            self.head_ms.max(self.links.latency_ms) < SLOT_MS,
-            "head_ms and latency_ms must be less than a slot"
-        );
-        ensure!(self.links.lossy_until < SLOTS, "lossy_until must be below {SLOTS}");
-        ensure!(
-            self.traitors.len() as u64 <= self.size / 3,
-            "more traitors than a committee of this size tolerates"
-        );
-        for traitor in &self.traitors {
-            ensure!((1..=self.size).contains(&traitor.operator), "{traitor:?} is not in the committee");
-        }
-        for duty in &self.duties {
-            let first = if duty.kind == Kind::Exit { EXIT_DELAY + 1 } else { 1 };
-            ensure!(
-                (first..SLOTS).contains(&duty.slot) && duty.validator < VALIDATORS,
-                "{duty:?} is out of range"
-            );
-        }
-        for incident in &self.incidents {
-            let is_wild = matches!(incident.fault, Fault::Clock { jump_ms, drift_ppm } if jump_ms.unsigned_abs().max(drift_ppm.unsigned_abs()) > 100_000);
-            let Range { start, end } = incident.ms;
-            ensure!(
-                !is_wild && 0 < start && start < end && end < SLOTS * SLOT_MS,
-                "{incident:?} is out of range"
-            );
-        }
-        for change in &self.registry {
-            let exists =
-                |to| to == Committee::first(self.size) || (to == Committee::SECOND && self.size == 4);
-            let last = change.undone.unwrap_or(0).max(change.slot);
-            ensure!(change.to.is_none_or(exists) && last < SLOTS, "{change:?} is out of range");
-        }
-        Ok(())
     }
 }

@@ -21,6 +21,11 @@ fn simplifications(scenario: &Scenario) -> Vec<Scenario> {
     let mut offer = |change: &dyn Fn(&mut Scenario)| {
         let mut simpler = scenario.clone();
         change(&mut simpler);
+        let operators = simpler.operators();
+        simpler.incidents.retain_mut(|incident| {
+            incident.operators.retain(|operator| operators.contains(operator));
+            !incident.operators.is_empty()
+        });
         if simpler != *scenario && simpler.validate().is_ok() {
             all.push(simpler);
         }

@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use beacon::{
-    AttesterDuties, AttesterDuty, Head, ProposerDuties, ProposerDuty, PtcDuties, PtcDuty, SyncDuties,
-    SyncDuty, Validator, ValidatorStatus,
+    AttesterDuties, AttesterDuty, ClockOffset, Head, ProposerDuties, ProposerDuty, PtcDuties, PtcDuty,
+    SyncDuties, SyncDuty, Validator, ValidatorStatus,
 };
 use types::beacon::gloas::payload_attestation::PayloadAttestationData;
 use types::beacon::{AnyProposedBlock, AttestationData};
@@ -15,10 +15,11 @@ use types::{
     ValidatorIndex,
 };
 
-use super::{World, blocks, now_slot};
+use super::{World, blocks, now_ms, now_slot};
+use crate::doubles::beacon::{NodeStatus, Status};
 use crate::executor::{host, now};
 use crate::keys::Key;
-use crate::scenario::{Activation, Choice, Duty, Fault, Kind, Scenario};
+use crate::scenario::{Activation, Choice, Duty, Fault, Kind, SLOT_MS, Scenario};
 
 /// The slots and rounds of the public networks, with epochs of eight slots.
 const NETWORK: &str = r#"
@@ -140,6 +141,20 @@ impl World {
         // Such a head also changes from slot to slot of true time: a node that repeats a slot gets another answer.
         let branch = if differs { now_slot() << 8 | (host() as u64 + 1) } else { 0 };
         root(slot.0 - u64::from(self.suffers(Fault::BeaconStale)), branch)
+    }
+
+    /// The beacon node's clock is right. It knows a slot's block only once that is announced.
+    pub fn beacon_status(&self) -> Status {
+        let missing = u64::from(now_ms() % SLOT_MS < self.scenario.head_ms)
+            + u64::from(self.suffers(Fault::BeaconStale));
+        let time = self.rules.slot_start_millis(self.scenario.slot(0)) * 1_000 + now();
+        let ahead_micros = self.wall_clock().cast_signed() - time.cast_signed();
+        let node = NodeStatus {
+            head_slot: Some(self.scenario.slot(now_slot()).saturating_sub(missing)),
+            score: Some(()),
+            clock: Some(ClockOffset { ahead_micros, error_micros: 1_000 }),
+        };
+        Status { nodes: [node], is_ready: !self.suffers(Fault::BeaconFailing) }
     }
 
     pub fn head_event(&self) -> Option<Head> {

@@ -40,10 +40,7 @@ impl Follower {
     pub fn open(vault: &Arc<Vault>) -> Result<Self, ArmFailed> {
         let (scenario, rules) = with(|world| (Rc::clone(&world.scenario), Arc::clone(&world.rules)));
         let (operator, slot) = with(|world| (world.operator(), world.here().registry_slot));
-        let witness = || ChainWitness {
-            newest_block: Some(with(|world| world.scenario.slot(now_slot()))),
-            clocks: Vec::new(),
-        };
+        let witness = || ChainWitness::of(&with(|world| world.beacon_status()));
         let mut follower = Self {
             directories: watch::Sender::default(),
             status: watch::Sender::default(),

@@ -46,6 +46,10 @@ impl Disk {
         self.in_doubt.is_none().then(|| self.durable.clone())
     }
 
+    pub const fn has_failed(&self) -> bool {
+        self.in_doubt.is_some()
+    }
+
     pub fn back_up(&mut self) {
         self.backup = self.durable.clone();
     }

@@ -5,7 +5,7 @@ use std::hash::Hash;
 use std::time::{Duration, UNIX_EPOCH};
 
 use bytes::Bytes;
-use types::{Decode, MsgType, QbftMessage, QbftMessageType, SignedSsvMessage};
+use types::{Decode, MsgType, QbftMessage, QbftMessageType, RunnerRole, SignedSsvMessage};
 
 use super::{World, now_ms, now_slot, with};
 use crate::doubles::network::{InboundMessage, NetworkEvent, PeerId, PublishError, Topic, Verdict};
@@ -29,8 +29,12 @@ struct Message {
     topic: Topic,
     data: Bytes,
     is_commit: bool,
+    is_decision: bool,
     /// Whether an honest operator made it.
     is_honest: bool,
+    author: Host,
+    /// The process that made it has ended.
+    is_of_earlier_run: bool,
     /// Who has it or will get it, so that nobody needs to relay it there.
     reached: Hosts,
     seen: Hosts,
@@ -53,7 +57,10 @@ impl Gossip {
 
     /// A host's process has ended.
     pub fn forget(&mut self, host: Host) {
-        self.messages.iter_mut().for_each(|message| message.seen &= !(1 << host));
+        for message in &mut self.messages {
+            message.seen &= !(1 << host);
+            message.is_of_earlier_run |= message.author == host;
+        }
     }
 }
 
@@ -102,7 +109,10 @@ impl World {
                 topic,
                 data,
                 is_commit,
+                is_decision: signers.len() > 1,
                 is_honest,
+                author: host(),
+                is_of_earlier_run: false,
                 reached: 1 << host(),
                 seen: 0,
                 first_sent_ms: now_ms(),
@@ -184,12 +194,13 @@ impl World {
         if self.here().conduct.is_some() {
             return;
         }
-        let Message { id, reached, is_honest, .. } = self.gossip.messages[delivery.message];
+        let Message { id, reached, is_honest, is_decision, .. } = self.gossip.messages[delivery.message];
         if verdict == Verdict::Accept {
             self.here().peer_memory.relayed(&id);
         }
         match verdict {
-            Verdict::Accept if self.scenario.has(Choice::Relay) => {
+            // Gossipsub relays everything, and consensus relies on that for a decision that a traitor shows to some only.
+            Verdict::Accept if self.scenario.has(Choice::Relay) || (is_decision && !is_honest) => {
                 self.send(Delivery { from: host(), is_repetition: false, ..delivery }, !reached, 0);
             }
             Verdict::Reject(rule) if !delivery.is_repetition => {
@@ -209,4 +220,26 @@ impl World {
 /// Lets `copies` of a message arrive at once.
 pub(super) fn arrive_at(moment: u64, to: Host, delivery: Delivery, copies: usize) {
     executor::at(moment, to, move || with(|world| (0..copies).for_each(|_| world.arrive(delivery))));
+}
+
+/// A traitor's aimed replays, for the rest of the history. Restarted nodes get their own recent messages back, and its own partial signature of
+/// an exit comes again often enough to leave no silence.
+pub(super) fn replay_harmful() {
+    const EVERY_MS: u64 = 3_000;
+    const RECENT_MS: u64 = 60_000;
+    const EXIT_EVERY_MS: u64 = 600_000;
+    with(|world| {
+        for message in 0..world.gossip.len() {
+            let Message { id, author, is_of_earlier_run, first_sent_ms, .. } = world.gossip.messages[message];
+            let delivery = Delivery { message, from: host(), is_repetition: true };
+            if author != host() {
+                if is_of_earlier_run && now_ms() < first_sent_ms + RECENT_MS {
+                    arrive_at(now(), author, delivery, 1);
+                }
+            } else if id.role() == RunnerRole::VoluntaryExit && now_ms().is_multiple_of(EXIT_EVERY_MS) {
+                world.send(delivery, EVERYBODY, 0);
+            }
+        }
+    });
+    executor::at(now() + EVERY_MS * 1_000, host(), replay_harmful);
 }

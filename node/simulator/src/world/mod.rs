@@ -23,7 +23,7 @@ use types::{ChainRules, Slot};
 
 use crate::doubles::journal::DutyLog;
 use crate::executor::{draw, host, now};
-use crate::invariants::{consensus, repetition, slashing};
+use crate::invariants::{consensus, repetition, second_copy, slashing};
 use crate::scenario::{Conduct, Fault, Kind, SLOT_MS, Scenario};
 
 /// Clocks without an incident are so far apart at most, in microseconds.
@@ -46,6 +46,8 @@ pub struct World {
     pub on_chain: BTreeSet<(Kind, u64, Slot)>,
     pub consensus: consensus::Transcript,
     pub signatures: slashing::Signatures,
+    /// A node has erred about a future slot of which it had lost the record, and could not know better.
+    pub is_excused: bool,
     /// Takes in every event, message and submission, but no bytes of signatures.
     pub trace: DefaultHasher,
 }
@@ -60,6 +62,7 @@ pub struct Machine {
     pub events_left: Option<u64>,
     pub topics: Vec<Topic>,
     pub peer_memory: repetition::PeerMemory,
+    pub spoken: second_copy::Spoken,
     pub disk: disk::Disk,
     journal: DutyLog,
     /// The slot of the last block of the contract that it applied.
@@ -82,6 +85,7 @@ impl World {
             events_left: None,
             topics: Vec::new(),
             peer_memory: repetition::PeerMemory::default(),
+            spoken: second_copy::Spoken::default(),
             disk: disk::Disk::new(scenario),
             journal: DutyLog::default(),
             registry_slot: 0,
@@ -96,6 +100,7 @@ impl World {
             on_chain: BTreeSet::new(),
             consensus: consensus::Transcript::default(),
             signatures: slashing::Signatures::default(),
+            is_excused: false,
             trace: DefaultHasher::new(),
         }
     }

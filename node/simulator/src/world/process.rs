@@ -3,23 +3,26 @@
 use std::rc::Rc;
 use std::sync::Arc;
 
-use tokio::sync::{broadcast, mpsc};
+use tokio::sync::{broadcast, mpsc, watch};
 use types::OperatorId;
 
 use super::contract::Follower;
-use super::with;
+use super::{gossip, now_slot, with};
 use crate::doubles::beacon::BeaconNodes;
 use crate::doubles::crypto::rsa::OperatorPrivateKey;
 use crate::doubles::network::{EVENT_QUEUE, NetworkEvent, NetworkHandle};
 use crate::doubles::store::HistoryDb;
 use crate::executor::{self, host};
-use crate::product::operator::{Conductor, CryptoPool, Identity, Ledger, Parts, Proposals, Safety};
+use crate::product::operator::{
+    Conductor, CryptoPool, Identity, Ledger, Parts, Proposals, Safety, SecondCopy,
+};
 use crate::product::vault::{HistoryBackup, Vault};
 use crate::scenario::{Choice, Conduct, Fault, Incident};
 
 pub struct Process {
     pub conductor: Conductor,
     pub ledger: Arc<Ledger>,
+    pub second_copy: watch::Receiver<Option<SecondCopy>>,
     pub inbox: mpsc::Sender<NetworkEvent>,
 }
 
@@ -28,6 +31,9 @@ pub fn schedule() {
     with(|world| {
         for (host, machine) in world.machines.iter().enumerate() {
             executor::at(0, host, start);
+            if machine.conduct == Some(Conduct::Replay) {
+                executor::at(0, host, gossip::replay_harmful);
+            }
             for incident in
                 world.scenario.incidents.iter().filter(|one| one.operators.contains(&machine.operator))
             {
@@ -48,7 +54,6 @@ fn schedule_incident(host: executor::Host, Incident { fault, ms, .. }: &Incident
                 world.here().disk.restore();
                 world.here().registry_slot = 0;
                 world.here().awaits_restore = true;
-                world.consensus.forget(world.operator());
             });
         });
     } else if *fault == Fault::DiskFailing {
@@ -59,8 +64,8 @@ fn schedule_incident(host: executor::Host, Incident { fault, ms, .. }: &Incident
     executor::at(until, host, start);
 }
 
-/// Starts the node unless it runs. It stays down if its disk fails; the end of that incident starts it.
-fn start() {
+/// Starts the node unless it runs. While its disk fails or its clock is in doubt, it tries again every second.
+pub fn start() {
     let is_down = with(|world| {
         world.here().events_left = None;
         world.here().process.is_none()
@@ -69,7 +74,10 @@ fn start() {
         tracing::info!("node started");
         match wire() {
             Some(process) => with(|world| world.here().process = Some(process)),
-            None => kill(),
+            None => {
+                kill();
+                executor::at(executor::now() + 1_000_000, host(), start);
+            }
         }
     }
 }
@@ -79,7 +87,11 @@ fn wire() -> Option<Process> {
     let (operator, log) = with(|world| (world.operator(), world.here().journal.clone()));
     if with(|world| world.here().awaits_restore) {
         HistoryBackup::of(&HistoryDb).ok()?.restore(&HistoryDb).ok()?;
-        with(|world| world.here().awaits_restore = false);
+        with(|world| {
+            world.here().awaits_restore = false;
+            world.note_lost_records();
+            world.consensus.forget(world.operator(), world.scenario.slot(now_slot()));
+        });
     }
     let vault = Arc::new(Vault::open(HistoryDb, Arc::clone(&rules)).ok()?);
     let follower = Follower::open(&vault).ok()?;
@@ -105,7 +117,12 @@ fn wire() -> Option<Process> {
     })
     .ok()?;
     executor::spawn(follower.run());
-    Some(Process { ledger: Arc::clone(&conductor.overview().ledger), conductor, inbox })
+    Some(Process {
+        ledger: Arc::clone(&conductor.overview().ledger),
+        second_copy: conductor.second_copy(),
+        conductor,
+        inbox,
+    })
 }
 
 /// Ends the node at once. Its signing history, its journal and its place in the registry remain.

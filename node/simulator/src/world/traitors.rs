@@ -28,6 +28,10 @@ impl World {
             (Conduct::Silent, ..) => {}
             (Conduct::Late, ..) => forger.send(original, EVERYBODY, draw(5_000_000)),
             (Conduct::Twins, ..) => forger.as_twin(),
+            // It will replay this one, and the exit must not gain by that.
+            (Conduct::Replay, ..) if original.ssv_message.msg_id.role() == RunnerRole::VoluntaryExit => {
+                forger.spoil(|_| true);
+            }
             (Conduct::Replay, ..) => forger.replay(),
             (Conduct::BadSignatures, None, _) => forger.spoil(|_| true),
             (Conduct::BadSignatureForOne, None, _) => forger.spoil(|validator| validator == 1),

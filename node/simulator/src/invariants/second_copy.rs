@@ -1,0 +1,51 @@
+//! No honest node takes its own messages for those of a second copy.
+
+use types::Slot;
+
+use super::{Invariant, require};
+use crate::world::{World, now_slot};
+
+/// In which slots a host has signed messages, by its own clock.
+#[derive(Default)]
+pub struct Spoken {
+    latest: Slot,
+    /// The latest slot that was still to come when its record was lost. Neither the disk nor the time can tell a node of it.
+    untraceable: Option<Slot>,
+}
+
+impl World {
+    /// The current host signs a message.
+    pub fn note_message(&mut self) {
+        let slot = self.rules.slot_at(self.wall_clock() / 1_000).unwrap_or_default();
+        let machine = self.here();
+        machine.spoken.latest = machine.spoken.latest.max(slot);
+        if machine.disk.has_failed() {
+            self.note_lost_records();
+        }
+    }
+
+    /// The current host's disk lacks what it has said lately.
+    pub fn note_lost_records(&mut self) {
+        let now = self.scenario.slot(now_slot());
+        let spoken = &mut self.here().spoken;
+        if spoken.latest > now {
+            spoken.untraceable = Some(spoken.latest);
+        }
+    }
+
+    /// Returns whether the current host's node has stopped for a second copy.
+    pub fn check_second_copy(&mut self) -> bool {
+        let machine = self.here();
+        let process = machine.process.as_ref().filter(|_| machine.conduct.is_none());
+        let Some(copy) = process.and_then(|process| process.second_copy.borrow().clone()) else {
+            return false;
+        };
+        require!(
+            Some(copy.slot) <= machine.spoken.untraceable,
+            Invariant::NoFalseBlame,
+            "there is no second copy, yet: {copy:?}"
+        );
+        self.is_excused = true;
+        true
+    }
+}
