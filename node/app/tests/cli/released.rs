@@ -13,10 +13,10 @@ fn every_released_command_has_its_flags() {
         for word in line.split(' ') {
             match word.strip_prefix("--") {
                 None => {
-                    command = command.find_subcommand(word).unwrap_or_else(|| panic!("{word} in: {line}"))
+                    command = command.find_subcommand(word).unwrap_or_else(|| panic!("{word} in: {line}"));
                 }
                 flag => {
-                    assert!(command.get_arguments().any(|arg| arg.get_long() == flag), "{word} in: {line}")
+                    assert!(command.get_arguments().any(|arg| arg.get_long() == flag), "{word} in: {line}");
                 }
             }
         }
