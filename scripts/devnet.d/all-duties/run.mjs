@@ -78,7 +78,8 @@ export const PARTS = {
   monitoring: { plan: MONITORING, needs: faketimeLibrary, run: runMonitoring, isOnRequest: true },
   events: { plan: EVENTS, needs: natsServer, run: runEvents, isOnRequest: true },
   finality: { plan: { ...EVENTS, name: "finality" }, run: runFinality, isOnRequest: true },
-  install: { plan: INSTALL, needs: needsContainers, before: beforeInstall, run: runInstall, isOnRequest: true },
+  // The earlier release's data is of a chain with these slots.
+  install: { plan: INSTALL, needs: needsContainers, before: beforeInstall, run: runInstall, secondsPerSlot: 3, isOnRequest: true },
   upkeep: { plan: UPKEEP, needs: countOfChanges, run: runUpkeep, isOnRequest: true, isOpenEnded: true },
   kills: { plan: KILLS, run: runKills, isOnRequest: true },
   // etcd's shortest lease is two seconds: half a slot, as on the public networks.
