@@ -226,7 +226,17 @@ fn the_table_of_keys_and_the_structs_are_the_same() {
         variable("CAPSTAN__STANDBY__CERT_FILE", "own.pem"),
         variable("CAPSTAN__STANDBY__KEY_FILE", "own.key"),
     ];
-    let loaded = load(&layers).unwrap();
+    let mut loaded = load(&layers).unwrap();
+    // The kinds of signer exclude each other.
+    let without_key = FILE.replace("key_file", "public_key").replace("password_file", "# password_file");
+    for (rest, signer) in [
+        (FILE, "web3signer_url = 'http://localhost:9000'"),
+        (without_key.as_str(), "socket = 'signer.sock'"),
+        (without_key.as_str(), "address = 'localhost:1'\nca_file = 'a'\ncert_file = 'b'\nkey_file = 'c'"),
+    ] {
+        let layers = self::layers(folder.path(), &format!("{rest}[signer]\n{signer}\n"));
+        loaded.rows.extend(load(&layers).unwrap().rows);
+    }
     // Only network.file is not set, as it excludes network.name. A key that no struct has would have been refused.
     let missing: Vec<_> =
         KEYS.iter().filter(|key| loaded.rows.iter().all(|row| row.key != key.path)).collect();
