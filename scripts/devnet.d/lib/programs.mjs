@@ -10,10 +10,10 @@ import { repository } from "./layout.mjs";
  */
 const PACKAGES = { capstan: ["-p", "app"] };
 /**
- * Programs of the test kit take the libraries that all others here were built with.
+ * Programs of the test kit take the libraries that the node was built with.
  * @param {string} name
  */
-const testkit = (name) => ["--workspace", "--bin", name];
+const testkit = (name) => ["-p", "app", "-p", "testkit", "--bin", name];
 
 /**
  * Where cargo leaves the program `name`; it takes a relative target folder from where it runs, which is the repository.
