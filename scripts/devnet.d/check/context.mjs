@@ -13,7 +13,6 @@ export class Context extends Network {
   yardstick = new Yardstick();
   helpers = new Set(range(VALIDATORS.helper));
   startedMillis = Date.now();
-  firstSlot = Number.NaN; // known when the check is open
   /**
    * Slots in which every operator ran: what duties and latency are measured over. Without an end while they run.
    * @type {Window[]}
@@ -35,7 +34,6 @@ export class Context extends Network {
     await this.#startAll();
     const started = Math.max(...this.plan.operators.map((operator) => this.startSlot(operator)));
     this.#complete.push({ from: Math.max(1, started + WARM_UP_SLOTS), to: Number.POSITIVE_INFINITY });
-    this.firstSlot = this.slot;
     await this.evidence.refresh();
   }
 

@@ -14,40 +14,28 @@ const ATTESTATION_DATA = /^\/eth\/v1\/validator\/attestation_data\?(?:.*&)?slot=
 const AGREEMENT = 0.1;
 
 /**
- * Samples of one operator: slots with an early head event in which all operators ran, from slot `from` on.
+ * Samples of one operator: slots with an early head event in which all operators ran and the yardstick measured. The machine may have been
+ * busier in other slots, and nothing says by how much.
  * @param {Context} ctx
  * @param {number} operator
- * @param {{ role?: string, from?: number }} [options]
  */
-function samplesOf(ctx, operator, { role = "attester", from = 0 } = {}) {
+function samplesOf(ctx, operator, role = "attester") {
   const traffic = valueAt(ctx.evidence.traffic, operator);
+  const measured = new Set(ctx.yardstick.samples.map(({ slot }) => slot));
   return headToPublish({
     heads: traffic.heads,
     posts: traffic.requests.filter((request) => request.role === role),
     slotStart: (slot) => ctx.slotStartMicros(slot),
     slotMicros: ctx.slotMillis * 1000,
-    isCounted: (slot) => slot >= from && ctx.isComplete(slot),
+    isCounted: (slot) => measured.has(slot) && ctx.isComplete(slot),
   });
 }
 
 /**
- * Slots with a sample of any operator, in order.
+ * How many slots have a sample of any operator.
  * @param {Context} ctx
  */
-const sampledSlots = (ctx) => [...new Set(OPERATORS.flatMap((operator) => samplesOf(ctx, operator).map(({ slot }) => slot)))].sort((a, b) => a - b);
-
-/** @param {Context} ctx */
-export const measuredSlots = (ctx) => sampledSlots(ctx).length;
-
-/**
- * The slots of this check; when they are fewer than `minSlots`, the last ones before it are taken in.
- * @param {Context} ctx
- * @param {number} minSlots
- */
-function firstMeasured(ctx, minSlots) {
-  const slots = sampledSlots(ctx);
-  return Math.min(ctx.firstSlot, slots[Math.max(0, slots.length - minSlots)] ?? 0);
-}
+export const measuredSlots = (ctx) => new Set(OPERATORS.flatMap((operator) => samplesOf(ctx, operator).map(({ slot }) => slot))).size;
 
 /**
  * How long the beacon node took for its answers with attestation data of the counted slots.
@@ -79,13 +67,11 @@ export function checkSpeed(ctx, { minSlots, isTimed }) {
    */
   const judge = (claim, isTrue, measured) => (isTimed ? report.check(claim, isTrue, measured) : report.note(`not judged here: ${claim}: ${measured}`));
   report.section("head event to publication");
-  const from = firstMeasured(ctx, minSlots);
-  const byOperator = new Map(OPERATORS.map((operator) => [operator, samplesOf(ctx, operator, { from })]));
+  const byOperator = new Map(OPERATORS.map((operator) => [operator, samplesOf(ctx, operator)]));
   const all = [...byOperator.values()].flat();
-  const slots = new Set(all.map((sample) => sample.slot)).size;
-  const total = summary(microsOf(all));
-  judge(`measured over at least ${minSlots} slots`, slots >= minSlots, `${slots} slots from slot ${from} on, ${total.count} samples`);
   const counted = new Set(all.map((sample) => sample.slot));
+  const total = summary(microsOf(all));
+  judge(`measured over at least ${minSlots} slots`, counted.size >= minSlots, `${counted.size} slots from slot ${Math.min(...counted)} on, ${total.count} samples`);
   const answers = summary([...evidence.traffic.values()].flatMap((traffic) => answerTimes(traffic, counted)));
   const steps = summary(microsOf(ctx.yardstick.samples.filter(({ slot }) => counted.has(slot))));
   report.note(`from the first byte of the head event to the first byte of the publishing request: ${shown(total)}`);
@@ -97,7 +83,7 @@ export function checkSpeed(ctx, { minSlots, isTimed }) {
     judge(`${part} at most ${LIMIT} times the beacon node's answer and the bare steps`, ratio <= LIMIT && ctx.yardstick.isRunning, `${ratio.toFixed(2)} (${millis(took)} to ${millis(alone)})`);
   }
   for (const [operator, samples] of byOperator) report.note(`operator ${operator}: ${shown(summary(microsOf(samples)))}`);
-  report.note(`sync messages: ${shown(summary(OPERATORS.flatMap((operator) => microsOf(samplesOf(ctx, operator, { role: "sync_committee", from })))))}`);
+  report.note(`sync messages: ${shown(summary(OPERATORS.flatMap((operator) => microsOf(samplesOf(ctx, operator, "sync_committee")))))}`);
 
   checkAgreement(ctx, byOperator, judge);
   const spreads = headDelays(ctx, counted);
