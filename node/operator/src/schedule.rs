@@ -219,8 +219,8 @@ impl Schedule {
         }
         exits::strike_out(&self.context, &self.routes).await;
         self.add_exits(slot, &snapshot, &mut plans);
-        if let Some(newcomer) = self.newcomer.as_ref().filter(|_| !plans.is_empty()) {
-            newcomer.record(slot).await;
+        if !plans.is_empty() {
+            self.context.record_slot(slot, &self.used).await;
         }
         for (id, plan) in plans {
             let Assigned { at_once, vote, refused } = self.assign(slot, (id, &plan), &snapshot, &standing);

@@ -27,6 +27,7 @@ use crate::pool::CryptoPool;
 use crate::safety::freshness::Freshness;
 use crate::safety::guards::Guards;
 use crate::safety::identity::Identity;
+use crate::safety::used_slots::UsedSlots;
 use crate::state::directory::Directory;
 use crate::state::exits::Exits;
 use crate::state::registrations::Registrations;
@@ -82,6 +83,13 @@ impl Context {
             self.signing.ask(wish).await.unwrap_or_default()
         } else {
             self.signer.sign_objects(wish).await
+        }
+    }
+
+    /// Records a slot before the first message in it, so that the next run stays out of it, whatever its settings. A standby group has its claims for that.
+    pub(crate) async fn record_slot(&self, slot: Slot, used: &UsedSlots) {
+        if self.identity.own_slots().is_none() {
+            self.signer.record_slot(slot, used.reach).await;
         }
     }
 

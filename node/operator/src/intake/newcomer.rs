@@ -92,13 +92,6 @@ impl Newcomer {
         Search { newcomer: self, network: context.network.clone(), events: None, slots: 0 }
     }
 
-    /// Records a slot before the first message in it, so that the next run takes none of them for another copy's. A standby group has its claims for that.
-    pub(crate) async fn record(&self, slot: Slot) {
-        if self.context.identity.own_slots().is_none() {
-            self.context.signer.record_slot(slot, self.used.reach).await;
-        }
-    }
-
     /// Hears what is said in this operator's name, for ever.
     async fn listen(&self, network: &NetworkHandle, events: &mut mpsc::Receiver<NetworkEvent>) {
         while let Some(event) = events.recv().await {
@@ -204,7 +197,7 @@ impl Search<'_> {
         }
         let Some(committee) = newcomer.place_to_ask(slot).await else { return false };
         newcomer.used.add(slot);
-        newcomer.record(slot).await;
+        newcomer.context.record_slot(slot, &newcomer.used).await;
         let mut is_out = false;
         for (from, to, round) in QUESTIONS {
             let twelfth = newcomer.context.clock.rules().network.slot_millis() / TWELFTHS;
