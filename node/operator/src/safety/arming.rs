@@ -87,8 +87,14 @@ impl Armory {
         let now = self.slot(&[], Arming::Anew)?;
         // Without a justified epoch the source stays: a floor that is too high silences a share for as long as the chain justifies nothing.
         let justified = self.justified.get().unwrap_or(Epoch(0));
-        let epoch = self.clock.rules().network.epoch_of(now);
-        Ok(self.vault.raise_all(Floor::now(epoch, now, Some(justified)))?)
+        Ok(self.vault.raise_all(self.floor_without_history(now, Some(justified)))?)
+    }
+
+    /// The floor of a share whose latest records are lost, or on another machine. They may hold the next block, signed with a clock that was ahead.
+    fn floor_without_history(&self, now: Slot, justified: Option<Epoch>) -> Floor {
+        let is_before_genesis = now == Slot(0) && self.clock.now().is_none();
+        let slot = if is_before_genesis { now } else { now.next() };
+        Floor::now(self.clock.rules().network.epoch_of(now), slot, justified)
     }
 
     /// The current slot, once it is certain enough for these shares.
@@ -106,8 +112,7 @@ impl Armory {
         let (rules, justified) = (self.clock.rules(), self.justified.get());
         let epoch = rules.network.epoch_of(now);
         let since = match (arming, since) {
-            // The lost history may hold the next block, signed with a clock that was ahead.
-            (Arming::Resume, _) => return Floor::now(epoch, now.next(), justified),
+            (Arming::Resume, _) => return self.floor_without_history(now, justified),
             (Arming::Anew, None) => Some(epoch),
             // Nobody signs before genesis; a block of long ago has no time, which is before it as well.
             (Arming::Anew, Some(time)) => rules.epoch_at(time.saturating_mul(1_000)),

@@ -13,14 +13,18 @@ struct World {
 
 impl World {
     fn new() -> Self {
-        let mut rules = crate::schedule::plan::tests::chain();
         // In the middle of a slot, so that it does not end while a test runs.
-        Arc::make_mut(&mut rules.beacon).genesis.genesis_time = unix_millis() / 1_000 - 12_000 - 4;
+        Self::with_genesis(unix_millis() / 1_000 - 12_000 - 4)
+    }
+
+    fn with_genesis(time: u64) -> Self {
+        let mut rules = crate::schedule::plan::tests::chain();
+        Arc::make_mut(&mut rules.beacon).genesis.genesis_time = time;
         let clock = SlotClock::new(Arc::new(rules));
         let (vault, _) = Vault::on_faulty_disk(Arc::clone(clock.rules())).unwrap();
         let (vault, head) = (Arc::new(vault), Arc::new(AtomicU64::new(clock.slot().get())));
         let justified = Justified::default();
-        justified.0.store(clock.epoch().get() - 1, Ordering::Relaxed);
+        justified.0.store(clock.epoch().get().saturating_sub(1), Ordering::Relaxed);
         let seen = Arc::clone(&head);
         let witness = move || {
             let newest_block = Some(Slot(seen.load(Ordering::Relaxed)));
@@ -115,4 +119,21 @@ fn a_share_without_its_history_leaves_out_the_next_block_too() {
     let now = world.clock.slot();
     world.arm(1, None, Arming::Resume).unwrap();
     assert!(world.marks(1).unwrap().slot > now);
+}
+
+#[test]
+fn a_takeover_leaves_out_the_next_block_too() {
+    let world = World::new();
+    world.arm(1, world.time_of(Slot(3)), Arming::Anew).unwrap();
+    let floor = world.marks(1).unwrap().slot;
+    world.armory.raise_to_present().unwrap();
+    assert!(world.marks(1).unwrap().slot > floor);
+}
+
+#[test]
+fn a_node_that_starts_before_genesis_may_sign_the_first_block() {
+    let world = World::with_genesis(unix_millis() / 1_000 + 3_600);
+    world.arm(1, None, Arming::Resume).unwrap();
+    world.armory.raise_to_present().unwrap();
+    assert_eq!(world.marks(1).unwrap().slot, Slot(0));
 }
