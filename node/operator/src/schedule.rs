@@ -266,7 +266,7 @@ impl Schedule {
     /// The registrations of validators whose owners have a new fee recipient.
     fn plan_changes(&mut self, slot: Slot, snapshot: &Snapshot) -> BTreeMap<CommitteeId, Plan> {
         let due = self.changes.due(self.context.clock.rules(), snapshot.directory.block, slot);
-        plan::plan_changes(&self.known(snapshot, &|_, _| false), &due, slot)
+        plan::plan_changes(&self.known(snapshot), &due, slot)
     }
 
     /// The preferences for proposals after this slot: begun once, and anew when the chain has changed under them. None for proposals of a fork that this
@@ -275,7 +275,7 @@ impl Schedule {
         let forks = self.context.beacon.fork_notices();
         let mut proposals = self.preferences.due(slot, self.duty_cache.preferences_after(slot));
         proposals.retain(|(_, duty)| !forks.iter().any(|fork| fork.forbids(self.epoch_of(duty.slot))));
-        let plans = plan::plan_preferences(&self.known(snapshot, &|_, _| false), &proposals);
+        let plans = plan::plan_preferences(&self.known(snapshot), &proposals);
         for (duty, preferences) in plans.values().flat_map(|plan| &plan.preferences) {
             // What a quorum must agree on, for whoever compares operators.
             tracing::info!(
@@ -290,7 +290,7 @@ impl Schedule {
     /// Exits whose time has come; one of a validator that the chain does not know yet has to wait.
     fn add_exits(&self, slot: Slot, snapshot: &Snapshot, plans: &mut BTreeMap<CommitteeId, Plan>) {
         let due = self.context.exits.due(slot);
-        for (exit, planned) in plan::plan_exits(&self.known(snapshot, &|_, _| false), &due) {
+        for (exit, planned) in plan::plan_exits(&self.known(snapshot), &due) {
             match planned {
                 Some((committee, plan)) => plans.entry(committee).or_default().add(plan),
                 None => self.context.exits.not_begun(exit),
@@ -381,14 +381,16 @@ impl Schedule {
 
     /// Who has what to do in a slot, by committee.
     fn plan(&self, slot: Slot, snapshot: &Snapshot, standing: &Standing) -> BTreeMap<CommitteeId, Plan> {
-        plan::plan(&self.known(snapshot, &|share, epoch| standing.may_vote(share, epoch)), slot)
+        let known = Known {
+            may_vote: &|share, epoch| standing.may_vote(share, epoch),
+            may_propose: &|share, slot| standing.highest_block(share) < slot,
+            ..self.known(snapshot)
+        };
+        plan::plan(&known, slot)
     }
 
-    fn known<'a>(
-        &'a self,
-        Snapshot { directory, statuses }: &'a Snapshot,
-        may_vote: &'a dyn Fn(PublicKeyBytes, Epoch) -> bool,
-    ) -> Known<'a> {
+    /// Without the signing history, which only votes and aggregates depend on.
+    fn known<'a>(&'a self, Snapshot { directory, statuses }: &'a Snapshot) -> Known<'a> {
         let rules = self.context.clock.rules();
         Known {
             rules,
@@ -396,7 +398,8 @@ impl Schedule {
             statuses,
             duty_cache: &self.duty_cache,
             proposals: &self.context.proposals,
-            may_vote,
+            may_vote: &|_, _| false,
+            may_propose: &|_, _| false,
         }
     }
 }

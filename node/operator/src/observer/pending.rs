@@ -95,6 +95,7 @@ impl Pending {
             proposals: &Proposals { builder: false, ..Proposals::default() },
             // A vote of the first epoch has its source for its target, which no operator signs.
             may_vote: &|key, epoch| epoch > Epoch(0) && has_waited(key, epoch),
+            may_propose: &|key, _| has_waited(key, epoch),
         };
         for (committee, plan) in plan::plan(&known, slot) {
             if !plan.votes.is_empty() {

@@ -1,9 +1,8 @@
 //! Who has what to do in a slot, by committee: a function of what is known, without a clock or a question.
 //!
 //! What is left out, and why: validators whose cluster is liquidated, or that do not take part on the beacon chain
-//! (ssv `protocol/v2/types/ssvshare.go`); votes and aggregations of a share that may not sign the epoch's target yet, because it was
-//! armed in this epoch (the reference's minimum participation epoch) or has voted in it before a restart. A share that may not sign
-//! would make its whole committee refuse the vote.
+//! (ssv `protocol/v2/types/ssvshare.go`); votes of a share that may not sign the epoch's target, as after a registration, a restore or a
+//! takeover, because it would make its whole committee refuse the vote; aggregates of a validator whose whole committee waits.
 
 use std::collections::{BTreeMap, HashMap};
 use std::sync::Arc;
@@ -35,6 +34,8 @@ pub(crate) struct Known<'a> {
     pub proposals: &'a Proposals,
     /// Whether a share may sign a vote with this target.
     pub may_vote: &'a dyn Fn(PublicKeyBytes, Epoch) -> bool,
+    /// Whether a share may sign a block of this slot.
+    pub may_propose: &'a dyn Fn(PublicKeyBytes, Slot) -> bool,
 }
 
 /// One committee's part of a slot.
@@ -187,18 +188,26 @@ impl Known<'_> {
         Some(own)
     }
 
-    /// Every attester may be selected to aggregate.
+    /// Every attester may be selected to aggregate. That cannot be slashed for, so a share that alone sits an epoch out still takes part: as a
+    /// leader it would otherwise leave the validator out of its committee's aggregates.
     fn votes(&self, slot: Slot, plans: &mut Plans) {
         let epoch = self.epoch_of(slot);
         for duty in self.duty_cache.attesters(epoch, slot) {
             let Some(own) = self.takes_part(&duty.public_key, |v| v.attests_in(epoch)) else { continue };
-            if (self.may_vote)(own.share, epoch) {
+            let may_vote = (self.may_vote)(own.share, epoch);
+            if may_vote || !self.whole_committee_waits(own, slot) {
                 let plan = plans.of(own, duty.validator_index);
                 let vote = ValidatorDuty::from(&duty);
                 plan.candidates.push(ValidatorDuty { role: BeaconRole::Aggregator, ..vote.clone() });
-                plan.votes.push(vote);
+                plan.votes.extend(may_vote.then_some(vote));
             }
         }
+    }
+
+    /// No operator votes in the chain's first epoch, or in a validator's waiting period. Only that period forbids blocks as well
+    /// ([`vault::Floor::assigned`]), which tells it from a restore or a takeover even after a restart.
+    fn whole_committee_waits(&self, own: &OwnValidator, slot: Slot) -> bool {
+        self.epoch_of(slot) == Epoch(0) || !(self.may_propose)(own.share, slot)
     }
 
     /// A message of the last slot before a period goes into the first block of it, so its members are those of the period. A validator that joins

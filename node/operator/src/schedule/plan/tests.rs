@@ -116,19 +116,20 @@ impl World {
         Self { rules, directory, statuses, duty_cache, proposals: Proposals::default() }
     }
 
-    fn known<'a>(&'a self, may_vote: &'a dyn Fn(PublicKeyBytes, Epoch) -> bool) -> Known<'a> {
+    fn known(&self) -> Known<'_> {
         Known {
             rules: &self.rules,
             directory: &self.directory,
             statuses: &self.statuses,
             duty_cache: &self.duty_cache,
             proposals: &self.proposals,
-            may_vote,
+            may_vote: &|_, _| true,
+            may_propose: &|_, _| true,
         }
     }
 
     fn plan(&self, slot: Slot) -> Plan {
-        plan(&self.known(&|_, _| true), slot).remove(&COMMITTEE).unwrap_or_default()
+        plan(&self.known(), slot).remove(&COMMITTEE).unwrap_or_default()
     }
 }
 
@@ -149,20 +150,33 @@ fn who_votes_may_be_selected_to_aggregate() {
     assert!(World::new(slot, &[7]).plan(Slot(3_206)).proposals.is_empty());
 }
 
-#[test]
-fn a_share_that_may_not_vote_yet_neither_votes_nor_aggregates_but_proposes() {
-    let slot = Slot(3_205);
-    let world = World::new(slot, &[7, 8]);
-    let newcomer = key(8);
-    let mut plans = plan(&world.known(&|share, _| share != newcomer), slot);
-    let plan = plans.remove(&COMMITTEE).unwrap();
-    let of = |duties: &[ValidatorDuty], role| {
-        let of_role = duties.iter().filter(|duty| duty.role == role);
-        of_role.map(|duty| duty.validator_index).collect::<Vec<_>>()
+/// Who of validators 7 and 8 attests and aggregates, when the share of 8 may not vote and has this floor for blocks.
+fn attesters_and_aggregators(slot: Slot, highest_block: Slot) -> [Vec<ValidatorIndex>; 2] {
+    let (world, waiting) = (World::new(slot, &[7, 8]), key(8));
+    let known = Known {
+        may_vote: &|share, _| share != waiting,
+        may_propose: &|share, slot| share != waiting || highest_block < slot,
+        ..world.known()
     };
-    assert_eq!(of(&plan.votes, BeaconRole::Attester), [index(7)]);
-    assert_eq!(of(&plan.candidates, BeaconRole::Aggregator), [index(7)]);
+    let plan = plan(&known, slot).remove(&COMMITTEE).unwrap();
     assert_eq!(plan.proposals.len(), 2);
+    [(plan.votes, BeaconRole::Attester), (plan.candidates, BeaconRole::Aggregator)].map(|(duties, role)| {
+        duties.iter().filter(|duty| duty.role == role).map(|duty| duty.validator_index).collect()
+    })
+}
+
+#[test]
+fn a_validator_whose_whole_committee_waits_neither_votes_nor_aggregates_but_proposes() {
+    let assigned = vault::Floor::assigned(&chain().network, Epoch(99), Slot(3_170), None).slot;
+    for (slot, floor) in [(3_171, assigned), (3_231, assigned), (5, Slot(0))] {
+        assert_eq!(attesters_and_aggregators(Slot(slot), floor), [[index(7)], [index(7)]]);
+    }
+}
+
+#[test]
+fn a_share_that_alone_sits_an_epoch_out_still_aggregates() {
+    let expected = [vec![index(7)], vec![index(7), index(8)]];
+    assert_eq!(attesters_and_aggregators(Slot(3_205), Slot(3_204)), expected);
 }
 
 #[test]
@@ -185,7 +199,7 @@ fn who_is_liquidated_unknown_or_slashed_has_no_duties() {
     world.directory.own.insert(key(7), Arc::new(own));
     world.statuses.remove(&key(8));
     world.statuses.get_mut(&key(9)).unwrap().status = ValidatorStatus::ActiveSlashed;
-    assert!(plan(&world.known(&|_, _| true), slot).is_empty());
+    assert!(plan(&world.known(), slot).is_empty());
 }
 
 /// Seats and proposals of the whole chain: only our own validators' are planned.
@@ -210,7 +224,7 @@ fn at_gloas_payloads_are_voted_on_and_builders_are_told_ahead() {
         |number, slot| ProposerDuty { public_key: key(number), validator_index: index(number), slot };
     let duties = vec![proposal(7, slot), proposal(7, next), proposal(9, next)];
     world.duty_cache.put_preferences(epoch, ProposerDuties { dependent_root, execution_optimistic, duties });
-    let mut plans = plan_preferences(&world.known(&|_, _| true), &world.duty_cache.preferences_after(slot));
+    let mut plans = plan_preferences(&world.known(), &world.duty_cache.preferences_after(slot));
     let [(duty, preferences)] = &plans.remove(&COMMITTEE).unwrap().preferences[..] else {
         panic!("one proposal to come")
     };
@@ -265,7 +279,7 @@ fn a_new_recipient_is_registered_with_the_slot_that_all_operators_know() {
     world.directory.own.insert(key(7), Arc::new(own));
     let planned = |world: &World, owner, slot, now| {
         let changes = BTreeMap::from([(Address::repeat_byte(owner), Slot(slot))]);
-        plan_changes(&world.known(&|_, _| true), &changes, Slot(now))
+        plan_changes(&world.known(), &changes, Slot(now))
     };
     // The epoch after the duty's has begun.
     let slot = 2 * CYCLE - 1;
@@ -292,7 +306,7 @@ fn who_registers_in_its_turn_is_not_registered_for_an_earlier_slot_after_it() {
     let world = World::new(Slot(0), &[7]);
     let is_planned = |slot, now| {
         let changes = BTreeMap::from([(Address::repeat_byte(1), Slot(slot))]);
-        !plan_changes(&world.known(&|_, _| true), &changes, Slot(now)).is_empty()
+        !plan_changes(&world.known(), &changes, Slot(now)).is_empty()
     };
     let turn = CYCLE + 7;
     assert!(is_planned(turn - 3, turn - 1), "the turn is still to come");
@@ -305,7 +319,7 @@ fn who_registers_in_its_turn_is_not_registered_for_an_earlier_slot_after_it() {
 fn an_exit_keeps_the_slot_that_all_operators_know() {
     let world = World::new(Slot(0), &[7]);
     let exit = |number| PendingExit { validator: key(number), slot: Slot(70) };
-    let plans = plan_exits(&world.known(&|_, _| true), &[exit(7), exit(8)]);
+    let plans = plan_exits(&world.known(), &[exit(7), exit(8)]);
     let (committee, plan) = plans[0].1.as_ref().unwrap();
     let (duty, message) = &plan.exits[0];
     assert_eq!((*committee, duty.slot, duty.role), (COMMITTEE, Slot(70), BeaconRole::VoluntaryExit));
