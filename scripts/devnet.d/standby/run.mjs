@@ -4,6 +4,7 @@
 import { cpSync, rmSync } from "node:fs";
 import path from "node:path";
 import { claimBlocks, claimSync, claimVotes, span } from "../all-duties/claims.mjs";
+import { claimSelected, selectedIn } from "../all-duties/ledger-claims.mjs";
 import { buildFarLibrary, startListener } from "../all-duties/liars.mjs";
 import { capture } from "../lib/command.mjs";
 import { startOperator } from "../setup/operators.mjs";
@@ -79,6 +80,7 @@ async function setUp(net, wire) {
   claimVotes(net, { from, to }, { share: 1, claim: "every attestation since the first stop is in a block" });
   claimSync(net, { from, to }, { share: 1, claim: "every sync message since the first stop is in a block" });
   claimBlocks(net, { from, to }, { share: 1, claim: "every slot since the first stop has its block" });
+  claimSelected(net, { from, to }, await selectedIn(net, { from, to }), { prefix: "since the first stop: " });
   await alerts.claimQuiet();
   return { groups, alerts };
 }
