@@ -15,11 +15,11 @@ import { checkSpeed, measuredSlots } from "./speed.mjs";
 import { runStageTests } from "./stages.mjs";
 
 /**
- * How long each part lasts, in slots.
- * @typedef {{ main: number, one: number, second: number, speed: number, deadlineSeconds: number, isTimed: boolean }} Lengths
+ * How long each part lasts, in slots. After `deadline` slots the check ends with the samples that it has.
+ * @typedef {{ main: number, one: number, second: number, speed: number, deadline: number, isTimed: boolean }} Lengths
  */
-const FULL = { main: 32, one: 16, second: 8, speed: 200, deadlineSeconds: 960, isTimed: true };
-const SHORT = { main: 24, one: 8, second: 4, speed: 40, deadlineSeconds: 420, isTimed: false };
+const FULL = { main: 32, one: 16, second: 8, speed: 200, deadline: 320, isTimed: true };
+const SHORT = { main: 24, one: 8, second: 4, speed: 40, deadline: 140, isTimed: false };
 
 /** The slot in which operators are stopped is not measured; it is in progress when the others are counted. */
 const SPARE_SLOTS = 2;
@@ -54,7 +54,7 @@ async function watchMainJob(ctx, plan) {
  */
 async function settle(ctx, plan, slot) {
   const wanted = plan.speed + SPARE_SLOTS;
-  while (ctx.slot <= slot + SETTLING_SLOTS || (measuredSlots(ctx) < wanted && ctx.elapsedSeconds < plan.deadlineSeconds)) await ctx.reach(ctx.slot + 1);
+  while (ctx.slot <= slot + SETTLING_SLOTS || (measuredSlots(ctx) < wanted && ctx.elapsedSeconds * 1000 < plan.deadline * ctx.slotMillis)) await ctx.reach(ctx.slot + 1);
 }
 
 /**
