@@ -89,7 +89,8 @@ impl Session {
     }
 
     /// Takes shares in, each with the marks of the node's history, and returns those that can sign now. Left out are new ones
-    /// beyond the limit. A share that is new here, or restored, gets the floor of slot `now` whatever the node says.
+    /// beyond the limit. A share that is new here, or restored, gets the floor of slot `now` whatever the node says. One that is loaded
+    /// already keeps its marks: a standby that joins has a floor of its own, which would silence the active machine.
     ///
     /// # Errors
     /// As [`Vault::arm`].
@@ -97,8 +98,12 @@ impl Session {
         let network = &self.chain().network;
         let epoch = network.epoch_of(now);
         let mut room = self.room.lock().unwrap_or_else(PoisonError::into_inner);
-        let mut taken = Vec::new();
+        let (mut taken, mut loaded) = (Vec::new(), Vec::new());
         for (share, told) in shares {
+            if self.vault.keys.check(&share.signer()).is_ok() {
+                loaded.push(share.signer());
+                continue;
+            }
             let row = self.vault.marks_row(&share.share)?;
             if row.is_none() {
                 let Some(left) = room.checked_sub(1) else { continue };
@@ -115,7 +120,7 @@ impl Session {
             }
             taken.push((share, floor));
         }
-        let loaded: Vec<Signer> = taken.iter().map(|(share, _)| share.signer()).collect();
+        loaded.extend(taken.iter().map(|(share, _)| share.signer()));
         self.vault.arm_each(taken, Arming::Anew)?;
         // The latest word on a share's validator counts: the signer cannot check it, and the marks belong to the share.
         for signer in &loaded {

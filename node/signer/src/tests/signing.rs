@@ -178,3 +178,18 @@ fn a_share_that_one_node_releases_still_signs_for_another() {
     assert_eq!(vault::Remote::sign(&*client, &[request])(), [Err(Refused::SignerRefused)]);
     sign(&other, vote(19, 20, 1)).unwrap();
 }
+
+#[test]
+fn a_standby_that_joins_does_not_raise_the_marks_of_the_active_machine() {
+    let folder = old_folder(1);
+    let signer = Running::start(folder.path());
+    let (active, standby) = (node(&signer.client(), 1), signer.client());
+    vault::Remote::hold(
+        &*standby,
+        encrypted(1),
+        vault::Marks { source: Epoch(19), target: Epoch(20), slot: Slot(640) },
+    );
+    standby.maintain();
+    assert_eq!(standby.status().shares_loaded, 1);
+    sign(&active, vote(18, 20, 1)).unwrap();
+}
