@@ -174,10 +174,7 @@ impl Connection {
     }
 
     pub(crate) fn receive(&mut self) -> Result<Answer, SignerError> {
-        let mut header = [0; 4];
-        self.0.read_exact(&mut header)?;
-        let mut content = wire::buffer(header).ok_or(SignerError::Malformed)?;
-        self.0.read_exact(&mut content)?;
+        let content = wire::read_frame(&mut self.0)?.ok_or(SignerError::Malformed)?;
         let answer = Answer::from_ssz_bytes(&content).map_err(|_| SignerError::Malformed)?;
         if let Answer::Refused(why) = answer { Err(SignerError::Refused(why.read())) } else { Ok(answer) }
     }

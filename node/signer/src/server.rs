@@ -1,19 +1,19 @@
 //! The connections of `capstan signer`.
 //!
 //! **Bounds**: [`HANDSHAKES`] connections that have shown no certificate yet, of which the oldest gives way, so that idle strangers cannot lock a
-//! node out; [`CONNECTIONS`] of nodes, beyond which a new one is closed; one question at a time on each.
+//! node out; [`CONNECTIONS`] of nodes, beyond which a new one is closed; one thread and one question at a time on each.
 
 use std::collections::VecDeque;
 use std::fs::{self, Permissions};
-use std::io;
-use std::net::SocketAddr;
+use std::io::{self, BufReader, Read, Write};
+use std::net::{Shutdown, SocketAddr};
 use std::os::unix::fs::{FileTypeExt, PermissionsExt};
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
-use rustls::ServerConfig;
-use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt, BufReader};
+use rustls::{ServerConfig, ServerConnection, StreamOwned};
+use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::{TcpListener, UnixListener, UnixSocket, UnixStream};
 use tokio::sync::Semaphore;
 use tokio::task::{JoinSet, spawn_blocking};
@@ -27,7 +27,7 @@ use crate::wire;
 pub(crate) const HANDSHAKES: usize = 128;
 const CONNECTIONS: usize = 128;
 const HANDSHAKE_TIME: Duration = Duration::from_secs(5);
-/// For a question to arrive, or an answer to be taken. A node uses each of its connections every few seconds.
+/// How long a node may neither send nor read. A node uses each of its connections every few seconds.
 const IDLE_TIME: Duration = Duration::from_secs(30);
 /// Refused connections are logged no more often.
 const LOG_INTERVAL: Duration = Duration::from_secs(10);
@@ -105,7 +105,7 @@ impl Listener {
     ) -> io::Result<()> {
         match &self.0 {
             Socket::Unix(listener, _) => {
-                tasks.spawn(server.serve(listener.accept().await?.0));
+                tasks.spawn(server.serve(listener.accept().await?.0.into_std()?.into(), None));
             }
             Socket::Tls(listener, tls) => {
                 let (stream, from) = listener.accept().await?;
@@ -120,7 +120,13 @@ impl Listener {
                 let handshake = timeout(HANDSHAKE_TIME, tls.accept(stream).into_fallible());
                 tasks.spawn(async move {
                     match evicted.run_until_cancelled(handshake).await {
-                        Some(Ok(Ok(stream))) => server.serve(stream).await,
+                        Some(Ok(Ok(stream))) => {
+                            let (stream, tls) = stream.into_inner();
+                            match stream.into_std() {
+                                Ok(stream) => server.serve(stream.into(), Some(Box::new(tls))).await,
+                                Err(error) => server.log_refusal(&format!("{from}: {error}")),
+                            }
+                        }
                         Some(Ok(Err((error, mut stream)))) => {
                             server.log_refusal(&format!("{from}: {error}"));
                             // Closing with unread data resets the connection, and the node would never read why it was refused.
@@ -150,35 +156,33 @@ struct Server {
 }
 
 impl Server {
-    async fn serve(self: Arc<Self>, stream: impl AsyncRead + AsyncWrite + Unpin) {
+    /// Gives the connection a thread. Every answer blocks, and passing each question to a thread and back took as long as most answers do.
+    async fn serve(self: Arc<Self>, socket: socket2::Socket, tls: Option<Box<ServerConnection>>) {
         let Ok(_place) = self.places.try_acquire() else { return self.log_refusal("too many connections") };
-        if let Err(error) = self.answer_all(BufReader::new(stream)).await {
+        let (server, open) = (Arc::clone(&self), Open(Arc::new(socket)));
+        let socket = Arc::clone(&open.0);
+        let answer = move || {
+            socket.set_nonblocking(false)?;
+            socket.set_read_timeout(Some(IDLE_TIME))?;
+            socket.set_write_timeout(Some(IDLE_TIME))?;
+            match tls {
+                Some(tls) => server.answer_all(StreamOwned::new(*tls, &*socket)),
+                None => server.answer_all(&*socket),
+            }
+        };
+        if let Ok(Err(error)) = spawn_blocking(answer).await {
             tracing::debug!(%error, "connection ended");
         }
     }
 
-    async fn answer_all(self: &Arc<Self>, mut stream: impl AsyncRead + AsyncWrite + Unpin) -> io::Result<()> {
-        let mut session = None;
-        loop {
-            let read = async {
-                let mut header = [0; 4];
-                stream.read_exact(&mut header).await?;
-                let mut question =
-                    wire::buffer(header).ok_or_else(|| io::Error::other("the frame is too long"))?;
-                stream.read_exact(&mut question).await.map(|_| question)
-            };
-            let (question, server) = (timeout(IDLE_TIME, read).await??, Arc::clone(self));
-            let answer;
-            (answer, session) = spawn_blocking(move || {
-                (wire::frame(&server.service.answer(&mut session, &question)), session)
-            })
-            .await?;
-            let write = async {
-                stream.write_all(&answer).await?;
-                stream.flush().await
-            };
-            timeout(IDLE_TIME, write).await??;
+    fn answer_all(&self, stream: impl Read + Write) -> io::Result<()> {
+        let (mut stream, mut session) = (BufReader::new(stream), None);
+        while let Some(question) = wire::read_frame(&mut stream)? {
+            let answer = self.service.answer(&mut session, &question);
+            stream.get_mut().write_all(&wire::frame(&answer))?;
+            stream.get_mut().flush()?;
         }
+        Err(io::Error::other("the frame is too long"))
     }
 
     fn log_refusal(&self, why: &str) {
@@ -188,5 +192,15 @@ impl Server {
             *logged = Some(Instant::now());
             tracing::warn!(total = *total, "connection refused: {why}");
         }
+    }
+}
+
+/// A connection that ends when this is dropped, which also wakes its thread.
+struct Open(Arc<socket2::Socket>);
+
+impl Drop for Open {
+    fn drop(&mut self) {
+        // It fails if the node has closed it already.
+        let _ = self.0.shutdown(Shutdown::Both);
     }
 }

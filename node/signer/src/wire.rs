@@ -5,9 +5,13 @@
 mod chain;
 mod message;
 
+use std::io::{self, Read};
+
 use ssz::Encode as _;
 use ssz_derive::{Decode, Encode};
-use types::{ByteList, Epoch, List, PublicKeyBytes, Root, RsaSignature, SignatureBytes, Slot, SsvMessage};
+use types::{
+    ByteList, DomainType, Epoch, List, PublicKeyBytes, Root, RsaSignature, SignatureBytes, Slot, SsvMessage,
+};
 use vault::Signer;
 
 pub(crate) use chain::Chain;
@@ -142,8 +146,12 @@ pub(crate) fn frame(content: &impl ssz::Encode) -> Vec<u8> {
     bytes
 }
 
-/// A buffer for the content of the frame with this header; `None` above [`MAX_FRAME`].
-pub(crate) fn buffer(header: [u8; 4]) -> Option<Vec<u8>> {
-    let length = Some(u32::from_le_bytes(header)).filter(|length| *length <= MAX_FRAME)?;
-    Some(vec![0; usize::try_from(length).ok()?])
+/// The content of the next frame; `None` above [`MAX_FRAME`].
+pub(crate) fn read_frame(stream: &mut impl Read) -> io::Result<Option<Vec<u8>>> {
+    let mut header = [0; 4];
+    stream.read_exact(&mut header)?;
+    let length = Some(u32::from_le_bytes(header)).filter(|length| *length <= MAX_FRAME);
+    let Some(length) = length.and_then(|length| usize::try_from(length).ok()) else { return Ok(None) };
+    let mut content = vec![0; length];
+    stream.read_exact(&mut content).map(|()| Some(content))
 }

@@ -1,6 +1,6 @@
 //! A signer that restarts, hangs, or loses an answer or its history.
 
-use std::io::{Read, Write};
+use std::io::Write;
 use std::os::unix::net::{UnixListener, UnixStream};
 
 use registry::ShareOpener;
@@ -50,11 +50,7 @@ fn a_node_starts_while_its_signer_hangs_and_heals_when_that_is_back() {
 }
 
 fn read_frame(stream: &mut UnixStream) -> Vec<u8> {
-    let mut header = [0; 4];
-    stream.read_exact(&mut header).unwrap();
-    let mut content = wire::buffer(header).unwrap();
-    stream.read_exact(&mut content).unwrap();
-    content
+    wire::read_frame(stream).unwrap().unwrap()
 }
 
 #[test]
