@@ -140,7 +140,7 @@ impl Target {
                 "the clocks of node and signer are {} s apart: synchronize both",
                 skew / 1_000
             ))
-        } else if about.has_stopped_shares {
+        } else if about.has_failed_history {
             SignerError::Unfit(
                 "the signer cannot write its history: check its disk and restart it".to_owned(),
             )

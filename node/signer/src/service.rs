@@ -1,6 +1,7 @@
 //! What `capstan signer` answers. A node is authenticated, but may be faulty or in an attacker's hands.
 
 use std::error::Error;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
@@ -36,6 +37,8 @@ pub struct Service {
     instance: u64,
     /// Locked for each decryption.
     failed_decryptions: Mutex<u64>,
+    /// The history failed while shares were loaded. It takes no write after that, although no share is stopped.
+    has_failed_load: AtomicBool,
 }
 
 impl Service {
@@ -49,6 +52,7 @@ impl Service {
             signs_exits: true,
             instance: rand::random(),
             failed_decryptions: Mutex::default(),
+            has_failed_load: AtomicBool::new(false),
         }
     }
 
@@ -112,7 +116,7 @@ impl Service {
             operator: self.key.public_key().fingerprint().into(),
             instance: self.instance,
             unix_millis: unix_millis(),
-            has_stopped_shares: self.vault.stopped() > 0,
+            has_failed_history: self.vault.stopped() > 0 || self.has_failed_load.load(Ordering::Relaxed),
         }
     }
 
@@ -153,7 +157,9 @@ impl Service {
             ))
         };
         let shares = load.shares.iter().filter_map(open).collect();
-        let loaded = session.load(latest_slot(session, now), shares)?;
+        let loaded = session
+            .load(latest_slot(session, now), shares)
+            .inspect_err(|_| self.has_failed_load.store(true, Ordering::Relaxed))?;
         tracing::info!(
             offered = load.shares.len(),
             taken = loaded.len(),

@@ -62,7 +62,7 @@ pub(crate) struct About {
     /// Another one at each start, when the shares must be loaded again.
     pub instance: u64,
     pub unix_millis: u64,
-    pub has_stopped_shares: bool,
+    pub has_failed_history: bool,
 }
 
 #[derive(Encode, Decode)]

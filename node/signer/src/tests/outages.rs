@@ -109,3 +109,15 @@ fn a_signer_whose_disk_fails_is_down() {
     client.maintain();
     assert!(client.status().problem.unwrap().to_string().contains("cannot write its history"));
 }
+
+#[test]
+fn a_signer_whose_disk_fails_while_it_loads_shares_is_down() {
+    let (disk, is_broken) = store::faulty_disk::FaultyDisk::new();
+    let signer = Running::over_tls(service(HistoryDb::open_on(disk).unwrap(), 1));
+    let client = signer.client();
+    client.maintain();
+    is_broken.store(true, std::sync::atomic::Ordering::SeqCst);
+    node(&client, 1);
+    client.maintain();
+    assert!(client.status().problem.unwrap().to_string().contains("cannot write its history"));
+}
