@@ -6,8 +6,9 @@ use std::time::{Duration, Instant};
 
 use operator::{MessageSigner, SignError, unix_millis};
 use registry::{ArmFailed, ShareFault, ShareKey, ShareOpener};
-use types::{ByteList, ChainRules, PublicKeyBytes, RsaSignature, SignatureBytes, SsvMessage};
-use vault::{Answers, EncryptedShare, Marks, Refused, Remote, Request, Signer};
+use types::rules::ForkRow;
+use types::{ByteList, ChainRules, Epoch, PublicKeyBytes, Root, RsaSignature, SignatureBytes, SsvMessage};
+use vault::{Answers, EncryptedShare, Marks, Refused, Remote, Request, Signer, SigningRoots};
 
 use crate::RemoteSigner;
 use crate::connection::{Connection, Target};
@@ -184,6 +185,17 @@ fn finish<T>(
     exchange(&mut borrowed.connection).inspect(|_| borrowed.give_back())
 }
 
+fn signature(request: &Request, expected: Root, verdict: Verdict) -> Result<SignatureBytes, Refused> {
+    let why = match verdict {
+        Verdict::Signed((root, signature)) if root == expected => return Ok(signature),
+        Verdict::Signed(_) => "it computes another signing root: upgrade it to the node's version".to_owned(),
+        Verdict::NotLoaded(_) => "it does not hold the share".to_owned(),
+        Verdict::Refused(why) => why.read(),
+    };
+    tracing::warn!(validator = %request.signer.validator, "the signer refused: {why}");
+    Err(Refused::SignerRefused)
+}
+
 fn sign_question(requests: &[Request]) -> Question {
     Question::Sign(batch(requests.iter().map(SignRequest::of)))
 }
@@ -206,12 +218,15 @@ impl Remote for Client {
         let mut batches = requests.chunks(BATCH).map(|part| (part, self.begin(&sign_question(part))));
         let first = batches.next();
         Box::new(move || {
-            let mut answers = Vec::with_capacity(requests.len());
+            let (mut answers, mut roots) =
+                (Vec::with_capacity(requests.len()), SigningRoots::new(&self.chain));
             for (part, wait) in first.into_iter().chain(batches) {
                 match wait().and_then(|answer| self.verdicts(part, answer)) {
-                    Ok(verdicts) => answers.extend(
-                        part.iter().zip(verdicts).map(|(request, verdict)| self.signature(request, verdict)),
-                    ),
+                    Ok(verdicts) => {
+                        answers.extend(part.iter().zip(verdicts).map(|(request, verdict)| {
+                            signature(request, roots.of(&request.message), verdict)
+                        }))
+                    }
                     Err(error) => answers.extend(part.iter().map(|_| Err(error.refusal()))),
                 }
             }

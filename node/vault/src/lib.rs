@@ -65,7 +65,7 @@ pub use keys::ArmShare;
 pub use object::{Object, ObjectRequest};
 pub use permit::{AttestationRequest, BlockRequest, Permit, Signer};
 pub use remote::{Answers, EncryptedShare, Remote};
-pub use request::{Message, Request};
+pub use request::{Message, Request, SigningRoots};
 pub use served::{MAX_SERVED_SHARES, ServedVault, Session};
 pub use sign::Signed;
 pub use vault::{Consensus, HistoryMark, Vault};

@@ -79,3 +79,29 @@ impl Message {
         }
     }
 }
+
+/// Computes the signing roots of a batch. A committee's messages are mostly equal, so the last one is remembered.
+pub struct SigningRoots<'a> {
+    chain: &'a ChainRules,
+    last: Option<(Message, Root)>,
+}
+
+impl<'a> SigningRoots<'a> {
+    /// On this chain.
+    #[must_use]
+    pub const fn new(chain: &'a ChainRules) -> Self {
+        Self { chain, last: None }
+    }
+
+    /// As [`Message::signing_root`].
+    pub fn of(&mut self, message: &Message) -> Root {
+        if let Some((last, root)) = &self.last
+            && last == message
+        {
+            return *root;
+        }
+        let root = message.signing_root(self.chain);
+        self.last = Some((message.clone(), root));
+        root
+    }
+}

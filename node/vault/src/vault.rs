@@ -15,7 +15,7 @@ use crate::keys::KeyRing;
 use crate::object::{Object, ObjectRequest};
 use crate::permit::{AttestationRequest, BlockRequest, Permit, Signer};
 use crate::remote::Remote;
-use crate::request::{Message, Request};
+use crate::request::{Message, Request, SigningRoots};
 use crate::rules::{Breach, Safe};
 use crate::sign::{self, Job, Signed};
 
@@ -86,7 +86,7 @@ impl Vault {
         now: Slot,
         requests: &[AttestationRequest],
     ) -> Vec<Result<Permit, Refused>> {
-        let mut roots = RootOfVote::new(&self.chain);
+        let mut roots = SigningRoots::new(&self.chain);
         let checked = requests.iter().map(|request| {
             let data = &request.data;
             self.keys.check(&request.signer)?;
@@ -97,7 +97,8 @@ impl Vault {
                 return Err(Refused::TargetNotOfSlot { target: data.target.epoch, slot: data.slot });
             }
             let (source, target) = (data.source.epoch, data.target.epoch);
-            Ok(Asked { signer: request.signer, what: Vote { source, target, root: roots.of(data) } })
+            let root = roots.of(&Message::Vote(*data));
+            Ok(Asked { signer: request.signer, what: Vote { source, target, root } })
         });
         let checked: Vec<_> = checked.collect();
         let record = || {
@@ -360,27 +361,4 @@ fn refuse<W>(checked: &[Result<Asked<W>, Refused>], why: Refused) -> Vec<Result<
 struct Asked<W> {
     signer: Signer,
     what: W,
-}
-
-/// The signing root of votes; a committee's votes are mostly one, so the last is remembered.
-struct RootOfVote<'a> {
-    chain: &'a ChainRules,
-    last: Option<(types::beacon::AttestationData, Root)>,
-}
-
-impl<'a> RootOfVote<'a> {
-    const fn new(chain: &'a ChainRules) -> Self {
-        Self { chain, last: None }
-    }
-
-    fn of(&mut self, data: &types::beacon::AttestationData) -> Root {
-        if let Some((last, root)) = &self.last
-            && last == data
-        {
-            return *root;
-        }
-        let root = Message::Vote(*data).signing_root(self.chain);
-        self.last = Some((*data, root));
-        root
-    }
 }
