@@ -242,4 +242,4 @@ groups:
         labels: { severity: ticket }
         annotations:
           summary: "The signer of {{ $labels.instance }} cannot sign the duties of a scheduled fork"
-          description: "Move to `capstan signer` before the epoch that `capstan status` names."
+          description: "`capstan status` names the epoch and what to do before it."

@@ -141,27 +141,31 @@ impl Client {
         read(self.ask(&sign_question(requests))?)
     }
 
-    fn signature(&self, request: &Request, verdict: Verdict) -> Result<SignatureBytes, Refused> {
-        let why = match verdict {
-            Verdict::Signed((root, signature)) if root == request.message.signing_root(&self.chain) => {
-                return Ok(signature);
+    /// A warning about the first scheduled fork whose messages the signer would refuse.
+    fn fork_warning(&self) -> Result<Option<String>, SignerError> {
+        for ForkRow { fork, epoch, domain } in self.chain.network.forks.rows() {
+            // A signer from before this question refuses it.
+            match self.ask(&Question::KnowsDomain(*domain)) {
+                Ok(Answer::Accepted(false)) if *epoch != Epoch::FAR_FUTURE => {
+                    return Ok(Some(format!(
+                        "from epoch {epoch} on ({fork}) the signer refuses every message: give it the node's version and network file"
+                    )));
+                }
+                Ok(_) | Err(SignerError::Refused(_)) => {}
+                Err(error) => return Err(error),
             }
-            Verdict::Signed(_) => {
-                "it computes another signing root: upgrade it to the node's version".to_owned()
-            }
-            Verdict::NotLoaded(_) => "it does not hold the share".to_owned(),
-            Verdict::Refused(why) => why.read(),
-        };
-        tracing::warn!(validator = %request.signer.validator, "the signer refused: {why}");
-        Err(Refused::SignerRefused)
+        }
+        Ok(None)
     }
 
     fn try_maintain(&self) -> Result<bool, SignerError> {
         let check = || finish(self.borrow()?, |connection| self.target.check(connection));
         let (about, round_trip) = self.retry(Instant::now(), check)?;
         self.health.note_up(Some(about.version.read()), round_trip);
-        if self.instance.swap(about.instance, Ordering::Relaxed) != about.instance {
+        if self.instance.load(Ordering::Relaxed) != about.instance {
             self.shares.note_held(|_| false);
+            self.health.note_restart(self.fork_warning()?);
+            self.instance.store(about.instance, Ordering::Relaxed);
         }
         let released = self.shares.released(BATCH);
         if !released.is_empty() {
@@ -261,7 +265,14 @@ impl ShareOpener for Client {
 impl MessageSigner for Client {
     fn sign_message(&self, message: &SsvMessage) -> Result<RsaSignature, SignError> {
         match self.ask(&Question::SignMessage(message.clone())) {
-            Ok(Answer::MessageSigned(signature)) => Ok(signature),
+            Ok(Answer::MessageSigned(signature)) => {
+                self.health.note_message(None);
+                Ok(signature)
+            }
+            Err(error @ SignerError::Refused(_)) => {
+                self.health.note_message(Some(error.clone()));
+                Err(SignError::Remote(error.into()))
+            }
             other => Err(SignError::Remote(other.err().unwrap_or(SignerError::Malformed).into())),
         }
     }

@@ -10,7 +10,8 @@ use crypto::rsa::OperatorPrivateKey;
 use operator::unix_millis;
 use ssz::Decode;
 use types::{
-    ByteList, ChainRules, MsgType, NetworkRules, PartialSignatureMessages, QbftMessage, Slot, SsvMessage,
+    ByteList, ChainRules, DomainType, MsgType, NetworkRules, PartialSignatureMessages, QbftMessage, Slot,
+    SsvMessage,
 };
 use vault::{ArmShare, HistoryError, Marks, Message, Object, Refused, Request, ServedVault, Session, Signer};
 
@@ -94,6 +95,7 @@ impl Service {
             }
             Question::Sign(requests) => self.sign(begun?, requests)?,
             Question::SignMessage(message) => self.sign_message(&message)?,
+            Question::KnowsDomain(domain) => Answer::Accepted(self.knows(domain)),
         })
     }
 
@@ -202,6 +204,10 @@ impl Service {
         }))))
     }
 
+    fn knows(&self, domain: DomainType) -> bool {
+        self.network.forks.rows().iter().any(|fork| fork.domain == domain)
+    }
+
     /// The operator key signs consensus messages and partial signatures of this network, and nothing else.
     fn sign_message(&self, message: &SsvMessage) -> Result<Answer, Refusal> {
         let is_well_formed = match message.msg_type {
@@ -213,7 +219,7 @@ impl Service {
         if !is_well_formed {
             return Err("the operator key signs consensus messages and partial signatures only".into());
         }
-        if !self.network.forks.rows().iter().any(|fork| fork.domain == message.msg_id.domain()) {
+        if !self.knows(message.msg_id.domain()) {
             return Err(
                 "the message is of an unknown network or fork: check the signer's --network and version"
                     .into(),

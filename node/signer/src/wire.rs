@@ -39,6 +39,8 @@ pub(crate) enum Question {
     Sign(Batch<SignRequest>),
     /// For the operator key.
     SignMessage(SsvMessage),
+    /// Would the operator key sign messages of this network and fork?
+    KnowsDomain(DomainType),
 }
 
 #[derive(Debug, PartialEq, Encode, Decode)]
@@ -46,7 +48,7 @@ pub(crate) enum Question {
 pub(crate) enum Answer {
     Refused(Text),
     Status(About),
-    /// To `Chain`, `Check` and `Unload`.
+    /// To `Chain`, `Check`, `Unload` and `KnowsDomain`.
     Accepted(bool),
     Loaded(Batch<bool>),
     Signed(Batch<Verdict>),

@@ -5,6 +5,7 @@ use std::os::unix::fs::MetadataExt;
 
 use operator::MessageSigner;
 use ssz::Encode;
+use types::rules::ForkSchedule;
 use types::{
     ByteList, CommitteeId, DomainType, List, MessageId, MsgType, PartialSignatureMessages,
     PartialSignatureType, RunnerRole, SsvMessage,
@@ -126,28 +127,58 @@ fn a_key_that_can_be_guessed_is_no_share() {
     assert_eq!(signer.target.open(&chain()).unwrap().ask(&question).unwrap(), Answer::Accepted(false));
 }
 
-#[test]
-fn the_operator_key_signs_only_duty_messages_of_its_network() {
-    let signer = fresh();
-    let client = signer.client();
-    let id = |domain| MessageId::committee(domain, RunnerRole::Committee, &CommitteeId([1; 32]));
+fn message(domain: DomainType) -> SsvMessage {
     let parts = PartialSignatureMessages {
         msg_type: PartialSignatureType::PostConsensus,
         slot: SLOT,
         messages: List::empty(),
     };
     let data = ByteList::new(parts.as_ssz_bytes()).unwrap();
-    let good =
-        SsvMessage { msg_type: MsgType::PartialSignature, msg_id: id(chain().network.domain_at(SLOT)), data };
+    let msg_id = MessageId::committee(domain, RunnerRole::Committee, &CommitteeId([1; 32]));
+    SsvMessage { msg_type: MsgType::PartialSignature, msg_id, data }
+}
+
+#[test]
+fn the_operator_key_signs_only_duty_messages_of_its_network() {
+    let signer = fresh();
+    let (client, good) = (signer.client(), message(chain().network.domain_at(SLOT)));
     for bad in [
         SsvMessage { data: ByteList::new(vec![7; 32]).unwrap(), ..good.clone() },
         SsvMessage { msg_type: MsgType::Consensus, ..good.clone() },
         SsvMessage { msg_type: MsgType::Dkg, ..good.clone() },
-        SsvMessage { msg_id: id(DomainType([9; 4])), ..good.clone() },
+        message(DomainType([9; 4])),
     ] {
         assert!(client.sign_message(&bad).is_err(), "{bad:?}");
     }
     assert!(KEY.public_key().verify(&good.signed_bytes(), &client.sign_message(&good).unwrap()));
+}
+
+#[test]
+fn a_signer_that_lacks_a_fork_is_reported_before_it_and_down_in_it() {
+    let folder = old_folder(1);
+    let signer = Running::start(folder.path());
+    let (mut rules, alan, unknown) =
+        ((*chain()).clone(), chain().network.domain_at(SLOT), DomainType([9; 4]));
+    Arc::make_mut(&mut rules.network).forks = ForkSchedule::new(alan, Some((unknown, Epoch(77)))).unwrap();
+    let (client, current) = (Client::new(signer.target.clone(), Arc::new(rules)), signer.client());
+    client.maintain();
+    current.maintain();
+    assert!(client.status().warning.unwrap().contains("from epoch 77 on"));
+    assert!(client.status().problem.is_none() && current.status().warning.is_none());
+
+    let refuse = || {
+        assert!(client.sign_message(&message(unknown)).is_err());
+        client.maintain();
+        assert!(client.status().problem.unwrap().to_string().contains("unknown network or fork"));
+    };
+    refuse();
+    client.sign_message(&message(alan)).unwrap();
+    assert!(client.status().problem.is_none());
+    refuse();
+    drop(signer);
+    let _signer = Running::start(folder.path());
+    client.maintain();
+    assert!(client.status().problem.is_none(), "a standby learns of an upgrade without a message");
 }
 
 #[test]
