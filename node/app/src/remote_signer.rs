@@ -18,7 +18,6 @@ use crate::exit::{decide, usage};
 use crate::setup::stated_public_key;
 use crate::text;
 
-const MAX_PEM: u64 = 1 << 20;
 /// Between two checks of the signer: an outage lasts this much longer for the node.
 const CHECK_INTERVAL: Duration = Duration::from_millis(250);
 
@@ -31,7 +30,7 @@ pub(crate) fn tls<T>(
         usage(format!("{name} {}: {why}", path.display()))
     };
     let [authorities, certificate, key] =
-        files.map(|file| text::read(file.1, MAX_PEM).map_err(|error| unusable(file, &error)));
+        files.map(|file| text::read_pem(file.1).map_err(|error| unusable(file, &error)));
     build(&Tls { authorities: &authorities?, certificate: &certificate?, key: &key? }).map_err(|error| {
         let file = match error {
             TlsError::Authorities => files[0],

@@ -17,7 +17,6 @@ use crate::text;
 
 /// etcd grants no shorter lease by default.
 const SHORTEST_LEASE_S: u64 = 2;
-const MAX_PEM: u64 = 1 << 20;
 
 fn lease_length(section: &StandbySection, rules: &NetworkRules) -> Duration {
     Duration::from_secs(section.lease_s.unwrap_or(rules.slot_millis() / 2_000).max(SHORTEST_LEASE_S))
@@ -25,7 +24,7 @@ fn lease_length(section: &StandbySection, rules: &NetworkRules) -> Duration {
 
 fn pem(key: &str, path: Option<&Path>) -> anyhow::Result<Option<Zeroizing<String>>> {
     path.map(|path| {
-        text::read(path, MAX_PEM).map_err(|error| usage(format!("standby.{key} {}: {error}", path.display())))
+        text::read_pem(path).map_err(|error| usage(format!("standby.{key} {}: {error}", path.display())))
     })
     .transpose()
 }

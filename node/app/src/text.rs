@@ -9,6 +9,8 @@ use zeroize::{Zeroize, Zeroizing};
 
 /// The mark that some editors put in front of UTF-8 text.
 const UTF8_MARK: [u8; 3] = [0xef, 0xbb, 0xbf];
+/// Enough for a system's bundle of authorities.
+const MAX_PEM: u64 = 16 << 20;
 
 /// Why a file is not taken for text. Whoever named it must mend it or name another.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
@@ -86,6 +88,18 @@ pub fn read(path: &Path, limit: u64) -> io::Result<Zeroizing<String>> {
     decode(bytes).map_err(|error| io::Error::new(io::ErrorKind::InvalidData, error))
 }
 
+/// Reads certificates or a key in PEM. Lines may be indented, as after copying them from YAML or a web page.
+///
+/// # Errors
+/// As [`read`].
+pub fn read_pem(path: &Path) -> io::Result<Zeroizing<String>> {
+    let text = read(path, MAX_PEM)?;
+    // With room for a last line end, so that a key is never moved and leaves no copy behind.
+    let mut pem = Zeroizing::new(String::with_capacity(text.len().saturating_add(1)));
+    pem.extend(text.lines().flat_map(|line| [line.trim(), "\n"]));
+    Ok(pem)
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -119,6 +133,13 @@ mod tests {
         assert_eq!(decoded(b"\xff\xfea"), Err(NotText::Utf16), "half a letter");
         assert_eq!(decoded(b"\xff\xfe\0\xd8a\0"), Err(NotText::Utf16), "half a pair");
         assert_eq!(decoded(b"\xff\xfe\0\0a\0\0\0"), Err(NotText::Utf16), "UTF-32");
+    }
+
+    #[test]
+    fn indented_pem_is_read_like_the_clean_file() {
+        let file = tempfile::NamedTempFile::new().unwrap();
+        std::fs::write(&file, "\u{feff}  -----BEGIN X----- \r\n\tAAAA\r\n\u{a0}-----END X-----").unwrap();
+        assert_eq!(read_pem(file.path()).unwrap().as_str(), "-----BEGIN X-----\nAAAA\n-----END X-----\n");
     }
 
     #[test]

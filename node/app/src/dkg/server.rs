@@ -25,6 +25,7 @@ use tokio_util::task::TaskTracker;
 use super::desk::Desk;
 use super::places::Places;
 use crate::exit::usage;
+use crate::text;
 
 /// Connections at once, of one address and of all; a further one is closed.
 const CONNECTIONS_EACH: usize = 128;
@@ -53,13 +54,14 @@ pub fn tls(certificates: &Path, key: &Path) -> anyhow::Result<Arc<ServerConfig>>
     let unusable = |path: &Path, why: &dyn std::fmt::Display| {
         usage(format!("{} cannot be used for HTTPS: {why}", path.display()))
     };
-    let chain: Result<Vec<_>, _> =
-        CertificateDer::pem_file_iter(certificates).and_then(|certificates| certificates.collect());
+    let read = |path| text::read_pem(path).map_err(|error| unusable(path, &error));
+    let chain: Result<Vec<_>, _> = CertificateDer::pem_slice_iter(read(certificates)?.as_bytes()).collect();
     let chain = chain.map_err(|error| unusable(certificates, &error))?;
     if chain.is_empty() {
         return Err(unusable(certificates, &"there is no certificate in it"));
     }
-    let secret = PrivateKeyDer::from_pem_file(key).map_err(|error| unusable(key, &error))?;
+    let secret =
+        PrivateKeyDer::from_pem_slice(read(key)?.as_bytes()).map_err(|error| unusable(key, &error))?;
     let config = ServerConfig::builder().with_no_client_auth().with_single_cert(chain, secret);
     Ok(Arc::new(config.map_err(|error| unusable(certificates, &error))?))
 }

@@ -16,9 +16,6 @@ use rustls::{
 use crate::exit::usage;
 use crate::text;
 
-/// The largest file of certificates that is read.
-const MAX_FILE: u64 = 16 * 1024 * 1024;
-
 /// Checks the certificates of operators.
 ///
 /// Most operators sign their own. By the habit of `openssl req -x509`, which the containers of `ssv-dkg` have too, such a certificate calls itself
@@ -50,7 +47,7 @@ pub fn client(file: Option<&Path>) -> anyhow::Result<ClientConfig> {
 }
 
 fn read(path: &Path) -> anyhow::Result<Vec<CertificateDer<'static>>> {
-    let pem = text::read(path, MAX_FILE).with_context(|| format!("cannot read {}", path.display()))?;
+    let pem = text::read_pem(path).with_context(|| format!("cannot read {}", path.display()))?;
     let certificates: Result<Vec<_>, _> = CertificateDer::pem_slice_iter(pem.as_bytes()).collect();
     let certificates = certificates.map_err(|error| unusable(path, &error))?;
     if certificates.is_empty() { Err(unusable(path, &"there is none in it")) } else { Ok(certificates) }
