@@ -58,7 +58,8 @@ impl Log {
 #[serde(rename_all = "camelCase")]
 struct Header {
     base_fee_per_gas: Option<U128>,
-    gas_limit: U64,
+    /// Only commands that send need it.
+    gas_limit: Option<U64>,
     timestamp: U64,
 }
 
@@ -139,7 +140,9 @@ impl Rpc {
     }
 
     pub async fn gas_limit(&self) -> Result<u64, ChainError> {
-        Ok(self.head().await?.gas_limit.to())
+        let missing =
+            ChainError::Answer { method: "eth_getBlockByNumber", what: "a block without a gas limit" };
+        Ok(self.head().await?.gas_limit.ok_or(missing)?.to())
     }
 
     /// The latest block's time, in Unix seconds.
@@ -197,4 +200,15 @@ impl Rpc {
 
 pub fn request(from: Address, to: Address, call: &Call) -> serde_json::Value {
     json!({ "from": from, "to": to, "data": Bytes::from(call.calldata.clone()), "value": call.value })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_block_without_a_gas_limit_still_tells_its_time() {
+        let header: Header = serde_json::from_value(json!({ "timestamp": "0x10" })).unwrap();
+        assert_eq!((header.timestamp.to::<u64>(), header.gas_limit), (16, None));
+    }
 }
