@@ -39,6 +39,7 @@ fn the_go_nodes_files_become_a_configuration_or_nothing_is_written() {
     let import = ["import", "ssv", "config.yaml", "--out", "new/capstan.toml"];
     for (right, wrong, said) in [
         ("0.3s", "9s", "proposals.delay_ms"),
+        ("FATAL", "info.", "log.level (config.yaml)"),
         ("Network: Hoodi", "CustomNetwork: {Name: x}", "--network"),
         ("./operator.pass", "lost", "--password-file"),
         ("[a, b]", "[a", "not YAML"),
@@ -46,7 +47,7 @@ fn the_go_nodes_files_become_a_configuration_or_nothing_is_written() {
         place.write("config.yaml", &YAML.replace(right, wrong), 0o600);
         let refused = place.run(&import);
         assert!(refused.code == 2 && refused.stderr.contains(said), "{}", refused.stderr);
-        assert!(!place.path("new/operator.json").exists());
+        assert!(!place.path("new/operator.json").exists() && !refused.stderr.contains("imported-"));
     }
     place.write("config.yaml", YAML, 0o600);
     let done = place.json(&import);

@@ -200,8 +200,11 @@ impl Plan<'_> {
         files::create_folder(&folder)?;
         let draft = tempfile::NamedTempFile::with_prefix_in("imported-", &folder)?;
         std::fs::write(&draft, &text)?;
-        load(&Layers { file: Some(draft.path().to_owned()), ..Layers::default() }).with_context(|| {
-            format!("correct this in {}, or take the setting out", self.args.file.display())
+        load(&Layers { file: Some(draft.path().to_owned()), ..Layers::default() }).map_err(|error| {
+            // The draft is gone before anybody reads its name.
+            let source = self.args.file.display().to_string();
+            let problems = format!("{error:#}").replace(&draft.path().display().to_string(), &source);
+            usage(format!("correct this in {source}, or take the setting out: {problems}"))
         })?;
         self.files.push((self.args.out.clone(), text));
         self.files
