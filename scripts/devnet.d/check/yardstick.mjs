@@ -9,8 +9,11 @@ import { OPERATORS, packageDir } from "../lib/layout.mjs";
 /** @import { Network } from "../judge/network.mjs" */
 
 export const STEPS = /** @type {const} */ (["proposal", "prepare", "commit", "signing", "verification"]);
-/** In the middle of a slot the votes are out and the aggregates not due, so the yardstick and the operators do not disturb each other. */
-const AT_FRACTION = 0.5;
+/**
+ * When in a slot it measures. Then the votes are out and the aggregates not due, so the yardstick and the operators do not disturb each other.
+ * The moment is random within a third of the slot: a fixed one can always miss periodic load that the votes always meet.
+ */
+const randomFraction = () => 0.28 + Math.random() / 3;
 
 /** Measures once in every slot until it is stopped. */
 export class Yardstick {
@@ -44,7 +47,7 @@ export class Yardstick {
     const { signal } = this.#stopped;
     for (;;) {
       const slot = network.slot + 1;
-      await sleep(network.slotStartMicros(slot + AT_FRACTION) / 1000 - Date.now(), null, { signal });
+      await sleep(network.slotStartMicros(slot + randomFraction()) / 1000 - Date.now(), null, { signal });
       const begun = performance.now();
       for (const step of STEPS.keys()) {
         for (const socket of this.#standIns) socket.write(Buffer.of(step));
