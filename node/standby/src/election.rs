@@ -22,6 +22,8 @@ use crate::replica::Replica;
 
 /// How often in a slot the group is read.
 const LOOKS: u32 = 24;
+/// A machine is cut off when for so many looks it has not heard a vote that another one has.
+const UNHEARD_LOOKS: u32 = 6;
 /// How often a lease is renewed in its length.
 const RENEWALS: u32 = 6;
 /// How long a node that stops waits for etcd.
@@ -62,6 +64,11 @@ pub struct Election {
 fn has_lasted(since: &mut Option<Instant>, holds: bool, time: Duration) -> bool {
     *since = holds.then(|| since.unwrap_or_else(Instant::now));
     since.is_some_and(|since| since.elapsed() >= time)
+}
+
+/// For how many looks another machine must be better off: an outage of both reaches one of them first. Being cut off has lasted already.
+fn looks_before_handover(obstacles: &[String]) -> u32 {
+    if obstacles.iter().any(|obstacle| obstacle == CUT_OFF) { 0 } else { 4 }
 }
 
 impl Election {
@@ -192,7 +199,8 @@ impl Election {
         }
 
         let is_outdone = state.machines.iter().any(|other| other.id != member.id && other.fitness < fitness);
-        if has_lasted(&mut self.outdone, is_outdone && member.term().is_some(), member.slot_length / 6) {
+        let grace = member.slot_length / LOOKS * looks_before_handover(&self.report.obstacles);
+        if has_lasted(&mut self.outdone, is_outdone && member.term().is_some(), grace) {
             self.finish_slot().await;
             self.resign(&self.report.obstacles.join("; ")).await;
         }
@@ -266,7 +274,9 @@ impl Election {
         let epoch = self.clock.epoch();
         let found = [
             (
-                self.unheard.is_some_and(|(_, since)| since.elapsed() >= self.member.slot_length / 4),
+                self.unheard.is_some_and(|(_, since)| {
+                    since.elapsed() >= self.member.slot_length / LOOKS * UNHEARD_LOOKS
+                }),
                 Fitness::Unproven,
                 CUT_OFF,
             ),
@@ -327,5 +337,19 @@ async fn keep_lease(member: &Member, lease: &watch::Sender<Option<i64>>) {
             }
         }
         sleep(member.lease_length / RENEWALS).await;
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// When it was to lead, its committee is silent until the first round ends, half a slot in.
+    #[test]
+    fn a_holder_that_is_cut_off_hands_over_before_it_claims_another_slot() {
+        // One look each: the standby reports, the holder reads the report, and it sees that the time is up.
+        let noticed = LOOKS / 2 + 3 + UNHEARD_LOOKS;
+        assert!(noticed + looks_before_handover(&[CUT_OFF.to_owned()]) < LOOKS);
+        assert!(looks_before_handover(&[NEW.to_owned()]) > 0);
     }
 }
