@@ -76,6 +76,14 @@ impl FileLock {
     }
 }
 
+impl Drop for FileLock {
+    /// Closing is not enough: a child process that is just being started has a copy of the descriptor.
+    fn drop(&mut self) {
+        // After a failure the lock ends with the last descriptor.
+        let _ = self.file.unlock();
+    }
+}
+
 /// Makes the entries of a folder durable: a new file is lost in a power cut when only its content was synced.
 pub(crate) fn sync_folder(folder: &Path, file: DatabaseFile) -> Result<(), StoreError> {
     File::open(folder).and_then(|handle| handle.sync_all()).map_err(|source| StoreError::Io {
@@ -94,4 +102,20 @@ pub(crate) fn create_folder(folder: &Path, file: DatabaseFile) -> Result<(), Sto
         path: folder.to_owned(),
         source,
     })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_lock_ends_although_a_copy_of_its_descriptor_is_open() {
+        let folder = tempfile::tempdir().unwrap();
+        let take = || FileLock::take(folder.path(), DatabaseFile::Journal);
+        let lock = take().unwrap();
+        let _inherited = lock.file.try_clone().unwrap();
+        assert!(matches!(take(), Err(StoreError::InUse { .. })));
+        drop(lock);
+        take().unwrap();
+    }
 }
