@@ -229,7 +229,7 @@ impl Remote for Client {
                     Ok(verdicts) => {
                         answers.extend(part.iter().zip(verdicts).map(|(request, verdict)| {
                             signature(request, roots.of(&request.message), verdict)
-                        }))
+                        }));
                     }
                     Err(error) => answers.extend(part.iter().map(|_| Err(error.refusal()))),
                 }
