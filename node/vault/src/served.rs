@@ -1,9 +1,10 @@
 //! The vault of `capstan signer`: one history and one set of shares for all nodes that connect. It trusts none of them with what can be slashed for.
 
+use std::collections::HashSet;
 use std::sync::{Arc, Mutex, PoisonError};
 
 use store::HistoryDb;
-use types::{ChainRules, Slot};
+use types::{ChainRules, PublicKeyBytes, Slot};
 
 use crate::arming::Arming;
 use crate::error::{ArmError, HistoryError, Refused};
@@ -23,14 +24,21 @@ pub const MAX_SERVED_SHARES: usize = 1 << 16;
 pub struct ServedVault {
     history: Arc<HistoryDb>,
     keys: Arc<KeyRing>,
-    /// How many more shares the history takes. Locked while shares are loaded.
-    room: Arc<Mutex<usize>>,
+    /// Locked while shares are loaded.
+    loads: Arc<Mutex<Loads>>,
+}
+
+struct Loads {
+    /// How many more shares the history takes.
+    room: usize,
+    /// The shares that were loaded since the start, unloaded ones included. Each is in the history, so that bounds them.
+    shares: HashSet<PublicKeyBytes>,
 }
 
 /// A [`ServedVault`] under the fork schedule of one node. The slashing rules do not depend on forks, so nodes may differ in it.
 pub struct Session {
     vault: Vault,
-    room: Arc<Mutex<usize>>,
+    loads: Arc<Mutex<Loads>>,
 }
 
 impl ServedVault {
@@ -43,7 +51,8 @@ impl ServedVault {
             return Err(HistoryError::InGroup);
         }
         let room = limit.saturating_sub(history::shares(&history)?.len());
-        Ok(Self { history: Arc::new(history), keys: Arc::default(), room: Arc::new(Mutex::new(room)) })
+        let loads = Arc::new(Mutex::new(Loads { room, shares: HashSet::new() }));
+        Ok(Self { history: Arc::new(history), keys: Arc::default(), loads })
     }
 
     /// Begins to serve a node. The first one binds the history to its chain and genesis time.
@@ -59,7 +68,7 @@ impl ServedVault {
         let (history, keys) = (Arc::clone(&self.history), Arc::clone(&self.keys));
         Ok(Session {
             vault: Vault { history, keys, chain, fence: None, remote: None },
-            room: Arc::clone(&self.room),
+            loads: Arc::clone(&self.loads),
         })
     }
 
@@ -89,25 +98,22 @@ impl Session {
     }
 
     /// Takes shares in, each with the marks of the node's history, and returns those that can sign now. Left out are new ones
-    /// beyond the limit. A share that is new here, or restored, gets the floor of slot `now` whatever the node says. One that is loaded
-    /// already keeps its marks: a standby that joins has a floor of its own, which would silence the active machine.
+    /// beyond the limit. A share that is new here, or restored, gets the floor of slot `now` whatever the node says. The node's marks count
+    /// only at a share's first load since the start: a standby that joins has a floor of its own, which would silence the active machine.
     ///
     /// # Errors
     /// As [`Vault::arm`].
     pub fn load(&self, now: Slot, shares: Vec<(ArmShare, Marks)>) -> Result<Vec<Signer>, ArmError> {
         let network = &self.chain().network;
         let epoch = network.epoch_of(now);
-        let mut room = self.room.lock().unwrap_or_else(PoisonError::into_inner);
-        let (mut taken, mut loaded) = (Vec::new(), Vec::new());
+        let mut loads = self.loads.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut taken = Vec::new();
         for (share, told) in shares {
-            if self.vault.keys.check(&share.signer()).is_ok() {
-                loaded.push(share.signer());
-                continue;
-            }
+            let told = if loads.shares.contains(&share.share) { Marks::default() } else { told };
             let row = self.vault.marks_row(&share.share)?;
             if row.is_none() {
-                let Some(left) = room.checked_sub(1) else { continue };
-                *room = left;
+                let Some(left) = loads.room.checked_sub(1) else { continue };
+                loads.room = left;
             }
             // No honest mark is higher, and a higher one would silence the share for good.
             let mut floor = Floor {
@@ -120,11 +126,12 @@ impl Session {
             }
             taken.push((share, floor));
         }
-        loaded.extend(taken.iter().map(|(share, _)| share.signer()));
+        let loaded: Vec<Signer> = taken.iter().map(|(share, _)| share.signer()).collect();
         self.vault.arm_each(taken, Arming::Anew)?;
         // The latest word on a share's validator counts: the signer cannot check it, and the marks belong to the share.
         for signer in &loaded {
             self.vault.keys.release_others(*signer);
+            loads.shares.insert(signer.share);
         }
         Ok(loaded)
     }

@@ -184,12 +184,14 @@ fn a_standby_that_joins_does_not_raise_the_marks_of_the_active_machine() {
     let folder = old_folder(1);
     let signer = Running::start(folder.path());
     let (active, standby) = (node(&signer.client(), 1), signer.client());
-    vault::Remote::hold(
-        &*standby,
-        encrypted(1),
-        vault::Marks { source: Epoch(19), target: Epoch(20), slot: Slot(640) },
-    );
-    standby.maintain();
-    assert_eq!(standby.status().shares_loaded, 1);
-    sign(&active, vote(18, 20, 1)).unwrap();
+    for epoch in [20, 21] {
+        let floor = vault::Marks { source: Epoch(epoch - 1), target: Epoch(epoch), slot: Slot(epoch * 32) };
+        vault::Remote::hold(&*standby, encrypted(1), floor);
+        standby.maintain();
+        assert_eq!(standby.status().shares_loaded, 1);
+        sign(&active, vote(18, epoch, 1)).unwrap();
+        // It goes on to read that the validator was once removed and registered again.
+        vault::Remote::release(&*standby, share(1).signer());
+        standby.maintain();
+    }
 }
