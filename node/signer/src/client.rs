@@ -34,6 +34,8 @@ pub struct Client {
     instance: AtomicU64,
     /// Held while shares are loaded. After a restart of the signer every duty lacks the same ones, and each costs it a decryption.
     loading: Mutex<()>,
+    /// A scheduled fork that this run of the signer does not know.
+    unknown_fork: Mutex<Option<ForkRow>>,
 }
 
 impl Client {
@@ -49,6 +51,7 @@ impl Client {
             shares: Shares::default(),
             instance: AtomicU64::new(0),
             loading: Mutex::default(),
+            unknown_fork: Mutex::default(),
         }
     }
 
@@ -141,16 +144,12 @@ impl Client {
         read(self.ask(&sign_question(requests))?)
     }
 
-    /// A warning about the first scheduled fork whose messages the signer would refuse.
-    fn fork_warning(&self) -> Result<Option<String>, SignerError> {
-        for ForkRow { fork, epoch, domain } in self.chain.network.forks.rows() {
-            // A signer from before this question refuses it.
-            match self.ask(&Question::KnowsDomain(*domain)) {
-                Ok(Answer::Accepted(false)) if *epoch != Epoch::FAR_FUTURE => {
-                    return Ok(Some(format!(
-                        "from epoch {epoch} on ({fork}) the signer refuses every message: give it the node's version and network file"
-                    )));
-                }
+    /// The first scheduled fork whose messages the signer would refuse.
+    fn find_unknown_fork(&self) -> Result<Option<ForkRow>, SignerError> {
+        for fork in self.chain.network.forks.rows().iter().filter(|fork| fork.epoch != Epoch::FAR_FUTURE) {
+            match self.ask(&Question::KnowsDomain(fork.domain)) {
+                Ok(Answer::Accepted(false)) => return Ok(Some(*fork)),
+                // A signer from before this question refuses it.
                 Ok(_) | Err(SignerError::Refused(_)) => {}
                 Err(error) => return Err(error),
             }
@@ -164,7 +163,8 @@ impl Client {
         self.health.note_up(Some(about.version.read()), round_trip);
         if self.instance.load(Ordering::Relaxed) != about.instance {
             self.shares.note_held(|_| false);
-            self.health.note_restart(self.fork_warning()?);
+            let fork = self.find_unknown_fork()?;
+            *self.unknown_fork.lock().unwrap_or_else(PoisonError::into_inner) = fork;
             self.instance.store(about.instance, Ordering::Relaxed);
         }
         let released = self.shares.released(BATCH);
@@ -265,15 +265,12 @@ impl ShareOpener for Client {
 impl MessageSigner for Client {
     fn sign_message(&self, message: &SsvMessage) -> Result<RsaSignature, SignError> {
         match self.ask(&Question::SignMessage(message.clone())) {
-            Ok(Answer::MessageSigned(signature)) => {
-                self.health.note_message(None);
-                Ok(signature)
-            }
-            Err(error @ SignerError::Refused(_)) => {
-                self.health.note_message(Some(error.clone()));
+            Ok(Answer::MessageSigned(signature)) => Ok(signature),
+            other => {
+                let error = other.err().unwrap_or(SignerError::Malformed);
+                self.health.count(&[Err(error.refusal())]);
                 Err(SignError::Remote(error.into()))
             }
-            other => Err(SignError::Remote(other.err().unwrap_or(SignerError::Malformed).into())),
         }
     }
 }
@@ -285,6 +282,19 @@ impl RemoteSigner for Client {
     }
 
     fn status(&self) -> Status {
-        self.health.status(&self.shares)
+        let mut status = self.health.status(&self.shares);
+        if let Some(ForkRow { fork, epoch, .. }) =
+            *self.unknown_fork.lock().unwrap_or_else(PoisonError::into_inner)
+        {
+            let why = format!(
+                "from epoch {epoch} on ({fork}) the signer refuses every message: give it the node's version and network file"
+            );
+            // By the clock, because a standby sends no message that could be refused.
+            if self.chain.epoch_at(unix_millis()) >= Some(epoch) {
+                status.problem.get_or_insert(SignerError::Unfit(why.clone()));
+            }
+            status.warning = Some(why);
+        }
+        status
     }
 }

@@ -36,16 +36,11 @@ pub struct Status {
     pub unanswered: u64,
 }
 
-pub(crate) struct Health {
-    status: Mutex<Status>,
-    /// Why the last message for the operator key was refused. Without that key the operator is silent, but requests go on: the next may be signed.
-    refused_message: Mutex<Option<SignerError>>,
-}
+pub(crate) struct Health(Mutex<Status>);
 
 impl Health {
     pub(crate) fn new(kind: &'static str, address: String) -> Self {
-        let status = Mutex::new(Status { kind, address, ..Status::default() });
-        Self { status, refused_message: Mutex::default() }
+        Self(Mutex::new(Status { kind, address, ..Status::default() }))
     }
 
     /// While the signer is down requests fail at once, so that no thread and no duty waits for it.
@@ -72,17 +67,6 @@ impl Health {
         }
     }
 
-    /// Notes whether the operator key signed a message.
-    pub(crate) fn note_message(&self, refusal: Option<SignerError>) {
-        *self.refused_message() = refusal;
-    }
-
-    /// The signer has started anew, perhaps in another version. A standby sends no message that would show whether it still refuses them.
-    pub(crate) fn note_restart(&self, warning: Option<String>) {
-        self.note_message(None);
-        self.lock().warning = warning;
-    }
-
     pub(crate) fn count(&self, answers: &[Result<SignatureBytes, Refused>]) {
         let mut status = self.lock();
         for answer in answers {
@@ -98,7 +82,6 @@ impl Health {
     pub(crate) fn status(&self, shares: &Shares) -> Status {
         let (shares_loaded, shares_missing) = shares.counts();
         let mut status = Status { shares_loaded, shares_missing, ..self.lock().clone() };
-        status.problem = status.problem.or_else(|| self.refused_message().clone());
         if status.problem.is_none() && shares.is_none_taken() {
             status.problem =
                 Some(SignerError::Unfit("it takes none of the shares: see the node's log".to_owned()));
@@ -107,10 +90,6 @@ impl Health {
     }
 
     fn lock(&self) -> MutexGuard<'_, Status> {
-        self.status.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-
-    fn refused_message(&self) -> MutexGuard<'_, Option<SignerError>> {
-        self.refused_message.lock().unwrap_or_else(PoisonError::into_inner)
+        self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }

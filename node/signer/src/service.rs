@@ -38,7 +38,7 @@ pub struct Service {
     instance: u64,
     /// Locked for each decryption.
     failed_decryptions: Mutex<u64>,
-    /// The history failed while shares were loaded. It takes no write after that, although no share is stopped.
+    /// The history failed while shares were loaded, which stops no share.
     has_failed_load: AtomicBool,
 }
 

@@ -150,35 +150,25 @@ fn the_operator_key_signs_only_duty_messages_of_its_network() {
     ] {
         assert!(client.sign_message(&bad).is_err(), "{bad:?}");
     }
+    assert_eq!(client.status().refused, 4);
     assert!(KEY.public_key().verify(&good.signed_bytes(), &client.sign_message(&good).unwrap()));
 }
 
 #[test]
 fn a_signer_that_lacks_a_fork_is_reported_before_it_and_down_in_it() {
-    let folder = old_folder(1);
-    let signer = Running::start(folder.path());
-    let (mut rules, alan, unknown) =
-        ((*chain()).clone(), chain().network.domain_at(SLOT), DomainType([9; 4]));
-    Arc::make_mut(&mut rules.network).forks = ForkSchedule::new(alan, Some((unknown, Epoch(77)))).unwrap();
-    let (client, current) = (Client::new(signer.target.clone(), Arc::new(rules)), signer.client());
-    client.maintain();
-    current.maintain();
-    assert!(client.status().warning.unwrap().contains("from epoch 77 on"));
-    assert!(client.status().problem.is_none() && current.status().warning.is_none());
-
-    let refuse = || {
-        assert!(client.sign_message(&message(unknown)).is_err());
+    let (signer, alan) = (fresh(), chain().network.domain_at(SLOT));
+    let is_reported_and_down = |domain, epoch| {
+        let mut rules = (*chain()).clone();
+        Arc::make_mut(&mut rules.network).forks = ForkSchedule::new(alan, Some((domain, epoch))).unwrap();
+        let client = Client::new(signer.target.clone(), Arc::new(rules));
         client.maintain();
-        assert!(client.status().problem.unwrap().to_string().contains("unknown network or fork"));
+        (client.status().warning.is_some(), client.status().problem.is_some())
     };
-    refuse();
-    client.sign_message(&message(alan)).unwrap();
-    assert!(client.status().problem.is_none());
-    refuse();
-    drop(signer);
-    let _signer = Running::start(folder.path());
-    client.maintain();
-    assert!(client.status().problem.is_none(), "a standby learns of an upgrade without a message");
+    let (known, unknown) = (chain().network.forks.rows()[1].domain, DomainType([9; 4]));
+    assert_eq!(is_reported_and_down(known, Epoch(this_epoch())), (false, false));
+    assert_eq!(is_reported_and_down(unknown, Epoch::FAR_FUTURE), (false, false));
+    assert_eq!(is_reported_and_down(unknown, Epoch(this_epoch() + 9)), (true, false));
+    assert_eq!(is_reported_and_down(unknown, Epoch(this_epoch())), (true, true));
 }
 
 #[test]
