@@ -66,9 +66,11 @@ fn has_lasted(since: &mut Option<Instant>, holds: bool, time: Duration) -> bool 
     since.is_some_and(|since| since.elapsed() >= time)
 }
 
-/// For how many looks another machine must be better off: an outage of both reaches one of them first. Being cut off has lasted already.
-fn looks_before_handover(obstacles: &[String]) -> u32 {
-    if obstacles.iter().any(|obstacle| obstacle == CUT_OFF) { 0 } else { 4 }
+/// How long another machine must be better off before the holder hands over, `passed` into a slot: an outage of both reaches one of them first.
+/// A holder that is cut off does not wait into the next slot, which it would claim and lose.
+fn grace(slot_length: Duration, passed: Duration, obstacles: &[String]) -> Duration {
+    let is_cut_off = obstacles.iter().any(|obstacle| obstacle == CUT_OFF);
+    if is_cut_off && passed >= slot_length * 3 / 4 { Duration::ZERO } else { slot_length / 6 }
 }
 
 impl Election {
@@ -199,7 +201,7 @@ impl Election {
         }
 
         let is_outdone = state.machines.iter().any(|other| other.id != member.id && other.fitness < fitness);
-        let grace = member.slot_length / LOOKS * looks_before_handover(&self.report.obstacles);
+        let grace = grace(member.slot_length, self.time_into(self.clock.slot()), &self.report.obstacles);
         if has_lasted(&mut self.outdone, is_outdone && member.term().is_some(), grace) {
             self.finish_slot().await;
             self.resign(&self.report.obstacles.join("; ")).await;
@@ -295,7 +297,7 @@ impl Election {
         let length = self.member.slot_length;
         let slot = self.clock.slot();
         self.member.shared().last_slot = Some(slot);
-        let passed = Duration::from_millis(unix_millis().saturating_sub(self.clock.start_of(slot)));
+        let passed = self.time_into(slot);
         let finished = async {
             // The duties may not be scheduled yet.
             sleep((length / 3).saturating_sub(passed)).await;
@@ -304,6 +306,10 @@ impl Election {
             }
         };
         let _overdue = timeout((length * 7 / 8).saturating_sub(passed), finished).await;
+    }
+
+    fn time_into(&self, slot: Slot) -> Duration {
+        Duration::from_millis(unix_millis().saturating_sub(self.clock.start_of(slot)))
     }
 
     /// Ends this machine's term, if it has one.
@@ -344,12 +350,13 @@ async fn keep_lease(member: &Member, lease: &watch::Sender<Option<i64>>) {
 mod tests {
     use super::*;
 
-    /// When it was to lead, its committee is silent until the first round ends, half a slot in.
     #[test]
-    fn a_holder_that_is_cut_off_hands_over_before_it_claims_another_slot() {
-        // One look each: the standby reports, the holder reads the report, and it sees that the time is up.
-        let noticed = LOOKS / 2 + 3 + UNHEARD_LOOKS;
-        assert!(noticed + looks_before_handover(&[CUT_OFF.to_owned()]) < LOOKS);
-        assert!(looks_before_handover(&[NEW.to_owned()]) > 0);
+    fn only_a_holder_that_is_cut_off_late_in_a_slot_hands_over_at_once() {
+        let (slot, second) = (Duration::from_secs(12), Duration::from_secs(1));
+        let grace = |passed, obstacle: &str| grace(slot, passed, &[obstacle.to_owned()]);
+        // If the holder was to lead, its committee is silent until the first round ends.
+        let noticed = slot / 2 + slot / LOOKS * UNHEARD_LOOKS;
+        assert_eq!(grace(noticed, CUT_OFF), Duration::ZERO);
+        assert_eq!([grace(noticed - second, CUT_OFF), grace(noticed, NEW)], [second * 2; 2]);
     }
 }
