@@ -204,8 +204,8 @@ impl Known<'_> {
         }
     }
 
-    /// No operator votes in the chain's first epoch, or in a validator's waiting period. Only that period forbids blocks as well
-    /// ([`vault::Floor::assigned`]), which tells it from a restore or a takeover even after a restart.
+    /// No operator votes in the chain's first epoch, or in a validator's waiting period. The history shows that period even after a restart: it forbids
+    /// blocks as well ([`vault::Floor::assigned`]), which a restore or a takeover does for one slot only.
     fn whole_committee_waits(&self, own: &OwnValidator, slot: Slot) -> bool {
         self.epoch_of(slot) == Epoch(0) || !(self.may_propose)(own.share, slot)
     }
