@@ -19,6 +19,9 @@ const SEEDS: u64 = 1_500;
 /// Each injected defect must be found within so many seeds.
 const DEFECT_SEEDS: u64 = 10_000;
 
+/// Does no harm alone, because a node stays out of the slots that it has used. [`DEEP`] injects it with that safeguard off.
+const MASKED: &str = "speaks-again-after-restart";
+
 /// Harm that another invariant or another safeguard normally stops first: the defects, what they lead to, and the only invariant that is checked.
 const DEEP: [(&[&str], &str, Invariant); 3] = [
     (&["operator-signature-unchecked"], "two decisions", Invariant::Agreement),
@@ -181,7 +184,10 @@ fn fixtures_pass(folder: &Path) -> Result<()> {
 pub fn defects(search: Search) -> Result<()> {
     let mut missed = Vec::new();
     println!("| Defect | Rule | First seed | Invariant |\n|---|---|---|---|");
-    let single = DEFECTS.iter().map(|defect| (std::slice::from_ref(&defect.name), defect.rule, None));
+    let single = DEFECTS
+        .iter()
+        .filter(|defect| defect.name != MASKED)
+        .map(|defect| (std::slice::from_ref(&defect.name), defect.rule, None));
     let deep = DEEP.into_iter().map(|(names, rule, invariant)| (names, rule, Some(invariant)));
     for (names, rule, only) in single.chain(deep) {
         let inject = |names| only.into_iter().fold(Injection::of(names), Injection::checking_only);
