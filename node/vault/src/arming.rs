@@ -1,12 +1,10 @@
 //! Arming: what makes shares able to sign, and what takes it away.
 
-use store::StoreError;
 use types::PublicKeyBytes;
 
 use crate::error::{ArmError, HistoryError};
 use crate::floor::Floor;
-use crate::history::{Books, Marks, MarksRow};
-use crate::interchange::higher;
+use crate::history::{self, Books, Marks, MarksRow};
 use crate::keys::ArmShare;
 use crate::permit::Signer;
 use crate::vault::Vault;
@@ -61,9 +59,8 @@ impl Vault {
                 let kept = old.filter(|row| row.armed && arming == Arming::Resume);
                 let marks = kept.map_or_else(|| floor.raise(old.map(|row| row.marks)), |row| row.marks);
                 // Other clients keep their history under the validator's key.
-                let imported =
-                    books.marks(&share.validator)?.filter(|row| row.validator == PublicKeyBytes::default());
-                let marks = imported.map_or(marks, |row| higher(marks, row.marks));
+                let imported = books.marks(&share.validator)?.filter(|row| row.known_validator().is_none());
+                let marks = imported.map_or(marks, |row| marks.raised_to(row.marks));
                 let row = MarksRow { armed: true, validator: share.validator, marks };
                 if old != Some(row) {
                     books.set_marks(&share.share, &row)?;
@@ -85,7 +82,7 @@ impl Vault {
             let mut foreign = Vec::new();
             for signer in given {
                 let row = books.marks(&signer.share)?;
-                match row.map(|row| row.validator).filter(|first| *first != PublicKeyBytes::default()) {
+                match row.and_then(|row| row.known_validator()) {
                     Some(first) if first == signer.validator => {}
                     Some(_) => foreign.push(*signer),
                     None => {
@@ -112,6 +109,25 @@ impl Vault {
         Ok(true)
     }
 
+    /// Raises the marks of every armed share to this floor. The others get a floor when they are armed.
+    ///
+    /// # Errors
+    /// A failure of the history.
+    pub fn raise_all(&self, floor: Floor) -> Result<(), HistoryError> {
+        let shares = history::shares(&self.history)?;
+        self.history.transact(|transaction| {
+            let mut books = Books(transaction);
+            for (share, _) in &shares {
+                let Some(row) = books.marks(share)?.filter(|row| row.armed) else { continue };
+                let marks = floor.raise(Some(row.marks));
+                if marks != row.marks {
+                    books.set_marks(share, &MarksRow { marks, ..row })?;
+                }
+            }
+            Ok(())
+        })
+    }
+
     /// Lets shares go: their secrets are dropped at once, their marks stay and the next arming raises them to the floor.
     ///
     /// # Errors
@@ -130,11 +146,5 @@ impl Vault {
             }
             Ok(())
         })
-    }
-}
-
-impl From<StoreError> for ArmError {
-    fn from(error: StoreError) -> Self {
-        Self::History(error.into())
     }
 }

@@ -10,7 +10,7 @@ use types::{Epoch, PublicKeyBytes, Root, Slot};
 
 use crate::error::HistoryError;
 use crate::floor::Floor;
-use crate::history::{self, Books, ChainClock, MarksRow, read_u64};
+use crate::history::{self, Books, ChainClock, MarksRow, read_slot};
 use crate::vault::Vault;
 
 pub(crate) const RESTORED: &[u8] = b"restored";
@@ -104,7 +104,7 @@ impl HistoryBackup {
             }
             for saved in &self.shares {
                 let old = books.marks(&saved.share)?;
-                let first = old.map(|row| row.validator).filter(|key| *key != PublicKeyBytes::default());
+                let first = old.and_then(|row| row.known_validator());
                 let marks = saved.floor().raise(old.map(|row| row.marks));
                 let row = MarksRow { armed: false, validator: first.unwrap_or(saved.validator), marks };
                 books.set_marks(&saved.share, &row)?;
@@ -112,8 +112,7 @@ impl HistoryBackup {
             for (table, rows) in [(HistoryTable::Started, &self.started), (HistoryTable::Exits, &self.exits)]
             {
                 for (key, slot) in rows {
-                    let old = books.0.get(table, key)?.map(|bytes| read_slot(&bytes)).transpose()?;
-                    books.0.put(table, key, &old.unwrap_or(0).max(*slot).to_le_bytes())?;
+                    books.raise_slot(table, key, Slot(*slot))?;
                 }
             }
             Ok(books.0.put(HistoryTable::Binding, RESTORED, &[])?)
@@ -121,13 +120,11 @@ impl HistoryBackup {
     }
 }
 
-fn read_slot(bytes: &[u8]) -> Result<u64, HistoryError> {
-    read_u64(bytes, "started or exits")
-}
-
 fn slots(db: &HistoryDb, table: HistoryTable) -> Result<Vec<(Vec<u8>, u64)>, HistoryError> {
     let mut rows = Vec::new();
-    db.visit(table, &[], |key, value| read_slot(value).map(|slot| rows.push((key.to_vec(), slot))))?;
+    db.visit(table, &[], |key, value| {
+        read_slot(value, table).map(|slot| rows.push((key.to_vec(), slot.get())))
+    })?;
     Ok(rows)
 }
 
@@ -146,25 +143,6 @@ impl Vault {
     /// A failure of the history.
     pub fn is_restored(&self) -> Result<bool, HistoryError> {
         Ok(self.history.get(HistoryTable::Binding, RESTORED)?.is_some())
-    }
-
-    /// Raises the marks of every armed share to this floor. The others get a floor when they are armed.
-    ///
-    /// # Errors
-    /// A failure of the history.
-    pub fn raise_all(&self, floor: Floor) -> Result<(), HistoryError> {
-        let shares = history::shares(&self.history)?;
-        self.history.transact(|transaction| {
-            let mut books = Books(transaction);
-            for (share, _) in &shares {
-                let Some(row) = books.marks(share)?.filter(|row| row.armed) else { continue };
-                let marks = floor.raise(Some(row.marks));
-                if marks != row.marks {
-                    books.set_marks(share, &MarksRow { marks, ..row })?;
-                }
-            }
-            Ok(())
-        })
     }
 
     /// Notes that no other copy of the operator runs: from now on a restored history is complete.

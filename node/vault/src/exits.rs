@@ -11,14 +11,12 @@ use types::beacon::VoluntaryExit;
 use types::{PublicKeyBytes, Slot};
 
 use crate::error::{HistoryError, Refused};
-use crate::history::{Books, read_u64};
+use crate::history::{Books, read_slot, stored_slot};
 use crate::permit::Signer;
 use crate::vault::Vault;
 
 /// Requests that are held at once: many times what one operator may have as validators.
 pub const MAX_PENDING: usize = 1 << 16;
-
-const TABLE: &str = "exits";
 
 /// An exit that was requested and is not done.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -117,12 +115,8 @@ impl Vault {
 
     /// Whether the history holds the request that this exit answers.
     pub(crate) fn check_exit(&self, signer: &Signer, exit: &VoluntaryExit) -> Result<(), Refused> {
-        let held = self.history().get(HistoryTable::Exits, &signer.validator.0);
-        let slot = held
-            .map_err(HistoryError::from)
-            .and_then(|row| row.map(|bytes| read_u64(&bytes, TABLE)).transpose());
-        match slot {
-            Ok(Some(slot)) if self.chain().network.epoch_of(Slot(slot)) == exit.epoch => Ok(()),
+        match stored_slot(self.history(), HistoryTable::Exits, &signer.validator.0) {
+            Ok(Some(slot)) if self.chain().network.epoch_of(slot) == exit.epoch => Ok(()),
             Ok(_) => Err(Refused::NotRequested),
             Err(error) => {
                 tracing::error!(%error, "the pending exits are not readable: none is signed");
@@ -133,14 +127,13 @@ impl Vault {
 }
 
 pub(crate) fn pending(key: &[u8], value: &[u8]) -> Result<PendingExit, HistoryError> {
-    let validator = PublicKeyBytes::try_from(key).map_err(|_| HistoryError::Layout { table: TABLE })?;
-    Ok(PendingExit { slot: Slot(read_u64(value, TABLE)?), validator })
+    let validator = PublicKeyBytes::try_from(key).map_err(|_| HistoryError::Layout { table: "exits" })?;
+    Ok(PendingExit { slot: read_slot(value, HistoryTable::Exits)?, validator })
 }
 
 impl Books<'_, '_> {
     fn exit(&mut self, validator: &PublicKeyBytes) -> Result<Option<Slot>, HistoryError> {
-        let stored = self.0.get(HistoryTable::Exits, &validator.0)?;
-        stored.map(|bytes| Ok(Slot(read_u64(&bytes, TABLE)?))).transpose()
+        self.slot(HistoryTable::Exits, &validator.0)
     }
 
     fn exits(&mut self) -> Result<Vec<store::Row>, HistoryError> {

@@ -80,12 +80,8 @@ impl Floor {
 
     /// The marks of a share with this floor, each the higher of old and new.
     pub(crate) fn raise(self, old: Option<Marks>) -> Marks {
-        let old = old.unwrap_or_default();
-        Marks {
-            source: old.source.max(self.source),
-            target: old.target.max(self.target),
-            slot: old.slot.max(self.slot),
-        }
+        let Self { source, target, slot } = self;
+        old.unwrap_or_default().raised_to(Marks { source, target, slot })
     }
 }
 

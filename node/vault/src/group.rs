@@ -5,8 +5,7 @@ use types::{PublicKeyBytes, Root, Slot};
 
 use crate::backup::{HistoryBackup, RESTORED};
 use crate::error::HistoryError;
-use crate::history::{self, Books, MarksRow, read_u64, started_slot};
-use crate::interchange::higher;
+use crate::history::{self, Books, MarksRow, read_triple, started_slot};
 
 const MEMBERSHIP: &[u8] = b"group";
 /// The first byte of a shared key names the table of the row.
@@ -45,11 +44,7 @@ pub struct Position {
 
 impl Position {
     fn decode(bytes: &[u8]) -> Result<Self, HistoryError> {
-        let numbers: Vec<u64> =
-            bytes.chunks(8).map(|chunk| read_u64(chunk, "binding")).collect::<Result<_, _>>()?;
-        let [group, term, sequence] = numbers[..] else {
-            return Err(HistoryError::Layout { table: "binding" });
-        };
+        let [group, term, sequence] = read_triple(bytes)?;
         Ok(Self { group, term, sequence })
     }
 }
@@ -89,12 +84,12 @@ impl Books<'_, '_> {
                 let share = PublicKeyBytes::try_from(share).map_err(|_| HistoryError::SharedLayout)?;
                 let shared = MarksRow::decode(&row.value).map_err(|_| HistoryError::SharedLayout)?;
                 let old = self.marks(&share)?;
-                let first = old.map(|old| old.validator).filter(|key| *key != PublicKeyBytes::default());
+                let first = old.and_then(|old| old.known_validator());
                 let merged = MarksRow {
                     // Each machine arms by its own registry, with its own floor.
                     armed: old.is_some_and(|old| old.armed),
                     validator: first.unwrap_or(shared.validator),
-                    marks: old.map_or(shared.marks, |old| higher(old.marks, shared.marks)),
+                    marks: old.map_or(shared.marks, |old| old.marks.raised_to(shared.marks)),
                 };
                 if old != Some(merged) {
                     self.set_marks(&share, &merged)?;
@@ -102,11 +97,7 @@ impl Books<'_, '_> {
             }
             Some((&STARTED, key)) => {
                 let shared = started_slot(&row.value).map_err(|_| HistoryError::SharedLayout)?;
-                let old =
-                    self.0.get(HistoryTable::Started, key)?.map(|bytes| started_slot(&bytes)).transpose()?;
-                if old < Some(shared) {
-                    self.0.put(HistoryTable::Started, key, &row.value)?;
-                }
+                self.raise_slot(HistoryTable::Started, key, shared)?;
             }
             // A later version may protect something with it.
             Some(_) | None => return Err(HistoryError::SharedLayout),

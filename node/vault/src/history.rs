@@ -1,6 +1,6 @@
 //! The rows of the signing history (layout: `migrations/history`), read and written inside one transaction.
 
-use store::{HistoryDb, HistoryTable, Transaction};
+use store::{HistoryDb, HistoryTable, Table as _, Transaction};
 use types::{ChainRules, CommitteeId, Epoch, PublicKeyBytes, Root, RunnerRole, Slot};
 
 use crate::error::HistoryError;
@@ -26,6 +26,17 @@ pub struct Marks {
     pub slot: Slot,
 }
 
+impl Marks {
+    /// Each mark at the higher of its two values.
+    pub(crate) fn raised_to(self, other: Self) -> Self {
+        Self {
+            source: self.source.max(other.source),
+            target: self.target.max(other.target),
+            slot: self.slot.max(other.slot),
+        }
+    }
+}
+
 /// The row of a share.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct MarksRow {
@@ -37,6 +48,11 @@ pub(crate) struct MarksRow {
 }
 
 impl MarksRow {
+    /// The validator it belongs to; `None` when it is only known by import.
+    pub(crate) fn known_validator(&self) -> Option<PublicKeyBytes> {
+        Some(self.validator).filter(|key| *key != PublicKeyBytes::default())
+    }
+
     pub(crate) fn encode(&self) -> Vec<u8> {
         let mut bytes = vec![u8::from(self.armed)];
         bytes.extend_from_slice(&self.validator.0);
@@ -69,6 +85,27 @@ pub(crate) fn read_u64(bytes: &[u8], table: &'static str) -> Result<u64, History
     Ok(u64::from_le_bytes(bytes))
 }
 
+/// A row of three numbers in the table `binding`.
+pub(crate) fn read_triple(bytes: &[u8]) -> Result<[u64; 3], HistoryError> {
+    let table = "binding";
+    let numbers: Vec<u64> = bytes.chunks(8).map(|chunk| read_u64(chunk, table)).collect::<Result<_, _>>()?;
+    numbers.try_into().map_err(|_| HistoryError::Layout { table })
+}
+
+/// A row that is one slot.
+pub(crate) fn read_slot(bytes: &[u8], table: HistoryTable) -> Result<Slot, HistoryError> {
+    read_u64(bytes, table.name()).map(Slot)
+}
+
+/// The slot under a key, as it is on disk.
+pub(crate) fn stored_slot(
+    db: &HistoryDb,
+    table: HistoryTable,
+    key: &[u8],
+) -> Result<Option<Slot>, HistoryError> {
+    db.get(table, key)?.map(|bytes| read_slot(&bytes, table)).transpose()
+}
+
 /// Key of a vote or block: share, number (big-endian), signing root.
 fn record_key(share: &PublicKeyBytes, number: u64, root: &Root) -> Vec<u8> {
     [&share.0[..], &number.to_be_bytes(), root.as_slice()].concat()
@@ -85,7 +122,7 @@ pub(crate) fn started_key(committee: &CommitteeId, role: RunnerRole) -> Vec<u8> 
 
 /// The slot of a committee's last consensus, as it is stored.
 pub(crate) fn started_slot(bytes: &[u8]) -> Result<Slot, HistoryError> {
-    read_u64(bytes, "started").map(Slot)
+    read_slot(bytes, HistoryTable::Started)
 }
 
 /// The history inside one transaction.
@@ -99,6 +136,24 @@ impl Books<'_, '_> {
 
     pub(crate) fn set_marks(&mut self, share: &PublicKeyBytes, row: &MarksRow) -> Result<(), HistoryError> {
         Ok(self.0.put(HistoryTable::Marks, &share.0, &row.encode())?)
+    }
+
+    /// The slot under a key.
+    pub(crate) fn slot(&mut self, table: HistoryTable, key: &[u8]) -> Result<Option<Slot>, HistoryError> {
+        self.0.get(table, key)?.map(|bytes| read_slot(&bytes, table)).transpose()
+    }
+
+    /// Stores a slot under a key, unless a later one is there.
+    pub(crate) fn raise_slot(
+        &mut self,
+        table: HistoryTable,
+        key: &[u8],
+        slot: Slot,
+    ) -> Result<(), HistoryError> {
+        if self.slot(table, key)? < Some(slot) {
+            self.0.put(table, key, &slot.get().to_le_bytes())?;
+        }
+        Ok(())
     }
 
     /// Checks a vote and records it. `None` when the share has no marks.
@@ -164,11 +219,10 @@ impl Books<'_, '_> {
         slot: Slot,
     ) -> Result<Option<Slot>, HistoryError> {
         let key = started_key(committee, role);
-        if let Some(bytes) = self.0.get(HistoryTable::Started, &key)? {
-            let last = started_slot(&bytes)?;
-            if slot <= last {
-                return Ok(Some(last));
-            }
+        if let Some(last) = self.slot(HistoryTable::Started, &key)?
+            && slot <= last
+        {
+            return Ok(Some(last));
         }
         self.0.put(HistoryTable::Started, &key, &slot.get().to_le_bytes())?;
         Ok(None)
@@ -242,11 +296,7 @@ impl ChainClock {
     }
 
     fn decode(bytes: &[u8]) -> Result<Self, HistoryError> {
-        let numbers: Vec<u64> =
-            bytes.chunks(8).map(|chunk| read_u64(chunk, "binding")).collect::<Result<_, _>>()?;
-        let [genesis_time, slot_millis, slots_per_epoch] = numbers[..] else {
-            return Err(HistoryError::Layout { table: "binding" });
-        };
+        let [genesis_time, slot_millis, slots_per_epoch] = read_triple(bytes)?;
         Ok(Self { genesis_time, slot_millis, slots_per_epoch })
     }
 }

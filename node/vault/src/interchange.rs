@@ -140,7 +140,7 @@ pub fn import_and_bind(db: &HistoryDb, document: &Interchange, now: u64) -> Resu
     let mut highest: BTreeMap<PublicKeyBytes, Marks> = BTreeMap::new();
     for entry in &document.data {
         let marks = highest.entry(entry.pubkey).or_default();
-        *marks = higher(*marks, marks_of(entry));
+        *marks = marks.raised_to(marks_of(entry));
     }
     refuse_future(&highest, &history::chain_clock(db)?, now)?;
     db.transact(|transaction| {
@@ -151,7 +151,7 @@ pub fn import_and_bind(db: &HistoryDb, document: &Interchange, now: u64) -> Resu
             let unknown =
                 MarksRow { armed: false, validator: PublicKeyBytes::default(), marks: Marks::default() };
             let mut row = old.unwrap_or(unknown);
-            row.marks = higher(row.marks, *marks);
+            row.marks = row.marks.raised_to(*marks);
             if old != Some(row) {
                 books.set_marks(share, &row)?;
             }
@@ -185,14 +185,6 @@ fn marks_of(entry: &Entry) -> Marks {
     });
     let slot = entry.signed_blocks.iter().map(|block| block.slot).max().unwrap_or_default();
     Marks { slot, ..of_votes }
-}
-
-pub(crate) fn higher(one: Marks, other: Marks) -> Marks {
-    Marks {
-        source: one.source.max(other.source),
-        target: one.target.max(other.target),
-        slot: one.slot.max(other.slot),
-    }
 }
 
 /// The document of a history.
@@ -279,7 +271,7 @@ fn account(db: &HistoryDb, share: PublicKeyBytes, row: &MarksRow) -> Result<Shar
     };
     Ok(ShareAccount {
         share,
-        validator: (row.validator != PublicKeyBytes::default()).then_some(row.validator),
+        validator: row.known_validator(),
         armed: row.armed,
         source: row.marks.source,
         target: row.marks.target,

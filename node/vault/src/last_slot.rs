@@ -4,14 +4,10 @@ use store::HistoryTable;
 use types::Slot;
 
 use crate::error::HistoryError;
-use crate::history::read_u64;
+use crate::history::{Books, stored_slot};
 use crate::vault::Vault;
 
 const LAST_SLOT: &[u8] = b"last_slot";
-
-fn decode(row: Option<Vec<u8>>) -> Result<Option<Slot>, HistoryError> {
-    row.map(|bytes| read_u64(&bytes, "binding").map(Slot)).transpose()
-}
 
 impl Vault {
     /// What [`Vault::record_slot`] has left, in this process or an earlier one.
@@ -19,7 +15,7 @@ impl Vault {
     /// # Errors
     /// A failure of the history.
     pub fn last_slot(&self) -> Result<Option<Slot>, HistoryError> {
-        decode(self.history.get(HistoryTable::Binding, LAST_SLOT)?)
+        stored_slot(&self.history, HistoryTable::Binding, LAST_SLOT)
     }
 
     /// Records durably that messages are sent in `slot`. A later slot stays, unless it is more than `reach` slots ahead: a clock that was far off
@@ -29,7 +25,7 @@ impl Vault {
     /// A failure of the history.
     pub fn record_slot(&self, slot: Slot, reach: u64) -> Result<(), HistoryError> {
         self.history.transact(|transaction| {
-            let last = decode(transaction.get(HistoryTable::Binding, LAST_SLOT)?)?;
+            let last = Books(&mut *transaction).slot(HistoryTable::Binding, LAST_SLOT)?;
             if !last.is_some_and(|last| (slot..=slot.saturating_add(reach)).contains(&last)) {
                 transaction.put(HistoryTable::Binding, LAST_SLOT, &slot.get().to_le_bytes())?;
             }

@@ -4,13 +4,13 @@
 
 use std::sync::Arc;
 
-use store::{FileId, Generation, HistoryDb};
+use store::{FileId, Generation, HistoryDb, HistoryTable};
 use types::rules::ChainRules;
 use types::{CommitteeId, PublicKeyBytes, Root, RunnerRole, Slot};
 
 use crate::error::{HistoryError, Refused};
 use crate::group::{Fence, SharedRow};
-use crate::history::{Books, ChainClock, Marks, MarksRow, Vote, started_key, started_slot};
+use crate::history::{Books, ChainClock, Marks, MarksRow, Vote, started_key, started_slot, stored_slot};
 use crate::keys::KeyRing;
 use crate::object::{Object, ObjectRequest};
 use crate::permit::{AttestationRequest, BlockRequest, Permit, Signer};
@@ -225,7 +225,7 @@ impl Vault {
     /// A failure of the history.
     pub fn last_consensus(&self) -> Result<Option<Slot>, HistoryError> {
         let mut last = None;
-        self.history.visit(store::HistoryTable::Started, &[], |_, value| {
+        self.history.visit(HistoryTable::Started, &[], |_, value| {
             last = last.max(Some(started_slot(value)?));
             Ok::<(), HistoryError>(())
         })?;
@@ -241,8 +241,7 @@ impl Vault {
         committee: CommitteeId,
         role: RunnerRole,
     ) -> Result<Option<Slot>, HistoryError> {
-        let stored = self.history.get(store::HistoryTable::Started, &started_key(&committee, role))?;
-        stored.map(|bytes| started_slot(&bytes)).transpose()
+        stored_slot(&self.history, HistoryTable::Started, &started_key(&committee, role))
     }
 
     /// The marks of shares as they are on disk, for value checks; `None` where the history knows nothing.
@@ -255,7 +254,7 @@ impl Vault {
 
     /// What the history has of a share.
     pub(crate) fn marks_row(&self, share: &PublicKeyBytes) -> Result<Option<MarksRow>, HistoryError> {
-        let stored = self.history.get(store::HistoryTable::Marks, &share.0)?;
+        let stored = self.history.get(HistoryTable::Marks, &share.0)?;
         stored.map(|bytes| MarksRow::decode(&bytes)).transpose()
     }
 
