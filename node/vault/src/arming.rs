@@ -1,10 +1,10 @@
-//! Arming: what makes shares able to sign, and what takes it away.
+//! Arming lets a share sign, above a floor; disarming ends that.
 
 use types::PublicKeyBytes;
 
 use crate::error::{ArmError, HistoryError};
 use crate::floor::Floor;
-use crate::history::{self, Books, Marks, MarksRow};
+use crate::history::{self, Marks, MarksRow, Tables};
 use crate::keys::ArmShare;
 use crate::permit::Signer;
 use crate::vault::Vault;
@@ -52,18 +52,18 @@ impl Vault {
         arming: Arming,
     ) -> Result<Vec<Marks>, HistoryError> {
         self.history.transact(|transaction| {
-            let mut books = Books(transaction);
+            let mut tables = Tables(transaction);
             let mut recorded = Vec::new();
             for (share, floor) in shares {
-                let old = books.marks(&share.share)?;
+                let old = tables.marks(&share.share)?;
                 let kept = old.filter(|row| row.armed && arming == Arming::Resume);
                 let marks = kept.map_or_else(|| floor.raise(old.map(|row| row.marks)), |row| row.marks);
                 // Other clients keep their history under the validator's key.
-                let imported = books.marks(&share.validator)?.filter(|row| row.known_validator().is_none());
+                let imported = tables.marks(&share.validator)?.filter(|row| row.known_validator().is_none());
                 let marks = imported.map_or(marks, |row| marks.raised_to(row.marks));
                 let row = MarksRow { armed: true, validator: share.validator, marks };
                 if old != Some(row) {
-                    books.set_marks(&share.share, &row)?;
+                    tables.set_marks(&share.share, &row)?;
                 }
                 recorded.push(marks);
             }
@@ -78,17 +78,17 @@ impl Vault {
     /// A failure of the history. Nothing is noted then.
     pub fn claim(&self, given: &[Signer]) -> Result<Vec<Signer>, HistoryError> {
         self.history.transact(|transaction| {
-            let mut books = Books(transaction);
+            let mut tables = Tables(transaction);
             let mut foreign = Vec::new();
             for signer in given {
-                let row = books.marks(&signer.share)?;
+                let row = tables.marks(&signer.share)?;
                 match row.and_then(|row| row.known_validator()) {
                     Some(first) if first == signer.validator => {}
                     Some(_) => foreign.push(*signer),
                     None => {
                         let marks = row.map(|row| row.marks).unwrap_or_default();
                         let row = MarksRow { armed: false, validator: signer.validator, marks };
-                        books.set_marks(&signer.share, &row)?;
+                        tables.set_marks(&signer.share, &row)?;
                     }
                 }
             }
@@ -116,19 +116,19 @@ impl Vault {
     pub fn raise_all(&self, floor: Floor) -> Result<(), HistoryError> {
         let shares = history::shares(&self.history)?;
         self.history.transact(|transaction| {
-            let mut books = Books(transaction);
+            let mut tables = Tables(transaction);
             for (share, _) in &shares {
-                let Some(row) = books.marks(share)?.filter(|row| row.armed) else { continue };
+                let Some(row) = tables.marks(share)?.filter(|row| row.armed) else { continue };
                 let marks = floor.raise(Some(row.marks));
                 if marks != row.marks {
-                    books.set_marks(share, &MarksRow { marks, ..row })?;
+                    tables.set_marks(share, &MarksRow { marks, ..row })?;
                 }
             }
             Ok(())
         })
     }
 
-    /// Lets shares go: their secrets are dropped at once, their marks stay and the next arming raises them to the floor.
+    /// Disarms shares: their secrets are dropped at once, their marks stay and the next arming raises them to the floor.
     ///
     /// # Errors
     /// A failure of the history. The secrets are gone all the same.
@@ -138,10 +138,10 @@ impl Vault {
             unused.iter().for_each(|signer| remote.release(**signer));
         }
         self.history.transact(|transaction| {
-            let mut books = Books(transaction);
+            let mut tables = Tables(transaction);
             for signer in unused {
-                if let Some(row) = books.marks(&signer.share)?.filter(|row| row.armed) {
-                    books.set_marks(&signer.share, &MarksRow { armed: false, ..row })?;
+                if let Some(row) = tables.marks(&signer.share)?.filter(|row| row.armed) {
+                    tables.set_marks(&signer.share, &MarksRow { armed: false, ..row })?;
                 }
             }
             Ok(())

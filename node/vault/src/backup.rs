@@ -10,7 +10,7 @@ use types::{Epoch, PublicKeyBytes, Root, Slot};
 
 use crate::error::HistoryError;
 use crate::floor::Floor;
-use crate::history::{self, Books, ChainClock, MarksRow, read_slot};
+use crate::history::{self, ChainClock, MarksRow, Tables, read_slot};
 use crate::vault::Vault;
 
 pub(crate) const RESTORED: &[u8] = b"restored";
@@ -97,25 +97,25 @@ impl HistoryBackup {
     /// [`HistoryError::OtherChain`]; a failure of the history. Nothing is changed then.
     pub fn restore(&self, db: &HistoryDb) -> Result<(), HistoryError> {
         db.transact(|transaction| {
-            let mut books = Books(transaction);
+            let mut tables = Tables(transaction);
             if let Some(root) = self.genesis_validators_root {
-                books.bind(root)?;
-                books.set_clock(self.clock)?;
+                tables.bind(root)?;
+                tables.set_clock(self.clock)?;
             }
             for saved in &self.shares {
-                let old = books.marks(&saved.share)?;
+                let old = tables.marks(&saved.share)?;
                 let first = old.and_then(|row| row.known_validator());
                 let marks = saved.floor().raise(old.map(|row| row.marks));
                 let row = MarksRow { armed: false, validator: first.unwrap_or(saved.validator), marks };
-                books.set_marks(&saved.share, &row)?;
+                tables.set_marks(&saved.share, &row)?;
             }
             for (table, rows) in [(HistoryTable::Started, &self.started), (HistoryTable::Exits, &self.exits)]
             {
                 for (key, slot) in rows {
-                    books.raise_slot(table, key, Slot(*slot))?;
+                    tables.raise_slot(table, key, Slot(*slot))?;
                 }
             }
-            Ok(books.0.put(HistoryTable::Binding, RESTORED, &[])?)
+            Ok(tables.0.put(HistoryTable::Binding, RESTORED, &[])?)
         })
     }
 }

@@ -11,7 +11,7 @@ use types::beacon::VoluntaryExit;
 use types::{PublicKeyBytes, Slot};
 
 use crate::error::{HistoryError, Refused};
-use crate::history::{Books, read_slot, stored_slot};
+use crate::history::{Tables, read_slot, stored_slot};
 use crate::permit::Signer;
 use crate::vault::Vault;
 
@@ -45,7 +45,7 @@ impl From<StoreError> for ExitError {
 }
 
 impl Vault {
-    /// Writes down that an exit was requested; durable when this returns. True if it is new; an older request of the same validator
+    /// Records that an exit was requested; durable when this returns. True if it is new; an older request of the same validator
     /// gives way, a newer one stays.
     ///
     /// # Errors
@@ -56,15 +56,15 @@ impl Vault {
 
     pub(crate) fn put_exit_within(&self, exit: PendingExit, bound: usize) -> Result<bool, ExitError> {
         self.history().transact(|transaction| {
-            let mut books = Books(transaction);
-            let held = books.exit(&exit.validator)?;
+            let mut tables = Tables(transaction);
+            let held = tables.exit(&exit.validator)?;
             if held.is_some_and(|slot| slot >= exit.slot) {
                 return Ok(false);
             }
-            if held.is_none() && books.exits()?.len() >= bound {
+            if held.is_none() && tables.exits()?.len() >= bound {
                 return Err(ExitError::TooMany);
             }
-            books.set_exit(&exit)?;
+            tables.set_exit(&exit)?;
             Ok(true)
         })
     }
@@ -83,30 +83,30 @@ impl Vault {
         Ok(exits)
     }
 
-    /// Strikes a request out, because it is done or given up. A newer request of the same validator stays.
+    /// Removes a request, because it is done or given up. A newer request of the same validator stays.
     ///
     /// # Errors
     /// A failure of the history. The request is still held then, and will be seen again.
     pub fn end_exit(&self, exit: PendingExit) -> Result<(), HistoryError> {
         self.history().transact(|transaction| {
-            let mut books = Books(transaction);
-            if books.exit(&exit.validator)?.is_some_and(|slot| slot <= exit.slot) {
-                books.remove_exit(&exit.validator)?;
+            let mut tables = Tables(transaction);
+            if tables.exit(&exit.validator)?.is_some_and(|slot| slot <= exit.slot) {
+                tables.remove_exit(&exit.validator)?;
             }
             Ok(())
         })
     }
 
-    /// Strikes out whatever was requested of these validators: they are registered no more, and the next registration is another one.
+    /// Removes the requests of validators that were removed from the contract: a request must not carry over to a new registration.
     ///
     /// # Errors
     /// A failure of the history. The requests are still held then.
     pub fn strike_out_exits(&self, validators: &[PublicKeyBytes]) -> Result<(), HistoryError> {
         self.history().transact(|transaction| {
-            let mut books = Books(transaction);
+            let mut tables = Tables(transaction);
             for validator in validators {
-                if books.exit(validator)?.is_some() {
-                    books.remove_exit(validator)?;
+                if tables.exit(validator)?.is_some() {
+                    tables.remove_exit(validator)?;
                 }
             }
             Ok(())
@@ -131,13 +131,13 @@ pub(crate) fn pending(key: &[u8], value: &[u8]) -> Result<PendingExit, HistoryEr
     Ok(PendingExit { slot: read_slot(value, HistoryTable::Exits)?, validator })
 }
 
-impl Books<'_, '_> {
+impl Tables<'_, '_> {
     fn exit(&mut self, validator: &PublicKeyBytes) -> Result<Option<Slot>, HistoryError> {
         self.slot(HistoryTable::Exits, &validator.0)
     }
 
     fn exits(&mut self) -> Result<Vec<store::Row>, HistoryError> {
-        // No key starts with as many bytes as a key and one more.
+        // Keys have 48 bytes, so all are below this bound.
         Ok(self.0.rows_between(HistoryTable::Exits, &[], &[0xff; 49])?)
     }
 

@@ -16,10 +16,10 @@
 //!
 //! # Why it is safe
 //!
-//! *The operators of before are silent in time.* An operator signs nothing slashable for a slot that begins more than one epoch's time
-//! after the last block it applied. Who does not know of the move has applied no block as late as that of the move, in `r`: its last slot begins less than an
+//! *The previous operators stop in time.* An operator signs nothing slashable for a slot that begins more than one epoch's time
+//! after the last block it applied. One that does not know of the move has applied no block as late as that of the move, in `r`: its last slot begins less than an
 //! epoch's time after it, so in `r + 1` at the latest. Both times are compared by slot, not by anybody's present, so a clock that is wrong or a
-//! signature that comes late changes nothing. Before genesis nobody signs, so who is given a share then does not wait.
+//! signature that comes late changes nothing. Before genesis nobody signs, so a share that is assigned then does not wait.
 //!
 //! Let `(s', t')` be any vote that was signed elsewhere, by the share or by those operators, and `(s, t)` any vote after arming; `t' <= f < t`.
 //!
@@ -164,7 +164,7 @@ mod tests {
         }
     }
 
-    /// Every course that justification can take, every vote of the operators of before until they are silent, on whatever fork, against every vote
+    /// Every course that justification can take, every vote of the previous operators until they stop, on whatever fork, against every vote
     /// of the new ones.
     #[test]
     fn no_votes_of_two_committees_are_slashable() {

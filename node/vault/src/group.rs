@@ -5,7 +5,7 @@ use types::{PublicKeyBytes, Root, Slot};
 
 use crate::backup::{HistoryBackup, RESTORED};
 use crate::error::HistoryError;
-use crate::history::{self, Books, MarksRow, read_triple, started_slot};
+use crate::history::{self, MarksRow, Tables, read_triple, started_slot};
 
 const MEMBERSHIP: &[u8] = b"group";
 /// The first byte of a shared key names the table of the row.
@@ -56,7 +56,7 @@ pub trait Fence: Send + Sync {
     fn record(&self, position: Position, rows: Vec<SharedRow>) -> Option<Position>;
 }
 
-impl Books<'_, '_> {
+impl Tables<'_, '_> {
     pub(crate) fn position(&mut self) -> Result<Option<Position>, HistoryError> {
         self.0.get(HistoryTable::Binding, MEMBERSHIP)?.map(|bytes| Position::decode(&bytes)).transpose()
     }
@@ -157,10 +157,10 @@ pub fn merge(
     rows: &[SharedRow],
 ) -> Result<(), HistoryError> {
     db.transact(|transaction| {
-        let mut books = Books(transaction);
-        books.bind(chain)?;
-        rows.iter().try_for_each(|row| books.merge(row))?;
-        books.set_position(position)
+        let mut tables = Tables(transaction);
+        tables.bind(chain)?;
+        rows.iter().try_for_each(|row| tables.merge(row))?;
+        tables.set_position(position)
     })
 }
 

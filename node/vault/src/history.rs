@@ -125,10 +125,10 @@ pub(crate) fn started_slot(bytes: &[u8]) -> Result<Slot, HistoryError> {
     read_slot(bytes, HistoryTable::Started)
 }
 
-/// The history inside one transaction.
-pub(crate) struct Books<'a, 't>(pub(crate) &'a mut Transaction<'t, HistoryTable>);
+/// The tables of the history inside one transaction.
+pub(crate) struct Tables<'a, 't>(pub(crate) &'a mut Transaction<'t, HistoryTable>);
 
-impl Books<'_, '_> {
+impl Tables<'_, '_> {
     pub(crate) fn marks(&mut self, share: &PublicKeyBytes) -> Result<Option<MarksRow>, HistoryError> {
         let stored = self.0.get(HistoryTable::Marks, &share.0)?;
         stored.map(|bytes| MarksRow::decode(&bytes)).transpose()
@@ -260,7 +260,7 @@ impl Books<'_, '_> {
     }
 }
 
-/// How the chain of a history counts its slots, so that a document can be held against the present without a beacon node.
+/// How the chain of a history counts its slots, so that an import can be checked against the current epoch without a beacon node.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
 pub(crate) struct ChainClock {
     /// Unix seconds.

@@ -1,4 +1,4 @@
-//! The signing history on paper: EIP-3076 interchange (format version 5), and a plain account of every share.
+//! Import and export of the signing history as EIP-3076 interchange (format version 5), and a report on every share.
 //!
 //! Entries are per share key, since that is what signs; those of a validator's key pass to its share when that is armed.
 //! Export writes one entry per share with its marks ("minimal"),
@@ -11,7 +11,7 @@ use store::HistoryDb;
 use types::{Epoch, PublicKeyBytes, Root, Slot};
 
 use crate::error::HistoryError;
-use crate::history::{self, Books, ChainClock, Marks, MarksRow};
+use crate::history::{self, ChainClock, Marks, MarksRow, Tables};
 use crate::rules::is_slashable_pair;
 
 /// The version of the format.
@@ -144,16 +144,16 @@ pub fn import_and_bind(db: &HistoryDb, document: &Interchange, now: u64) -> Resu
     }
     refuse_future(&highest, &history::chain_clock(db)?, now)?;
     db.transact(|transaction| {
-        let mut books = Books(transaction);
-        books.bind(found)?;
+        let mut tables = Tables(transaction);
+        tables.bind(found)?;
         for (share, marks) in &highest {
-            let old = books.marks(share)?;
+            let old = tables.marks(share)?;
             let unknown =
                 MarksRow { armed: false, validator: PublicKeyBytes::default(), marks: Marks::default() };
             let mut row = old.unwrap_or(unknown);
             row.marks = row.marks.raised_to(*marks);
             if old != Some(row) {
-                books.set_marks(share, &row)?;
+                tables.set_marks(share, &row)?;
             }
         }
         Ok::<(), HistoryError>(())

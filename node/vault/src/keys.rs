@@ -42,7 +42,7 @@ pub(crate) struct KeyRing {
 }
 
 impl KeyRing {
-    /// Takes a share in. A stopped one stays stopped.
+    /// Adds a share. A stopped one stays stopped.
     pub(crate) fn hold(&self, signer: Signer, secret: Option<SecretKey>) {
         let mut held = self.write();
         let entry = held.entry(signer.share).or_insert_with(|| Held {
@@ -53,7 +53,7 @@ impl KeyRing {
         entry.validators.insert(signer.validator);
     }
 
-    /// Lets a share go for one validator. True when no validator needs it any more and the secret is gone.
+    /// Releases a share for one validator. True when no validator needs it any more and the secret is gone.
     pub(crate) fn release(&self, signer: Signer) -> bool {
         let mut held = self.write();
         let Some(entry) = held.get_mut(&signer.share) else { return true };
@@ -66,7 +66,7 @@ impl KeyRing {
         unused
     }
 
-    /// Lets a share go for every validator but this one.
+    /// Releases a share for every validator but this one.
     pub(crate) fn release_others(&self, signer: Signer) {
         if let Some(entry) = self.write().get_mut(&signer.share) {
             entry.validators.retain(|validator| *validator == signer.validator);

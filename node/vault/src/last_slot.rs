@@ -4,7 +4,7 @@ use store::HistoryTable;
 use types::Slot;
 
 use crate::error::HistoryError;
-use crate::history::{Books, stored_slot};
+use crate::history::{Tables, stored_slot};
 use crate::vault::Vault;
 
 const LAST_SLOT: &[u8] = b"last_slot";
@@ -25,7 +25,7 @@ impl Vault {
     /// A failure of the history.
     pub fn record_slot(&self, slot: Slot, reach: u64) -> Result<(), HistoryError> {
         self.history.transact(|transaction| {
-            let last = Books(&mut *transaction).slot(HistoryTable::Binding, LAST_SLOT)?;
+            let last = Tables(&mut *transaction).slot(HistoryTable::Binding, LAST_SLOT)?;
             if !last.is_some_and(|last| (slot..=slot.saturating_add(reach)).contains(&last)) {
                 transaction.put(HistoryTable::Binding, LAST_SLOT, &slot.get().to_le_bytes())?;
             }

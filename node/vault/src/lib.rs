@@ -13,8 +13,8 @@
 //! 4. **A missing record refuses.** A share signs only after it was armed with a floor ([`floor`]), durably.
 //! 5. **A failed write stops the signer.** Shares whose record could not be written sign nothing more, slashable or not,
 //!    until the node is started again: [`Refused::Stopped`], and [`Vault::stopped`] makes the readiness red.
-//! 6. **Consensus is a promise too.** [`Vault::begin_consensus`] records the slot before the first own message of it; a node that
-//!    restarts does not speak twice for one slot.
+//! 6. **Consensus is recorded too.** [`Vault::begin_consensus`] records the slot before the first own message of it; a node that
+//!    restarts does not take part twice in the consensus of one slot.
 //! 7. **An exit needs a request.** It cannot be taken back, so it is signed only while the history holds the owner's request for
 //!    it ([`Vault::put_exit`]), which survives a restart.
 //! 8. Secrets live in memory only, in one place ([`Vault::arm`] moves them in), zeroized when dropped.

@@ -72,9 +72,9 @@ pub enum Object {
     Envelope(BlindedEnvelope),
     /// A vote on the payload of a slot. Two different ones are no offence.
     PayloadAttestation(PayloadAttestationData),
-    /// A proposer's wishes to builders.
+    /// A proposer's preferences, for builders.
     Preferences(ProposerPreferences),
-    /// A proposer's leave to ask a builder for a bid.
+    /// A proposer's authorisation of a bid request to a builder.
     RequestAuth(BuilderRequestAuth),
     /// A voluntary exit. It cannot be taken back, so it is signed only for a request that the history holds.
     Exit(VoluntaryExit),

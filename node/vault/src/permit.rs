@@ -1,4 +1,4 @@
-//! Leave to sign one slashable object, granted after it was recorded.
+//! The permit to sign one slashable object, granted after the object was recorded.
 
 use types::{PublicKeyBytes, Root, SignatureBytes};
 

@@ -10,7 +10,7 @@ use crate::arming::Arming;
 use crate::error::{ArmError, HistoryError, Refused};
 use crate::floor::Floor;
 use crate::group;
-use crate::history::{self, Books, ChainClock, Marks};
+use crate::history::{self, ChainClock, Marks, Tables};
 use crate::keys::{ArmShare, KeyRing};
 use crate::permit::{AttestationRequest, BlockRequest, Permit, Signer};
 use crate::request::{Message, Request};
@@ -61,9 +61,9 @@ impl ServedVault {
     /// The history is bound to another chain or time, or fails.
     pub fn session(&self, chain: Arc<ChainRules>) -> Result<Session, HistoryError> {
         self.history.transact(|transaction| {
-            let mut books = Books(transaction);
-            books.bind(chain.beacon.genesis.genesis_validators_root)?;
-            books.bind_clock(ChainClock::of(&chain))
+            let mut tables = Tables(transaction);
+            tables.bind(chain.beacon.genesis.genesis_validators_root)?;
+            tables.bind_clock(ChainClock::of(&chain))
         })?;
         let (history, keys) = (Arc::clone(&self.history), Arc::clone(&self.keys));
         Ok(Session {
@@ -108,8 +108,8 @@ impl Session {
         let epoch = network.epoch_of(now);
         let mut loads = self.loads.lock().unwrap_or_else(PoisonError::into_inner);
         let mut taken = Vec::new();
-        for (share, told) in shares {
-            let told = if loads.shares.contains(&share.share) { Marks::default() } else { told };
+        for (share, claimed) in shares {
+            let claimed = if loads.shares.contains(&share.share) { Marks::default() } else { claimed };
             let row = self.vault.marks_row(&share.share)?;
             if row.is_none() {
                 let Some(left) = loads.room.checked_sub(1) else { continue };
@@ -117,9 +117,9 @@ impl Session {
             }
             // No honest mark is higher, and a higher one would silence the share for good.
             let mut floor = Floor {
-                source: told.source.min(epoch),
-                target: told.target.min(epoch.next()),
-                slot: told.slot.min(network.last_slot(epoch.next())),
+                source: claimed.source.min(epoch),
+                target: claimed.target.min(epoch.next()),
+                slot: claimed.slot.min(network.last_slot(epoch.next())),
             };
             if !row.is_some_and(|row| row.armed) {
                 (floor.target, floor.slot) = (floor.target.max(epoch), floor.slot.max(now));

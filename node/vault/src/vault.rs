@@ -1,6 +1,6 @@
 //! The vault itself: permit, sign, begin consensus. Arming is in [`crate::arming`].
 //!
-//! All calls block for the time of a disk write or of the mathematics: callers run them off the I/O reactor.
+//! All calls block for the time of a disk write or of BLS signing: callers run them off the I/O reactor.
 
 use std::sync::Arc;
 
@@ -10,7 +10,7 @@ use types::{CommitteeId, PublicKeyBytes, Root, RunnerRole, Slot};
 
 use crate::error::{HistoryError, Refused};
 use crate::group::{Fence, SharedRow};
-use crate::history::{Books, ChainClock, Marks, MarksRow, Vote, started_key, started_slot, stored_slot};
+use crate::history::{ChainClock, Marks, MarksRow, Tables, Vote, started_key, started_slot, stored_slot};
 use crate::keys::KeyRing;
 use crate::object::{Object, ObjectRequest};
 use crate::permit::{AttestationRequest, BlockRequest, Permit, Signer};
@@ -24,9 +24,9 @@ use crate::sign::{self, Job, Signed};
 pub enum Consensus {
     /// Yes, and it is recorded.
     Started,
-    /// No: this node spoke for that slot, or for a later one, before.
+    /// No: this node has already begun consensus for that slot, or for a later one.
     AlreadySpoken {
-        /// The last slot it spoke for.
+        /// The last slot for which it began consensus.
         last: Slot,
     },
 }
@@ -69,17 +69,17 @@ impl Vault {
     ) -> Result<Self, HistoryError> {
         let root = chain.beacon.genesis.genesis_validators_root;
         history.transact(|transaction| {
-            let mut books = Books(transaction);
-            books.bind(root)?;
-            if fence.is_none() && books.position()?.is_some() {
+            let mut tables = Tables(transaction);
+            tables.bind(root)?;
+            if fence.is_none() && tables.position()?.is_some() {
                 return Err(HistoryError::InGroup);
             }
-            books.set_clock(ChainClock::of(&chain))
+            tables.set_clock(ChainClock::of(&chain))
         })?;
         Ok(Self { history: Arc::new(history), keys: Arc::default(), chain, fence, remote: None })
     }
 
-    /// Asks for leave to sign votes, in the order of the requests. Those that are granted are recorded, all in one transaction,
+    /// Asks for permits to sign votes, in the order of the requests. Those that are granted are recorded, all in one transaction,
     /// durable when this returns. `now` is the current slot.
     pub fn permit_attestations(
         &self,
@@ -98,12 +98,12 @@ impl Vault {
             }
             let (source, target) = (data.source.epoch, data.target.epoch);
             let root = roots.of(&Message::Vote(*data));
-            Ok(Asked { signer: request.signer, what: Vote { source, target, root } })
+            Ok(Checked { signer: request.signer, what: Vote { source, target, root } })
         });
         let checked: Vec<_> = checked.collect();
         let record = || {
-            self.permit(&checked, |books, asked| {
-                let verdict = books.attestation(&asked.signer.share, asked.what)?;
+            self.permit(&checked, |tables, asked| {
+                let verdict = tables.attestation(&asked.signer.share, asked.what)?;
                 Ok((verdict, asked.what.root))
             })
         };
@@ -120,13 +120,13 @@ impl Vault {
             if slot > now {
                 return Err(Refused::Future { slot, now });
             }
-            Ok(Asked { signer: request.signer, what: request.header })
+            Ok(Checked { signer: request.signer, what: request.header })
         });
         let checked: Vec<_> = checked.collect();
         let record = || {
-            self.permit(&checked, |books, asked| {
+            self.permit(&checked, |tables, asked| {
                 let root = Message::Block(asked.what).signing_root(&self.chain);
-                let verdict = books.block(&asked.signer.share, asked.what.slot, &root)?;
+                let verdict = tables.block(&asked.signer.share, asked.what.slot, &root)?;
                 Ok((verdict, root))
             })
         };
@@ -202,9 +202,9 @@ impl Vault {
         slot: Slot,
     ) -> Result<Vec<Consensus>, HistoryError> {
         self.history.transact(|transaction| {
-            let mut books = Books(transaction);
+            let mut tables = Tables(transaction);
             let mut begin = |(committee, role): &(CommitteeId, RunnerRole)| {
-                let last = books.start(committee, *role, slot)?;
+                let last = tables.start(committee, *role, slot)?;
                 Ok(last.map_or(Consensus::Started, |last| Consensus::AlreadySpoken { last }))
             };
             let answers = committees.iter().map(&mut begin).collect::<Result<Vec<_>, HistoryError>>()?;
@@ -213,7 +213,7 @@ impl Vault {
                     committees.iter().zip(&answers).filter(|(_, answer)| **answer == Consensus::Started);
                 let rows = started
                     .map(|((committee, role), _)| SharedRow::started(&started_key(committee, *role), slot));
-                books.replicate(&**fence, rows.collect())?;
+                tables.replicate(&**fence, rows.collect())?;
             }
             Ok(answers)
         })
@@ -286,13 +286,13 @@ impl Vault {
         &self.chain
     }
 
-    /// Checks and records everything that was asked for properly, in one transaction, and hands the permits out after it.
+    /// Judges and records the checked requests in one transaction, and hands out the permits after its commit.
     fn permit<W>(
         &self,
-        checked: &[Result<Asked<W>, Refused>],
+        checked: &[Result<Checked<W>, Refused>],
         check: impl Fn(
-            &mut Books<'_, '_>,
-            &Asked<W>,
+            &mut Tables<'_, '_>,
+            &Checked<W>,
         ) -> Result<(Option<Result<Safe, Breach>>, Root), HistoryError>,
     ) -> Vec<Result<Permit, Refused>> {
         // Even an empty transaction would wait for the one that is being written.
@@ -300,11 +300,11 @@ impl Vault {
             return Vec::new();
         }
         let recorded = self.history.transact(|transaction| {
-            let mut books = Books(transaction);
-            let mut decide = |asked: &Result<Asked<W>, Refused>| match asked {
+            let mut tables = Tables(transaction);
+            let mut decide = |asked: &Result<Checked<W>, Refused>| match asked {
                 Err(refused) => Ok(Err(*refused)),
                 Ok(asked) => {
-                    let (verdict, root) = check(&mut books, asked)?;
+                    let (verdict, root) = check(&mut tables, asked)?;
                     Ok(match verdict {
                         None => Err(Refused::NoRecord),
                         Some(Ok(Safe::New | Safe::SameData)) => Ok((asked.signer, root)),
@@ -316,9 +316,9 @@ impl Vault {
             if let Some(fence) = &self.fence {
                 let mut rows = Vec::new();
                 for (Signer { share, .. }, _) in answers.iter().flatten() {
-                    rows.extend(books.marks(share)?.map(|row| SharedRow::marks(share, &row)));
+                    rows.extend(tables.marks(share)?.map(|row| SharedRow::marks(share, &row)));
                 }
-                books.replicate(&**fence, rows)?;
+                tables.replicate(&**fence, rows)?;
             }
             Ok(answers)
         });
@@ -337,7 +337,7 @@ impl Vault {
     /// The history failed: the shares that asked are stopped, and nobody gets a permit.
     fn stop<W>(
         &self,
-        checked: &[Result<Asked<W>, Refused>],
+        checked: &[Result<Checked<W>, Refused>],
         error: &HistoryError,
     ) -> Vec<Result<Permit, Refused>> {
         let shares = checked.iter().flatten().map(|asked| asked.signer.share);
@@ -352,12 +352,12 @@ impl Vault {
 }
 
 /// Refuses every request; those that were refused already keep their reason.
-fn refuse<W>(checked: &[Result<Asked<W>, Refused>], why: Refused) -> Vec<Result<Permit, Refused>> {
+fn refuse<W>(checked: &[Result<Checked<W>, Refused>], why: Refused) -> Vec<Result<Permit, Refused>> {
     checked.iter().map(|asked| Err(*asked.as_ref().err().unwrap_or(&why))).collect()
 }
 
-/// A request that may be put to the history.
-struct Asked<W> {
+/// A request that has passed the checks which need no history.
+struct Checked<W> {
     signer: Signer,
     what: W,
 }

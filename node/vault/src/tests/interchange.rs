@@ -14,7 +14,7 @@ use types::{Epoch, PublicKeyBytes, Root, Slot};
 
 use super::{LATE, armed, vote};
 use crate::HistoryError;
-use crate::history::{Books, Vote};
+use crate::history::{Tables, Vote};
 use crate::interchange::{self, ImportError, Interchange};
 use crate::rules::Safe;
 
@@ -61,7 +61,7 @@ struct VoteAttempt {
 
 fn bound(folder: &Path, chain: Root) -> HistoryDb {
     let db = HistoryDb::open(folder).unwrap();
-    db.transact(|transaction| Books(transaction).bind(chain)).unwrap();
+    db.transact(|transaction| Tables(transaction).bind(chain)).unwrap();
     db
 }
 
@@ -80,7 +80,7 @@ fn run(vector: &Vector) {
         for attempt in &step.blocks {
             let answer = db
                 .transact(|transaction| {
-                    Books(transaction).block(&attempt.pubkey, attempt.slot, &attempt.signing_root)
+                    Tables(transaction).block(&attempt.pubkey, attempt.slot, &attempt.signing_root)
                 })
                 .unwrap();
             assert_eq!(
@@ -94,7 +94,7 @@ fn run(vector: &Vector) {
             let (source, target) = (attempt.source_epoch, attempt.target_epoch);
             let vote = Vote { source, target, root: attempt.signing_root };
             let answer =
-                db.transact(|transaction| Books(transaction).attestation(&attempt.pubkey, vote)).unwrap();
+                db.transact(|transaction| Tables(transaction).attestation(&attempt.pubkey, vote)).unwrap();
             let granted = answer.unwrap() == Ok(Safe::New);
             assert_eq!(granted, attempt.should_succeed, "{place} vote {source} -> {target}");
         }
@@ -142,7 +142,7 @@ fn documents_that_do_not_fit_are_refused_whole() {
     let document = interchange::export(armed(other.path(), 1).history()).unwrap();
     assert!(matches!(interchange::import(&db, &document, NOW), Err(ImportError::Unbound)));
     assert_eq!(interchange::chain(&db).unwrap(), None);
-    db.transact(|transaction| Books(transaction).bind(Root::repeat_byte(8))).unwrap();
+    db.transact(|transaction| Tables(transaction).bind(Root::repeat_byte(8))).unwrap();
     assert!(matches!(interchange::import(&db, &document, NOW), Err(ImportError::OtherChain { .. })));
     assert_eq!(interchange::chain(&db).unwrap(), Some(Root::repeat_byte(8)));
     let mut newer = document;
