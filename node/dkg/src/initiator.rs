@@ -18,7 +18,8 @@ use crate::envelope::{Signer, ceremony_id, session_id};
 use crate::fault::{Failure, Fault};
 use crate::message::{
     BundleMessage, CeremonyId, ErrorText, Exchange, Init, Kind, Output, Pong, Reshare, ReshareMessage,
-    Resign, ResignMessage, ResultData, SignedByOwner, SignedTransport, decode, limits, split_replies,
+    Resign, ResignMessage, ResultData, SignedByOwner, SignedTransport, decode, limits, printable,
+    split_replies,
 };
 use crate::output::{Expected, Validator};
 use crate::polynomial::{point_at, read_points};
@@ -389,7 +390,7 @@ fn open(answer: Answer, from: &Member, id: CeremonyId, kinds: &[Kind]) -> Result
 pub fn words(body: &[u8]) -> String {
     let error = decode::<ErrorText>(body, limits::ERROR).map(|error| error.error.to_vec());
     let text = error.unwrap_or_else(|_| body.get(..512).unwrap_or(body).to_vec());
-    String::from_utf8_lossy(&text).chars().filter(|letter| !letter.is_control()).collect()
+    printable(&text)
 }
 
 /// Reads an operator's answer to a ping.
@@ -403,7 +404,7 @@ pub fn read_pong(answer: Answer, from: &Member) -> Result<(Pong, String), Fault>
     if pong.id != from.id {
         return Err(Fault::OtherOperator(pong.id));
     }
-    Ok((pong, String::from_utf8_lossy(&signed.message.version).into_owned()))
+    Ok((pong, printable(&signed.message.version)))
 }
 
 /// The finished files, for those who made them.

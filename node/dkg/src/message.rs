@@ -60,6 +60,11 @@ pub fn decode<T: Decode>(bytes: &[u8], limit: usize) -> Result<T, Malformed> {
     T::from_ssz_bytes(bytes).map_err(|error| Malformed::Ssz(format!("{error:?}")))
 }
 
+/// Text of the other side without control characters, with which it could forge log lines or drive a terminal.
+pub(crate) fn printable(text: &[u8]) -> String {
+    String::from_utf8_lossy(text).replace(char::is_control, "")
+}
+
 /// Bytes that are not what they should be.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum Malformed {

@@ -13,7 +13,7 @@ use crate::committee::{Committee, Member};
 use crate::envelope::{ceremony_id, owner_hash};
 use crate::message::{
     CeremonyId, Exchange, Hash, Init, KeyText, Kind, ReshareMessage, ResignMessage, SignedByOwner,
-    SignedTransport, decode, limits,
+    SignedTransport, decode, limits, printable,
 };
 use crate::operator::Operator;
 use crate::output;
@@ -61,8 +61,7 @@ impl Operator {
             return Err(Refusal::Kind(signed.message.kind.0));
         }
         if signed.message.version != *self.signer.version() {
-            let text = |version: &[u8]| String::from_utf8_lossy(version).into_owned();
-            let (theirs, ours) = (text(&signed.message.version), text(self.signer.version()));
+            let (theirs, ours) = (printable(&signed.message.version), printable(self.signer.version()));
             return Err(Refusal::Version { theirs, ours });
         }
         let initiator = str::from_utf8(&signed.signer).ok().and_then(|text| text.parse().ok());

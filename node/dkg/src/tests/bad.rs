@@ -373,3 +373,19 @@ fn requests_that_cannot_be_followed_are_refused_for_their_reason() {
         Err(Refusal::Malformed(crate::message::Malformed::TooLong { .. }))
     ));
 }
+
+/// An operator logs the initiator's version before any signature is checked, and the initiator prints the operator's.
+#[test]
+fn a_version_is_shown_without_control_characters() {
+    let odd = |number: usize| {
+        let version = Version::try_from(b"v1\n\x1b[2Jforged".as_slice()).unwrap();
+        Signer::new(OperatorPrivateKey::from_pem(KEYS[number]).unwrap(), version)
+    };
+    let (_, body) = Asked::init(&odd(0), committee(&IDS), terms(0), CeremonyId::default()).unwrap();
+    let refusal = World::new(&[1]).ask(OperatorId(1), Path::Init, &body).unwrap_err();
+    assert_eq!(refusal.to_string(), "wrong version: remote v1[2Jforged local v3.1.0");
+    let pong = Operator::new(OperatorId(1), odd(1), None).pong(true).unwrap();
+    let (_, version) =
+        crate::initiator::read_pong(Answer::Body(pong), &committee(&IDS).members()[0]).unwrap();
+    assert_eq!(version, "v1[2Jforged");
+}
