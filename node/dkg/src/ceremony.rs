@@ -17,6 +17,7 @@ use crate::bundle::{Deal, Deals, Responses, nothing_to_deal};
 use crate::cipher;
 use crate::committee::Committee;
 use crate::envelope::session_id;
+use crate::fault::names;
 use crate::message::{
     BundleMessage, CeremonyId, Exchange, Kind, ResultData, Round, SignedTransport, Transport, decode, limits,
 };
@@ -44,17 +45,25 @@ pub(crate) struct Ceremony {
     committee: Committee,
     /// Who has shares now, if there are any.
     old: Option<Old>,
+    /// Our old share, until it is dealt.
+    old_share: Option<SecretKey>,
     stage: Stage,
     /// The initiator has sent the files.
     has_files: bool,
 }
 
-/// What there was before.
+/// What is public about the old shares of a validator that gets new ones.
 pub(crate) struct Old {
     pub validator: PublicKeyBytes,
     pub committee: Committee,
     pub commitments: Vec<PublicKey>,
-    pub share: Option<SecretKey>,
+}
+
+impl Old {
+    /// Whether a dealer's new polynomial shares its old share, and nothing else.
+    pub fn is_share_of(&self, dealer: OperatorId, commitments: &[PublicKey]) -> bool {
+        commitments.first().copied() == point_at(&self.commitments, dealer)
+    }
 }
 
 enum Stage {
@@ -82,14 +91,24 @@ impl Ceremony {
         terms: Terms,
         committee: Committee,
         old: Option<Old>,
+        old_share: Option<SecretKey>,
         key: SecretKey,
     ) -> Self {
-        Self { id, initiator, terms, committee, old, stage: Stage::Joined(key), has_files: false }
+        Self { id, initiator, terms, committee, old, old_share, stage: Stage::Joined(key), has_files: false }
     }
 
     /// One that was over at once.
     pub fn over(id: CeremonyId, initiator: OperatorPublicKey, terms: Terms, committee: Committee) -> Self {
-        Self { id, initiator, terms, committee, old: None, stage: Stage::Over, has_files: false }
+        Self {
+            id,
+            initiator,
+            terms,
+            committee,
+            old: None,
+            old_share: None,
+            stage: Stage::Over,
+            has_files: false,
+        }
     }
 
     /// The key that deals are signed with, for tests that deal badly.
@@ -184,10 +203,7 @@ impl Ceremony {
     }
 
     fn kinds(&self) -> (Kind, Kind) {
-        match self.old {
-            None => (Kind::EXCHANGE, Kind::KYBER),
-            Some(_) => (Kind::RESHARE_EXCHANGE, Kind::RESHARE_KYBER),
-        }
+        (Kind::of_keys(self.old.is_some()), Kind::of_bundles(self.old.is_some()))
     }
 
     /// All keys are there: deals, if we have anything to deal.
@@ -214,10 +230,7 @@ impl Ceremony {
         if keys.get(&operator.id) != Some(&key.public_key()) {
             return Err(Refusal::Order);
         }
-        let share = match &mut self.old {
-            None => None,
-            Some(old) => old.share.take(),
-        };
+        let share = self.old_share.take();
         let deals = self.old.is_none() || share.is_some();
         let will_have_share = self.committee.get(operator.id).is_some();
         let (bundle, own) = if deals {
@@ -277,8 +290,7 @@ impl Ceremony {
         if !complaints.is_empty() {
             let responses = Responses::complain(operator.id, &complaints, session_id(self.id), &dealt.key);
             let body = self.reply(operator, kind, Kind::RESPONSES, responses.to_json())?;
-            let dealers: Vec<_> = complaints.iter().map(ToString::to_string).collect();
-            let objection = format!("the deals of operator {} to this one are not good", dealers.join(", "));
+            let objection = format!("the deals of operator {} to this one are not good", names(&complaints));
             return Ok(Reply { body, objection: Some(objection) });
         }
         let made = self.own_result(&values).and_then(|(share, validator)| {
@@ -313,7 +325,7 @@ impl Ceremony {
             return None;
         }
         if let Some(old) = &self.old
-            && deals.commitments.first().copied() != point_at(&old.commitments, dealer)
+            && !old.is_share_of(dealer, &deals.commitments)
         {
             return None;
         }

@@ -94,19 +94,19 @@ impl Round {
     /// Whether this key signed it.
     #[must_use]
     pub fn is_signed_by(&self, key: &OperatorPublicKey) -> bool {
-        key.verify_pss(&joined(&self.messages), &self.signature)
+        key.verify_pss(&joined(self.messages.as_slice()), &self.signature)
     }
 }
 
-fn joined(messages: &[SignedTransport]) -> Vec<u8> {
+/// The encodings, one after the other.
+fn joined<T: Encode>(messages: &[T]) -> Vec<u8> {
     messages.iter().flat_map(Encode::as_ssz_bytes).collect()
 }
 
 /// The text that an owner signs for requests: the hash of their encodings, as 64 hex digits.
 #[must_use]
 pub fn text_to_sign<T: Encode>(messages: &[T]) -> String {
-    let bytes: Vec<u8> = messages.iter().flat_map(Encode::as_ssz_bytes).collect();
-    hex::encode(keccak256(bytes))
+    hex::encode(keccak256(joined(messages)))
 }
 
 /// What an account signs when it is shown that text (EIP-191), and what a contract is asked about.
@@ -119,7 +119,7 @@ pub fn owner_hash<T: Encode>(messages: &[T]) -> Hash {
 #[must_use]
 pub fn ceremony_id(initiator: &KeyText, message: &impl Encode, seed: CeremonyId) -> CeremonyId {
     let asker = keccak256(initiator.as_slice());
-    let subject = owner_hash(&[Encoded(message)]);
+    let subject = owner_hash(&[message]);
     let mut id = [0; 24];
     let parts = [asker.as_slice(), subject.as_slice(), &seed.0];
     for (to, from) in id.chunks_exact_mut(8).zip(parts) {
@@ -130,19 +130,4 @@ pub fn ceremony_id(initiator: &KeyText, message: &impl Encode, seed: CeremonyId)
 
 pub(crate) fn session_id(ceremony: CeremonyId) -> SessionId {
     SessionId(sha256(&ceremony.0))
-}
-
-/// A message by reference.
-struct Encoded<'m, T>(&'m T);
-
-impl<T: Encode> Encode for Encoded<'_, T> {
-    fn is_ssz_fixed_len() -> bool {
-        T::is_ssz_fixed_len()
-    }
-    fn ssz_bytes_len(&self) -> usize {
-        self.0.ssz_bytes_len()
-    }
-    fn ssz_append(&self, buf: &mut Vec<u8>) {
-        self.0.ssz_append(buf);
-    }
 }

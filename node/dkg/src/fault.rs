@@ -69,7 +69,8 @@ pub enum Fault {
     PartialSignature,
 }
 
-fn names(operators: &[OperatorId]) -> String {
+/// The ids as a list for people.
+pub(crate) fn names(operators: &[OperatorId]) -> String {
     operators.iter().map(ToString::to_string).collect::<Vec<_>>().join(", ")
 }
 

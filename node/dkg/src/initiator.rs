@@ -12,7 +12,7 @@ use rand::CryptoRng;
 use types::{ByteList, Encode, List, OperatorId, PublicKeyBytes};
 
 use crate::bundle::{Deals, Responses};
-use crate::ceremony::weights;
+use crate::ceremony::{Old, weights};
 use crate::committee::{Committee, CommitteeError, Member};
 use crate::envelope::{Signer, ceremony_id, session_id};
 use crate::fault::{Failure, Fault};
@@ -79,12 +79,6 @@ pub struct Asked {
     keys: BTreeMap<OperatorId, PublicKey>,
     /// Validator and shares, as soon as everybody is committed.
     expected: Option<(PublicKey, Vec<PublicKey>)>,
-}
-
-struct Old {
-    committee: Committee,
-    validator: PublicKeyBytes,
-    commitments: Vec<PublicKey>,
 }
 
 impl Asked {
@@ -178,7 +172,7 @@ impl Asked {
     /// # Errors
     /// [`Failure`]: who did what.
     pub fn exchanges(&mut self, signer: &Signer, answers: Answers) -> Result<Vec<u8>, Failure> {
-        let kind = if self.old.is_some() { Kind::RESHARE_EXCHANGE } else { Kind::EXCHANGE };
+        let kind = Kind::of_keys(self.old.is_some());
         let mut messages = self.open(answers, &[kind])?;
         self.leave_out_surplus(&mut messages);
         let mut failure = Failure::default();
@@ -228,7 +222,7 @@ impl Asked {
     /// # Errors
     /// [`Failure`]: who did what.
     pub fn deals(&mut self, signer: &Signer, answers: Answers) -> Result<Vec<u8>, Failure> {
-        let kind = if self.old.is_some() { Kind::RESHARE_KYBER } else { Kind::KYBER };
+        let kind = Kind::of_bundles(self.old.is_some());
         let before = self.participants.len();
         let messages = self.open(answers, &[kind])?;
         if self.participants.len() != before {
@@ -280,7 +274,7 @@ impl Asked {
             return Err(Fault::Deals("not one for each other operator"));
         }
         if let Some(old) = &self.old
-            && deals.commitments.first().copied() != point_at(&old.commitments, id)
+            && !old.is_share_of(id, &deals.commitments)
         {
             return Err(Fault::Deals("not of the share that it has"));
         }
@@ -310,7 +304,7 @@ impl Asked {
     pub fn outputs(mut self, answers: Answers, rng: &mut dyn CryptoRng) -> Result<Validator, Failure> {
         self.participants = self.committee.members().to_vec();
         let old = self.old.take();
-        let complaint = if old.is_some() { Kind::RESHARE_KYBER } else { Kind::KYBER };
+        let complaint = Kind::of_bundles(old.is_some());
         let messages = self.open(answers, &[Kind::OUTPUT, complaint])?;
         let mut failure = Failure::default();
         let mut outputs = Vec::new();
@@ -498,7 +492,7 @@ pub fn reshare_message(
 fn validator_of(proofs: &[SignedProof], terms: &Terms) -> Result<PublicKeyBytes, RequestError> {
     let first = proofs.first().ok_or(RequestError::Proofs(Refusal::ProofCount))?;
     let validator = first.proof.validator;
-    let is_of = |proof: &SignedProof| proof.proof.owner == terms.owner && proof.proof.validator == validator;
+    let is_of = |proof: &SignedProof| proof.is_of(terms.owner, validator);
     if proofs.iter().all(is_of) { Ok(validator) } else { Err(RequestError::Proofs(Refusal::OtherProof)) }
 }
 
@@ -536,8 +530,7 @@ impl Resigned {
         for message in &messages {
             let ResignMessage { operators, resign, proofs } = message;
             let committee = Committee::read(operators)?;
-            let Resign { fork, owner, nonce, amount, .. } = *resign;
-            let terms = Terms::read(fork, &resign.withdrawal_credentials, owner, nonce, amount)?;
+            let terms = resign.terms()?;
             let participants = committee.members().to_vec();
             let id = ceremony_id(signer.text(), message, seed);
             let mut asked = Asked::new(id, committee, terms, None, participants);
@@ -576,8 +569,7 @@ pub fn reshare(
     for message in &messages {
         let ReshareMessage { reshare, proofs } = message;
         let (old, new) = (Committee::read(&reshare.old_operators)?, Committee::read(&reshare.new_operators)?);
-        let Reshare { fork, owner, nonce, amount, validator, .. } = *reshare;
-        let terms = Terms::read(fork, &reshare.withdrawal_credentials, owner, nonce, amount)?;
+        let (terms, validator) = (reshare.terms()?, reshare.validator);
         let commitments = old_commitments(&old, proofs, validator).map_err(RequestError::Proofs)?;
         let participants = old.union(&new)?;
         let id = ceremony_id(signer.text(), message, seed);

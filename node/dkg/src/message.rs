@@ -9,6 +9,7 @@ use ssz_derive::{Decode, Encode};
 use types::{Address, ByteList, Decode, ForkVersion, List, OperatorId, PublicKeyBytes, Root, SignatureBytes};
 
 use crate::proof::SignedProof;
+use crate::terms::{Terms, TermsError};
 
 /// An RSA public key as it is registered: base64 of PEM text.
 pub type KeyText = ByteList<2048>;
@@ -132,6 +133,16 @@ impl Kind {
     pub const RESHARE_KYBER: Self = Self(14);
     /// As [`Self::EXCHANGE`], with the commitments to the old shares.
     pub const RESHARE_EXCHANGE: Self = Self(15);
+
+    /// The kind of a ceremony's first round.
+    pub(crate) const fn of_keys(is_reshare: bool) -> Self {
+        if is_reshare { Self::RESHARE_EXCHANGE } else { Self::EXCHANGE }
+    }
+
+    /// The kind of its deals and complaints.
+    pub(crate) const fn of_bundles(is_reshare: bool) -> Self {
+        if is_reshare { Self::RESHARE_KYBER } else { Self::KYBER }
+    }
 }
 
 /// A message before it is signed.
@@ -293,6 +304,24 @@ pub struct Reshare {
     pub nonce: u64,
     /// As in [`Init`].
     pub amount: u64,
+}
+
+impl Init {
+    pub(crate) fn terms(&self) -> Result<Terms, TermsError> {
+        Terms::read(self.fork, &self.withdrawal_credentials, self.owner, self.nonce, self.amount)
+    }
+}
+
+impl Resign {
+    pub(crate) fn terms(&self) -> Result<Terms, TermsError> {
+        Terms::read(self.fork, &self.withdrawal_credentials, self.owner, self.nonce, self.amount)
+    }
+}
+
+impl Reshare {
+    pub(crate) fn terms(&self) -> Result<Terms, TermsError> {
+        Terms::read(self.fork, &self.withdrawal_credentials, self.owner, self.nonce, self.amount)
+    }
 }
 
 /// The proofs of a committee, in its order.

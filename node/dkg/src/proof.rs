@@ -36,6 +36,11 @@ impl SignedProof {
         operator.verify_pss(self.proof.tree_hash_root().as_slice(), &self.signature)
     }
 
+    /// Whether it is about this validator of this owner.
+    pub(crate) fn is_of(&self, owner: Address, validator: PublicKeyBytes) -> bool {
+        self.proof.owner == owner && self.proof.validator == validator
+    }
+
     /// Reads a `proofs.json`: the proofs of each validator. A file of one validator has its list alone.
     ///
     /// # Errors

@@ -103,7 +103,7 @@ pub enum Refusal {
     #[error("a message of the round is not of this ceremony, not signed by its operator, or there twice")]
     Round,
     /// Nothing to be told.
-    #[error("CEREMONY_FAILED")]
+    #[error("{FAILED}")]
     Failed,
 }
 

@@ -93,9 +93,8 @@ impl Operator {
     pub(crate) fn read_init(&self, body: &[u8]) -> Result<InitRequest, Refusal> {
         let (signed, initiator) = self.open(body, limits::INIT, Kind::INIT)?;
         let init: Init = decode(&signed.message.data, limits::INIT)?;
-        let Init { fork, owner, nonce, amount, .. } = init;
-        let terms = Terms::read(fork, &init.withdrawal_credentials, owner, nonce, amount)?;
-        self.check_chain(fork)?;
+        let terms = init.terms()?;
+        self.check_chain(terms.fork)?;
         let committee = Committee::read(&init.operators)?;
         check_threshold(&committee, init.threshold)?;
         self.is_member(committee.members())?;
@@ -114,7 +113,7 @@ impl Operator {
     ) -> Result<(Ceremony, Vec<u8>), Refusal> {
         let InitRequest { id, initiator, committee, terms } = request;
         let (key, reply) = self.exchange(id, Kind::EXCHANGE, &[], rng)?;
-        Ok((Ceremony::joined(id, initiator, terms, committee, None, key), reply))
+        Ok((Ceremony::joined(id, initiator, terms, committee, None, None, key), reply))
     }
 
     /// A key for one ceremony, and the message that shows it.
@@ -172,9 +171,7 @@ impl Operator {
             if other != owner {
                 return Err(Refusal::Owners(owner));
             }
-            let is_of =
-                |proof: &SignedProof| proof.proof.owner == owner && proof.proof.validator == validator;
-            if !proofs.iter().all(is_of) {
+            if !proofs.iter().all(|proof| proof.is_of(owner, validator)) {
                 return Err(Refusal::OtherProof);
             }
         }
@@ -195,13 +192,7 @@ impl Operator {
     /// [`Refusal`].
     pub(crate) fn sign_anew(&self, request: Approved<ResignMessage>) -> Result<(Ceremony, Vec<u8>), Refusal> {
         let Approved { id, initiator, message: ResignMessage { operators, resign, proofs } } = request;
-        let terms = Terms::read(
-            resign.fork,
-            &resign.withdrawal_credentials,
-            resign.owner,
-            resign.nonce,
-            resign.amount,
-        )?;
+        let terms = resign.terms()?;
         self.check_chain(resign.fork)?;
         let committee = Committee::read(&operators)?;
         self.is_member(committee.members())?;
@@ -237,13 +228,7 @@ impl Operator {
         rng: &mut dyn CryptoRng,
     ) -> Result<(Ceremony, Vec<u8>), Refusal> {
         let Approved { id, initiator, message: ReshareMessage { reshare, proofs } } = request;
-        let terms = Terms::read(
-            reshare.fork,
-            &reshare.withdrawal_credentials,
-            reshare.owner,
-            reshare.nonce,
-            reshare.amount,
-        )?;
+        let terms = reshare.terms()?;
         self.check_chain(reshare.fork)?;
         let old = Committee::read(&reshare.old_operators)?;
         let committee = Committee::read(&reshare.new_operators)?;
@@ -256,8 +241,8 @@ impl Operator {
         let commitments = old_commitments(&old, &proofs, reshare.validator)?;
         let share = self.own_share(&old, &proofs)?;
         let (key, reply) = self.exchange(id, Kind::RESHARE_EXCHANGE, &commitments, rng)?;
-        let old = Old { validator: reshare.validator, committee: old, commitments, share };
-        Ok((Ceremony::joined(id, initiator, terms, committee, Some(old), key), reply))
+        let old = Old { validator: reshare.validator, committee: old, commitments };
+        Ok((Ceremony::joined(id, initiator, terms, committee, Some(old), share, key), reply))
     }
 }
 
