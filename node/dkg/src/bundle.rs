@@ -50,7 +50,7 @@ pub struct Responses {
     pub signature: SignatureBytes,
 }
 
-/// Text that is no bundle.
+/// Why text is not a valid bundle.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum BundleError {
     /// Not this JSON.

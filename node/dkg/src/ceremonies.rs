@@ -7,28 +7,28 @@ use crate::ceremony::Ceremony;
 use crate::message::CeremonyId;
 use crate::refusal::Refusal;
 
-/// The most at once.
-const MOST: usize = 1024;
-/// From this age on a ceremony makes room for others.
-const AGE: Duration = Duration::from_secs(60);
-/// At this age it is forgotten in any case, with the secrets of one that nobody went on with. Initiators that take many validators one by
+/// Beyond this number a new one is refused, unless old ones can be evicted.
+const MAX_CEREMONIES: usize = 1024;
+/// From this age on a ceremony is evicted when the table is full.
+const EVICTABLE_AGE: Duration = Duration::from_secs(60);
+/// At this age it is forgotten in any case, so that an abandoned one leaves no secrets. Initiators that take many validators one by
 /// one come back to the last of a hundred after half an hour, each taking twenty seconds.
-const END: Duration = Duration::from_secs(3600);
+const MAX_AGE: Duration = Duration::from_secs(3600);
 
-/// Ceremonies by their id. Time is told by the caller, from any beginning, and never goes back.
+/// Ceremonies by their id. The caller passes the time of a monotonic clock.
 #[derive(Default)]
-pub(crate) struct Ceremonies(HashMap<CeremonyId, Place>);
+pub(crate) struct Ceremonies(HashMap<CeremonyId, Entry>);
 
-struct Place {
+struct Entry {
     since: Duration,
     /// Absent while it is worked on.
     ceremony: Option<Box<Ceremony>>,
 }
 
 impl Ceremonies {
-    /// Forgets what is too old.
+    /// Forgets expired ceremonies.
     pub fn forget_old(&mut self, now: Duration) {
-        self.0.retain(|_, place| now.saturating_sub(place.since) < END);
+        self.0.retain(|_, place| now.saturating_sub(place.since) < MAX_AGE);
     }
 
     /// Takes a place for a new ceremony.
@@ -37,18 +37,18 @@ impl Ceremonies {
     /// [`Refusal::Known`] for one that is going on, [`Refusal::Full`] when all places are taken by young ones.
     pub fn begin(&mut self, id: CeremonyId, now: Duration) -> Result<(), Refusal> {
         self.forget_old(now);
-        let age = |place: &Place| now.saturating_sub(place.since);
+        let age = |place: &Entry| now.saturating_sub(place.since);
         // However old: whoever takes part has the initiator's request, and would end a slow ceremony by repeating it.
         if self.0.contains_key(&id) {
             return Err(Refusal::Known);
         }
-        if self.0.len() >= MOST {
-            self.0.retain(|_, place| age(place) < AGE);
+        if self.0.len() >= MAX_CEREMONIES {
+            self.0.retain(|_, place| age(place) < EVICTABLE_AGE);
         }
-        if self.0.len() >= MOST {
+        if self.0.len() >= MAX_CEREMONIES {
             return Err(Refusal::Full);
         }
-        self.0.insert(id, Place { since: now, ceremony: None });
+        self.0.insert(id, Entry { since: now, ceremony: None });
         Ok(())
     }
 
@@ -87,18 +87,18 @@ mod tests {
     fn places_are_bounded_and_old_ceremonies_make_room() {
         let mut ceremonies = Ceremonies::default();
         let at = Duration::from_secs;
-        (0..MOST).for_each(|number| assert_eq!(ceremonies.begin(id(number), at(0)), Ok(())));
+        (0..MAX_CEREMONIES).for_each(|number| assert_eq!(ceremonies.begin(id(number), at(0)), Ok(())));
         assert_eq!(ceremonies.begin(id(5), at(1)), Err(Refusal::Known));
-        assert_eq!(ceremonies.begin(id(MOST), at(59)), Err(Refusal::Full));
-        assert_eq!(ceremonies.0.len(), MOST);
-        assert_eq!(ceremonies.begin(id(MOST), at(60)), Ok(()));
+        assert_eq!(ceremonies.begin(id(MAX_CEREMONIES), at(59)), Err(Refusal::Full));
+        assert_eq!(ceremonies.0.len(), MAX_CEREMONIES);
+        assert_eq!(ceremonies.begin(id(MAX_CEREMONIES), at(60)), Ok(()));
         assert_eq!(ceremonies.0.len(), 1);
-        assert_eq!(ceremonies.begin(id(MOST), at(120)), Err(Refusal::Known));
-        assert_eq!(ceremonies.take(id(MOST)).err(), Some(Refusal::Order));
+        assert_eq!(ceremonies.begin(id(MAX_CEREMONIES), at(120)), Err(Refusal::Known));
+        assert_eq!(ceremonies.take(id(MAX_CEREMONIES)).err(), Some(Refusal::Order));
         assert_eq!(ceremonies.take(id(1)).err(), Some(Refusal::Unknown));
         ceremonies.forget_old(at(60 + 3599));
         assert_eq!(ceremonies.0.len(), 1);
         ceremonies.forget_old(at(60 + 3600));
-        assert_eq!(ceremonies.take(id(MOST)).err(), Some(Refusal::Unknown));
+        assert_eq!(ceremonies.take(id(MAX_CEREMONIES)).err(), Some(Refusal::Unknown));
     }
 }

@@ -21,7 +21,7 @@ pub struct Member {
 #[derive(Clone, Debug)]
 pub struct Committee(Vec<Member>);
 
-/// Why operators are no committee.
+/// Why operators do not form a committee.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum CommitteeError {
     /// Another number of them.

@@ -42,7 +42,7 @@ pub enum Answer {
 /// The answers of a round, by operator.
 pub type Answers = BTreeMap<OperatorId, Answer>;
 
-/// Why nothing is asked at all.
+/// Why a request cannot be built.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum RequestError {
     /// No possible committee.
@@ -297,7 +297,7 @@ impl Asked {
         is_right.then_some((validator, shares))
     }
 
-    /// Takes everybody's last word and puts it together.
+    /// Checks and combines the outputs of all operators.
     ///
     /// # Errors
     /// [`Failure`]: who did what.
@@ -379,7 +379,7 @@ fn open(answer: Answer, from: &Member, id: CeremonyId, kinds: &[Kind]) -> Result
     Ok(signed)
 }
 
-/// The words of an error: those of the protocol, or text, as servers in between write it. Control characters are left out.
+/// The text of an error: the protocol's, or the plain text of a proxy. Control characters are left out.
 #[must_use]
 pub fn words(body: &[u8]) -> String {
     let error = decode::<ErrorText>(body, limits::ERROR).map(|error| error.error.to_vec());
@@ -510,7 +510,7 @@ fn signed_by_owner<T: Encode + types::Decode>(
     Ok(signer.message(kind, seed, &SignedByOwner { messages, signature })?)
 }
 
-/// Requests for new signatures on their way: the body, and what the answers are checked against.
+/// Requests for new signatures that were sent: what their answers are checked against.
 pub struct Resigned {
     ceremonies: Vec<Asked>,
 }
@@ -580,7 +580,7 @@ pub fn reshare(
     Ok((ceremonies, body))
 }
 
-/// Answers about many validators, taken apart: one set of answers for each.
+/// Splits answers about many validators into one set of answers for each validator.
 #[must_use]
 pub fn each(answers: Answers, validators: usize) -> Vec<Answers> {
     let mut parts: Vec<Answers> = (0..validators).map(|_| Answers::new()).collect();

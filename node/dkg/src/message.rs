@@ -66,7 +66,7 @@ pub(crate) fn printable(text: &[u8]) -> String {
     String::from_utf8_lossy(text).replace(char::is_control, "")
 }
 
-/// Bytes that are not what they should be.
+/// Why bytes do not decode.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum Malformed {
     /// No valid message is as long.
@@ -82,7 +82,7 @@ pub enum Malformed {
     Ssz(String),
 }
 
-/// The 24 bytes by which the messages of one ceremony know each other.
+/// The 24 bytes that identify a ceremony.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Default, Encode, Decode)]
 #[ssz(struct_behaviour = "transparent")]
 pub struct CeremonyId(pub [u8; 24]);
@@ -121,7 +121,7 @@ impl Kind {
     pub const JUSTIFICATIONS: Self = Self(6);
     /// The ceremony failed at this operator.
     pub const ERROR: Self = Self(8);
-    /// An operator is there.
+    /// The answer to a ping.
     pub const PONG: Self = Self(10);
     /// The finished files.
     pub const RESULT: Self = Self(11);
@@ -205,7 +205,7 @@ pub struct BundleMessage {
     pub data: ByteList<4096>,
 }
 
-/// An operator is there, and ready.
+/// An operator's answer to a ping.
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct Pong {
     /// Its id.
@@ -258,7 +258,7 @@ pub struct Init {
     pub fork: ForkVersion,
     /// Who will register it.
     pub owner: Address,
-    /// The owner's registration that it will be.
+    /// The owner's nonce for this validator's registration.
     pub nonce: u64,
     /// Gwei to deposit.
     pub amount: u64,
@@ -356,7 +356,7 @@ pub struct SignedByOwner<T: ssz::Encode + ssz::Decode> {
     pub signature: ByteList<2048>,
 }
 
-/// An operator's last word in a ceremony.
+/// An operator's output of a ceremony.
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct Output {
     /// Who.
@@ -371,7 +371,7 @@ pub struct Output {
     pub proof: SignedProof,
 }
 
-/// Replies about many validators: each with its length in front, four bytes, the first the highest.
+/// Replies about many validators: each with its length in front, four bytes, big-endian.
 pub fn join_replies(replies: &[Vec<u8>]) -> Vec<u8> {
     let mut joined = Vec::new();
     for reply in replies {

@@ -19,7 +19,7 @@ use crate::requests::Approved;
 
 /// An operator that takes part in ceremonies. No `Debug`.
 ///
-/// Times are told by the caller, from any beginning, and never go back. No lock is held while anything is computed.
+/// The caller passes the time of a monotonic clock. No lock is held while anything is computed.
 pub struct Operator {
     pub(crate) id: OperatorId,
     pub(crate) signer: Signer,
@@ -43,7 +43,7 @@ impl Operator {
         self.ceremonies.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Says that it is there.
+    /// The answer to a ping.
     ///
     /// # Errors
     /// [`Refusal::Failed`].
@@ -141,7 +141,7 @@ impl Operator {
         reply
     }
 
-    /// Forgets ceremonies that nobody went on with for an hour, and their secrets. To be called now and then.
+    /// Forgets ceremonies that began an hour ago or earlier, and their secrets. To be called regularly.
     pub fn forget_old(&self, now: Duration) {
         self.ceremonies().forget_old(now);
     }

@@ -1,4 +1,4 @@
-//! An operator's last word, and what the initiator makes of all of them.
+//! An operator's output of a ceremony, and how the initiator checks and combines all outputs.
 
 use crypto::bls::{
     HashedRoot, PublicKey, RootGroup, SecretKey, Signature, SignedBy, sign, verify, verify_many,

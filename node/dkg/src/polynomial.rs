@@ -30,7 +30,7 @@ impl Polynomial {
     /// The points of the coefficients.
     ///
     /// # Errors
-    /// [`BlsError`] when a coefficient is zero, which chance does not do.
+    /// [`BlsError`] when a coefficient is zero, which is negligibly unlikely.
     pub fn commitments(&self) -> Result<Vec<PublicKey>, BlsError> {
         let commit = |coefficient: &Scalar| SecretKey::from_scalar(*coefficient).map(|key| key.public_key());
         self.0.iter().map(commit).collect()
@@ -71,7 +71,7 @@ fn basis(places: &[Scalar], own: usize) -> Option<Vec<Scalar>> {
     Some(coefficients.into_iter().map(|coefficient| coefficient.times(scale)).collect())
 }
 
-/// Reads points one after the other, `None` if one is none.
+/// Reads points one after the other, `None` if one is invalid.
 pub fn read_points(bytes: &[u8]) -> Option<Vec<PublicKey>> {
     let points = bytes.chunks(PublicKeyBytes::LEN);
     points.map(|point| PublicKey::from_bytes(&PublicKeyBytes::try_from(point).ok()?).ok()).collect()

@@ -155,7 +155,7 @@ impl Operator {
         })
     }
 
-    /// All validators and all proofs must be of one owner: who signs for his own validator must not get at that of another.
+    /// All validators and all proofs must be of one owner: an owner's signature must not open another owner's validator.
     fn read_owners<T: types::Decode + Encode>(
         &self,
         body: &[u8],
@@ -296,7 +296,7 @@ impl<T: Encode> OwnerRequest<T> {
         self.owner
     }
 
-    /// What.
+    /// The hash that the owner must have signed.
     pub fn hash(&self) -> Hash {
         self.hash
     }

@@ -7,7 +7,7 @@ use types::{Address, ByteList, ForkVersion, PublicKeyBytes, Root, SignatureBytes
 
 /// The least and the most that a validator's deposit can be, in gwei: 32 and 2048 ether.
 const AMOUNTS: std::ops::RangeInclusive<u64> = 32_000_000_000..=2_048_000_000_000;
-/// What people's deposit tools call themselves; launchpads look at it.
+/// The `deposit_cli_version` of a deposit file; launchpads check it.
 const DEPOSIT_TOOL: &str = "2.7.0";
 /// The public chains and their genesis fork versions.
 const CHAINS: [(&str, ForkVersion); 5] = [
@@ -33,13 +33,13 @@ pub struct Terms {
     pub withdrawal_credentials: Root,
     /// The account that registers it.
     pub owner: Address,
-    /// The owner's registration that it will be.
+    /// The owner's nonce for this validator's registration.
     pub nonce: u64,
     /// Gwei to deposit.
     pub amount: u64,
 }
 
-/// What is wrong with what is asked for.
+/// Why terms are invalid.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum TermsError {
     /// Outside 32 to 2048 ether.
@@ -179,7 +179,7 @@ pub struct Deposit {
     pub deposit_cli_version: String,
 }
 
-/// Why a deposit is none.
+/// Why a deposit is invalid.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum DepositError {
     /// Not hex of the right length.
