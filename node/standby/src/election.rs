@@ -1,6 +1,6 @@
 //! Decides which machine is active: keeps the lease, takes a free one, and hands it to a machine that is better off.
 //!
-//! A machine whose history is not up with the shared one never takes over. One with any other obstacle does when no machine is fitter: some duties
+//! A machine whose history is behind the shared one never takes over. One with any other obstacle does when no machine is fitter: some duties
 //! are better than none. The lease does not move back by itself.
 
 use std::sync::Arc;
@@ -21,14 +21,14 @@ use crate::member::Member;
 use crate::replica::Replica;
 
 /// How often in a slot the group is read.
-const LOOKS: u32 = 24;
-/// A machine is cut off when for so many looks it has not heard a vote that another one has.
-const UNHEARD_LOOKS: u32 = 6;
+const POLLS_PER_SLOT: u32 = 24;
+/// A machine is cut off when for so many polls it has not heard a vote that another one has.
+const UNHEARD_POLLS: u32 = 6;
 /// How often a lease is renewed in its length.
-const RENEWALS: u32 = 6;
+const RENEWALS_PER_LEASE: u32 = 6;
 /// How long a node that stops waits for etcd.
-const LEAVING: Duration = Duration::from_secs(2);
-/// A schedule that begins no slot for so many slots is stuck. A search takes two.
+const LEAVE_TIMEOUT: Duration = Duration::from_secs(2);
+/// A schedule that begins no slot for so many slots is stuck. A search for a second copy takes two.
 const STUCK_SLOTS: u32 = 3;
 /// So many slots without an active machine are too few for a person to have run the operator elsewhere.
 const SHORT_PAUSE: u64 = 3;
@@ -48,6 +48,7 @@ pub struct Election {
     clock: SlotClock,
     replica: Replica,
     report: MachineReport,
+    /// When the shared history was last merged.
     followed: Option<Instant>,
     /// The epoch in which a machine that was in no group got ready. Its floor may reach to the end of it.
     joined: Option<Epoch>,
@@ -74,7 +75,7 @@ fn grace(slot_length: Duration, passed: Duration, obstacles: &[String]) -> Durat
 }
 
 impl Election {
-    /// For the machine with this vault and this name on the gossip network.
+    /// For the machine with this vault and this libp2p peer id.
     #[must_use]
     pub fn new(
         member: Arc<Member>,
@@ -110,7 +111,7 @@ impl Election {
     /// The longest time that [`Self::run`] takes to stop.
     #[must_use]
     pub fn closing(&self) -> Duration {
-        self.member.slot_length + LEAVING
+        self.member.slot_length + LEAVE_TIMEOUT
     }
 
     /// Runs until `stop`. An active machine then finishes its slot and frees the lease.
@@ -132,7 +133,7 @@ impl Election {
             self.resign("the node stops").await;
             member.group.etcd.revoke(lease?).await.ok()
         };
-        if timeout(LEAVING, leave).await != Ok(Some(())) {
+        if timeout(LEAVE_TIMEOUT, leave).await != Ok(Some(())) {
             tracing::warn!("etcd was not told that this machine stops: its lease expires by itself");
         }
     }
@@ -141,7 +142,7 @@ impl Election {
         let mut failing = None;
         loop {
             let lease = *lease.borrow();
-            let failure = self.look(lease).await.err().map(|error| error.to_string());
+            let failure = self.poll(lease).await.err().map(|error| error.to_string());
             if let Some(why) = &failure {
                 if failing.is_none() {
                     tracing::warn!("{why}");
@@ -152,16 +153,16 @@ impl Election {
             if has_lasted(&mut failing, failure.is_some(), self.member.lease_length) {
                 self.resign("it cannot read its standby group").await;
             }
-            sleep(self.member.slot_length / LOOKS).await;
+            sleep(self.member.slot_length / POLLS_PER_SLOT).await;
         }
     }
 
     /// Reads the group, reports to it, and acts on it.
-    async fn look(&mut self, lease: Option<i64>) -> Result<(), StandbyError> {
+    async fn poll(&mut self, lease: Option<i64>) -> Result<(), StandbyError> {
         let member = Arc::clone(&self.member);
         let seen = self.replica.position().await?;
         let state = member.group.state().await?;
-        member.shared().looked = Some(Instant::now());
+        member.shared().polled = Some(Instant::now());
         let health = self.machine.health();
         self.is_joining |= seen.is_none();
 
@@ -277,7 +278,7 @@ impl Election {
         let found = [
             (
                 self.unheard.is_some_and(|(_, since)| {
-                    since.elapsed() >= self.member.slot_length / LOOKS * UNHEARD_LOOKS
+                    since.elapsed() >= self.member.slot_length / POLLS_PER_SLOT * UNHEARD_POLLS
                 }),
                 Fitness::Unproven,
                 CUT_OFF,
@@ -302,7 +303,7 @@ impl Election {
             // The duties may not be scheduled yet.
             sleep((length / 3).saturating_sub(passed)).await;
             while self.machine.is_busy(slot) {
-                sleep(length / LOOKS).await;
+                sleep(length / POLLS_PER_SLOT).await;
             }
         };
         let _overdue = timeout((length * 7 / 8).saturating_sub(passed), finished).await;
@@ -329,7 +330,7 @@ async fn keep_lease(member: &Member, lease: &watch::Sender<Option<i64>>) {
         let current = *lease.borrow();
         // A machine that cannot read its history or its group lets the lease expire, and with it a report that may still say "eligible".
         let hangs =
-            member.shared().looked.is_some_and(|at| at.elapsed() > member.slot_length + member.lease_length);
+            member.shared().polled.is_some_and(|at| at.elapsed() > member.slot_length + member.lease_length);
         let needs_new = match current {
             Some(_) if hangs => false,
             Some(id) => matches!(etcd.renew(id).await, Ok(false)),
@@ -342,7 +343,7 @@ async fn keep_lease(member: &Member, lease: &watch::Sender<Option<i64>>) {
                 Err(error) => tracing::debug!(%error, "no lease"),
             }
         }
-        sleep(member.lease_length / RENEWALS).await;
+        sleep(member.lease_length / RENEWALS_PER_LEASE).await;
     }
 }
 
@@ -355,7 +356,7 @@ mod tests {
         let (slot, second) = (Duration::from_secs(12), Duration::from_secs(1));
         let grace = |passed, obstacle: &str| grace(slot, passed, &[obstacle.to_owned()]);
         // If the holder was to lead, its committee is silent until the first round ends.
-        let noticed = slot / 2 + slot / LOOKS * UNHEARD_LOOKS;
+        let noticed = slot / 2 + slot / POLLS_PER_SLOT * UNHEARD_POLLS;
         assert_eq!(grace(noticed, CUT_OFF), Duration::ZERO);
         assert_eq!([grace(noticed - second, CUT_OFF), grace(noticed, NEW)], [second * 2; 2]);
     }

@@ -90,7 +90,7 @@ fn encoded(bytes: &[u8]) -> String {
     BASE64_STANDARD.encode(bytes)
 }
 
-/// The end of the keys under a prefix. No key of ours goes on with this byte.
+/// The end of the range of keys under a prefix. No key of ours has 0xff right after one.
 fn end_of(prefix: &[u8]) -> String {
     encoded(&[prefix, &[0xff]].concat())
 }

@@ -36,7 +36,7 @@ pub(crate) struct Head {
     pub chain: Root,
     /// The random number of the process that wrote it.
     pub writer: u64,
-    /// The last [`operator::SlotClaim`].
+    /// The last [`operator::SlotClaim`]: this field and the next two.
     pub slot: Option<Slot>,
     pub is_alone: bool,
     pub cleared: Option<Root>,
@@ -71,7 +71,7 @@ pub struct MachineReport {
     pub name: String,
     /// Its version of Capstan.
     pub version: String,
-    /// Its name on the gossip network.
+    /// Its libp2p peer id.
     pub peer_id: String,
     /// Why it should not be active; empty if it is eligible.
     pub obstacles: Vec<String>,

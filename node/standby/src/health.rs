@@ -20,7 +20,7 @@ pub enum Fitness {
     Barred,
 }
 
-/// How the rest of the node stands.
+/// The health of the rest of the node.
 #[derive(Debug, Clone, Default)]
 pub struct Health {
     /// What keeps this machine from its duties, and might not keep another one.

@@ -18,7 +18,7 @@ const CLAIM_REACH: u64 = 2;
 /// Slots for which a machine is not active after its clock has jumped.
 const CLOCK_SETTLING: u32 = 2;
 
-/// How a machine stands in its group.
+/// A machine's state in its group.
 #[derive(Debug, Clone, Default)]
 pub struct MemberStatus {
     /// Whether it signs.
@@ -55,7 +55,7 @@ pub(crate) struct Shared {
     /// The last slot that a holder claims while it hands over.
     pub last_slot: Option<Slot>,
     /// When the election last read its history and the group.
-    pub looked: Option<Instant>,
+    pub polled: Option<Instant>,
     /// When the schedule last began a slot.
     pub scheduled: Option<Instant>,
     /// The last slot in whose vote other operators were heard.
@@ -84,7 +84,7 @@ impl Member {
         }
     }
 
-    /// How it stands.
+    /// Its current state.
     #[must_use]
     pub fn status(&self) -> MemberStatus {
         let is_active = self.term().is_some();

@@ -1,4 +1,4 @@
-//! Keeps a machine's signing history up with the shared one, and takes over.
+//! Keeps a machine's signing history up to date with the shared one, and takes over.
 
 use std::sync::Arc;
 

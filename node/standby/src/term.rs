@@ -21,18 +21,18 @@ pub(crate) struct Term {
     last: Mutex<Head>,
     ended: CancellationToken,
     /// How long one write is tried.
-    patience: Duration,
+    write_timeout: Duration,
 }
 
 impl Term {
     /// The term that this process began with `head`.
-    pub(crate) fn new(group: Arc<Group>, head: Head, patience: Duration) -> Self {
+    pub(crate) fn new(group: Arc<Group>, head: Head, write_timeout: Duration) -> Self {
         Self {
             group,
             first: head.position,
             last: Mutex::new(head),
             ended: CancellationToken::new(),
-            patience,
+            write_timeout,
         }
     }
 
@@ -77,7 +77,7 @@ impl Term {
                 tokio::time::sleep(RETRY_PAUSE).await;
             }
         };
-        match tokio::time::timeout(self.patience, tries).await {
+        match tokio::time::timeout(self.write_timeout, tries).await {
             Ok(true) => {
                 unconfirmed.disarm();
                 *last = next;
