@@ -21,7 +21,7 @@ use crate::wire::{
 };
 
 /// Between two attempts to reach a signer that is restarting.
-const PAUSE: Duration = Duration::from_millis(25);
+const RETRY_PAUSE: Duration = Duration::from_millis(25);
 
 /// The signer of a node that has neither its operator key nor a share.
 pub struct Client {
@@ -69,8 +69,8 @@ impl Client {
             let outcome = attempt();
             if matches!(outcome, Err(SignerError::Unreachable(_))) {
                 self.pool.close_idle();
-                if begun.elapsed() + PAUSE < self.target.timeout && self.health.require_up().is_ok() {
-                    std::thread::sleep(PAUSE);
+                if begun.elapsed() + RETRY_PAUSE < self.target.timeout && self.health.require_up().is_ok() {
+                    std::thread::sleep(RETRY_PAUSE);
                     continue;
                 }
             }
@@ -108,8 +108,8 @@ impl Client {
         let Answer::Loaded(taken) = self.ask(&Question::Load(load))? else {
             return Err(SignerError::Malformed);
         };
-        for (place, (share, _)) in shares.iter().enumerate() {
-            let is_taken = taken.get(place) == Some(&true);
+        for (index, (share, _)) in shares.iter().enumerate() {
+            let is_taken = taken.get(index) == Some(&true);
             if !is_taken {
                 tracing::error!(validator = %share.signer.validator, "the signer rejects this share: its history is full, or the share does not decrypt there");
             }
@@ -204,7 +204,7 @@ fn sign_question(requests: &[Request]) -> Question {
     Question::Sign(batch(requests.iter().map(SignRequest::of)))
 }
 
-/// One that is too long goes as an empty one: neither decrypts.
+/// A ciphertext that is too long is sent empty: neither would decrypt.
 fn ciphertext(bytes: &[u8], share: PublicKeyBytes) -> Ciphertext {
     Ciphertext { share, bytes: ByteList::try_from(bytes).unwrap_or_default() }
 }

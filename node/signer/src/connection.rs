@@ -116,7 +116,7 @@ impl Target {
         Ok(connection)
     }
 
-    /// Asks the signer how it is, and how long that takes.
+    /// Asks for the signer's status and checks it. Also returns the time of the round trip.
     pub(crate) fn check(&self, connection: &mut Connection) -> Result<(About, Duration), SignerError> {
         let (begun, sent) = (Instant::now(), unix_millis());
         let Answer::Status(about) = connection.ask(&Question::Status(PROTOCOL)).map_err(unfit)? else {

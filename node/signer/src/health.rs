@@ -9,14 +9,14 @@ use vault::Refused;
 use crate::error::SignerError;
 use crate::shares::Shares;
 
-/// How a node's signer is.
+/// The state of a node's signer.
 #[derive(Clone, Debug, Default)]
 pub struct Status {
     /// `capstan` or `web3signer`.
     pub kind: &'static str,
     /// Where it is.
     pub address: String,
-    /// Its version, if it tells one.
+    /// Its version, if it reports one.
     pub version: Option<String>,
     /// Why it cannot be used.
     pub problem: Option<SignerError>,

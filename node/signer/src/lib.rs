@@ -32,7 +32,7 @@ pub trait RemoteSigner: vault::Remote + registry::ShareOpener {
     /// signed until this has reached the signer. Returns whether there is more to do at once.
     fn maintain(&self) -> bool;
 
-    /// How it is.
+    /// Its state, as last seen.
     fn status(&self) -> Status;
 
     /// Ends the calls that need the async runtime, before that shuts down.

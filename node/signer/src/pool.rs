@@ -27,10 +27,10 @@ struct State {
 /// The right to one connection. Dropping it closes the connection; [`Borrowed::give_back`] keeps it.
 pub(crate) struct Borrowed<'a> {
     pub connection: Connection,
-    place: Place<'a>,
+    reservation: Reservation<'a>,
 }
 
-struct Place<'a>(&'a Pool);
+struct Reservation<'a>(&'a Pool);
 
 impl Pool {
     /// An idle connection, or a new one.
@@ -47,8 +47,8 @@ impl Pool {
         state.in_use += 1;
         let idle = state.idle.pop_front();
         drop(state);
-        let place = Place(self);
-        Ok(Borrowed { connection: idle.map_or_else(open, Ok)?, place })
+        let reservation = Reservation(self);
+        Ok(Borrowed { connection: idle.map_or_else(open, Ok)?, reservation })
     }
 
     /// When one connection has failed, the others are most likely dead too.
@@ -63,11 +63,11 @@ impl Pool {
 
 impl Borrowed<'_> {
     pub(crate) fn give_back(self) {
-        self.place.0.lock().idle.push_back(self.connection);
+        self.reservation.0.lock().idle.push_back(self.connection);
     }
 }
 
-impl Drop for Place<'_> {
+impl Drop for Reservation<'_> {
     fn drop(&mut self) {
         self.0.lock().in_use -= 1;
         self.0.freed.notify_one();

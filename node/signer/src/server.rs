@@ -81,8 +81,11 @@ impl Listener {
 
     /// Answers until `stop`. A node asks again for an answer that it did not get.
     pub async fn serve(self, service: Service, stop: CancellationToken) {
-        let server =
-            Arc::new(Server { service, places: Semaphore::new(CONNECTIONS), refusals: Mutex::default() });
+        let server = Arc::new(Server {
+            service,
+            connections: Semaphore::new(CONNECTIONS),
+            refusals: Mutex::default(),
+        });
         let (mut tasks, mut handshakes) = (JoinSet::new(), VecDeque::new());
         while let Some(accepted) =
             stop.run_until_cancelled(self.accept(Arc::clone(&server), &mut tasks, &mut handshakes)).await
@@ -150,7 +153,7 @@ impl Listener {
 
 struct Server {
     service: Service,
-    places: Semaphore,
+    connections: Semaphore,
     /// How many connections were refused, and when that was last logged.
     refusals: Mutex<(u64, Option<Instant>)>,
 }
@@ -158,7 +161,9 @@ struct Server {
 impl Server {
     /// Gives the connection a thread. Every answer blocks, and passing each question to a thread and back took as long as most answers do.
     async fn serve(self: Arc<Self>, socket: socket2::Socket, tls: Option<Box<ServerConnection>>) {
-        let Ok(_place) = self.places.try_acquire() else { return self.log_refusal("too many connections") };
+        let Ok(_counted) = self.connections.try_acquire() else {
+            return self.log_refusal("too many connections");
+        };
         let (server, open) = (Arc::clone(&self), Open(Arc::new(socket)));
         let socket = Arc::clone(&open.0);
         let answer = move || {

@@ -101,8 +101,8 @@ impl Service {
 
     /// `None` for another chain than the signer's.
     fn session(&self, chain: ChainRules) -> Result<Option<Session>, HistoryError> {
-        let told = chain.beacon.genesis.genesis_time;
-        if GENESIS_TIMES.iter().any(|&(name, time)| self.network.name == name && time != told) {
+        let claimed = chain.beacon.genesis.genesis_time;
+        if GENESIS_TIMES.iter().any(|&(name, time)| self.network.name == name && time != claimed) {
             return Ok(None);
         }
         match self.vault.session(Arc::new(chain)) {
@@ -187,7 +187,7 @@ impl Service {
             allowed.push(request);
             Ok(())
         };
-        let places: Vec<_> = requests.into_iter().map(allow).collect();
+        let screened: Vec<_> = requests.into_iter().map(allow).collect();
         let now = latest_slot(session, unix_millis());
         let mut verdicts =
             allowed.iter().zip(session.sign(now, &allowed)).map(|(request, signed)| match signed {
@@ -198,7 +198,7 @@ impl Service {
                     Verdict::Refused(Text::new(refused))
                 }
             });
-        Ok(Answer::Signed(batch(places.into_iter().filter_map(|place| match place {
+        Ok(Answer::Signed(batch(screened.into_iter().filter_map(|outcome| match outcome {
             Ok(()) => verdicts.next(),
             Err(why) => Some(Verdict::Refused(Text::new(why))),
         }))))

@@ -1,4 +1,4 @@
-//! Mutual TLS 1.3. Each side trusts the authorities of one file, and never those of the system.
+//! Mutual TLS; `capstan signer` accepts version 1.3 only. Each side trusts the authorities of one file, and never those of the system.
 
 use std::sync::Arc;
 

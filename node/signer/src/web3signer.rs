@@ -37,7 +37,7 @@ pub struct Web3Signer {
     chain: Arc<ChainRules>,
     runtime: Handle,
     closed: CancellationToken,
-    places: Semaphore,
+    in_flight: Semaphore,
     health: Health,
     shares: Shares,
     /// Whether web3signer must be asked which keys it has.
@@ -60,7 +60,7 @@ impl Web3Signer {
         {
             return Err(SignerError::Mismatch(warning));
         }
-        let (health, places) =
+        let (health, in_flight) =
             (Health::new("web3signer", api.url().to_owned()), Semaphore::new(REQUESTS_ALL));
         Ok(Self {
             api,
@@ -68,7 +68,7 @@ impl Web3Signer {
             chain,
             runtime,
             closed: CancellationToken::new(),
-            places,
+            in_flight,
             health,
             shares: Shares::default(),
             is_list_stale: AtomicBool::new(true),
@@ -87,7 +87,7 @@ impl Web3Signer {
     }
 
     async fn sign_one(&self, request: &Request) -> Result<SignatureBytes, Refused> {
-        let _place = self.places.acquire().await;
+        let _counted = self.in_flight.acquire().await;
         self.health.require_up().map_err(|_| Refused::SignerDown)?;
         let ask = async {
             let refused = |why: &str| SignerError::Refused(why.to_owned());

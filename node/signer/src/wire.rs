@@ -1,6 +1,6 @@
 //! What a node and `capstan signer` say to each other: one question, then its answer, each as SSZ after its length (4 bytes, little-endian).
 //!
-//! Every question is safe to repeat. Variants are numbered by their place, so new ones go last; any other change raises [`PROTOCOL`].
+//! Every question is safe to repeat. Variants are numbered by their position, so new ones go last; any other change raises [`PROTOCOL`].
 
 mod chain;
 mod message;
@@ -30,7 +30,7 @@ pub(crate) type Batch<T> = List<T, BATCH>;
 pub(crate) enum Question {
     /// With the node's [`PROTOCOL`].
     Status(u32),
-    /// Comes before shares are loaded or sign on a connection.
+    /// Must precede `Load` and `Sign` on each connection.
     Chain(Chain),
     /// Is this the share that was registered?
     Check(Ciphertext),
@@ -61,7 +61,7 @@ pub(crate) struct About {
     pub network: Text,
     /// Fingerprint of the operator key.
     pub operator: Root,
-    /// Another one at each start, when the shares must be loaded again.
+    /// Changes at each start of the signer, after which the shares must be loaded again.
     pub instance: u64,
     pub unix_millis: u64,
     pub has_failed_history: bool,
@@ -104,7 +104,7 @@ pub(crate) enum Verdict {
     Refused(Text),
 }
 
-/// Words for a person.
+/// A short UTF-8 text.
 #[derive(Debug, PartialEq, Encode, Decode)]
 #[ssz(struct_behaviour = "transparent")]
 pub(crate) struct Text(ByteList<MAX_TEXT>);
