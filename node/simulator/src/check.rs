@@ -19,11 +19,8 @@ const SEEDS: u64 = 1_500;
 /// Each injected defect must be found within so many seeds.
 const DEFECT_SEEDS: u64 = 10_000;
 
-/// Does no harm alone, because a node stays out of the slots that it has used. [`DEEP`] injects it with that safeguard off.
-const MASKED: &str = "speaks-again-after-restart";
-
 /// Harm that another invariant or another safeguard normally stops first: the defects, what they lead to, and the only invariant that is checked.
-const DEEP: [(&[&str], &str, Invariant); 3] = [
+const COMBINATIONS: [(&[&str], &str, Invariant); 3] = [
     (&["operator-signature-unchecked"], "two decisions", Invariant::Agreement),
     (
         &["speaks-again-after-restart", "works-in-used-slots"],
@@ -182,14 +179,19 @@ fn fixtures_pass(folder: &Path) -> Result<()> {
 }
 
 pub fn defects(search: Search) -> Result<()> {
+    for masked in DEFECTS.iter().filter(|defect| defect.is_masked) {
+        // Only the first defect of a combination is shown to be necessary.
+        let is_tested = COMBINATIONS.iter().any(|(names, ..)| names[0] == masked.name);
+        ensure!(is_tested, "{} is masked, and no combination begins with it", masked.name);
+    }
     let mut missed = Vec::new();
     println!("| Defect | Rule | First seed | Invariant |\n|---|---|---|---|");
     let single = DEFECTS
         .iter()
-        .filter(|defect| defect.name != MASKED)
+        .filter(|defect| !defect.is_masked)
         .map(|defect| (std::slice::from_ref(&defect.name), defect.rule, None));
-    let deep = DEEP.into_iter().map(|(names, rule, invariant)| (names, rule, Some(invariant)));
-    for (names, rule, only) in single.chain(deep) {
+    let combined = COMBINATIONS.into_iter().map(|(names, rule, invariant)| (names, rule, Some(invariant)));
+    for (names, rule, only) in single.chain(combined) {
         let inject = |names| only.into_iter().fold(Injection::of(names), Injection::checking_only);
         let mut found = Search { injection: inject(names), keep_going: false, ..search }.run(0..DEFECT_SEEDS);
         let Some((seed, violation)) = found.violations.pop_first() else {

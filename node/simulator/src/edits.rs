@@ -18,6 +18,8 @@ pub struct Defect {
     pub file: &'static str,
     pub sound: &'static str,
     pub broken: &'static str,
+    /// Another safeguard makes it harmless, so the check injects it only in a combination that turns that safeguard off.
+    pub is_masked: bool,
 }
 
 pub const PROBES: &[Probe] = &[
@@ -72,6 +74,7 @@ pub const DEFECTS: &[Defect] = &[
         file: "qbft/src/prepare.rs",
         sound: "distinct_signers(prepares.iter().map(Arc::as_ref))",
         broken: "prepares.len() + 1",
+        is_masked: false,
     },
     Defect {
         name: "decide-on-few-commits",
@@ -79,6 +82,7 @@ pub const DEFECTS: &[Defect] = &[
         file: "qbft/src/commit.rs",
         sound: "quorum.signers.len()",
         broken: "quorum.signers.len() + 1",
+        is_masked: false,
     },
     Defect {
         name: "repeated-signer-counts",
@@ -86,6 +90,7 @@ pub const DEFECTS: &[Defect] = &[
         file: "qbft/src/container.rs",
         sound: "messages.into_iter().flat_map(|message| message.signers()).collect::<BTreeSet<_>>().len()",
         broken: "messages.into_iter().count()",
+        is_masked: false,
     },
     Defect {
         name: "prepare-of-any-value-counts",
@@ -93,6 +98,7 @@ pub const DEFECTS: &[Defect] = &[
         file: "qbft/src/prepare.rs",
         sound: "message.root() != root",
         broken: "false",
+        is_masked: false,
     },
     Defect {
         name: "operator-signature-unchecked",
@@ -100,6 +106,7 @@ pub const DEFECTS: &[Defect] = &[
         file: "qbft/src/keys.rs",
         sound: "key.verify_digest(digest, signature)",
         broken: "true",
+        is_masked: false,
     },
     Defect {
         name: "later-round-needs-no-justification",
@@ -107,6 +114,7 @@ pub const DEFECTS: &[Defect] = &[
         file: "qbft/src/justification.rs",
         sound: "round == Round::FIRST",
         broken: "true",
+        is_masked: false,
     },
     Defect {
         name: "few-round-changes-justify",
@@ -114,6 +122,7 @@ pub const DEFECTS: &[Defect] = &[
         file: "qbft/src/justification.rs",
         sound: "distinct_signers(round_changes.iter().map(Borrow::borrow))",
         broken: "13",
+        is_masked: false,
     },
     Defect {
         name: "justification-signature-unchecked",
@@ -121,6 +130,7 @@ pub const DEFECTS: &[Defect] = &[
         file: "qbft/src/round_change.rs",
         sound: "self.check_signatures(message)",
         broken: "Ok(())",
+        is_masked: false,
     },
     Defect {
         name: "round-change-forgets-prepared",
@@ -128,6 +138,7 @@ pub const DEFECTS: &[Defect] = &[
         file: "qbft/src/create.rs",
         sound: "self.state.prepared()",
         broken: "None",
+        is_masked: false,
     },
     Defect {
         name: "double-vote",
@@ -135,6 +146,7 @@ pub const DEFECTS: &[Defect] = &[
         file: "vault/src/rules.rs",
         sound: "target <= marks.target",
         broken: "target < marks.target",
+        is_masked: false,
     },
     Defect {
         name: "surround-vote",
@@ -142,6 +154,7 @@ pub const DEFECTS: &[Defect] = &[
         file: "vault/src/rules.rs",
         sound: "source < marks.source",
         broken: "false",
+        is_masked: false,
     },
     Defect {
         name: "target-mark-not-raised",
@@ -149,6 +162,7 @@ pub const DEFECTS: &[Defect] = &[
         file: "vault/src/history.rs",
         sound: "row.marks.target.max(vote.target)",
         broken: "row.marks.target",
+        is_masked: false,
     },
     Defect {
         name: "no-floor-after-restore",
@@ -156,6 +170,7 @@ pub const DEFECTS: &[Defect] = &[
         file: "vault/src/arming.rs",
         sound: "row.armed && arming == Arming::Resume",
         broken: "arming == Arming::Resume",
+        is_masked: false,
     },
     Defect {
         name: "floor-by-a-slow-clock",
@@ -163,6 +178,7 @@ pub const DEFECTS: &[Defect] = &[
         file: "operator/src/safety/clock_check.rs",
         sound: "dated.max(head)",
         broken: "slot_at(now).max(head)",
+        is_masked: false,
     },
     Defect {
         name: "signs-by-a-fast-clock",
@@ -170,6 +186,7 @@ pub const DEFECTS: &[Defect] = &[
         file: "operator/src/safety/clock_check.rs",
         sound: "now.saturating_sub(ahead)",
         broken: "now",
+        is_masked: false,
     },
     Defect {
         name: "floor-without-the-next-block",
@@ -177,6 +194,7 @@ pub const DEFECTS: &[Defect] = &[
         file: "operator/src/safety/arming.rs",
         sound: "now.next()",
         broken: "now",
+        is_masked: false,
     },
     Defect {
         name: "signs-another-root",
@@ -184,6 +202,7 @@ pub const DEFECTS: &[Defect] = &[
         file: "vault/src/vault.rs",
         sound: "self.job(permit.signer(), permit.root())",
         broken: "self.job(permit.signer(), !permit.root())",
+        is_masked: false,
     },
     Defect {
         name: "block-mark-not-raised",
@@ -191,6 +210,7 @@ pub const DEFECTS: &[Defect] = &[
         file: "vault/src/history.rs",
         sound: "row.marks.slot.max(slot)",
         broken: "row.marks.slot",
+        is_masked: false,
     },
     Defect {
         name: "old-registry-signs",
@@ -198,6 +218,7 @@ pub const DEFECTS: &[Defect] = &[
         file: "operator/src/safety/freshness.rs",
         sound: "!self.age_at(slot).is_too_old()",
         broken: "true",
+        is_masked: false,
     },
     Defect {
         name: "consensus-start-not-written",
@@ -205,6 +226,7 @@ pub const DEFECTS: &[Defect] = &[
         file: "vault/src/history.rs",
         sound: "self.0.put(HistoryTable::Started, &key, &slot.get().to_le_bytes())?",
         broken: "()",
+        is_masked: false,
     },
     Defect {
         name: "speaks-after-failed-write",
@@ -212,6 +234,7 @@ pub const DEFECTS: &[Defect] = &[
         file: "operator/src/committee/consensus_starts.rs",
         sound: "begun == Some(Consensus::Started)",
         broken: "begun.is_none_or(|begun| begun == Consensus::Started)",
+        is_masked: false,
     },
     Defect {
         name: "speaks-again-after-restart",
@@ -219,6 +242,8 @@ pub const DEFECTS: &[Defect] = &[
         file: "vault/src/history.rs",
         sound: "slot <= last",
         broken: "slot < last",
+        // A node stays out of the slots that it has used.
+        is_masked: true,
     },
     Defect {
         name: "works-in-used-slots",
@@ -226,6 +251,7 @@ pub const DEFECTS: &[Defect] = &[
         file: "operator/src/schedule.rs",
         sound: "self.used.contains(slot)",
         broken: "false",
+        is_masked: false,
     },
     Defect {
         name: "earlier-run-ignored",
@@ -233,6 +259,7 @@ pub const DEFECTS: &[Defect] = &[
         file: "operator/src/safety/used_slots.rs",
         sound: "rules.slot_at(now)",
         broken: "None::<Slot>",
+        is_masked: false,
     },
     Defect {
         name: "last-slot-not-written",
@@ -240,6 +267,7 @@ pub const DEFECTS: &[Defect] = &[
         file: "vault/src/last_slot.rs",
         sound: "transaction.put(HistoryTable::Binding, LAST_SLOT, &slot.get().to_le_bytes())?",
         broken: "()",
+        is_masked: false,
     },
     Defect {
         name: "block-not-recorded",
@@ -247,6 +275,7 @@ pub const DEFECTS: &[Defect] = &[
         file: "vault/src/history.rs",
         sound: "self.0.put(HistoryTable::Proposals, &key, &[])?",
         broken: "()",
+        is_masked: false,
     },
     Defect {
         name: "bad-part-kept",
@@ -254,6 +283,7 @@ pub const DEFECTS: &[Defect] = &[
         file: "duty/src/signature_exchange.rs",
         sound: "liars.is_empty()",
         broken: "true",
+        is_masked: false,
     },
     Defect {
         name: "no-retry-with-remaining-parts",
@@ -261,6 +291,7 @@ pub const DEFECTS: &[Defect] = &[
         file: "duty/src/signature_exchange.rs",
         sound: "self.collector.has_quorum(slot)",
         broken: "false",
+        is_masked: false,
     },
     Defect {
         name: "failed-recombination-submitted",
@@ -268,6 +299,7 @@ pub const DEFECTS: &[Defect] = &[
         file: "duty/src/recombine.rs",
         sound: "Err(liars)",
         broken: "Ok(tasks[place].1.parts[0].1)",
+        is_masked: false,
     },
     Defect {
         name: "exit-not-repeated",
@@ -275,6 +307,7 @@ pub const DEFECTS: &[Defect] = &[
         file: "operator/src/committee/unfinished_exits.rs",
         sound: "is_wanted(id)",
         broken: "false",
+        is_masked: false,
     },
     Defect {
         name: "replays-hold-an-exit-back",
@@ -282,6 +315,7 @@ pub const DEFECTS: &[Defect] = &[
         file: "operator/src/committee/unfinished_exits.rs",
         sound: "exit.sent + OVERDUE",
         broken: "exit.last + OVERDUE",
+        is_masked: false,
     },
     Defect {
         name: "vote-not-submitted-again",
@@ -289,6 +323,7 @@ pub const DEFECTS: &[Defect] = &[
         file: "operator/src/committee/submit.rs",
         sound: "!was_refused(error)",
         broken: "false",
+        is_masked: false,
     },
     Defect {
         name: "exit-repeated-too-soon",
@@ -296,6 +331,7 @@ pub const DEFECTS: &[Defect] = &[
         file: "operator/src/committee/unfinished_exits.rs",
         sound: "exit.last + PAUSE",
         broken: "exit.last + Duration::from_mins(8)",
+        is_masked: false,
     },
     Defect {
         name: "exits-repeated-together",
@@ -303,6 +339,7 @@ pub const DEFECTS: &[Defect] = &[
         file: "operator/src/committee.rs",
         sound: "self.context.exits.claim_repetition()",
         broken: "true",
+        is_masked: false,
     },
     Defect {
         name: "exit-repeated-after-quorum",
@@ -310,6 +347,7 @@ pub const DEFECTS: &[Defect] = &[
         file: "operator/src/committee.rs",
         sound: "self.exits.finished(&id)",
         broken: "()",
+        is_masked: false,
     },
     Defect {
         name: "intake-unbounded",
@@ -317,6 +355,7 @@ pub const DEFECTS: &[Defect] = &[
         file: "operator/src/intake/queue.rs",
         sound: "lane.weight > self.bounds.per_peer",
         broken: "false",
+        is_masked: false,
     },
     Defect {
         name: "failed-duty-not-counted",
@@ -324,5 +363,6 @@ pub const DEFECTS: &[Defect] = &[
         file: "operator/src/ledger.rs",
         sound: "balance.failed.saturating_add(1)",
         broken: "balance.failed",
+        is_masked: false,
     },
 ];
