@@ -15,7 +15,7 @@ use crate::scenario::{Choice, SLOT_MS, Scenario};
 use crate::world::{self, WORLD, World, process};
 
 /// A history with more events than this for each slot and host has a task that spins.
-const MOST_EVENTS: u64 = 20_000;
+const MAX_EVENTS: u64 = 20_000;
 /// 70 minutes: a traitor can hold the repetition of an exit back for an hour, and the next exit follows five minutes later.
 const EXIT_SLOTS: u64 = 350;
 
@@ -72,7 +72,7 @@ pub fn run(scenario: &Scenario, injection: Injection) -> History {
 fn run_until(slots: u64, hosts: usize, events: &mut u64) {
     while VIOLATION.with_borrow(Option::is_none) && executor::step(slots * SLOT_MS * 1_000) {
         *events += 1;
-        require!(*events < MOST_EVENTS * slots * hosts as u64, Invariant::Liveness, "a task spins");
+        require!(*events < MAX_EVENTS * slots * hosts as u64, Invariant::Liveness, "a task spins");
         if world::with(after_event) {
             process::kill();
         } else if world::with(World::check_second_copy) {

@@ -20,8 +20,8 @@ pub struct Totals {
     events: u64,
     slots: u64,
     /// Duties that had to complete.
-    owed: u64,
-    excused: u64,
+    required: u64,
+    exempt: u64,
     real_cryptography: u64,
     real_database: u64,
     sizes: BTreeMap<u64, u64>,
@@ -64,8 +64,9 @@ impl Totals {
             trace,
             events,
             slots: crate::world::now_ms().div_ceil(SLOT_MS),
-            owed: scenario.duties.iter().filter(|duty| liveness::is_owed(world, duty)).count() as u64,
-            excused: world.is_excused.into(),
+            required: scenario.duties.iter().filter(|duty| liveness::must_complete(world, duty)).count()
+                as u64,
+            exempt: world.is_exempt.into(),
             real_cryptography: scenario.has(Choice::RealCryptography).into(),
             real_database: scenario.has(Choice::RealDatabase).into(),
             sizes: [(scenario.size, 1)].into(),
@@ -84,7 +85,7 @@ impl Totals {
         let (row, completed) =
             ((scenario.size, scenario.traitors.len()), liveness::is_completed(world, duty).into());
         if links.loss_percent == 0 {
-            let expected = liveness::is_owed(world, duty).into();
+            let expected = liveness::must_complete(world, duty).into();
             self.by_latency.insert((row, links.latency_ms), Cell { duties: 1, completed, expected });
         } else {
             let committee = Committee::first(scenario.size);
@@ -100,8 +101,8 @@ impl Totals {
         self.trace = self.trace.wrapping_add(other.trace);
         self.events += other.events;
         self.slots += other.slots;
-        self.owed += other.owed;
-        self.excused += other.excused;
+        self.required += other.required;
+        self.exempt += other.exempt;
         self.real_cryptography += other.real_cryptography;
         self.real_database += other.real_database;
         add_all(&mut self.submitted, other.submitted);
@@ -120,8 +121,8 @@ impl Totals {
             "by size: {:?}; {} with real cryptography, {} with the real database",
             self.sizes, self.real_cryptography, self.real_database
         );
-        println!("{} duties had to complete; on the chain: {:?}", self.owed, self.submitted);
-        println!("{} histories needed the exemption for lost records of future slots", self.excused);
+        println!("{} duties had to complete; on the chain: {:?}", self.required, self.submitted);
+        println!("{} histories needed the exemption for lost records of future slots", self.exempt);
     }
 
     pub fn print_liveness(&self) {

@@ -87,7 +87,7 @@ impl World {
         let (instance, needed) = self.instance(id, slot);
         instance.is_void |= instance.forgetful.contains(&operator);
         if instance.is_void {
-            self.is_excused = true;
+            self.is_exempt = true;
             return;
         }
         // A round change promises that no earlier round gets another vote.

@@ -27,7 +27,7 @@ pub fn check(world: &World) {
     });
     for duty in scenario.duties.iter().chain(sync.iter().filter(|_| scenario.has(Choice::SyncCommittee))) {
         require!(
-            is_completed(world, duty) || !is_owed(world, duty),
+            is_completed(world, duty) || !must_complete(world, duty),
             Invariant::Liveness,
             "{duty:?} did not complete"
         );
@@ -52,7 +52,7 @@ pub fn has_honest_leader(world: &World, duty: &Duty, round: u64) -> bool {
     world.scenario.conduct(leader(world, duty, round)).is_none()
 }
 
-pub fn is_owed(world: &World, duty: &Duty) -> bool {
+pub fn must_complete(world: &World, duty: &Duty) -> bool {
     let scenario = &world.scenario;
     if scenario.last_change(duty.validator, duty.slot).is_some_and(|change| change.to.is_none()) {
         return false;
@@ -143,6 +143,7 @@ fn outages_end(world: &World, duty: &Duty) -> Option<u64> {
 
 /// Whether the history must go on until operators have repeated their partial signatures of an exit.
 pub fn awaits_exit(world: &World) -> bool {
-    let is_open = |duty: &Duty| duty.kind == Kind::Exit && is_owed(world, duty) && !is_completed(world, duty);
+    let is_open =
+        |duty: &Duty| duty.kind == Kind::Exit && must_complete(world, duty) && !is_completed(world, duty);
     world.scenario.duties.iter().any(is_open)
 }

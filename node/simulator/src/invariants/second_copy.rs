@@ -45,7 +45,7 @@ impl World {
             Invariant::NoFalseBlame,
             "there is no second copy, yet: {copy:?}"
         );
-        self.is_excused = true;
+        self.is_exempt = true;
         true
     }
 }

@@ -71,7 +71,7 @@ impl Scenario {
         scenario.add_duties(dice);
         // A quarter has no incident: the table of liveness is made of those.
         if !dice.one_in(4) {
-            scenario.add_temptation(dice);
+            scenario.add_targeted_faults(dice);
             for _ in 0..dice.pick(&[1, 1, 2, 3, 5]) {
                 scenario.add_incident(dice);
             }
@@ -122,7 +122,7 @@ impl Scenario {
     }
 
     /// Sets up a situation in which a careless operator would sign something slashable or lose an exit. Unaimed faults would seldom do so.
-    fn add_temptation(&mut self, dice: &mut Dice) {
+    fn add_targeted_faults(&mut self, dice: &mut Dice) {
         let slot = self.duties[0].slot;
         let (start, next) = (slot * SLOT_MS, (slot + 1) * SLOT_MS);
         let count = self.size - dice.below(self.size / 2 + 1);

@@ -47,7 +47,7 @@ pub struct World {
     pub consensus: consensus::Transcript,
     pub signatures: slashing::Signatures,
     /// A node has erred about a future slot of which it had lost the record, and could not know better.
-    pub is_excused: bool,
+    pub is_exempt: bool,
     /// Takes in every event, message and submission, but no bytes of signatures.
     pub trace: DefaultHasher,
 }
@@ -100,7 +100,7 @@ impl World {
             on_chain: BTreeSet::new(),
             consensus: consensus::Transcript::default(),
             signatures: slashing::Signatures::default(),
-            is_excused: false,
+            is_exempt: false,
             trace: DefaultHasher::new(),
         }
     }
