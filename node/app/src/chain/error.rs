@@ -19,15 +19,17 @@ pub enum ChainError {
     },
     /// No answer, or none that makes sense.
     #[error(
-        "no usable answer from the execution client at {url} to {method}: {source}. Is it running? Give another with --execution-url"
+        "no usable answer from the execution client at {url} to {method}: {}. {} (--execution-url; execution.urls in the configuration)",
+        describe(.cause),
+        advice(.cause)
     )]
     Unreachable {
         /// Where, without the path (which may hold a key).
         url: String,
         /// What was asked.
         method: &'static str,
-        /// What happened.
-        source: Box<ClientError>,
+        /// What happened. It is not the error's source, which would be printed again after the advice.
+        cause: Box<ClientError>,
     },
     /// Something else is at the address, or it lets nobody in.
     #[error(
@@ -218,18 +220,18 @@ impl ChainError {
     /// Whether a smaller question may be answered. Clients and providers refuse what is too much by an error, under any HTTP status, or by
     /// silence.
     pub(super) fn is_too_much(&self) -> bool {
-        let Self::Unreachable { source, .. } = self else { return matches!(self, Self::Refused { .. }) };
-        match transport(source) {
+        let Self::Unreachable { cause, .. } = self else { return matches!(self, Self::Refused { .. }) };
+        match transport(cause) {
             Some(HttpError::Rejected { .. }) => true,
-            Some(HttpError::Http(cause)) => matches!(cause, http_helpers::HttpError::TooLarge),
-            _ => matches!(**source, ClientError::RequestTimeout),
+            Some(HttpError::Http(body)) => matches!(body, http_helpers::HttpError::TooLarge),
+            _ => matches!(**cause, ClientError::RequestTimeout),
         }
     }
 
     /// Whether there were too many questions in too little time.
     pub(super) fn is_throttled(&self) -> bool {
-        if let Self::Unreachable { source, .. } = self {
-            return matches!(transport(source), Some(HttpError::Rejected { status_code: TOO_MANY_REQUESTS }));
+        if let Self::Unreachable { cause, .. } = self {
+            return matches!(transport(cause), Some(HttpError::Rejected { status_code: TOO_MANY_REQUESTS }));
         }
         let Self::Refused { code, message, .. } = self else { return false };
         let message = message.to_lowercase();
@@ -269,6 +271,30 @@ impl ChainError {
             | Self::OperatorKey { .. } => false,
         }
     }
+}
+
+/// The innermost cause: the outer ones only name the layers of the HTTP client.
+pub(super) fn describe(error: &ClientError) -> String {
+    let innermost = anyhow::Chain::new(error).next_back().map(ToString::to_string).unwrap_or_default();
+    if is_unreadable(error) { format!("the answer cannot be parsed ({innermost})") } else { innermost }
+}
+
+fn advice(error: &ClientError) -> &'static str {
+    if is_unreadable(error) {
+        return "Check that this is the JSON-RPC address of an execution client";
+    }
+    match transport(error) {
+        Some(HttpError::Rejected { .. } | HttpError::Http(http_helpers::HttpError::TooLarge)) => {
+            "Try again later, or use another client"
+        }
+        _ => "Check that it is running, or use another client",
+    }
+}
+
+/// Whether something answered, but not with JSON-RPC or not with the expected result.
+fn is_unreadable(error: &ClientError) -> bool {
+    matches!(error, ClientError::ParseError(_) | ClientError::InvalidRequestId(_))
+        || matches!(transport(error), Some(HttpError::Http(http_helpers::HttpError::Malformed)))
 }
 
 /// What went wrong below JSON-RPC, over HTTP.

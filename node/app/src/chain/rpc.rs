@@ -91,7 +91,7 @@ pub(super) fn explained(url: &str, method: &'static str, error: ClientError) -> 
         return ChainError::NotServed { url, why };
     }
     let ClientError::Call(error) = error else {
-        return ChainError::Unreachable { url, method, source: Box::new(error) };
+        return ChainError::Unreachable { url, method, cause: Box::new(error) };
     };
     revert_of(&error).map_or_else(
         || ChainError::Refused { method, code: error.code(), message: error.message().to_owned() },
@@ -160,6 +160,22 @@ mod tests {
         );
         assert_eq!(without_path("ws://127.0.0.1:1"), "ws://127.0.0.1:1");
         assert!(!without_path("secret").contains("secret"));
+    }
+
+    #[test]
+    fn a_client_that_answered_is_not_suspected_of_being_down() {
+        use jsonrpsee::core::http_helpers::HttpError;
+        use jsonrpsee::http_client::transport::Error as TransportError;
+
+        let wrong_result = ClientError::ParseError(serde_json::from_str::<u64>("null").unwrap_err());
+        let web_page = ClientError::Transport(TransportError::Http(HttpError::Malformed).into());
+        let busy = ClientError::Transport(TransportError::Rejected { status_code: 503 }.into());
+        for (error, expected) in
+            [(wrong_result, "cannot be parsed"), (web_page, "JSON-RPC address"), (busy, "Try again later")]
+        {
+            let message = explained("http://a:1", "eth_chainId", error).to_string();
+            assert!(message.contains(expected) && !message.contains("running"), "{message}");
+        }
     }
 
     #[test]

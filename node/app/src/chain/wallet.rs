@@ -11,7 +11,7 @@ use serde::Deserialize;
 use serde_json::json;
 
 use super::args::SendArgs;
-use super::error::ChainError;
+use super::error::{ChainError, describe};
 use super::rpc::Rpc;
 use super::{eth, signer_key};
 use crate::exit::usage;
@@ -117,8 +117,8 @@ fn of_the_signer(error: ChainError) -> ChainError {
         ChainError::Url { .. } => {
             "--signer-url must start with http://, https://, ws:// or wss://".to_owned()
         }
-        ChainError::Unreachable { url, method, source } => {
-            format!("no usable answer from {url} to {method}: {source}. Check --signer-url")
+        ChainError::Unreachable { url, method, cause } => {
+            format!("no usable answer from {url} to {method}: {}. Check --signer-url", describe(&cause))
         }
         ChainError::NotServed { url, .. } => {
             format!("{url} serves no JSON-RPC, or denies access. Check --signer-url")

@@ -79,6 +79,15 @@ fn the_check_shows_values_with_sources_and_looks_at_everything() {
 }
 
 #[test]
+fn the_check_names_the_cause_once_and_then_the_remedy() {
+    let (_, report) = check(&place(&node::start()), &[]);
+    let detail = finding(&report, "execution client")["detail"].as_str().unwrap();
+    assert_eq!(detail.matches("Connection refused").count(), 1, "{detail}");
+    assert!(detail.contains("Check that it is running"), "{detail}");
+    assert!(detail.ends_with("execution.urls in the configuration)"), "{detail}");
+}
+
+#[test]
 fn a_beacon_node_of_another_network_is_for_an_operator_to_decide() {
     let place = place(&node::start());
     place.write("network.toml", &NETWORK.replace("seconds_per_slot = 3", "seconds_per_slot = 12"), 0o644);
