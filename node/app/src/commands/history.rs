@@ -13,11 +13,12 @@ use anyhow::Context;
 use beacon::{BeaconNodes, Expectations};
 use clap::{Args, Subcommand};
 use serde::Serialize;
-use store::{HistoryDb, StoreError};
+use store::{DatabaseFile, HistoryDb, StoreError};
 use types::ChainRules;
 use vault::Vault;
 use vault::interchange::{self, Interchange, ShareAccount};
 
+use super::migration;
 use super::node_args::NodeArgs;
 use crate::config::Loaded;
 use crate::exit::{decide, usage};
@@ -108,8 +109,9 @@ pub async fn run(command: HistoryCommand, out: Output) -> anyhow::Result<()> {
 }
 
 /// The history of a stopped node.
-pub(super) fn open(folder: &Path) -> anyhow::Result<HistoryDb> {
-    HistoryDb::open_existing(folder).map_err(|error| not_usable(error, folder))
+pub(super) fn open(folder: &Path, out: Output) -> anyhow::Result<HistoryDb> {
+    migration::announced(DatabaseFile::History, folder, out, || HistoryDb::open_existing(folder))
+        .map_err(|error| not_usable(error, folder))
 }
 
 fn not_usable(error: StoreError, folder: &Path) -> anyhow::Error {
@@ -128,7 +130,8 @@ fn not_usable(error: StoreError, folder: &Path) -> anyhow::Error {
 /// The history to import into, created if the node has not run yet. With a configuration, a new one is bound to the beacon nodes' chain.
 async fn open_or_create(folder: &Path, config: Option<Loaded>, out: Output) -> anyhow::Result<HistoryDb> {
     create_folder(folder)?;
-    let db = HistoryDb::open(folder).map_err(|error| not_usable(error, folder))?;
+    let db = migration::announced(DatabaseFile::History, folder, out, || HistoryDb::open(folder))
+        .map_err(|error| not_usable(error, folder))?;
     if interchange::chain(&db)?.is_some() {
         return Ok(db);
     }
@@ -145,7 +148,7 @@ async fn open_or_create(folder: &Path, config: Option<Loaded>, out: Output) -> a
     let spec =
         spec.context("no beacon node answers: start one, or import unchecked with --data-dir alone")??;
     drop(Vault::open(db, Arc::new(ChainRules::new(rules, spec)?))?);
-    open(folder)
+    open(folder, out)
 }
 
 /// What to say of a history that cannot be opened. An engine that fails while opening cannot tell a bad disk from a file that is
@@ -156,12 +159,12 @@ pub(crate) fn unopened(error: StoreError) -> anyhow::Error {
     }
     decide(format!(
         "{error}. If these are in order, the file is damaged: {}",
-        store::remedy(store::DatabaseFile::History)
+        store::remedy(DatabaseFile::History)
     ))
 }
 
 fn show(args: &ShowArgs, out: Output) -> anyhow::Result<()> {
-    let db = open(&args.node.folder()?)?;
+    let db = open(&args.node.folder()?, out)?;
     let accounts = interchange::show(&db)?;
     let shown = Shown {
         genesis_validators_root: interchange::chain(&db)?.map(|root| root.to_string()),
@@ -172,7 +175,7 @@ fn show(args: &ShowArgs, out: Output) -> anyhow::Result<()> {
 }
 
 fn export(args: &ExportArgs, out: Output) -> anyhow::Result<()> {
-    let document = interchange::export(&open(&args.node.folder()?)?)?;
+    let document = interchange::export(&open(&args.node.folder()?, out)?)?;
     write_new_secret(&args.out, format!("{}\n", serde_json::to_string_pretty(&document)?).as_bytes())?;
     let done = Done { file: &args.out, shares: document.data.len() };
     out.result(&done, format_args!("{} shares written to {}", done.shares, args.out.display()))

@@ -14,6 +14,7 @@ pub mod duty;
 pub mod events;
 pub mod history;
 pub mod import;
+pub(crate) mod migration;
 pub mod network_key;
 pub mod node_args;
 pub mod operator_key;

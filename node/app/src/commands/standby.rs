@@ -3,9 +3,10 @@
 use clap::Subcommand;
 use serde_json::json;
 use standby::Group;
-use store::{HistoryDb, StoreError};
+use store::{DatabaseFile, HistoryDb, StoreError};
 
 use super::history::unopened;
+use super::migration;
 use super::node_args::NodeArgs;
 use crate::config::Loaded;
 use crate::exit::{decide, usage};
@@ -54,7 +55,7 @@ fn open(node: &NodeArgs, out: Output) -> anyhow::Result<(Group, HistoryDb)> {
         return Err(usage("standby.etcd_urls is not set: add [standby] to the node's configuration"));
     };
     let group = group(&config.standby, &rules(&config)?, &key)?;
-    match HistoryDb::open_existing(&folder) {
+    match migration::announced(DatabaseFile::History, &folder, out, || HistoryDb::open_existing(&folder)) {
         Ok(history) => Ok((group, history)),
         Err(StoreError::InUse { .. }) => {
             Err(decide(format!("a node is running on {}: stop it first", folder.display())))

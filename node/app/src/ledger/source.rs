@@ -9,9 +9,10 @@ use journal::{DutyLog, DutyRecord, LogError};
 use reqwest::{Client, Method, RequestBuilder, StatusCode, Url};
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
-use store::StoreError;
+use store::{DatabaseFile, StoreError};
 use types::Slot;
 
+use crate::commands::migration;
 use crate::config::{Layers, NodeConfig, load};
 use crate::exit::{decide, usage};
 use crate::output::Output;
@@ -93,13 +94,13 @@ impl Source {
                 Ok(node) => Ok(node),
                 Err(error) => {
                     out.note(format_args!("{error:#}; reading the journal in {}", folder.display()));
-                    Self::journal(&folder)
+                    Self::journal(&folder, out)
                 }
             },
             (Some(url), _) => Self::node(&url).await.context(
                 "name a running node with --api-url or --config, or the folder of a stopped one with --data-dir",
             ),
-            (None, Some(folder)) => Self::journal(&folder),
+            (None, Some(folder)) => Self::journal(&folder, out),
             (None, None) => Err(usage("which node? --config, --api-url or --data-dir says")),
         }
     }
@@ -128,9 +129,9 @@ impl Source {
         Ok(Self::Node { url: parsed, client })
     }
 
-    fn journal(folder: &Path) -> anyhow::Result<Self> {
+    fn journal(folder: &Path, out: Output) -> anyhow::Result<Self> {
         let shown = folder.display();
-        match DutyLog::open_existing(folder) {
+        match migration::announced(DatabaseFile::Journal, folder, out, || DutyLog::open_existing(folder)) {
             Ok(log) => Ok(Self::Journal { log, folder: folder.to_owned() }),
             Err(LogError::Store(error @ StoreError::Missing { .. })) => {
                 Err(usage(format!("there is no duty journal in {shown}: {error}")))

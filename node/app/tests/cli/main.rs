@@ -11,6 +11,7 @@ mod history;
 mod import;
 mod inputs;
 mod keys;
+mod migration;
 mod node;
 mod registry;
 mod released;

@@ -85,7 +85,7 @@ pub fn run(args: &BackupArgs, out: Output) -> anyhow::Result<()> {
     contents.extend(add_database::<RegistryTable>(&mut writer, &folder, work.path(), out)?);
     let history = match Control::find(&folder)? {
         Some(mut node) => node.ask(&Request::History)?,
-        None if has_history => Some(HistoryBackup::of(&history::open(&folder)?)?),
+        None if has_history => Some(HistoryBackup::of(&history::open(&folder, out)?)?),
         None => None,
     };
     if let Some(history) = &history {

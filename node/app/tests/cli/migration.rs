@@ -1,0 +1,28 @@
+//! Commands that open the data folder of an older version.
+
+#[path = "../../../store/tests/support/fixture.rs"]
+#[expect(dead_code, reason = "shared with the store's own tests")]
+mod fixture;
+
+use crate::support::Place;
+
+#[test]
+fn a_command_that_migrates_a_database_says_so_once() {
+    for (database, command) in [
+        ("journal", &["duties"][..]),
+        ("journal", &["duty", "1"]),
+        ("journal", &["events"]),
+        ("history", &["history", "show"]),
+        ("history", &["backup", "--out", "backup.tar"]),
+    ] {
+        let place = Place::new();
+        let old = std::fs::read_to_string(fixture::path(database, 1)).unwrap();
+        fixture::unpack(&old, &place.path("data"));
+        let args = [command, &["--data-dir", "data", "--json"]].concat();
+        let (first, second) = (place.run(&args), place.run(&args));
+        let note = format!("the {database} in data was migrated");
+        assert_eq!(first.stderr.matches(&note).count(), 1, "{command:?}: {}{}", first.stdout, first.stderr);
+        assert!(!first.stdout.contains("migrated"), "{command:?}: {}", first.stdout);
+        assert!(!second.stderr.contains("migrated"), "{command:?}: {}", second.stderr);
+    }
+}
