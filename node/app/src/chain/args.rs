@@ -116,11 +116,6 @@ impl FundingArgs {
     }
 }
 
-/// A list as the command line takes it.
-pub fn listed(items: &[impl ToString]) -> String {
-    items.iter().map(ToString::to_string).collect::<Vec<_>>().join(",")
-}
-
 /// A committee on the command line: operator ids in any order, made ascending.
 ///
 /// # Errors

@@ -8,12 +8,12 @@ use contracts_abi::ClusterRef;
 use serde::Serialize;
 use types::{OperatorId, PublicKeyBytes};
 
-use super::args::listed;
 use super::caller::{Action, Caller};
 use super::error::ChainError;
 use super::history::History;
 use super::outcome::Outcome;
 use super::registry::Registry;
+use super::words::{by_count, listed, plural};
 
 /// The most gas that one transaction may use (EIP-7825).
 const TRANSACTION_GAS_CAP: u64 = 1 << 24;
@@ -82,7 +82,12 @@ impl Work {
     /// What a batch of it does, for people.
     #[must_use]
     pub fn describe(self, Batch { operators, validators }: &Batch) -> String {
-        format!("{} {} validators of operators {}", self.verb(), validators.len(), listed(operators))
+        format!(
+            "{} {} of operators {}",
+            self.verb(),
+            plural(validators.len(), "validator"),
+            listed(operators)
+        )
     }
 }
 
@@ -154,9 +159,14 @@ impl Bulk {
         if self.remaining > 0 {
             writeln!(
                 f,
-                "{} validators are left: their calls depend on the outcome of those above. When those are in a block, delete their files, \
+                "{} {} on the outcome of those above. When those are in a block, delete their files, \
                  if any, and run the same command again.",
-                self.remaining
+                self.remaining,
+                by_count(
+                    self.remaining,
+                    "validator is left: its call depends",
+                    "validators are left: their calls depend"
+                )
             )?;
             if work == Work::Register {
                 writeln!(

@@ -1,9 +1,11 @@
 //! What the commands read from the registry's events.
 
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+
 use alloy_primitives::{Address, B256};
 use contracts_abi::{Cluster, ClusterRef, RegistryEvent, cluster_id, decode, topic, topics_with_cluster};
 use crypto::rsa::OperatorPublicKey;
-use std::collections::{BTreeMap, BTreeSet};
 use types::{OperatorId, PublicKeyBytes};
 
 use super::error::ChainError;
@@ -11,7 +13,11 @@ use super::eth::Log;
 use super::keyshares::Item;
 use super::nonce;
 use super::registry::{Found, Proof, Registry};
+use super::words::plural;
 use crate::output::Output;
+
+/// How long blocks are checked for omitted registrations before shares are made. Nothing is paid for yet.
+const CHECK_BEFORE_SHARES: Duration = Duration::from_secs(60);
 
 /// What the registry's events say of an owner and of some operators, oldest first. It is read in one go: each reading goes over the
 /// whole chain.
@@ -50,6 +56,29 @@ impl History {
         let decoded = |log: &Log| Some((log.block_number.to::<u64>(), decode(&log.topics, &log.data).ok()??));
         let (blocks, events) = logs.iter().filter_map(decoded).unzip();
         Ok(Self { owner, events, blocks, unchecked_blocks: unchecked, last_block })
+    }
+
+    /// Reads it for the nonce of new shares, and warns if not all blocks could be checked in time.
+    ///
+    /// # Errors
+    /// As [`Self::read`].
+    pub async fn read_for_shares(
+        registry: &Registry,
+        owner: Address,
+        operators: &[OperatorId],
+        out: Output,
+    ) -> Result<Self, ChainError> {
+        let history = Self::read(registry, owner, operators, Proof::Within(CHECK_BEFORE_SHARES), out).await?;
+        if history.unchecked_blocks > 0 {
+            out.note(format_args!(
+                "warning: the owner's nonce is counted from the execution client's logs, and {} could not be checked within {} s for \
+                 registrations that it left out. `capstan validator register` checks all blocks before it sends or shows a call; \
+                 other tools do not",
+                plural(history.unchecked_blocks, "block"),
+                CHECK_BEFORE_SHARES.as_secs()
+            ));
+        }
+        Ok(history)
     }
 
     /// Adds the events of a transaction that was sent since.

@@ -13,8 +13,8 @@ use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use types::{OperatorId, PublicKeyBytes};
 
-use super::args::listed;
 use super::registry::Registry;
+use super::words::{by_count, listed};
 
 const TIMEOUT: Duration = Duration::from_secs(10);
 const MAX_ANSWER_BYTES: usize = 4 * 1024 * 1024;
@@ -152,7 +152,13 @@ impl Operators {
             ),
             Some(slot) => (Answer::No, format!("silent since slot {slot}")),
             None if took_part > 0 => (Answer::Unknown, "not heard since the node started".to_owned()),
-            None if duties > 0 => (Answer::No, format!("silent in all of {duties} duties")),
+            None if duties > 0 => (
+                Answer::No,
+                format!(
+                    "silent in {}",
+                    by_count(duties, "its only duty", &format!("all of {duties} duties"))
+                ),
+            ),
             None => return Activity::unknown("it has had no duty in the committees that the node follows"),
         };
         Activity {

@@ -11,6 +11,7 @@ use super::amount::Money;
 use super::error::ChainError;
 use super::funds::Funds;
 use super::registry::Registry;
+use super::words::plural;
 
 /// Why v2 takes no payment for a cluster from before the upgrade.
 pub const NOT_MIGRATED: &str =
@@ -112,7 +113,10 @@ impl Registry {
                     "CallerNotWhitelistedWithData({id}): operator {id} is private and does not admit {owner}"
                 ));
             } else if room < added {
-                found.push(format!("ExceedValidatorLimitWithData({id}): operator {id} has room for {room} validators, not {added}"));
+                found.push(format!(
+                    "ExceedValidatorLimitWithData({id}): operator {id} has room for {}, not {added}",
+                    plural(room, "validator")
+                ));
             }
         }
         Ok(found)

@@ -15,6 +15,7 @@ use super::error::ChainError;
 use super::eth::{Log, Topics};
 use super::logs;
 use super::rpc::Rpc;
+use super::words::plural;
 use crate::output::Output;
 
 /// An answer that takes longer is given up.
@@ -146,9 +147,9 @@ impl Registry {
             let found = complete.read_within(proof.patience(), topics, progress).await?;
             if !found.holes.is_empty() {
                 out.note(format_args!(
-                    "warning: the execution client left the events of {} blocks out of its answers, which were read from the blocks: its index of \
+                    "warning: the execution client left the events of {} out of its answers, so they were read from the chain: its index of \
                      logs is broken or not built yet",
-                    found.holes.len()
+plural(found.holes.len(), "block")
                 ));
             }
             logs.extend(found.logs.into_iter().map(Log::from).map(|log| (log.place(), log)));

@@ -3,6 +3,7 @@
 use clap::{Args, value_parser};
 
 use super::node_args::NodeArgs;
+use crate::chain::words::plural;
 use crate::control::client::Control;
 use crate::control::reload::Reloaded;
 use crate::control::{Drained, Request};
@@ -66,13 +67,16 @@ pub fn reload(args: &ReloadArgs, out: Output) -> anyhow::Result<()> {
 pub fn drain(args: &DrainArgs, out: Output) -> anyhow::Result<()> {
     let DrainArgs { slots, timeout, .. } = *args;
     let mut node = Control::connect(&args.node.folder()?)?;
-    out.note(format_args!("waiting up to {timeout} s for {slots} slots without a proposal"));
+    out.note(format_args!("waiting up to {timeout} s for {} without a proposal", plural(slots, "slot")));
     let done: Drained = node.ask(&Request::Drain { slots, timeout_s: timeout })?;
     node.until_closed()?;
     match done.last_slot {
         Some(slot) => out.result(
             &done,
-            format_args!("stopped after slot {slot}; no proposal is known for the next {slots} slots"),
+            format_args!(
+                "stopped after slot {slot}; no proposal is known for the next {}",
+                plural(slots, "slot")
+            ),
         ),
         None => out.result(&done, "stopped; the node had no duties"),
     }

@@ -20,6 +20,7 @@ use vault::interchange::{self, Interchange, ShareAccount};
 
 use super::migration;
 use super::node_args::NodeArgs;
+use crate::chain::words::{by_count, plural};
 use crate::config::Loaded;
 use crate::exit::{decide, usage};
 use crate::files::{create_folder, write_new_secret};
@@ -178,7 +179,7 @@ fn export(args: &ExportArgs, out: Output) -> anyhow::Result<()> {
     let document = interchange::export(&open(&args.node.folder()?, out)?)?;
     write_new_secret(&args.out, format!("{}\n", serde_json::to_string_pretty(&document)?).as_bytes())?;
     let done = Done { file: &args.out, shares: document.data.len() };
-    out.result(&done, format_args!("{} shares written to {}", done.shares, args.out.display()))
+    out.result(&done, format_args!("{} written to {}", plural(done.shares, "share"), args.out.display()))
 }
 
 async fn import(args: &ImportArgs, out: Output) -> anyhow::Result<()> {
@@ -194,7 +195,10 @@ async fn import(args: &ImportArgs, out: Output) -> anyhow::Result<()> {
         let nothing = format!("nothing was imported from {}", args.file.display());
         match strangers.whole_validators {
             0 => nothing,
-            whole => format!("{nothing}; {whole} of its keys are those of whole validators"),
+            whole => format!(
+                "{nothing}; {whole} of its keys {}",
+                by_count(whole, "is that of a whole validator", "are those of whole validators")
+            ),
         }
     })?;
     let done = Imported { file: &args.file, data_dir, new_folder, unused_history, shares, strangers };
@@ -248,18 +252,24 @@ impl Display for Imported<'_> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let Strangers { whole_validators, unknown } = self.strangers;
         let own = self.shares.saturating_sub(whole_validators).saturating_sub(unknown);
-        write!(f, "the marks of {own} shares of this operator are at or above those of the document")?;
+        write!(
+            f,
+            "the marks of {} of this operator are at or above those of the document",
+            plural(own, "share")
+        )?;
         if whole_validators > 0 {
             write!(
                 f,
-                "\n{whole_validators} keys are those of whole validators: their marks hold for this operator's shares alone. If a \
-                 client signed with the whole keys, stop it for good, and register the validators two epochs later at the earliest"
+                "\n{} of whole validators: these marks hold for this operator's shares alone. If a \
+                 client signed with the whole keys, stop it for good, and register the validators two epochs later at the earliest",
+                plural(whole_validators, "key")
             )?;
         }
         if unknown > 0 {
             write!(
                 f,
-                "\n{unknown} keys are unknown here: their marks hold for shares or validators that this operator is given later"
+                "\n{} unknown here: these marks hold for shares or validators that this operator is given later",
+                plural(unknown, "key")
             )?;
         }
         if self.unused_history {
@@ -328,8 +338,18 @@ impl Display for Shown {
             writeln!(f, "  validator   {}", share.validator.as_deref().unwrap_or("unknown (imported)"))?;
             writeln!(f, "  may sign    {}", if share.armed { "yes" } else { "no" })?;
             writeln!(f, "  marks       source {source}  target {target}  block slot {slot}")?;
-            writeln!(f, "  recorded    {votes} votes, {slashable_pairs} slashable pairs")?;
+            writeln!(
+                f,
+                "  recorded    {}, {}",
+                plural(*votes, "vote"),
+                plural(*slashable_pairs, "slashable pair")
+            )?;
         }
-        write!(f, "{} shares, {} slashable pairs", self.shares.len(), self.slashable_pairs)
+        write!(
+            f,
+            "{}, {}",
+            plural(self.shares.len(), "share"),
+            plural(self.slashable_pairs, "slashable pair")
+        )
     }
 }

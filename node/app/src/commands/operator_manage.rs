@@ -9,7 +9,8 @@ use types::OperatorId;
 
 use super::staking_help as help;
 use crate::address;
-use crate::chain::args::{CallArgs, listed};
+use crate::chain::args::CallArgs;
+use crate::chain::words::{listed, plural};
 use crate::chain::{Action, Amount, Asset, Caller, Registry};
 use crate::exit::usage;
 use crate::output::Output;
@@ -181,7 +182,8 @@ pub async fn run(command: &ManageCommand, out: Output) -> anyhow::Result<()> {
         ManageCommand::Remove(of) => {
             let validators = first.validators.saturating_add(first.legacy_validators);
             caller.confirm(&format!(
-                "{validators} validators lose this operator, and its key can never be registered again"
+                "{} will lose this operator, and its key can never be registered again",
+                plural(validators, "validator")
             ))?;
             Action::new("remove", operator::remove(of.id.get()))
         }

@@ -10,6 +10,7 @@ use types::OperatorId;
 
 use crate::chain::args::ChainArgs;
 use crate::chain::keyshares::time::iso8601;
+use crate::chain::words::by_count;
 use crate::chain::{Asset, Money};
 use crate::output::Output;
 
@@ -61,7 +62,12 @@ impl fmt::Display for Shown {
         self.earnings.values().try_for_each(|earned| writeln!(f, "earnings    {earned}"))?;
         writeln!(f, "validators  {}", self.validators)?;
         if self.legacy_validators > 0 {
-            writeln!(f, "            and {} that still pay in SSV", self.legacy_validators)?;
+            writeln!(
+                f,
+                "            and {} that still {} in SSV",
+                self.legacy_validators,
+                by_count(self.legacy_validators, "pays", "pay")
+            )?;
         }
         writeln!(f, "access      {}", if self.is_private { "private" } else { "public" })?;
         self.whitelist.iter().try_for_each(|account| writeln!(f, "whitelist   {account}"))?;

@@ -8,6 +8,7 @@ use store::{DatabaseFile, HistoryDb, StoreError};
 use super::history::unopened;
 use super::migration;
 use super::node_args::NodeArgs;
+use crate::chain::words::plural;
 use crate::config::Loaded;
 use crate::exit::{decide, usage};
 use crate::output::Output;
@@ -77,7 +78,11 @@ pub async fn run(command: StandbyCommand, out: Output) -> anyhow::Result<()> {
         StandbyCommand::Init(node) => {
             let (group, history) = open(&node, out)?;
             let rows = standby::found(&group, &history).await.map_err(with_exit_code)?;
-            out.result(&json!({ "rows": rows }), format!("standby group founded with {rows} rows of signing history: start this node, then the other machines"))
+            let text = format!(
+                "standby group founded with {} of signing history: start this node, then the other machines",
+                plural(rows, "row")
+            );
+            out.result(&json!({ "rows": rows }), text)
         }
         StandbyCommand::Dissolve { node, force } => {
             let (group, history) = open(&node, out)?;

@@ -5,6 +5,7 @@ use std::fmt;
 use api::{Cluster, Clusters, Completeness, LOW_RUNWAY_DAYS, RegistryStatus, Status};
 use clap::Args;
 
+use crate::chain::words::{by_count, listed, plural};
 use crate::exit::{Exit, told};
 use crate::ledger::source::{PlaceArgs, Source};
 use crate::output::Output;
@@ -46,10 +47,6 @@ pub async fn tell(args: &StatusArgs, out: Output) -> anyhow::Result<()> {
 /// Clusters that are named; `/v1/clusters` has all.
 const NAMED: usize = 10;
 
-pub(super) fn ids(operators: &[u64]) -> String {
-    operators.iter().map(u64::to_string).collect::<Vec<_>>().join(",")
-}
-
 /// The clusters that need attention.
 struct Health<'a>(&'a [Cluster]);
 
@@ -66,7 +63,7 @@ impl fmt::Display for Health<'_> {
                 f,
                 "\n            {} with {}: {}",
                 cluster.owner,
-                ids(&cluster.operators),
+                listed(&cluster.operators),
                 found.join("; ")
             )?;
         }
@@ -79,7 +76,8 @@ fn troubles(cluster: &Cluster) -> Vec<String> {
         return vec!["liquidated".to_owned()];
     }
     let runway = cluster.runway_days.filter(|days| *days < LOW_RUNWAY_DAYS);
-    let mut found: Vec<_> = runway.map(|days| format!("{days} days of runway")).into_iter().collect();
+    let mut found: Vec<_> =
+        runway.map(|days| format!("{} of runway", plural(days, "day"))).into_iter().collect();
     found.extend(cluster.problem.as_ref().map(|problem| format!("funds not read: {problem}")));
     if let Some(committee) = &cluster.committee {
         match committee.taking_part.checked_sub(committee.quorum) {
@@ -92,7 +90,13 @@ fn troubles(cluster: &Cluster) -> Vec<String> {
             .iter()
             .filter(|one| one.took_part.saturating_mul(10) < one.duties.saturating_mul(9));
         found.extend(missing.map(|one| {
-            format!("operator {} took part in {} of {} duties", one.operator, one.took_part, one.duties)
+            format!(
+                "operator {} took part in {} of {} {}",
+                one.operator,
+                one.took_part,
+                one.duties,
+                by_count(one.duties, "duty", "duties")
+            )
         }));
     }
     found
@@ -104,7 +108,8 @@ fn write_signer(f: &mut fmt::Formatter<'_>, signer: &api::Signer) -> fmt::Result
     let state = if signer.is_up { "up" } else { "down" };
     writeln!(
         f,
-        "signer      {kind} at {address}, {state}; {shares_loaded} shares loaded, {shares_missing} missing"
+        "signer      {kind} at {address}, {state}; {} loaded, {shares_missing} missing",
+        plural(*shares_loaded, "share")
     )?;
     writeln!(f, "            {signed} signed, {refused} refused, {unanswered} unanswered")?;
     signer.warning.iter().try_for_each(|warning| writeln!(f, "            {warning}"))
@@ -154,7 +159,7 @@ impl fmt::Display for Told<'_> {
         self.0.standby.iter().try_for_each(|standby| write_standby(f, standby))?;
         writeln!(f, "slot        {slot}, beacon head {}", number(beacon.head_slot))?;
         writeln!(f, "peers       {}", peers.connected)?;
-        writeln!(f, "validators  {}, {} shares can sign", validators.mine, validators.ready)?;
+        writeln!(f, "validators  {}, {} can sign", validators.mine, plural(validators.ready, "share"))?;
         writeln!(
             f,
             "duties      {} submitted, {} failed, {} running",
@@ -180,13 +185,15 @@ impl fmt::Display for Read<'_> {
         if *holes > 0 {
             write!(
                 f,
-                "\n            {holes} blocks were missing in an execution client's answers, and read from the chain"
+                "\n            {holes} {} missing in an execution client's answers, and read from the chain",
+                by_count(*holes, "block was", "blocks were")
             )?;
         }
         if *repaired > 0 {
             write!(
                 f,
-                "\n            {repaired} times something was missing in what was stored, and put right"
+                "\n            {} something was missing in what was stored, and put right",
+                plural(*repaired, "time")
             )?;
         }
         if let Some(api::Snapshot { block, finding, .. }) = snapshot {
@@ -248,7 +255,7 @@ mod tests {
             read(Completeness { holes: 2, repaired: 1, snapshot: Some(snapshot), ..proven(Some(90), true) })
         };
         let told = snapshot("same");
-        assert!(told.contains("2 blocks were missing") && told.contains("1 times something"), "{told}");
+        assert!(told.contains("2 blocks were missing") && told.contains("1 time something"), "{told}");
         assert!(told.contains("the snapshot of block 7 that it began from is what the chain says"), "{told}");
         for wrong in ["other_block", "other_state"] {
             assert!(snapshot(wrong).contains("WRONG"), "{wrong}");

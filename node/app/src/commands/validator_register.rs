@@ -13,11 +13,12 @@ use contracts_abi::{Call, Cluster, ClusterRef, Generation};
 use serde::Serialize;
 use types::OperatorId;
 
-use crate::chain::args::{ChainArgs, FundingArgs, SendArgs, listed};
+use crate::chain::args::{ChainArgs, FundingArgs, SendArgs};
 use crate::chain::bulk::{Batch, Bulk, Work};
 use crate::chain::history::History;
 use crate::chain::keyshares::batches::batches;
 use crate::chain::keyshares::{Item, Keyshares};
+use crate::chain::words::{by_count, listed, plural};
 use crate::chain::{Action, Caller, ChainError, Proof, Quote, Registry, nonce};
 use crate::output::Output;
 
@@ -64,7 +65,7 @@ impl fmt::Display for ValidatorsRegistered {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         self.bulk.tell(Work::Register, f)?;
         if self.already_registered > 0 {
-            writeln!(f, "{} validators had been registered before", self.already_registered)?;
+            writeln!(f, "{} had been registered before", plural(self.already_registered, "validator"))?;
         }
         write!(f, "owner {}", self.owner)
     }
@@ -249,10 +250,11 @@ fn check_registered(items: &[Item], history: &History) -> anyhow::Result<()> {
         registrations.get(&data.public_key).is_some_and(|registration| registration.nonce != data.owner_nonce)
     });
     if let Some(first) = ignored.next() {
+        let count = ignored.count() + 1;
         bail!(
-            "{} validators were registered at the wrong nonce, so nodes ignore them (the first: {}). `capstan validator ready --json` \
-             lists them: remove them and split their keys again",
-            ignored.count() + 1,
+            "{count} {} registered at the wrong nonce, which nodes ignore (the first: {}). `capstan validator ready --json` \
+             lists all such validators: remove them and split their keys again",
+            by_count(count, "validator was", "validators were"),
             first.public_key
         );
     }
@@ -285,7 +287,9 @@ fn check_nonce(items: &[Item], history: &History) -> anyhow::Result<()> {
         Some(0) => Ok(()),
         Some(before) => bail!(
             "is signed for nonce {signed} (validator {validator}), but the owner's next nonce is {next}: nodes would refuse the shares \
-             now. Register the {before} validators with the nonces before it first, or split the keys again"
+             now. Register the {} with the {} before it first, or split the keys again",
+            plural(before, "validator"),
+            by_count(before, "nonce", "nonces")
         ),
         None => bail!(
             "is signed for nonce {signed} (validator {validator}), but the owner's next nonce is {next}: nodes would refuse the shares. \

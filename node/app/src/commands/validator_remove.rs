@@ -11,10 +11,11 @@ use contracts_abi::{Call, ClusterRef};
 use serde::Serialize;
 use types::{OperatorId, PublicKeyBytes};
 
-use crate::chain::args::{ChainArgs, SendArgs, committee, listed};
+use crate::chain::args::{ChainArgs, SendArgs, committee};
 use crate::chain::bulk::{Batch, Bulk, Work};
 use crate::chain::history::History;
 use crate::chain::selection::{Selected, SelectionArgs};
+use crate::chain::words::{listed, plural};
 use crate::chain::{Action, Caller, ChainError, Outcome, Proof, Registry};
 use crate::output::Output;
 
@@ -62,7 +63,7 @@ impl fmt::Display for ValidatorsLeft {
         self.bulk.tell(self.work, f)?;
         match self.not_registered {
             0 => Ok(()),
-            count => write!(f, "{count} validators were skipped: they are not registered"),
+            count => write!(f, "{} skipped: not registered", plural(count, "validator")),
         }
     }
 }
@@ -95,8 +96,8 @@ pub async fn leave(work: Work, args: &ValidatorRemoveArgs, out: Output) -> anyho
             out.note(format_args!("warning: the cluster of operators {} is liquidated, so they may not sign: reactivate it first", listed(ids)));
         }
         caller.confirm(&format!(
-            "an exit cannot be undone: {} validators will never validate again",
-            registered.len()
+            "an exit cannot be undone: {} will never validate again",
+            plural(registered.len(), "validator")
         ))?;
     }
     let size =

@@ -4,7 +4,6 @@ use std::fmt;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Mutex, PoisonError};
-use std::time::Duration;
 
 use alloy_primitives::Address;
 use anyhow::{Context, anyhow, bail};
@@ -20,15 +19,13 @@ use crate::chain::keyshares::batches::{self, BatchFile};
 use crate::chain::keyshares::file::VERSION;
 use crate::chain::keyshares::split::Committee;
 use crate::chain::keyshares::{Item, time};
-use crate::chain::{Proof, Registry, nonce};
+use crate::chain::words::{by_count, plural};
+use crate::chain::{Registry, nonce};
 use crate::exit::usage;
 use crate::files::read_secret;
 use crate::keystores::{keystore_files, unreadable};
 use crate::output::{Output, Progress};
 use crate::password;
-
-/// How long blocks are checked for registrations that the execution client left out. Nothing is paid for yet.
-const PATIENCE: Duration = Duration::from_secs(60);
 
 /// Split validator keys among operators
 #[derive(Debug, Args)]
@@ -99,10 +96,15 @@ impl fmt::Display for ValidatorsSplit {
             writeln!(f, "nonce {:>5}  {}", validator.owner_nonce, validator.public_key)?;
         }
         let (count, file, owner) = (self.validators.len(), self.file.display(), self.owner);
-        write!(f, "{count} validators in {file}: register them as {owner} ")?;
+        write!(
+            f,
+            "{} in {file}: register {} as {owner} ",
+            plural(count, "validator"),
+            by_count(count, "it", "them")
+        )?;
         match self.registrations_before {
             0 => f.write_str("before anything else of this account")?,
-            before => write!(f, "after exactly {before} other registrations of this account")?,
+            before => write!(f, "after exactly {} of this account", plural(before, "other registration"))?,
         }
         if self.batches.is_empty() {
             return Ok(());
@@ -114,7 +116,12 @@ impl fmt::Display for ValidatorsSplit {
              time, the same validators are in these files; register them in this order:"
         )?;
         for BatchFile { file, validators, first_nonce } in &self.batches {
-            write!(f, "\n{}: {validators} validators, nonces from {first_nonce}", file.display())?;
+            write!(
+                f,
+                "\n{}: {}, nonces from {first_nonce}",
+                file.display(),
+                plural(*validators, "validator")
+            )?;
         }
         Ok(())
     }
@@ -148,17 +155,7 @@ pub async fn split(args: &ValidatorSplitArgs, out: Output) -> anyhow::Result<Val
     }
     let password = password::from_file(&args.password_file, out)?;
     let registry = args.chain.open().await?;
-    let history =
-        History::read(&registry, args.owner, &committees.concat(), Proof::Within(PATIENCE), out).await?;
-    let unchecked_blocks = history.unchecked_blocks;
-    if unchecked_blocks > 0 {
-        out.note(format_args!(
-            "warning: the owner's nonce is counted from the execution client's logs, and {unchecked_blocks} blocks were not checked for \
-             registrations that it left out: that takes longer than {} s. `capstan validator register` checks them all before it sends \
-             or shows a call; other tools do not",
-            PATIENCE.as_secs()
-        ));
-    }
+    let history = History::read_for_shares(&registry, args.owner, &committees.concat(), out).await?;
     let operators = committees.iter().map(|ids| history.operators(ids)).collect::<Result<Vec<_>, _>>()?;
     let next_nonce = history.next_nonce();
     let first_nonce = args.first_nonce.map_or(next_nonce, u64::from);
@@ -191,7 +188,7 @@ pub async fn split(args: &ValidatorSplitArgs, out: Output) -> anyhow::Result<Val
         operators: committees.into_iter().next().unwrap_or_default(),
         validators,
         registrations_before,
-        unchecked_blocks,
+        unchecked_blocks: history.unchecked_blocks,
     })
 }
 
@@ -280,4 +277,27 @@ async fn refuse_known(registry: &Registry, owner: Address, items: &[Item]) -> an
         }
     }
     Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn one_validator_and_one_registration_are_singular() {
+        let one =
+            SplitValidator { public_key: PublicKeyBytes([1; 48]), owner_nonce: 1, operators: Vec::new() };
+        let done = ValidatorsSplit {
+            file: "out.json".into(),
+            batches: Vec::new(),
+            owner: Address::ZERO,
+            operators: Vec::new(),
+            validators: vec![one],
+            registrations_before: 1,
+            unchecked_blocks: 0,
+        };
+        let text = done.to_string();
+        assert!(text.contains("1 validator in out.json: register it as"), "{text}");
+        assert!(text.contains("exactly 1 other registration of"), "{text}");
+    }
 }

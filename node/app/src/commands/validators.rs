@@ -6,6 +6,7 @@ use api::VALIDATOR_STATES;
 use clap::Args;
 use clap::builder::PossibleValuesParser;
 
+use crate::chain::words::{listed, plural};
 use crate::ledger::source::{PlaceArgs, Source};
 use crate::output::Output;
 
@@ -75,12 +76,12 @@ struct Listed<'a>(&'a api::Validators);
 impl fmt::Display for Listed<'_> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let api::Validators { validators, total, next } = self.0;
-        write!(f, "{total} validators")?;
+        f.write_str(&plural(*total, "validator"))?;
         for one in validators {
             let index = one.index.map_or_else(|| "-".to_owned(), |index| index.to_string());
             write!(f, "\n{}  {index:>8}  {:<14}  {}", one.public_key, one.state, one.because)?;
             if let Some(owner) = &one.owner {
-                write!(f, " (owner {owner}, operators {})", super::status::ids(&one.operators))?;
+                write!(f, " (owner {owner}, operators {})", listed(&one.operators))?;
             }
         }
         match next {

@@ -129,7 +129,7 @@ async fn clusters_may_alternate_in_one_file() {
     let first = validator_register::register_all(&shown, OUT).await.unwrap();
     let sizes: Vec<_> = first.bulk.transactions.iter().map(|t| t.batch.validators.len()).collect();
     assert_eq!((sizes, first.bulk.remaining), (vec![2, 1], 1));
-    assert!(first.to_string().contains("1 validators are left"), "{first}");
+    assert!(first.to_string().contains("1 validator is left"), "{first}");
 
     let done = validator_register::register_all(&args, OUT).await.unwrap();
     let sizes: Vec<_> = done.bulk.transactions.iter().map(|t| t.batch.validators.len()).collect();

@@ -13,6 +13,7 @@ use vault::HistoryBackup;
 
 use super::archive::Archive;
 use super::{CONFIG, HISTORY, JOURNAL, OPERATOR_KEY, REGISTRY, saved_files, unsaved_files, work_folder};
+use crate::chain::words::{by_count, plural};
 use crate::commands::node_args::NodeArgs;
 use crate::commands::{history, operator_key};
 use crate::config::Loaded;
@@ -179,9 +180,10 @@ impl Restored {
         let ahead = saved.shares_ahead(&db)?;
         if ahead > 0 {
             return Err(decide(format!(
-                "the backup is older than {shown}, which has later entries for {ahead} shares: no data was restored. Start the node with \
+                "the backup is older than {shown}, which has later entries for {}: no data was restored. Start the node with \
                  the history that it has, or restore a newer backup. If the operator has run elsewhere since it ran here, move that file \
-                 away and restore again"
+                 away and restore again",
+                plural(ahead, "share")
             )));
         }
         saved.restore(&db)?;
@@ -201,8 +203,9 @@ impl fmt::Display for Restored {
         }
         write!(
             f,
-            "{} shares vote from the epoch after the start. Make sure that the old node is off.",
-            self.shares
+            "{} {} from the epoch after the start. Make sure that the old node is off.",
+            self.shares,
+            by_count(self.shares, "share votes", "shares vote")
         )
     }
 }

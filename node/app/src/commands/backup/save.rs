@@ -14,6 +14,7 @@ use vault::HistoryBackup;
 
 use super::archive::{Archive, Writer};
 use super::{CONFIG, HISTORY, JOURNAL, OPERATOR_KEY, saved_files, unsaved_files, work_folder};
+use crate::chain::words::plural;
 use crate::commands::node_args::NodeArgs;
 use crate::commands::{history, operator_key};
 use crate::control::Request;
@@ -151,7 +152,13 @@ fn add_database<T: Table + Ord>(
 
 impl fmt::Display for Saved<'_> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "wrote {} ({} shares): {}", self.file.display(), self.shares, self.contents.join(", "))?;
+        write!(
+            f,
+            "wrote {} ({}): {}",
+            self.file.display(),
+            plural(self.shares, "share"),
+            self.contents.join(", ")
+        )?;
         self.left_out.iter().try_for_each(|path| write!(f, "\nnot in it: {}", path.display()))
     }
 }

@@ -10,8 +10,9 @@ use types::OperatorId;
 
 use super::help;
 use crate::address;
-use crate::chain::args::{CallArgs, FundingArgs, committee, listed};
+use crate::chain::args::{CallArgs, FundingArgs, committee};
 use crate::chain::history::History;
+use crate::chain::words::{by_count, listed, plural};
 use crate::chain::{Action, Amount, Caller, Funds, Money, Proof, Registry};
 use crate::output::Output;
 
@@ -181,7 +182,9 @@ impl Subject<'_> {
     fn liquidate(self) -> anyhow::Result<Action> {
         let count = self.cluster.cluster.validator_count;
         self.caller.confirm(&format!(
-            "the operators stop signing for {count} validators, which are penalised while they are active"
+            "the operators stop signing for {}, which {} penalised while active",
+            plural(count, "validator"),
+            by_count(count, "is", "are")
         ))?;
         let encode = if self.is_legacy() { cluster::liquidate_legacy } else { cluster::liquidate };
         Ok(Action::new("liquidate", encode(self.owner, self.cluster)))

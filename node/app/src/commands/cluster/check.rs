@@ -8,9 +8,10 @@ use serde::Serialize;
 use types::OperatorId;
 
 use crate::address;
-use crate::chain::args::{ChainArgs, committee, listed};
+use crate::chain::args::{ChainArgs, committee};
 use crate::chain::history::History;
 use crate::chain::nodes::{Answer, ListenerArgs};
+use crate::chain::words::{by_count, listed, plural};
 use crate::chain::{Money, Proof, Quote};
 use crate::commands::operators::OperatorList;
 use crate::exit::{Exit, told};
@@ -60,13 +61,23 @@ impl fmt::Display for Checked {
         writeln!(f, "usable            {}", if self.usable { "yes" } else { "NO" })?;
         self.obstacles.iter().try_for_each(|why| writeln!(f, "                  {why}"))?;
         if !self.silent.is_empty() {
-            writeln!(f, "silent            operators {}", listed(&self.silent))?;
+            writeln!(
+                f,
+                "silent            {} {}",
+                by_count(self.silent.len(), "operator", "operators"),
+                listed(&self.silent)
+            )?;
         }
         writeln!(f, "network fee       {} a year for each validator", self.network_fee_per_year)?;
-        writeln!(f, "total cost        {} a year for {} validators", self.cost_per_year, self.validators)?;
+        writeln!(
+            f,
+            "total cost        {} a year for {}",
+            self.cost_per_year,
+            plural(self.validators, "validator")
+        )?;
         writeln!(f, "balance           {}", self.balance)?;
         writeln!(f, "smallest deposit  {} (covers the collateral, but no runway)", self.smallest_deposit)?;
-        write!(f, "deposit           {} for {} days", self.deposit_for_days, self.days)
+        write!(f, "deposit           {} for {}", self.deposit_for_days, plural(self.days, "day"))
     }
 }
 

@@ -7,7 +7,8 @@ use clap::Args;
 use serde::Serialize;
 
 use crate::address;
-use crate::chain::args::{ChainArgs, listed};
+use crate::chain::args::ChainArgs;
+use crate::chain::words::{listed, plural};
 use crate::chain::{Asset, Money};
 use crate::output::Output;
 
@@ -42,19 +43,19 @@ struct Listed {
 
 impl fmt::Display for Clusters {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{} clusters", self.clusters.len())?;
+        f.write_str(&plural(self.clusters.len(), "cluster"))?;
         for one in &self.clusters {
             write!(
                 f,
-                "\n{}  operators {}  {} validators  {}  ",
+                "\n{}  operators {}  {}  {}  ",
                 one.owner,
                 listed(&one.operators),
-                one.validators,
+                plural(one.validators, "validator"),
                 one.balance
             )?;
             match one.runway_days {
                 _ if one.is_liquidated => f.write_str("LIQUIDATED"),
-                Some(days) => write!(f, "runway {days} days at {} a year", one.cost_per_year),
+                Some(days) => write!(f, "runway {} at {} a year", plural(days, "day"), one.cost_per_year),
                 None => f.write_str("pays no fees"),
             }?;
         }
@@ -85,4 +86,32 @@ pub async fn run(args: &ListArgs, out: Output) -> anyhow::Result<()> {
     }
     let found = Clusters { clusters };
     out.result(&found, &found)
+}
+
+#[cfg(test)]
+mod tests {
+    use alloy_primitives::U256;
+
+    use super::*;
+
+    #[test]
+    fn one_cluster_validator_and_day_are_singular() {
+        let money = Asset::Eth.money(U256::ZERO);
+        let one = Listed {
+            owner: Address::ZERO,
+            operators: vec![1, 2, 3, 4],
+            validators: 1,
+            is_liquidated: false,
+            asset: Asset::Eth,
+            balance: money,
+            collateral: money,
+            burn_rate: money,
+            cost_per_year: money,
+            runway_blocks: Some(7_200),
+            runway_days: Some(1),
+        };
+        let text = Clusters { clusters: vec![one] }.to_string();
+        assert!(text.starts_with("1 cluster\n"), "{text}");
+        assert!(text.contains(" 1 validator ") && text.contains("runway 1 day at"), "{text}");
+    }
 }

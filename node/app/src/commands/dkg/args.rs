@@ -1,7 +1,6 @@
 //! Arguments that all who ask for a ceremony take.
 
 use std::path::PathBuf;
-use std::time::Duration;
 
 use ::dkg::envelope::Signer;
 use ::dkg::terms::{Terms, chain_of};
@@ -12,8 +11,8 @@ use crypto::rsa::OperatorPrivateKey;
 use types::{ForkVersion, NetworkRules, OperatorId};
 
 use crate::address;
+use crate::chain::Registry;
 use crate::chain::history::History;
-use crate::chain::{Proof, Registry};
 use crate::dkg::asking::Asking;
 use crate::dkg::client::{self, Entry, Operators, Trust};
 use crate::dkg::files;
@@ -21,9 +20,6 @@ use crate::dkg::{VERSION, version};
 use crate::exit::usage;
 use crate::networks;
 use crate::output::Output;
-
-/// How long blocks are checked for registrations that the execution client left out. Nothing is paid for yet.
-const PATIENCE: Duration = Duration::from_secs(60);
 
 /// Which operators, and how to reach them.
 #[derive(Debug, Clone, Args)]
@@ -118,15 +114,7 @@ pub async fn prepare(
         None => None,
         Some(url) => {
             let registry = Registry::open(url, &rules).await?;
-            let history = History::read(&registry, terms.owner, ids, Proof::Within(PATIENCE), out).await?;
-            if history.unchecked_blocks > 0 {
-                out.note(format_args!(
-                    "warning: the owner's nonce is counted from the execution client's logs, and {} blocks were not checked for registrations \
-                     that it left out; `capstan validator register` checks them all",
-                    history.unchecked_blocks
-                ));
-            }
-            Some(history)
+            Some(History::read_for_shares(&registry, terms.owner, ids, out).await?)
         }
     };
     let known = Known { rules, history };

@@ -14,6 +14,7 @@ use clap::Subcommand;
 use serde::Serialize;
 use types::{OperatorId, PublicKeyBytes};
 
+use crate::chain::words::{by_count, plural};
 use crate::dkg::asking::{Asking, Results};
 use crate::dkg::files::{self, KEYSHARES, Made};
 use crate::examples;
@@ -107,9 +108,29 @@ impl fmt::Display for Finished {
         let (count, folder, owner) = (self.validators.len(), self.folder.display(), self.owner);
         write!(
             f,
-            "{count} validators in {folder}. Keep the proofs: without them there are no new signatures and no other operators.\n\
-             Register them as {owner}: capstan validator register --keyshares {} ...",
+            "{} in {folder}. Keep the proofs: without them there are no new signatures and no other operators.\n\
+             Register {} as {owner}: capstan validator register --keyshares {} ...",
+            plural(count, "validator"),
+            by_count(count, "it", "them"),
             self.keyshares.display()
         )
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn one_validator_is_singular() {
+        let done = Finished {
+            folder: "out".into(),
+            keyshares: KEYSHARES.into(),
+            owner: Address::ZERO,
+            operators: Vec::new(),
+            validators: vec![MadeValidator { public_key: PublicKeyBytes([1; 48]), owner_nonce: 0 }],
+        };
+        let text = done.to_string();
+        assert!(text.contains("1 validator in out.") && text.contains("Register it as"), "{text}");
     }
 }

@@ -11,6 +11,7 @@ use futures::future::join_all;
 use serde::Serialize;
 use types::OperatorId;
 
+use crate::chain::words::by_count;
 use crate::dkg::client::{self, Operators, Trust};
 use crate::exit::{Exit, told};
 use crate::output::Output;
@@ -79,7 +80,10 @@ pub async fn run(args: &PingArgs, out: Output) -> anyhow::Result<()> {
     out.result(&pinged, &pinged)?;
     let silent = pinged.operators.iter().filter(|pong| pong.problem.is_some()).count();
     if silent > 0 {
-        return Err(told(Exit::Failed, format!("{silent} operators are not ready for a ceremony")));
+        return Err(told(
+            Exit::Failed,
+            format!("{silent} {} not ready for a ceremony", by_count(silent, "operator is", "operators are")),
+        ));
     }
     Ok(())
 }

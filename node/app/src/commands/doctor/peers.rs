@@ -6,6 +6,7 @@ use std::net::IpAddr;
 use api::{Committee, Committees, Peer, Peers, Status};
 
 use super::report::{Finding, Grade};
+use crate::chain::words::{by_count, plural};
 use crate::config::P2pSection;
 use crate::ledger::source::Source;
 
@@ -75,11 +76,19 @@ fn participation(committees: &[Committee]) -> Finding {
     let who = if absent.is_empty() {
         "all operators take part".to_owned()
     } else {
-        format!("operators {absent:?} miss most duties")
+        format!(
+            "{} {absent:?} {} most duties",
+            by_count(absent.len(), "operator", "operators"),
+            by_count(absent.len(), "misses", "miss")
+        )
     };
     grade.of(
         what,
-        format!("{with_quorum} of {} have a quorum; {who}", committees.len()),
+        format!(
+            "{with_quorum} of {} {} a quorum; {who}",
+            committees.len(),
+            by_count(with_quorum, "has", "have")
+        ),
         "tell these operators; `capstan duties --failed` has the details",
     )
 }
@@ -90,7 +99,7 @@ fn reachable(peers: &[Peer], external: Option<IpAddr>) -> Finding {
     let address = |peer: &&Peer| peer.address.as_ref()?.split('/').nth(2)?.parse().ok();
     let public = inbound.iter().filter_map(address).filter(|address| !is_private(*address)).count();
     let is_proven = public > 0 || (!inbound.is_empty() && external.is_some_and(is_private));
-    let detail = format!("{} peers dialled in, {public} of them from public addresses", inbound.len());
+    let detail = format!("{} dialled in, {public} from a public address", plural(inbound.len(), "peer"));
     Grade::Warning.when(!is_proven).of("reachable", detail, OPEN_PORTS)
 }
 

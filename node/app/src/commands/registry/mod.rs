@@ -11,6 +11,7 @@ use clap::{Args, Subcommand};
 use registry::Snapshot;
 use serde::Serialize;
 
+use crate::chain::words::plural;
 use crate::config::{Layers, load};
 use crate::exit::usage;
 use crate::output::Output;
@@ -103,6 +104,12 @@ impl std::fmt::Display for Shown {
         let Self { network, block, digest, operators, validators, owners, .. } = self;
         writeln!(f, "digest      {digest}")?;
         writeln!(f, "at block    {block} of network {network}")?;
-        write!(f, "holds       {operators} operators, {validators} validators of {owners} owners")
+        write!(
+            f,
+            "holds       {}, {} of {}",
+            plural(*operators, "operator"),
+            plural(*validators, "validator"),
+            plural(*owners, "owner")
+        )
     }
 }

@@ -13,6 +13,7 @@ use types::NetworkRules;
 use url::Url;
 
 use super::Place;
+use crate::chain::words::{by_count, plural};
 use crate::config::{Layers, load};
 use crate::exit::{Exit, told, usage};
 use crate::networks;
@@ -175,10 +176,10 @@ impl Display for Verified {
             writeln!(f, "that block is {hash} in this client's chain: one of them is on another branch")?;
         }
         for (kind, Listed { differ, listed }) in
-            [("operators", &self.operators), ("validators", &self.validators), ("owners", &self.owners)]
+            [("operator", &self.operators), ("validator", &self.validators), ("owner", &self.owners)]
         {
             if *differ > 0 {
-                writeln!(f, "{differ} {kind} differ:")?;
+                writeln!(f, "{} {}:", plural(*differ, kind), by_count(*differ, "differs", "differ"))?;
             }
             for Entry { key, what } in listed {
                 writeln!(f, "  {key}  {}", what.join(", "))?;

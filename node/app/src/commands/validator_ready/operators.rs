@@ -10,6 +10,7 @@ use super::ValidatorReadyArgs;
 use super::report::{Candidate, Verdict};
 use crate::chain::Registry;
 use crate::chain::nodes::{Activity, Answer, Node, NodeStatus, NodeValidator};
+use crate::chain::words::plural;
 
 /// Blocks that a node may lag beyond the follow distance: it polls, and its execution client is not ours.
 const LAG_BLOCKS: u64 = 8;
@@ -110,7 +111,7 @@ fn heard(activity: Activity, own: Option<&NodeStatus>, has_listener_failed: bool
     {
         Some(0) => (Answer::No, "its node has no peers".to_owned()),
         Some(peers) if !has_listener_failed => {
-            (Answer::Yes, format!("it has no duties yet; its node answers and has {peers} peers"))
+            (Answer::Yes, format!("it has no duties yet; its node answers and has {}", plural(peers, "peer")))
         }
         _ => (activity.heard, activity.heard_because),
     }

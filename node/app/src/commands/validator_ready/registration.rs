@@ -7,13 +7,13 @@ use anyhow::{Context, ensure};
 use types::{OperatorId, PublicKeyBytes};
 
 use super::report::{Candidate, Verdict};
-use crate::chain::args::listed;
 use crate::chain::history::{History, RegisteredOperator, Registration};
 use crate::chain::keyshares::Item;
 use crate::chain::keyshares::split::Committee;
 use crate::chain::keyshares::verify::VerifyError;
 use crate::chain::nodes::Answer;
 use crate::chain::selection::Selected;
+use crate::chain::words::{listed, plural};
 use crate::chain::{ChainError, Funds, Proof, Registry};
 use crate::output::Output;
 
@@ -81,7 +81,10 @@ async fn operators_of(
 fn confirmed(block: u64, head: u64, follow_distance: u64) -> Verdict {
     match block.saturating_add(follow_distance).saturating_sub(head) {
         0 => (Answer::Yes, format!("in block {block}")),
-        left => (Answer::No, format!("in block {block}, which nodes read only after {left} more blocks")),
+        left => (
+            Answer::No,
+            format!("in block {block}, which nodes read only after {}", plural(left, "more block")),
+        ),
     }
 }
 
@@ -90,9 +93,9 @@ fn funded(registry: &Registry, funds: &Funds, days: u32) -> Verdict {
     match registry.runway_days(funds) {
         _ if funds.is_liquidated => (Answer::No, "is liquidated: reactivate it".to_owned()),
         Some(left) if !missing.units.is_zero() => {
-            (Answer::No, format!("has a runway of {left} days: {missing} are missing for {days}"))
+            (Answer::No, format!("has a runway of {}: {missing} are missing for {days}", plural(left, "day")))
         }
-        Some(left) => (Answer::Yes, format!("has a runway of {left} days")),
+        Some(left) => (Answer::Yes, format!("has a runway of {}", plural(left, "day"))),
         None => (Answer::Yes, "pays no fees".to_owned()),
     }
 }

@@ -8,6 +8,7 @@ use serde::Serialize;
 use types::{OperatorId, PublicKeyBytes};
 
 use crate::chain::nodes::Answer;
+use crate::chain::words::by_count;
 
 /// Validators that the text names under one fault. JSON has all.
 const NAMED: usize = 3;
@@ -108,7 +109,8 @@ impl Report {
 impl fmt::Display for Report {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         for Shared { finding: Finding { answer, check, because }, validators, examples } in &self.checks {
-            writeln!(f, "{:<8} {check:<15} {validators:>5} validators  {because}", answer.name())?;
+            let noun = by_count(*validators, "validator", "validators");
+            writeln!(f, "{:<8} {check:<15} {validators:>5} {noun:<10}  {because}", answer.name())?;
             if *answer == Answer::No && *validators < self.validators.len() {
                 examples.iter().try_for_each(|key| writeln!(f, "           {key}"))?;
                 if *validators > NAMED {

@@ -121,11 +121,14 @@ fn a_rerun_names_validators_that_were_registered_out_of_order() {
     let Some(chain) = Chain::start(&[]) else { return };
     chain.keyshares("keys", &[FOUR, OTHER]);
     let shown = chain.ok("validator register --keyshares keys --amount 1eth --calldata");
-    for (count, call) in (1..).zip(shown["transactions"].as_array().unwrap().iter().rev()) {
+    for (count, call) in ["1 validator was", "2 validators were"]
+        .into_iter()
+        .zip(shown["transactions"].as_array().unwrap().iter().rev())
+    {
         assert!(chain.transact(
             json!({ "from": OWNER, "to": CONTRACT, "data": call["calldata"], "value": units(&call["value"]) })
         ));
-        chain.refused(REGISTER, &format!("{count} validators were registered at the wrong nonce"));
+        chain.refused(REGISTER, &format!("{count} registered at the wrong nonce"));
     }
 }
 

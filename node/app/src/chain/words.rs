@@ -1,0 +1,32 @@
+//! Counts and lists in the text that commands print.
+
+use std::fmt::Display;
+
+/// `1 validator`, `2 validators`.
+pub(crate) fn plural<N: Display + Copy + PartialEq + From<u8>>(count: N, noun: &str) -> String {
+    format!("{count} {noun}{}", by_count(count, "", "s"))
+}
+
+/// The wording that agrees with a count, where more than a noun's ending changes.
+pub(crate) fn by_count<'a, N: Copy + PartialEq + From<u8>>(count: N, one: &'a str, many: &'a str) -> &'a str {
+    if count == N::from(1) { one } else { many }
+}
+
+/// A list as the command line takes it.
+pub(crate) fn listed(items: &[impl ToString]) -> String {
+    items.iter().map(ToString::to_string).collect::<Vec<_>>().join(",")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_one_is_singular() {
+        assert_eq!(
+            [0_u8, 1, 2].map(|count| plural(count, "cluster")),
+            ["0 clusters", "1 cluster", "2 clusters"]
+        );
+        assert_eq!([0_u8, 1, 2].map(|count| by_count(count, "is", "are")), ["are", "is", "are"]);
+    }
+}
