@@ -16,6 +16,7 @@
 
 #![cfg_attr(not(test), deny(clippy::arithmetic_side_effects))]
 
+mod hashing;
 mod open_enum;
 mod schema;
 

@@ -7,7 +7,9 @@ use std::ops::Deref;
 
 use alloy_primitives::Bytes;
 use ssz::{Decode, DecodeError, Encode};
-use tree_hash::{Hash256, PackedEncoding, TreeHash, TreeHashType};
+use tree_hash::{Hash256, TreeHash, TreeHashType};
+
+use crate::hashing::{leaves_of, unpacked};
 
 /// A value above the limit of the list it was meant for.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
@@ -91,9 +93,7 @@ impl<const N: usize> TryFrom<&[u8]> for ByteList<N> {
 /// Length and head only: full data can be megabytes.
 impl<const N: usize> fmt::Debug for ByteList<N> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let head = self.0.get(..8).unwrap_or(&self.0);
-        let more = if self.0.len() > head.len() { ".." } else { "" };
-        write!(f, "[{} bytes 0x{}{more}]", self.0.len(), hex::encode(head))
+        debug_bytes(&self.0, f)
     }
 }
 
@@ -119,15 +119,7 @@ impl<const N: usize> Decode for ByteList<N> {
 }
 
 impl<const N: usize> TreeHash for ByteList<N> {
-    fn tree_hash_type() -> TreeHashType {
-        TreeHashType::List
-    }
-    fn tree_hash_packed_encoding(&self) -> PackedEncoding {
-        PackedEncoding::new()
-    }
-    fn tree_hash_packing_factor() -> usize {
-        1
-    }
+    unpacked!(List);
     fn tree_hash_root(&self) -> Hash256 {
         let root = tree_hash::merkle_root(&self.0, N.div_ceil(tree_hash::BYTES_PER_CHUNK));
         tree_hash::mix_in_length(&root, self.0.len())
@@ -268,49 +260,44 @@ impl<T: Decode, const N: usize> Decode for List<T, N> {
         false
     }
     fn from_ssz_bytes(bytes: &[u8]) -> Result<Self, DecodeError> {
-        if !<T as Decode>::is_ssz_fixed_len() {
-            return ssz::decode_list_of_variable_length_items(bytes, Some(N)).map(Self);
-        }
-        let count =
-            bytes.len().checked_div(<T as Decode>::ssz_fixed_len()).ok_or(DecodeError::ZeroLengthItem)?;
-        if count > N {
-            let error = OverLimit { len: count, limit: N };
-            return Err(DecodeError::BytesInvalid(error.to_string()));
-        }
-        Vec::from_ssz_bytes(bytes).map(Self)
+        decode_items(bytes, N).map(Self)
     }
 }
 
 impl<T: TreeHash, const N: usize> TreeHash for List<T, N> {
-    fn tree_hash_type() -> TreeHashType {
-        TreeHashType::List
-    }
-    fn tree_hash_packed_encoding(&self) -> PackedEncoding {
-        PackedEncoding::new()
-    }
-    fn tree_hash_packing_factor() -> usize {
-        1
-    }
+    unpacked!(List);
     fn tree_hash_root(&self) -> Hash256 {
         list_root(&self.0, N)
     }
 }
 
+/// Writes the length and the first bytes of a byte string that may be megabytes long.
+pub(crate) fn debug_bytes(bytes: &[u8], f: &mut fmt::Formatter<'_>) -> fmt::Result {
+    let head = bytes.get(..8).unwrap_or(bytes);
+    let more = if bytes.len() > head.len() { ".." } else { "" };
+    write!(f, "[{} bytes 0x{}{more}]", bytes.len(), hex::encode(head))
+}
+
+/// Decodes an SSZ list of at most `limit` items. The limit is checked before anything is allocated.
+pub(crate) fn decode_items<T: Decode>(bytes: &[u8], limit: usize) -> Result<Vec<T>, DecodeError> {
+    if !<T as Decode>::is_ssz_fixed_len() {
+        return ssz::decode_list_of_variable_length_items(bytes, Some(limit));
+    }
+    let len = bytes.len().checked_div(<T as Decode>::ssz_fixed_len()).ok_or(DecodeError::ZeroLengthItem)?;
+    if len > limit {
+        return Err(DecodeError::BytesInvalid(OverLimit { len, limit }.to_string()));
+    }
+    Vec::from_ssz_bytes(bytes)
+}
+
 /// Root of `items` as an SSZ list of at most `limit` items. The limit sets the depth of the tree.
 #[must_use]
 pub fn list_root<T: TreeHash>(items: &[T], limit: usize) -> Hash256 {
-    let mut leaves = Vec::new();
     let leaf_limit = match T::tree_hash_type() {
-        TreeHashType::Basic => {
-            items.iter().for_each(|item| leaves.extend_from_slice(&item.tree_hash_packed_encoding()));
-            limit.div_ceil(T::tree_hash_packing_factor().max(1))
-        }
-        TreeHashType::Vector | TreeHashType::List | TreeHashType::Container => {
-            items.iter().for_each(|item| leaves.extend_from_slice(item.tree_hash_root().as_slice()));
-            limit
-        }
+        TreeHashType::Basic => limit.div_ceil(T::tree_hash_packing_factor().max(1)),
+        TreeHashType::Vector | TreeHashType::List | TreeHashType::Container => limit,
     };
-    tree_hash::mix_in_length(&tree_hash::merkle_root(&leaves, leaf_limit), items.len())
+    tree_hash::mix_in_length(&tree_hash::merkle_root(&leaves_of(items), leaf_limit), items.len())
 }
 
 #[cfg(test)]

@@ -57,7 +57,7 @@ macro_rules! open_enum {
     };
 }
 
-/// SSZ and tree hash of an open enumeration over `u64`.
+/// SSZ and tree hash of a type that converts to and from `u64`: an open enumeration or a numeric id.
 macro_rules! ssz_as_u64 {
     ($name:ident) => {
         impl ssz::Encode for $name {

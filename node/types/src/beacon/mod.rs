@@ -78,15 +78,7 @@ macro_rules! progressive_container {
         }
     };
     (@root $($field:ident)+) => {
-        fn tree_hash_type() -> tree_hash::TreeHashType {
-            tree_hash::TreeHashType::Container
-        }
-        fn tree_hash_packed_encoding(&self) -> tree_hash::PackedEncoding {
-            tree_hash::PackedEncoding::new()
-        }
-        fn tree_hash_packing_factor() -> usize {
-            1
-        }
+        $crate::hashing::unpacked!(Container);
         fn tree_hash_root(&self) -> tree_hash::Hash256 {
             $crate::progressive::root_of_container([$(tree_hash::TreeHash::tree_hash_root(&self.$field)),+])
         }

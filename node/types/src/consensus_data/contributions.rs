@@ -5,10 +5,11 @@
 
 use ssz::{BYTES_PER_LENGTH_OFFSET, Decode, DecodeError, Encode};
 use ssz_derive::{Decode, Encode};
-use tree_hash::{Hash256, PackedEncoding, TreeHash, TreeHashType};
+use tree_hash::{Hash256, TreeHash};
 use tree_hash_derive::TreeHash;
 
 use crate::beacon::SyncCommitteeContribution;
+use crate::hashing::unpacked;
 use crate::ids::SignatureBytes;
 use crate::list::List;
 use crate::preset::Preset;
@@ -57,15 +58,7 @@ impl<P: Preset> Decode for Contributions<P> {
 }
 
 impl<P: Preset> TreeHash for Contributions<P> {
-    fn tree_hash_type() -> TreeHashType {
-        TreeHashType::List
-    }
-    fn tree_hash_packed_encoding(&self) -> PackedEncoding {
-        PackedEncoding::new()
-    }
-    fn tree_hash_packing_factor() -> usize {
-        1
-    }
+    unpacked!(List);
     fn tree_hash_root(&self) -> Hash256 {
         self.0.tree_hash_root()
     }

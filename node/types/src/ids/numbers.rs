@@ -1,5 +1,7 @@
 //! Identifiers and counters that are 64-bit numbers.
 
+use crate::open_enum::ssz_as_u64;
+
 /// Defines a number with its own type, serde as a plain number, SSZ and tree hash as `u64`.
 macro_rules! number {
     ($(#[$meta:meta])* $name:ident) => {
@@ -43,47 +45,7 @@ macro_rules! number {
             }
         }
 
-        impl ssz::Encode for $name {
-            fn is_ssz_fixed_len() -> bool {
-                true
-            }
-            fn ssz_fixed_len() -> usize {
-                8
-            }
-            fn ssz_bytes_len(&self) -> usize {
-                8
-            }
-            fn ssz_append(&self, buf: &mut Vec<u8>) {
-                self.0.ssz_append(buf);
-            }
-        }
-
-        impl ssz::Decode for $name {
-            fn is_ssz_fixed_len() -> bool {
-                true
-            }
-            fn ssz_fixed_len() -> usize {
-                8
-            }
-            fn from_ssz_bytes(bytes: &[u8]) -> Result<Self, ssz::DecodeError> {
-                <u64 as ssz::Decode>::from_ssz_bytes(bytes).map(Self)
-            }
-        }
-
-        impl tree_hash::TreeHash for $name {
-            fn tree_hash_type() -> tree_hash::TreeHashType {
-                tree_hash::TreeHashType::Basic
-            }
-            fn tree_hash_packed_encoding(&self) -> tree_hash::PackedEncoding {
-                self.0.tree_hash_packed_encoding()
-            }
-            fn tree_hash_packing_factor() -> usize {
-                <u64 as tree_hash::TreeHash>::tree_hash_packing_factor()
-            }
-            fn tree_hash_root(&self) -> tree_hash::Hash256 {
-                self.0.tree_hash_root()
-            }
-        }
+        ssz_as_u64!($name);
     };
 }
 

@@ -3,9 +3,10 @@
 use std::ops::{Deref, DerefMut};
 
 use ssz::{BitList, Decode, DecodeError, Encode};
-use tree_hash::{Hash256, PackedEncoding, TreeHash, TreeHashType};
+use tree_hash::{Hash256, TreeHash};
 
 use super::root_of_list;
+use crate::hashing::unpacked;
 use crate::preset::Size;
 
 /// `ProgressiveBitList` with at most `N` bits. The type has no limit in the specification; what it stands for has one.
@@ -48,15 +49,7 @@ impl<N: Size> Decode for ProgressiveBits<N> {
 }
 
 impl<N: Size> TreeHash for ProgressiveBits<N> {
-    fn tree_hash_type() -> TreeHashType {
-        TreeHashType::List
-    }
-    fn tree_hash_packed_encoding(&self) -> PackedEncoding {
-        PackedEncoding::new()
-    }
-    fn tree_hash_packing_factor() -> usize {
-        1
-    }
+    unpacked!(List);
     fn tree_hash_root(&self) -> Hash256 {
         // No bits are no leaf, although a byte is kept for them.
         let used = self.0.len().div_ceil(8);

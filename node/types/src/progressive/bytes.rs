@@ -5,9 +5,11 @@ use std::ops::Deref;
 
 use alloy_primitives::Bytes;
 use ssz::{Decode, DecodeError, Encode};
-use tree_hash::{Hash256, PackedEncoding, TreeHash, TreeHashType};
+use tree_hash::{Hash256, TreeHash};
 
 use super::root_of_list;
+use crate::hashing::unpacked;
+use crate::list::debug_bytes;
 
 /// `ProgressiveByteList`; cheap to clone. JSON is one hex string.
 #[derive(Clone, Default, PartialEq, Eq, Hash)]
@@ -31,9 +33,7 @@ impl Deref for ProgressiveBytes {
 /// Length and head only: a transaction can be megabytes.
 impl fmt::Debug for ProgressiveBytes {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let head = self.0.get(..8).unwrap_or(&self.0);
-        let more = if self.0.len() > head.len() { ".." } else { "" };
-        write!(f, "[{} bytes 0x{}{more}]", self.0.len(), hex::encode(head))
+        debug_bytes(&self.0, f)
     }
 }
 
@@ -71,15 +71,7 @@ impl Decode for ProgressiveBytes {
 }
 
 impl TreeHash for ProgressiveBytes {
-    fn tree_hash_type() -> TreeHashType {
-        TreeHashType::List
-    }
-    fn tree_hash_packed_encoding(&self) -> PackedEncoding {
-        PackedEncoding::new()
-    }
-    fn tree_hash_packing_factor() -> usize {
-        1
-    }
+    unpacked!(List);
     fn tree_hash_root(&self) -> Hash256 {
         root_of_list(&self.0, self.0.len())
     }

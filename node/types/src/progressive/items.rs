@@ -4,9 +4,10 @@ use std::fmt;
 use std::ops::Deref;
 
 use ssz::{Decode, DecodeError, Encode};
-use tree_hash::{Hash256, PackedEncoding, TreeHash, TreeHashType};
+use tree_hash::{Hash256, TreeHash};
 
 use super::root_of_list;
+use crate::hashing::{leaves_of, unpacked};
 
 /// `ProgressiveList[T]`. It holds what it is given: where a limit matters it is checked by a rule, not by the type.
 #[derive(Clone, PartialEq, Eq, Hash)]
@@ -79,25 +80,8 @@ impl<T: Decode> Decode for ProgressiveList<T> {
 }
 
 impl<T: TreeHash> TreeHash for ProgressiveList<T> {
-    fn tree_hash_type() -> TreeHashType {
-        TreeHashType::List
-    }
-    fn tree_hash_packed_encoding(&self) -> PackedEncoding {
-        PackedEncoding::new()
-    }
-    fn tree_hash_packing_factor() -> usize {
-        1
-    }
+    unpacked!(List);
     fn tree_hash_root(&self) -> Hash256 {
-        let mut leaves = Vec::new();
-        for item in &self.0 {
-            match T::tree_hash_type() {
-                TreeHashType::Basic => leaves.extend_from_slice(&item.tree_hash_packed_encoding()),
-                TreeHashType::Vector | TreeHashType::List | TreeHashType::Container => {
-                    leaves.extend_from_slice(item.tree_hash_root().as_slice());
-                }
-            }
-        }
-        root_of_list(&leaves, self.0.len())
+        root_of_list(&leaves_of(&self.0), self.0.len())
     }
 }

@@ -3,7 +3,7 @@
 //! Source: `ssv-spec qbft/timeout.go`, `ssv message/validation/const.go`, `ssv protocol/v2/qbft/roundtimer`; for Gloas
 //! `SIPs sips/epbs_support.md`, `sips/qbft_round_timers_glamsterdam_non_proposer.md`.
 
-use super::{NetworkRules, SlotForks};
+use super::{ChainRules, NetworkRules, SlotForks};
 use crate::ids::Round;
 use crate::message::PartialSignatureType;
 use crate::role::RunnerRole;
@@ -45,7 +45,7 @@ pub struct RoleRules {
 const LATE_SLOT_ALLOWANCE: u64 = 2;
 
 /// What a message may be early by, before Gloas and from Gloas on (`ssv message/validation/const.go`).
-const EARLY_MILLIS: u64 = 50;
+const EARLY_MILLIS: u64 = ChainRules::CLOCK_TOLERANCE_MILLIS;
 const EARLY_MILLIS_GLOAS: u64 = 1_050;
 
 impl NetworkRules {

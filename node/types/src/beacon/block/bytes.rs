@@ -4,8 +4,9 @@ use std::fmt;
 
 use alloy_primitives::Bytes;
 use ssz::{Decode, DecodeError, Encode};
-use tree_hash::{Hash256, PackedEncoding, TreeHash, TreeHashType};
+use tree_hash::{Hash256, TreeHash};
 
+use crate::hashing::unpacked;
 use crate::ids::{Root, byte_id};
 use crate::list::ByteList;
 
@@ -82,15 +83,7 @@ impl Decode for Blob {
 }
 
 impl TreeHash for Blob {
-    fn tree_hash_type() -> TreeHashType {
-        TreeHashType::Vector
-    }
-    fn tree_hash_packed_encoding(&self) -> PackedEncoding {
-        PackedEncoding::new()
-    }
-    fn tree_hash_packing_factor() -> usize {
-        1
-    }
+    unpacked!(Vector);
     fn tree_hash_root(&self) -> Hash256 {
         tree_hash::merkle_root(&self.0, 0)
     }
@@ -169,15 +162,7 @@ impl Decode for DepositProof {
 }
 
 impl TreeHash for DepositProof {
-    fn tree_hash_type() -> TreeHashType {
-        TreeHashType::Vector
-    }
-    fn tree_hash_packed_encoding(&self) -> PackedEncoding {
-        PackedEncoding::new()
-    }
-    fn tree_hash_packing_factor() -> usize {
-        1
-    }
+    unpacked!(Vector);
     fn tree_hash_root(&self) -> Hash256 {
         tree_hash::merkle_root(&self.concat(), Self::LEN)
     }

@@ -6,10 +6,11 @@ use std::marker::PhantomData;
 use std::ops::Deref;
 
 use ssz::{Decode, DecodeError, Encode};
-use tree_hash::{Hash256, PackedEncoding, TreeHash, TreeHashType};
+use tree_hash::{Hash256, TreeHash};
 use typenum::Unsigned;
 
-use crate::list::{OverLimit, list_root};
+use crate::hashing::unpacked;
+use crate::list::{OverLimit, decode_items, list_root};
 use crate::preset::{Preset, PresetName};
 
 /// A limit as a type.
@@ -92,33 +93,18 @@ impl<T: Encode, L: Limit> Encode for PresetList<T, L> {
     }
 }
 
-/// Items of fixed size only, which is all that these lists hold.
 impl<T: Decode, L: Limit> Decode for PresetList<T, L> {
     fn is_ssz_fixed_len() -> bool {
         false
     }
     fn from_ssz_bytes(bytes: &[u8]) -> Result<Self, DecodeError> {
         const { assert!(L::MAX > 0) };
-        let count =
-            bytes.len().checked_div(<T as Decode>::ssz_fixed_len()).ok_or(DecodeError::ZeroLengthItem)?;
-        if count > L::MAX {
-            let error = OverLimit { len: count, limit: L::MAX };
-            return Err(DecodeError::BytesInvalid(error.to_string()));
-        }
-        Vec::from_ssz_bytes(bytes).map(|items| Self(items, PhantomData))
+        decode_items(bytes, L::MAX).map(|items| Self(items, PhantomData))
     }
 }
 
 impl<T: TreeHash, L: Limit> TreeHash for PresetList<T, L> {
-    fn tree_hash_type() -> TreeHashType {
-        TreeHashType::List
-    }
-    fn tree_hash_packed_encoding(&self) -> PackedEncoding {
-        PackedEncoding::new()
-    }
-    fn tree_hash_packing_factor() -> usize {
-        1
-    }
+    unpacked!(List);
     fn tree_hash_root(&self) -> Hash256 {
         list_root(&self.0, L::MAX)
     }

@@ -67,9 +67,6 @@ container! {
     }
 }
 
-/// An attestation in the layout of the node's preset.
-pub type AnyAttestationGloas = ByPreset<AttestationGloas<Mainnet>, AttestationGloas<Minimal>>;
-
 /// An aggregate in the layout of the node's preset.
 pub type AnyAggregateAndProofGloas =
     ByPreset<AggregateAndProofGloas<Mainnet>, AggregateAndProofGloas<Minimal>>;
