@@ -6,18 +6,10 @@
 use std::collections::HashMap;
 
 use libp2p::gossipsub::{IdentTopic, TopicHash};
+pub use types::Topic;
 use types::{SsvFork, SubnetId};
 
 use crate::subnets;
-
-/// One gossip topic.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub struct Topic {
-    /// The fork whose naming and subnet function it follows.
-    pub fork: SsvFork,
-    /// The subnet.
-    pub subnet: SubnetId,
-}
 
 /// Every topic of the network with its wire name, for all forks that its rules know.
 #[derive(Debug, Clone)]

@@ -58,7 +58,7 @@ pub use message::{
 pub use preset::{Mainnet, Minimal, Preset, PresetName};
 pub use refusal::RefusalCode;
 pub use role::{BeaconRole, RunnerRole, SsvFork};
-pub use rules::{ChainRules, NetworkRules, RulesError, SubnetId};
+pub use rules::{ChainRules, NetworkRules, RulesError, SubnetId, Topic};
 pub use share::{Share, ShareMember};
 pub use signing::{BeaconDomain, BeaconDomainType};
 pub use vote::{BeaconVote, Checkpoint, GloasBeaconVote};

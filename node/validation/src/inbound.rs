@@ -2,16 +2,8 @@
 
 use std::sync::Arc;
 
-use types::{MessageId, SsvFork, SubnetId};
-
-/// The subnet and fork of a gossip topic.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
-pub struct Topic {
-    /// The fork that names it.
-    pub fork: SsvFork,
-    /// The subnet.
-    pub subnet: SubnetId,
-}
+use types::MessageId;
+pub use types::Topic;
 
 /// The peer that forwarded a message, as opaque bytes. What was seen is kept per forwarder, so that each answers for what
 /// it forwards and for nothing else.

@@ -36,7 +36,7 @@ pub use gas_limits::GasLimitSchedule;
 pub use gossip::GossipLimits;
 pub use lifecycle::{ForkLifecycle, ForkWatch};
 pub use roles::{Opening, RoleRules, RoundBase, RoundEnd};
-pub use subnet::SubnetId;
+pub use subnet::{SubnetId, Topic};
 pub use timeouts::RoundTimeouts;
 
 /// Everything about a network that does not come from its beacon chain. Built by [`NetworkRules::from_toml`] or

@@ -1,4 +1,4 @@
-//! The subnet of a committee, in both forks.
+//! The subnet of a committee in both forks, and gossip topics.
 //!
 //! Source: `ssv network/commons/subnets.go`, `SIPs sips/network_topics_minhash.md`.
 
@@ -12,6 +12,15 @@ use crate::role::SsvFork;
 /// One of the 128 gossip subnets.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct SubnetId(u8);
+
+/// A gossip topic. [`super::NetworkRules::topic`] gives its name on the wire.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub struct Topic {
+    /// The fork whose naming and subnet function it follows.
+    pub fork: SsvFork,
+    /// The subnet.
+    pub subnet: SubnetId,
+}
 
 impl SubnetId {
     /// How many there are.
