@@ -14,7 +14,7 @@ pub struct ValidatorDuty {
     pub role: BeaconRole,
     /// The validator's key.
     pub public_key: PublicKeyBytes,
-    /// When.
+    /// The slot.
     pub slot: Slot,
     /// The validator's number on the beacon chain.
     pub validator_index: ValidatorIndex,
@@ -86,7 +86,7 @@ impl ValidatorDuty {
 /// Every attestation and sync committee duty of one committee's validators at one slot. Never travels.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub struct CommitteeDuty {
-    /// When.
+    /// The slot.
     pub slot: Slot,
     /// The duties; attester and sync committee roles only.
     pub validator_duties: Vec<ValidatorDuty>,
@@ -117,7 +117,7 @@ impl CommitteeDuty {
 /// Every aggregation and contribution duty of one committee's validators at one slot (Boole). Never travels.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub struct AggregatorCommitteeDuty {
-    /// When.
+    /// The slot.
     pub slot: Slot,
     /// The duties; aggregator and sync committee contribution roles only.
     pub validator_duties: Vec<ValidatorDuty>,

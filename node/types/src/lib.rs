@@ -1,6 +1,6 @@
-//! Every word of the protocol: ids, SSZ containers, forks, networks, beacon objects, refusal codes.
+//! The protocol's data types: ids, SSZ containers, forks, networks, beacon objects, refusal codes.
 //!
-//! Nothing here acts. The other crates pass these nouns through their doors and ask them for what follows
+//! There is no I/O here. The other crates exchange these types and ask them for what follows
 //! from the protocol alone: an encoding, a root, a committee id, a quorum, the first rule that is broken.
 //!
 //! * [`ids`], [`role`]: who and what a message is about;
@@ -9,7 +9,7 @@
 //! * [`consensus_data`], [`share`]: the other values of consensus, and a validator's record;
 //! * [`preset`], [`beacon`], [`signing`]: objects of the beacon chain and what is signed of them;
 //! * [`rules`]: one network with its forks, times and limits;
-//! * [`refusal`]: the one numbered list of reasons to say no;
+//! * [`refusal`]: the one numbered list of reasons to refuse;
 //! * [`mod@leader`]: who proposes in a round;
 //! * [`timings`]: a histogram of durations;
 //! * [`list`]: SSZ lists that cannot hold more than their limit; [`progressive`]: those that have none.

@@ -61,7 +61,7 @@ open_enum! {
         AggregatorCommittee = 6,
         /// From Gloas on: a vote on the payload of the slot, without consensus.
         PayloadAttester = 7,
-        /// From Gloas on: a proposer's wishes to builders, without consensus.
+        /// From Gloas on: a proposer's preferences for builders, without consensus.
         ProposerPreferences = 8,
     }
 }
@@ -154,7 +154,7 @@ open_enum! {
         VoluntaryExit = 6,
         /// Vote on the payload of a slot, from Gloas on.
         PayloadAttester = 7,
-        /// A proposer's wishes to builders, from Gloas on.
+        /// A proposer's preferences for builders, from Gloas on.
         ProposerPreferences = 8,
     }
 }

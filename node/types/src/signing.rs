@@ -45,7 +45,7 @@ pub enum BeaconDomainType {
     BuilderRequestAuth,
     /// A vote on the payload of a slot.
     PtcAttester,
-    /// A proposer's wishes to builders.
+    /// A proposer's preferences for builders.
     ProposerPreferences,
 }
 

@@ -12,7 +12,7 @@ container! {
     /// What an attester signs; 128 bytes.
     #[derive(Copy, Default)]
     pub struct AttestationData {
-        /// When.
+        /// The slot.
         #[serde(with = "serde_utils::quoted_u64")]
         pub slot: Slot,
         /// The beacon committee before Electra, 0 in Electra and Fulu, from Gloas on whether the payload of the head block is there.

@@ -4,7 +4,7 @@ use super::container;
 use crate::ids::{Address, Epoch, PublicKeyBytes, ValidatorIndex};
 
 container! {
-    /// A validator's wish to leave.
+    /// A validator's request to exit.
     #[derive(Copy)]
     pub struct VoluntaryExit {
         /// Not before this epoch.
@@ -17,7 +17,7 @@ container! {
 }
 
 container! {
-    /// A validator's wishes to block builders.
+    /// A validator's registration with block builders.
     #[derive(Copy)]
     pub struct ValidatorRegistration {
         /// Who receives the fees.

@@ -85,7 +85,7 @@ impl SignedAggregate {
 }
 
 impl AggregateAndProof {
-    /// Puts the aggregator's signature to it.
+    /// Attaches the aggregator's signature.
     #[must_use]
     pub fn sign(self, signature: SignatureBytes) -> SignedAggregate {
         SignedAggregate::Phase0(Box::new(SignedAggregateAndProof { message: self, signature }))
@@ -93,7 +93,7 @@ impl AggregateAndProof {
 }
 
 impl AnyAggregateAndProof {
-    /// Puts the aggregator's signature to it.
+    /// Attaches the aggregator's signature.
     #[must_use]
     pub fn sign(self, signature: SignatureBytes) -> SignedAggregate {
         SignedAggregate::Electra(Box::new(match self {
@@ -108,7 +108,7 @@ impl AnyAggregateAndProof {
 }
 
 impl AnyAggregateAndProofGloas {
-    /// Puts the aggregator's signature to it.
+    /// Attaches the aggregator's signature.
     #[must_use]
     pub fn sign(self, signature: SignatureBytes) -> SignedAggregate {
         SignedAggregate::Gloas(Box::new(match self {
@@ -119,7 +119,7 @@ impl AnyAggregateAndProofGloas {
 }
 
 impl AnyContributionAndProof {
-    /// Puts the aggregator's signature to it.
+    /// Attaches the aggregator's signature.
     #[must_use]
     pub fn sign(self, signature: SignatureBytes) -> SignedContribution {
         match self {
@@ -130,7 +130,7 @@ impl AnyContributionAndProof {
 }
 
 impl ValidatorRegistration {
-    /// Puts the validator's signature to it.
+    /// Attaches the validator's signature.
     #[must_use]
     pub const fn sign(self, signature: SignatureBytes) -> SignedValidatorRegistration {
         SignedValidatorRegistration { message: self, signature }
@@ -138,7 +138,7 @@ impl ValidatorRegistration {
 }
 
 impl VoluntaryExit {
-    /// Puts the validator's signature to it.
+    /// Attaches the validator's signature.
     #[must_use]
     pub const fn sign(self, signature: SignatureBytes) -> SignedVoluntaryExit {
         SignedVoluntaryExit { message: self, signature }

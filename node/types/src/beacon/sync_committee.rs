@@ -10,7 +10,7 @@ container! {
     /// One sync committee member's vote for a head block; the signature is over the block root alone.
     #[derive(Copy)]
     pub struct SyncCommitteeMessage {
-        /// When.
+        /// The slot.
         #[serde(with = "serde_utils::quoted_u64")]
         pub slot: Slot,
         /// Head block.
@@ -26,7 +26,7 @@ container! {
 container! {
     /// The votes of one subcommittee; 160 bytes (mainnet), 145 (minimal).
     pub struct SyncCommitteeContribution<P: Preset> {
-        /// When.
+        /// The slot.
         #[serde(with = "serde_utils::quoted_u64")]
         pub slot: Slot,
         /// Head block.
@@ -45,7 +45,7 @@ container! {
     /// What a sync committee member signs to find out whether it aggregates for a subcommittee.
     #[derive(Copy)]
     pub struct SyncAggregatorSelectionData {
-        /// When.
+        /// The slot.
         #[serde(with = "serde_utils::quoted_u64")]
         pub slot: Slot,
         /// The subcommittee.

@@ -28,9 +28,9 @@ open_enum! {
         AggregatorCommittee = 6,
         /// From Gloas on: a vote on the payload of the slot.
         PayloadAttestation = 7,
-        /// From Gloas on: a proposer's wishes to builders.
+        /// From Gloas on: a proposer's preferences for builders.
         ProposerPreferences = 8,
-        /// From Gloas on: a proposer's leave to ask builders for bids; sent in the role of the preferences.
+        /// From Gloas on: a proposer's authorisation to ask builders for bids; sent in the role of the preferences.
         BuilderRequestAuth = 9,
     }
 }

@@ -44,8 +44,8 @@ impl BeaconForkSchedule {
             let upper = fork.name().to_ascii_uppercase();
             let (epoch_key, version_key) = (format!("{upper}_FORK_EPOCH"), format!("{upper}_FORK_VERSION"));
             let epoch = config.number(&epoch_key)?.map_or(Epoch::FAR_FUTURE, Epoch);
-            let is_told = config.0.contains_key(&version_key) || epoch != Epoch::FAR_FUTURE;
-            if fork > BeaconFork::Electra && !is_told {
+            let is_configured = config.0.contains_key(&version_key) || epoch != Epoch::FAR_FUTURE;
+            if fork > BeaconFork::Electra && !is_configured {
                 continue;
             }
             let text = config.text(&version_key)?;

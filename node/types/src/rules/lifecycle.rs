@@ -1,7 +1,7 @@
 //! Where the network stands in its forks. One writer turns slots into a phase; everyone else reads it.
 //!
 //! Around a fork both sets of topics are joined: the new one from one epoch before, so that meshes exist when it
-//! begins, the old one until the last message of a duty before it has lost its use. What a message must look like
+//! begins, the old one until the last message of a duty before it has expired. What a message must look like
 //! follows from its own slot alone ([`NetworkRules::fork_at`]), never from here.
 //! Source: `SIPs sips/network_topics_minhash.md`.
 

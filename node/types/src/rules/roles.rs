@@ -20,7 +20,7 @@ pub enum RoundBase {
 /// From when on messages about a slot are taken.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Opening {
-    /// So many milliseconds before the slot: clocks differ, and who is ready may speak.
+    /// So many milliseconds before the slot: clocks differ, and an operator may be ready early.
     BeforeSlot(u64),
     /// From the start of the epoch before that of the slot.
     EpochBefore,

@@ -1,4 +1,4 @@
-//! The block of a proposal at the edge where the preset is a value.
+//! The block of a proposal, for callers that know the preset only at run time.
 
 use super::operations::BeaconBlockHeader;
 use super::proposal::{BlockError, ProposedBlock, SignedProposal};
@@ -122,7 +122,7 @@ impl AnyProposedBlock {
         either!(self, block => block.envelope())
     }
 
-    /// The blinded twin, with the same block root.
+    /// The blinded form, with the same block root.
     #[must_use]
     pub fn to_blinded(&self) -> Self {
         match self {
@@ -131,7 +131,7 @@ impl AnyProposedBlock {
         }
     }
 
-    /// Puts the proposer's signature to it.
+    /// Attaches the proposer's signature.
     #[must_use]
     pub fn sign(self, signature: SignatureBytes) -> AnySignedProposal {
         match self {

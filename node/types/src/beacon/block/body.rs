@@ -37,7 +37,7 @@ pub trait BlockBody:
     fn fee_recipient(&self) -> Address;
 }
 
-/// A full body, its blinded twin, and the way from one to the other.
+/// A full body, its blinded form, and the way from one to the other.
 macro_rules! bodies {
     (
         $full:ident, $blinded:ident, $fork:literal, $payload:ident, $header:ident,
@@ -87,7 +87,7 @@ macro_rules! bodies {
                 pub randao_reveal: SignatureBytes,
                 /// The state of the deposit contract.
                 pub eth1_data: Eth1Data,
-                /// 32 bytes of the proposer's liking.
+                /// 32 bytes chosen by the proposer.
                 pub graffiti: Root,
                 /// Two blocks of one proposer for one slot.
                 pub proposer_slashings: List<ProposerSlashing, 16>,

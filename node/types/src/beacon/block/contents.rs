@@ -21,7 +21,7 @@ macro_rules! block_container {
 block_container! {
     /// A beacon block, full or blinded by its body.
     pub struct BeaconBlock<B: BlockBody> {
-        /// When.
+        /// The slot.
         #[serde(with = "serde_utils::quoted_u64")]
         pub slot: Slot,
         /// Who.
@@ -89,7 +89,7 @@ impl<B: BlockBody> BeaconBlock<B> {
         }
     }
 
-    /// Puts the proposer's signature to it.
+    /// Attaches the proposer's signature.
     #[must_use]
     pub fn sign(self, signature: SignatureBytes) -> SignedBeaconBlock<B> {
         SignedBeaconBlock { message: self, signature }
@@ -97,7 +97,7 @@ impl<B: BlockBody> BeaconBlock<B> {
 }
 
 impl<B: BlockBody, const PROOFS: usize> BlockContents<B, PROOFS> {
-    /// Puts the proposer's signature to the block.
+    /// Attaches the proposer's signature to the block.
     #[must_use]
     pub fn sign(self, signature: SignatureBytes) -> SignedBlockContents<B, PROOFS> {
         SignedBlockContents {

@@ -26,7 +26,7 @@ container! {
     /// A block without its body.
     #[derive(Copy)]
     pub struct BeaconBlockHeader {
-        /// When.
+        /// The slot.
         #[serde(with = "serde_utils::quoted_u64")]
         pub slot: Slot,
         /// Who.

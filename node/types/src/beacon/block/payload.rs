@@ -61,7 +61,7 @@ macro_rules! payload {
                 /// Unix seconds.
                 #[serde(with = "serde_utils::quoted_u64")]
                 pub timestamp: u64,
-                /// Whatever the builder likes.
+                /// Free-form data of the builder.
                 #[serde(with = "hex_bytes")]
                 pub extra_data: ByteList<32>,
                 /// Wei.
@@ -105,7 +105,7 @@ macro_rules! payload {
                 /// Unix seconds.
                 #[serde(with = "serde_utils::quoted_u64")]
                 pub timestamp: u64,
-                /// Whatever the builder likes.
+                /// Free-form data of the builder.
                 #[serde(with = "hex_bytes")]
                 pub extra_data: ByteList<32>,
                 /// Wei.

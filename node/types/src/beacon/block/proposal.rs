@@ -11,7 +11,7 @@
 //! | Fulu | block of Electra | block of Electra, cell proofs, blobs |
 //! | Gloas | | block and root of its payload |
 //!
-//! What is signed is the block alone, and a full block has the root of its blinded twin.
+//! What is signed is the block alone, and a full block has the root of its blinded form.
 
 use ssz::{Decode, DecodeError, Encode};
 use tree_hash::TreeHash;
@@ -300,7 +300,7 @@ impl<P: Preset> ProposedBlock<P> {
         }
     }
 
-    /// The blinded twin, with the same block root; blobs and proofs are left out. A block of Gloas has no payload to begin with.
+    /// The blinded form, with the same block root; blobs and proofs are left out. A block of Gloas has no payload to begin with.
     #[must_use]
     pub fn to_blinded(&self) -> Self {
         match self {
@@ -325,7 +325,7 @@ impl<P: Preset> ProposedBlock<P> {
         }
     }
 
-    /// Puts the proposer's signature to it.
+    /// Attaches the proposer's signature.
     #[must_use]
     pub fn sign(self, signature: SignatureBytes) -> SignedProposal<P> {
         match self {

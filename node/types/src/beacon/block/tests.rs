@@ -154,7 +154,7 @@ fn signed_blocks_have_the_published_roots() {
         assert!(!signed.is_blinded());
         assert_eq!(signed.as_ssz_bytes().len(), published.full().len() + 100);
     }
-    // A bare block and its blinded twin are one object to the tree hash.
+    // A bare block and its blinded form are one object to the tree hash.
     let capella = &PUBLISHED[0];
     let signed = Block::decode(capella.version, capella.block).unwrap().sign(capella.signature());
     assert_eq!(signed.root(), root(capella.signed_blinded_root));

@@ -24,7 +24,7 @@ progressive_container! {
         /// Who builds; [`super::SELF_BUILT`] for the proposer's own beacon node.
         #[serde(with = "serde_utils::quoted_u64")]
         pub builder_index: u64,
-        /// When.
+        /// The slot.
         #[serde(with = "serde_utils::quoted_u64")]
         pub slot: Slot,
         /// Gwei that the builder pays on the beacon chain.

@@ -20,7 +20,7 @@ progressive_container! {
         pub randao_reveal: SignatureBytes,
         /// The state of the deposit contract.
         pub eth1_data: Eth1Data,
-        /// 32 bytes of the proposer's liking.
+        /// 32 bytes chosen by the proposer.
         pub graffiti: Root,
         /// Two blocks of one proposer for one slot.
         pub proposer_slashings: ProgressiveList<ProposerSlashing>,

@@ -37,7 +37,7 @@ progressive_container! {
         /// Unix seconds.
         #[serde(with = "serde_utils::quoted_u64")]
         pub timestamp: u64,
-        /// Whatever the builder likes.
+        /// Free-form data of the builder.
         #[serde(with = "hex_bytes")]
         pub extra_data: ByteList<32>,
         /// Wei.
@@ -80,7 +80,7 @@ container! {
 }
 
 container! {
-    /// A builder's wish to leave, asked for by an execution account.
+    /// A builder's request to exit, made by an execution account.
     #[derive(Copy)]
     pub struct BuilderExitRequest {
         /// The account.
@@ -153,7 +153,7 @@ progressive_container! {
 }
 
 impl ExecutionPayloadEnvelope {
-    /// The blinded twin, which has the same hash tree root.
+    /// The blinded form, which has the same hash tree root.
     #[must_use]
     pub fn blinded(&self) -> BlindedEnvelope {
         use tree_hash::TreeHash;
@@ -166,7 +166,7 @@ impl ExecutionPayloadEnvelope {
         }
     }
 
-    /// Puts the proposer's signature to it.
+    /// Attaches the proposer's signature.
     #[must_use]
     pub const fn sign(self, signature: SignatureBytes) -> SignedExecutionPayloadEnvelope {
         SignedExecutionPayloadEnvelope { message: self, signature }

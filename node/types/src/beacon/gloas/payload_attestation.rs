@@ -12,7 +12,7 @@ container! {
     pub struct PayloadAttestationData {
         /// The block of the slot.
         pub beacon_block_root: Root,
-        /// When.
+        /// The slot.
         #[serde(with = "serde_utils::quoted_u64")]
         pub slot: Slot,
         /// Whether its payload was seen in time.

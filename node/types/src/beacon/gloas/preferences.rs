@@ -6,7 +6,7 @@ use crate::ids::{Address, Root, SignatureBytes, Slot, ValidatorIndex};
 use crate::list::ByteList;
 
 container! {
-    /// A proposer's wishes for the payload of one slot; 76 bytes.
+    /// A proposer's preferences for the payload of one slot; 76 bytes.
     #[derive(Copy)]
     pub struct ProposerPreferences {
         /// The block that settled who proposes in the epoch.
@@ -37,7 +37,7 @@ container! {
 }
 
 container! {
-    /// A proposer's leave to ask one builder for a bid (builder-specs).
+    /// A proposer's authorisation to ask one builder for a bid (builder-specs).
     pub struct BuilderRequestAuth {
         /// What the builder is known by: its host name, unless it was agreed otherwise.
         #[serde(with = "hex_bytes")]
@@ -59,7 +59,7 @@ container! {
 }
 
 impl ProposerPreferences {
-    /// Puts the proposer's signature to it.
+    /// Attaches the proposer's signature.
     #[must_use]
     pub const fn sign(self, signature: SignatureBytes) -> SignedProposerPreferences {
         SignedProposerPreferences { message: self, signature }
@@ -67,7 +67,7 @@ impl ProposerPreferences {
 }
 
 impl BuilderRequestAuth {
-    /// Puts the proposer's signature to it.
+    /// Attaches the proposer's signature.
     #[must_use]
     pub const fn sign(self, signature: SignatureBytes) -> SignedBuilderRequestAuth {
         SignedBuilderRequestAuth { message: self, signature }

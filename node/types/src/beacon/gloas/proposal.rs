@@ -92,7 +92,7 @@ impl<P: Preset> BlockContentsGloas<P> {
 }
 
 impl OwnPayload {
-    /// Puts the proposer's signature to the envelope.
+    /// Attaches the proposer's signature to the envelope.
     #[must_use]
     pub fn sign(self, signature: SignatureBytes) -> SignedEnvelopeContents {
         SignedEnvelopeContents {
