@@ -7,7 +7,7 @@ use zeroize::Zeroizing;
 /// The byte-order mark as a letter: invisible, and once taken for the first letter of the password in a file.
 const MARK: char = '\u{feff}';
 
-/// A password, normalised (NFKD, control characters removed) beside other spellings that files were written with. Wiped on drop, no
+/// A password, normalised (NFKD, ASCII control characters removed) beside other spellings that files were written with. Wiped on drop, no
 /// `Debug`.
 pub struct Password {
     normalised: Zeroizing<Vec<u8>>,
@@ -30,7 +30,7 @@ impl Password {
         marked.extend_from_slice(MARK.encode_utf8(&mut [0; 4]).as_bytes());
         marked.extend_from_slice(&trimmed);
         // Some tools skip the normalisation. Capstan itself once left out spaces at both ends, and kept a byte-order mark.
-        let mut others = vec![Zeroizing::new(text.as_bytes().to_vec()), trimmed, marked];
+        let mut others = vec![Zeroizing::new(text.as_bytes().to_vec()), trimmed, without_c1(text), marked];
         others.retain(|other| !other.is_empty() && *other != normalised);
         others.dedup();
         Ok(Self { normalised, others, padded: text.trim().len() != text.len() })
@@ -57,20 +57,30 @@ impl Password {
         self.padded
     }
 
-    /// The form that EIP-2335 prescribes; files are written with it.
+    /// The form that files are written with: that of EIP-2335, except that C1 control codes stay.
     pub(super) fn normalised(&self) -> &[u8] {
         &self.normalised
     }
 
-    /// The spellings to try when reading, each of which costs a slow function; the prescribed one is first.
+    /// The spellings to try when reading, each of which costs a slow function; the normalised one is first.
     pub(super) fn spellings(&self) -> impl Iterator<Item = &[u8]> {
         std::iter::once(&self.normalised).chain(&self.others).map(|spelling| spelling.as_slice())
     }
 }
 
+/// NFKD without ASCII control characters.
 fn normalise(text: &str) -> Zeroizing<Vec<u8>> {
+    nfkd_without(text, |c| c.is_ascii_control())
+}
+
+/// NFKD without any control characters: EIP-2335 also removes the C1 codes, U+0080 to U+009F.
+fn without_c1(text: &str) -> Zeroizing<Vec<u8>> {
+    nfkd_without(text, char::is_control)
+}
+
+fn nfkd_without(text: &str, is_removed: fn(char) -> bool) -> Zeroizing<Vec<u8>> {
     let mut normalised = Zeroizing::new(Vec::with_capacity(text.len().saturating_mul(4)));
-    for c in text.nfkd().filter(|c| !c.is_ascii_control()) {
+    for c in text.nfkd().filter(|c| !is_removed(*c)) {
         normalised.extend_from_slice(c.encode_utf8(&mut [0; 4]).as_bytes());
     }
     normalised
@@ -103,6 +113,14 @@ mod tests {
             assert_eq!((password.normalised(), password.is_padded()), (expected.as_bytes(), padded));
         }
         assert!(matches!(Password::from_file_text(" \n"), Err(KeystoreError::EmptyPassword)));
+    }
+
+    /// Tools that follow EIP-2335 to the letter write keystores without these codes.
+    #[test]
+    fn the_spelling_without_c1_control_codes_is_tried() {
+        let password = Password::new("se\u{9f}cret").unwrap();
+        assert_eq!(password.normalised(), "se\u{9f}cret".as_bytes());
+        assert!(password.spellings().any(|spelling| spelling == b"secret"));
     }
 
     /// What earlier versions made of a password file with spaces or a byte-order mark still opens the keys they wrote.
