@@ -54,11 +54,22 @@ pub fn split(
     threshold: usize,
     rng: &mut dyn CryptoRng,
 ) -> Result<Vec<Share>, ShamirError> {
-    let mut polynomial = Zeroizing::new(vec![*secret.to_scalar()]);
+    evaluate_all(&random_polynomial(secret, threshold, rng), operators, threshold)
+}
+
+/// A polynomial with `threshold` coefficients whose constant term is the secret.
+fn random_polynomial(
+    secret: &SecretKey,
+    threshold: usize,
+    rng: &mut dyn CryptoRng,
+) -> Zeroizing<Vec<Scalar>> {
+    // Reserved in full: a vector that grows leaves a copy of the key in freed memory.
+    let mut polynomial = Zeroizing::new(Vec::with_capacity(MAX_SHARES));
+    polynomial.push(*secret.to_scalar());
     for _ in 1..threshold.min(MAX_SHARES) {
         polynomial.push(Scalar::random(rng));
     }
-    evaluate_all(&polynomial, operators, threshold)
+    polynomial
 }
 
 /// The shares of a given polynomial (constant term first).

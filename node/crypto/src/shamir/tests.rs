@@ -92,3 +92,13 @@ fn impossible_splits_are_refused() {
     let many: Vec<_> = (1..=14).collect();
     assert_eq!(refusal(&many, 9), Some(ShamirError::Threshold { threshold: 9, shares: 14 }));
 }
+
+/// Only the last allocation of a vector is wiped, so the one that holds the key must never grow.
+#[test]
+fn the_polynomial_is_never_reallocated() {
+    let secret = SecretKey::from_scalar(Scalar::from(7)).unwrap();
+    for threshold in 2..=MAX_SHARES {
+        let polynomial = random_polynomial(&secret, threshold, &mut ChaCha20Rng::seed_from_u64(1));
+        assert_eq!((polynomial.len(), polynomial.capacity()), (threshold, MAX_SHARES));
+    }
+}
