@@ -8,6 +8,8 @@ use crate::montgomery;
 use rand::RngCore;
 use zeroize::DefaultIsZeroes;
 
+/// Bits of a scalar below the group order.
+pub(crate) const SCALAR_BITS: usize = 255;
 /// The group order `r`.
 const MODULUS: [u64; 4] =
     [0xffff_ffff_0000_0001, 0x53bd_a402_fffe_5bfe, 0x3339_d808_09a1_d805, 0x73ed_a753_299d_7d48];
@@ -146,7 +148,8 @@ pub fn evaluate(coefficients: &[Scalar], at: Scalar) -> Scalar {
     coefficients.iter().rev().fold(Scalar::ZERO, |sum, coefficient| sum.times(at).plus(*coefficient))
 }
 
-fn limbs_from_be(bytes: &[u8; 32]) -> [u64; 4] {
+/// The limbs of a big-endian number, least significant first.
+pub(crate) fn limbs_from_be(bytes: &[u8; 32]) -> [u64; 4] {
     let mut limbs = [0u64; 4];
     for (limb, chunk) in limbs.iter_mut().rev().zip(bytes.chunks_exact(8)) {
         *limb = chunk.iter().fold(0, |acc, byte| acc.unbounded_shl(8) | u64::from(*byte));

@@ -78,10 +78,7 @@ fn evaluate_all(
     operators: &[OperatorId],
     threshold: usize,
 ) -> Result<Vec<Share>, ShamirError> {
-    let shares = operators.len();
-    if threshold < 2 || threshold > shares || shares > MAX_SHARES {
-        return Err(ShamirError::Threshold { threshold, shares });
-    }
+    check_threshold(threshold, operators.len())?;
     check_ids(operators)?;
     if polynomial.iter().any(|coefficient| coefficient.is_zero()) {
         return Err(ShamirError::ZeroShare);
@@ -94,6 +91,13 @@ fn evaluate_all(
             Ok(Share { operator: *operator, secret })
         })
         .collect()
+}
+
+fn check_threshold(threshold: usize, shares: usize) -> Result<(), ShamirError> {
+    if threshold < 2 || threshold > shares || shares > MAX_SHARES {
+        return Err(ShamirError::Threshold { threshold, shares });
+    }
+    Ok(())
 }
 
 /// Refuses ids that are zero or repeated.
@@ -146,9 +150,7 @@ pub fn shares_match_validator(
     shares: &[(OperatorId, PublicKey)],
     threshold: usize,
 ) -> Result<bool, ShamirError> {
-    if threshold < 2 || threshold > shares.len() || shares.len() > MAX_SHARES {
-        return Err(ShamirError::Threshold { threshold, shares: shares.len() });
-    }
+    check_threshold(threshold, shares.len())?;
     let ids: Vec<_> = shares.iter().map(|(operator, _)| *operator).collect();
     check_ids(&ids)?;
     let (base, others) = shares.split_at(threshold);

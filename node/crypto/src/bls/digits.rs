@@ -63,7 +63,7 @@ fn select(mask: u64, a: u64, b: u64) -> u64 {
 }
 
 /// Divides a number, highest limb first, by `u` and returns the remainder.
-fn divide_by_u(limbs: &mut [u64; 4]) -> u64 {
+pub(crate) fn divide_by_u(limbs: &mut [u64; 4]) -> u64 {
     let mut remainder = 0;
     for limb in limbs {
         (*limb, remainder) = divide_limb(remainder, *limb);

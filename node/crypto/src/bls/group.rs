@@ -1,12 +1,9 @@
 //! The public keys as a group: sums with public weights, and one point times one secret.
 
 use super::{BlsError, PublicKey, SecretKey};
-use crate::field::Scalar;
+use crate::field::{SCALAR_BITS, Scalar};
 use blst::MultiPoint;
 use zeroize::Zeroizing;
-
-/// Bits of a scalar below the group order.
-const SCALAR_BITS: usize = 255;
 
 impl PublicKey {
     /// `sum weight * key`. Weights are public: the time depends on them.

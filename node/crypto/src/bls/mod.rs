@@ -47,6 +47,7 @@ mod verify;
 mod windows;
 
 pub use batch::{RootGroup, SignedBy, verify_distinct, verify_many, verify_until};
+pub(crate) use digits::divide_by_u;
 pub(crate) use endomorphism::{PARAMETER, negate, psi};
 pub use hashed_root::HashedRoot;
 pub use public_key::PublicKey;

@@ -2,13 +2,12 @@
 
 use super::fixed_base::Table;
 use super::{DST, HashedRoot, SecretKey};
+use crate::field::SCALAR_BITS;
 use blst::min_pk::Signature as BlstSignature;
 use blst::{MultiPoint, blst_p2_affine};
 use types::{Root, SignatureBytes};
 use zeroize::Zeroizing;
 
-/// Bits of a scalar below the group order.
-const SCALAR_BITS: usize = 255;
 /// From this number of keys on the table of the root's multiples costs less than it saves (`scripts/bench bls`).
 const TABLE_FROM: usize = 3;
 /// Keys that are multiplied together. More would save little and leave the processor's cache.

@@ -5,11 +5,9 @@
 
 use super::Coefficients;
 use crate::bls::Signature;
+use crate::field::SCALAR_BITS;
 use blst::{MultiPoint, blst_p2, blst_p2_affine};
 use std::sync::Arc;
-
-/// Bits of a coefficient.
-const SCALAR_BITS: usize = 255;
 
 /// Recombines partial signatures with the coefficients of their operators. The result is **not verified**.
 ///

@@ -10,8 +10,8 @@
 //! Points outside the subgroup come out as nonsense. That is allowed: the result is verified.
 
 use super::fractions::Fractions;
-use crate::bls::{PARAMETER as U, negate, psi};
-use crate::field::Scalar;
+use crate::bls::{PARAMETER as U, divide_by_u, negate, psi};
+use crate::field::{Scalar, limbs_from_be};
 use blst::min_pk::AggregateSignature;
 use blst::{MultiPoint, blst_p2, blst_p2_affine};
 
@@ -63,25 +63,9 @@ fn scalar(number: u128) -> Scalar {
 
 /// A scalar in base `u`, lowest digit first. The order is below `u^4`, so there are four. Scalars here are public.
 fn digits(scalar: Scalar) -> [u64; 4] {
-    let bytes = scalar.to_be_bytes();
-    let mut limbs = [0u64; 4];
-    for (limb, chunk) in limbs.iter_mut().zip(bytes.chunks_exact(8)) {
-        *limb = chunk.iter().fold(0, |limb, byte| limb << 8 | u64::from(*byte));
-    }
+    let mut limbs = limbs_from_be(&scalar.to_be_bytes());
+    limbs.reverse();
     [(); 4].map(|()| divide_by_u(&mut limbs))
-}
-
-/// Divides a number, highest limb first, by `u` and returns the remainder.
-fn divide_by_u(limbs: &mut [u64; 4]) -> u64 {
-    let mut remainder = 0u64;
-    for limb in limbs {
-        let number = u128::from(remainder) << 64 | u128::from(*limb);
-        let (quotient, rest) = (number.checked_div(U.into()), number.checked_rem(U.into()));
-        // The remainder is below u, hence the quotient below 2^64.
-        *limb = quotient.and_then(|q| u64::try_from(q).ok()).unwrap_or_default();
-        remainder = rest.and_then(|r| u64::try_from(r).ok()).unwrap_or_default();
-    }
-    remainder
 }
 
 /// Short weights, ready to be applied.
@@ -201,7 +185,7 @@ fn add(sum: &mut AggregateSignature, point: &blst_p2_affine) {
 mod tests {
     use super::*;
 
-    /// The identities of the module story, in the scalar field: `psi` is `-u` there.
+    /// The identities of the module comment, in the scalar field: `psi` is `-u` there.
     #[test]
     fn every_inverse_is_the_inverse() {
         let u = Scalar::from(U);
