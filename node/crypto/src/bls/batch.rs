@@ -37,18 +37,18 @@ pub fn verify_many(groups: &[RootGroup<'_>], rng: &mut dyn CryptoRng) -> Vec<Vec
     verify_until(usize::MAX, groups, rng)
 }
 
-/// As [`verify_many`], for claims of one person: when `patience` culprits were found and nothing good beside them, or [`MERCY`] times as many in any case, the
-/// rest of what is not known to be good counts as bad too. So somebody who signs everything badly costs next to nothing, and the good
-/// signatures of somebody who signs one thing badly are kept.
+/// As [`verify_many`], for the claims of one signer, with a limit on the search: after `max_bad` bad signatures, everything not yet known to be
+/// good counts as bad. Once a good one is found, the limit is [`LIMIT_FACTOR_WITH_GOOD`] times as high. So a signer whose signatures are all bad
+/// costs little, and one with a single bad signature keeps the good ones.
 #[must_use]
-pub fn verify_until(patience: usize, groups: &[RootGroup<'_>], rng: &mut dyn CryptoRng) -> Vec<Vec<bool>> {
+pub fn verify_until(max_bad: usize, groups: &[RootGroup<'_>], rng: &mut dyn CryptoRng) -> Vec<Vec<bool>> {
     let flat: Vec<Claim<'_>> = groups
         .iter()
         .enumerate()
         .flat_map(|(group, g)| g.items.iter().map(move |item| Claim { group, root: g.root, item: *item }))
         .collect();
     let mut check = |range| equation(flat.get(range).unwrap_or_default(), rng);
-    let valid = search(flat.len(), patience, &mut check);
+    let valid = search(flat.len(), max_bad, &mut check);
     let mut flags = valid.into_iter();
     groups.iter().map(|group| flags.by_ref().take(group.items.len()).collect()).collect()
 }
@@ -120,18 +120,18 @@ fn distinct_equation(items: &[(Root, SignedBy<'_>)], rng: &mut dyn CryptoRng) ->
     pairing.finalverify(None)
 }
 
-/// How much longer the search goes on for somebody who also made something good.
-const MERCY: usize = 16;
+/// By how much the limit of a search rises once a good signature is found.
+const LIMIT_FACTOR_WITH_GOOD: usize = 16;
 
 /// Finds the culprits among `0..len` by halving: one flag each, false for a culprit. `check(range)` says whether a range
 /// is free of them.
 ///
 /// A range that is known to hold a culprit and whose left half is clean has it on the right; that half is not checked
-/// as a whole again. But nobody is blamed without a check of his own, unless so many culprits were found before (see [`verify_until`]).
-fn search(len: usize, patience: usize, check: &mut dyn FnMut(Range<usize>) -> bool) -> Vec<bool> {
-    let mut innocent = vec![true; len];
+/// as a whole again. But no item counts as bad without its own check, unless the limit is reached (see [`verify_until`]).
+fn search(len: usize, max_bad: usize, check: &mut dyn FnMut(Range<usize>) -> bool) -> Vec<bool> {
+    let mut valid = vec![true; len];
     if len == 0 || check(0..len) {
-        return innocent;
+        return valid;
     }
     let (mut found, any_good): (usize, _) = (0, Cell::new(false));
     let mut check = |range| {
@@ -140,32 +140,32 @@ fn search(len: usize, patience: usize, check: &mut dyn FnMut(Range<usize>) -> bo
         is_good
     };
     // Ranges that hold a culprit, and whether that was seen (or follows from the other half).
-    let mut guilty = vec![(0..len, true)];
-    while let Some((range, seen)) = guilty.pop() {
-        let patience = if any_good.get() { patience.saturating_mul(MERCY) } else { patience };
-        if found >= patience {
-            innocent.get_mut(range).into_iter().flatten().for_each(|flag| *flag = false);
+    let mut failing = vec![(0..len, true)];
+    while let Some((range, seen)) = failing.pop() {
+        let max_bad = if any_good.get() { max_bad.saturating_mul(LIMIT_FACTOR_WITH_GOOD) } else { max_bad };
+        if found >= max_bad {
+            valid.get_mut(range).into_iter().flatten().for_each(|flag| *flag = false);
             continue;
         }
         let half = range.len() / 2;
         if half == 0 {
-            let is_innocent = !seen && check(range.clone());
-            found = found.saturating_add(usize::from(!is_innocent));
-            innocent.get_mut(range).into_iter().flatten().for_each(|flag| *flag = is_innocent);
+            let is_valid = !seen && check(range.clone());
+            found = found.saturating_add(usize::from(!is_valid));
+            valid.get_mut(range).into_iter().flatten().for_each(|flag| *flag = is_valid);
             continue;
         }
         let middle = range.start.saturating_add(half);
         let (left, right) = (range.start..middle, middle..range.end);
         if check(left.clone()) {
-            guilty.push((right, false));
+            failing.push((right, false));
         } else {
             if !check(right.clone()) {
-                guilty.push((right, true));
+                failing.push((right, true));
             }
-            guilty.push((left, true));
+            failing.push((left, true));
         }
     }
-    innocent
+    valid
 }
 
 #[cfg(test)]

@@ -22,7 +22,7 @@ impl PublicKey {
         Self::of_member(points.as_slice().mult(&weights, SCALAR_BITS))
     }
 
-    /// This point times a secret, in constant time: what two people share who know each other's public key.
+    /// This point times a secret, in constant time: the Diffie-Hellman shared point.
     pub fn times_secret(&self, secret: &SecretKey) -> Self {
         let scalar = Zeroizing::new(secret.to_scalar().to_le_bytes());
         // For a single point `blst` multiplies with constant-time table look-ups, not by buckets.

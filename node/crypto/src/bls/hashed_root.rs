@@ -25,7 +25,7 @@ impl HashedRoot {
         Self { root, point: unit_key().sign(root.as_slice(), DST, &[]).into() }
     }
 
-    /// As [`Self::new`], and remembered for who needs the same root soon.
+    /// As [`Self::new`], through a small cache of the last roots.
     pub fn shared(root: Root) -> Self {
         let known = last().iter().find(|known| known.root == root).copied();
         known.unwrap_or_else(|| {

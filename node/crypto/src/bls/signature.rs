@@ -6,7 +6,7 @@ use types::SignatureBytes;
 
 /// A signature, whole or partial: a point of the G2 curve that is not infinity.
 ///
-/// Membership in the subgroup is **not** checked here but by every verification (see the module story).
+/// Membership in the subgroup is **not** checked here but by every verification (see [`super`]).
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub struct Signature(blst::min_pk::Signature);
 

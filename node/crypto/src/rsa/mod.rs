@@ -3,7 +3,7 @@
 //! Signatures are RSASSA-PKCS1-v1_5 with SHA-256 over the SSZ encoding of an `SSVMessage` (deterministic: equal input,
 //! equal bytes). Shares are encrypted with RSAES-PKCS1-v1_5 (`ssv-spec types/encryption.go`).
 //!
-//! The public key has an odd coat: a SubjectPublicKeyInfo in PEM armour that says `RSA PUBLIC KEY`, which elsewhere
+//! The public key has an unusual encoding: a SubjectPublicKeyInfo in PEM armour that says `RSA PUBLIC KEY`, which elsewhere
 //! means PKCS#1. That text, 459 bytes, is what messages carry, and its base64, 612 characters, is what the contract
 //! registers. Operators are compared by it, so it is reproduced exactly.
 

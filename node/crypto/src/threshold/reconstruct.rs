@@ -49,10 +49,10 @@ type Points = Vec<Option<Signature>>;
 /// For a search that ends with its first equation.
 const ALL_OR_NOTHING: usize = 0;
 /// Bad parts of one operator in one batch, with nothing good beside them, after which the rest of its parts is not searched any more.
-pub(super) const PATIENCE: usize = 4;
+pub(super) const MAX_BAD_PARTS: usize = 4;
 
 /// Recombines and verifies a batch, in its order, with one equation. Only where that fails are the parts checked, those of each operator together:
-/// honest ones cost an equation each, and one that signs everything badly costs a few more. Whoever has made [`PATIENCE`] bad parts is named
+/// honest ones cost an equation each, and one that signs everything badly costs a few more. Whoever has made [`MAX_BAD_PARTS`] bad parts is named
 /// for all of which it is not known that they are good.
 ///
 /// # Errors
@@ -100,7 +100,7 @@ fn candidates(
 
 /// Which candidates are the validator's signature.
 fn verify_candidates(
-    patience: usize,
+    max_bad: usize,
     batch: &[Reconstruction<'_>],
     candidates: &[Option<Signature>],
     rng: &mut dyn CryptoRng,
@@ -108,7 +108,7 @@ fn verify_candidates(
     let claims = batch.iter().zip(candidates).map(|(item, candidate)| {
         candidate.as_ref().map(|signature| (item.root, SignedBy { public_key: item.validator, signature }))
     });
-    verify_claims(patience, claims.collect(), rng)
+    verify_claims(max_bad, claims.collect(), rng)
 }
 
 /// The operators with a bad part in each item, in the order of its parts.
@@ -128,7 +128,7 @@ fn find_liars(
     }
     let mut bad = BTreeSet::new();
     for (operator, (places, claims)) in of_operator {
-        let good = verify_claims(PATIENCE, claims, rng);
+        let good = verify_claims(MAX_BAD_PARTS, claims, rng);
         bad.extend(
             places.into_iter().zip(good).filter(|(_, good)| !good).map(|(place, _)| (place, operator)),
         );
@@ -144,7 +144,7 @@ fn find_liars(
 type Claim<'a> = (&'a HashedRoot, SignedBy<'a>);
 
 /// Verifies claims grouped by root and answers in their order; a claim without a point is false.
-fn verify_claims(patience: usize, claims: Vec<Option<Claim<'_>>>, rng: &mut dyn CryptoRng) -> Vec<bool> {
+fn verify_claims(max_bad: usize, claims: Vec<Option<Claim<'_>>>, rng: &mut dyn CryptoRng) -> Vec<bool> {
     let mut flags = vec![false; claims.len()];
     let mut groups: Vec<RootGroup<'_>> = Vec::new();
     let mut places: Vec<Vec<usize>> = Vec::new();
@@ -161,7 +161,7 @@ fn verify_claims(patience: usize, claims: Vec<Option<Claim<'_>>>, rng: &mut dyn 
             }
         }
     }
-    let answers = verify_until(patience, &groups, rng);
+    let answers = verify_until(max_bad, &groups, rng);
     for (place, valid) in places.into_iter().flatten().zip(answers.into_iter().flatten()) {
         if let Some(flag) = flags.get_mut(place) {
             *flag = valid;

@@ -10,7 +10,7 @@ use rand_chacha::ChaCha20Rng;
 use std::collections::HashMap;
 use types::{OperatorId, Root, SignatureBytes};
 
-use super::reconstruct::PATIENCE;
+use super::reconstruct::MAX_BAD_PARTS;
 
 fn secret(text: &str) -> SecretKey {
     SecretKey::from_be_bytes(&hex::decode(text).unwrap().try_into().unwrap()).unwrap()
@@ -216,7 +216,7 @@ proptest! {
         let mut lies: HashMap<OperatorId, usize> = HashMap::new();
         liars_of(&expected).flatten().for_each(|operator| *lies.entry(*operator).or_default() += 1);
         // Whoever lies that often may be named for its honest parts too.
-        let is_known = |operator: &OperatorId| lies.get(operator).is_some_and(|lies| *lies >= PATIENCE);
+        let is_known = |operator: &OperatorId| lies.get(operator).is_some_and(|lies| *lies >= MAX_BAD_PARTS);
         for (found, expected) in found.into_iter().zip(expected) {
             if found == expected {
                 continue;
