@@ -1,7 +1,7 @@
 //! Rules 30 to 55: one step of consensus.
 
 use types::message::full_data_root;
-use types::{QbftMessage, QbftMessageType, Round, RunnerRole, Thresholds, leader};
+use types::{QbftMessage, QbftMessageType, Round, Thresholds, leader};
 
 use super::Subject;
 use super::weight::is_overweight;
@@ -134,10 +134,4 @@ fn round_is_plausible(subject: &Subject<'_>, message: &QbftMessage) -> Result<()
         return Err(Refusal::EstimatedRoundTooFar);
     }
     Ok(())
-}
-
-/// Whether later duties of a signer may come before earlier ones: a committee works on many slots at a time, and preferences are
-/// told for all proposals of two epochs.
-pub(super) const fn slots_may_overlap(role: RunnerRole) -> bool {
-    role.is_committee_role() || matches!(role, RunnerRole::ProposerPreferences)
 }

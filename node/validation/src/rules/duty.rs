@@ -4,7 +4,6 @@ use types::{PartialSignatureType, RunnerRole, Slot, ValidatorIndex};
 
 use super::Subject;
 use super::address::Executor;
-use super::consensus::slots_may_overlap;
 use crate::ports::DutyKnowledge;
 use crate::refusal::Refusal;
 use crate::seen::{Observation, Update};
@@ -104,4 +103,10 @@ impl Subject<'_> {
         let syncs = || known.iter().any(|index| self.context.duties.in_sync_committee(epoch, *index));
         if attestations < slots && syncs() { slots } else { attestations.min(slots) }
     }
+}
+
+/// Whether a signer's later duties may come before earlier ones: a committee works on many slots at a time, and preferences are
+/// sent for all proposals of two epochs.
+const fn slots_may_overlap(role: RunnerRole) -> bool {
+    role.is_committee_role() || matches!(role, RunnerRole::ProposerPreferences)
 }

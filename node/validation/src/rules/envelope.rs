@@ -1,9 +1,9 @@
 //! Rules 1 to 18: is it a message at all, and is it signed by someone?
 
-use ssv_message::SIGNATURE_LEN;
 use types::rules::{GossipLimits, SlotForks};
 use types::{
-    Decode, MsgType, OperatorId, PartialSignatureMessages, QbftMessage, SignedSsvMessage, Slot, Wire,
+    Decode, MsgType, OperatorId, PartialSignatureMessages, QbftMessage, RsaSignature, SignedSsvMessage, Slot,
+    Wire,
 };
 
 use super::Context;
@@ -11,12 +11,10 @@ use crate::candidate::Content;
 use crate::inbound::Inbound;
 use crate::refusal::Refusal;
 
-mod ssv_message {
-    /// An RSA-2048 signature.
-    pub(super) const SIGNATURE_LEN: usize = 256;
-    /// Internal to the reference's nodes; it never travels.
-    pub(super) const EVENT: u64 = 200;
-}
+/// Bytes of an RSA-2048 signature.
+const SIGNATURE_LEN: usize = RsaSignature::LIMIT;
+/// The message type that is internal to the reference's nodes; it is never sent.
+const EVENT: u64 = 200;
 
 /// A decoded message and the fork it belongs to.
 pub(super) struct Envelope {
@@ -108,7 +106,7 @@ fn kind(message: &SignedSsvMessage) -> Result<(), Refusal> {
     }
     match message.ssv_message.msg_type {
         MsgType::Consensus | MsgType::PartialSignature => Ok(()),
-        MsgType::Other(ssv_message::EVENT) => Err(Refusal::EventMessage),
+        MsgType::Other(EVENT) => Err(Refusal::EventMessage),
         MsgType::Dkg | MsgType::Other(_) => Err(Refusal::UnknownMessageType),
     }
 }

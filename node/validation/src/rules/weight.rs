@@ -3,13 +3,13 @@
 //! The reference relays full data and justifications of any kind, up to their limits of megabytes, so one operator can have every node pass them on and every
 //! committee hold them, in each round of each slot.
 
-use types::{QbftMessage, QbftMessageType, Round, RunnerRole};
+use types::{GloasBeaconVote, QbftMessage, QbftMessageType, Round, RunnerRole};
 
 use super::Subject;
 use super::address::Executor;
 
 /// A committee's vote with its payload status, as it is since Gloas.
-const VOTE_LEN: usize = 120;
+const VOTE_LEN: usize = GloasBeaconVote::SSZ_LEN;
 /// 64 aggregates of a beacon committee each, 4 contributions, and what stands around them.
 const AGGREGATES_LEN: usize = 80_000;
 /// A validator aggregates once, and contributes in each of four subnets at most.

@@ -259,7 +259,7 @@ impl SignerHistory {
 
     /// Duties in this epoch, with the one at this slot if it is new.
     pub(super) fn duties_with(&self, slot: Slot, epoch: Epoch) -> u64 {
-        let age = self.highest_epoch.get().checked_sub(epoch.get()).and_then(|age| usize::try_from(age).ok());
+        let age = self.age_of(epoch);
         let count = age.and_then(|age| self.duties.get(age)).copied().map_or(0, u64::from);
         count.saturating_add(u64::from(self.at(slot).is_none()))
     }
@@ -289,6 +289,11 @@ impl SignerHistory {
         true
     }
 
+    /// How many epochs before the highest one this is: its index in `duties`.
+    fn age_of(&self, epoch: Epoch) -> Option<usize> {
+        usize::try_from(self.highest_epoch.get().checked_sub(epoch.get())?).ok()
+    }
+
     fn new_duty(&mut self, slot: Slot, epoch: Epoch) {
         self.highest_slot = self.highest_slot.max(slot);
         if let Some(ahead) = epoch.get().checked_sub(self.highest_epoch.get()) {
@@ -297,7 +302,7 @@ impl SignerHistory {
             self.duties.iter_mut().take(ahead).for_each(|count| *count = 0);
             self.highest_epoch = epoch;
         }
-        let age = self.highest_epoch.get().checked_sub(epoch.get()).and_then(|age| usize::try_from(age).ok());
+        let age = self.age_of(epoch);
         if let Some(count) = age.and_then(|age| self.duties.get_mut(age)) {
             *count = count.saturating_add(1);
         }
