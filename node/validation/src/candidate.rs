@@ -1,4 +1,4 @@
-//! A message that broke no rule, with what remains to be done before it is believed.
+//! A message that broke no rule, with what remains to be done before it is accepted.
 
 use types::{
     CommitteeId, OperatorId, PartialSignatureMessages, QbftMessage, RsaSignature, SignedSsvMessage, Slot,
@@ -38,7 +38,7 @@ pub struct SignatureCheck<'a> {
     pub signature: &'a RsaSignature,
 }
 
-/// A message that broke no rule. It is not to be believed before every [`SignatureCheck`] holds and the update is
+/// A message that broke no rule. It must not be accepted before every [`SignatureCheck`] holds and the update is
 /// committed.
 #[derive(Debug)]
 #[must_use = "a candidate is neither delivered nor remembered until its signatures hold and its update is committed"]

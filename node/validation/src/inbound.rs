@@ -1,4 +1,4 @@
-//! What a judgement is about: bytes, and the circumstances in which they came.
+//! The input of validation: the bytes, and where and when they arrived.
 
 use std::sync::Arc;
 
@@ -31,7 +31,7 @@ pub struct Inbound<'a> {
     pub received_at_millis: u64,
 }
 
-/// The message id that a payload names, read without decoding it and worth nothing but as a guess: the third offset of the envelope points at the
+/// The message id that a payload names, read without decoding it, so only a hint: the third offset of the envelope points at the
 /// inner message, whose id follows its kind.
 #[must_use]
 pub fn claimed_id(payload: &[u8]) -> Option<MessageId> {

@@ -1,4 +1,4 @@
-//! Should this gossip message be believed, ignored or punished?
+//! Gossip validation: accept, ignore or reject a message.
 //!
 //! The reference's rules are run in their order, up to the first that is broken, and nothing is changed:
 //! [`Context::examine`] decodes a message and applies what needs no memory, [`Examined::judge`] the rest, duplicates among it.

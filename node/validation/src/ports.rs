@@ -1,4 +1,4 @@
-//! What a judgement needs to know of the registry and of the beacon chain's duties. Read only, answered at once.
+//! What validation needs to know of the registry and of the beacon chain's duties. Read only, answered at once.
 
 use types::{CommitteeId, Epoch, OperatorId, PublicKeyBytes, Slot, ValidatorIndex};
 
@@ -10,7 +10,7 @@ pub struct CommitteeView<'a> {
     /// How many validators the registry has of it, whatever the beacon chain knows of them: what bounds its messages (rules 22, 55
     /// and 72). Fewer would have honest peers rejected for what we do not know yet.
     pub registered: usize,
-    /// Those of them that the beacon chain is known to know.
+    /// Those of them whose index on the beacon chain we know.
     pub validators: &'a [ValidatorIndex],
 }
 

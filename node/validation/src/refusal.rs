@@ -1,4 +1,4 @@
-//! The reasons not to believe a message; `verdict` has what follows from each.
+//! The reasons to refuse a message; `verdict` has what follows from each.
 //!
 //! Each refusal stands for one or more rules of the reference (ssv `message/validation`), numbered in their order; both SSV forks have the same
 //! rules in the same order, some with another content, and so have the slots of the beacon chain's fork Gloas. The texts are the reference's: they are the reasons in its metrics, which
@@ -94,7 +94,7 @@ refusals! {
         22 "role committee: the committee has no validator" boole "roles committee and aggregator committee: the same";
     UnknownValidator, "unknown validator": 23 "other roles: the registry has no such validator";
     ValidatorLiquidated, "validator is liquidated": 24 "... its cluster is liquidated";
-    NoShareMetadata, "share has no metadata": 25 "... the beacon chain's word on it is not known yet";
+    NoShareMetadata, "share has no metadata": 25 "... its state on the beacon chain is not known yet";
     ValidatorNotAttesting, "validator is not attesting":
         26 "... it is neither active nor in the queue with an activation epoch that has come";
     SignerNotInCommittee, "signer is not in committee": 27 "a signer is not of the committee";
@@ -103,7 +103,7 @@ refusals! {
     UndecodableData, "message data could not be decoded":
         30 "the data is no SSZ of a consensus message",
         58 "the data is no SSZ of partial signatures";
-    NonDecidedWithMultipleSigners, "non-decided with multiple signers": 31 "several signers of what is no commit";
+    NonDecidedWithMultipleSigners, "non-decided with multiple signers": 31 "several signers on a message that is not a commit";
     DecidedNotEnoughSigners, "not enough signers in decided message": 32 "several signers, but no quorum";
     PrepareOrCommitWithFullData, "prepare or commit with full data": 33 "full data on a prepare, or on a commit of one signer";
     Overweight, "message has more in it than any honest one":
@@ -128,11 +128,11 @@ refusals! {
     UnexpectedRoundChangeJustifications, "round change justifications unexpected for this message type":
         44 "round-change justifications on what is neither proposal nor round change";
     SignerNotLeader, "signer is not leader":
-        45 "a proposal of who does not lead the round" boole "the same; the leader moves on every 32 slots";
+        45 "a proposal by an operator that does not lead the round" boole "the same; the leader moves on every 32 slots";
     RoundAlreadyAdvanced, "signer has already advanced to a later round":
         46 "one signer, for the same slot and by the same forwarder: an earlier round than before";
     DifferentProposalData, "different proposal data": 47 "... the same round, with other full data than its proposal's";
-    DuplicatedMessage, "message is duplicated": 48 "... the same round and kind again, or by any forwarder in other words";
+    DuplicatedMessage, "message is duplicated": 48 "... the same round and kind again, or a second version by any forwarder";
     DecidedWithSameSigners, "decided with same number of signers": 49 "several signers, by the same forwarder: the same set again";
     EstimatedRoundTooFar, "message round is too far from estimated":
         50 "one signer, not a proposer's duty: the round is more than one above what the clock says"

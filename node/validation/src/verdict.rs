@@ -1,14 +1,14 @@
 //! What a refusal means for those who forwarded the message.
 //!
 //! **Deviation.** Nodes read the registry contract seconds apart, and hours apart when one was down. What a newer or older state of it explains is
-//! therefore nobody's fault, and is ignored where the reference rejects; node/decisions/0050 has the reasons. So is what an operator says otherwise to one
-//! peer than to another: who passes it on cannot know (node/decisions/0054).
+//! therefore nobody's fault, and is ignored where the reference rejects; node/decisions/0050 has the reasons. So is equivocation: the peer
+//! that forwards one of the versions cannot know of the other (node/decisions/0054).
 
 use types::RunnerRole;
 
 use crate::refusal::Refusal;
 
-/// What shall become of a message.
+/// What to do with a message.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum Verdict {
     /// Deliver and forward.
@@ -24,7 +24,7 @@ impl Refusal {
     /// id cannot be read breaks a rule that does not look at it.
     #[must_use]
     pub const fn verdict(self, role: RunnerRole) -> Verdict {
-        if self.may_be_right_by_another_block(role) || self.is_the_signers_fault_alone() {
+        if self.may_be_registry_lag(role) || self.is_equivocation() {
             Verdict::Ignore
         } else {
             self.verdict_of_the_reference()
@@ -33,7 +33,7 @@ impl Refusal {
 
     /// Whether the message may be right by what the registry says one block earlier or later. The id of a committee is made of its operators, so they
     /// never change; its validators do. A validator changes its committee, and with it the signers, their quorum and the leader.
-    pub(crate) const fn may_be_right_by_another_block(self, role: RunnerRole) -> bool {
+    pub(crate) const fn may_be_registry_lag(self, role: RunnerRole) -> bool {
         if role.is_committee_role() {
             matches!(self, Self::NoValidators | Self::TooManyPartialSignatures)
         } else {
@@ -41,9 +41,9 @@ impl Refusal {
         }
     }
 
-    /// Whether an operator contradicts itself: gossip brings identical messages once, so what comes again are other words for the same step. Whoever
-    /// heard both of different peers passes both on in good faith.
-    pub(crate) const fn is_the_signers_fault_alone(self) -> bool {
+    /// Whether an operator contradicts itself: gossip brings identical messages once, so a repeated step is a second version. A node that
+    /// got both from different peers forwards both in good faith.
+    pub(crate) const fn is_equivocation(self) -> bool {
         matches!(
             self,
             Self::DifferentProposalData | Self::DuplicatedMessage | Self::InvalidPartialSignatureTypeCount

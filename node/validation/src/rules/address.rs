@@ -23,7 +23,7 @@ pub(super) enum Executor<'a> {
     Committee {
         /// How many the registry has.
         registered: usize,
-        /// Those that the beacon chain is known to know.
+        /// Those whose index on the beacon chain we know.
         known: &'a [ValidatorIndex],
     },
     /// One validator.

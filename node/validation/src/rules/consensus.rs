@@ -44,18 +44,18 @@ fn signers_and_data(subject: &Subject<'_>, message: &QbftMessage) -> Result<(), 
             return Err(Refusal::DecidedNotEnoughSigners);
         }
     }
-    let is_of_one_step = match message.msg_type {
+    let is_prepare_or_commit = match message.msg_type {
         QbftMessageType::Prepare => true,
         QbftMessageType::Commit => signers == 1,
         QbftMessageType::Proposal | QbftMessageType::RoundChange | QbftMessageType::Other(_) => false,
     };
-    if is_of_one_step && !full_data.is_empty() {
+    if is_prepare_or_commit && !full_data.is_empty() {
         return Err(Refusal::PrepareOrCommitWithFullData);
     }
     if is_overweight(subject, message) {
         return Err(Refusal::Overweight);
     }
-    if full_data.is_empty() && is_about_a_value(message, signers) {
+    if full_data.is_empty() && needs_full_data(message, signers) {
         return Err(Refusal::MissingValue);
     }
     if !full_data.is_empty() && full_data_root(full_data) != message.root {
@@ -66,7 +66,7 @@ fn signers_and_data(subject: &Subject<'_>, message: &QbftMessage) -> Result<(), 
 
 /// Whether a message is of no use without its value. No signature covers the value, so anybody on the way can leave it out, and the real message would
 /// be the second one.
-fn is_about_a_value(message: &QbftMessage, signers: usize) -> bool {
+fn needs_full_data(message: &QbftMessage, signers: usize) -> bool {
     match message.msg_type {
         QbftMessageType::Proposal => true,
         QbftMessageType::Commit => signers > 1,

@@ -18,7 +18,7 @@ use crate::ports::{DutyView, RegistryView};
 use crate::refusal::Refusal;
 use crate::seen::{SeenState, Update};
 
-/// Everything a judgement reads, but what came before. It changes none of it.
+/// Everything that validation reads, except the seen state. It changes none of it.
 #[derive(Clone, Copy)]
 pub struct Context<'a> {
     /// The network and its clock.
@@ -138,7 +138,7 @@ impl Subject<'_> {
     }
 
     /// Preferences took the place of registrations: from an epoch after the fork on, nobody has a use for one, whatever its slot.
-    fn has_lost_its_use(&self) -> bool {
+    fn is_obsolete_registration(&self) -> bool {
         let rules = self.context.rules;
         let (now, gloas) =
             (rules.epoch_at(self.inbound.received_at_millis), rules.beacon.forks.epoch_of(BeaconFork::Gloas));
@@ -153,7 +153,7 @@ impl Subject<'_> {
             return Err(Refusal::EarlySlot);
         }
         let is_late = window.latest.is_some_and(|latest| self.inbound.received_at_millis > latest);
-        if is_late || self.has_lost_its_use() {
+        if is_late || self.is_obsolete_registration() {
             return Err(Refusal::LateSlot);
         }
         Ok(())

@@ -8,7 +8,7 @@ use types::{PartialSignatureMessages, PartialSignatureType, RunnerRole, SsvFork}
 use super::Subject;
 use super::address::Executor;
 use crate::refusal::Refusal;
-use crate::seen::{Before, Observation, Phase, Wish};
+use crate::seen::{Before, BuilderMessage, Observation, Phase};
 
 /// Rules 57 and 59 to 65 (from Gloas on 75 too, for one validator), and what rules 72 to 75 will say; rule 58 is the caller's.
 pub(super) fn examine(
@@ -98,14 +98,14 @@ const fn exists_in(kind: PartialSignatureType, forks: SlotForks) -> bool {
 
 /// Everything but the last phase counts as before consensus, as in the reference.
 fn observation(bundle: &PartialSignatureMessages) -> Observation {
-    let wishes = |kind| {
+    let builder_roots = |kind| {
         let roots = bundle.messages.iter().map(|entry| entry.signing_root).collect();
-        Observation::Wishes { kind, roots }
+        Observation::BuilderRoots { kind, roots }
     };
     match bundle.msg_type {
         PartialSignatureType::PostConsensus => Observation::PartialSignatures(Phase::PostConsensus),
-        PartialSignatureType::ProposerPreferences => wishes(Wish::Preferences),
-        PartialSignatureType::BuilderRequestAuth => wishes(Wish::Authorisation),
+        PartialSignatureType::ProposerPreferences => builder_roots(BuilderMessage::Preferences),
+        PartialSignatureType::BuilderRequestAuth => builder_roots(BuilderMessage::Authorisation),
         PartialSignatureType::Randao
         | PartialSignatureType::SelectionProof
         | PartialSignatureType::ContributionProofs
@@ -193,7 +193,7 @@ fn count_limits(subject: &Subject<'_>, kind: PartialSignatureType) -> CountLimit
         // The block, and the envelope of its payload.
         RunnerRole::Proposer if is_gloas && kind == PartialSignatureType::PostConsensus => of_one(2),
         RunnerRole::ProposerPreferences if kind == PartialSignatureType::BuilderRequestAuth => {
-            of_one(Wish::Authorisation.limit())
+            of_one(BuilderMessage::Authorisation.limit())
         }
         RunnerRole::Aggregator
         | RunnerRole::Proposer

@@ -1,4 +1,4 @@
-//! What has been seen, of whom, forwarded by whom.
+//! The messages seen so far, by signer and by forwarder.
 //!
 //! Kept per forwarding peer and message id, as in the reference, and once more per message id alone: of two versions of a message the one that came
 //! first counts, and the other is not passed on. Peers that reject a second version would take us for its author.
@@ -18,7 +18,7 @@ use lru::LruCache;
 use types::{MessageId, OperatorId, Slot};
 
 use self::signer::SignerHistory;
-pub(crate) use self::signer::{Observation, Phase, Wish};
+pub(crate) use self::signer::{BuilderMessage, Observation, Phase};
 pub use self::update::Update;
 use crate::inbound::PeerKey;
 use crate::refusal::Refusal;
@@ -30,8 +30,8 @@ pub(crate) type Key = (PeerKey, MessageId);
 #[derive(Debug)]
 pub struct SeenState {
     forwarded: Memory<Key>,
-    /// Whoever forwarded it.
-    said: Memory<MessageId>,
+    /// Across all forwarders.
+    by_id: Memory<MessageId>,
 }
 
 #[derive(Debug)]
@@ -74,16 +74,16 @@ impl Entry {
             self.signers.reserve_exact(update.signers.len());
         }
         let mut history = SignerHistory::default();
-        let is_more = history.record(update, slots_kept);
+        let is_added = history.record(update, slots_kept);
         self.signers.push((signer, history));
-        is_more
+        is_added
     }
 }
 
 /// What was seen before a message, of its signers under its message id.
 pub(crate) struct Before<'a> {
     entry: Option<&'a Entry>,
-    said: Option<&'a Entry>,
+    by_id: Option<&'a Entry>,
     update: &'a Update,
 }
 
@@ -122,13 +122,15 @@ impl<'a> Before<'a> {
         Ok(())
     }
 
-    /// Rules 48 and 68 once more: no signer repeats a step by way of another forwarder. Last, since those are for the reference's reasons.
+    /// Rules 48 and 68 once more: no signer repeats a step by way of another forwarder. Checked last, so that the reference's reasons take precedence.
     pub(crate) fn is_first_version(&self) -> Result<(), Refusal> {
-        let said = self
-            .said
+        let by_id = self
+            .by_id
             .into_iter()
-            .flat_map(|said| self.update.signers.iter().filter_map(|one| said.history(*one)));
-        said.filter_map(|history| history.at(self.update.slot)).try_for_each(|state| state.lacks(self.update))
+            .flat_map(|by_id| self.update.signers.iter().filter_map(|one| by_id.history(*one)));
+        by_id
+            .filter_map(|history| history.at(self.update.slot))
+            .try_for_each(|state| state.admits_from_any_forwarder(self.update))
     }
 
     /// All of them, in their order.
@@ -138,7 +140,7 @@ impl<'a> Before<'a> {
                 self.step_is_new()?;
                 self.slot_is_not_behind()?;
             }
-            Observation::PartialSignatures(_) | Observation::Wishes { .. } => {
+            Observation::PartialSignatures(_) | Observation::BuilderRoots { .. } => {
                 self.slot_is_not_behind()?;
                 self.step_is_new()?;
             }
@@ -164,7 +166,7 @@ impl SeenState {
     pub fn bounded(slots_per_epoch: u64, max_slot_states: usize) -> Self {
         Self {
             forwarded: Memory::bounded(slots_per_epoch, max_slot_states),
-            said: Memory::bounded(slots_per_epoch, max_slot_states / 2),
+            by_id: Memory::bounded(slots_per_epoch, max_slot_states / 2),
         }
     }
 
@@ -188,13 +190,14 @@ impl SeenState {
 
     #[cfg(test)]
     pub(crate) fn recount(&self) -> [(usize, usize); 2] {
-        [self.forwarded.recount(), self.said.recount()]
+        [self.forwarded.recount(), self.by_id.recount()]
     }
 
     /// What was seen before a message.
     pub(crate) fn before<'a>(&'a self, update: &'a Update) -> Before<'a> {
-        let (entry, said) = (self.forwarded.entries.peek(&update.key), self.said.entries.peek(&update.key.1));
-        Before { entry, said, update }
+        let (entry, by_id) =
+            (self.forwarded.entries.peek(&update.key), self.by_id.entries.peek(&update.key.1));
+        Before { entry, by_id, update }
     }
 
     /// Remembers an accepted message, unless another one came in between that makes it break a rule after all. `now` is
@@ -206,7 +209,7 @@ impl SeenState {
         self.before(update).still_holds()?;
         self.forwarded.keep(&update.key, update, now);
         if !update.is_decided() {
-            self.said.keep(&update.key.1, update, now);
+            self.by_id.keep(&update.key.1, update, now);
         }
         Ok(())
     }
@@ -240,8 +243,8 @@ impl<K: Hash + Eq + Clone> Memory<K> {
         let entry = self.entries.get_or_insert_mut_ref(key, empty);
         entry.used_at = now;
         for signer in &update.signers {
-            let is_more = entry.record(*signer, update);
-            self.slot_states = self.slot_states.saturating_add(usize::from(is_more));
+            let is_added = entry.record(*signer, update);
+            self.slot_states = self.slot_states.saturating_add(usize::from(is_added));
         }
     }
 

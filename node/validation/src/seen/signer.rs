@@ -16,14 +16,14 @@ pub(crate) enum Phase {
 
 /// What a proposer tells builders. For one slot it may come more than once: what is signed tells the bundles apart.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Wish {
+pub(crate) enum BuilderMessage {
     /// Anew when a reorganisation changes who proposes.
     Preferences,
     /// One for each builder.
     Authorisation,
 }
 
-impl Wish {
+impl BuilderMessage {
     /// Different signing roots for one slot.
     pub(crate) const fn limit(self) -> usize {
         match self {
@@ -44,8 +44,8 @@ pub(crate) enum Observation {
         decided: bool,
     },
     PartialSignatures(Phase),
-    Wishes {
-        kind: Wish,
+    BuilderRoots {
+        kind: BuilderMessage,
         roots: Vec<Root>,
     },
 }
@@ -109,28 +109,28 @@ pub(super) struct SlotState {
     /// Signer sets of decided messages; two or three, and 1,093 at most (the quorums of thirteen).
     decided: Vec<u16>,
     /// Of a proposer's preferences alone.
-    wishes: Option<Box<Wishes>>,
+    builder_roots: Option<Box<BuilderRoots>>,
 }
 
 /// Signing roots that were seen, up to the limit of each kind.
 #[derive(Debug, Default)]
-struct Wishes {
+struct BuilderRoots {
     preferences: Vec<Root>,
     authorisations: Vec<Root>,
 }
 
-impl Wishes {
-    fn roots(&mut self, kind: Wish) -> &mut Vec<Root> {
+impl BuilderRoots {
+    fn roots(&mut self, kind: BuilderMessage) -> &mut Vec<Root> {
         match kind {
-            Wish::Preferences => &mut self.preferences,
-            Wish::Authorisation => &mut self.authorisations,
+            BuilderMessage::Preferences => &mut self.preferences,
+            BuilderMessage::Authorisation => &mut self.authorisations,
         }
     }
 
-    fn known(&self, kind: Wish) -> &[Root] {
+    fn known(&self, kind: BuilderMessage) -> &[Root] {
         match kind {
-            Wish::Preferences => &self.preferences,
-            Wish::Authorisation => &self.authorisations,
+            BuilderMessage::Preferences => &self.preferences,
+            BuilderMessage::Authorisation => &self.authorisations,
         }
     }
 }
@@ -142,13 +142,13 @@ fn new_roots(known: &[Root], roots: &[Root]) -> BTreeSet<Root> {
 
 impl SlotState {
     fn new(round: Round) -> Self {
-        Self { round, steps: Steps::default(), proposal: None, decided: Vec::new(), wishes: None }
+        Self { round, steps: Steps::default(), proposal: None, decided: Vec::new(), builder_roots: None }
     }
 
     /// Rules 46 to 49 and 68.
     pub(super) fn admits(&self, update: &Update) -> Result<(), Refusal> {
         match update.observation {
-            Observation::Wishes { kind, ref roots } => self.admits_wishes(kind, roots)?,
+            Observation::BuilderRoots { kind, ref roots } => self.admits_builder_roots(kind, roots)?,
             Observation::PartialSignatures(phase) => {
                 if self.steps.contains(Steps::of_phase(phase)) {
                     return Err(Refusal::InvalidPartialSignatureTypeCount);
@@ -176,8 +176,8 @@ impl SlotState {
         Ok(())
     }
 
-    /// The same of what came by all forwarders together: in which order is chance, so that a step is repeated is all that counts.
-    pub(super) fn lacks(&self, update: &Update) -> Result<(), Refusal> {
+    /// As [`Self::admits`], across all forwarders. Their order is arbitrary, so only a repeated step counts.
+    pub(super) fn admits_from_any_forwarder(&self, update: &Update) -> Result<(), Refusal> {
         match update.observation {
             Observation::Consensus { decided: true, .. } => Ok(()),
             Observation::Consensus { round, kind, .. }
@@ -186,15 +186,15 @@ impl SlotState {
                 Err(Refusal::DuplicatedMessage)
             }
             Observation::Consensus { .. } => Ok(()),
-            Observation::PartialSignatures(_) | Observation::Wishes { .. } => self.admits(update),
+            Observation::PartialSignatures(_) | Observation::BuilderRoots { .. } => self.admits(update),
         }
     }
 
     /// Rule 68, where roots count and not bundles.
-    fn admits_wishes(&self, kind: Wish, roots: &[Root]) -> Result<(), Refusal> {
-        let known = self.wishes.as_ref().map_or(&[][..], |wishes| wishes.known(kind));
+    fn admits_builder_roots(&self, kind: BuilderMessage, roots: &[Root]) -> Result<(), Refusal> {
+        let known = self.builder_roots.as_ref().map_or(&[][..], |builder_roots| builder_roots.known(kind));
         let new = new_roots(known, roots).len();
-        if new == 0 && kind == Wish::Authorisation {
+        if new == 0 && kind == BuilderMessage::Authorisation {
             return Err(Refusal::KnownAuthorisations);
         }
         if new == 0 || known.len().saturating_add(new) > kind.limit() {
@@ -205,8 +205,8 @@ impl SlotState {
 
     fn record(&mut self, update: &Update) {
         match update.observation {
-            Observation::Wishes { kind, ref roots } => {
-                let known = self.wishes.get_or_insert_default().roots(kind);
+            Observation::BuilderRoots { kind, ref roots } => {
+                let known = self.builder_roots.get_or_insert_default().roots(kind);
                 let new = new_roots(known, roots);
                 known.extend(new);
             }
@@ -229,7 +229,7 @@ impl SlotState {
     }
 }
 
-/// Epochs of which duties are counted: preferences are told up to an epoch ahead, and come late by two slots.
+/// Epochs of which duties are counted: preferences are sent up to an epoch ahead, and come late by two slots.
 const EPOCHS_COUNTED: usize = 4;
 
 /// A signer's latest slots and its duties in the latest epochs.
@@ -272,7 +272,7 @@ impl SignerHistory {
         }
         let round = match update.observation {
             Observation::Consensus { round, .. } => round,
-            Observation::PartialSignatures(_) | Observation::Wishes { .. } => Round::FIRST,
+            Observation::PartialSignatures(_) | Observation::BuilderRoots { .. } => Round::FIRST,
         };
         let mut state = SlotState::new(round);
         state.record(update);

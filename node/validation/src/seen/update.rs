@@ -1,4 +1,4 @@
-//! What one message will have shown, once it is believed.
+//! What an accepted message adds to the seen state.
 
 use types::{Epoch, OperatorId, Slot};
 
