@@ -143,9 +143,8 @@ impl NetworkHandle {
     /// # Errors
     /// [`CommandError`]; nothing has changed then.
     pub async fn subscribe(&self, topics: impl IntoIterator<Item = Topic>) -> Result<(), CommandError> {
-        let (reply, answer) = oneshot::channel();
-        self.send(Command::Subscribe(topics.into_iter().collect(), reply)).await?;
-        answer.await.map_err(|_| CommandError::Stopped)?
+        let topics: BTreeSet<Topic> = topics.into_iter().collect();
+        self.ask(|reply| Command::Subscribe(topics, reply)).await?
     }
 
     /// Tells which committees use the subscribed topics, for the score parameters. Due at start and at every epoch.
@@ -161,9 +160,7 @@ impl NetworkHandle {
     /// # Errors
     /// [`CommandError::UnknownFork`] if the network has no domain for it.
     pub async fn set_fork(&self, fork: SsvFork) -> Result<(), CommandError> {
-        let (reply, answer) = oneshot::channel();
-        self.send(Command::Fork(fork, reply)).await?;
-        answer.await.map_err(|_| CommandError::Stopped)?
+        self.ask(|reply| Command::Fork(fork, reply)).await?
     }
 
     /// Dials a peer by hand. Discovery usually makes this needless.
@@ -179,9 +176,7 @@ impl NetworkHandle {
     /// # Errors
     /// [`CommandError::Stopped`].
     pub async fn peers(&self) -> Result<Vec<PeerRecord>, CommandError> {
-        let (reply, answer) = oneshot::channel();
-        self.send(Command::Peers(reply)).await?;
-        answer.await.map_err(|_| CommandError::Stopped)
+        self.ask(Command::Peers).await
     }
 
     /// What the network task did since its start.
@@ -189,9 +184,7 @@ impl NetworkHandle {
     /// # Errors
     /// [`CommandError::Stopped`].
     pub async fn traffic(&self) -> Result<Traffic, CommandError> {
-        let (reply, answer) = oneshot::channel();
-        self.send(Command::Traffic(reply)).await?;
-        answer.await.map_err(|_| CommandError::Stopped)
+        self.ask(Command::Traffic).await
     }
 
     /// The records of nodes that discovery has met, [`MAX_KNOWN`] at most.
@@ -199,9 +192,7 @@ impl NetworkHandle {
     /// # Errors
     /// [`CommandError::Stopped`].
     pub async fn known(&self) -> Result<Vec<String>, CommandError> {
-        let (reply, answer) = oneshot::channel();
-        self.send(Command::Known(reply)).await?;
-        answer.await.map_err(|_| CommandError::Stopped)
+        self.ask(Command::Known).await
     }
 
     /// Takes over nodes that another network of ours has met; they are dialled like all that discovery finds.
@@ -259,11 +250,15 @@ impl NetworkHandle {
 
     /// Stops: leaves all topics, closes all connections, ends discovery. Returns when it is done.
     pub async fn shutdown(&self) {
-        let (reply, done) = oneshot::channel();
-        if self.send(Command::Shutdown(reply)).await.is_ok() {
-            // An error means that the task ended before it could answer: stopped all the same.
-            let _ = done.await;
-        }
+        // An error means that the task ended before it could answer: stopped all the same.
+        let _ = self.ask(Command::Shutdown).await;
+    }
+
+    /// Sends a command and waits for its reply.
+    async fn ask<T>(&self, command: impl FnOnce(oneshot::Sender<T>) -> Command) -> Result<T, CommandError> {
+        let (reply, answer) = oneshot::channel();
+        self.send(command(reply)).await?;
+        answer.await.map_err(|_| CommandError::Stopped)
     }
 
     async fn send(&self, command: Command) -> Result<(), CommandError> {

@@ -156,6 +156,10 @@ impl Service {
         let _ = self.subscribe(BTreeSet::new());
         (self.topics_known, self.is_withdrawn) = (false, true);
         self.discovery.rest();
+        self.disconnect_all();
+    }
+
+    fn disconnect_all(&mut self) {
         let peers: Vec<PeerId> = self.peers.iter().map(|(peer, _)| *peer).collect();
         for peer in peers {
             self.part(peer, DisconnectReason::Shutdown);
@@ -206,10 +210,7 @@ impl Service {
 
     /// Ends everything in order: topics, connections, discovery.
     pub(super) async fn stop(mut self) {
-        let peers: Vec<PeerId> = self.peers.iter().map(|(peer, _)| *peer).collect();
-        for peer in peers {
-            self.part(peer, DisconnectReason::Shutdown);
-        }
+        self.disconnect_all();
         self.drain().await;
         let Self { swarm, discovery, stopping: done, .. } = self;
         discovery.shutdown().await;

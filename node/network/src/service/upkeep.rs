@@ -154,14 +154,12 @@ impl Service {
         let overflow =
             (target.saturating_add(target / 10)).saturating_sub(busy.max(target)).min(dials - vacant);
         let now = Instant::now();
+        let ours = self.subnets();
         let (peers, dialing, gate) = (&self.peers, &self.dialing, &self.swarm.behaviour().gate);
-        let chosen = self.candidates.choose(
-            now,
-            Room { vacant, overflow },
-            self.topics.iter().map(|topic| topic.subnet).collect(),
-            &peers.subnet_counts(),
-            |peer| peers.contains(peer) || dialing.contains(peer) || gate.is_barred(peer, now),
-        );
+        let chosen =
+            self.candidates.choose(now, Room { vacant, overflow }, ours, &peers.subnet_counts(), |peer| {
+                peers.contains(peer) || dialing.contains(peer) || gate.is_barred(peer, now)
+            });
         for (peer, address) in chosen {
             debug!(%peer, %address, "dialling");
             self.dial(peer, address);
