@@ -39,11 +39,11 @@ pub struct NetworkConfig {
 /// How long a peer is refused that we sent away for its conduct or for want of room.
 pub const BARRED: Duration = Duration::from_secs(30 * 60);
 
-/// Peers that a node aims for under another name, besides those for each subnet.
-const STRANGERS_PEERS: u32 = 20;
+/// Peers that a node aims for under its second identity, besides those for each subnet.
+const SECOND_IDENTITY_PEERS: u32 = 20;
 
 impl NetworkConfig {
-    /// The same network under a name that is made now, on any free ports: a second place in it, that nobody can tell from a stranger's.
+    /// The same network with a fresh key and any free ports: a second identity, which peers cannot link to the first by its id.
     #[must_use]
     pub fn under_another_name(&self, fork: SsvFork) -> Self {
         Self {
@@ -53,7 +53,7 @@ impl NetworkConfig {
             udp_port: 0,
             external_address: self.external_address,
             bootnodes: self.bootnodes.clone(),
-            max_peers: self.max_peers.min(STRANGERS_PEERS),
+            max_peers: self.max_peers.min(SECOND_IDENTITY_PEERS),
             fork,
             version: self.version.clone(),
             barred_for: self.barred_for,

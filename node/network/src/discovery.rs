@@ -105,8 +105,8 @@ impl Discovery {
             Ok(SocketAddr::V4(_)) | Err(_) => (Some(socket), None),
         };
         let mut builder = ConfigBuilder::new(ListenConfig::FromSockets { ipv4, ipv6 });
-        // Whoever speaks the network's protocol may stand in the table: bootnodes need not be operators, and say nothing of `ssv` then. Who is
-        // dialled is chosen by his record.
+        // Whoever speaks the network's protocol may stand in the table: bootnodes need not be operators, and say nothing of `ssv` then. Whom to dial
+        // is decided by the record.
         builder.protocol_identity(ProtocolIdentity { protocol_id, ..ProtocolIdentity::default() });
         if limits {
             builder.enable_packet_filter().ip_limit();
@@ -180,14 +180,14 @@ impl Discovery {
     }
 
     /// How many peers there are, and whether our subnets lack some, so that queries follow each other faster.
-    pub(crate) fn set_hungry(&mut self, hungry: bool, peers: usize) {
-        if self.pace.set(hungry, peers) {
+    pub(crate) fn set_peers(&mut self, lacks_peers: bool, peers: usize) {
+        if self.pace.set(lacks_peers, peers) {
             self.bring_forward();
         }
     }
 
     /// A node was found that was not known.
-    pub(crate) fn found_newcomer(&mut self) {
+    pub(crate) fn found_new_node(&mut self) {
         if self.pace.hurry() {
             self.bring_forward();
         }

@@ -2,7 +2,7 @@
 
 use tokio::sync::watch;
 
-/// Why something did not go on its way. Each is a metric label.
+/// Why something was dropped. Each is a metric label.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub enum DropReason {
     /// An incoming message carried a signature; the forwarder was penalised.
@@ -28,11 +28,11 @@ pub enum DropReason {
     PeerBarred,
     /// A peer's send queue was full: the message went to the others and not to it.
     PeerQueueFull,
-    /// A peer announced messages while its line was not current: they were not asked for.
+    /// A peer announced messages without a recent, timely pong: they were not asked for.
     StaleAnnouncement,
     /// A message came on a topic that we are not on: it was not taken note of, nobody is punished.
     TopicNotJoined,
-    /// A peer brought more messages than the whole network has to say: the surplus was not taken note of.
+    /// A peer brought more messages than the whole network carries: the surplus was not taken note of.
     MessageRate,
     /// A handshake did not parse, or its signature did not hold.
     HandshakeInvalid,

@@ -88,7 +88,7 @@ impl Receipt {
     }
 }
 
-/// What shall become of a message.
+/// What to do with a message.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub enum Verdict {
     /// Relay it, and credit the forwarder.

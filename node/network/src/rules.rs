@@ -8,12 +8,12 @@ use types::{DomainType, Epoch, NetworkRules, SsvFork};
 use crate::gossip::rate::ChainSize;
 use crate::handshake::info::network_id;
 use crate::record::RecordDomains;
-use crate::topic::TopicBook;
+use crate::topic::TopicNames;
 
 #[derive(Debug, Clone)]
 pub(crate) struct WireRules {
     forks: ForkSchedule,
-    pub topics: TopicBook,
+    pub topics: TopicNames,
     pub protocol_id: [u8; 6],
     pub bootnodes: Vec<String>,
     pub chain: ChainSize,
@@ -32,7 +32,7 @@ impl WireRules {
         let limit = |number: u32| (number > 0).then_some(number);
         Self {
             forks: rules.forks.clone(),
-            topics: TopicBook::new(&forks, |fork, subnet| rules.topic(fork, subnet)),
+            topics: TopicNames::new(&forks, |fork, subnet| rules.topic(fork, subnet)),
             protocol_id: rules.discovery_protocol_id,
             bootnodes: rules.bootnodes.clone(),
             chain: ChainSize {

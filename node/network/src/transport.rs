@@ -25,7 +25,7 @@ pub(crate) fn build(key: &Keypair) -> Result<Boxed<(PeerId, StreamMuxerBox)>, no
     let mut muxer = yamux::Config::default();
     muxer.set_max_num_streams(MAX_STREAMS);
     Ok(tcp::tokio::Transport::new(tcp::Config::new().nodelay(true))
-        .map(|stream, _| impatient(stream))
+        .map(|stream, _| with_ack_timeout(stream))
         .upgrade(Version::V1Lazy)
         .authenticate(noise::Config::new(key)?)
         .multiplex(muxer)
@@ -33,7 +33,7 @@ pub(crate) fn build(key: &Keypair) -> Result<Boxed<(PeerId, StreamMuxerBox)>, no
 }
 
 /// Sets the limit where the system has it; elsewhere only pings tell that a peer is gone.
-fn impatient(stream: TcpStream) -> TcpStream {
+fn with_ack_timeout(stream: TcpStream) -> TcpStream {
     #[cfg(target_os = "linux")]
     if let Err(error) = SockRef::from(&stream.0).set_tcp_user_timeout(Some(UNACKNOWLEDGED)) {
         debug!(%error, "a connection has no limit for unacknowledged data");
@@ -50,7 +50,7 @@ mod tests {
     async fn a_connection_has_the_limit() {
         let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
         let stream = tokio::net::TcpStream::connect(listener.local_addr().unwrap()).await.unwrap();
-        let stream = impatient(TcpStream(stream));
+        let stream = with_ack_timeout(TcpStream(stream));
         assert_eq!(SockRef::from(&stream.0).tcp_user_timeout().unwrap(), Some(UNACKNOWLEDGED));
     }
 }

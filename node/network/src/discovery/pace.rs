@@ -10,21 +10,21 @@ const LONGEST: Duration = Duration::from_secs(30);
 /// The pause after a query.
 #[derive(Debug)]
 pub(super) struct Pace {
-    hungry: bool,
+    lacks_peers: bool,
     peers: usize,
     pause: Duration,
 }
 
 impl Pace {
     pub(super) const fn new() -> Self {
-        Self { hungry: true, peers: 0, pause: SHORTEST }
+        Self { lacks_peers: true, peers: 0, pause: SHORTEST }
     }
 
     /// Takes note of the connected peers, and of whether subnets of ours lack some. Says whether the next query comes sooner now.
-    pub(super) fn set(&mut self, hungry: bool, peers: usize) -> bool {
-        let (was_hungry, before) = (self.hungry, self.peers);
-        (self.hungry, self.peers) = (hungry, peers);
-        match (hungry, was_hungry) {
+    pub(super) fn set(&mut self, lacks_peers: bool, peers: usize) -> bool {
+        let (lacked_peers, before) = (self.lacks_peers, self.peers);
+        (self.lacks_peers, self.peers) = (lacks_peers, peers);
+        match (lacks_peers, lacked_peers) {
             (false, _) => {
                 self.pause = LONGEST;
                 false
@@ -36,7 +36,7 @@ impl Pace {
 
     /// A node was found that nobody knew, or a peer was lost. Says whether the next query comes sooner now.
     pub(super) fn hurry(&mut self) -> bool {
-        let is_sooner = self.hungry && self.pause > SHORTEST;
+        let is_sooner = self.lacks_peers && self.pause > SHORTEST;
         if is_sooner {
             self.pause = SHORTEST;
         }

@@ -1,12 +1,12 @@
-//! Which of a peer's messages get to gossipsub at all: those on topics we are on, and no more than a peer can have to say.
+//! Which of a peer's messages get to gossipsub at all: those on topics we are on, and no more than an honest peer sends.
 //!
 //! gossipsub notes every message as seen, and keeps it, before it looks whether we are on its topic; a message id covers the data alone.
 //! So a message on any other topic would hide the same bytes on their own, and cost us memory without anybody looking at it. What is
 //! refused here was not seen: another peer may bring it.
 //!
-//! **Allowance.** A peer brings a message once. The whole main network says 1,783 messages a second on 128 subnets, some 14 on each. A peer may
+//! **Allowance.** A peer brings a message once. The whole main network carries 1,783 messages a second on 128 subnets, some 14 on each. A peer may
 //! bring 500 a second and 50 for each topic that we are on: four times what there is on all subnets, forty times what there is on one, should most
-//! of it gather on a few. It may bring that of twenty seconds at once: what gathers on a line that stood still. An honest peer meets neither.
+//! of it gather on a few. It may bring that of twenty seconds at once: the backlog of a stalled connection. An honest peer meets neither.
 //!
 //! **Memory.** A message that is ignored stays in the cache of what was seen (385 s, some 200 bytes) and in the delivery records of the
 //! score (120 s, some 250 bytes): 110 kB for each message a second. A peer that uses its whole allowance takes 110 MB with ten topics, and 760

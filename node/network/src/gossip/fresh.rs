@@ -1,12 +1,12 @@
-//! gossipsub as it needs to be held: what it is told of connections, and what gets to it.
+//! A wrapper around gossipsub that controls which connections it knows of and which messages reach it.
 //!
-//! **Connections.** A peer whose new connection replaces older ones is one that left and came back ([`LinkBook`]); when the one we speak on ends,
-//! the other one goes with it. Who was barred begins anew: the library would keep his score for hours.
+//! **Connections.** When a peer's new connection replaces older ones, gossipsub is told that the peer left and came back ([`LinkTable`]). When the
+//! connection we send on ends, the peer's other one is closed too. A barred peer's score is reset: the library would keep it for hours.
 //!
-//! **Announcements** of messages (IHAVE) are taken only from peers whose line is current ([`Pongs`]). A peer keeps a message for six heartbeats. What it announces is
-//! asked for, and what it then does not deliver costs it score. After a line stood still, because the network between us was cut or one of us was
-//! stopped, announcements come that were made long ago: each names messages that the peer no longer has. The answer to a ping shows that what
-//! comes after it on the line is young; the next announcement is one heartbeat away.
+//! **Announcements** (IHAVE) are taken only from peers with a recent, timely pong ([`Pongs`]). A peer keeps a message for six heartbeats. We ask for
+//! what it announces, and it loses score for what it then does not deliver. After a stall (the network was cut, or one side was suspended) old
+//! announcements arrive, of messages that the peer no longer has. A timely pong shows that what follows it on the connection is recent; the next
+//! announcement is one heartbeat away.
 
 use std::collections::HashSet;
 use std::ops::{Deref, DerefMut};
@@ -29,7 +29,7 @@ use libp2p::{Multiaddr, PeerId};
 use super::admission::Admission;
 use super::announcement::is_announcement;
 use super::author::AuthorRule;
-use super::links::{Link, LinkBook};
+use super::links::{Link, LinkTable};
 use super::pongs::Pongs;
 use super::streams::Counted;
 use crate::drops::{DropReason, Drops};
@@ -41,11 +41,11 @@ type FromHandler = THandlerOutEvent<Inner>;
 pub(crate) struct FreshGossip {
     inner: Inner,
     pongs: Pongs,
-    links: LinkBook,
+    links: LinkTable,
     /// Connections that others have replaced, to be closed.
     replaced: Vec<(PeerId, ConnectionId)>,
     /// Connected peers whose score ends with their last connection.
-    begin_anew: HashSet<PeerId>,
+    reset_score: HashSet<PeerId>,
     admission: Admission,
     drops: Arc<Drops>,
 }
@@ -57,9 +57,9 @@ impl FreshGossip {
         Self {
             inner,
             pongs: Pongs::default(),
-            links: LinkBook::default(),
+            links: LinkTable::default(),
             replaced: Vec::new(),
-            begin_anew: HashSet::new(),
+            reset_score: HashSet::new(),
             admission,
             drops,
         }
@@ -86,11 +86,11 @@ impl FreshGossip {
         &mut self.pongs
     }
 
-    /// We are parting with a peer. Whatever connection of it comes next is a first one; with `anew` its score is forgotten with the last one of now.
-    pub(crate) fn leave(&mut self, peer: &PeerId, anew: bool) {
+    /// We are disconnecting a peer. Whatever connection of it comes next is a first one; with `forget_score` its score is forgotten with the last one of now.
+    pub(crate) fn leave(&mut self, peer: &PeerId, forget_score: bool) {
         self.links.leave(peer);
-        if anew && !self.links.of(peer).is_empty() {
-            self.begin_anew.insert(*peer);
+        if forget_score && !self.links.of(peer).is_empty() {
+            self.reset_score.insert(*peer);
         }
     }
 
@@ -122,7 +122,7 @@ impl FreshGossip {
     fn closed(&mut self, peer: PeerId, link: &Link, remaining: usize) {
         if remaining == 0 {
             self.pongs.forget(&peer);
-            if self.begin_anew.remove(&peer) {
+            if self.reset_score.remove(&peer) {
                 // A peer that leaves with a good score is forgotten; there is no other way to make the library do so.
                 self.inner.set_application_score(&peer, f64::MAX);
             }

@@ -1,8 +1,8 @@
 //! The connections on which gossip runs.
 //!
-//! gossipsub tells a peer our topics on its first connection alone, and all its connections share one queue. So a peer that is back before its old
-//! connection is noticed dead would never learn our topics, and lose half of what we say to a dead line. Nobody dials a peer to whom he has a connection; therefore a new
-//! one means that its dialer has given up the older ones, unless both of us dialled at the same moment.
+//! gossipsub sends a peer our topics only on its first connection, and all its connections share one queue. So a peer that returns before its old
+//! connection is found dead would never learn our topics, and half of our messages would go to the dead connection. No node dials a peer that it is
+//! connected to, so a new connection means that the dialer has given up the older ones, unless both sides dialled at the same moment.
 
 use std::collections::HashMap;
 use std::sync::Arc;
@@ -32,15 +32,15 @@ pub(super) struct Link {
 struct Links {
     /// The oldest first.
     all: Vec<Link>,
-    /// We are parting with the peer: whatever connection comes next, it begins anew.
+    /// We are disconnecting the peer: whatever connection comes next, it begins anew.
     is_leaving: bool,
 }
 
 /// The connections of all peers that gossipsub knows of; as many as the limit on connections lets in.
 #[derive(Debug, Default)]
-pub(super) struct LinkBook(HashMap<PeerId, Links>);
+pub(super) struct LinkTable(HashMap<PeerId, Links>);
 
-impl LinkBook {
+impl LinkTable {
     /// Takes out the connections that a new one of the peer replaces.
     pub(super) fn replaced(&mut self, peer: &PeerId, new: &ConnectedPoint, now: Instant) -> Vec<Link> {
         let is_replaced = |links: &Links| {
@@ -80,7 +80,7 @@ impl LinkBook {
         self.0.get(peer).map_or(&[], |links| &links.all)
     }
 
-    /// We are parting with the peer.
+    /// We are disconnecting the peer.
     pub(super) fn leave(&mut self, peer: &PeerId) {
         if let Some(links) = self.0.get_mut(peer) {
             links.is_leaving = true;
@@ -123,13 +123,13 @@ mod tests {
         }
     }
 
-    fn replaced(book: &mut LinkBook, peer: PeerId, new: &ConnectedPoint, now: Instant) -> usize {
+    fn replaced(book: &mut LinkTable, peer: PeerId, new: &ConnectedPoint, now: Instant) -> usize {
         book.replaced(&peer, new, now).len()
     }
 
     #[test]
     fn only_two_that_dial_each_other_at_the_same_moment_have_two_connections() {
-        let (mut book, peer, now) = (LinkBook::default(), PeerId::random(), Instant::now());
+        let (mut book, peer, now) = (LinkTable::default(), PeerId::random(), Instant::now());
         book.add(peer, link(1, outbound(), now));
         assert_eq!(replaced(&mut book, peer, &inbound(), now + BOTH_DIALLED), 0);
         book.add(peer, link(2, inbound(), now + BOTH_DIALLED));
@@ -144,7 +144,7 @@ mod tests {
 
     #[test]
     fn whoever_is_back_while_we_part_begins_anew() {
-        let (mut book, peer, now) = (LinkBook::default(), PeerId::random(), Instant::now());
+        let (mut book, peer, now) = (LinkTable::default(), PeerId::random(), Instant::now());
         book.add(peer, link(1, outbound(), now));
         book.leave(&peer);
         assert_eq!(replaced(&mut book, peer, &inbound(), now), 1);

@@ -1,4 +1,4 @@
-//! When peers last answered a ping: what shows that a line is current, and that somebody is at its other end.
+//! When peers last answered a ping: this shows that a connection has no backlog and that the peer is alive.
 
 use std::collections::HashMap;
 use std::time::{Duration, Instant};
@@ -7,13 +7,13 @@ use libp2p::PeerId;
 
 use super::params::{HEARTBEAT_MILLIS, HISTORY_LENGTH};
 
-/// Between an answer and the next ping, which may be late by [`LATE`]: so it comes back before the last one has lost its worth.
+/// Between an answer and the next ping, which may be late by [`LATE`]: so it comes back before the last one expires.
 pub(crate) const PING_INTERVAL: Duration = Duration::from_secs(2);
 /// Long timers end together, at full seconds (`futures-timer`).
 const LATE: Duration = Duration::from_secs(1);
-/// A ping that came back says this long that the line is current: as long as messages are kept.
-const WORTH: Duration = Duration::from_millis(HISTORY_LENGTH as u64 * HEARTBEAT_MILLIS);
-const _: () = assert!(PING_INTERVAL.as_millis() + LATE.as_millis() < WORTH.as_millis());
+/// How long a timely pong counts: as long as messages are kept.
+const VALID_FOR: Duration = Duration::from_millis(HISTORY_LENGTH as u64 * HEARTBEAT_MILLIS);
+const _: () = assert!(PING_INTERVAL.as_millis() + LATE.as_millis() < VALID_FOR.as_millis());
 /// A ping that took longer says nothing: our request would come too late as well.
 const SLOWEST: Duration = Duration::from_millis(2 * HEARTBEAT_MILLIS);
 /// A peer that answered pings and then none for so long is gone, whatever its connection says. The library reports timed-out pings only in
@@ -42,7 +42,7 @@ impl Pongs {
     /// Whether what comes from the peer now is young.
     pub(super) fn is_current(&self, peer: &PeerId, now: Instant) -> bool {
         let timely = self.0.get(peer).and_then(|known| known.timely);
-        timely.is_some_and(|pong| now.saturating_duration_since(pong) <= WORTH)
+        timely.is_some_and(|pong| now.saturating_duration_since(pong) <= VALID_FOR)
     }
 
     /// Peers that answered pings and do so no more.
@@ -51,8 +51,8 @@ impl Pongs {
         self.0.iter().filter(|(_, known)| is_dead(known)).map(|(peer, _)| *peer).collect()
     }
 
-    /// We stood still ourselves: what peers answered meanwhile has not been read yet, so their time begins now.
-    pub(crate) fn excuse(&mut self, now: Instant) {
+    /// Our own task stalled: what peers answered meanwhile has not been read yet, so their time begins now.
+    pub(crate) fn extend_deadlines(&mut self, now: Instant) {
         self.0.values_mut().for_each(|known| known.last = now);
     }
 
@@ -70,8 +70,8 @@ mod tests {
         let (mut pongs, peer, now) = (Pongs::default(), PeerId::random(), Instant::now());
         assert!(!pongs.is_current(&peer, now));
         pongs.note(peer, SLOWEST, now);
-        assert!(pongs.is_current(&peer, now + WORTH));
-        assert!(!pongs.is_current(&peer, now + WORTH + Duration::from_millis(1)));
+        assert!(pongs.is_current(&peer, now + VALID_FOR));
+        assert!(!pongs.is_current(&peer, now + VALID_FOR + Duration::from_millis(1)));
         // The answer to a ping from before the line stood still.
         let later = now + Duration::from_secs(40);
         pongs.note(peer, Duration::from_secs(40), later);
@@ -87,7 +87,7 @@ mod tests {
         assert_eq!(pongs.dead(now + DEAD_AFTER), []);
         let late = now + DEAD_AFTER + Duration::from_millis(1);
         assert_eq!(pongs.dead(late), [peer]);
-        pongs.excuse(late);
+        pongs.extend_deadlines(late);
         assert_eq!(pongs.dead(late + DEAD_AFTER), []);
     }
 }

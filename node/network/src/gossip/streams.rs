@@ -12,7 +12,7 @@ use libp2p::swarm::handler::ConnectionEvent;
 use libp2p::swarm::{ConnectionHandler, ConnectionHandlerEvent, SubstreamProtocol};
 
 /// Streams in one direction with which the library gives a connection up (`MAX_SUBSTREAM_ATTEMPTS`).
-const MOST: usize = 5;
+const MAX_STREAMS: usize = 5;
 
 /// How many streams a connection has had.
 #[derive(Debug, Default)]
@@ -24,7 +24,7 @@ pub(super) struct Streams {
 impl Streams {
     /// Whether gossip on the connection has ended.
     pub(super) fn are_used_up(&self) -> bool {
-        [&self.inbound, &self.outbound].iter().any(|streams| streams.load(Ordering::Relaxed) >= MOST)
+        [&self.inbound, &self.outbound].iter().any(|streams| streams.load(Ordering::Relaxed) >= MAX_STREAMS)
     }
 }
 
@@ -32,7 +32,7 @@ impl Streams {
 pub(crate) struct Counted<H> {
     inner: H,
     streams: Arc<Streams>,
-    /// It hears and does not speak.
+    /// It receives but does not send.
     is_mute: bool,
 }
 

@@ -1,9 +1,9 @@
-//! Own messages that were published while no peer was on their topic: they go out when one comes.
+//! Own messages that were published while their topic had no peer: they are sent when one subscribes.
 //!
-//! A line that was cut for seconds, or a node that has just started, would otherwise cost a duty, for no operator says a thing twice. What is kept for longer
-//! is worth nothing to anybody.
+//! No operator sends a message twice, so a cut of some seconds, or a node that has just started, would otherwise cost a duty. Messages expire after
+//! [`MAX_AGE`].
 //!
-//! **Bound**: [`MOST`] messages and [`MOST_BYTES`] bytes; the oldest leave.
+//! **Bound**: [`MAX_MESSAGES`] messages and [`MAX_BYTES`] bytes; the oldest are dropped.
 
 use std::collections::VecDeque;
 use std::time::{Duration, Instant};
@@ -13,9 +13,9 @@ use bytes::Bytes;
 use crate::topic::Topic;
 
 /// Longer than a committee needs to find itself again after a cut.
-const WORTH: Duration = Duration::from_secs(30);
-const MOST: usize = 1024;
-const MOST_BYTES: usize = 16 * 1024 * 1024;
+const MAX_AGE: Duration = Duration::from_secs(30);
+const MAX_MESSAGES: usize = 1024;
+const MAX_BYTES: usize = 16 * 1024 * 1024;
 
 /// The messages, the oldest first.
 #[derive(Debug, Default)]
@@ -29,23 +29,23 @@ impl Unsent {
     pub(crate) fn keep(&mut self, topic: Topic, data: Bytes, now: Instant) {
         self.bytes = self.bytes.saturating_add(data.len());
         self.messages.push_back((now, topic, data));
-        let is_old = |since: Instant| now.saturating_duration_since(since) > WORTH;
+        let is_old = |since: Instant| now.saturating_duration_since(since) > MAX_AGE;
         while let Some((since, _, data)) = self.messages.front()
-            && (self.messages.len() > MOST || self.bytes > MOST_BYTES || is_old(*since))
+            && (self.messages.len() > MAX_MESSAGES || self.bytes > MAX_BYTES || is_old(*since))
         {
             self.bytes = self.bytes.saturating_sub(data.len());
             self.messages.pop_front();
         }
     }
 
-    /// Takes out what is kept for a topic and still worth something, with the time since which it waits.
+    /// Takes out what is kept for a topic and has not expired, with the time since which it waits.
     pub(crate) fn take(&mut self, topic: Topic, now: Instant) -> Vec<(Instant, Bytes)> {
         let (taken, left): (VecDeque<_>, _) =
             std::mem::take(&mut self.messages).into_iter().partition(|(_, of, _)| *of == topic);
         self.messages = left;
         self.bytes = self.messages.iter().map(|(_, _, data)| data.len()).sum();
-        let is_worth = |since: &Instant| now.saturating_duration_since(*since) <= WORTH;
-        taken.into_iter().map(|(since, _, data)| (since, data)).filter(|(since, _)| is_worth(since)).collect()
+        let is_fresh = |since: &Instant| now.saturating_duration_since(*since) <= MAX_AGE;
+        taken.into_iter().map(|(since, _, data)| (since, data)).filter(|(since, _)| is_fresh(since)).collect()
     }
 }
 
@@ -61,24 +61,24 @@ mod tests {
     #[test]
     fn what_waits_goes_out_in_its_order_and_once_and_not_when_it_is_old() {
         let (mut unsent, now) = (Unsent::default(), Instant::now());
-        let later = now + WORTH;
+        let later = now + MAX_AGE;
         for (at, subnet, data) in [(now, 1, "a"), (later, 2, "b"), (later, 1, "c")] {
             unsent.keep(topic(subnet), Bytes::from(data), at);
         }
         assert_eq!(unsent.take(topic(1), later), [(now, "a".into()), (later, "c".into())]);
         assert_eq!(unsent.take(topic(1), later), []);
-        assert_eq!(unsent.take(topic(2), later + WORTH + Duration::from_millis(1)), []);
+        assert_eq!(unsent.take(topic(2), later + MAX_AGE + Duration::from_millis(1)), []);
         assert_eq!(unsent.bytes, 0);
     }
 
     #[test]
     fn the_oldest_leave_at_either_bound() {
         let (mut unsent, now) = (Unsent::default(), Instant::now());
-        for _ in 0..=MOST {
+        for _ in 0..=MAX_MESSAGES {
             unsent.keep(topic(1), Bytes::from_static(b"x"), now);
         }
-        assert_eq!((unsent.messages.len(), unsent.bytes), (MOST, MOST));
-        unsent.keep(topic(2), vec![0; MOST_BYTES].into(), now);
-        assert_eq!((unsent.messages.len(), unsent.bytes), (1, MOST_BYTES));
+        assert_eq!((unsent.messages.len(), unsent.bytes), (MAX_MESSAGES, MAX_MESSAGES));
+        unsent.keep(topic(2), vec![0; MAX_BYTES].into(), now);
+        assert_eq!((unsent.messages.len(), unsent.bytes), (1, MAX_BYTES));
     }
 }

@@ -40,7 +40,7 @@ pub(crate) enum Sighting {
     /// By the configuration.
     Bootnode,
     /// Another node told of it.
-    Told,
+    Reported,
     /// It spoke to us.
     Live,
 }
@@ -104,7 +104,7 @@ impl Candidates {
                 match found.how {
                     // A bootnode's configured record tells nothing of its subnets.
                     Sighting::Bootnode => {}
-                    Sighting::Told | Sighting::Live => known.subnets = found.subnets,
+                    Sighting::Reported | Sighting::Live => known.subnets = found.subnets,
                 }
                 known.seen = now;
                 false
@@ -216,7 +216,7 @@ mod tests {
             peer: PeerId::random(),
             address: "/ip4/127.0.0.1/tcp/1".parse().unwrap(),
             subnets: bits(subnets),
-            how: Sighting::Told,
+            how: Sighting::Reported,
         }
     }
 
@@ -251,7 +251,7 @@ mod tests {
     fn failures_wait_longer_each_time_and_bootnodes_and_needed_nodes_less_long() {
         for (bootnode, needed, longest) in [(false, false, 300), (true, false, 30), (false, true, 30)] {
             let (mut now, mut pool) = (Instant::now(), Candidates::new());
-            let how = if bootnode { Sighting::Bootnode } else { Sighting::Told };
+            let how = if bootnode { Sighting::Bootnode } else { Sighting::Reported };
             let node = Found { how, ..found(&[1]) };
             pool.found(node.clone(), now);
             let room = Room { vacant: 1, overflow: 0 };

@@ -1,15 +1,15 @@
-//! Why peers part.
+//! Why peers are disconnected.
 
 /// Why a connection ended.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub enum DisconnectReason {
-    /// The peer, or the line between us, closed it.
+    /// The peer, or the network between us, closed it.
     Remote,
     /// Its network id is not ours: another network or fork.
     OtherNetwork,
     /// Its handshake was missing, malformed or badly signed.
     HandshakeFailed,
-    /// It did not finish a handshake: the time was over, or the line broke.
+    /// It did not finish a handshake: the time was over, or the connection broke.
     HandshakeTimeout,
     /// There is no room, and it shares no subnet with us.
     NoSharedSubnet,
@@ -17,7 +17,7 @@ pub enum DisconnectReason {
     Trimmed,
     /// Its score reached the graylist threshold.
     BadScore,
-    /// It went on bringing more messages than the whole network has to say.
+    /// It went on bringing more messages than the whole network carries.
     Flooding,
     /// It stopped answering pings.
     PingTimeout,
@@ -34,7 +34,7 @@ impl DisconnectReason {
     }
 
     /// Whether it no longer holds when the peer opens another connection.
-    pub(crate) const fn is_refuted_by_a_return(self) -> bool {
+    pub(crate) const fn is_cleared_by_reconnect(self) -> bool {
         matches!(self, Self::PingTimeout | Self::NoGossip)
     }
 

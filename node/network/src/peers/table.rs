@@ -122,12 +122,12 @@ pub(crate) struct Peer {
     pub last_rejection: Option<&'static str>,
     /// Handshakes it may still begin before the next minute.
     pub handshakes_left: u32,
-    /// Set when we decide to part; reported once the last connection is closed.
+    /// Set when we decide to disconnect; reported once the last connection is closed.
     pub leaving: Option<DisconnectReason>,
     /// Its gossip score at that moment.
     pub last_score: Option<f64>,
     /// Set when the peer has to go, but shall first have time to read our answer to its handshake.
-    pub part_at: Option<(Instant, DisconnectReason)>,
+    pub disconnect_at: Option<(Instant, DisconnectReason)>,
 }
 
 impl Peer {
@@ -182,13 +182,13 @@ impl PeerTable {
         Self { connected: HashMap::new(), past: LruCache::new(REMEMBERED) }
     }
 
-    /// Notes a connection, whose handshake has to be done within `patience`. False if the peer was connected already.
+    /// Notes a connection, whose handshake has to be done within `timeout`. False if the peer was connected already.
     pub(crate) fn connected(
         &mut self,
         peer: PeerId,
         connection: Connection,
         now: Instant,
-        patience: Duration,
+        timeout: Duration,
     ) -> bool {
         let Connection { id, address, direction } = connection;
         self.past.pop(&peer);
@@ -204,7 +204,7 @@ impl PeerTable {
             address,
             direction,
             connected_at: SystemTime::now(),
-            handshake_by: now + patience,
+            handshake_by: now + timeout,
             info: None,
             agent: None,
             topics: BTreeSet::new(),
@@ -213,7 +213,7 @@ impl PeerTable {
             handshakes_left: HANDSHAKES_A_MINUTE,
             leaving: None,
             last_score: None,
-            part_at: None,
+            disconnect_at: None,
         };
         self.connected.insert(peer, fresh);
         true
@@ -240,7 +240,7 @@ impl PeerTable {
     /// Notes that the last connection is closed, and the peer's last score. Gives the reason, and whether the handshake was done.
     pub(crate) fn disconnected(&mut self, peer: &PeerId, score: f64) -> Option<(DisconnectReason, bool)> {
         let gone = self.connected.remove(peer)?;
-        let put_off = gone.part_at.map(|(_, reason)| reason);
+        let put_off = gone.disconnect_at.map(|(_, reason)| reason);
         let reason = gone.leaving.or(put_off).unwrap_or(DisconnectReason::Remote);
         let state = PeerState::Disconnected { reason, at: SystemTime::now() };
         let gossip = GossipView { score: gone.last_score.unwrap_or(score), ..GossipView::default() };
@@ -265,8 +265,8 @@ impl PeerTable {
         self.connected.len()
     }
 
-    /// We stood still for so long: handshakes that are under way get the time back.
-    pub(crate) fn excuse(&mut self, late: Duration) {
+    /// Our task stalled for so long: handshakes that are under way get the time back.
+    pub(crate) fn extend_deadlines(&mut self, late: Duration) {
         self.connected.values_mut().for_each(|peer| peer.handshake_by += late);
     }
 
@@ -282,7 +282,7 @@ impl PeerTable {
     /// Those that finished the handshake and are not on their way out.
     pub(crate) fn settled(&self) -> impl Iterator<Item = (&PeerId, &Peer)> {
         self.iter()
-            .filter(|(_, peer)| peer.info.is_some() && peer.leaving.is_none() && peer.part_at.is_none())
+            .filter(|(_, peer)| peer.info.is_some() && peer.leaving.is_none() && peer.disconnect_at.is_none())
     }
 
     pub(crate) fn subnet_counts(&self) -> SubnetCounts {

@@ -47,7 +47,7 @@ impl Service {
     }
 
     /// A peer has come to a topic: it gets what waited for one.
-    pub(super) fn send_what_waits(&mut self, topic: Topic) {
+    pub(super) fn send_unsent(&mut self, topic: Topic) {
         for (since, data) in self.unsent.take(topic, Instant::now()) {
             if let Err(error) = self.send(topic, data, since) {
                 debug!(?topic, %error, "a message that waited for a peer is not sent");
@@ -82,7 +82,7 @@ impl Service {
             Command::Meet(records) => {
                 for enr in records.iter().filter_map(|record| record.parse().ok()) {
                     self.discovery.add(&enr);
-                    self.node_found(&enr, Sighting::Told);
+                    self.node_found(&enr, Sighting::Reported);
                 }
             }
             Command::Withdraw => self.withdraw(),
@@ -106,7 +106,7 @@ impl Service {
                 known.rejected = known.rejected.saturating_add(1);
                 known.last_rejection = Some(rule);
             }
-            self.part_if_bad(receipt.from);
+            self.disconnect_if_bad(receipt.from);
         }
     }
 
@@ -116,9 +116,9 @@ impl Service {
     }
 
     /// Disconnects a bad peer.
-    pub(super) fn part_if_bad(&mut self, peer: PeerId) {
+    pub(super) fn disconnect_if_bad(&mut self, peer: PeerId) {
         if self.is_bad(&peer) {
-            self.part(peer, DisconnectReason::BadScore);
+            self.disconnect(peer, DisconnectReason::BadScore);
         }
     }
 
@@ -162,7 +162,7 @@ impl Service {
     fn disconnect_all(&mut self) {
         let peers: Vec<PeerId> = self.peers.iter().map(|(peer, _)| *peer).collect();
         for peer in peers {
-            self.part(peer, DisconnectReason::Shutdown);
+            self.disconnect(peer, DisconnectReason::Shutdown);
         }
     }
 

@@ -25,8 +25,8 @@ impl Service {
             Event::Unsubscribed { peer_id, topic } => self.subscription(peer_id, &topic, false),
             Event::GossipsubNotSupported { peer_id } => {
                 // A verdict of the handshake says more.
-                if self.peers.get(&peer_id).is_some_and(|known| known.part_at.is_none()) {
-                    self.part_soon(peer_id, DisconnectReason::NoGossip);
+                if self.peers.get(&peer_id).is_some_and(|known| known.disconnect_at.is_none()) {
+                    self.disconnect_soon(peer_id, DisconnectReason::NoGossip);
                 }
             }
             Event::SlowPeer { peer_id, failed_messages } => {
@@ -73,7 +73,7 @@ impl Service {
             }
         }
         if joined {
-            self.send_what_waits(topic);
+            self.send_unsent(topic);
         }
         self.report(if joined {
             NetworkEvent::PeerSubscribed { peer, topic }

@@ -15,9 +15,9 @@ use crate::peers::table::{Direction, DisconnectReason};
 use crate::traffic::count;
 
 /// A peer of another network is left alone this long.
-const OTHER_NETWORK_REST: Duration = Duration::from_secs(5 * 60);
+const OTHER_NETWORK_BACKOFF: Duration = Duration::from_secs(5 * 60);
 /// A peer that is in another fork of our network is left alone this long: nodes do not change at the same moment.
-const OTHER_FORK_REST: Duration = Duration::from_secs(10);
+const OTHER_FORK_BACKOFF: Duration = Duration::from_secs(10);
 
 type HandshakeEvent = Event<Vec<u8>, Vec<u8>>;
 
@@ -39,13 +39,13 @@ impl Service {
     }
 
     /// The dialer's part, on every new outbound connection.
-    pub(super) fn greet(&mut self, peer: PeerId) {
+    pub(super) fn send_handshake(&mut self, peer: PeerId) {
         match self.sealed() {
             Some(bytes) => {
                 self.swarm.behaviour_mut().handshake.send_request(&peer, bytes);
                 count(&mut self.traffic.requests_sent);
             }
-            None => self.part(peer, DisconnectReason::HandshakeFailed),
+            None => self.disconnect(peer, DisconnectReason::HandshakeFailed),
         }
     }
 
@@ -53,24 +53,24 @@ impl Service {
         match event {
             Event::Message { peer, message: Message::Request { request, channel, .. }, .. } => {
                 count(&mut self.traffic.requests_received);
-                self.greeted(peer, &request, channel);
+                self.answer_handshake(peer, &request, channel);
             }
             Event::Message { peer, message: Message::Response { response, .. }, .. } => {
                 count(&mut self.traffic.responses_received);
                 if response.is_empty() {
-                    self.part_unless_settled(peer, DisconnectReason::HandshakeFailed);
-                } else if let Some(reason) = self.judge(peer, &response) {
-                    self.part(peer, reason);
+                    self.disconnect_unless_settled(peer, DisconnectReason::HandshakeFailed);
+                } else if let Some(reason) = self.check_handshake(peer, &response) {
+                    self.disconnect(peer, reason);
                 }
             }
             Event::OutboundFailure { peer, error, .. } => {
                 debug!(%peer, %error, "the peer did not answer our handshake");
                 match error {
                     OutboundFailure::Timeout | OutboundFailure::Io(_) => {
-                        self.part_unless_settled(peer, DisconnectReason::HandshakeTimeout);
+                        self.disconnect_unless_settled(peer, DisconnectReason::HandshakeTimeout);
                     }
                     OutboundFailure::UnsupportedProtocols => {
-                        self.part_unless_settled(peer, DisconnectReason::HandshakeFailed);
+                        self.disconnect_unless_settled(peer, DisconnectReason::HandshakeFailed);
                     }
                     // The end of the connection speaks for itself.
                     OutboundFailure::ConnectionClosed | OutboundFailure::DialFailure => {}
@@ -80,10 +80,10 @@ impl Service {
                 debug!(%peer, %error, "the peer's handshake failed");
                 match error {
                     InboundFailure::Timeout | InboundFailure::ResponseOmission | InboundFailure::Io(_) => {
-                        self.part_unless_settled(peer, DisconnectReason::HandshakeTimeout);
+                        self.disconnect_unless_settled(peer, DisconnectReason::HandshakeTimeout);
                     }
                     InboundFailure::UnsupportedProtocols => {
-                        self.part_unless_settled(peer, DisconnectReason::HandshakeFailed);
+                        self.disconnect_unless_settled(peer, DisconnectReason::HandshakeFailed);
                     }
                     InboundFailure::ConnectionClosed => {}
                 }
@@ -93,16 +93,16 @@ impl Service {
     }
 
     /// The listener's part: whoever has a valid envelope gets ours, and only then is judged.
-    fn greeted(&mut self, peer: PeerId, request: &[u8], channel: ResponseChannel<Vec<u8>>) {
+    fn answer_handshake(&mut self, peer: PeerId, request: &[u8], channel: ResponseChannel<Vec<u8>>) {
         let Some(known) = self.peers.get_mut(&peer) else { return };
         let Some(left) = known.handshakes_left.checked_sub(1) else {
             self.drops.count(DropReason::HandshakeTooOften);
-            return self.part(peer, DisconnectReason::HandshakeFailed);
+            return self.disconnect(peer, DisconnectReason::HandshakeFailed);
         };
         known.handshakes_left = left;
-        let verdict = self.judge(peer, request);
+        let verdict = self.check_handshake(peer, request);
         if verdict == Some(DisconnectReason::HandshakeFailed) {
-            return self.part(peer, DisconnectReason::HandshakeFailed);
+            return self.disconnect(peer, DisconnectReason::HandshakeFailed);
         }
         let sent = self
             .sealed()
@@ -110,20 +110,20 @@ impl Service {
         match (verdict, sent) {
             // An answer that cannot be sent means that this connection has ended; the peer may have another one.
             (None, _) => {}
-            (Some(reason), true) => self.part_soon(peer, reason),
-            (Some(reason), false) => self.part(peer, reason),
+            (Some(reason), true) => self.disconnect_soon(peer, reason),
+            (Some(reason), false) => self.disconnect(peer, reason),
         }
     }
 
     /// A failed stream ends a connection that has no handshake yet; later ones do no harm. A line that breaks meanwhile says nothing about the peer.
-    fn part_unless_settled(&mut self, peer: PeerId, reason: DisconnectReason) {
-        if self.peers.get(&peer).is_some_and(|known| known.info.is_none() && known.part_at.is_none()) {
-            self.part(peer, reason);
+    fn disconnect_unless_settled(&mut self, peer: PeerId, reason: DisconnectReason) {
+        if self.peers.get(&peer).is_some_and(|known| known.info.is_none() && known.disconnect_at.is_none()) {
+            self.disconnect(peer, reason);
         }
     }
 
     /// Reads an envelope and settles the peer, or says why it must go.
-    fn judge(&mut self, peer: PeerId, bytes: &[u8]) -> Option<DisconnectReason> {
+    fn check_handshake(&mut self, peer: PeerId, bytes: &[u8]) -> Option<DisconnectReason> {
         let info = match envelope::open(bytes, &peer) {
             Ok(info) => info,
             Err(error) => {
@@ -141,7 +141,7 @@ impl Service {
                 return None;
             }
             info!(%peer, theirs = %info.network_id.escape_debug(), %ours, "a peer of another network or fork");
-            let rest = if is_other_fork { OTHER_FORK_REST } else { OTHER_NETWORK_REST };
+            let rest = if is_other_fork { OTHER_FORK_BACKOFF } else { OTHER_NETWORK_BACKOFF };
             self.candidates.rest(&peer, Instant::now() + rest);
             return Some(DisconnectReason::OtherNetwork);
         }

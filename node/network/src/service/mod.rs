@@ -101,16 +101,16 @@ pub(crate) struct Parts {
 
 /// What comes in from outside.
 #[allow(clippy::large_enum_variant, reason = "it lives for one turn of the loop")]
-enum News {
+enum Input {
     Swarm(SwarmEvent<BehaviourEvent>),
     Discovered(Discovered),
 }
 
 /// The next of either; neither side can keep the other waiting. Cancelling loses nothing.
-async fn next_news(swarm: &mut Swarm<Behaviour>, discovery: &mut Discovery) -> News {
+async fn next_input(swarm: &mut Swarm<Behaviour>, discovery: &mut Discovery) -> Input {
     tokio::select! {
-        event = swarm.select_next_some() => News::Swarm(event),
-        discovered = discovery.next() => News::Discovered(discovered),
+        event = swarm.select_next_some() => Input::Swarm(event),
+        discovered = discovery.next() => Input::Discovered(discovered),
     }
 }
 
@@ -157,9 +157,9 @@ impl Service {
                     Some(command) => self.command(command),
                     None => break,
                 },
-                news = next_news(&mut self.swarm, &mut self.discovery) => match news {
-                    News::Swarm(event) => self.swarm_event(event),
-                    News::Discovered(discovered) => self.discovered(discovered),
+                input = next_input(&mut self.swarm, &mut self.discovery) => match input {
+                    Input::Swarm(event) => self.swarm_event(event),
+                    Input::Discovered(discovered) => self.discovered(discovered),
                 },
             }
         }
@@ -182,13 +182,13 @@ impl Service {
 
     fn discovered(&mut self, discovered: Discovered) {
         match discovered {
-            Discovered::Node(enr) => self.node_found(&enr, Sighting::Told),
+            Discovered::Node(enr) => self.node_found(&enr, Sighting::Reported),
             Discovered::Live(enr) => self.node_found(&enr, Sighting::Live),
             Discovered::OwnAddress => self.refresh_record(),
         }
     }
 
-    /// Hands an event up. News of peers take at most half of the queue; the rest is for messages.
+    /// Hands an event up. Events about peers take at most half of the queue; the rest is for messages.
     fn report(&self, event: NetworkEvent) {
         let has_room = self.ports.events.capacity() > EVENT_QUEUE / 2;
         if !has_room || self.ports.events.try_send(event).is_err() {

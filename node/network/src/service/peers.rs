@@ -28,14 +28,14 @@ impl Service {
             self.close_replaced();
             if let Some(known) = self.peers.get_mut(&peer_id) {
                 // It seemed dead, and is back before its old connections have ended.
-                known.leaving.take_if(|reason| reason.is_refuted_by_a_return());
+                known.leaving.take_if(|reason| reason.is_cleared_by_reconnect());
             }
             match self.peers.get(&peer_id).and_then(|known| known.leaving) {
                 // A dial was under way when we parted: the decision holds for its connection too.
-                Some(reason) => self.part(peer_id, reason),
-                None if self.is_withdrawn => self.part(peer_id, DisconnectReason::Shutdown),
-                None if self.is_bad(&peer_id) => self.part(peer_id, DisconnectReason::BadScore),
-                None if direction == Direction::Outbound => self.greet(peer_id),
+                Some(reason) => self.disconnect(peer_id, reason),
+                None if self.is_withdrawn => self.disconnect(peer_id, DisconnectReason::Shutdown),
+                None if self.is_bad(&peer_id) => self.disconnect(peer_id, DisconnectReason::BadScore),
+                None if direction == Direction::Outbound => self.send_handshake(peer_id),
                 None => {}
             }
         } else if let SwarmEvent::ConnectionClosed { peer_id, num_established: 0, cause, .. } = event {
@@ -99,7 +99,7 @@ impl Service {
     }
 
     /// Closes all connections to a peer; the reason is reported when they are closed. The first reason stays.
-    pub(super) fn part(&mut self, peer: PeerId, reason: DisconnectReason) {
+    pub(super) fn disconnect(&mut self, peer: PeerId, reason: DisconnectReason) {
         let gossip = &mut self.swarm.behaviour_mut().gossip;
         let score = gossip.peer_score(&peer);
         if let Some(known) = self.peers.get_mut(&peer) {
@@ -113,9 +113,9 @@ impl Service {
 
     /// Closes all connections to a peer in a second: it shall first read our answer to its handshake, and usually leaves by
     /// itself then.
-    pub(super) fn part_soon(&mut self, peer: PeerId, reason: DisconnectReason) {
+    pub(super) fn disconnect_soon(&mut self, peer: PeerId, reason: DisconnectReason) {
         if let Some(known) = self.peers.get_mut(&peer) {
-            known.part_at = Some((Instant::now() + ANSWER_GRACE, reason));
+            known.disconnect_at = Some((Instant::now() + ANSWER_GRACE, reason));
         }
         self.count_connected();
     }

@@ -24,22 +24,22 @@ const ROTATE_EVERY: u64 = 5 * TRIM_EVERY;
 const MINUTE: u64 = 60;
 /// Peers that each subnet of ours adds to the target, and what it adds up to at most.
 const PER_SUBNET: u32 = 3;
-const MOST_PEERS: u32 = 150;
+const MAX_PEERS: u32 = 150;
 /// Peers a subnet should have before discovery slows down: the lower mesh bound.
 const ENOUGH_ON_SUBNET: u32 = 6;
 /// Dials under way at once.
-const MOST_DIALS: usize = 16;
+const MAX_DIALS: usize = 16;
 /// Connections of one peer: two that dial each other at once have two for a moment, and a peer that restarted must get in while its old
 /// connections have not timed out yet. Those that are replaced are closed.
 const PER_PEER: u32 = 4;
 /// An upkeep that comes so late means that we stood still: what peers said meanwhile has not been read yet.
-const STOOD_STILL: Duration = Duration::from_secs(5);
+const STALL: Duration = Duration::from_secs(5);
 /// How long a stopping node waits for its connections to close.
 const DRAIN: Duration = Duration::from_secs(1);
 
 /// Peers to aim for with this many subnets.
 fn target(max_peers: u32, subnets: u32) -> u32 {
-    max_peers.saturating_add(subnets.saturating_mul(PER_SUBNET)).min(MOST_PEERS).max(max_peers)
+    max_peers.saturating_add(subnets.saturating_mul(PER_SUBNET)).min(MAX_PEERS).max(max_peers)
 }
 
 /// Connection limits around a target: a tenth more in all, half of it inbound where inbound is limited.
@@ -68,26 +68,26 @@ impl Service {
         let now = Instant::now();
         self.upkeeps = self.upkeeps.wrapping_add(1);
         let late = now.saturating_duration_since(std::mem::replace(&mut self.last_upkeep, now));
-        if late > STOOD_STILL {
+        if late > STALL {
             info!(seconds = late.as_secs(), "the network task stood still; its peers get as much time more");
-            self.peers.excuse(late);
-            self.swarm.behaviour_mut().gossip.pongs().excuse(now);
+            self.peers.extend_deadlines(late);
+            self.swarm.behaviour_mut().gossip.pongs().extend_deadlines(now);
         }
         self.expire_handshakes(now);
         self.close_replaced();
         for peer in self.swarm.behaviour().gossip.used_up() {
-            self.part(peer, DisconnectReason::NoGossip);
+            self.disconnect(peer, DisconnectReason::NoGossip);
         }
         for dead in self.swarm.behaviour_mut().gossip.pongs().dead(now) {
-            self.part(dead, DisconnectReason::PingTimeout);
+            self.disconnect(dead, DisconnectReason::PingTimeout);
         }
         for flooding in self.swarm.behaviour_mut().gossip.flooding() {
-            self.part(flooding, DisconnectReason::Flooding);
+            self.disconnect(flooding, DisconnectReason::Flooding);
         }
         self.dial_due();
         let settled = self.peers.settled().count();
-        let hungry = settled == 0 || self.peers.subnet_counts().lacks(self.subnets(), ENOUGH_ON_SUBNET);
-        self.discovery.set_hungry(hungry, settled);
+        let lacks_peers = settled == 0 || self.peers.subnet_counts().lacks(self.subnets(), ENOUGH_ON_SUBNET);
+        self.discovery.set_peers(lacks_peers, settled);
         if self.upkeeps.is_multiple_of(MINUTE) {
             self.peers.renew_handshakes();
         }
@@ -97,9 +97,9 @@ impl Service {
         }
     }
 
-    /// Parts with those whose handshake is overdue, or was refused a moment ago.
+    /// Disconnects those whose handshake is overdue, or was refused a moment ago.
     fn expire_handshakes(&mut self, now: Instant) {
-        let due = |peer: &Peer| match peer.part_at {
+        let due = |peer: &Peer| match peer.disconnect_at {
             Some((at, reason)) => (at <= now).then_some(reason),
             None => (peer.info.is_none() && peer.handshake_by <= now)
                 .then_some(DisconnectReason::HandshakeTimeout),
@@ -111,7 +111,7 @@ impl Service {
             .filter_map(|(id, peer)| due(peer).map(|reason| (*id, reason)))
             .collect();
         for (peer, reason) in parting {
-            self.part(peer, reason);
+            self.disconnect(peer, reason);
         }
     }
 
@@ -130,7 +130,7 @@ impl Service {
         count(&mut self.traffic.records_accepted);
         let subnets = entries.subnets.unwrap_or_default();
         if self.candidates.found(Found { peer, address, subnets, how }, Instant::now()) {
-            self.discovery.found_newcomer();
+            self.discovery.found_new_node();
         }
         self.dial_due();
     }
@@ -149,7 +149,7 @@ impl Service {
         }
         let target = self.target();
         let busy = self.peers.len().saturating_add(self.dialing.len());
-        let dials = MOST_DIALS.saturating_sub(self.dialing.len());
+        let dials = MAX_DIALS.saturating_sub(self.dialing.len());
         let vacant = target.saturating_sub(busy).min(dials);
         let overflow =
             (target.saturating_add(target / 10)).saturating_sub(busy.max(target)).min(dials - vacant);
@@ -166,11 +166,11 @@ impl Service {
         }
     }
 
-    /// Parts with bad peers; if there is no room, with those that serve us least.
+    /// Disconnects bad peers; if there is no room, those that serve us least.
     fn trim(&mut self) {
         let bad: Vec<PeerId> = self.peers.iter().map(|(id, _)| *id).filter(|id| self.is_bad(id)).collect();
         if !bad.is_empty() {
-            return bad.into_iter().for_each(|peer| self.part(peer, DisconnectReason::BadScore));
+            return bad.into_iter().for_each(|peer| self.disconnect(peer, DisconnectReason::BadScore));
         }
         let target = self.target();
         // Connections, as the limit counts them: a peer may have several.
@@ -191,7 +191,7 @@ impl Service {
             })
             .collect();
         for (peer, reason) in trim::choose(&settled, self.subnets(), &self.peers.subnet_counts(), crowding) {
-            self.part(peer, reason);
+            self.disconnect(peer, reason);
         }
     }
 
