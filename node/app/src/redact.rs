@@ -2,14 +2,29 @@
 
 use clap::error::{ContextKind, ContextValue};
 
+const HIDDEN: &str = "(URL not shown)";
+
+fn may_hold_url(text: &str) -> bool {
+    text.contains("://") || text.contains('@')
+}
+
+/// The TOML parser's report without the quoted lines (`2 | urls = [...`) that may hold a URL.
+pub(crate) fn toml_error(report: &str) -> String {
+    let hide = |line: &str| match line.split_once(" | ") {
+        Some((number, quoted)) if may_hold_url(quoted) => format!("{number} | {HIDDEN}"),
+        Some(_) | None => line.to_owned(),
+    };
+    report.lines().map(hide).collect::<Vec<_>>().join("\n")
+}
+
 /// Hides a rejected argument that may be a URL. It is malformed or misplaced, so no part of it is known to be harmless.
 pub(crate) fn usage_error(mut error: clap::Error) -> clap::Error {
     let takes_url = error.get(ContextKind::InvalidArg).is_some_and(|flag| flag.to_string().contains("URL>"));
     for kind in [ContextKind::InvalidValue, ContextKind::InvalidArg, ContextKind::InvalidSubcommand] {
         let Some(ContextValue::String(text)) = error.get(kind) else { continue };
         let is_url_value = takes_url && kind == ContextKind::InvalidValue && !text.is_empty();
-        if is_url_value || text.contains("://") || text.contains('@') {
-            error.insert(kind, ContextValue::String("(URL not shown)".to_owned()));
+        if is_url_value || may_hold_url(text) {
+            error.insert(kind, ContextValue::String(HIDDEN.to_owned()));
             // Tips quote the argument.
             error.remove(ContextKind::Suggested);
         }

@@ -199,6 +199,16 @@ fn key_ceremonies_are_off_and_need_a_certificate_and_a_port() {
 }
 
 #[test]
+fn a_syntax_error_does_not_quote_a_url() {
+    let folder = tempfile::tempdir().unwrap();
+    let error = problems(&layers(folder.path(), &FILE.replace("/token\",", "/token\"")));
+    assert!(error.contains("at line 8") && error.contains("8 | (URL not shown)"), "{error}");
+    assert!(!error.contains("secret") && !error.contains("/token"), "{error}");
+    let error = problems(&layers(folder.path(), "data_dir = data"));
+    assert!(error.contains("1 | data_dir = data"), "other lines are quoted: {error}");
+}
+
+#[test]
 fn a_file_that_is_no_toml_or_is_not_there_is_named() {
     let folder = tempfile::tempdir().unwrap();
     assert!(problems(&layers(folder.path(), "data_dir = ")).contains("config.toml"));
