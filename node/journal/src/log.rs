@@ -111,9 +111,11 @@ impl DutyLog {
             size = size.saturating_sub(replaced.map_or(0, |old| length(&old))).saturating_add(length(&value));
             batch.put(JournalTable::Duties, key, value);
         }
-        if let Some(old) = newest.and_then(|slot| slot.get().checked_sub(Self::KEEP_SLOTS)) {
-            // One slot leaves for each that comes: a visit of one slot's keys.
-            size = self.drop_slot(Slot(old), size, &mut batch)?;
+        // One expired slot per write bounds the work. A duty is written at least twice, so a backlog shrinks.
+        if let Some(expired) = newest.and_then(|slot| slot.get().checked_sub(Self::KEEP_SLOTS))
+            && let Some(oldest) = self.oldest()?.filter(|oldest| oldest.get() <= expired)
+        {
+            size = self.drop_slot(oldest, size, &mut batch)?;
         }
         match &self.committer {
             Some(committer) => committer.commit(batch, &records)?,
@@ -157,7 +159,7 @@ impl DutyLog {
         }
     }
 
-    /// Has a slot leave; returns how many of `size` bytes stay.
+    /// Adds the removal of a slot to `batch`; returns how many of `size` bytes stay.
     fn drop_slot(&self, slot: Slot, size: u64, batch: &mut Batch<JournalTable>) -> Result<u64, LogError> {
         let mut left = size;
         for (key, value) in self.journal.rows(JournalTable::Duties, &slot.get().to_be_bytes())? {
@@ -316,6 +318,18 @@ mod tests {
         assert!(log.of_slot(Slot(5)).unwrap().is_empty());
         assert_eq!(log.of_slot(Slot(6)).unwrap().len(), 1);
     }
+    /// A node with few validators has duties in few slots, and one that was off has none.
+    #[test]
+    fn expired_slots_leave_although_later_slots_have_gaps() {
+        let folder = tempfile::tempdir().unwrap();
+        let log = DutyLog::open(folder.path()).unwrap();
+        log.write(&[record(5, 1), record(6, 1), record(30, 1)]).unwrap();
+        for slot in 20..23 {
+            log.write(&[record(slot + DutyLog::KEEP_SLOTS, 1)]).unwrap();
+        }
+        assert_eq!(slots(&log, 0..40), [30]);
+    }
+
     #[test]
     fn whatever_the_slots_the_bytes_are_bounded() {
         let folder = tempfile::tempdir().unwrap();
