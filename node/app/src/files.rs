@@ -43,7 +43,7 @@ pub fn write_new_secret(path: &Path, content: &[u8]) -> anyhow::Result<()> {
 pub fn create_folder(path: &Path) -> anyhow::Result<()> {
     let made = fs::DirBuilder::new().recursive(true).mode(0o700).create(path);
     made.with_context(|| {
-        format!("cannot make the folder {}: check `data_dir` and its permissions", path.display())
+        format!("cannot make the folder {}: check the path and its permissions", path.display())
     })
 }
 
@@ -141,6 +141,13 @@ mod tests {
         let names: Vec<_> =
             fs::read_dir(folder.path()).unwrap().map(|entry| entry.unwrap().file_name()).collect();
         assert_eq!(names, ["key"], "nothing is left beside it");
+    }
+
+    #[test]
+    fn a_folder_that_cannot_be_made_is_named_and_no_other() {
+        let file = tempfile::NamedTempFile::new().unwrap();
+        let error = create_folder(&file.path().join("ceremonies")).unwrap_err().to_string();
+        assert!(error.contains("ceremonies") && !error.contains("data_dir"), "{error}");
     }
 
     #[test]
