@@ -1,15 +1,14 @@
 //! `GET /v1/committees`: who of each committee takes part in its duties, and how soon.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::atomic::{AtomicI64, AtomicU64};
 
 use journal::{DutyRecord, Outcome};
-use prometheus_client::metrics::family::Family;
-use prometheus_client::metrics::gauge::Gauge;
 use prometheus_client::registry::Registry;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use types::{CommitteeId, OperatorId, Slot, Thresholds, ValidatorIndex};
+
+use crate::series::{by, gauges, signed, signed_gauges};
 
 /// Slots that are looked at: two epochs.
 pub(crate) const SLOTS: u64 = 64;
@@ -82,23 +81,19 @@ struct Account {
 /// Committees and operators that the metrics name at most; those that need somebody's attention come first.
 const NAMED: usize = 200;
 
-type Labels = Vec<(&'static str, String)>;
-
 /// How many operators each committee can still lose, and how much each operator takes part.
 pub(crate) fn register(registry: &mut Registry, all: &Committees) {
-    let spare = |committee: &Committee| {
-        i64::try_from(committee.taking_part).unwrap_or(i64::MAX).saturating_sub_unsigned(committee.quorum)
-    };
+    let spare =
+        |committee: &Committee| signed(committee.taking_part).saturating_sub_unsigned(committee.quorum);
     let mut committees: Vec<_> = all.committees.iter().filter(|one| one.has_ended_duties()).collect();
     committees.sort_by_key(|committee| spare(committee));
-    let family = Family::<Labels, Gauge<i64, AtomicI64>>::default();
-    for committee in committees.iter().take(NAMED) {
+    let rows = committees.iter().take(NAMED).map(|committee| {
         let members: Vec<_> = committee.operators.iter().map(|member| member.operator.to_string()).collect();
         let labels = vec![("committee", committee.committee_id.clone()), ("operators", members.join(","))];
-        family.get_or_create(&labels).set(spare(committee));
-    }
+        (labels, spare(committee))
+    });
     let help = "Operators that take part in a committee's duties beyond the quorum: at 0 no other may fail";
-    registry.register("committee_spare_operators", help, family);
+    signed_gauges(registry, "committee_spare_operators", help, rows);
 
     let mut operators: BTreeMap<u64, (u64, u64)> = BTreeMap::new();
     for member in committees.iter().flat_map(|committee| &committee.operators).filter(|member| !member.own) {
@@ -110,12 +105,9 @@ pub(crate) fn register(registry: &mut Registry, all: &Committees) {
     let mut shares: Vec<_> =
         operators.into_iter().map(|(operator, counts)| (share(counts), operator)).collect();
     shares.sort_unstable();
-    let family = Family::<Labels, Gauge<u64, AtomicU64>>::default();
-    for (percent, operator) in shares.into_iter().take(NAMED) {
-        family.get_or_create(&vec![("operator", operator.to_string())]).set(percent);
-    }
+    let rows = shares.into_iter().take(NAMED).map(|(percent, operator)| (operator, percent));
     let help = "Of the duties shared with this operator in the last two epochs, the percentage in which it was heard";
-    registry.register("operator_participation_percent", help, family);
+    gauges(registry, "operator_participation_percent", help, by("operator", rows));
 }
 
 impl Committee {

@@ -1,13 +1,10 @@
-//! Forks of the beacon chain that the node cannot follow, as they are written.
+//! Forks of the beacon chain that the node cannot follow, in the status and as a metric.
 
-use std::sync::atomic::AtomicU64;
-
-use prometheus_client::encoding::EncodeLabelSet;
-use prometheus_client::metrics::family::Family;
-use prometheus_client::metrics::gauge::Gauge;
 use prometheus_client::registry::Registry;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
+
+use crate::series::{signed, signed_gauges};
 
 /// A fork that the node cannot follow: nothing is signed from its first epoch on.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
@@ -28,20 +25,12 @@ pub struct Fork {
     pub is_urgent: bool,
 }
 
-#[derive(Debug, Clone, PartialEq, Eq, Hash, EncodeLabelSet)]
-struct Labels {
-    fork: String,
-    problem: String,
-}
-
 /// The same as a metric: `capstan_fork_problem_begins_seconds - time()` is what is left.
 pub(crate) fn register(registry: &mut Registry, forks: &[Fork]) {
-    let begins = Family::<Labels, Gauge<u64, AtomicU64>>::default();
-    for fork in forks {
-        let labels = Labels { fork: fork.fork.clone(), problem: fork.problem.clone() };
-        begins.get_or_create(&labels).set(fork.begins_at);
-    }
+    let rows = forks.iter().map(|fork| {
+        (vec![("fork", fork.fork.clone()), ("problem", fork.problem.clone())], signed(fork.begins_at))
+    });
     let help =
         "When a fork of the beacon chain begins that this node cannot follow as things are, in Unix seconds";
-    registry.register("fork_problem_begins_seconds", help, begins);
+    signed_gauges(registry, "fork_problem_begins_seconds", help, rows);
 }

@@ -1,13 +1,10 @@
-//! What protects the validators beside the signing history, as it is written.
+//! The safety guards (clock, registry age, doppelganger, builder registrations), in the status and as metrics.
 
-use std::sync::atomic::AtomicU64;
-
-use prometheus_client::encoding::EncodeLabelSet;
-use prometheus_client::metrics::family::Family;
-use prometheus_client::metrics::gauge::Gauge;
 use prometheus_client::registry::Registry;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
+
+use crate::series::{count, gauge, gauges, signed_gauge};
 
 /// What the guards have found.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
@@ -74,52 +71,29 @@ pub struct RegistrationDifference {
     pub count: u64,
 }
 
-#[derive(Debug, Clone, PartialEq, Eq, Hash, EncodeLabelSet)]
-struct Differs {
-    operator: u64,
-    differs: String,
-}
-
 /// The same as metrics. What is not known, or off, is left out.
 pub(crate) fn register(registry: &mut Registry, safety: &Safety) {
-    let clock = &safety.clock;
-    if let Some(ahead) = clock.ahead_millis {
-        let gauge = Gauge::<i64>::default();
-        gauge.set(ahead);
+    if let Some(ahead) = safety.clock.ahead_millis {
         let help = "How far our clock is ahead of the beacon nodes', in milliseconds";
-        registry.register("clock_ahead_milliseconds", help, gauge);
+        signed_gauge(registry, "clock_ahead_milliseconds", help, ahead);
     }
-    let off = Gauge::<i64>::default();
-    off.set(i64::from(clock.is_off));
-    registry.register("clock_off", "Whether our clock is so far off that duties suffer", off);
+    let help = "Whether our clock is so far off that duties suffer";
+    gauge(registry, "clock_off", help, safety.clock.is_off.into());
     if let Some(seconds) = safety.registry.seconds {
-        let age = Gauge::<u64, AtomicU64>::default();
-        age.set(seconds);
-        registry.register(
-            "registry_age_seconds",
-            "Seconds since the last block read of the contract's chain",
-            age,
-        );
+        let help = "Seconds since the last block read of the contract's chain";
+        gauge(registry, "registry_age_seconds", help, seconds);
     }
-    let too_old = Gauge::<i64>::default();
-    too_old.set(i64::from(safety.registry.is_too_old));
     let help = "Whether no vote and no block is signed, because the registry is too old";
-    registry.register("registry_too_old", help, too_old);
+    gauge(registry, "registry_too_old", help, safety.registry.is_too_old.into());
     if let Some(doppelganger) = &safety.doppelganger {
-        let watched = Gauge::<u64, AtomicU64>::default();
-        watched.set(u64::try_from(doppelganger.under_observation).unwrap_or(u64::MAX));
         let help = "Validators that sign nothing slashable yet, because they may be running elsewhere";
-        registry.register("validators_under_observation", help, watched);
+        gauge(registry, "validators_under_observation", help, count(doppelganger.under_observation));
     }
-    let strange = Gauge::<u64, AtomicU64>::default();
-    strange.set(safety.blocks_with_other_fee_recipient);
     let help = "Blocks of our beacon node whose fees go to another address than the owner's";
-    registry.register("blocks_with_other_fee_recipient", help, strange);
-    let differ = Family::<Differs, Gauge<u64, AtomicU64>>::default();
-    for one in &safety.registrations_differ {
-        let labels = Differs { operator: one.operator, differs: one.differs.clone() };
-        differ.get_or_create(&labels).set(one.count);
-    }
+    gauge(registry, "blocks_with_other_fee_recipient", help, safety.blocks_with_other_fee_recipient);
+    let rows = safety.registrations_differ.iter().map(|one| {
+        (vec![("operator", one.operator.to_string()), ("differs", one.differs.clone())], one.count)
+    });
     let help = "Builder registrations of an operator that differ from ours, by what differs";
-    registry.register("registrations_differ", help, differ);
+    gauges(registry, "registrations_differ", help, rows);
 }

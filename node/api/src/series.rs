@@ -26,7 +26,22 @@ pub(crate) fn by<T>(
 }
 
 pub(crate) fn gauge(registry: &mut Registry, name: &str, help: &str, value: u64) {
-    registry.register(name, help, ConstGauge::new(signed(value)));
+    signed_gauge(registry, name, help, signed(value));
+}
+
+pub(crate) fn signed_gauge(registry: &mut Registry, name: &str, help: &str, value: i64) {
+    registry.register(name, help, ConstGauge::new(value));
+}
+
+/// Of rows with equal labels the last one counts.
+pub(crate) fn signed_gauges(
+    registry: &mut Registry,
+    name: &str,
+    help: &str,
+    rows: impl IntoIterator<Item = (Labels, i64)>,
+) {
+    let rows = rows.into_iter().map(|(labels, value)| (labels, ConstGauge::new(value)));
+    registry.register(name, help, Rows(MetricType::Gauge, rows.collect()));
 }
 
 pub(crate) fn counter(registry: &mut Registry, name: &str, help: &str, value: u64) {
@@ -40,8 +55,7 @@ pub(crate) fn gauges(
     help: &str,
     rows: impl IntoIterator<Item = (Labels, u64)>,
 ) {
-    let rows = sums(rows).map(|(labels, sum)| (labels, ConstGauge::new(signed(sum))));
-    registry.register(name, help, Rows(MetricType::Gauge, rows.collect()));
+    signed_gauges(registry, name, help, sums(rows).map(|(labels, sum)| (labels, signed(sum))));
 }
 
 pub(crate) fn counters(
@@ -69,7 +83,7 @@ pub(crate) fn histograms<'a>(
     registry.register_with_unit(name, help, Unit::Seconds, Rows(MetricType::Histogram, all));
 }
 
-fn signed(value: u64) -> i64 {
+pub(crate) fn signed(value: u64) -> i64 {
     i64::try_from(value).unwrap_or(i64::MAX)
 }
 
