@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 use crate::committees::Committee;
 use crate::http::answer::Refusal;
 use crate::http::node::Node;
-use crate::http::question::Question;
+use crate::http::params::Params;
 use crate::http::values::{AnyOf, Value};
 use crate::series::{count, gauge, gauges};
 use crate::view::NodeView;
@@ -65,20 +65,20 @@ pub(crate) struct ClustersQuery {
     operators: AnyOf<u64>,
 }
 
-impl Question for ClustersQuery {
+impl Params for ClustersQuery {
     const HINT: &'static str = "there are owners and operators, lists separated by commas";
 }
 
 pub(crate) async fn answer<V: NodeView>(
     node: Node<V>,
-    asked: ClustersQuery,
+    params: ClustersQuery,
 ) -> Result<Json<Clusters>, Refusal> {
     let recent = node.recent(node.view.status().await.slot).await?;
     let committees = &recent.committees.committees;
     let mut clusters = node.read(|view| Ok(view.clusters())).await?;
     clusters.retain(|one| {
-        asked.owners.admits_with(|| Value::read(&one.owner).ok())
-            && asked.operators.admits_any(&one.operators)
+        params.owners.admits_with(|| Value::read(&one.owner).ok())
+            && params.operators.admits_any(&one.operators)
     });
     for cluster in &mut clusters {
         let place = committees.binary_search_by(|one| one.committee_id.cmp(&cluster.committee_id));

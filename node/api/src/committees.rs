@@ -60,7 +60,7 @@ pub struct Member {
 }
 
 #[derive(Default)]
-struct Taken {
+struct MemberTally {
     duties: u64,
     took_part: u64,
     newer_duties: u64,
@@ -71,11 +71,11 @@ struct Taken {
 }
 
 #[derive(Default)]
-struct Account {
+struct CommitteeTally {
     members: Vec<OperatorId>,
     own: Option<OperatorId>,
     validators: BTreeSet<ValidatorIndex>,
-    taken: BTreeMap<OperatorId, Taken>,
+    by_member: BTreeMap<OperatorId, MemberTally>,
 }
 
 /// Committees and operators that the metrics name at most; those that need somebody's attention come first.
@@ -120,20 +120,20 @@ impl Committee {
 /// Adds up the records of slots. A committee's duty of one slot has a record for each validator, and all of them tell the same of
 /// the operators; so does each record that is alone.
 #[derive(Default)]
-pub(crate) struct Accounts(BTreeMap<CommitteeId, Account>);
+pub(crate) struct Tallies(BTreeMap<CommitteeId, CommitteeTally>);
 
 fn add(count: &mut u64, one: bool) {
     *count = count.saturating_add(u64::from(one));
 }
 
-impl Accounts {
+impl Tallies {
     /// Takes the records of one slot; `is_newer` says whether it lies in the newer half.
     pub(crate) fn take(&mut self, slot: Slot, records: &[DutyRecord], is_newer: bool) {
         for record in records.iter().filter(|record| !record.operators.is_empty()) {
-            let account = self.0.entry(record.committee_id).or_default();
-            account.members.clone_from(&record.operators);
-            account.own = record.own_operator;
-            account.validators.insert(record.validator_index);
+            let committee = self.0.entry(record.committee_id).or_default();
+            committee.members.clone_from(&record.operators);
+            committee.own = record.own_operator;
+            committee.validators.insert(record.validator_index);
             let heard = first_heard(record);
             // What was not to be done needs nobody, what is not over may still be heard of, and an operator that has not even heard itself did not listen.
             // An observer listens without a word: a failed duty of which it heard nothing is one that nobody took part in.
@@ -143,26 +143,26 @@ impl Accounts {
                 && (is_deserted || !heard.is_empty());
             let first = heard.values().copied().min().unwrap_or_default();
             for member in &record.operators {
-                let taken = account.taken.entry(*member).or_default();
-                add(&mut taken.bad_signatures, record.bad_partial_signatures.contains(member));
+                let tally = committee.by_member.entry(*member).or_default();
+                add(&mut tally.bad_signatures, record.bad_partial_signatures.contains(member));
                 let time = heard.get(member);
                 if time.is_some() {
-                    taken.last_slot = taken.last_slot.max(Some(slot));
+                    tally.last_slot = tally.last_slot.max(Some(slot));
                 }
                 if !counts {
                     continue;
                 }
-                add(&mut taken.duties, true);
-                add(&mut taken.took_part, time.is_some());
-                add(&mut taken.newer_duties, is_newer);
-                add(&mut taken.newer_took_part, is_newer && time.is_some());
-                taken.lateness_micros.extend(time.map(|time| time.saturating_sub(first)));
+                add(&mut tally.duties, true);
+                add(&mut tally.took_part, time.is_some());
+                add(&mut tally.newer_duties, is_newer);
+                add(&mut tally.newer_took_part, is_newer && time.is_some());
+                tally.lateness_micros.extend(time.map(|time| time.saturating_sub(first)));
             }
         }
     }
 
     pub(crate) fn answer(self, from: Slot, to: Slot) -> Committees {
-        let committees = self.0.into_iter().map(|(id, account)| account.answer(id)).collect();
+        let committees = self.0.into_iter().map(|(id, committee)| committee.answer(id)).collect();
         Committees { from_slot: from.get(), to_slot: to.get(), committees }
     }
 }
@@ -182,24 +182,24 @@ fn first_heard(record: &DutyRecord) -> BTreeMap<OperatorId, u64> {
     times
 }
 
-impl Account {
+impl CommitteeTally {
     fn answer(mut self, id: CommitteeId) -> Committee {
-        let takes_part = |taken: &&Taken| match (taken.newer_duties, taken.duties) {
-            (0, duties) => taken.took_part.saturating_mul(2) >= duties,
-            (newer, _) => taken.newer_took_part.saturating_mul(2) >= newer,
+        let takes_part = |tally: &&MemberTally| match (tally.newer_duties, tally.duties) {
+            (0, duties) => tally.took_part.saturating_mul(2) >= duties,
+            (newer, _) => tally.newer_took_part.saturating_mul(2) >= newer,
         };
-        let taking_part = self.taken.values().filter(takes_part).count();
+        let taking_part = self.by_member.values().filter(takes_part).count();
         let own = self.own;
         let operators = self.members.iter().map(|operator| {
-            let mut taken = self.taken.remove(operator).unwrap_or_default();
+            let mut tally = self.by_member.remove(operator).unwrap_or_default();
             Member {
                 operator: operator.get(),
                 own: own == Some(*operator),
-                duties: taken.duties,
-                took_part: taken.took_part,
-                bad_signatures: taken.bad_signatures,
-                last_slot: taken.last_slot.map(Slot::get),
-                lateness_ms: median(&mut taken.lateness_micros).map(|micros| micros / 1_000),
+                duties: tally.duties,
+                took_part: tally.took_part,
+                bad_signatures: tally.bad_signatures,
+                last_slot: tally.last_slot.map(Slot::get),
+                lateness_ms: median(&mut tally.lateness_micros).map(|micros| micros / 1_000),
             }
         });
         Committee {
@@ -248,7 +248,7 @@ mod tests {
 
     #[test]
     fn who_takes_part_and_how_late() {
-        let mut accounts = Accounts::default();
+        let mut tallies = Tallies::default();
         for slot in 1..=64 {
             // The fifth left in the second half, and the ninth is always late.
             let mut heard = vec![(2, 100), (3, 110), (9, 400)];
@@ -257,10 +257,10 @@ mod tests {
             }
             let mut records = vec![record(slot, Outcome::Submitted, &heard)];
             records.push(record(slot, Outcome::NotSelected, &[]));
-            accounts.take(Slot(slot), &records, slot > 32);
+            tallies.take(Slot(slot), &records, slot > 32);
         }
-        accounts.take(Slot(65), &[record(65, Outcome::Running, &[(2, 1)])], true);
-        let mut answer = accounts.answer(Slot(1), Slot(65));
+        tallies.take(Slot(65), &[record(65, Outcome::Running, &[(2, 1)])], true);
+        let mut answer = tallies.answer(Slot(1), Slot(65));
         let committee = answer.committees.remove(0);
         assert_eq!((committee.validators, committee.quorum, committee.taking_part), (1, 3, 3));
         let told: Vec<_> = committee
@@ -281,13 +281,13 @@ mod tests {
 
     #[test]
     fn a_committee_without_new_duties_is_judged_by_its_older_ones() {
-        let mut accounts = Accounts::default();
-        accounts.take(Slot(1), &[record(1, Outcome::Submitted, &[(2, 1), (3, 1), (9, 1)])], false);
-        accounts.take(Slot(64), &[record(64, Outcome::Running, &[])], true);
-        assert_eq!(accounts.answer(Slot(1), Slot(64)).committees[0].taking_part, 3);
-        let mut accounts = Accounts::default();
-        accounts.take(Slot(64), &[record(64, Outcome::Running, &[]), record(64, Outcome::Failed, &[])], true);
-        assert_eq!(accounts.answer(Slot(1), Slot(64)).committees[0].taking_part, 4);
+        let mut tallies = Tallies::default();
+        tallies.take(Slot(1), &[record(1, Outcome::Submitted, &[(2, 1), (3, 1), (9, 1)])], false);
+        tallies.take(Slot(64), &[record(64, Outcome::Running, &[])], true);
+        assert_eq!(tallies.answer(Slot(1), Slot(64)).committees[0].taking_part, 3);
+        let mut tallies = Tallies::default();
+        tallies.take(Slot(64), &[record(64, Outcome::Running, &[]), record(64, Outcome::Failed, &[])], true);
+        assert_eq!(tallies.answer(Slot(1), Slot(64)).committees[0].taking_part, 4);
     }
 
     #[test]
@@ -298,18 +298,18 @@ mod tests {
                 reason: Some(reason.to_owned()),
                 ..record(1, Outcome::Failed, &[])
             };
-            let mut accounts = Accounts::default();
-            accounts.take(Slot(1), &[missed], true);
-            assert_eq!(accounts.answer(Slot(1), Slot(1)).committees[0].taking_part, taking_part);
+            let mut tallies = Tallies::default();
+            tallies.take(Slot(1), &[missed], true);
+            assert_eq!(tallies.answer(Slot(1), Slot(1)).committees[0].taking_part, taking_part);
         }
     }
 
     #[test]
     fn records_of_versions_that_noted_no_operators_are_left_out() {
-        let mut accounts = Accounts::default();
+        let mut tallies = Tallies::default();
         let mut old = record(1, Outcome::Submitted, &[(2, 1)]);
         old.operators.clear();
-        accounts.take(Slot(1), &[old], true);
-        assert!(accounts.answer(Slot(1), Slot(1)).committees.is_empty());
+        tallies.take(Slot(1), &[old], true);
+        assert!(tallies.answer(Slot(1), Slot(1)).committees.is_empty());
     }
 }

@@ -9,8 +9,8 @@ use types::{OperatorId, Slot};
 
 use crate::http::answer::Refusal;
 use crate::http::node::Node;
-use crate::http::question::Question;
-use crate::http::stream::{Listing, Streamed};
+use crate::http::params::Params;
+use crate::http::stream::{ListSource, Streamed};
 use crate::http::values::{AnyOf, One, Value};
 use crate::view::{NodeView, ViewError};
 
@@ -56,11 +56,11 @@ pub(crate) struct Asked<Roles, Keys: Default, Indices: Default> {
 type InQuery = Asked<AnyOf<DutyRole>, AnyOf<[u8; 48]>, AnyOf<u64>>;
 type InBody = Asked<Vec<One<DutyRole>>, Vec<One<[u8; 48]>>, Vec<u64>>;
 
-impl Question for InQuery {
+impl Params for InQuery {
     const HINT: &'static str = "from, to (slots) and roles are needed; there are also pubkeys and indices";
 }
 
-impl Question for InBody {
+impl Params for InBody {
     const HINT: &'static str = InQuery::HINT;
 }
 
@@ -86,32 +86,32 @@ struct Signers {
 
 pub(crate) async fn by_body<V: NodeView>(
     node: Node<V>,
-    asked: InBody,
+    params: InBody,
 ) -> Result<Streamed<Decideds>, Refusal> {
-    let Asked { from, to, roles, pubkeys, indices } = asked;
+    let Asked { from, to, roles, pubkeys, indices } = params;
     let indices = AnyOf(indices.into_iter().collect());
     by_query(node, Asked { from, to, roles: roles.into(), pubkeys: pubkeys.into(), indices }).await
 }
 
 pub(crate) async fn by_query<V: NodeView>(
     node: Node<V>,
-    asked: InQuery,
+    params: InQuery,
 ) -> Result<Streamed<Decideds>, Refusal> {
-    if asked.from > asked.to {
+    if params.from > params.to {
         return Err(Refusal::bad_request("from is after to"));
     }
     // Any span may be asked for; the journal has nothing beyond these.
     let now = node.view.status().await.slot;
-    let slots = asked.from.max(now.saturating_sub(DutyLog::KEEP_SLOTS))..=asked.to.min(now);
-    Streamed::of(node, Search { asked, slots }).await
+    let slots = params.from.max(now.saturating_sub(DutyLog::KEEP_SLOTS))..=params.to.min(now);
+    Streamed::of(node, Search { params, slots }).await
 }
 
 struct Search {
-    asked: InQuery,
+    params: InQuery,
     slots: RangeInclusive<u64>,
 }
 
-impl<V: NodeView> Listing<V> for Search {
+impl<V: NodeView> ListSource<V> for Search {
     type Answer = Decideds;
     type Item = Decided;
     const FIELD: &'static str = "data";
@@ -121,9 +121,9 @@ impl<V: NodeView> Listing<V> for Search {
         let fits = |record: &&DutyRecord| {
             record.micros.post_quorum.is_some()
                 && record.outcome != Outcome::NotSelected
-                && self.asked.roles.admits(&record.role)
-                && self.asked.pubkeys.admits(&record.public_key.0)
-                && self.asked.indices.admits(&record.validator_index.get())
+                && self.params.roles.admits(&record.role)
+                && self.params.pubkeys.admits(&record.public_key.0)
+                && self.params.indices.admits(&record.validator_index.get())
         };
         Ok(Some(view.duties(Slot(slot))?.iter().filter(fits).map(decided).collect()))
     }

@@ -10,11 +10,12 @@ use types::Slot;
 use crate::answers::Balance;
 use crate::http::answer::Refusal;
 use crate::http::node::Node;
-use crate::http::question::Question;
-use crate::http::stream::{Listing, Streamed};
+use crate::http::params::{Params, limit_problem};
+use crate::http::stream::{ListSource, Streamed};
+use crate::http::values::{is_same_hex, names_validator};
 use crate::view::{NodeView, ViewError};
 
-/// Slots that one question about duties may span.
+/// Slots that one request for duties may span.
 pub const MAX_SLOTS: u64 = 64;
 /// Records of one page at most.
 pub const MAX_RECORDS: usize = 10_000;
@@ -69,11 +70,7 @@ fn cursor((slot, validator, role): Place) -> String {
     format!("{slot}-{validator}-{role}")
 }
 
-fn plain(text: &str) -> String {
-    text.trim_start_matches("0x").to_ascii_lowercase()
-}
-
-/// The slots of a question, both ends included.
+/// The slots of a request, both ends included.
 pub(crate) fn span(from: Option<u64>, to: Option<u64>) -> Result<RangeInclusive<u64>, String> {
     let (Some(from), Some(to)) = (from, to) else {
         return Err("from_slot and to_slot are needed, both inclusive".to_owned());
@@ -87,7 +84,7 @@ pub(crate) fn span(from: Option<u64>, to: Option<u64>) -> Result<RangeInclusive<
     Ok(from..=to)
 }
 
-impl Question for DutiesQuery {
+impl Params for DutiesQuery {
     const HINT: &'static str = "from_slot and to_slot are slot numbers, each given once; there are also validator, role, outcome, committee, \
                                 limit (a number) and after";
 
@@ -103,8 +100,7 @@ impl Question for DutiesQuery {
         if self.after.is_some() && self.after_place().is_none() {
             return Some("after is `next` of an earlier answer".to_owned());
         }
-        let is_too_much = self.limit.is_some_and(|limit| limit == 0 || limit > MAX_RECORDS);
-        is_too_much.then(|| format!("limit is 1 to {MAX_RECORDS}; `next` leads to the next page"))
+        limit_problem(self.limit, MAX_RECORDS)
     }
 }
 
@@ -117,26 +113,25 @@ impl DutiesQuery {
 
     fn fits(&self, record: &DutyRecord) -> bool {
         let is_named = |name: &String| {
-            *name == record.validator_index.get().to_string()
-                || plain(name) == plain(&record.public_key.to_string())
+            names_validator(name, Some(record.validator_index.get()), &record.public_key.to_string())
         };
         self.role.as_ref().is_none_or(|role| role == record.role.name())
             && self.outcome.as_ref().is_none_or(|outcome| outcome == record.outcome.name())
             && self.validator.as_ref().is_none_or(is_named)
-            && self.committee.as_ref().is_none_or(|id| plain(id) == plain(&record.committee_id.to_string()))
+            && self.committee.as_ref().is_none_or(|id| is_same_hex(id, &record.committee_id.to_string()))
     }
 }
 
 pub(crate) async fn answer<V: NodeView>(
     node: Node<V>,
-    asked: DutiesQuery,
+    params: DutiesQuery,
 ) -> Result<Streamed<Duties>, Refusal> {
-    let slots = span(asked.from_slot, asked.to_slot).map_err(Refusal::bad_request)?;
-    let first = asked.after_place().map_or(0, |(slot, ..)| slot).max(*slots.start());
+    let slots = span(params.from_slot, params.to_slot).map_err(Refusal::bad_request)?;
+    let first = params.after_place().map_or(0, |(slot, ..)| slot).max(*slots.start());
     let page = Page {
         slots: first..=*slots.end(),
-        room: asked.limit.or(asked.after.as_ref().map(|_| MAX_RECORDS)),
-        asked,
+        remaining: params.limit.or(params.after.as_ref().map(|_| MAX_RECORDS)),
+        params,
         last: None,
         has_more: false,
         balance: node.view.status().await.duties,
@@ -146,16 +141,16 @@ pub(crate) async fn answer<V: NodeView>(
 
 /// An answer under way.
 struct Page {
-    asked: DutiesQuery,
+    params: DutiesQuery,
     slots: RangeInclusive<u64>,
     /// Records that still fit; `None` for an answer without pages.
-    room: Option<usize>,
+    remaining: Option<usize>,
     last: Option<Place>,
     has_more: bool,
     balance: Balance,
 }
 
-impl<V: NodeView> Listing<V> for Page {
+impl<V: NodeView> ListSource<V> for Page {
     type Answer = Duties;
     type Item = DutyRecord;
     const FIELD: &'static str = "duties";
@@ -163,15 +158,15 @@ impl<V: NodeView> Listing<V> for Page {
     fn batch(&mut self, view: &V) -> Result<Option<Vec<DutyRecord>>, ViewError> {
         let Some(slot) = self.slots.next().filter(|_| !self.has_more) else { return Ok(None) };
         let mut records = view.duties(Slot(slot))?;
-        records.retain(|record| self.asked.fits(record));
-        if let Some(room) = &mut self.room {
+        records.retain(|record| self.params.fits(record));
+        if let Some(remaining) = &mut self.remaining {
             records.sort_by_key(place);
-            if let Some((slot, validator, role)) = self.asked.after_place() {
+            if let Some((slot, validator, role)) = self.params.after_place() {
                 records.retain(|record| place(record) > (slot, validator, role.as_str()));
             }
-            self.has_more = records.len() > *room;
-            records.truncate(*room);
-            *room = room.saturating_sub(records.len());
+            self.has_more = records.len() > *remaining;
+            records.truncate(*remaining);
+            *remaining = remaining.saturating_sub(records.len());
             self.last = records.last().map(place).or(self.last);
         }
         Ok(Some(records))

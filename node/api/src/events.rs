@@ -18,8 +18,8 @@ pub use self::subscribers::{DeadLetters, Resent, TestEvent};
 pub use self::token::Token;
 use crate::http::answer::Refusal;
 use crate::http::node::Node;
-use crate::http::question::Nothing;
-use crate::http::table::Table;
+use crate::http::params::NoParams;
+use crate::http::table::RouteTable;
 use crate::view::NodeView;
 
 /// Readers that stream or wait at a time; further ones are refused.
@@ -59,7 +59,7 @@ impl From<EventsError> for Refusal {
     }
 }
 
-impl<V: NodeView> Table<V> {
+impl<V: NodeView> RouteTable<V> {
     pub(crate) fn with_events(self) -> Self {
         self.get("/v1/events", "Events after a cursor", reading::page)
             .get_with_headers(
@@ -70,7 +70,7 @@ impl<V: NodeView> Table<V> {
             .get(
                 "/v1/events/schemas",
                 "The JSON Schema of each type of event",
-                async |node: Node<V>, Nothing {}| node.read(|_| Ok(Json(events::schemas()))).await,
+                async |node: Node<V>, NoParams {}| node.read(|_| Ok(Json(events::schemas()))).await,
             )
             .get("/v1/events/subscribers", "How delivery to webhooks and NATS stands", subscribers::status)
             .get("/v1/events/dead-letters", "Events that subscribers refused", subscribers::dead_letters)

@@ -1,9 +1,9 @@
-//! What all routes share: the table that serves and documents them, questions, answers, and access to the node.
+//! What all routes share: the table that serves and documents them, parameters, answers, and access to the node.
 
 pub(crate) mod answer;
 pub(crate) mod node;
 pub(crate) mod openapi;
-pub(crate) mod question;
+pub(crate) mod params;
 pub(crate) mod stream;
 pub(crate) mod table;
 pub(crate) mod values;

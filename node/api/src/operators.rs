@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::http::answer::Refusal;
 use crate::http::node::Node;
-use crate::http::question::Question;
+use crate::http::params::Params;
 use crate::http::values::AnyOf;
 use crate::view::NodeView;
 
@@ -53,18 +53,18 @@ pub(crate) struct OperatorsQuery {
     ids: AnyOf<u64>,
 }
 
-impl Question for OperatorsQuery {
+impl Params for OperatorsQuery {
     const HINT: &'static str = "there is ids, numbers separated by commas";
 }
 
 pub(crate) async fn answer<V: NodeView>(
     node: Node<V>,
-    asked: OperatorsQuery,
+    params: OperatorsQuery,
 ) -> Result<Json<Operators>, Refusal> {
     let status = node.view.status().await;
     let recent = node.recent(status.slot).await?;
     let mut operators = node.read(|view| Ok(view.operators())).await?;
-    operators.retain(|one| asked.ids.admits(&one.id));
+    operators.retain(|one| params.ids.admits(&one.id));
     for member in recent.committees.committees.iter().flat_map(|committee| &committee.operators) {
         let place = operators.binary_search_by_key(&member.operator, |one| one.id);
         if let Some(one) = place.ok().and_then(|place| operators.get_mut(place)) {

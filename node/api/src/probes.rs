@@ -9,7 +9,7 @@ use serde::Serialize;
 use crate::answers::Status;
 use crate::http::answer::{Answer, Refusal, json_response};
 use crate::http::node::Node;
-use crate::http::question::Anything;
+use crate::http::params::IgnoredParams;
 use crate::view::NodeView;
 
 #[derive(Serialize, JsonSchema)]
@@ -23,11 +23,11 @@ pub(crate) struct Readiness {
     not_ready_because: Vec<String>,
 }
 
-pub(crate) async fn liveness<V>(_: Node<V>, _: Anything) -> Result<Json<Liveness>, Refusal> {
+pub(crate) async fn liveness<V>(_: Node<V>, _: IgnoredParams) -> Result<Json<Liveness>, Refusal> {
     Ok(Json(Liveness { alive: true }))
 }
 
-pub(crate) async fn readiness<V: NodeView>(node: Node<V>, _: Anything) -> Result<Readiness, Refusal> {
+pub(crate) async fn readiness<V: NodeView>(node: Node<V>, _: IgnoredParams) -> Result<Readiness, Refusal> {
     let Status { ready, not_ready_because, .. } = node.view.status().await;
     Ok(Readiness { ready, not_ready_because })
 }

@@ -3,51 +3,51 @@
 use axum::Json;
 
 use crate::http::node::Node;
-use crate::http::question::{Anything, Nothing};
-use crate::http::table::Table;
+use crate::http::params::{IgnoredParams, NoParams};
+use crate::http::table::RouteTable;
 use crate::view::NodeView;
 use crate::{clusters, decideds, duties, go_node, metrics, operators, probes, slots, validators};
 
 /// What monitoring systems and service managers ask.
-pub(crate) fn monitoring<V: NodeView>() -> Table<V> {
-    Table::new()
+pub(crate) fn monitoring<V: NodeView>() -> RouteTable<V> {
+    RouteTable::new()
         .get("/livez", "Whether the process answers", probes::liveness)
         .get("/readyz", "Whether the node can do its duties, by status code", probes::readiness)
-        .get("/metrics", "Metrics for Prometheus", |node, Anything {}| metrics::answer(node))
+        .get("/metrics", "Metrics for Prometheus", |node, IgnoredParams {}| metrics::answer(node))
 }
 
 /// Those and all others.
-pub(crate) fn all<V: NodeView>() -> Table<V> {
+pub(crate) fn all<V: NodeView>() -> RouteTable<V> {
     let decided = "Which operators signed each duty, as the Go node's exporter answers";
     monitoring()
-        .get("/v1/status", "How the node is", async |node: Node<V>, Nothing {}| {
+        .get("/v1/status", "How the node is", async |node: Node<V>, NoParams {}| {
             Ok(Json(node.view.status().await))
         })
         .get("/v1/validators", "Validators with their state and its cause", validators::answer)
         .get("/v1/clusters", "Clusters with balance, runway and each operator's part", clusters::answer)
         .get("/v1/operators", "Operators with fee, privacy and participation", operators::answer)
-        .get("/v1/committees", "Who takes part in each committee", async |node: Node<V>, Nothing {}| {
+        .get("/v1/committees", "Who takes part in each committee", async |node: Node<V>, NoParams {}| {
             let slot = node.view.status().await.slot;
             Ok(Json(node.recent(slot).await?.committees.clone()))
         })
         .get("/v1/duties", "The duties of up to 64 slots", duties::answer)
         .get("/v1/slots", "How many duties of up to 64 slots ended how", slots::answer)
-        .get("/v1/reasons", "Why duties fail, and what to do", async |node: Node<V>, Nothing {}| {
+        .get("/v1/reasons", "Why duties fail, and what to do", async |node: Node<V>, NoParams {}| {
             Ok(Json(node.view.reasons()))
         })
-        .get("/v1/peers", "Connected and recent peers", async |node: Node<V>, Nothing {}| {
+        .get("/v1/peers", "Connected and recent peers", async |node: Node<V>, NoParams {}| {
             Ok(Json(node.view.peers().await))
         })
-        .get("/v1/node/identity", "Identity, as the Go node answers", async |node: Node<V>, Nothing {}| {
+        .get("/v1/node/identity", "Identity, as the Go node answers", async |node: Node<V>, NoParams {}| {
             Ok(Json(go_node::IdentityAnswer::from(node.view.identity())))
         })
-        .get("/v1/node/peers", "Peers, as the Go node answers", async |node: Node<V>, Nothing {}| {
+        .get("/v1/node/peers", "Peers, as the Go node answers", async |node: Node<V>, NoParams {}| {
             Ok(Json(go_node::peers(node.view.peers().await)))
         })
-        .get("/v1/node/topics", "Topics, as the Go node answers", async |node: Node<V>, Nothing {}| {
+        .get("/v1/node/topics", "Topics, as the Go node answers", async |node: Node<V>, NoParams {}| {
             Ok(Json(go_node::topics(&node.view.peers().await)))
         })
-        .get("/v1/node/health", "Health, as the Go node answers", async |node: Node<V>, Nothing {}| {
+        .get("/v1/node/health", "Health, as the Go node answers", async |node: Node<V>, NoParams {}| {
             let view = &node.view;
             Ok(Json(go_node::health(view.problems(), &view.peers().await, view.identity())))
         })

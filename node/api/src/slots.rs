@@ -11,8 +11,8 @@ use types::Slot;
 use crate::duties::span;
 use crate::http::answer::Refusal;
 use crate::http::node::Node;
-use crate::http::question::Question;
-use crate::http::stream::{Listing, Streamed};
+use crate::http::params::Params;
+use crate::http::stream::{ListSource, Streamed};
 use crate::view::{NodeView, ViewError};
 
 /// `GET /v1/slots`.
@@ -75,21 +75,21 @@ pub(crate) struct SlotsQuery {
     to_slot: Option<u64>,
 }
 
-impl Question for SlotsQuery {
+impl Params for SlotsQuery {
     const HINT: &'static str = "from_slot and to_slot are slot numbers, each given once";
 }
 
 pub(crate) async fn answer<V: NodeView>(
     node: Node<V>,
-    asked: SlotsQuery,
+    params: SlotsQuery,
 ) -> Result<Streamed<Slots>, Refusal> {
-    let slots = span(asked.from_slot, asked.to_slot).map_err(Refusal::bad_request)?;
+    let slots = span(params.from_slot, params.to_slot).map_err(Refusal::bad_request)?;
     Streamed::of(node, Summaries(slots)).await
 }
 
 struct Summaries(RangeInclusive<u64>);
 
-impl<V: NodeView> Listing<V> for Summaries {
+impl<V: NodeView> ListSource<V> for Summaries {
     type Answer = Slots;
     type Item = SlotSummary;
     const FIELD: &'static str = "slots";

@@ -9,13 +9,13 @@ use serde::{Deserialize, Serialize};
 use crate::go_validators::{GoValidator, RegisteredValidator};
 use crate::http::answer::Refusal;
 use crate::http::node::Node;
-use crate::http::question::Question;
-use crate::http::stream::{Listing, Streamed};
-use crate::http::values::{AnyOf, Value};
+use crate::http::params::{Params, limit_problem};
+use crate::http::stream::{ListSource, Streamed};
+use crate::http::values::{AnyOf, Value, names_validator};
 use crate::series::{count, gauges};
 use crate::view::{NodeView, ViewError};
 
-/// Validators of one answer, if the question does not say how many.
+/// Validators of one answer, without `limit`.
 const USUAL_PAGE: usize = 100;
 /// Validators of one answer at most.
 pub const MAX_VALIDATORS: usize = 1_000;
@@ -93,7 +93,7 @@ pub(crate) struct ValidatorsQuery {
     indices: AnyOf<u64>,
 }
 
-impl Question for ValidatorsQuery {
+impl Params for ValidatorsQuery {
     const HINT: &'static str = "there are state, validator, after, limit, owners, operators, clusters, subclusters, pubkeys and indices, each \
                                 given once; lists are separated by commas";
 
@@ -101,8 +101,7 @@ impl Question for ValidatorsQuery {
         if let Some(state) = self.state.as_deref().filter(|state| !VALIDATOR_STATES.contains(state)) {
             return Some(format!("there is no state {state}; there are {}", VALIDATOR_STATES.join(", ")));
         }
-        let is_too_much = self.limit.is_some_and(|limit| limit == 0 || limit > MAX_VALIDATORS);
-        is_too_much.then(|| format!("limit is 1 to {MAX_VALIDATORS}; `next` leads to the next page"))
+        limit_problem(self.limit, MAX_VALIDATORS)
     }
 }
 
@@ -127,11 +126,7 @@ impl ValidatorsQuery {
     }
 
     fn fits(&self, validator: &Validator) -> bool {
-        let is_named = |name: &String| {
-            let key = |text: &str| text.trim_start_matches("0x").to_ascii_lowercase();
-            key(name) == key(&validator.public_key)
-                || validator.index.is_some_and(|index| *name == index.to_string())
-        };
+        let is_named = |name: &String| names_validator(name, validator.index, &validator.public_key);
         self.state.as_ref().is_none_or(|state| *state == validator.state)
             && self.validator.as_ref().is_none_or(is_named)
             && self.owners.admits_with(|| Value::read(validator.owner.as_ref()?).ok())
@@ -167,23 +162,23 @@ pub(crate) struct ValidatorLists {
 
 pub(crate) async fn answer<V: NodeView>(
     node: Node<V>,
-    asked: ValidatorsQuery,
+    params: ValidatorsQuery,
 ) -> Result<Streamed<ValidatorLists>, Refusal> {
-    let (own, asked) = node.read(move |view| Ok((asked.page(view.validators()), asked))).await?;
-    if !asked.has_only_go_filters() {
+    let (own, params) = node.read(move |view| Ok((params.page(view.validators()), params))).await?;
+    if !params.has_only_go_filters() {
         return Streamed::whole(&ValidatorLists { own, data: None });
     }
     let all = node.view.registered();
-    Streamed::of(node, Search { asked, all, own }).await
+    Streamed::of(node, Search { params, all, own }).await
 }
 
 struct Search {
-    asked: ValidatorsQuery,
+    params: ValidatorsQuery,
     all: Box<dyn Iterator<Item = RegisteredValidator> + Send>,
     own: Validators,
 }
 
-impl<V> Listing<V> for Search {
+impl<V> ListSource<V> for Search {
     type Answer = ValidatorLists;
     type Item = GoValidator;
     const FIELD: &'static str = "data";
@@ -191,7 +186,7 @@ impl<V> Listing<V> for Search {
     fn batch(&mut self, _: &V) -> Result<Option<Vec<GoValidator>>, ViewError> {
         let mut batch = self.all.by_ref().take(BATCH).peekable();
         let has_any = batch.peek().is_some();
-        Ok(has_any.then(|| batch.filter(|one| self.asked.fits_registered(one)).map(Into::into).collect()))
+        Ok(has_any.then(|| batch.filter(|one| self.params.fits_registered(one)).map(Into::into).collect()))
     }
 
     fn rest(self) -> ValidatorLists {

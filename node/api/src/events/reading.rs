@@ -17,7 +17,7 @@ use tokio::time::{Instant, timeout_at};
 use super::{Events, MAX_FOLLOWERS};
 use crate::http::answer::{Answer, Refusal};
 use crate::http::node::Node;
-use crate::http::question::Question;
+use crate::http::params::Params;
 use crate::view::NodeView;
 
 const USUAL_PAGE: usize = 100;
@@ -49,7 +49,7 @@ pub(super) struct EventsQuery {
     wait: u64,
 }
 
-impl Question for EventsQuery {
+impl Params for EventsQuery {
     const HINT: &'static str = "there are after, type, validator, operator, owner, final, limit and wait, each given once; lists are separated by commas";
 
     fn problem(&self) -> Option<String> {
@@ -81,10 +81,10 @@ impl Events {
     }
 }
 
-pub(super) async fn page<V: NodeView>(node: Node<V>, asked: EventsQuery) -> Result<Json<Page>, Refusal> {
+pub(super) async fn page<V: NodeView>(node: Node<V>, params: EventsQuery) -> Result<Json<Page>, Refusal> {
     let events = Events::of(&*node.view)?;
-    let (limit, wait) = (asked.limit.unwrap_or(USUAL_PAGE), Duration::from_secs(asked.wait));
-    let (start, filter) = asked.parse()?;
+    let (limit, wait) = (params.limit.unwrap_or(USUAL_PAGE), Duration::from_secs(params.wait));
+    let (start, filter) = params.parse()?;
     let (log, wanted) = (events.deliveries.log().clone(), filter.clone());
     let mut page = node.read(move |_| Ok(log.read(start, &wanted, limit)?)).await?;
     if page.events.is_empty() && !wait.is_zero() {
@@ -116,14 +116,14 @@ impl Answer for EventStream {
 
 pub(super) async fn stream<V: NodeView>(
     node: Node<V>,
-    mut asked: EventsQuery,
+    mut params: EventsQuery,
     headers: HeaderMap,
 ) -> Result<EventStream, Refusal> {
     let events = Events::of(&*node.view)?;
     if let Some(last) = headers.get("last-event-id").filter(|last| !last.is_empty()) {
-        asked.after = String::from_utf8_lossy(last.as_bytes()).into_owned();
+        params.after = String::from_utf8_lossy(last.as_bytes()).into_owned();
     }
-    let (start, filter) = asked.parse()?;
+    let (start, filter) = params.parse()?;
     let (permit, log) = (events.admit_follower()?, events.deliveries.log().clone());
     let next = log.blocking(move |log| log.locate(start)).await?;
     // A failure ends the stream; the client is told why when it connects again.

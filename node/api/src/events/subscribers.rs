@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 use super::Events;
 use crate::http::answer::Refusal;
 use crate::http::node::Node;
-use crate::http::question::{Nothing, Question};
+use crate::http::params::{NoParams, Params};
 use crate::series::{by, counter, counters, gauges};
 use crate::view::NodeView;
 
@@ -41,7 +41,7 @@ pub(super) struct SubscriberQuery {
     subscriber: Option<String>,
 }
 
-impl Question for SubscriberQuery {
+impl Params for SubscriberQuery {
     const HINT: &'static str = "there is subscriber";
 }
 
@@ -54,20 +54,20 @@ pub(super) struct ResendQuery {
     id: Option<String>,
 }
 
-impl Question for ResendQuery {
+impl Params for ResendQuery {
     const HINT: &'static str = "there are subscriber and id";
 }
 
-pub(super) async fn status<V: NodeView>(node: Node<V>, _: Nothing) -> Result<Json<EventsStatus>, Refusal> {
+pub(super) async fn status<V: NodeView>(node: Node<V>, _: NoParams) -> Result<Json<EventsStatus>, Refusal> {
     Ok(Json(Events::of(&*node.view)?.deliveries.status()))
 }
 
 pub(super) async fn dead_letters<V: NodeView>(
     node: Node<V>,
-    asked: SubscriberQuery,
+    params: SubscriberQuery,
 ) -> Result<Json<DeadLetters>, Refusal> {
     let read =
-        node.read(move |view| Ok(Events::of(view)?.deliveries.dead_letters(asked.subscriber.as_deref())?));
+        node.read(move |view| Ok(Events::of(view)?.deliveries.dead_letters(params.subscriber.as_deref())?));
     Ok(Json(DeadLetters { dead_letters: read.await? }))
 }
 
@@ -82,9 +82,9 @@ pub(super) async fn resend<V: NodeView>(
 
 pub(super) async fn test<V: NodeView>(
     node: Node<V>,
-    asked: SubscriberQuery,
+    params: SubscriberQuery,
 ) -> Result<Json<TestEvent>, Refusal> {
-    let done = node.read(move |view| Ok(Events::of(view)?.deliveries.test(asked.subscriber.as_deref())?));
+    let done = node.read(move |view| Ok(Events::of(view)?.deliveries.test(params.subscriber.as_deref())?));
     Ok(Json(TestEvent { id: done.await? }))
 }
 

@@ -9,7 +9,7 @@ use axum::http::StatusCode;
 use tokio::sync::Mutex;
 use types::Slot;
 
-use crate::committees::{self, Accounts, Committees};
+use crate::committees::{self, Committees, Tallies};
 use crate::go_metrics::Submissions;
 use crate::http::answer::Refusal;
 use crate::view::{NodeView, ViewError};
@@ -66,11 +66,11 @@ impl<V: NodeView> Node<V> {
 fn recent_until(view: &impl NodeView, to: Slot) -> Result<Recent, ViewError> {
     let from = to.saturating_sub(committees::SLOTS.saturating_sub(1));
     let newer = to.saturating_sub(committees::SLOTS / 2);
-    let (mut accounts, mut submissions) = (Accounts::default(), Submissions::default());
+    let (mut tallies, mut submissions) = (Tallies::default(), Submissions::default());
     for slot in (from.get()..=to.get()).map(Slot) {
         let records = view.duties(slot)?;
-        accounts.take(slot, &records, slot > newer);
+        tallies.take(slot, &records, slot > newer);
         submissions.take(&records);
     }
-    Ok(Recent { committees: accounts.answer(from, to), submissions })
+    Ok(Recent { committees: tallies.answer(from, to), submissions })
 }

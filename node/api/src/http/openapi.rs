@@ -1,4 +1,4 @@
-//! The OpenAPI 3.1 document, made of the JSON Schemas of questions and answers.
+//! The OpenAPI 3.1 document, made of the JSON Schemas of parameters and answers.
 
 use std::collections::BTreeMap;
 
@@ -23,17 +23,17 @@ impl Document {
     }
 
     pub(crate) fn get<Q: JsonSchema, A: Answer>(&mut self, path: &'static str, summary: &str) {
-        self.add::<A>(path, "get", summary, ("parameters", parameters(&question::<Q>())));
+        self.add::<A>(path, "get", summary, ("parameters", parameters(&params_schema::<Q>())));
     }
 
     pub(crate) fn post<Q: JsonSchema, A: Answer>(&mut self, path: &'static str, summary: &str) {
-        let body =
-            json!({ "required": true, "content": { "application/json": { "schema": question::<Q>() } } });
+        let body = json!({ "required": true, "content": { "application/json": { "schema": params_schema::<Q>() } } });
         self.add::<A>(path, "post", summary, ("requestBody", body));
     }
 
     pub(crate) fn action<Q: JsonSchema, A: Answer>(&mut self, path: &'static str, summary: &str) {
-        let operation = self.add::<A>(path, "post", summary, ("parameters", parameters(&question::<Q>())));
+        let operation =
+            self.add::<A>(path, "post", summary, ("parameters", parameters(&params_schema::<Q>())));
         operation["security"] = json!([{ "token": [] }]);
     }
 
@@ -42,13 +42,13 @@ impl Document {
         path: &'static str,
         method: &'static str,
         summary: &str,
-        (field, question): (&str, Value),
+        (field, input): (&str, Value),
     ) -> &mut Value {
         let mut responses: BTreeMap<_, _> = A::responses(&mut self.answers).into_iter().collect();
         responses.insert("default", json_response::<Refusal>("A refusal", &mut self.answers));
         let id = format!("{method}{}", path.trim_start_matches("/v1").replace(['/', '-'], "_"));
         let operation =
-            json!({ "operationId": id, "summary": summary, field: question, "responses": responses });
+            json!({ "operationId": id, "summary": summary, field: input, "responses": responses });
         self.paths.entry(path).or_default().entry(method).or_insert(operation)
     }
 
@@ -71,8 +71,8 @@ impl Document {
     }
 }
 
-/// The schema of a question, without references.
-fn question<Q: JsonSchema>() -> Schema {
+/// The schema of a route's parameters, without references.
+fn params_schema<Q: JsonSchema>() -> Schema {
     let limit = RecursiveTransform(|schema: &mut Schema| {
         if schema.get("format").is_some_and(|format| format == "uint64") {
             schema.ensure_object().entry("maximum").or_insert(u64::MAX.into());
@@ -83,9 +83,9 @@ fn question<Q: JsonSchema>() -> Schema {
     settings.into_generator().into_root_schema_for::<Q>()
 }
 
-/// Each field of a question as a query parameter.
-fn parameters(question: &Schema) -> Value {
-    let required = question.get("required").and_then(Value::as_array);
+/// Each field of such a schema as a query parameter.
+fn parameters(fields: &Schema) -> Value {
+    let required = fields.get("required").and_then(Value::as_array);
     let parameter = |(name, schema): (&String, &Value)| {
         let mut schema = schema.as_object().cloned().unwrap_or_default();
         let description = schema.remove("description").unwrap_or_else(|| "".into());
@@ -101,6 +101,6 @@ fn parameters(question: &Schema) -> Value {
         json!({ "name": name, "in": "query", "required": is_required, "description": description, "schema": schema })
     };
     let fields: BTreeMap<_, _> =
-        question.get("properties").and_then(Value::as_object).into_iter().flatten().collect();
+        fields.get("properties").and_then(Value::as_object).into_iter().flatten().collect();
     fields.into_iter().map(parameter).collect()
 }

@@ -21,7 +21,7 @@ const PIECE_BYTES: usize = 64 * 1024;
 const PIECE_BATCHES: usize = 16;
 
 /// Where a long answer comes from.
-pub(crate) trait Listing<V>: Send + 'static {
+pub(crate) trait ListSource<V>: Send + 'static {
     /// The whole answer.
     type Answer: Serialize;
     /// One entry of its list.
@@ -46,7 +46,7 @@ impl<T: Serialize> Streamed<T> {
     }
 
     /// Begins an answer. A failure in the first piece is a refusal; a later one breaks the connection, so that no client takes a part for the whole.
-    pub(crate) async fn of<V: NodeView, L: Listing<V, Answer = T>>(
+    pub(crate) async fn of<V: NodeView, L: ListSource<V, Answer = T>>(
         node: Node<V>,
         listing: L,
     ) -> Result<Self, Refusal> {
@@ -74,7 +74,7 @@ impl<L> Writer<L> {
     /// Appends the next piece to `text`, and gives itself back if there is more.
     fn piece<V>(mut self, view: &V, mut text: Vec<u8>) -> Result<(Vec<u8>, Option<Self>), Refusal>
     where
-        L: Listing<V>,
+        L: ListSource<V>,
     {
         for _ in 0..PIECE_BATCHES {
             let Some(batch) = self.listing.batch(view)? else {

@@ -12,50 +12,50 @@ use crate::events::Token;
 use crate::http::answer::{Answer, Refusal};
 use crate::http::node::Node;
 use crate::http::openapi::Document;
-use crate::http::question::{Nothing, Question, checked};
+use crate::http::params::{NoParams, Params, checked};
 use crate::page;
 use crate::view::NodeView;
 
 /// Bytes of a request's body: some ten thousand validator keys.
 const MAX_BODY: usize = 1024 * 1024;
 
-pub(crate) struct Table<V> {
+pub(crate) struct RouteTable<V> {
     router: Router<Node<V>>,
     document: Document,
 }
 
-impl<V: NodeView> Table<V> {
+impl<V: NodeView> RouteTable<V> {
     pub(crate) fn new() -> Self {
         Self { router: Router::new(), document: Document::new() }
     }
 
-    /// A route whose question is in the query.
-    pub(crate) fn get<Q: Question, A: Answer, F: Future<Output = Result<A, Refusal>> + Send>(
+    /// A route whose parameters are in the query.
+    pub(crate) fn get<Q: Params, A: Answer, F: Future<Output = Result<A, Refusal>> + Send>(
         self,
         path: &'static str,
         summary: &str,
         handler: impl FnOnce(Node<V>, Q) -> F + Clone + Send + Sync + 'static,
     ) -> Self {
-        self.get_with_headers(path, summary, |node, asked, _| handler(node, asked))
+        self.get_with_headers(path, summary, |node, params, _| handler(node, params))
     }
 
     /// The same for a handler that reads headers.
-    pub(crate) fn get_with_headers<Q: Question, A: Answer, F: Future<Output = Result<A, Refusal>> + Send>(
+    pub(crate) fn get_with_headers<Q: Params, A: Answer, F: Future<Output = Result<A, Refusal>> + Send>(
         mut self,
         path: &'static str,
         summary: &str,
         handler: impl FnOnce(Node<V>, Q, HeaderMap) -> F + Clone + Send + Sync + 'static,
     ) -> Self {
         self.document.get::<Q, A>(path, summary);
-        let answer = move |State(node), headers: HeaderMap, asked: Result<Query<Q>, QueryRejection>| async move {
-            handler(node, checked(asked.map(|Query(asked)| asked))?, headers).await
+        let answer = move |State(node), headers: HeaderMap, params: Result<Query<Q>, QueryRejection>| async move {
+            handler(node, checked(params.map(|Query(params)| params))?, headers).await
         };
         self.router = self.router.route(path, get(answer));
         self
     }
 
-    /// A route whose question is a JSON body.
-    pub(crate) fn post<Q: Question, A: Answer, F: Future<Output = Result<A, Refusal>> + Send>(
+    /// A route whose parameters are a JSON body.
+    pub(crate) fn post<Q: Params, A: Answer, F: Future<Output = Result<A, Refusal>> + Send>(
         mut self,
         path: &'static str,
         summary: &str,
@@ -63,17 +63,17 @@ impl<V: NodeView> Table<V> {
     ) -> Self {
         self.document.post::<Q, A>(path, summary);
         let answer = move |State(node),
-                           query: Result<Query<Nothing>, QueryRejection>,
-                           asked: Result<Json<Q>, JsonRejection>| async move {
+                           query: Result<Query<NoParams>, QueryRejection>,
+                           params: Result<Json<Q>, JsonRejection>| async move {
             checked(query.map(|Query(query)| query))?;
-            handler(node, checked(asked.map(|Json(asked)| asked))?).await
+            handler(node, checked(params.map(|Json(params)| params))?).await
         };
         self.router = self.router.route(path, post(answer));
         self
     }
 
-    /// A route that changes something: a POST with the bearer token, whose question is in the query.
-    pub(crate) fn action<Q: Question, A: Answer, F: Future<Output = Result<A, Refusal>> + Send>(
+    /// A route that changes something: a POST with the bearer token, whose parameters are in the query.
+    pub(crate) fn action<Q: Params, A: Answer, F: Future<Output = Result<A, Refusal>> + Send>(
         mut self,
         path: &'static str,
         summary: &str,
@@ -82,14 +82,14 @@ impl<V: NodeView> Table<V> {
         self.document.action::<Q, A>(path, summary);
         let answer = move |State(node): State<Node<V>>,
                            headers: HeaderMap,
-                           asked: Result<Query<Q>, QueryRejection>,
+                           params: Result<Query<Q>, QueryRejection>,
                            body: axum::body::Body| async move {
             Token::authorize(&*node.view, &headers)?;
             // A filter in the body must not be taken for no filter.
             let no_body =
                 |_| Refusal::bad_request("this route takes its parameters in the query, and no body");
             axum::body::to_bytes(body, 0).await.map_err(no_body)?;
-            handler(node, checked(asked.map(|Query(asked)| asked))?).await
+            handler(node, checked(params.map(|Query(params)| params))?).await
         };
         self.router = self.router.route(path, post(answer));
         self

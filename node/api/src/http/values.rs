@@ -6,6 +6,16 @@ use std::collections::BTreeSet;
 use schemars::{JsonSchema, Schema, SchemaGenerator, json_schema};
 use serde::{Deserialize, Deserializer};
 
+/// Whether two texts are the same hex, whatever their letter case and prefix.
+pub(crate) fn is_same_hex(one: &str, other: &str) -> bool {
+    one.trim_start_matches("0x").eq_ignore_ascii_case(other.trim_start_matches("0x"))
+}
+
+/// Whether `name` is this validator's index or public key.
+pub(crate) fn names_validator(name: &str, index: Option<u64>, public_key: &str) -> bool {
+    index.is_some_and(|index| name == index.to_string()) || is_same_hex(name, public_key)
+}
+
 /// A value that is written as text.
 pub(crate) trait Value: Sized + Ord {
     /// Stands between two of them in a list.
