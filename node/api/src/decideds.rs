@@ -7,17 +7,13 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use types::{OperatorId, Slot};
 
+use crate::go_node::role_name;
 use crate::http::answer::Refusal;
 use crate::http::node::Node;
 use crate::http::params::Params;
 use crate::http::stream::{ListSource, Streamed};
 use crate::http::values::{AnyOf, One, Value};
 use crate::view::{NodeView, ViewError};
-
-/// The Go node's name of a beacon role.
-pub(crate) fn role_name(role: DutyRole) -> String {
-    role.name().to_uppercase()
-}
 
 impl Value for DutyRole {
     fn pattern() -> String {

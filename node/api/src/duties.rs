@@ -7,12 +7,12 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use types::Slot;
 
-use crate::answers::Balance;
 use crate::http::answer::Refusal;
 use crate::http::node::Node;
 use crate::http::params::{Params, limit_problem};
 use crate::http::stream::{ListSource, Streamed};
 use crate::http::values::{is_same_hex, names_validator};
+use crate::status::Balance;
 use crate::view::{NodeView, ViewError};
 
 /// Slots that one request for duties may span.

@@ -8,7 +8,7 @@ use journal::{DutyRole, Figures};
 use prometheus_client::registry::Registry;
 use types::RunnerRole;
 
-use crate::decideds::role_name;
+use crate::go_node::role_name;
 use crate::series::{by, counters, histograms};
 
 type Label = (&'static str, String);

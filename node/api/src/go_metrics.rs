@@ -6,10 +6,10 @@ use journal::{DutyRecord, DutyRole, Outcome};
 use prometheus_client::registry::Registry;
 use types::Epoch;
 
-use crate::answers::{Peers, Status};
-use crate::decideds::role_name;
-use crate::go_node::{Problems, is_connected, is_inbound};
+use crate::go_node::{Problems, role_name};
+use crate::peers::Peers;
 use crate::series::{Labels, by, count, gauge, gauges};
+use crate::status::Status;
 
 /// Characters of a peer's version that become a label.
 const VERSION_LENGTH: usize = 64;
@@ -24,9 +24,9 @@ pub(crate) fn register(registry: &mut Registry, status: &Status, peers: &Peers, 
 }
 
 fn register_peers(registry: &mut Registry, peers: &Peers) {
-    let connected = || peers.peers.iter().filter(|peer| is_connected(peer));
+    let connected = || peers.peers.iter().filter(|peer| peer.is_connected());
     gauge(registry, "ssv_p2p_peers_connected", "Connected peers", count(connected().count()));
-    let inbound = connected().filter(|peer| is_inbound(peer)).count();
+    let inbound = connected().filter(|peer| peer.is_inbound()).count();
     let outbound = connected().count().saturating_sub(inbound);
     let rows =
         by("ssv_p2p_connection_direction", [("inbound", count(inbound)), ("outbound", count(outbound))]);

@@ -1,9 +1,10 @@
 //! The routes `/v1/node/...` of the Go node, with its names and shapes: the tools that operators have read both clients.
 
+use journal::DutyRole;
 use schemars::JsonSchema;
 use serde::Serialize;
 
-use crate::answers::{Peer, Peers};
+use crate::peers::{Peer, Peers};
 
 /// Fewer peers are too few, by the Go node's measure.
 const ENOUGH_PEERS: usize = 20;
@@ -67,18 +68,15 @@ pub(crate) struct PeerAnswer {
     version: String,
 }
 
-pub(crate) fn is_connected(peer: &Peer) -> bool {
-    peer.state == "connected"
-}
-
-pub(crate) fn is_inbound(peer: &Peer) -> bool {
-    peer.direction.as_deref() == Some("inbound")
+/// The Go node's name of a beacon role.
+pub(crate) fn role_name(role: DutyRole) -> String {
+    role.name().to_uppercase()
 }
 
 /// The connected peers.
 pub(crate) fn peers(all: Peers) -> Vec<PeerAnswer> {
     let answer = |peer: Peer| {
-        let direction = if is_inbound(&peer) { "Inbound" } else { "Outbound" };
+        let direction = if peer.is_inbound() { "Inbound" } else { "Outbound" };
         let address = peer.address.unwrap_or_default();
         PeerAnswer {
             id: peer.id,
@@ -89,7 +87,7 @@ pub(crate) fn peers(all: Peers) -> Vec<PeerAnswer> {
             version: peer.node_version.unwrap_or_default(),
         }
     };
-    all.peers.into_iter().filter(is_connected).map(answer).collect()
+    all.peers.into_iter().filter(Peer::is_connected).map(answer).collect()
 }
 
 /// Subnets as the handshake has them: bit `n % 8` of byte `n / 8`.
@@ -118,7 +116,7 @@ pub(crate) struct TopicsAnswer {
 
 /// The subnets that the node shares with peers.
 pub(crate) fn topics(all: &Peers) -> TopicsAnswer {
-    let connected = || all.peers.iter().filter(|peer| is_connected(peer));
+    let connected = || all.peers.iter().filter(|peer| peer.is_connected());
     let on = |subnet: u8| {
         let peers = connected().filter(|peer| peer.mesh.contains(&subnet)).map(|peer| peer.id.clone());
         TopicPeers { topic: subnet.to_string(), peers: peers.collect() }
@@ -151,8 +149,8 @@ pub(crate) struct HealthAnswer {
 /// `good`, or `bad: ` and why.
 pub(crate) fn health(problems: Problems, all: &Peers, identity: Identity) -> HealthAnswer {
     let word = |problem: Option<String>| problem.map_or("good".to_owned(), |why| format!("bad: {why}"));
-    let peers = all.peers.iter().filter(|peer| is_connected(peer)).count();
-    let inbound = all.peers.iter().filter(|peer| is_connected(peer) && is_inbound(peer)).count();
+    let peers = all.peers.iter().filter(|peer| peer.is_connected()).count();
+    let inbound = all.peers.iter().filter(|peer| peer.is_connected() && peer.is_inbound()).count();
     let p2p = match (peers, inbound) {
         (0, _) => Some("no peers are connected"),
         (1..ENOUGH_PEERS, _) => Some("not enough connected peers"),

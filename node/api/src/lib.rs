@@ -3,7 +3,6 @@
 //! `routes.rs` lists every route. The OpenAPI document is made from that list: a node serves it at `/openapi.json`, and
 //! `deploy/openapi.json` is a copy. The node is asked through [`NodeView`]. Errors are JSON: `{"error": "what is wrong and what to do"}`.
 
-mod answers;
 mod clusters;
 mod committees;
 mod counters;
@@ -19,6 +18,7 @@ mod http;
 mod metrics;
 mod operators;
 mod page;
+mod peers;
 mod probes;
 mod reasons;
 mod routes;
@@ -28,13 +28,10 @@ mod server;
 mod signer;
 mod slots;
 mod standby;
+mod status;
 mod validators;
 mod view;
 
-pub use answers::{
-    Balance, BeaconStatus, Completeness, OperatorStatus, Peer, Peers, PeersStatus, RegistryStatus, Snapshot,
-    Status, ValidatorsStatus,
-};
 pub use clusters::{Cluster, Clusters, LOW_RUNWAY_DAYS};
 pub use committees::{Committee, Committees, Member};
 pub use counters::{BeaconRequests, Counters, Counts, Exchanged};
@@ -44,11 +41,16 @@ pub use forks::Fork;
 pub use go_node::{Identity, Problems};
 pub use go_validators::{OnChain, RegisteredValidator};
 pub use operators::{Operator, Operators};
+pub use peers::{Peer, Peers};
 pub use reasons::{Reason, Reasons};
 pub use safety::{Clock, Doppelganger, RegistrationDifference, RegistryAge, Safety};
 pub use server::{Server, ServerError};
 pub use signer::Signer;
 pub use slots::{SlotSummary, Slots};
 pub use standby::{Standby, StandbyMachine};
+pub use status::{
+    Balance, BeaconStatus, Completeness, OperatorStatus, PeersStatus, RegistryStatus, Snapshot, Status,
+    ValidatorsStatus,
+};
 pub use validators::{MAX_VALIDATORS, VALIDATOR_STATES, Validator, Validators};
 pub use view::{NodeView, ViewError};

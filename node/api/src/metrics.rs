@@ -7,10 +7,10 @@ use prometheus_client::registry::Registry;
 use schemars::SchemaGenerator;
 use serde_json::{Value, json};
 
-use crate::answers::Status;
 use crate::http::answer::{Answer, Refusal};
 use crate::http::node::Node;
 use crate::series::{by, count, gauge, gauges};
+use crate::status::Status;
 use crate::view::NodeView;
 use crate::{
     clusters, committees, counters, events, figures, forks, go_metrics, safety, signer, standby, validators,

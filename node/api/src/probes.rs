@@ -6,10 +6,10 @@ use axum::response::{IntoResponse, Response};
 use schemars::{JsonSchema, SchemaGenerator};
 use serde::Serialize;
 
-use crate::answers::Status;
 use crate::http::answer::{Answer, Refusal, json_response};
 use crate::http::node::Node;
 use crate::http::params::IgnoredParams;
+use crate::status::Status;
 use crate::view::NodeView;
 
 #[derive(Serialize, JsonSchema)]

@@ -3,14 +3,15 @@
 use journal::{DutyRecord, Figures};
 use types::Slot;
 
-use crate::answers::{Peers, Status};
 use crate::clusters::Cluster;
 use crate::counters::Counters;
 use crate::events::Events;
 use crate::go_node::{Identity, Problems};
 use crate::go_validators::RegisteredValidator;
 use crate::operators::Operator;
+use crate::peers::Peers;
 use crate::reasons::Reasons;
+use crate::status::Status;
 use crate::validators::Validator;
 
 /// What the node tells. Asked on every request; answers come from memory, or from the journal for older duties.
