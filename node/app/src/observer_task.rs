@@ -2,7 +2,6 @@
 
 use std::sync::Arc;
 
-use anyhow::anyhow;
 use arc_swap::ArcSwapOption;
 use beacon::BeaconNodes;
 use journal::DutyLog;
@@ -76,7 +75,7 @@ impl Observing {
         loop {
             tokio::select! {
                 task = observer.ended() => return ended(task),
-                notice = &mut fork => return Err(anyhow!("{notice}. It ends now for its service manager to do that")),
+                error = &mut fork => return Err(error),
                 changed = sets.changed() => if changed.is_err() { return Ok(()) },
             }
             let set = sets.borrow_and_update().clone();

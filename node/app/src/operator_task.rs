@@ -137,7 +137,7 @@ async fn follow_registry(
             }
             task = conductor.ended() => return ended(task),
             failed = &mut taking_over => return failed,
-            notice = &mut fork => return Err(anyhow!("{notice}. It ends now for its service manager to do that")),
+            error = &mut fork => return Err(error),
             changed = sets.changed() => if changed.is_err() { return Ok(()) },
         }
         let set = sets.borrow_and_update().clone();

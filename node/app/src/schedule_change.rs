@@ -3,24 +3,25 @@
 
 use std::time::Duration;
 
+use anyhow::anyhow;
 use beacon::{BeaconNodes, ForkNotice, ForkProblem};
 use operator::unix_millis;
 use types::{ChainRules, OperatorId};
 
-/// Epochs before the fork by which everybody has started again.
-const LEAST: u64 = 2;
-/// The operators of a committee do it in different epochs.
-const SPREAD: u64 = 16;
+/// Every operator has restarted this many epochs before the fork.
+const MIN_EPOCHS_AHEAD: u64 = 2;
+/// Restarts are spread over this many epochs, so that a committee keeps its quorum.
+const SPREAD_EPOCHS: u64 = 16;
 
-/// Waits until it is time to start again; for ever if no fork is changed.
-pub(crate) async fn changed(beacon: &BeaconNodes, rules: &ChainRules, own: OperatorId) -> ForkNotice {
+/// Waits until it is time to restart, and returns the error that the node ends with. Waits for ever if no fork is changed.
+pub(crate) async fn changed(beacon: &BeaconNodes, rules: &ChainRules, own: OperatorId) -> anyhow::Error {
     let slot = Duration::from_millis(rules.network.slot_millis());
     let epoch_seconds = rules.network.slot_millis().saturating_mul(rules.network.slots_per_epoch()) / 1_000;
     loop {
         let now = unix_millis() / 1_000;
         let due = |notice: &ForkNotice| is_due(notice, own, epoch_seconds, now);
         if let Some(notice) = beacon.fork_notices().into_iter().find(due) {
-            return notice;
+            return anyhow!("{notice}. It ends now for its service manager to do that");
         }
         tokio::time::sleep(slot).await;
     }
@@ -28,7 +29,7 @@ pub(crate) async fn changed(beacon: &BeaconNodes, rules: &ChainRules, own: Opera
 
 /// Whether it is this operator's turn, `now` in Unix seconds.
 fn is_due(notice: &ForkNotice, own: OperatorId, epoch_seconds: u64, now: u64) -> bool {
-    let epochs = LEAST.saturating_add(own.get() % SPREAD);
+    let epochs = MIN_EPOCHS_AHEAD.saturating_add(own.get() % SPREAD_EPOCHS);
     matches!(notice.problem, ForkProblem::Changed { .. })
         && now.saturating_add(epochs.saturating_mul(epoch_seconds)) >= notice.begins_at
 }

@@ -179,7 +179,7 @@ pub fn key_text(key: Option<&OperatorPublicKey>) -> String {
 ///
 /// # Errors
 /// The file cannot be read or opened.
-pub fn open_operator_key(config: &NodeConfig, out: Output) -> anyhow::Result<Option<OperatorPrivateKey>> {
+fn open_operator_key(config: &NodeConfig, out: Output) -> anyhow::Result<Option<OperatorPrivateKey>> {
     let Some(path) = &config.operator.key_file else { return Ok(None) };
     let setting = "operator.password_file or --operator-password-file";
     operator_key::open_or_ask(path, config.operator.password_file.as_deref(), setting, out).map(Some)

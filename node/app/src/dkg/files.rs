@@ -4,13 +4,13 @@
 use std::fs::{self, File};
 use std::io::Write;
 use std::path::{Path, PathBuf};
-use std::time::{SystemTime, UNIX_EPOCH};
 
 use ::dkg::output::Validator;
 use ::dkg::proof::SignedProof;
 use ::dkg::terms::{Deposit, DepositError};
 use anyhow::Context;
 use crypto::rsa::{OperatorPublicKey, RSA_LEN};
+use operator::unix_millis;
 use rand::RngCore;
 use serde::Serialize;
 use types::{OperatorId, PublicKeyBytes};
@@ -127,16 +127,10 @@ fn encrypted(proof: &SignedProof) -> [u8; RSA_LEN] {
     proof.proof.encrypted_share.as_slice().try_into().unwrap_or([0; RSA_LEN])
 }
 
-/// Milliseconds since 1970.
-fn now() -> u64 {
-    let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
-    u64::try_from(now.as_millis()).unwrap_or(u64::MAX)
-}
-
 /// One validator's key shares as a file of their own.
 #[must_use]
 pub fn keyshares(made: &Made) -> Keyshares {
-    Keyshares::new(vec![made.shares.clone()], now())
+    Keyshares::new(vec![made.shares.clone()], unix_millis())
 }
 
 /// Tries whether folders can be made in `parent`, before anybody is asked for anything. Nothing is left of it.
@@ -159,7 +153,7 @@ pub fn can_write(parent: &Path) -> anyhow::Result<()> {
 pub fn write(parent: &Path, made: &[Made], suffix: &str) -> anyhow::Result<PathBuf> {
     create_folder(parent)?;
     // 2024-10-21T09:56:54.375Z
-    let moment = time::iso8601(now()).trim_end_matches('Z').replace('T', "--").replace(':', "-");
+    let moment = time::iso8601(unix_millis()).trim_end_matches('Z').replace('T', "--").replace(':', "-");
     let name = format!("ceremony-{moment}{suffix}");
     let (hidden, folder) = (parent.join(format!(".{name}")), parent.join(&name));
     let written = write_all(&hidden, made).and_then(|()| {
@@ -185,7 +179,7 @@ fn write_all(folder: &Path, made: &[Made]) -> anyhow::Result<()> {
     }
     if made.len() > 1 {
         let deposits: Vec<_> = made.iter().map(|one| &one.deposit).collect();
-        let shares = Keyshares::new(made.iter().map(|one| one.shares.clone()).collect(), now());
+        let shares = Keyshares::new(made.iter().map(|one| one.shares.clone()).collect(), unix_millis());
         let proofs: Vec<_> = made.iter().map(|one| &one.proofs).collect();
         write_three(folder, &deposits, &shares, &proofs)?;
     }
