@@ -11,7 +11,7 @@ const NAMED: usize = 3;
 /// Why a node that has just started does no duties yet.
 pub(crate) const SEARCHING: &str = "looking for another copy of this operator through one slot; this node does its duties from the next one on";
 
-/// Why one that is connected does none for longer.
+/// Why a connected node still does no duties after that.
 const IN_VAIN: &str = "it is not sure that no other copy of this operator is at work, and until then no duties are done: none of \
     the connected nodes passes on what the committees of this operator say";
 
@@ -43,7 +43,7 @@ impl Registration {
     }
 }
 
-/// What keeps the rooms behind the chain from their duties.
+/// The obstacles that are known once the chain is: registry, registration and duties.
 pub(crate) fn obstacles(
     problem: Option<&Problem>,
     registration: Registration,
@@ -104,6 +104,7 @@ fn duty_obstacles(conductor: &operator::Status, peers: usize) -> Vec<String> {
     why.extend(conductor.registry_age.problem());
     // A node that searches for another copy of itself is not there under its own name yet.
     let peers = conductor.searching.map_or(peers, |heard| peers.max(heard));
+    // Peers are sought by subnet. A node without validators is on none, and needs no peers.
     if conductor.own_validators > 0 && peers == 0 {
         why.push("no other operator's node is connected: check this machine's network, and that the ports of [p2p] are open to the outside".to_owned());
     }
@@ -214,6 +215,12 @@ mod tests {
         let many = operator::Status { shortages: (0..5).map(shortage).collect(), ..ready() };
         let all = obstacles(None, Registered, Some(&many), 2);
         assert_eq!((all.len(), all[3].as_str()), (4, "2 more committees have no quorum"));
+    }
+
+    #[test]
+    fn a_node_without_validators_is_ready_without_peers() {
+        let idle = operator::Status { own_validators: 0, ..ready() };
+        assert_eq!(obstacles(None, Registration::Registered, Some(&idle), 0), Vec::<String>::new());
     }
 
     #[test]
