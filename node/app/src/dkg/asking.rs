@@ -1,4 +1,4 @@
-//! Ceremonies from the side of whoever asks for them: many at once, each step sent to all who take part.
+//! The initiator's side of ceremonies: many at once, each step sent to all participants.
 
 use std::collections::BTreeSet;
 
@@ -21,15 +21,15 @@ use crate::output::{Output, Progress};
 /// Ceremonies at once. Operators of the reference need twenty seconds for each and let 200 begin in a minute.
 const AT_ONCE: usize = 50;
 
-/// Whoever asks.
+/// The initiator.
 pub struct Asking<'o> {
-    /// Whom.
+    /// The operators that take part.
     pub operators: &'o Operators,
-    /// Under which name: a key that was made for this run.
+    /// Signs its requests, with a key that was made for this run.
     pub signer: Signer,
     /// The chain's name, for the files.
     pub network: String,
-    /// Where to say how far it is.
+    /// For progress and warnings.
     pub out: Output,
 }
 

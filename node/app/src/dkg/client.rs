@@ -1,4 +1,4 @@
-//! The initiator's way to its operators.
+//! The initiator's HTTPS client.
 
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -21,12 +21,12 @@ use crate::text;
 /// An operator of the reference answers after up to twenty seconds.
 const TIMEOUT: Duration = Duration::from_secs(30);
 /// An operator that has too much to do is asked again for so long: its limits are by the minute.
-const PATIENCE: Duration = Duration::from_secs(75);
-const PAUSE: Duration = Duration::from_secs(5);
+const RETRY_FOR: Duration = Duration::from_secs(75);
+const RETRY_PAUSE: Duration = Duration::from_secs(5);
 /// The largest file of operators that is read.
 const MAX_FILE: u64 = 16 * 1024 * 1024;
 
-/// Operators, where they are, and a way to them.
+/// The operators with their addresses, and the client that reaches them.
 pub struct Operators {
     client: Client,
     known: BTreeMap<OperatorId, (Member, Url)>,
@@ -43,12 +43,12 @@ pub struct Entry {
     pub ip: String,
 }
 
-/// Whose certificates are believed.
+/// Which certificates are trusted.
 #[derive(Debug, Clone, Copy, Default)]
 pub struct Trust<'p> {
     /// Certificates of authorities or operators, besides the public authorities and those of this machine.
     pub ca_file: Option<&'p Path>,
-    /// Everybody's.
+    /// Accept any certificate.
     pub insecure: bool,
 }
 
@@ -154,7 +154,9 @@ impl Operators {
                 None => self.client.get(&url),
             };
             match exchange(request, limit).await {
-                Ok((StatusCode::TOO_MANY_REQUESTS, _)) if began.elapsed() < PATIENCE => sleep(PAUSE).await,
+                Ok((StatusCode::TOO_MANY_REQUESTS, _)) if began.elapsed() < RETRY_FOR => {
+                    sleep(RETRY_PAUSE).await
+                }
                 Ok((status, body)) if status.is_success() => return Answer::Body(body),
                 Ok((_, body)) => return Answer::Refused(body),
                 Err(why) => return Answer::Silent(why),

@@ -23,40 +23,40 @@ use tokio::sync::Semaphore;
 use tokio::task::spawn_blocking;
 use tokio::time::timeout;
 
+use super::concurrency::ConcurrencyLimit;
 use super::files::{self, Made};
-use super::limits::{Limits, Route};
-use super::places::Places;
-use super::repeats::Repeats;
+use super::rate_limit::{RateLimit, Route};
+use super::replay_cache::ReplayCache;
 use crate::chain::accounts::Accounts;
 use crate::chain::keyshares::Keyshares;
 
 /// How long a body may take to arrive.
 const BODY_TIMEOUT: Duration = Duration::from_secs(90);
 /// Folders of finished ceremonies that are kept for people to look at. The operator itself needs none of them.
-const MOST_FOLDERS: usize = 10_000;
+const MAX_FOLDERS: usize = 10_000;
 /// Requests about existing keys at once, of one address and of all.
-const LONG_EACH: usize = 2;
-const LONG_ALL: usize = 16;
-/// Questions to the execution client at once.
-const QUESTIONS: usize = 2;
-/// An answer about the execution client is as good for so long.
-const PULSE: Duration = Duration::from_secs(10);
+const LARGE_PER_ADDRESS: usize = 2;
+const LARGE_TOTAL: usize = 16;
+/// Calls to the execution client at once.
+const MAX_CHAIN_CALLS: usize = 2;
+/// How long a check of the execution client is cached.
+const CHAIN_CHECK_TTL: Duration = Duration::from_secs(10);
 
-/// An operator behind its server.
+/// The request handler of an operator: limits, owner checks, and the files of finished ceremonies.
 pub struct Desk {
     operator: Operator,
     accounts: Accounts,
     results: PathBuf,
     folders: AtomicUsize,
-    limits: Mutex<Limits>,
+    limits: Mutex<RateLimit>,
     /// Requests that are worked on at once; the others wait.
     cores: Arc<Semaphore>,
     /// Requests about existing keys that are held at once: they have megabytes.
-    long: Arc<Places>,
-    /// Questions to the execution client at once: an owner can be a contract that takes long to answer.
-    questions: Semaphore,
-    repeats: Repeats,
-    pulse: tokio::sync::Mutex<Option<(Instant, bool)>>,
+    large: Arc<ConcurrencyLimit>,
+    /// Calls to the execution client at once: an owner can be a contract that takes long to answer.
+    chain_calls: Semaphore,
+    replays: ReplayCache,
+    chain_check: tokio::sync::Mutex<Option<(Instant, bool)>>,
     began: Instant,
 }
 
@@ -77,7 +77,7 @@ impl From<Refusal> for Problem {
 }
 
 impl Desk {
-    /// Takes an operator to the public, who may keep so many `cores` busy. Finished ceremonies go to the folder `results`.
+    /// Requests may keep `cores` threads busy. Finished ceremonies go to the folder `results`.
     #[must_use]
     pub fn new(operator: Operator, accounts: Accounts, results: PathBuf, cores: usize) -> Self {
         let folders = fs::read_dir(&results).map_or(0, Iterator::count);
@@ -88,10 +88,10 @@ impl Desk {
             folders: AtomicUsize::new(folders),
             limits: Mutex::default(),
             cores: Arc::new(Semaphore::new(cores)),
-            long: Places::new(LONG_EACH, LONG_ALL),
-            questions: Semaphore::new(QUESTIONS),
-            repeats: Repeats::default(),
-            pulse: tokio::sync::Mutex::default(),
+            large: ConcurrencyLimit::new(LARGE_PER_ADDRESS, LARGE_TOTAL),
+            chain_calls: Semaphore::new(MAX_CHAIN_CALLS),
+            replays: ReplayCache::default(),
+            chain_check: tokio::sync::Mutex::default(),
             began: Instant::now(),
         }
     }
@@ -113,19 +113,19 @@ impl Desk {
         let now = self.began.elapsed();
         let path = request.uri().path().to_owned();
         let is_long = matches!(route, Route::Resign | Route::Reshare);
-        let place = if is_long { self.long.take(from) } else { None };
-        if !self.limits().admit(from, route, now) || (is_long && place.is_none()) {
+        let permit = if is_long { self.large.take(from) } else { None };
+        if !self.limits().admit(from, route, now) || (is_long && permit.is_none()) {
             return Problem::TooMany.answer(from, route, &path);
         }
         let body = match read_body(request.into_body(), limit).await {
             Ok(body) => body,
             Err(problem) => return problem.answer(from, route, &path),
         };
-        // A task of its own: who hangs up does not end what has begun, or its place would be free while the work goes on.
+        // A task of its own: a client that hangs up must not free its permit while the work goes on.
         let (desk, asked) = (Arc::clone(&self), path.clone());
         let answered = tokio::spawn(async move {
-            let answered = desk.follow(from, route, &asked, body).await;
-            drop(place);
+            let answered = desk.work_once(from, route, &asked, body).await;
+            drop(permit);
             answered
         });
         match answered.await.unwrap_or(Err(Problem::Refused(Refusal::Failed))) {
@@ -134,16 +134,16 @@ impl Desk {
         }
     }
 
-    fn limits(&self) -> MutexGuard<'_, Limits> {
+    fn limits(&self) -> MutexGuard<'_, RateLimit> {
         self.limits.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Forgets what nobody went on with.
+    /// Forgets abandoned ceremonies.
     pub fn forget_old(&self) {
         self.operator.forget_old(self.began.elapsed());
     }
 
-    async fn follow(
+    async fn work_once(
         self: Arc<Self>,
         from: IpAddr,
         route: Route,
@@ -154,7 +154,7 @@ impl Desk {
             return Box::pin(self.work(from, route, body)).await;
         }
         let work = Box::pin(Arc::clone(&self).work(from, route, body.clone()));
-        self.repeats.answer(path, &body, work).await
+        self.replays.answer(path, &body, work).await
     }
 
     async fn work(self: Arc<Self>, from: IpAddr, route: Route, body: Bytes) -> Result<Vec<u8>, Problem> {
@@ -169,7 +169,7 @@ impl Desk {
                     .await
             }
             Route::Dkg => self.compute(move |desk| desk.round(&body)).await,
-            Route::Results => self.compute(move |desk| desk.keep(&body)).await,
+            Route::Results => self.compute(move |desk| desk.store_results(&body)).await,
             Route::Resign => {
                 let read = move |desk: &Self| Ok(desk.operator.read_resign(&body)?);
                 let request = Arc::clone(&self).compute(read).await?;
@@ -192,7 +192,7 @@ impl Desk {
         }
     }
 
-    /// Computes on a thread of its own, when there is a place.
+    /// Computes on a thread of its own, when a core is free.
     async fn compute<T: Send + 'static>(
         self: Arc<Self>,
         work: impl FnOnce(&Self) -> Result<T, Problem> + Send + 'static,
@@ -223,7 +223,7 @@ impl Desk {
 
     async fn check_owner<T: types::Encode>(&self, request: &OwnerRequest<T>) -> Result<(), Problem> {
         let owner = request.owner();
-        let _turn = self.questions.acquire().await.map_err(|_| Problem::Refused(Refusal::Failed))?;
+        let _turn = self.chain_calls.acquire().await.map_err(|_| Problem::Refused(Refusal::Failed))?;
         match self.accounts.signed(owner, request.hash(), request.signature()).await {
             Ok(true) => Ok(()),
             Ok(false) => Err(Refusal::NotTheOwner(owner).into()),
@@ -236,28 +236,28 @@ impl Desk {
 
     /// The execution client is asked at most once in a while, however often somebody pings.
     async fn is_chain_connected(&self) -> bool {
-        let mut pulse = self.pulse.lock().await;
-        if let Some((when, is_connected)) = *pulse
-            && when.elapsed() < PULSE
+        let mut chain_check = self.chain_check.lock().await;
+        if let Some((when, is_connected)) = *chain_check
+            && when.elapsed() < CHAIN_CHECK_TTL
         {
             return is_connected;
         }
         let is_connected = self.accounts.is_reachable().await;
-        *pulse = Some((Instant::now(), is_connected));
+        *chain_check = Some((Instant::now(), is_connected));
         is_connected
     }
 
     /// Writes the files of a ceremony that we were in.
-    fn keep(&self, body: &[u8]) -> Result<Vec<u8>, Problem> {
+    fn store_results(&self, body: &[u8]) -> Result<Vec<u8>, Problem> {
         let results = self.operator.results(body)?;
         let made = read(&results).map_err(|error| {
             tracing::warn!(ceremony = %results.identifier, "the initiator sent files that are not kept: {error:#}");
             Problem::Results
         })?;
         let key = made.shares.data.public_key;
-        if self.folders.fetch_add(1, Ordering::Relaxed) >= MOST_FOLDERS {
+        if self.folders.fetch_add(1, Ordering::Relaxed) >= MAX_FOLDERS {
             self.folders.fetch_sub(1, Ordering::Relaxed);
-            tracing::warn!(validator = %key, folder = %self.results.display(), "files not kept: there are {MOST_FOLDERS} folders, move some away");
+            tracing::warn!(validator = %key, folder = %self.results.display(), "files not kept: there are {MAX_FOLDERS} folders, move some away");
             return Ok(Vec::new());
         }
         let suffix = format!("--{:08x}", rand::rng().next_u32());

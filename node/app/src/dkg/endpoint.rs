@@ -22,7 +22,7 @@ use crate::operator_task::registered;
 /// Whoever reaches the port can ask for ceremonies, and the node has duties to do meanwhile.
 const CORES: usize = 1;
 /// When a port that is taken is tried again.
-const AGAIN: Duration = Duration::from_secs(30);
+const BIND_RETRY: Duration = Duration::from_secs(30);
 
 /// The certificate for the server, or `None` when there are no ceremonies.
 ///
@@ -52,7 +52,8 @@ pub async fn run(
 ) -> anyhow::Result<()> {
     let section = config.dkg;
     let address = (section.listen, section.port).into();
-    let Some(server) = stop.run_until_cancelled(Server::bind_when_free(address, tls, AGAIN)).await else {
+    let Some(server) = stop.run_until_cancelled(Server::bind_when_free(address, tls, BIND_RETRY)).await
+    else {
         return Ok(());
     };
     let mut sets = registry.sets();

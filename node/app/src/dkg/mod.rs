@@ -1,13 +1,13 @@
-//! Key ceremonies on the outside of the rules in [`::dkg`]: the operator's HTTPS server, the initiator's client, and the files of both.
+//! The I/O of key ceremonies, whose rules are in [`::dkg`]: the operator's HTTPS server, the initiator's client, and the files of both.
 
 pub mod asking;
 pub mod client;
+mod concurrency;
 pub mod desk;
 pub mod endpoint;
 pub mod files;
-pub mod limits;
-pub mod places;
-pub mod repeats;
+mod rate_limit;
+mod replay_cache;
 pub mod server;
 pub mod trust;
 

@@ -1,4 +1,4 @@
-//! HTTPS for ceremonies: connections, certificates, and what keeps strangers from holding on.
+//! The HTTPS server of ceremonies: certificates, and limits on the number and lifetime of connections.
 
 use std::convert::Infallible;
 use std::future::Future;
@@ -22,22 +22,22 @@ use tokio::time::timeout;
 use tokio_rustls::TlsAcceptor;
 use tokio_util::task::TaskTracker;
 
+use super::concurrency::ConcurrencyLimit;
 use super::desk::Desk;
-use super::places::Places;
 use crate::exit::usage;
 use crate::text;
 
 /// Connections at once, of one address and of all; a further one is closed.
-const CONNECTIONS_EACH: usize = 128;
-const CONNECTIONS_ALL: usize = 256;
+const CONNECTIONS_PER_ADDRESS: usize = 128;
+const CONNECTIONS_TOTAL: usize = 256;
 /// How long a connection lasts before it must end with its next answer, and how long that may take. Nobody holds one for ever by not reading answers.
-const LIFE: Duration = Duration::from_secs(600);
-const END: Duration = Duration::from_secs(120);
+const CONNECTION_LIFETIME: Duration = Duration::from_secs(600);
+const CLOSE_TIMEOUT: Duration = Duration::from_secs(120);
 /// How long a handshake, and the beginning of a request, may take. Connections that are quiet for as long are closed.
-const PATIENCE: Duration = Duration::from_secs(30);
+const IDLE_TIMEOUT: Duration = Duration::from_secs(30);
 
-/// How often ceremonies that nobody went on with are looked for.
-const TIDYING: Duration = Duration::from_secs(60);
+/// How often abandoned ceremonies are removed.
+const CLEANUP_INTERVAL: Duration = Duration::from_secs(60);
 
 /// A server that listens.
 pub struct Server {
@@ -99,13 +99,13 @@ impl Server {
 
     /// Answers until `stop` is done; requests under way are answered first.
     pub async fn serve(self, desk: Arc<Desk>, stop: impl Future<Output = ()> + Send) {
-        let places = Places::new(CONNECTIONS_EACH, CONNECTIONS_ALL);
+        let limit = ConcurrencyLimit::new(CONNECTIONS_PER_ADDRESS, CONNECTIONS_TOTAL);
         let (connections, mut stop) = (TaskTracker::new(), std::pin::pin!(stop));
-        let mut tidying = tokio::time::interval(TIDYING);
+        let mut cleanup = tokio::time::interval(CLEANUP_INTERVAL);
         loop {
             let accepted = tokio::select! {
                 () = &mut stop => break,
-                _ = tidying.tick() => {
+                _ = cleanup.tick() => {
                     desk.forget_old();
                     continue;
                 }
@@ -120,11 +120,11 @@ impl Server {
                     continue;
                 }
             };
-            let Some(place) = places.take(from.ip()) else { continue };
+            let Some(permit) = limit.take(from.ip()) else { continue };
             let (tls, desk) = (self.tls.clone(), Arc::clone(&desk));
             connections.spawn(async move {
-                talk(tls, stream, from, desk).await;
-                drop(place);
+                serve_connection(tls, stream, from, desk).await;
+                drop(permit);
             });
         }
         connections.close();
@@ -133,8 +133,8 @@ impl Server {
 }
 
 /// One connection. Whatever goes wrong with it is the other side's to notice.
-async fn talk(tls: TlsAcceptor, stream: TcpStream, from: SocketAddr, desk: Arc<Desk>) {
-    let stream = match timeout(PATIENCE, tls.accept(stream)).await {
+async fn serve_connection(tls: TlsAcceptor, stream: TcpStream, from: SocketAddr, desk: Arc<Desk>) {
+    let stream = match timeout(IDLE_TIMEOUT, tls.accept(stream)).await {
         Ok(Ok(stream)) => stream,
         Ok(Err(error)) => return tracing::debug!(%from, "no handshake: {error}"),
         Err(_) => return tracing::debug!(%from, "no handshake in time"),
@@ -145,14 +145,14 @@ async fn talk(tls: TlsAcceptor, stream: TcpStream, from: SocketAddr, desk: Arc<D
     });
     let connection = http1::Builder::new()
         .timer(TokioTimer::new())
-        .header_read_timeout(PATIENCE)
+        .header_read_timeout(IDLE_TIMEOUT)
         .max_buf_size(64 * 1024)
         .serve_connection(TokioIo::new(stream), service);
     let mut connection = std::pin::pin!(connection);
-    let mut served = timeout(LIFE, connection.as_mut()).await;
+    let mut served = timeout(CONNECTION_LIFETIME, connection.as_mut()).await;
     if served.is_err() {
         connection.as_mut().graceful_shutdown();
-        served = timeout(END, connection).await;
+        served = timeout(CLOSE_TIMEOUT, connection).await;
     }
     match served {
         Ok(Ok(())) => {}

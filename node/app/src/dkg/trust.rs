@@ -1,4 +1,4 @@
-//! Whose certificates an initiator believes: those of the public authorities and of this machine's, and what is in a file.
+//! The certificates that an initiator trusts: the public authorities, those of this machine, and those in a file.
 
 use std::path::Path;
 use std::sync::Arc;

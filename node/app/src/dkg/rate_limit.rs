@@ -1,4 +1,4 @@
-//! How often an operator is asked: so many requests a minute of each address, and so many of all together.
+//! Limits the requests of a minute, for each address and in total.
 
 use std::collections::HashMap;
 use std::net::IpAddr;
@@ -23,7 +23,7 @@ pub enum Route {
 
 impl Route {
     /// Requests of one address in a minute.
-    const fn most(self) -> u32 {
+    const fn max_per_address(self) -> u32 {
         match self {
             Self::Init | Self::Resign | Self::Reshare => 200,
             Self::Dkg | Self::Results | Self::HealthCheck => 500,
@@ -32,29 +32,29 @@ impl Route {
 }
 
 /// Requests of everybody in a minute.
-const MOST: u32 = 5000;
+const MAX_TOTAL: u32 = 5000;
 const WINDOW: Duration = Duration::from_secs(60);
 
 /// Counts requests. It remembers no more addresses than requests are let through in a minute.
 #[derive(Debug, Default)]
-pub struct Limits {
+pub struct RateLimit {
     since: Duration,
     all: u32,
     by_address: HashMap<(IpAddr, Route), u32>,
 }
 
-impl Limits {
-    /// Whether another request is answered. Time is told from any beginning, and never goes back.
+impl RateLimit {
+    /// Whether another request is answered. `now` is monotonic, from any origin.
     pub fn admit(&mut self, from: IpAddr, route: Route, now: Duration) -> bool {
         if now.saturating_sub(self.since) >= WINDOW {
             *self = Self { since: now, ..Self::default() };
         }
-        if self.all >= MOST {
+        if self.all >= MAX_TOTAL {
             return false;
         }
         // What is refused does not count for the others.
         let count = self.by_address.entry((network_of(from), route)).or_default();
-        if *count >= route.most() {
+        if *count >= route.max_per_address() {
             return false;
         }
         *count = count.saturating_add(1);
@@ -66,7 +66,7 @@ impl Limits {
     pub fn admit_more(&mut self, from: IpAddr, route: Route, more: usize) -> bool {
         let count = self.by_address.entry((network_of(from), route)).or_default();
         let wanted = count.saturating_add(u32::try_from(more).unwrap_or(u32::MAX));
-        let is_admitted = wanted <= route.most();
+        let is_admitted = wanted <= route.max_per_address();
         if is_admitted {
             *count = wanted;
         }
@@ -91,10 +91,10 @@ mod tests {
 
     #[test]
     fn one_address_does_not_use_up_the_limit_of_another() {
-        let mut limits = Limits::default();
+        let mut limits = RateLimit::default();
         let [one, other]: [IpAddr; 2] = ["203.0.113.1".parse().unwrap(), "2001:db8::1".parse().unwrap()];
         let at = Duration::from_secs;
-        let count = |limits: &mut Limits, from, route, now| {
+        let count = |limits: &mut RateLimit, from, route, now| {
             (0..1000).take_while(|_| limits.admit(from, route, now)).count()
         };
         assert_eq!(count(&mut limits, one, Route::Init, at(1)), 200);

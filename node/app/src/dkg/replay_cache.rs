@@ -1,9 +1,9 @@
-//! The same request twice has the same answer.
+//! A replayed request gets the answer of the first one.
 //!
 //! Whoever takes part in a ceremony has the initiator's signed requests, and could send them to another operator before the initiator does. That one
 //! would then seem to refuse, and be blamed.
 //!
-//! **Bound**: [`MOST`] answers, and [`MOST_BYTES`] of them; the oldest leave first.
+//! **Bound**: [`MAX_ANSWERS`] answers, and [`MAX_BYTES`] of them; the oldest leave first.
 
 use std::collections::VecDeque;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -12,22 +12,22 @@ use alloy_primitives::{B256, keccak256};
 use tokio::sync::OnceCell;
 
 /// As many as there are ceremonies at once, with their three rounds.
-const MOST: usize = 4096;
-const MOST_BYTES: usize = 32 * 1024 * 1024;
+const MAX_ANSWERS: usize = 4096;
+const MAX_BYTES: usize = 32 * 1024 * 1024;
 
 /// An answer that is there, or on its way.
 type Answer = Arc<OnceCell<Vec<u8>>>;
 
-/// Answers by what was asked, the oldest first.
+/// Answers by the hash of their request, the oldest first.
 #[derive(Debug, Default)]
-pub struct Repeats(Mutex<VecDeque<(B256, Answer)>>);
+pub struct ReplayCache(Mutex<VecDeque<(B256, Answer)>>);
 
-impl Repeats {
+impl ReplayCache {
     fn answers(&self) -> MutexGuard<'_, VecDeque<(B256, Answer)>> {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// The answer that the same body got before, or is getting; otherwise that of `work`. A refusal is not kept: it may not be for good.
+    /// The answer that the same body got before, or is getting; otherwise that of `work`. A refusal is not kept: it may be temporary.
     ///
     /// # Errors
     /// Those of `work`.
@@ -37,29 +37,29 @@ impl Repeats {
         body: &[u8],
         work: impl Future<Output = Result<Vec<u8>, E>>,
     ) -> Result<Vec<u8>, E> {
-        let asked = keccak256([keccak256(path), keccak256(body)].concat());
-        let answer = self.place(asked);
+        let request = keccak256([keccak256(path), keccak256(body)].concat());
+        let answer = self.entry(request);
         let answered = answer.get_or_try_init(|| work).await.cloned();
-        self.tidy(asked);
+        self.evict(request);
         answered
     }
 
-    fn place(&self, asked: B256) -> Answer {
+    fn entry(&self, request: B256) -> Answer {
         let mut answers = self.answers();
-        if let Some((_, answer)) = answers.iter().find(|(other, _)| *other == asked) {
+        if let Some((_, answer)) = answers.iter().find(|(other, _)| *other == request) {
             return Arc::clone(answer);
         }
         let answer = Answer::default();
-        answers.push_back((asked, Arc::clone(&answer)));
+        answers.push_back((request, Arc::clone(&answer)));
         answer
     }
 
-    fn tidy(&self, asked: B256) {
+    fn evict(&self, request: B256) {
         let mut answers = self.answers();
-        answers.retain(|(other, answer)| *other != asked || answer.initialized());
+        answers.retain(|(other, answer)| *other != request || answer.initialized());
         let size = |(_, answer): &(B256, Answer)| answer.get().map_or(0, Vec::len);
         let mut bytes: usize = answers.iter().map(size).sum();
-        while answers.len() > MOST || bytes > MOST_BYTES {
+        while answers.len() > MAX_ANSWERS || bytes > MAX_BYTES {
             let Some(oldest) = answers.pop_front() else { return };
             bytes = bytes.saturating_sub(size(&oldest));
         }
@@ -73,29 +73,29 @@ mod tests {
 
     #[tokio::test]
     async fn a_repetition_gets_the_first_answer_and_a_refusal_is_not_kept() {
-        let repeats = Repeats::default();
-        let refused = repeats.answer("/init", b"a", async { Err("busy") }).await;
-        assert_eq!((refused, repeats.answers().len()), (Err("busy"), 0));
+        let replays = ReplayCache::default();
+        let refused = replays.answer("/init", b"a", async { Err("busy") }).await;
+        assert_eq!((refused, replays.answers().len()), (Err("busy"), 0));
         for (path, body, made, got) in
             [("/init", b"a", 1, 1), ("/init", b"a", 2, 1), ("/dkg", b"a", 3, 3), ("/init", b"b", 4, 4)]
         {
-            let answer = repeats.answer(path, body, async move { Ok::<_, Infallible>(vec![made]) }).await;
+            let answer = replays.answer(path, body, async move { Ok::<_, Infallible>(vec![made]) }).await;
             assert_eq!(answer, Ok(vec![got]));
         }
     }
 
     #[tokio::test]
     async fn the_bytes_and_the_number_of_answers_are_bounded() {
-        let repeats = Repeats::default();
-        let long = async || Ok::<_, Infallible>(vec![0; MOST_BYTES / 4]);
+        let replays = ReplayCache::default();
+        let long = async || Ok::<_, Infallible>(vec![0; MAX_BYTES / 4]);
         for number in 0_u8..9 {
-            repeats.answer("/reshare", &[number], long()).await.unwrap();
+            replays.answer("/reshare", &[number], long()).await.unwrap();
         }
-        assert_eq!(repeats.answers().len(), 4);
-        for number in 0..MOST + 9 {
+        assert_eq!(replays.answers().len(), 4);
+        for number in 0..MAX_ANSWERS + 9 {
             let empty = async { Ok::<_, Infallible>(Vec::new()) };
-            repeats.answer("/init", &number.to_le_bytes(), empty).await.unwrap();
+            replays.answer("/init", &number.to_le_bytes(), empty).await.unwrap();
         }
-        assert_eq!(repeats.answers().len(), MOST);
+        assert_eq!(replays.answers().len(), MAX_ANSWERS);
     }
 }

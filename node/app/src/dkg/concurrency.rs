@@ -1,0 +1,75 @@
+//! Limits how many connections or requests are open at once, for each address and in total.
+
+use std::collections::HashMap;
+use std::net::IpAddr;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+
+use super::rate_limit::network_of;
+
+/// The permits of one kind of resource.
+#[derive(Debug)]
+pub struct ConcurrencyLimit {
+    per_address: usize,
+    total: usize,
+    taken: Mutex<HashMap<IpAddr, usize>>,
+}
+
+/// Released on drop.
+#[derive(Debug)]
+pub struct Permit {
+    limit: Arc<ConcurrencyLimit>,
+    address: IpAddr,
+}
+
+impl ConcurrencyLimit {
+    /// A limit of which no permit is taken yet.
+    #[must_use]
+    pub fn new(per_address: usize, total: usize) -> Arc<Self> {
+        Arc::new(Self { per_address, total, taken: Mutex::default() })
+    }
+
+    fn taken(&self) -> MutexGuard<'_, HashMap<IpAddr, usize>> {
+        self.taken.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// `None` if this address, or all together, are at the limit.
+    #[must_use]
+    pub fn take(self: &Arc<Self>, from: IpAddr) -> Option<Permit> {
+        let (address, mut taken) = (network_of(from), self.taken());
+        let own = taken.get(&address).copied().unwrap_or(0);
+        if own >= self.per_address || taken.values().sum::<usize>() >= self.total {
+            return None;
+        }
+        taken.insert(address, own.saturating_add(1));
+        Some(Permit { limit: Arc::clone(self), address })
+    }
+}
+
+impl Drop for Permit {
+    fn drop(&mut self) {
+        let mut taken = self.limit.taken();
+        if let Some(own) = taken.get_mut(&self.address) {
+            *own = own.saturating_sub(1);
+            if *own == 0 {
+                taken.remove(&self.address);
+            }
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn one_address_leaves_places_to_others_and_gives_them_back() {
+        let limit = ConcurrencyLimit::new(2, 3);
+        let [one, other]: [IpAddr; 2] = [[203, 0, 113, 1].into(), [203, 0, 113, 2].into()];
+        let held: Vec<_> = (0..5).filter_map(|_| limit.take(one)).collect();
+        assert_eq!(held.len(), 2);
+        let last = limit.take(other);
+        assert!(last.is_some() && limit.take(other).is_none(), "all are taken");
+        drop((held, last));
+        assert!(limit.taken().is_empty() && limit.take(one).is_some());
+    }
+}
