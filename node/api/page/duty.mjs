@@ -5,7 +5,7 @@ import { list, operators, plain, plural, seconds } from "./words.mjs";
 /** How far behind the others is late, in microseconds: what a message needs around the world and back is less. */
 const LATE = 150_000;
 
-/** What every operator does for a duty, in the order of the walk. @type {[Part, string][]} */
+/** What every operator does for a duty, in order. @type {[Part, string][]} */
 const STEPS = [
   ["pre_signatures", "partial signature before consensus"],
   ["proposals", "proposal"],
@@ -28,8 +28,8 @@ const ROLES = {
   sync_committee_contribution: "sync committee contribution",
   validator_registration: "builder registration",
   voluntary_exit: "voluntary exit",
-  payload_attester: "vote on a payload",
-  proposer_preferences: "wishes to builders",
+  payload_attester: "payload attestation",
+  proposer_preferences: "proposer preferences",
 };
 
 /** @param {number} size of the committee */
@@ -45,7 +45,7 @@ const heard = (duty, part) => duty.heard?.[part] ?? {};
 const wasHeard = (duty, operator) => [...STEPS.map(([part]) => part), /** @type {Part} */ ("round_changes")].some((part) => operator in heard(duty, part));
 
 /** @param {Duty} duty */
-const toldRound = (duty) => duty.rounds?.[String(duty.heard?.round)];
+const reportedRound = (duty) => duty.rounds?.[String(duty.heard?.round)];
 
 /** What the duty waited for in the end; none if that was not the operators. @param {Duty} duty @returns {Part | undefined} */
 function stuckAt(duty) {
@@ -67,7 +67,7 @@ export function missing(duty) {
   const others = all.filter((operator) => {
     if (!step || silent.includes(operator)) return false;
     // only the leader proposes
-    return step === "proposals" ? toldRound(duty)?.leader === operator : !(operator in heard(duty, step));
+    return step === "proposals" ? reportedRound(duty)?.leader === operator : !(operator in heard(duty, step));
   });
   if (step && others.length > 0) lines.push(`${operators(others)} sent no ${STEPS.find(([part]) => part === step)?.[1]}`);
   return lines;
@@ -79,7 +79,7 @@ export function late(duty) {
   const lines = [];
   if (!duty.operators?.length) return lines;
   const quorum = quorumOf(duty.operators.length);
-  let roundEnd = toldRound(duty)?.end ?? Infinity;
+  let roundEnd = reportedRound(duty)?.end ?? Infinity;
   for (const [part, name] of STEPS) {
     const times = heard(duty, part);
     const end = IN_A_ROUND.includes(part) ? roundEnd : Infinity;

@@ -19,16 +19,16 @@ pub enum Step {
     PreSignature,
     /// The value that is to be agreed on; the leader's.
     Proposal,
-    /// The first word of consensus.
+    /// A QBFT prepare.
     Prepare,
-    /// The second word of consensus.
+    /// A QBFT commit.
     Commit,
     /// A partial signature of what was decided.
     PostSignature,
 }
 
 impl Step {
-    /// In the order of the walk.
+    /// In the order in which they happen.
     pub const ALL: [Self; 5] =
         [Self::PreSignature, Self::Proposal, Self::Prepare, Self::Commit, Self::PostSignature];
 
@@ -139,8 +139,8 @@ const fn has_consensus(role: DutyRole) -> bool {
     }
 }
 
-/// The span of the round that is told of.
-pub(super) fn told_round(record: &DutyRecord) -> Option<RoundSpan> {
+/// The span of the round whose messages the record holds.
+pub(super) fn reported_round(record: &DutyRecord) -> Option<RoundSpan> {
     record.rounds.get(&record.heard.round?).copied()
 }
 
@@ -150,7 +150,7 @@ fn missing(record: &DutyRecord) -> Vec<Missing> {
         _ if !record.heard.any_of(**operator) => true,
         Some(Step::Proposal) => {
             // Only the leader proposes; that it said something else does not help.
-            told_round(record).and_then(|round| round.leader) == Some(**operator)
+            reported_round(record).and_then(|round| round.leader) == Some(**operator)
         }
         Some(step) => !step.times(record).contains_key(operator),
         None => false,
@@ -185,7 +185,7 @@ fn stuck_at(record: &DutyRecord) -> Option<Step> {
 fn late(record: &DutyRecord) -> Vec<Late> {
     let mut late = Vec::new();
     // Who answers to something that came late is not late: only the first cause is told.
-    let mut round_end = told_round(record).map(|round| round.end);
+    let mut round_end = reported_round(record).map(|round| round.end);
     for step in Step::ALL {
         let times = step.times(record);
         let quorum = record.quorum().filter(|_| step != Step::Proposal);

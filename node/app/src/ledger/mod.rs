@@ -1,9 +1,9 @@
 //! The duty ledger in words.
 //!
 //! * [`source`]: where the records come from: a running node, or the journal of a stopped one;
-//! * [`account`]: what a record says about each operator: who was missing, who was late, and what this node did;
+//! * [`account`]: what a record says about each operator: who was missing, who was late;
 //! * [`common`]: what several failed duties have in common;
-//! * [`report`]: one slot's duties, told;
+//! * [`report`]: the report on one slot's duties;
 //! * [`digest`]: many slots' duties, summed up;
 //! * [`reasons`]: the page of all reasons.
 

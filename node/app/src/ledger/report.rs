@@ -1,6 +1,6 @@
-//! The duties of one slot, told: how each ended, who was missing, who was late, what this node did, and what to do.
+//! The report on the duties of one slot: how each ended, who was missing, who was late, what this node did, and what to do.
 //!
-//! Validators of one committee whose duties went the same way are told of together.
+//! Validators of one committee whose duties went the same way are grouped.
 
 use std::fmt::{self, Display};
 
@@ -20,12 +20,12 @@ pub struct Report {
     /// Where the records come from.
     pub source: String,
     /// Its duties.
-    pub duties: Vec<Told>,
+    pub duties: Vec<ExplainedDuty>,
 }
 
-/// One duty with what is to be said of it.
+/// One duty with its explanation.
 #[derive(Debug, Serialize)]
-pub struct Told {
+pub struct ExplainedDuty {
     /// The record.
     #[serde(flatten)]
     pub record: DutyRecord,
@@ -37,7 +37,7 @@ pub struct Told {
     pub advice: Option<&'static str>,
 }
 
-impl Told {
+impl ExplainedDuty {
     fn new(record: DutyRecord) -> Self {
         let reason = record.reason.as_deref().and_then(FailureReason::from_name);
         Self {
@@ -48,7 +48,7 @@ impl Told {
         }
     }
 
-    /// Whether both are told in the same words but for the validator.
+    /// Whether both have the same report, apart from the validator.
     fn is_like(&self, other: &Self) -> bool {
         let same = |record: &DutyRecord| {
             (
@@ -75,32 +75,33 @@ impl Report {
     /// The report of these records, which are all of one slot.
     #[must_use]
     pub fn new(slot: Slot, source: String, records: Vec<DutyRecord>) -> Self {
-        Self { slot, source, duties: records.into_iter().map(Told::new).collect() }
+        Self { slot, source, duties: records.into_iter().map(ExplainedDuty::new).collect() }
     }
 
-    fn groups(&self) -> Vec<Vec<&Told>> {
-        let mut groups: Vec<Vec<&Told>> = Vec::new();
-        for told in &self.duties {
+    fn groups(&self) -> Vec<Vec<&ExplainedDuty>> {
+        let mut groups: Vec<Vec<&ExplainedDuty>> = Vec::new();
+        for explained in &self.duties {
             let group =
-                groups.iter_mut().find(|group| group.first().is_some_and(|first| first.is_like(told)));
+                groups.iter_mut().find(|group| group.first().is_some_and(|first| first.is_like(explained)));
             match group {
-                Some(group) => group.push(told),
-                None => groups.push(vec![told]),
+                Some(group) => group.push(explained),
+                None => groups.push(vec![explained]),
             }
         }
         // What failed is what people look for.
-        groups.sort_by_key(|group| group.first().map(|told| told.record.outcome != Outcome::Failed));
+        groups
+            .sort_by_key(|group| group.first().map(|explained| explained.record.outcome != Outcome::Failed));
         groups
     }
 
     fn count(&self, outcome: Outcome) -> usize {
-        self.duties.iter().filter(|told| told.record.outcome == outcome).count()
+        self.duties.iter().filter(|explained| explained.record.outcome == outcome).count()
     }
 }
 
 impl Display for Report {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let epoch = self.duties.first().map_or(0, |told| told.record.epoch.get());
+        let epoch = self.duties.first().map_or(0, |explained| explained.record.epoch.get());
         let counts = Outcome::ALL.map(|outcome| (self.count(outcome), outcome));
         let counts = counts.into_iter().filter(|(count, _)| *count > 0);
         let counts = counts.map(|(count, outcome)| format!("{count} {}", outcome_words(outcome)));
@@ -114,7 +115,7 @@ impl Display for Report {
         )?;
         for group in self.groups() {
             writeln!(f)?;
-            tell(f, &group)?;
+            write_group(f, &group)?;
         }
         Ok(())
     }
@@ -129,11 +130,11 @@ const fn outcome_words(outcome: Outcome) -> &'static str {
     }
 }
 
-fn tell(f: &mut fmt::Formatter<'_>, group: &[&Told]) -> fmt::Result {
+fn write_group(f: &mut fmt::Formatter<'_>, group: &[&ExplainedDuty]) -> fmt::Result {
     let Some(first) = group.first() else { return Ok(()) };
     let record = &first.record;
-    let validators = named("validator", group.iter().map(|told| told.record.validator_index));
-    writeln!(f, "{} of {validators}{}: {}", duty(record.role), crew(record), ending(record))?;
+    let validators = named("validator", group.iter().map(|explained| explained.record.validator_index));
+    writeln!(f, "{} of {validators}{}: {}", duty(record.role), committee(record), ending(record))?;
     if record.outcome == Outcome::NotSelected {
         return writeln!(f, "  Nothing was to be done: the selection proof chose other validators.");
     }
@@ -153,11 +154,11 @@ fn tell(f: &mut fmt::Formatter<'_>, group: &[&Told]) -> fmt::Result {
 
 /// What the beacon nodes said, where that is why it failed.
 fn answer(record: &DutyRecord) -> Option<&str> {
-    let room = record.reason.as_deref().and_then(FailureReason::from_name)?.phase();
-    matches!(room, DutyPhase::Beacon | DutyPhase::Submission).then_some(record.beacon_answer.as_deref()?)
+    let phase = record.reason.as_deref().and_then(FailureReason::from_name)?.phase();
+    matches!(phase, DutyPhase::Beacon | DutyPhase::Submission).then_some(record.beacon_answer.as_deref()?)
 }
 
-fn crew(record: &DutyRecord) -> String {
+fn committee(record: &DutyRecord) -> String {
     match record.own_operator {
         Some(own) if !record.operators.is_empty() => {
             format!(" ({}; this node is operator {own})", operators(&record.operators))
@@ -176,10 +177,10 @@ fn ending(record: &DutyRecord) -> String {
         },
         Outcome::Failed => {
             let reason = record.reason.as_deref().unwrap_or("for a reason that was not noted");
-            let room = record.room.as_deref().unwrap_or_default();
-            let room = DutyPhase::ALL.into_iter().find(|known| known.name() == room);
-            match room {
-                Some(room) => format!("FAILED, {reason}, where {}", room.meaning()),
+            let phase = record.room.as_deref().unwrap_or_default();
+            let phase = DutyPhase::ALL.into_iter().find(|known| known.name() == phase);
+            match phase {
+                Some(phase) => format!("FAILED, {reason}, where {}", phase.meaning()),
                 None => format!("FAILED, {reason}"),
             }
         }
@@ -334,14 +335,14 @@ fn in_round(record: &DutyRecord) -> String {
     record.round.map_or_else(String::new, |round| format!(" in round {round}"))
 }
 
-fn to_do(told: &Told) -> Vec<String> {
-    let mut lines: Vec<String> = told.advice.map(str::to_owned).into_iter().collect();
-    let (record, own) = (&told.record, told.record.own_operator);
+fn to_do(explained: &ExplainedDuty) -> Vec<String> {
+    let mut lines: Vec<String> = explained.advice.map(str::to_owned).into_iter().collect();
+    let (record, own) = (&explained.record, explained.record.own_operator);
     let is_alone = record.operators.iter().all(|other| Some(*other) == own || !record.heard.any_of(*other));
     if record.outcome == Outcome::Failed && is_alone && record.micros.start.is_some() && own.is_some() {
         lines.push("No other operator was heard: this node is likely to be cut off. Look at peers in /v1/status first.".to_owned());
     }
-    if told.account.late.iter().any(|late| Some(late.operator) == own) {
+    if explained.account.late.iter().any(|late| Some(late.operator) == own) {
         let slow = match (record.micros.start, record.micros.data) {
             (Some(start), Some(data)) => data.saturating_sub(start),
             _ => 0,

@@ -1,4 +1,4 @@
-//! Small words: moments, lists, names of duties.
+//! Formatting of times, lists and the names of duties.
 
 use journal::DutyRole;
 use types::OperatorId;
@@ -46,8 +46,8 @@ pub(super) const fn duty(role: DutyRole) -> &'static str {
         DutyRole::SyncCommitteeContribution => "sync committee contribution",
         DutyRole::ValidatorRegistration => "builder registration",
         DutyRole::VoluntaryExit => "voluntary exit",
-        DutyRole::PayloadAttester => "vote on a payload",
-        DutyRole::ProposerPreferences => "wishes to builders",
+        DutyRole::PayloadAttester => "payload attestation",
+        DutyRole::ProposerPreferences => "proposer preferences",
     }
 }
 
