@@ -1,6 +1,6 @@
 //! How the process ends: four codes, the same for every command.
 //!
-//! | Code | Meaning | Whose move |
+//! | Code | Meaning | What to do |
 //! |---|---|---|
 //! | 0 | done | |
 //! | 1 | failed: something outside did not work | try again, or mend what the message names |
@@ -46,7 +46,7 @@ impl Exit {
         }
     }
 
-    /// The code for an error: what its chain of causes says, the outermost word first; otherwise [`Self::Failed`].
+    /// The code for an error: what its chain of causes says, the outermost first; otherwise [`Self::Failed`].
     #[must_use]
     pub fn of(error: &anyhow::Error) -> Self {
         error.chain().find_map(class).unwrap_or(Self::Failed)
@@ -58,36 +58,36 @@ trait ExitClass: Error + 'static {
     fn exit(&self) -> Option<Exit>;
 }
 
-/// Asks one cause, if it is of this type.
-type Ask = fn(&(dyn Error + 'static)) -> Option<Option<Exit>>;
+/// Classifies a cause; the outer `None` if it is of another type.
+type Classifier = fn(&(dyn Error + 'static)) -> Option<Option<Exit>>;
 
-fn ask<E: ExitClass>(cause: &(dyn Error + 'static)) -> Option<Option<Exit>> {
+fn classify<E: ExitClass>(cause: &(dyn Error + 'static)) -> Option<Option<Exit>> {
     cause.downcast_ref::<E>().map(E::exit)
 }
 
 /// Every type that has a class.
-const CLASSES: [Ask; 16] = [
-    ask::<Marked>,
-    ask::<StoreError>,
-    ask::<HistoryError>,
-    ask::<ImportError>,
-    ask::<RegistryError>,
-    ask::<SnapshotError>,
-    ask::<LogError>,
-    ask::<RulesError>,
-    ask::<FileError>,
-    ask::<io::Error>,
-    ask::<chain::ChainError>,
-    ask::<beacon::ChainError>,
-    ask::<beacon::SettingsError>,
-    ask::<api::ServerError>,
-    ask::<network::StartError>,
-    ask::<crypto::keystore::KeystoreError>,
+const CLASSIFIERS: [Classifier; 16] = [
+    classify::<ExitError>,
+    classify::<StoreError>,
+    classify::<HistoryError>,
+    classify::<ImportError>,
+    classify::<RegistryError>,
+    classify::<SnapshotError>,
+    classify::<LogError>,
+    classify::<RulesError>,
+    classify::<FileError>,
+    classify::<io::Error>,
+    classify::<chain::ChainError>,
+    classify::<beacon::ChainError>,
+    classify::<beacon::SettingsError>,
+    classify::<api::ServerError>,
+    classify::<network::StartError>,
+    classify::<crypto::keystore::KeystoreError>,
 ];
 
 /// What one cause says about the code.
 fn class(cause: &(dyn Error + 'static)) -> Option<Exit> {
-    CLASSES.iter().find_map(|ask| ask(cause)).flatten()
+    CLASSIFIERS.iter().find_map(|classify| classify(cause)).flatten()
 }
 
 /// The code where trying again does not help.
@@ -222,22 +222,22 @@ impl ExitClass for crypto::keystore::KeystoreError {
 
 /// A message with its code.
 #[derive(Debug)]
-struct Marked {
+struct ExitError {
     exit: Exit,
     message: String,
     /// The result on standard output has told it already.
     told: bool,
 }
 
-impl fmt::Display for Marked {
+impl fmt::Display for ExitError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(&self.message)
     }
 }
 
-impl Error for Marked {}
+impl Error for ExitError {}
 
-impl ExitClass for Marked {
+impl ExitClass for ExitError {
     fn exit(&self) -> Option<Exit> {
         Some(self.exit)
     }
@@ -246,25 +246,25 @@ impl ExitClass for Marked {
 /// An error of the command line or the configuration: exit code 2.
 #[must_use]
 pub fn usage(message: impl Into<String>) -> anyhow::Error {
-    anyhow::Error::new(Marked { exit: Exit::Usage, message: message.into(), told: false })
+    anyhow::Error::new(ExitError { exit: Exit::Usage, message: message.into(), told: false })
 }
 
 /// An error that an operator must decide about: exit code 3.
 #[must_use]
 pub fn decide(message: impl Into<String>) -> anyhow::Error {
-    anyhow::Error::new(Marked { exit: Exit::Decide, message: message.into(), told: false })
+    anyhow::Error::new(ExitError { exit: Exit::Decide, message: message.into(), told: false })
 }
 
 /// An error whose details stand in the command's result: no second document follows it.
 #[must_use]
 pub fn told(exit: Exit, message: impl Into<String>) -> anyhow::Error {
-    anyhow::Error::new(Marked { exit, message: message.into(), told: true })
+    anyhow::Error::new(ExitError { exit, message: message.into(), told: true })
 }
 
 /// Whether the result has told this error already.
 #[must_use]
 pub fn is_told(error: &anyhow::Error) -> bool {
-    error.downcast_ref::<Marked>().is_some_and(|marked| marked.told)
+    error.downcast_ref::<ExitError>().is_some_and(|error| error.told)
 }
 
 #[cfg(test)]
@@ -330,7 +330,7 @@ mod tests {
     }
 
     #[test]
-    fn errors_of_the_rooms_bring_their_own_class() {
+    fn errors_of_other_crates_bring_their_own_class() {
         let bad = anyhow::Error::from(types::NetworkRules::from_toml("").unwrap_err());
         assert_eq!(Exit::of(&bad), Exit::Usage);
         let none = anyhow::Error::from(beacon::SettingsError::NoUrls);

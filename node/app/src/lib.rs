@@ -1,8 +1,9 @@
-//! Arguments, configuration, wiring on one page, lifecycle.
+//! The program `capstan`: commands, configuration, and the wiring of the node.
 //!
-//! [`main`] is the program: [`cli`] reads the command line, [`commands`] do the work (with [`chain`] for what an account does on
-//! chain, and [`ledger`] for what became of duties, [`dkg`] for key ceremonies), [`output`] speaks, [`exit`] says how it ended. For the node itself, [`config`] puts the layers of configuration together, [`setup`] opens what they point to,
-//! [`wire`] connects the rooms in the order of the walk, and [`lifecycle`] keeps them until the node stops.
+//! * Every command: [`cli`] parses the arguments, [`commands`] do the work, [`output`] prints, and [`exit`] chooses the exit code.
+//! * What commands share: [`chain`] for contract calls, [`ledger`] for reports on duties, [`dkg`] for key ceremonies.
+//! * The node: [`config`] merges the layers of configuration, [`setup`] opens the files that it names, [`wire`] starts the tasks, and
+//!   [`lifecycle`] stops them.
 
 mod accounting;
 mod address;

@@ -10,7 +10,7 @@ use store::StoreError;
 
 use crate::control::client::Control;
 
-const PATIENCE: Duration = Duration::from_secs(30);
+const MAX_WAIT: Duration = Duration::from_secs(30);
 const PAUSE: Duration = Duration::from_millis(500);
 
 /// Opens a database in `folder` once its lock is free. Blocks; fails at once if another node answers there.
@@ -22,7 +22,7 @@ pub(crate) fn when_free<T>(
     loop {
         match open(folder) {
             Err(StoreError::InUse { file, .. })
-                if began.elapsed() < PATIENCE && Control::connect(folder).is_err() =>
+                if began.elapsed() < MAX_WAIT && Control::connect(folder).is_err() =>
             {
                 tracing::info!(%file, "waiting for another process to close the database");
                 std::thread::sleep(PAUSE);

@@ -34,7 +34,7 @@ pub(crate) struct OperatorParts {
     pub armory: Arc<Armory>,
     pub network: NetworkHandle,
     pub events: mpsc::Receiver<NetworkEvent>,
-    /// How to be on the network under another name.
+    /// The network under a temporary peer id, for the search for a second copy.
     pub stranger: Option<NetworkConfig>,
     pub registry: Registry,
     pub log: DutyLog,
@@ -174,7 +174,7 @@ pub(crate) async fn registered(sets: &mut watch::Receiver<Arc<ValidatorSet>>) ->
     sets.wait_for(|set| set.own_operator.is_some()).await.ok()?.own_operator
 }
 
-/// The conductor speaks under one number all its life. An operator that was removed has no validators, so nothing is said then.
+/// The conductor keeps one operator id. A removal is no error: a removed operator has no validators, and so sends nothing.
 fn same_operator(running: OperatorId, now: Option<OperatorId>) -> anyhow::Result<()> {
     match now {
         Some(now) if now != running => Err(anyhow!(

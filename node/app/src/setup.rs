@@ -108,8 +108,8 @@ impl Setup {
         })
     }
 
-    /// How to search the network for another copy of this operator. `None` if that is not wished, or if no node is known to begin from: whoever is only
-    /// found by others is found under his own name alone.
+    /// How to search the network for another copy of this operator. `None` if the guard is off or there is no bootnode: a node that only
+    /// others dial is reached under its own peer id alone.
     #[must_use]
     pub fn stranger(&self, network: &network::NetworkConfig) -> Option<network::NetworkConfig> {
         let knows_somebody = !self.config.p2p.bootnodes.is_empty() || !self.rules.bootnodes.is_empty();
@@ -128,7 +128,7 @@ pub fn rules(config: &NodeConfig) -> anyhow::Result<NetworkRules> {
     }
 }
 
-/// Holds `safety.registry_max_age_s` against the network. What comes back is a danger that the operator has chosen.
+/// Checks `safety.registry_max_age_s` against the network. Returns a warning if the value is dangerous.
 ///
 /// # Errors
 /// The registry would always be too old.

@@ -1,8 +1,7 @@
-//! What happened to a file that cannot be read in its format, in words that say what to do. Nothing of a JSON file is repeated: it may
-//! hold a secret.
+//! Explains why a file cannot be parsed, and what to do. Nothing of a JSON file is quoted: it may hold a secret.
 
-/// Longest account that is given of a parser's words.
-const MAX_WORDS: usize = 200;
+/// Characters of a parser's message that are kept.
+const MAX_MESSAGE: usize = 200;
 /// What helps whenever a file was changed on its way.
 const AGAIN: &str = "copy the file again from where it was made";
 
@@ -86,7 +85,7 @@ fn without_content(words: &str) -> String {
     };
     let repeating = [("string \"", "\", expected", "text"), ("variant `", "`, expected", "word")];
     let words = repeating.into_iter().find_map(repeated).unwrap_or_else(|| words.to_owned());
-    words.chars().take(MAX_WORDS).collect()
+    words.chars().take(MAX_MESSAGE).collect()
 }
 
 #[cfg(test)]

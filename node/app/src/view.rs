@@ -1,6 +1,6 @@
-//! What the node tells about itself: the rooms asked, put into the words of the interface.
+//! The node's implementation of [`NodeView`]: it reads the state of each part and converts it to the API's types.
 //!
-//! The interface answers from the start on. What is only known once a beacon node told its chain stands in [`Known`]; until then
+//! The API answers from the start on. What is only known once a beacon node told its chain stands in [`Known`]; until then
 //! those answers are empty, the slot is 0, and the status says what is waited for.
 
 mod contract;
@@ -29,7 +29,7 @@ use types::{OperatorId, Slot, SubnetId, ValidatorIndex};
 use crate::accounting::{Accounting, operator_ids};
 use crate::readiness::{self, Registration};
 
-/// The rooms of a running node.
+/// The parts of a running node.
 pub struct View {
     /// Name of the configured network.
     pub network_name: String,
@@ -41,7 +41,7 @@ pub struct View {
     pub log: DutyLog,
     /// The event log and its subscribers.
     pub events: api::Events,
-    /// The rooms that need the chain, once it is known.
+    /// The parts that need the chain, once it is known.
     pub known: ArcSwapOption<Known>,
     /// Validators, duties and gossip, once the operator is registered.
     pub overview: Arc<ArcSwapOption<Overview>>,
@@ -51,7 +51,7 @@ pub struct View {
     pub stop: CancellationToken,
 }
 
-/// The rooms that need the chain.
+/// The parts that need the chain.
 pub struct Known {
     /// The chain's time.
     pub clock: SlotClock,
@@ -123,7 +123,7 @@ impl Known {
         }
     }
 
-    /// What keeps the rooms behind the chain from their duties, the nearest cause first.
+    /// The obstacles in these parts, the nearest cause first.
     fn obstacles(&self, conductor: Option<&operator::Status>) -> Vec<String> {
         let problem = self.registry.status().problem;
         if self.selection.is_observer() {
@@ -134,7 +134,7 @@ impl Known {
 }
 
 impl View {
-    /// The node's operator, and why it is not ready. Unlike the whole status, this puts no validator into words.
+    /// The node's operator, and why it is not ready. Cheaper than the whole status, which describes every validator.
     pub(crate) fn readiness(&self) -> (Option<OperatorId>, Vec<String>) {
         let (known, status) =
             (self.known.load_full(), self.overview.load_full().map(|overview| overview.status()));
@@ -179,7 +179,7 @@ impl View {
         why
     }
 
-    /// Every count of something dropped, by room and reason; zeros are left out.
+    /// Every count of something dropped, by component and reason; zeros are left out.
     fn dropped(&self, known: Option<&Known>, conductor: &operator::Status) -> BTreeMap<String, u64> {
         let mut all: Vec<(String, u64)> =
             conductor.drops.iter().map(|(reason, count)| (format!("operator_{reason}"), *count)).collect();
@@ -226,7 +226,7 @@ impl NodeView for View {
         }
         let is_observer = self.fingerprint.is_none();
         notes.extend(conductor.iter().filter(|_| is_observer).flat_map(readiness::observer_notes));
-        let told = conductor.unwrap_or_default();
+        let status = conductor.unwrap_or_default();
         Status {
             version: env!("CARGO_PKG_VERSION").to_owned(),
             network: self.network_name.clone(),
@@ -242,21 +242,21 @@ impl NodeView for View {
             beacon: self.beacon(known),
             peers: PeersStatus { connected: known.map(Known::connected).unwrap_or_default() },
             validators: ValidatorsStatus {
-                known: told.known_validators,
-                mine: told.own_validators,
-                ready: told.ready_shares,
+                known: status.known_validators,
+                mine: status.own_validators,
+                ready: status.ready_shares,
                 by_state: by_state(&validators),
             },
             duties: Balance {
-                scheduled: told.balance.scheduled,
-                submitted: told.balance.submitted,
-                failed: told.balance.failed,
-                running: told.balance.running,
-                not_selected: told.balance.not_selected,
+                scheduled: status.balance.scheduled,
+                submitted: status.balance.submitted,
+                failed: status.balance.failed,
+                running: status.balance.running,
+                not_selected: status.balance.not_selected,
             },
-            refused: told.refusals.iter().map(|(rule, count)| ((*rule).to_owned(), *count)).collect(),
-            dropped: self.dropped(known, &told),
-            safety: safety(&told),
+            refused: status.refusals.iter().map(|(rule, count)| ((*rule).to_owned(), *count)).collect(),
+            dropped: self.dropped(known, &status),
+            safety: safety(&status),
             signer: known.and_then(Known::signer_status),
             standby: self.standby.as_deref().map(standby_group::status),
             forks: self.beacon.fork_notices().iter().map(fork).collect(),
@@ -311,12 +311,12 @@ impl NodeView for View {
 
     fn reasons(&self) -> Reasons {
         let known = FailureReason::ALL.map(|reason| {
-            let told = Reason {
+            let explained = Reason {
                 phase: reason.phase().name().to_owned(),
                 meaning: reason.meaning().to_owned(),
                 advice: reason.advice().to_owned(),
             };
-            (reason.name().to_owned(), told)
+            (reason.name().to_owned(), explained)
         });
         Reasons { reasons: known.into() }
     }
@@ -407,19 +407,19 @@ fn fork(notice: &ForkNotice) -> Fork {
     }
 }
 
-fn safety(told: &operator::Status) -> Safety {
-    let operator::ClockState { ahead_millis, error_millis, is_off } = told.clock;
+fn safety(status: &operator::Status) -> Safety {
+    let operator::ClockState { ahead_millis, error_millis, is_off } = status.clock;
     let doppelganger =
-        told.observation.map(|open| Doppelganger { under_observation: open.watched, alive: open.alive });
-    let registrations_differ = told.disagreements.iter().map(registration_difference).collect();
-    let RegistryAge { seconds, limit_seconds } = told.registry_age;
-    let registry = api::RegistryAge { seconds, limit_seconds, is_too_old: told.registry_age.is_too_old() };
+        status.observation.map(|open| Doppelganger { under_observation: open.watched, alive: open.alive });
+    let registrations_differ = status.disagreements.iter().map(registration_difference).collect();
+    let RegistryAge { seconds, limit_seconds } = status.registry_age;
+    let registry = api::RegistryAge { seconds, limit_seconds, is_too_old: status.registry_age.is_too_old() };
     Safety {
         registry,
         clock: Clock { ahead_millis, error_millis, is_off },
         doppelganger,
         registrations_differ,
-        blocks_with_other_fee_recipient: told.strange_blocks,
+        blocks_with_other_fee_recipient: status.strange_blocks,
     }
 }
 

@@ -1,6 +1,6 @@
 //! The tasks of the node, wired in the order in which they need each other.
 //!
-//! The interface opens first, so that a node which waits for a beacon node says so; it closes last and tells of the end too.
+//! The API opens first, so that a node which waits for a beacon node says so; it closes last, and so also reports the shutdown.
 //! What blocks (databases, arming, parsing keys) runs on threads of its own.
 
 use std::path::PathBuf;
@@ -41,7 +41,7 @@ use crate::view::standby_group::Candidate;
 use crate::view::{Known, View};
 
 /// How long a task may take to stop.
-const CLOSING: Duration = Duration::from_secs(5);
+const STOP_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// Starts the tasks one after the other and waits until the node is stopped.
 ///
@@ -97,12 +97,12 @@ async fn start_tasks(
         servers.push(("metrics", Server::bind_for_metrics(address).await?));
     }
     for (name, server) in servers {
-        tasks.open(name, CLOSING, |stop| {
+        tasks.open(name, STOP_TIMEOUT, |stop| {
             let view = Arc::clone(&view);
             async move { server.serve(view, stop.cancelled_owned()).await.map_err(Into::into) }
         });
     }
-    tasks.open("events", CLOSING, |stop| events::run(Arc::clone(&view), stop));
+    tasks.open("events", STOP_TIMEOUT, |stop| events::run(Arc::clone(&view), stop));
     let mut execution_urls = reloader.execution_urls();
     let control = Arc::new(Controlled {
         view: Arc::clone(&view),
@@ -110,7 +110,7 @@ async fn start_tasks(
         vault: OnceLock::new(),
         history_at_start,
     });
-    tasks.open("control", CLOSING, |stop| Arc::clone(&control).run(socket, hangups, stop));
+    tasks.open("control", STOP_TIMEOUT, |stop| Arc::clone(&control).run(socket, hangups, stop));
 
     let Some(spec) = stop.run_until_cancelled(beacon.chain()).await else { return Ok(()) };
     let chain = Arc::new(ChainRules::new(Arc::clone(&setup.rules), spec?)?);
@@ -124,7 +124,7 @@ async fn start_tasks(
     let (signer, key) = match signer {
         Some(configured) => {
             let (signer, key) = configured.start(setup.operator_key.clone(), Arc::clone(&chain)).await?;
-            tasks.open("signer", CLOSING, |stop| remote_signer::maintain(Arc::clone(&signer), stop));
+            tasks.open("signer", STOP_TIMEOUT, |stop| remote_signer::maintain(Arc::clone(&signer), stop));
             (Some(signer), Some(key))
         }
         None => (None, setup.operator_key.clone().map(Into::into)),
@@ -178,10 +178,10 @@ async fn start_tasks(
         graffiti: setup.config.proposals.graffiti.clone(),
     })));
 
-    tasks.open("registry", CLOSING, |stop| async move {
+    tasks.open("registry", STOP_TIMEOUT, |stop| async move {
         Box::pin(stop.run_until_cancelled(follower.run())).await.unwrap_or(Ok(())).map_err(Into::into)
     });
-    tasks.open("accounting", CLOSING, |stop| {
+    tasks.open("accounting", STOP_TIMEOUT, |stop| {
         let follow =
             accounting.follow(execution_urls, Arc::clone(&setup.rules), registry.clone(), selection.clone());
         async move {
@@ -189,14 +189,14 @@ async fn start_tasks(
             Ok(())
         }
     });
-    tasks.open("justified epoch", CLOSING, |stop| {
+    tasks.open("justified epoch", STOP_TIMEOUT, |stop| {
         let (beacon, chain) = (beacon.clone(), Arc::clone(&chain));
         async move {
             let _ = stop.run_until_cancelled(justified.follow(beacon, chain)).await;
             Ok(())
         }
     });
-    tasks.open("network", CLOSING, |stop| {
+    tasks.open("network", STOP_TIMEOUT, |stop| {
         let network = network.clone();
         async move {
             stop.cancelled().await;
@@ -206,13 +206,15 @@ async fn start_tasks(
     });
     let Some((key, vault, armory)) = signing else {
         let observing = Observing { chain, selection, beacon, network, events, registry, log };
-        tasks.open("observer", CLOSING, |stop| observing.run(overview, stop));
+        tasks.open("observer", STOP_TIMEOUT, |stop| observing.run(overview, stop));
         return Ok(());
     };
     if let Some((tls, key)) = ceremonies.zip(setup.operator_key.clone()) {
         let config = setup.config.clone();
         let (chain, registry) = (Arc::clone(&chain), registry.clone());
-        tasks.open("key ceremonies", CLOSING, |stop| endpoint::run(config, tls, key, chain, registry, stop));
+        tasks.open("key ceremonies", STOP_TIMEOUT, |stop| {
+            endpoint::run(config, tls, key, chain, registry, stop)
+        });
     }
     let election = member.clone().map(|member| {
         let (clock, peer_id) = (SlotClock::new(Arc::clone(&chain)), network.peer_id().to_string());
@@ -236,10 +238,10 @@ async fn start_tasks(
         safety,
         proposals,
     };
-    tasks.open("conductor", CLOSING, |stop| run_operator(parts, overview, stop));
+    tasks.open("conductor", STOP_TIMEOUT, |stop| run_operator(parts, overview, stop));
     // Stopped first, while the conductor can still finish its slot.
     if let Some(election) = election {
-        tasks.open("standby", election.closing() + CLOSING, |stop| async move {
+        tasks.open("standby", election.closing() + STOP_TIMEOUT, |stop| async move {
             election.run(stop).await;
             Ok(())
         });

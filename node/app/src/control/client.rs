@@ -14,7 +14,7 @@ use crate::exit::{Exit, decide, usage};
 /// The marks of several hundred thousand shares fit.
 const MAX_ANSWER: u64 = 256 * 1024 * 1024;
 /// How long a node may take, besides the time that a drain is given.
-const PATIENCE_S: u64 = 60;
+const ANSWER_TIMEOUT_S: u64 = 60;
 
 /// A connection for one request.
 pub(crate) struct Control(UnixStream);
@@ -44,7 +44,7 @@ impl Control {
 
     pub(crate) fn ask<T: DeserializeOwned>(&mut self, request: &Request) -> anyhow::Result<T> {
         let wait = if let Request::Drain { timeout_s, .. } = request { *timeout_s } else { 0 };
-        self.0.set_read_timeout(Some(Duration::from_secs(wait.saturating_add(PATIENCE_S))))?;
+        self.0.set_read_timeout(Some(Duration::from_secs(wait.saturating_add(ANSWER_TIMEOUT_S))))?;
         writeln!(self.0, "{}", serde_json::to_string(request)?)?;
         let mut line = String::new();
         BufReader::new(&self.0)

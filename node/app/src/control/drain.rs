@@ -9,7 +9,7 @@ use super::Drained;
 use crate::view::View;
 
 /// How often the duties are looked at in a slot.
-const LOOKS: u64 = 48;
+const CHECKS_PER_SLOT: u64 = 48;
 /// Percent of a slot after which aggregates, the last duties to need consensus, have begun.
 const DUTIES_BEGUN: u64 = 70;
 /// Percent of a slot after which duties are not waited for: those of a committee without a quorum run for an epoch.
@@ -42,7 +42,7 @@ impl Outage {
 }
 
 /// Returns when the node can be away for the next `slots` slots.
-pub(super) async fn wait(view: &View, slots: u64, patience: Duration) -> anyhow::Result<Drained> {
+pub(super) async fn wait(view: &View, slots: u64, timeout: Duration) -> anyhow::Result<Drained> {
     tracing::info!(slots, "draining: waiting for slots without a proposal");
     let (began, mut outage) = (Instant::now(), Outage::default());
     loop {
@@ -66,11 +66,11 @@ pub(super) async fn wait(view: &View, slots: u64, patience: Duration) -> anyhow:
         let proposes = |slot| overview.proposes(slot).or_else(|| is_cut_off.then_some(false));
         match obstacle(now, percent, &running, slots, proposes) {
             None => return Ok(Drained { last_slot: Some(now.get()) }),
-            Some(why) if began.elapsed() >= patience => anyhow::bail!(
+            Some(why) if began.elapsed() >= timeout => anyhow::bail!(
                 "the node keeps running: no moment to stop within {} s ({why}). Try fewer --slots or a longer --timeout",
-                patience.as_secs()
+                timeout.as_secs()
             ),
-            Some(_) => tokio::time::sleep(Duration::from_millis(slot_millis / LOOKS)).await,
+            Some(_) => tokio::time::sleep(Duration::from_millis(slot_millis / CHECKS_PER_SLOT)).await,
         }
     }
 }

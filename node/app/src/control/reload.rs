@@ -24,7 +24,7 @@ use crate::view::View;
 const RELOADABLE: [&str; 5] =
     ["execution.urls", "beacon.urls", "beacon.agreement", "log.level", "events.subscribers_file"];
 /// How long a new client has to answer.
-const PATIENCE: Duration = Duration::from_secs(5);
+const PROBE_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// The configuration in force, and where to read it again.
 pub(crate) struct Reloader {
@@ -90,7 +90,7 @@ impl Reloader {
             true => None,
             false => Some(
                 view.beacon
-                    .try_others(&beacon_settings(&new, &self.rules), PATIENCE)
+                    .try_others(&beacon_settings(&new, &self.rules), PROBE_TIMEOUT)
                     .await
                     .map_err(unusable)?,
             ),
@@ -141,7 +141,7 @@ fn unusable(error: beacon::ReplaceError) -> anyhow::Error {
 async fn test_execution_clients(urls: &[Url], rules: &NetworkRules) -> anyhow::Result<()> {
     let oldest = (operator::unix_millis() / 1_000).saturating_sub(Timing::of(rules).stale_after.as_secs());
     let mut problems = Vec::new();
-    for probe in join_all(urls.iter().map(|url| Probe::connect(url, rules, PATIENCE))).await {
+    for probe in join_all(urls.iter().map(|url| Probe::connect(url, rules, PROBE_TIMEOUT))).await {
         match probe {
             Ok(client) if client.head_time >= oldest => {}
             Ok(client) => problems.push(format!("{}: not synced, at block {}", client.name, client.head)),

@@ -26,7 +26,7 @@ use crate::view::View;
 const MAX_CONNECTIONS: usize = 8;
 const MAX_REQUEST: u64 = 1024;
 /// For a request to arrive, and for an answer to be read.
-const PATIENCE: Duration = Duration::from_secs(10);
+const IO_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// What commands act on.
 pub(crate) struct Controlled {
@@ -68,12 +68,12 @@ impl Socket {
                 Ok((stream, _))
                     if stream.peer_cred().is_ok_and(|peer| [0, self.owner].contains(&peer.uid())) =>
                 {
-                    connections.spawn(Arc::clone(node).talk(stream));
+                    connections.spawn(Arc::clone(node).serve_connection(stream));
                 }
                 Ok(_) => {}
                 Err(error) => {
                     tracing::warn!(%error, "the control socket cannot accept connections");
-                    sleep(PATIENCE).await;
+                    sleep(IO_TIMEOUT).await;
                 }
             }
         }
@@ -104,9 +104,9 @@ impl Controlled {
         Ok(())
     }
 
-    async fn talk(self: Arc<Self>, mut stream: UnixStream) -> io::Result<()> {
+    async fn serve_connection(self: Arc<Self>, mut stream: UnixStream) -> io::Result<()> {
         let mut line = String::new();
-        timeout(PATIENCE, BufReader::new(&mut stream).take(MAX_REQUEST).read_line(&mut line)).await??;
+        timeout(IO_TIMEOUT, BufReader::new(&mut stream).take(MAX_REQUEST).read_line(&mut line)).await??;
         let request =
             serde_json::from_str(&line).context("the running node does not know this command: restart it");
         let is_drain = matches!(request, Ok(Request::Drain { .. }));
@@ -119,7 +119,7 @@ impl Controlled {
         let refused =
             |error| Answer::Refused { exit_code: Exit::of(&error).code(), message: format!("{error:#}") };
         let answer = serde_json::to_string(&outcome.map_or_else(refused, Answer::Done))? + "\n";
-        timeout(PATIENCE, stream.write_all(answer.as_bytes())).await??;
+        timeout(IO_TIMEOUT, stream.write_all(answer.as_bytes())).await??;
         if stops {
             // The system closes it with the process. That tells the command that locks and ports are free.
             std::mem::forget(stream.into_std());

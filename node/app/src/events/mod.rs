@@ -125,7 +125,7 @@ pub(crate) async fn run(view: Arc<View>, stop: CancellationToken) -> anyhow::Res
         runtime.spawn(async move { deliveries.run().await });
         runtime.block_on(async {
             Box::pin(stop.run_until_cancelled(watcher::run(&view))).await;
-            let _too_slow = tokio::time::timeout(LAST_DELIVERY, say_goodbye(&view)).await;
+            let _too_slow = tokio::time::timeout(LAST_DELIVERY, report_shutdown(&view)).await;
         });
         // A name lookup may hang.
         runtime.shutdown_timeout(LAST_DELIVERY);
@@ -135,7 +135,7 @@ pub(crate) async fn run(view: Arc<View>, stop: CancellationToken) -> anyhow::Res
 }
 
 /// Reports that the node stops, and waits until the subscribers that work have that.
-async fn say_goodbye(view: &View) {
+async fn report_shutdown(view: &View) {
     let is_due = || {
         view.events.deliveries.status().subscribers.iter().any(|one| one.backlog > 0 && one.problem.is_none())
     };

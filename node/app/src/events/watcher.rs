@@ -1,6 +1,6 @@
-//! Shows the node's state to the event log, which reports what has changed. A failure never ends the node: the next look reports what this one could not.
+//! Polls the node's state for the event log, which reports what has changed. A failure never ends the node: the next poll catches up.
 //!
-//! The contract is looked at when it changes, clusters once an epoch, and the rest once a slot. A slot without news writes nothing.
+//! The contract is read when it changes, clusters once an epoch, and the rest once a slot. A slot without changes writes nothing.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -19,18 +19,18 @@ use types::{CommitteeId, Epoch, OperatorId, Slot};
 use super::finality;
 use crate::view::{Known, View};
 
-/// Between two looks while the registry is not open.
+/// Between two polls while the registry is not open.
 const PAUSE_AT_START: Duration = Duration::from_millis(250);
-/// Slots after which everybody has spoken about a vote.
+/// Slots after which all messages of a vote have arrived.
 const VOTE_OVER: u64 = 2;
-/// Slots that one look catches up with, after a suspended machine or a changed clock.
+/// Slots that one poll catches up with, after a suspended machine or a changed clock.
 const CATCH_UP: u64 = 64;
 
 #[derive(Default)]
 struct Watcher {
     activity: Option<watch::Receiver<Option<Activity>>>,
     reported: Option<Activity>,
-    /// The slots of the first and the last look at the validators.
+    /// The slots of the first and the last poll of the validators.
     slots: Option<(Slot, Slot)>,
     surveyed: Option<Survey>,
     /// The committees of the surveyed validators.
@@ -56,17 +56,17 @@ impl Survey {
 
 pub(super) async fn run(view: &Arc<View>) {
     let (claim, claims) = watch::channel(None);
-    tokio::join!(keep_looking(view, claim), finality::run(view, claims));
+    tokio::join!(keep_polling(view, claim), finality::run(view, claims));
 }
 
 /// `claim` gets the execution client's finalized block once the log has the events up to it.
-async fn keep_looking(view: &Arc<View>, claim: watch::Sender<Option<Finalized>>) {
+async fn keep_polling(view: &Arc<View>, claim: watch::Sender<Option<Finalized>>) {
     let (mut watcher, mut has_failed, mut due) = (Watcher::default(), false, Instant::now());
     loop {
         let (shared, now) = (Arc::clone(view), Instant::now());
         let is_due = due <= now;
         let mut done;
-        (done, watcher) = spawn_blocking(move || (watcher.look(&shared), watcher))
+        (done, watcher) = spawn_blocking(move || (watcher.poll(&shared), watcher))
             .await
             .unwrap_or_else(|panic| (Err(panic.into()), Watcher::default()));
         claim.send_replace(watcher.reported.as_ref().and_then(|activity| activity.finalized));
@@ -96,7 +96,7 @@ pub(super) async fn report_readiness(view: &View) -> Result<(), EventsError> {
 }
 
 impl Watcher {
-    fn look(&mut self, view: &View) -> anyhow::Result<()> {
+    fn poll(&mut self, view: &View) -> anyhow::Result<()> {
         let Some(known) = view.known.load_full() else { return Ok(()) };
         let (log, now) = (view.events.deliveries.log(), known.clock.slot());
         // Before the contract's events are read: a validator is then never ready before it is assigned.
