@@ -1,4 +1,4 @@
-//! The figures of the ledger: how duties ended, and how long their steps took. What a metrics page shows.
+//! The ledger's sums for the metrics: how duties ended, and how long their steps took.
 //!
 //! Labels come from closed sets only: roles, outcomes, reasons, warnings, stations, and rounds up to the last one that any role has.
 
@@ -62,7 +62,7 @@ impl Stretch {
     }
 }
 
-/// A station of a duty whose moment in the slot is measured.
+/// A milestone of a duty whose time in the slot is measured; the label `station` of the metrics.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Station {
     /// The duty was scheduled.
@@ -143,9 +143,9 @@ pub struct Figures {
     pub included: BTreeMap<DutyRole, u64>,
     /// Warnings, by their names.
     pub warned: BTreeMap<(DutyRole, String), u64>,
-    /// How long parts of duties took, once a machine: by part, runner and the round that decided.
+    /// How long parts of duties took, once for each runner: by part, runner and the round that decided.
     pub stretches: BTreeMap<(Stretch, RunnerRole, u64), Timings>,
-    /// When in the slot stations were passed, once a machine.
+    /// When in the slot stations were passed, once for each runner.
     pub stations: BTreeMap<(Station, RunnerRole), Timings>,
 }
 
@@ -168,7 +168,7 @@ impl Figures {
         count(&mut self.warned, (role, warning.to_owned()));
     }
 
-    /// Measures what the records of one machine have in common.
+    /// Measures what the records of one runner have in common.
     pub fn measure(&mut self, runner: RunnerRole, record: &DutyRecord) {
         let round = record.round.map_or(1, Round::get).min(LAST_ROUND);
         for stretch in Stretch::ALL {

@@ -238,7 +238,7 @@ impl DutyRecord {
         usize::try_from(Thresholds::of_size(size).quorum()).ok().filter(|_| size > 0)
     }
 
-    /// When a quorum had prepared in the round that is told of.
+    /// When a quorum had prepared in [`Heard::round`].
     #[must_use]
     pub fn prepared_at(&self) -> Option<u64> {
         quorum_time(&self.heard.prepares, self.quorum()?)

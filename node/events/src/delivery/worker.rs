@@ -36,7 +36,7 @@ pub(super) struct Worker<'a> {
 
 /// Why a step ended early.
 #[derive(Debug, thiserror::Error)]
-enum Setback {
+enum StepError {
     #[error(transparent)]
     Target(#[from] Failure),
     #[error(transparent)]
@@ -74,8 +74,8 @@ impl Worker<'_> {
 
     async fn run(mut self) {
         while !self.is_replaced() {
-            if let Err(setback) = Box::pin(self.step()).await {
-                self.publish(Some(setback.to_string()));
+            if let Err(error) = Box::pin(self.step()).await {
+                self.set_status(Some(error.to_string()));
                 self.connection = None;
                 let pause = self.subscriber.retry.saturating_mul(2_u32.saturating_pow(self.failures));
                 self.failures = self.failures.saturating_add(1);
@@ -84,13 +84,13 @@ impl Worker<'_> {
         }
     }
 
-    async fn step(&mut self) -> Result<(), Setback> {
+    async fn step(&mut self) -> Result<(), StepError> {
         let (subscriber, resend) = (self.subscriber, &self.subscription.resend);
         if let (Target::Nats(nats), None) = (&subscriber.target, &self.connection) {
             self.connection =
                 Some(Box::pin(nats.connect(self.log, &subscriber.name, &mut self.progress)).await?);
             if self.progress.cursor.sequence == self.log.status().written {
-                self.publish(None);
+                self.set_status(None);
             }
         }
         self.has_queued |= resend.notified().now_or_never().is_some();
@@ -121,7 +121,7 @@ impl Worker<'_> {
     }
 
     /// Moves the cursor past one event, or fails.
-    async fn deliver(&mut self, event: Event) -> Result<(), Setback> {
+    async fn deliver(&mut self, event: Event) -> Result<(), StepError> {
         let subscriber = self.subscriber;
         if event.kind == "log.test"
             && event.data["subscriber"].as_str().is_some_and(|name| name != subscriber.name)
@@ -139,7 +139,7 @@ impl Worker<'_> {
         match answer {
             Ok(()) => {
                 self.progress = after;
-                self.publish(None);
+                self.set_status(None);
             }
             Err(Failure::Refused(reason)) if self.refusals >= subscriber.attempts => {
                 self.give_up(event, reason, after).await?;
@@ -155,7 +155,7 @@ impl Worker<'_> {
     }
 
     /// Offers each queued dead letter until the target answers, and drops the outdated ones.
-    async fn resend(&mut self) -> Result<(), Setback> {
+    async fn resend(&mut self) -> Result<(), StepError> {
         let name = self.subscriber.name.clone();
         let letters = self.log.blocking(move |log| DeadLetter::all(log, &name)).await?;
         for letter in letters.into_iter().filter(|letter| letter.queued) {
@@ -169,7 +169,7 @@ impl Worker<'_> {
                 Ok(()) => {
                     let progress = self.progress;
                     self.progress = self.log.blocking(move |log| letter.remove(log, progress)).await?;
-                    self.publish(None);
+                    self.set_status(None);
                 }
                 Err(Failure::Refused(reason)) => self.give_up(letter.event, reason, self.progress).await?,
                 Err(failure) => return Err(failure.into()),
@@ -200,11 +200,11 @@ impl Worker<'_> {
             event,
         };
         self.progress = self.log.blocking(move |log| letter.store(log, progress)).await?;
-        self.publish(Some(reason));
+        self.set_status(Some(reason));
         Ok(())
     }
 
-    async fn store(&self) -> Result<(), Setback> {
+    async fn store(&self) -> Result<(), StepError> {
         let (key, progress) = (self.subscriber.name.clone().into_bytes(), self.progress);
         let store = move |log: &EventLog| {
             if log.get(JournalTable::Cursors, &key)? == Some(progress) {
@@ -218,7 +218,7 @@ impl Worker<'_> {
     }
 
     /// Shows progress and problem in the status, and logs when a problem begins or ends.
-    fn publish(&self, problem: Option<String>) {
+    fn set_status(&self, problem: Option<String>) {
         let (subscriber, mut state) = (&self.subscriber.name, self.subscription.state());
         match (&state.problem, &problem) {
             (None, Some(problem)) => tracing::warn!(subscriber, problem, "events cannot be delivered"),

@@ -12,7 +12,7 @@ use crate::log::Transaction;
 use crate::{EventLog, EventsError};
 
 /// Slots from the first missed vote to the one that makes an operator silent: a restart is quicker.
-const PATIENCE: u64 = 8;
+const SILENT_AFTER_SLOTS: u64 = 8;
 
 /// Who took part in a committee's vote.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -93,7 +93,7 @@ impl Absences {
                 (
                     Fact::OperatorSilent,
                     since,
-                    since.saturating_add(PATIENCE) <= vote.slot && silent.insert(operator),
+                    since.saturating_add(SILENT_AFTER_SLOTS) <= vote.slot && silent.insert(operator),
                 )
             };
             if is_news {

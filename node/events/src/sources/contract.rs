@@ -18,9 +18,9 @@ use crate::{EventLog, EventsError};
 
 const MARK: &[u8] = b"contract";
 /// A new log begins with the contract events of so many seconds, not with years of them.
-const LOOK_BACK: u64 = 24 * 3600;
+const LOOK_BACK_S: u64 = 24 * 3600;
 /// Seconds before the first comparison that a reorganisation may reach.
-const REORGANISED: u64 = 15 * 60;
+const MAX_REORG_S: u64 = 15 * 60;
 
 /// The last comparison.
 #[derive(Serialize, Deserialize)]
@@ -90,7 +90,7 @@ impl EventLog {
         let is_news = |place: &LogPlace, entry: &Entry| {
             // A second reading reaches further back than an upgraded registry did.
             let was_covered = mark.is_none_or(|mark| place.block >= mark.first_block);
-            entry.time >= began.saturating_sub(if was_covered { LOOK_BACK } else { REORGANISED })
+            entry.time >= began.saturating_sub(if was_covered { LOOK_BACK_S } else { MAX_REORG_S })
         };
         let (mut is_out_of_order, mut restored) = (false, Vec::new());
         let owners = LazyCell::new(|| operators_by_owner(set));
