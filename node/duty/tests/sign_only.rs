@@ -233,6 +233,18 @@ fn without_a_block_there_is_nothing_to_vote_on() {
 }
 
 #[test]
+fn a_payload_vote_without_an_answer_of_the_beacon_node_names_the_beacon_node() {
+    let mut world = World::new(BeaconRole::PayloadAttester);
+    let begun = world.nodes[0].machine.step(Input::Begin);
+    assert!(matches!(begun.effects.as_slice(), [Effect::Observe]));
+    world.feed(0, Input::GiveUp);
+    assert_eq!(world.nodes[0].ends, [End::Failed(FailureReason::NoAttestationData)]);
+
+    world.feed(1, Input::GiveUp);
+    assert_eq!(world.nodes[1].ends, [End::Failed(FailureReason::NeverStarted)]);
+}
+
+#[test]
 fn preferences_begin_anew_when_the_chain_reorganises_and_repeat_nothing() {
     let mut world = World::new(BeaconRole::ProposerPreferences);
     (0..4).for_each(|place| assert!(world.begin(place, vec![preferences(1)])));

@@ -68,6 +68,8 @@ pub struct SignOnly {
     id: MessageId,
     /// What is to be signed at the next start; nothing for a vote, which the beacon node must say.
     objects: Vec<ShareObject>,
+    /// The beacon node was asked what it saw of the payload.
+    observing: bool,
     begun: bool,
     /// What is to be signed now, in order.
     asked: Vec<Asked>,
@@ -113,6 +115,7 @@ impl SignOnly {
             setup,
             duty,
             objects,
+            observing: false,
             begun: false,
             asked: Vec::new(),
             signed: BTreeSet::new(),

@@ -34,6 +34,7 @@ impl SignOnly {
     fn dispatch(&mut self, input: Input, out: &mut Vec<Effect>) -> Result<(), Refusal> {
         match input {
             Input::Begin if self.objects.is_empty() => {
+                self.observing = true;
                 out.push(Effect::Observe);
                 Ok(())
             }
@@ -278,7 +279,13 @@ impl SignOnly {
 
     fn reason(&self) -> FailureReason {
         let main = self.asked.iter().find(|asked| asked.kind != PartialSignatureType::BuilderRequestAuth);
-        let Some(main) = main else { return FailureReason::NeverStarted };
+        let Some(main) = main else {
+            return if self.observing {
+                FailureReason::NoAttestationData
+            } else {
+                FailureReason::NeverStarted
+            };
+        };
         if self.submitted.contains_key(&main.slot) {
             return FailureReason::SubmissionUnanswered;
         }
