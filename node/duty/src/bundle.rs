@@ -3,7 +3,8 @@
 use qbft::Unsigned;
 use types::{
     ByteList, Decode, Encode, List, MessageId, MsgType, OperatorId, PartialSignatureMessage,
-    PartialSignatureMessages, PartialSignatureType, SignedSsvMessage, Slot, SsvFork, SsvMessage,
+    PartialSignatureMessages, PartialSignatureType, RefusalCode, SignatureBytes, SignedSsvMessage, Slot,
+    SsvFork, SsvMessage,
 };
 
 use crate::collector::SignatureSlot;
@@ -17,6 +18,31 @@ pub(crate) fn open(message: &SignedSsvMessage) -> Result<(OperatorId, PartialSig
     let [signer] = message.operator_ids.as_slice() else { return Err(Refusal::NotOneSigner) };
     bundle.validate_for_signer(*signer)?;
     Ok((*signer, bundle))
+}
+
+/// Refuses a bundle of an earlier (46) or a later slot (47).
+pub(crate) fn check_slot(bundle: &PartialSignatureMessages, slot: Slot) -> Result<(), RefusalCode> {
+    if bundle.slot < slot {
+        return Err(RefusalCode::PartialSigMessageInvalidSlot);
+    }
+    if bundle.slot > slot {
+        return Err(RefusalCode::PartialSigMessageFutureSlot);
+    }
+    Ok(())
+}
+
+/// One entry of a bundle.
+pub(crate) const fn entry(
+    signer: OperatorId,
+    slot: SignatureSlot,
+    partial_signature: SignatureBytes,
+) -> PartialSignatureMessage {
+    PartialSignatureMessage {
+        partial_signature,
+        signing_root: slot.root,
+        signer,
+        validator_index: slot.validator,
+    }
 }
 
 /// What an own bundle says beside its entries.

@@ -2,33 +2,28 @@
 
 use std::collections::BTreeMap;
 
-use types::{OperatorId, PartialSignatureMessage, SignatureBytes, ValidatorIndex};
+use qbft::Committee;
+use types::{OperatorId, PartialSignatureMessage, SignatureBytes, Thresholds};
 
 use crate::bundle::slot_of;
 use crate::collector::{Collector, Insert, SignatureSlot};
-use crate::recombine::{CommitteeKeys, RecombineTask};
+use crate::recombine::{CommitteeKeys, RecombineTask, Recombined};
 use crate::step::Effect;
 
-/// An operator whose partial signature for this validator does not verify.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) struct Blame {
-    pub operator: OperatorId,
-    pub validator: ValidatorIndex,
+/// How many partial signatures of this committee make the whole one.
+pub(crate) fn quorum_of(committee: &Committee) -> usize {
+    usize::try_from(Thresholds::of_size(committee.members().len()).quorum()).unwrap_or(usize::MAX)
 }
 
-impl From<Blame> for Effect {
-    fn from(blame: Blame) -> Self {
-        Self::BadPartialSignature { operator: blame.operator, validator: blame.validator }
-    }
-}
-
-/// What a bundle led to.
+/// The results of a recombination, by outcome.
 #[derive(Debug, Default)]
-pub(crate) struct Counted {
-    /// What newly has a quorum, in the order of the bundle.
-    pub quorate: Vec<SignatureSlot>,
-    /// Whose earlier signature gave way.
-    pub blamed: Vec<Blame>,
+pub(crate) struct Sorted {
+    /// Verified signatures.
+    pub whole: Vec<(SignatureSlot, SignatureBytes)>,
+    /// Those that did not verify.
+    pub failed: Vec<SignatureSlot>,
+    /// Those of the failed ones that are worth another try at once.
+    pub retry: Vec<SignatureSlot>,
 }
 
 /// The partial signatures of one phase.
@@ -55,27 +50,29 @@ impl SignatureExchange {
         let _ = self.collector.insert(signer, slot, signature);
     }
 
-    /// Holds the entries of one operator's bundle.
+    /// Holds the entries of one operator's bundle, and reports bad signatures that they replace. Returns what newly has a quorum, in the
+    /// order of the bundle.
     pub(crate) fn count(
         &mut self,
         signer: OperatorId,
         entries: &[PartialSignatureMessage],
         keys: &CommitteeKeys,
-    ) -> Counted {
-        let mut counted = Counted::default();
+        out: &mut Vec<Effect>,
+    ) -> Vec<SignatureSlot> {
+        let mut quorate = Vec::new();
         for entry in entries {
             let slot = slot_of(entry);
             let mut answer = self.collector.insert(signer, slot, entry.partial_signature);
             if answer == Insert::Conflict && self.replaces(signer, entry, keys) {
-                counted.blamed.push(Blame { operator: signer, validator: slot.validator });
+                out.push(Effect::BadPartialSignature { operator: signer, validator: slot.validator });
                 self.collector.remove(slot, signer);
                 answer = self.collector.insert(signer, slot, entry.partial_signature);
             }
             if answer == Insert::NewlyQuorate {
-                counted.quorate.push(slot);
+                quorate.push(slot);
             }
         }
-        counted
+        quorate
     }
 
     /// Two different signatures of one operator: the first stays, unless only the second is one.
@@ -95,8 +92,29 @@ impl SignatureExchange {
         tasks
     }
 
+    /// Sorts the results of [`Self::tasks`]. Bad parts are dropped, and their operators reported.
+    pub(crate) fn sort(&mut self, results: Vec<Recombined>, out: &mut Vec<Effect>) -> Sorted {
+        let mut sorted = Sorted::default();
+        for Recombined { slot, result } in results {
+            match result {
+                Ok(signature) => sorted.whole.push((slot, signature)),
+                Err(liars) => {
+                    let validator = slot.validator;
+                    out.extend(
+                        liars.iter().map(|&operator| Effect::BadPartialSignature { operator, validator }),
+                    );
+                    sorted.failed.push(slot);
+                    if self.drop_bad(slot, &liars) {
+                        sorted.retry.push(slot);
+                    }
+                }
+            }
+        }
+        sorted
+    }
+
     /// Drops bad parts; true if what is left is still a quorum and worth another try. Where nobody is named, one part more is.
-    pub(crate) fn drop_bad(&mut self, slot: SignatureSlot, liars: &[OperatorId]) -> bool {
+    fn drop_bad(&mut self, slot: SignatureSlot, liars: &[OperatorId]) -> bool {
         if liars.is_empty() {
             let has_more = self.tried.get(&slot).is_some_and(|tried| self.collector.count(slot) > *tried);
             if !has_more {
@@ -112,7 +130,7 @@ impl SignatureExchange {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use types::Root;
+    use types::{Root, ValidatorIndex};
 
     #[test]
     fn a_quorum_that_failed_without_a_culprit_is_tried_again_when_there_is_more() {

@@ -4,7 +4,7 @@
 
 use qbft::Unsigned;
 use types::beacon::gloas::payload_attestation::PayloadAttestationData;
-use types::{BeaconRole, OperatorId, Round, SignatureBytes, SignedSsvMessage, ValidatorIndex};
+use types::{BeaconRole, OperatorId, Round, SignatureBytes, SignedSsvMessage, ValidatorDuty, ValidatorIndex};
 
 use crate::answer::{SubmitError, Withheld};
 use crate::collector::SignatureSlot;
@@ -181,6 +181,11 @@ pub struct Outcome {
     pub role: BeaconRole,
     /// How.
     pub end: End,
+}
+
+/// What tells the entries of a duty apart.
+pub(crate) const fn entry_key(duty: &ValidatorDuty) -> (ValidatorIndex, BeaconRole) {
+    (duty.validator_index, duty.role)
 }
 
 /// How an entry of a duty ends.

@@ -51,8 +51,8 @@ use crate::collector::{Collector, SignatureSlot};
 use crate::consensus::Consensus;
 use crate::reason::FailureReason;
 use crate::refusal::Refusal;
-use crate::signature_exchange::SignatureExchange;
-use crate::step::{Effect, Input, Stage, Step};
+use crate::signature_exchange::{SignatureExchange, quorum_of};
+use crate::step::{Effect, Input, Stage, Step, entry_key};
 use crate::waiting::Waiting;
 
 pub use request::{SignRequest, Signed, SignedObject, SigningObject, SigningTask, VoteSubmission};
@@ -130,7 +130,7 @@ impl CommitteeRunner {
         duty.validate(setup.fork)?;
         let open = duty.validator_duties.iter().map(|entry| (entry_key(entry), Open::default())).collect();
         let per_signer = types::PartialSignatureMessages::max_messages(setup.fork);
-        let post = SignatureExchange::new(setup.quorum(), per_signer);
+        let post = SignatureExchange::new(quorum_of(&setup.committee), per_signer);
         let consensus = Consensus::new(earlier, duty.slot);
         Ok(Self {
             setup,
@@ -240,8 +240,4 @@ impl CommitteeRunner {
         out.extend([Effect::BeginConsensus, Effect::FetchView]);
         Ok(())
     }
-}
-
-fn entry_key(entry: &types::ValidatorDuty) -> (ValidatorIndex, BeaconRole) {
-    (entry.validator_index, entry.role)
 }

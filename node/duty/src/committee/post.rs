@@ -1,8 +1,6 @@
 //! From the decided vote to the signatures the beacon nodes get.
 
-use types::{
-    BeaconRole, OperatorId, PartialSignatureMessage, PartialSignatureType, RefusalCode, SignedSsvMessage,
-};
+use types::{BeaconRole, PartialSignatureType, RefusalCode, SignedSsvMessage};
 
 use super::CommitteeRunner;
 use super::request::{Signed, SignedObject, VoteSubmission};
@@ -11,7 +9,7 @@ use crate::bundle;
 use crate::collector::SignatureSlot;
 use crate::recombine::Recombined;
 use crate::refusal::Refusal;
-use crate::signature_exchange::Blame;
+use crate::signature_exchange::Sorted;
 use crate::step::{Effect, Milestone, Stage};
 
 impl CommitteeRunner {
@@ -31,14 +29,9 @@ impl CommitteeRunner {
                     continue;
                 }
             };
-            let signing_root = self.root_of(&self.object(entry, &decision.vote));
-            let validator_index = entry.validator_index;
-            messages.push(PartialSignatureMessage {
-                partial_signature,
-                signing_root,
-                signer,
-                validator_index,
-            });
+            let root = self.root_of(&self.object(entry, &decision.vote));
+            let slot = SignatureSlot { validator: entry.validator_index, root };
+            messages.push(bundle::entry(signer, slot, partial_signature));
         }
         if messages.is_empty() {
             return Ok(());
@@ -71,7 +64,7 @@ impl CommitteeRunner {
             return Err(RefusalCode::NoRunningDuty.into());
         }
         let Some(decision) = &self.decision else { return Err(RefusalCode::NoDecidedValue.into()) };
-        // A duty that walked here itself has both.
+        // Only a restored duty can have a decided value without these two.
         if !self.consensus.is_started() {
             return Err(RefusalCode::NoRunningConsensusInstance.into());
         }
@@ -81,10 +74,8 @@ impl CommitteeRunner {
         if !self.setup.committee.contains(signer) {
             return Err(Refusal::ForeignSigner);
         }
-        let counted = self.post.count(signer, &bundle.messages, &self.setup.keys);
-        let quorate =
-            counted.quorate.into_iter().filter(|slot| decision.expected.contains_key(slot)).collect();
-        out.extend(counted.blamed.into_iter().map(Effect::from));
+        let mut quorate = self.post.count(signer, &bundle.messages, &self.setup.keys, out);
+        quorate.retain(|slot| decision.expected.contains_key(slot));
         self.recombine(quorate, out);
         Ok(())
     }
@@ -109,24 +100,11 @@ impl CommitteeRunner {
         results: Vec<Recombined>,
         out: &mut Vec<Effect>,
     ) -> Result<(), Refusal> {
-        let all_whole = results.iter().all(|recombined| recombined.result.is_ok());
-        let (mut attestations, mut sync_messages, mut again) = (Vec::new(), Vec::new(), Vec::new());
-        for Recombined { slot, result } in results {
-            match result {
-                Ok(signature) => match self.signed_object(slot, signature) {
-                    Some(object) if object.duty.role == BeaconRole::SyncCommittee => {
-                        sync_messages.push(object);
-                    }
-                    Some(object) => attestations.push(object),
-                    None => {}
-                },
-                Err(liars) => {
-                    if self.drop_bad_parts(slot, &liars, out) {
-                        again.push(slot);
-                    }
-                }
-            }
-        }
+        let Sorted { whole, failed, retry } = self.post.sort(results, out);
+        failed.iter().for_each(|slot| self.note_bad_parts(*slot));
+        let objects = whole.into_iter().filter_map(|(slot, signature)| self.signed_object(slot, signature));
+        let (sync_messages, attestations): (Vec<_>, Vec<_>) =
+            objects.partition(|object| object.duty.role == BeaconRole::SyncCommittee);
         if !attestations.is_empty() || !sync_messages.is_empty() {
             out.push(Effect::Reached(Milestone::Recombined(Stage::Post)));
         }
@@ -135,8 +113,8 @@ impl CommitteeRunner {
                 out.push(Effect::SubmitVotes(VoteSubmission { slot: self.duty.slot, objects }));
             }
         }
-        self.recombine(again, out);
-        if all_whole { Ok(()) } else { Err(RefusalCode::ReconstructSignature.into()) }
+        self.recombine(retry, out);
+        if failed.is_empty() { Ok(()) } else { Err(RefusalCode::ReconstructSignature.into()) }
     }
 
     /// The object with its whole signature, once.
@@ -156,16 +134,12 @@ impl CommitteeRunner {
         Some(SignedObject { duty, object, signature })
     }
 
-    /// True if what is left after dropping is still a quorum.
-    fn drop_bad_parts(&mut self, slot: SignatureSlot, liars: &[OperatorId], out: &mut Vec<Effect>) -> bool {
-        let named = liars.iter().map(|operator| Blame { operator: *operator, validator: slot.validator });
-        out.extend(named.map(Effect::from));
+    fn note_bad_parts(&mut self, slot: SignatureSlot) {
         let place = self.decision.as_ref().and_then(|d| d.expected.get(&slot).copied());
         if let Some(entry) = place.and_then(|place| self.duty.validator_duties.get(place))
             && let Some(open) = self.open.get_mut(&super::entry_key(entry))
         {
             open.bad_parts = true;
         }
-        self.post.drop_bad(slot, liars)
     }
 }

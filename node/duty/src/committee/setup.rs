@@ -4,9 +4,7 @@ use std::sync::Arc;
 
 use qbft::{Committee, Config, INSTANCE_CAPACITY, Leader, VerifySigner};
 use types::signing::BeaconDomain;
-use types::{
-    CommitteeId, CommitteeIndex, DomainType, MessageId, Round, RunnerRole, SsvFork, Thresholds, ValidatorDuty,
-};
+use types::{CommitteeId, CommitteeIndex, DomainType, MessageId, Round, RunnerRole, SsvFork, ValidatorDuty};
 
 use super::vote::Vote;
 use crate::recombine::CommitteeKeys;
@@ -71,13 +69,6 @@ impl Setup {
     #[must_use]
     pub fn message_id(&self) -> MessageId {
         MessageId::committee(self.domain, RunnerRole::Committee, &self.committee_id)
-    }
-
-    /// How many partial signatures make the whole one.
-    #[must_use]
-    pub(crate) fn quorum(&self) -> usize {
-        let quorum = Thresholds::of_size(self.committee.members().len()).quorum();
-        usize::try_from(quorum).unwrap_or(usize::MAX)
     }
 
     /// What consensus is told once.

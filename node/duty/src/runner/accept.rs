@@ -25,6 +25,17 @@ impl Runner {
         result
     }
 
+    /// Offers what waits as long as that moves something.
+    pub(super) fn offer_waiting(&mut self, out: &mut Vec<Effect>) {
+        let mut moved = true;
+        while moved && !self.waiting.is_empty() && !self.has_ended() {
+            moved = false;
+            for message in self.waiting.take() {
+                moved |= self.on_message(message, out).is_ok();
+            }
+        }
+    }
+
     fn accept(&mut self, message: &SignedSsvMessage, out: &mut Vec<Effect>) -> Result<(), Refusal> {
         message.validate()?;
         self.is_addressed(message)?;

@@ -56,14 +56,10 @@ fn block(duty: &ValidatorDuty, setup: &RunnerSetup, bytes: &[u8]) -> Result<Deci
     let data = duty_data(bytes)?;
     let block = data.block(setup.preset)?;
     // The block first: who cannot sign the envelope sends that alone.
-    let mut items = vec![(own(duty, ShareObject::Block(block.header())), BeaconRole::Proposer)];
-    let envelope = block.envelope().map(|envelope| own(duty, ShareObject::Envelope(envelope)));
+    let mut items = vec![(ShareTask::of(duty, ShareObject::Block(block.header())), BeaconRole::Proposer)];
+    let envelope = block.envelope().map(|envelope| ShareTask::of(duty, ShareObject::Envelope(envelope)));
     items.extend(envelope.map(|task| (task, BeaconRole::Proposer)));
     Ok(Decision { slot: data.duty.slot, bytes: bytes.to_vec(), block: Some(block), items })
-}
-
-fn own(duty: &ValidatorDuty, object: ShareObject) -> ShareTask {
-    ShareTask { public_key: duty.public_key, validator: duty.validator_index, object }
 }
 
 fn aggregate(duty: &ValidatorDuty, setup: &RunnerSetup, bytes: &[u8]) -> Result<Decision, Refusal> {
@@ -75,7 +71,7 @@ fn aggregate(duty: &ValidatorDuty, setup: &RunnerSetup, bytes: &[u8]) -> Result<
         let aggregate = AggregateAndProof::from_ssz_bytes(&data.data_ssz);
         AggregateObject::Phase0(Box::new(aggregate.map_err(|_| Refusal::Undecodable)?))
     };
-    let items = vec![(own(duty, ShareObject::Aggregate(object)), BeaconRole::Aggregator)];
+    let items = vec![(ShareTask::of(duty, ShareObject::Aggregate(object)), BeaconRole::Aggregator)];
     Ok(Decision { slot: data.duty.slot, bytes: bytes.to_vec(), block: None, items })
 }
 
@@ -107,7 +103,7 @@ fn contributions<P: Preset>(
             selection_proof: entry.selection_proof,
         };
         let object = contribution_object(setup.preset, &signed)?;
-        items.push((own(duty, object), BeaconRole::SyncCommitteeContribution));
+        items.push((ShareTask::of(duty, object), BeaconRole::SyncCommitteeContribution));
     }
     Ok(Decision { slot: data.duty.slot, bytes: bytes.to_vec(), block: None, items })
 }

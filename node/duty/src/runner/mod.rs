@@ -1,5 +1,5 @@
 //! Every duty that begins with partial signatures: proposal, aggregation and contribution (Alan), the committee's aggregation
-//! (Boole), builder registration and voluntary exit. One machine walks them all; a [`Plan`] says which one it is.
+//! (Boole), builder registration and voluntary exit. One machine runs them all; a [`Plan`] says which one it is.
 //!
 //! ```text
 //!  Begin ─> BeginConsensus, Sign ─> Broadcast ─> quorum ─> Recombine
@@ -9,7 +9,7 @@
 //! ```
 //!
 //! * The duties of one validator are strict: a bundle is exactly what this operator expects (48, 49, 41), before consensus and
-//!   after it. A committee's duty takes what it knows and lets the rest lie.
+//!   after it. A committee's duty takes the entries that it knows and ignores the rest.
 //! * The value of a proposal is the blinded block. The leader of the deciding round gives its own full block to the beacon
 //!   nodes if it is the one decided, everybody else the decided one.
 //! * From Gloas on the value of a proposal is the block and the root of its payload. Where the own beacon node built the payload, its
@@ -54,6 +54,7 @@ mod request;
 mod restore;
 mod selection;
 mod setup;
+mod stage;
 mod value;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -61,18 +62,13 @@ use std::collections::{BTreeMap, BTreeSet};
 use qbft::Controller;
 use types::beacon::gloas::proposal::OwnPayload;
 use types::beacon::{AnyContribution, AnyProposedBlock};
-use types::{
-    BeaconRole, CommitteeIndex, MessageId, OperatorId, PartialSignatureMessages, RefusalCode, SignatureBytes,
-    ValidatorIndex,
-};
+use types::{BeaconRole, CommitteeIndex, MessageId, OperatorId, RefusalCode, SignatureBytes, ValidatorIndex};
 
-use crate::answer::Withheld;
 use crate::collector::{Collector, SignatureSlot};
 use crate::consensus::Consensus;
 use crate::reason::FailureReason;
 use crate::refusal::Refusal;
-use crate::signature_exchange::SignatureExchange;
-use crate::step::{Effect, Input, Stage, Step};
+use crate::step::{Effect, Input, Stage, Step, entry_key};
 use crate::waiting::Waiting;
 
 pub use check::{AggregationCheck, DutyCheck};
@@ -86,20 +82,8 @@ pub use setup::{Facts, Past, Plan, ProposalForm, RunnerSetup};
 use decided::Decision;
 use expected::Expected;
 use outcome::Open;
+use stage::StageState;
 use value::Selected;
-
-/// One stage of partial signatures.
-#[derive(Debug)]
-struct Side {
-    exchange: SignatureExchange,
-    expected: Expected,
-    saw_quorum: bool,
-    /// Recombinations that were asked for and not answered.
-    recombining: usize,
-    bad_parts: bool,
-    /// Why an own partial signature is missing.
-    withheld: Option<Withheld>,
-}
 
 /// The machine of one duty.
 #[derive(Debug)]
@@ -110,16 +94,16 @@ pub struct Runner {
     begun: bool,
     /// The previous duty of the same role; a newer one must begin.
     past: Option<types::Slot>,
-    pre: Side,
-    post: Side,
+    pre: StageState,
+    post: StageState,
     consensus: Consensus,
     /// Whole signatures from before consensus.
     proofs: BTreeMap<SignatureSlot, SignatureBytes>,
-    /// Selections that were looked at and found negative.
+    /// Selection proofs that do not select their validator.
     unselected: BTreeSet<SignatureSlot>,
     selected: Vec<Selected>,
     fetching: bool,
-    /// Questions about aggregates that are not answered.
+    /// Requests for aggregates that have no answer yet.
     answers_due: usize,
     /// The aggregates of all answers so far, the newest first: answers come in any order.
     aggregates: Vec<(CommitteeIndex, Aggregate)>,
@@ -156,19 +140,8 @@ impl Runner {
         let plan = own_part(&setup, plan)?;
         let id = setup.message_id(&plan);
         let controller = past.controller.unwrap_or_else(|| setup.controller(id));
-        let side = || Side {
-            exchange: SignatureExchange::new(
-                setup.quorum(),
-                PartialSignatureMessages::max_messages(setup.fork),
-            ),
-            expected: Expected::default(),
-            saw_quorum: false,
-            recombining: 0,
-            bad_parts: false,
-            withheld: None,
-        };
         let open = plan.entries().iter().map(|duty| (entry_key(duty), Open::default())).collect();
-        let (pre, post, slot) = (side(), side(), plan.slot());
+        let (pre, post, slot) = (StageState::new(&setup), StageState::new(&setup), plan.slot());
         Ok(Self {
             setup,
             plan,
@@ -357,8 +330,4 @@ fn own_part(setup: &RunnerSetup, plan: Plan) -> Result<Plan, Refusal> {
     }
     duty.validate(ours)?;
     Ok(Plan::AggregatorCommittee(duty))
-}
-
-const fn entry_key(duty: &types::ValidatorDuty) -> (ValidatorIndex, BeaconRole) {
-    (duty.validator_index, duty.role)
 }

@@ -8,6 +8,7 @@ use super::Runner;
 use crate::answer::{SubmitError, Withheld};
 use crate::collector::SignatureSlot;
 use crate::reason::{DutyPhase, FailureReason};
+use crate::signature_exchange::quorum_of;
 use crate::step::{Effect, End, Outcome, Stage};
 
 /// What stands between an entry of the duty and its outcome.
@@ -123,7 +124,8 @@ impl Runner {
     fn disagreement_is_decisive(&self) -> bool {
         let agreeing = |slot: SignatureSlot| self.pre.exchange.collector().count(slot);
         let fewest = self.pre.expected.distinct().into_iter().map(agreeing).min().unwrap_or(0);
-        !self.disagreeing.is_empty() && fewest.saturating_add(self.disagreeing.len()) >= self.setup.quorum()
+        !self.disagreeing.is_empty()
+            && fewest.saturating_add(self.disagreeing.len()) >= quorum_of(&self.setup.committee)
     }
 
     /// The phase in which an entry of the duty stands.

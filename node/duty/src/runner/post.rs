@@ -13,6 +13,7 @@ use super::object::ShareObject;
 use super::request::{ShareRequest, ShareTask, SignedShareObject, Submission};
 use super::setup::ProposalForm;
 use super::{Runner, entry_key};
+use crate::bundle;
 use crate::collector::SignatureSlot;
 use crate::recombine::Recombined;
 use crate::refusal::Refusal;
@@ -118,14 +119,14 @@ impl Runner {
             return Err(RefusalCode::NoRunningDuty.into());
         }
         let Some(decision) = &self.decision else { return Err(RefusalCode::NoDecidedValue.into()) };
-        // A duty that walked here itself has both.
+        // Only a restored duty can have a decided value without these two.
         if !self.consensus.is_started() && !self.consensus.is_decided() {
             return Err(RefusalCode::NoRunningConsensusInstance.into());
         }
         if !self.consensus.is_decided() {
             return Err(RefusalCode::ConsensusInstanceNotDecided.into());
         }
-        self.is_of_slot(bundle, decision.slot)?;
+        bundle::check_slot(bundle, decision.slot)?;
         if !self.setup.committee.contains(signer) {
             return Err(Refusal::ForeignSigner);
         }

@@ -2,10 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use types::{
-    OperatorId, PartialSignatureMessage, PartialSignatureMessages, PartialSignatureType, RefusalCode,
-    SignatureBytes, ValidatorDuty,
-};
+use types::{OperatorId, PartialSignatureMessages, RefusalCode, ValidatorDuty};
 
 use super::object::ShareObject;
 use super::request::{Fetch, Fetched, SignedShareObject, Submission};
@@ -13,58 +10,14 @@ use super::selection::{Claim, Subject, attestation_modulo, subcommittee_of, sync
 use super::setup::Plan;
 use super::value::{self, Selected};
 use super::{Runner, entry_key};
-use crate::answer::Withheld;
 use crate::bundle;
 use crate::collector::SignatureSlot;
 use crate::reason::FailureReason;
 use crate::recombine::Recombined;
 use crate::refusal::Refusal;
-use crate::signature_exchange::Blame;
 use crate::step::{Effect, Milestone, Stage};
 
 impl Runner {
-    /// Bundles the own partial signatures. A committee leaves out what the vault refused; one validator's bundle is whole or not
-    /// sent, because others refuse any other count.
-    pub(super) fn on_signed(
-        &mut self,
-        stage: Stage,
-        signatures: &[Result<SignatureBytes, Withheld>],
-        out: &mut Vec<Effect>,
-    ) -> Result<(), Refusal> {
-        let signer = self.setup.committee.own();
-        let tasks: Vec<SignatureSlot> = match stage {
-            Stage::Pre => self.pre.expected.iter().map(|(_, slot)| slot).collect(),
-            Stage::Post => self.own_post_tasks().into_iter().map(|(_, slot)| slot).collect(),
-        };
-        let entry = |(slot, signature): (&SignatureSlot, &Result<SignatureBytes, Withheld>)| {
-            Some(PartialSignatureMessage {
-                partial_signature: signature.ok()?,
-                signing_root: slot.root,
-                signer,
-                validator_index: slot.validator,
-            })
-        };
-        let messages: Vec<_> = tasks.iter().zip(signatures).filter_map(entry).collect();
-        let whole = messages.len() == tasks.len();
-        let withheld = signatures.iter().find_map(|signature| signature.err());
-        self.side_mut(stage).withheld = withheld.or((!whole).then_some(Withheld::Refused));
-        // A block must not be lost with its envelope.
-        let has_first =
-            tasks.first().is_some_and(|slot| messages.iter().any(|m| m.signing_root == slot.root));
-        let may_be_partial = self.is_committee() || (self.is_post_of_proposal(stage) && has_first);
-        if messages.is_empty() || (!whole && !may_be_partial) {
-            return Ok(());
-        }
-        let (kind, slot) = match (stage, &self.decision) {
-            (Stage::Pre, _) => (self.plan.pre_type(), self.plan.slot()),
-            (Stage::Post, Some(decision)) => (PartialSignatureType::PostConsensus, decision.slot),
-            (Stage::Post, None) => return Err(RefusalCode::NoDecidedValue.into()),
-        };
-        let head = bundle::Head { fork: self.setup.fork, id: self.id, kind, slot };
-        out.push(Effect::Broadcast(bundle::close(&head, messages)?));
-        Ok(())
-    }
-
     /// The rules of a bundle before consensus, in the order that decides the code.
     pub(super) fn on_pre(
         &mut self,
@@ -81,7 +34,7 @@ impl Runner {
         if !self.is_running() {
             return Err(RefusalCode::NoRunningDuty.into());
         }
-        self.is_of_slot(bundle, self.plan.slot())?;
+        bundle::check_slot(bundle, self.plan.slot())?;
         if !self.setup.committee.contains(signer) {
             return Err(Refusal::ForeignSigner);
         }
@@ -121,79 +74,6 @@ impl Runner {
         }
     }
 
-    pub(super) fn is_of_slot(
-        &self,
-        bundle: &PartialSignatureMessages,
-        slot: types::Slot,
-    ) -> Result<(), RefusalCode> {
-        if bundle.slot < slot {
-            return Err(RefusalCode::PartialSigMessageInvalidSlot);
-        }
-        if bundle.slot > slot {
-            return Err(RefusalCode::PartialSigMessageFutureSlot);
-        }
-        Ok(())
-    }
-
-    pub(super) fn count(
-        &mut self,
-        stage: Stage,
-        signer: OperatorId,
-        bundle: &PartialSignatureMessages,
-        out: &mut Vec<Effect>,
-    ) -> Vec<SignatureSlot> {
-        let keys = std::sync::Arc::clone(&self.setup.keys);
-        let counted = self.side_mut(stage).exchange.count(signer, &bundle.messages, &keys);
-        out.extend(counted.blamed.into_iter().map(Effect::from));
-        counted.quorate
-    }
-
-    pub(super) fn recombine(&mut self, stage: Stage, slots: Vec<SignatureSlot>, out: &mut Vec<Effect>) {
-        if slots.is_empty() {
-            return;
-        }
-        let side = self.side_mut(stage);
-        if !side.saw_quorum {
-            side.saw_quorum = true;
-            out.push(Effect::Reached(Milestone::Quorum(stage)));
-        }
-        side.recombining = side.recombining.saturating_add(1);
-        let tasks = side.exchange.tasks(slots);
-        out.push(Effect::Recombine { stage, tasks });
-    }
-
-    /// Takes the whole ones out of `results`; drops bad parts and tries again what is still a quorum. True if all were whole.
-    pub(super) fn sort_out(
-        &mut self,
-        stage: Stage,
-        results: Vec<Recombined>,
-        out: &mut Vec<Effect>,
-    ) -> (Vec<(SignatureSlot, SignatureBytes)>, bool) {
-        let side = self.side_mut(stage);
-        side.recombining = side.recombining.saturating_sub(1);
-        let (mut whole, mut again, mut all_whole) = (Vec::new(), Vec::new(), true);
-        for Recombined { slot, result } in results {
-            match result {
-                Ok(signature) => whole.push((slot, signature)),
-                Err(liars) => {
-                    all_whole = false;
-                    let validator = slot.validator;
-                    out.extend(liars.iter().map(|operator| Blame { operator: *operator, validator }.into()));
-                    let side = self.side_mut(stage);
-                    side.bad_parts = true;
-                    if side.exchange.drop_bad(slot, &liars) {
-                        again.push(slot);
-                    }
-                }
-            }
-        }
-        if !whole.is_empty() {
-            out.push(Effect::Reached(Milestone::Recombined(stage)));
-        }
-        self.recombine(stage, again, out);
-        (whole, all_whole)
-    }
-
     /// # Errors
     /// 32 if any did not verify, whatever became of the others.
     pub(super) fn on_pre_recombined(
@@ -205,14 +85,14 @@ impl Runner {
         let fresh: BTreeSet<SignatureSlot> = whole.iter().map(|(slot, _)| *slot).collect();
         self.proofs.extend(whole);
         if !fresh.is_empty() {
-            self.go_on(&fresh, out);
+            self.use_proofs(&fresh, out);
         }
         self.start_if_ready(out)?;
         if all_whole { Ok(()) } else { Err(RefusalCode::ReconstructSignature.into()) }
     }
 
-    /// What the new whole signatures are good for.
-    fn go_on(&mut self, fresh: &BTreeSet<SignatureSlot>, out: &mut Vec<Effect>) {
+    /// Goes on with the new whole signatures: submits them, or asks the beacon node for a value.
+    fn use_proofs(&mut self, fresh: &BTreeSet<SignatureSlot>, out: &mut Vec<Effect>) {
         match &self.plan {
             Plan::Registration(..) | Plan::Exit(..) => self.submit_pre(fresh, out),
             Plan::Proposal(duty) => {
@@ -269,9 +149,9 @@ impl Runner {
             order = fresh.iter().copied().collect();
             order.sort_by_key(|slot| self.pre.expected.place(*slot));
         }
-        let selected: Vec<Selected> = order.iter().flat_map(|slot| self.look_at(*slot)).collect();
+        let selected: Vec<Selected> = order.iter().flat_map(|slot| self.selected_by(*slot)).collect();
         if selected.is_empty() {
-            self.end_if_all_looked_at(out);
+            self.end_if_nobody_is_selected(out);
             return;
         }
         if self.fetching && selected == self.selected {
@@ -291,7 +171,7 @@ impl Runner {
 
     /// Every duty that this proof selects its validator for. In a committee's duty a validator with two positions in one
     /// subcommittee counts twice, as in the reference.
-    fn look_at(&mut self, slot: SignatureSlot) -> Vec<Selected> {
+    fn selected_by(&mut self, slot: SignatureSlot) -> Vec<Selected> {
         let (Some(task), Some(proof)) = (self.pre.expected.task(slot), self.proofs.get(&slot).copied())
         else {
             return Vec::new();
@@ -331,7 +211,7 @@ impl Runner {
         duty.validator_sync_committee_indices.iter().filter(inside).count()
     }
 
-    fn end_if_all_looked_at(&mut self, out: &mut Vec<Effect>) {
+    fn end_if_nobody_is_selected(&mut self, out: &mut Vec<Effect>) {
         if self.pre.expected.distinct().is_subset(&self.unselected) {
             self.end_before_consensus(out);
         } else {
@@ -399,28 +279,5 @@ impl Runner {
         }
         self.own_value = Some(value);
         self.start_if_ready(out)
-    }
-
-    /// Whether a bundle of this stage is a block, or a block with its envelope.
-    pub(super) const fn is_post_of_proposal(&self, stage: Stage) -> bool {
-        matches!((&self.plan, stage), (Plan::Proposal(_), Stage::Post))
-    }
-
-    /// Offers what waits as long as that moves something.
-    pub(super) fn offer_waiting(&mut self, out: &mut Vec<Effect>) {
-        let mut moved = true;
-        while moved && !self.waiting.is_empty() && !self.has_ended() {
-            moved = false;
-            for message in self.waiting.take() {
-                moved |= self.on_message(message, out).is_ok();
-            }
-        }
-    }
-
-    pub(super) const fn side_mut(&mut self, stage: Stage) -> &mut super::Side {
-        match stage {
-            Stage::Pre => &mut self.pre,
-            Stage::Post => &mut self.post,
-        }
     }
 }

@@ -2,7 +2,7 @@
 
 use types::beacon::gloas::proposal::{OwnPayload, SignedEnvelopeContents};
 use types::beacon::{AnyAttestation, AnyContribution, AnyProposedBlock, AnySignedProposal, Attestation};
-use types::{CommitteeIndex, PublicKeyBytes, SignatureBytes, Slot, ValidatorIndex};
+use types::{CommitteeIndex, PublicKeyBytes, SignatureBytes, Slot, ValidatorDuty, ValidatorIndex};
 
 use super::object::ShareObject;
 use crate::collector::SignatureSlot;
@@ -28,6 +28,13 @@ pub struct ShareTask {
     pub validator: ValidatorIndex,
     /// What it signs.
     pub object: ShareObject,
+}
+
+impl ShareTask {
+    /// A signature by the validator of this duty.
+    pub(crate) const fn of(duty: &ValidatorDuty, object: ShareObject) -> Self {
+        Self { public_key: duty.public_key, validator: duty.validator_index, object }
+    }
 }
 
 /// What consensus will be about, to be had from the own beacon node.

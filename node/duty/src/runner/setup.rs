@@ -6,8 +6,7 @@ use qbft::{Committee, Config, Controller, INSTANCE_CAPACITY, Leader, ValueCheck,
 use types::beacon::{ValidatorRegistration, VoluntaryExit};
 use types::{
     AggregatorCommitteeDuty, BeaconFork, BeaconRole, CommitteeId, DomainType, Epoch, MessageId,
-    PartialSignatureType, PresetName, PublicKeyBytes, Round, RunnerRole, Slot, SsvFork, Thresholds,
-    ValidatorDuty,
+    PartialSignatureType, PresetName, PublicKeyBytes, Round, RunnerRole, Slot, SsvFork, ValidatorDuty,
 };
 
 use super::check::{AggregationCheck, DutyCheck};
@@ -197,12 +196,6 @@ impl RunnerSetup {
                 facts: self.facts,
             }),
         }
-    }
-
-    /// How many partial signatures make the whole one.
-    pub(super) fn quorum(&self) -> usize {
-        let quorum = Thresholds::of_size(self.committee.members().len()).quorum();
-        usize::try_from(quorum).unwrap_or(usize::MAX)
     }
 
     pub(super) fn epoch_of(&self, slot: Slot) -> Epoch {

@@ -1,5 +1,5 @@
-//! What one validator only signs, without consensus, from Gloas on: its vote on the payload of a slot (role 7), and its wishes to builders
-//! for a proposal (role 8), with leave to ask builders for bids where there is any.
+//! What one validator only signs, without consensus, from Gloas on: its vote on the payload of a slot (role 7), and its proposer preferences
+//! (role 8), with authorisations to ask builders for bids where there are any.
 //!
 //! ```text
 //!  Begin ─> (a vote: Observe ─> Observed) ─> Sign ─> Broadcast, one bundle for each kind
@@ -20,7 +20,7 @@
 
 mod step;
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use qbft::Committee;
@@ -34,7 +34,7 @@ use crate::collector::SignatureSlot;
 use crate::recombine::CommitteeKeys;
 use crate::refusal::Refusal;
 use crate::runner::{Domains, ShareObject};
-use crate::signature_exchange::SignatureExchange;
+use crate::signature_exchange::{SignatureExchange, quorum_of};
 
 /// What the duty is told once.
 #[derive(Debug, Clone)]
@@ -75,8 +75,8 @@ pub struct SignOnly {
     asked: Vec<Asked>,
     /// What the own share signed, or is signing.
     signed: BTreeSet<SignatureSlot>,
-    /// What was handed to the beacon nodes, and whether they have answered.
-    submitted: BTreeMap<SignatureSlot, bool>,
+    /// What was handed to the beacon nodes.
+    submitted: BTreeSet<SignatureSlot>,
     parts: SignatureExchange,
     /// The operators that signed something before the duty ended, to tell who disagrees.
     seen: BTreeSet<OperatorId>,
@@ -109,7 +109,7 @@ impl SignOnly {
         if setup.keys.get(duty.validator_index).is_none() {
             return Err(RefusalCode::NoValidatorShares.into());
         }
-        let quorum = types::Thresholds::of_size(setup.committee.members().len()).quorum();
+        let quorum = quorum_of(&setup.committee);
         Ok(Self {
             id: MessageId::validator(setup.domain, role, &duty.public_key),
             setup,
@@ -119,8 +119,8 @@ impl SignOnly {
             begun: false,
             asked: Vec::new(),
             signed: BTreeSet::new(),
-            submitted: BTreeMap::new(),
-            parts: SignatureExchange::new(usize::try_from(quorum).unwrap_or(usize::MAX), per_signer),
+            submitted: BTreeSet::new(),
+            parts: SignatureExchange::new(quorum, per_signer),
             seen: BTreeSet::new(),
             withheld: None,
             bad_parts: false,

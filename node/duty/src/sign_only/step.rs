@@ -1,9 +1,6 @@
-//! The walk from what is to be signed to its submission.
+//! The steps from what is to be signed to its submission.
 
-use types::{
-    BeaconRole, MsgType, PartialSignatureMessage, PartialSignatureType, RefusalCode, SignatureBytes,
-    SignedSsvMessage,
-};
+use types::{BeaconRole, MsgType, PartialSignatureType, RefusalCode, SignatureBytes, SignedSsvMessage};
 
 use super::{Asked, SignOnly};
 use crate::answer::{SubmitError, Withheld};
@@ -13,7 +10,7 @@ use crate::reason::FailureReason;
 use crate::recombine::Recombined;
 use crate::refusal::Refusal;
 use crate::runner::{ShareObject, ShareRequest, ShareTask, SignedShareObject, Submission};
-use crate::signature_exchange::Blame;
+use crate::signature_exchange::{Sorted, quorum_of};
 use crate::step::{Effect, End, Input, Outcome, Stage, Step};
 
 /// The kinds of bundles, in the order in which they are sent.
@@ -81,11 +78,7 @@ impl SignOnly {
         self.asked = asked.collect::<Result<_, Refusal>>()?;
         self.begun = true;
         let fresh: Vec<_> = self.asked.iter().filter(|asked| !self.signed.contains(&asked.slot)).collect();
-        let task = |asked: &&Asked| ShareTask {
-            public_key: self.duty.public_key,
-            validator,
-            object: asked.object.clone(),
-        };
+        let task = |asked: &&Asked| ShareTask::of(&self.duty, asked.object.clone());
         let tasks: Vec<_> = fresh.iter().map(task).collect();
         let slots: Vec<_> = fresh.iter().map(|asked| asked.slot).collect();
         self.signed.extend(slots);
@@ -113,15 +106,7 @@ impl SignOnly {
                 continue;
             };
             match signature {
-                Ok(partial_signature) => entries.push((
-                    asked.kind,
-                    PartialSignatureMessage {
-                        partial_signature: *partial_signature,
-                        signing_root: asked.slot.root,
-                        signer,
-                        validator_index: asked.slot.validator,
-                    },
-                )),
+                Ok(signature) => entries.push((asked.kind, bundle::entry(signer, asked.slot, *signature))),
                 Err(withheld) => self.withheld = Some(*withheld),
             }
         }
@@ -166,12 +151,7 @@ impl SignOnly {
         if !is_known {
             return Err(Refusal::WrongPhase);
         }
-        if bundle.slot < self.duty.slot {
-            return Err(RefusalCode::PartialSigMessageInvalidSlot.into());
-        }
-        if bundle.slot > self.duty.slot {
-            return Err(RefusalCode::PartialSigMessageFutureSlot.into());
-        }
+        bundle::check_slot(&bundle, self.duty.slot)?;
         if !self.setup.committee.contains(signer) {
             return Err(Refusal::ForeignSigner);
         }
@@ -181,9 +161,8 @@ impl SignOnly {
         if bundle.msg_type != PartialSignatureType::BuilderRequestAuth {
             self.seen.insert(signer);
         }
-        let counted = self.parts.count(signer, &bundle.messages, &self.setup.keys);
-        out.extend(counted.blamed.into_iter().map(Effect::from));
-        self.recombine(counted.quorate, out);
+        let quorate = self.parts.count(signer, &bundle.messages, &self.setup.keys, out);
+        self.recombine(quorate, out);
         Ok(())
     }
 
@@ -192,7 +171,7 @@ impl SignOnly {
         slots.retain(|slot| {
             self.asked.iter().any(|asked| asked.slot == *slot)
                 && self.parts.collector().has_quorum(*slot)
-                && !self.submitted.contains_key(slot)
+                && !self.submitted.contains(slot)
         });
         if !slots.is_empty() {
             out.push(Effect::Recombine { stage: Stage::Pre, tasks: self.parts.tasks(slots) });
@@ -202,21 +181,8 @@ impl SignOnly {
     /// # Errors
     /// 32 if any did not verify, whatever became of the others.
     fn on_recombined(&mut self, results: Vec<Recombined>, out: &mut Vec<Effect>) -> Result<(), Refusal> {
-        let all_whole = results.iter().all(|recombined| recombined.result.is_ok());
-        let (mut whole, mut again) = (Vec::new(), Vec::new());
-        for Recombined { slot, result } in results {
-            match result {
-                Ok(signature) => whole.push((slot, signature)),
-                Err(liars) => {
-                    self.bad_parts = true;
-                    let validator = slot.validator;
-                    out.extend(liars.iter().map(|operator| Blame { operator: *operator, validator }.into()));
-                    if self.parts.drop_bad(slot, &liars) {
-                        again.push(slot);
-                    }
-                }
-            }
-        }
+        let Sorted { whole, failed, retry } = self.parts.sort(results, out);
+        self.bad_parts |= !failed.is_empty();
         for kind in KINDS {
             let objects: Vec<_> =
                 whole.iter().filter_map(|(slot, signature)| self.take(kind, *slot, *signature)).collect();
@@ -224,8 +190,8 @@ impl SignOnly {
                 out.push(Effect::Submit(Submission::Objects(objects)));
             }
         }
-        self.recombine(again, out);
-        if all_whole { Ok(()) } else { Err(RefusalCode::ReconstructSignature.into()) }
+        self.recombine(retry, out);
+        if failed.is_empty() { Ok(()) } else { Err(RefusalCode::ReconstructSignature.into()) }
     }
 
     /// The signed object, once.
@@ -236,22 +202,20 @@ impl SignOnly {
         signature: SignatureBytes,
     ) -> Option<SignedShareObject> {
         let asked = self.asked.iter().find(|asked| asked.slot == slot && asked.kind == kind)?;
-        if self.submitted.contains_key(&slot) {
+        if !self.submitted.insert(slot) {
             return None;
         }
-        self.submitted.insert(slot, false);
         Some(SignedShareObject { slot, object: asked.object.clone(), signature })
     }
 
-    /// Leave to ask builders is something extra: the duty is done with its vote or its preferences.
+    /// Authorisations for builders are optional: the duty is done with its vote or its preferences.
     fn on_submitted(
         &mut self,
         slots: &[SignatureSlot],
         result: Result<(), SubmitError>,
         out: &mut Vec<Effect>,
     ) {
-        let answered: Vec<_> = slots.iter().filter(|slot| self.submitted.contains_key(slot)).collect();
-        self.submitted.extend(answered.iter().map(|slot| (**slot, true)));
+        let answered: Vec<_> = slots.iter().filter(|slot| self.submitted.contains(slot)).collect();
         let is_extra = |slot: &SignatureSlot| {
             let mut asked = self.asked.iter();
             asked.any(|a| a.slot == *slot && a.kind == PartialSignatureType::BuilderRequestAuth)
@@ -286,13 +250,12 @@ impl SignOnly {
                 FailureReason::NeverStarted
             };
         };
-        if self.submitted.contains_key(&main.slot) {
+        if self.submitted.contains(&main.slot) {
             return FailureReason::SubmissionUnanswered;
         }
-        let quorum = types::Thresholds::of_size(self.setup.committee.members().len());
         if self.bad_parts {
             FailureReason::PreSignaturesInvalid
-        } else if quorum.has_quorum(self.seen.len()) {
+        } else if self.seen.len() >= quorum_of(&self.setup.committee) {
             FailureReason::PreSignaturesDisagree
         } else {
             self.withheld.map_or(FailureReason::PreSignaturesMissing, Withheld::reason)
