@@ -2,8 +2,8 @@
 //!
 //! * It starts once, when the own value is there and the start is on disk; or, for duties that can do so, without an own value when the
 //!   others are at it ([`Consensus::join`]).
-//! * A node that may have spoken in this slot before a restart is silent here and nowhere else: what it would send is left
-//!   out, what it hears counts.
+//! * A node that may have sent consensus messages in this slot before a restart sends none, and still processes those of others. Its
+//!   partial signatures are not affected.
 //! * What comes before the start, and what comes after the decision, is refused with the reference's numbers (2, 22).
 //!
 //! # Deviation
@@ -18,11 +18,11 @@ use types::{QbftMessage, QbftMessageType, RefusalCode, Round, SignedSsvMessage, 
 use crate::refusal::Refusal;
 use crate::step::{Effect, Milestone};
 
-/// What consensus says, in the order in which it must happen.
+/// One result of a step of consensus.
 #[derive(Debug)]
-pub(crate) enum Said {
-    /// This is to be done.
-    Wants(Effect),
+enum Output {
+    /// Something to do.
+    Effect(Effect),
     /// A decision; not necessarily of the duty's own slot.
     Decided(Box<Decided>),
 }
@@ -37,9 +37,31 @@ pub(crate) struct Decided {
 
 /// What one input led to; both parts count.
 #[derive(Debug, Default)]
-pub(crate) struct Heard {
-    pub said: Vec<Said>,
-    pub refusal: Option<Refusal>,
+pub(crate) struct ConsensusStep {
+    /// In the order in which they must happen.
+    outputs: Vec<Output>,
+    refusal: Option<Refusal>,
+}
+
+impl ConsensusStep {
+    /// Appends the effects to `out`, with those that `on_decided` makes of a decision in its place.
+    ///
+    /// # Errors
+    /// The refusal of consensus, or else the first of `on_decided`.
+    pub(crate) fn apply(
+        self,
+        out: &mut Vec<Effect>,
+        mut on_decided: impl FnMut(&Decided, &mut Vec<Effect>) -> Result<(), Refusal>,
+    ) -> Result<(), Refusal> {
+        let mut refusal = self.refusal;
+        for output in self.outputs {
+            match output {
+                Output::Effect(effect) => out.push(effect),
+                Output::Decided(decided) => refusal = refusal.or(on_decided(&decided, out).err()),
+            }
+        }
+        refusal.map_or(Ok(()), Err)
+    }
 }
 
 /// The consensus of one duty.
@@ -111,17 +133,17 @@ impl Consensus {
         self.saw_proposal
     }
 
-    pub(crate) fn start(&mut self, value: Value, check: Arc<dyn ValueCheck>) -> Heard {
+    pub(crate) fn start(&mut self, value: Value, check: Arc<dyn ValueCheck>) -> ConsensusStep {
         let step = self.controller.step(qbft::Input::Start { height: self.slot, value, check });
         self.started = step.refusal.is_none();
-        self.hear(step)
+        self.translate(step)
     }
 
     /// Starts without an own value.
-    pub(crate) fn join(&mut self, check: Arc<dyn ValueCheck>) -> Heard {
+    pub(crate) fn join(&mut self, check: Arc<dyn ValueCheck>) -> ConsensusStep {
         let step = self.controller.step(qbft::Input::Join { height: self.slot, check });
         self.started = step.refusal.is_none();
-        self.hear(step)
+        self.translate(step)
     }
 
     /// Whether this proposal would be accepted if consensus were joined now. Nothing changes.
@@ -132,19 +154,19 @@ impl Consensus {
     }
 
     /// The own value after a start without one, or a better one, for proposals to come.
-    pub(crate) fn replace_value(&mut self, value: Value) -> Heard {
+    pub(crate) fn replace_value(&mut self, value: Value) -> ConsensusStep {
         let step = self.controller.step(qbft::Input::Value { height: self.slot, value });
-        self.hear(step)
+        self.translate(step)
     }
 
-    /// `open_duty`: the duty has not ended. After that it is the controller that refuses (21), and a decided message passes
-    /// without a word. `follow`: the duty can do with a decision that it had no part in.
+    /// `open_duty`: the duty has not ended. After that it is the controller that refuses (21), and a decided message is
+    /// ignored. `follow`: the duty can do with a decision that it had no part in.
     pub(crate) fn on_message(
         &mut self,
         message: ProcessingMessage,
         open_duty: bool,
         follow: bool,
-    ) -> Result<Heard, Refusal> {
+    ) -> Result<ConsensusStep, Refusal> {
         if self.decided && open_duty {
             return Err(RefusalCode::SkipConsensusMessageAsConsensusHasFinished.into());
         }
@@ -156,18 +178,18 @@ impl Consensus {
         }
         let leader = message.signers().first().copied();
         let step = self.controller.step(qbft::Input::Decoded(message));
-        let mut heard = Heard::default();
+        let mut result = ConsensusStep::default();
         if step.refusal.is_none()
             && kind == QbftMessageType::Proposal
             && let Some(leader) = leader
         {
             self.saw_proposal = true;
             let proposal = Milestone::Proposal { round, leader };
-            heard.said.push(Said::Wants(Effect::Reached(proposal)));
+            result.outputs.push(Output::Effect(Effect::Reached(proposal)));
         }
-        let rest = self.hear(step);
-        heard.said.extend(rest.said);
-        Ok(Heard { refusal: rest.refusal, ..heard })
+        let rest = self.translate(step);
+        result.outputs.extend(rest.outputs);
+        Ok(ConsensusStep { refusal: rest.refusal, ..result })
     }
 
     /// The controller looks at the identifier first (31).
@@ -179,28 +201,28 @@ impl Consensus {
         }
     }
 
-    pub(crate) fn on_timeout(&mut self, round: Round) -> Heard {
+    pub(crate) fn on_timeout(&mut self, round: Round) -> ConsensusStep {
         if self.decided || !self.started {
-            return Heard::default();
+            return ConsensusStep::default();
         }
         let step = self.controller.step(qbft::Input::Timeout { height: self.slot, round });
-        self.hear(step)
+        self.translate(step)
     }
 
     /// A decided value that this operator does not sign is still published: others may have missed the commits.
-    fn hear(&mut self, step: qbft::Step) -> Heard {
+    fn translate(&mut self, step: qbft::Step) -> ConsensusStep {
         let may_speak = self.permitted == Some(true);
-        let mut heard = Heard { said: Vec::new(), refusal: step.refusal.map(Refusal::from) };
+        let mut result = ConsensusStep { outputs: Vec::new(), refusal: step.refusal.map(Refusal::from) };
         for effect in step.effects {
             match effect {
                 qbft::Effect::ArmTimer { round, .. } => {
-                    heard.said.push(Said::Wants(Effect::ArmTimer { round }));
+                    result.outputs.push(Output::Effect(Effect::ArmTimer { round }));
                 }
                 qbft::Effect::Broadcast(message) if may_speak => {
-                    heard.said.push(Said::Wants(Effect::Broadcast(message)));
+                    result.outputs.push(Output::Effect(Effect::Broadcast(message)));
                 }
                 qbft::Effect::PublishDecided(message) if may_speak => {
-                    heard.said.push(Said::Wants(Effect::PublishDecided(message)));
+                    result.outputs.push(Output::Effect(Effect::PublishDecided(message)));
                 }
                 qbft::Effect::Broadcast(_) | qbft::Effect::PublishDecided(_) => {}
                 qbft::Effect::Decided(message) => match open(&message) {
@@ -208,12 +230,12 @@ impl Consensus {
                         let height = opened.qbft().height;
                         self.decided |= height == self.slot;
                         let decided = Decided { height, round: opened.round(), message };
-                        heard.said.push(Said::Decided(Box::new(decided)));
+                        result.outputs.push(Output::Decided(Box::new(decided)));
                     }
-                    Err(refusal) => heard.refusal = heard.refusal.or(Some(refusal)),
+                    Err(refusal) => result.refusal = result.refusal.or(Some(refusal)),
                 },
             }
         }
-        heard
+        result
     }
 }

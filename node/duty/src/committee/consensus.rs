@@ -16,7 +16,7 @@ use super::vote::Vote;
 use super::vote_check::VoteCheck;
 use super::{CommitteeRunner, Decision};
 use crate::collector::SignatureSlot;
-use crate::consensus::{self, Decided, Heard, Said};
+use crate::consensus::{self, ConsensusStep, Decided};
 use crate::reason::FailureReason;
 use crate::refusal::Refusal;
 use crate::step::{Effect, Milestone};
@@ -50,8 +50,8 @@ impl CommitteeRunner {
         let value = own_value(&view)?;
         self.view = Some(view);
         if self.consensus.is_started() {
-            let heard = self.consensus.replace_value(value);
-            return self.carry(heard, out);
+            let step = self.consensus.replace_value(value);
+            return self.apply(step, out);
         }
         self.stuck = None;
         self.start_if_ready(out)
@@ -75,12 +75,12 @@ impl CommitteeRunner {
         }
         let check: Arc<dyn ValueCheck> = Arc::<VoteCheck>::clone(check);
         let may_propose = self.view.is_some() || !self.setup.attestation_index.is_decided();
-        let heard = if may_propose {
+        let step = if may_propose {
             self.consensus.start(own_value(view)?, check)
         } else {
             self.consensus.join(check)
         };
-        self.carry(heard, out)
+        self.apply(step, out)
     }
 
     fn leads_first(&self) -> bool {
@@ -128,28 +128,18 @@ impl CommitteeRunner {
         }
         // Without the own view of the chain there is no judging a decided vote.
         let open_duty = !self.is_finished();
-        let heard = self.consensus.on_message(message, open_duty, false)?;
-        self.carry(heard, out)
+        let step = self.consensus.on_message(message, open_duty, false)?;
+        self.apply(step, out)
     }
 
     pub(super) fn on_timeout(&mut self, round: Round, out: &mut Vec<Effect>) -> Result<(), Refusal> {
-        let heard = self.consensus.on_timeout(round);
-        self.carry(heard, out)
+        let step = self.consensus.on_timeout(round);
+        self.apply(step, out)
     }
 
     /// Hands on what consensus wants.
-    fn carry(&mut self, heard: Heard, out: &mut Vec<Effect>) -> Result<(), Refusal> {
-        let mut refusal = heard.refusal;
-        for said in heard.said {
-            match said {
-                Said::Wants(effect) => out.push(effect),
-                Said::Decided(decided) => {
-                    let judged = self.on_decided(&decided, out);
-                    refusal = refusal.or(judged.err());
-                }
-            }
-        }
-        refusal.map_or(Ok(()), Err)
+    fn apply(&mut self, step: ConsensusStep, out: &mut Vec<Effect>) -> Result<(), Refusal> {
+        step.apply(out, |decided, out| self.on_decided(decided, out))
     }
 
     /// The decided value is judged once more: a quorum may have decided what this operator must not sign. Such a decision is

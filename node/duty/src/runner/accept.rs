@@ -5,7 +5,7 @@ use types::{MsgType, PartialSignatureType, QbftMessageType, RefusalCode, RunnerR
 
 use super::{Runner, decided};
 use crate::bundle;
-use crate::consensus::{self, Decided, Heard, Said};
+use crate::consensus::{self, ConsensusStep, Decided};
 use crate::reason::FailureReason;
 use crate::refusal::Refusal;
 use crate::step::{Effect, Milestone};
@@ -104,12 +104,12 @@ impl Runner {
             | RunnerRole::Other(_) => {}
         }
         if self.asked && self.consensus.may_start() && self.shows_consensus(&message) {
-            let heard = self.consensus.join(self.setup.value_check(&self.plan));
+            let step = self.consensus.join(self.setup.value_check(&self.plan));
             (self.fetching, self.stuck) = (true, None);
-            self.carry(heard, out)?;
+            self.apply(step, out)?;
         }
-        let heard = self.consensus.on_message(message, self.is_running(), self.begun)?;
-        self.carry(heard, out)
+        let step = self.consensus.on_message(message, self.is_running(), self.begun)?;
+        self.apply(step, out)
     }
 
     /// Whether others are at consensus for certain: the leader of a round proposes what can be accepted, which after the first round a quorum has asked
@@ -135,8 +135,8 @@ impl Runner {
     /// Into a consensus that was joined without an own value.
     pub(super) fn bring_value(&mut self, value: Vec<u8>, out: &mut Vec<Effect>) -> Result<(), Refusal> {
         let value = Value::new(value).map_err(|_| qbft::Refusal::TooLarge)?;
-        let heard = self.consensus.replace_value(value);
-        self.carry(heard, out)
+        let step = self.consensus.replace_value(value);
+        self.apply(step, out)
     }
 
     /// Consensus starts when the own value is there and the start is on disk. A committee's value may still grow.
@@ -148,24 +148,14 @@ impl Runner {
         let value = Value::new(value.clone()).map_err(|_| qbft::Refusal::TooLarge)?;
         let check = self.setup.value_check(&self.plan);
         let acceptable = check.check(&value).is_ok();
-        let heard = self.consensus.start(value, check);
+        let step = self.consensus.start(value, check);
         self.own_value = None;
         self.stuck = (!acceptable).then_some(FailureReason::OwnValueRefused);
-        self.carry(heard, out)
+        self.apply(step, out)
     }
 
-    pub(super) fn carry(&mut self, heard: Heard, out: &mut Vec<Effect>) -> Result<(), Refusal> {
-        let mut refusal = heard.refusal;
-        for said in heard.said {
-            match said {
-                Said::Wants(effect) => out.push(effect),
-                Said::Decided(decided) => {
-                    let judged = self.on_decided(&decided, out);
-                    refusal = refusal.or(judged.err());
-                }
-            }
-        }
-        refusal.map_or(Ok(()), Err)
+    pub(super) fn apply(&mut self, step: ConsensusStep, out: &mut Vec<Effect>) -> Result<(), Refusal> {
+        step.apply(out, |decided, out| self.on_decided(decided, out))
     }
 
     /// The decided value is judged once more: a quorum may have decided what this operator must not sign. Such a decision is

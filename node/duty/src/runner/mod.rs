@@ -248,8 +248,8 @@ impl Runner {
             Input::Fetched(fetched) => self.on_fetched(fetched, out),
             Input::Message(message) => self.on_message(message, out),
             Input::Timeout { round } => {
-                let heard = self.consensus.on_timeout(round);
-                self.carry(heard, out)
+                let step = self.consensus.on_timeout(round);
+                self.apply(step, out)
             }
             Input::Recombined { stage: Stage::Pre, results } => self.on_pre_recombined(results, out),
             Input::Recombined { stage: Stage::Post, results } => self.on_post_recombined(results, out),
