@@ -1,5 +1,6 @@
 //! Why an input was refused.
 
+use qbft::ValueRefusal;
 use types::RefusalCode;
 
 /// Why an input was refused. Numbers are the Boole ones; what the reference refuses without a number is named here.
@@ -90,4 +91,14 @@ impl From<RefusalCode> for Refusal {
     fn from(code: RefusalCode) -> Self {
         Self::Rule(code)
     }
+}
+
+/// Refuses a value by a numbered rule.
+pub(crate) const fn refuse(code: RefusalCode, reason: &'static str) -> Result<(), ValueRefusal> {
+    Err(ValueRefusal::rule(code, reason))
+}
+
+/// Refuses a value by a rule that has no number in the reference.
+pub(crate) const fn unnumbered(reason: &'static str) -> Result<(), ValueRefusal> {
+    Err(ValueRefusal { code: None, reason })
 }

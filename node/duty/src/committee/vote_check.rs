@@ -14,6 +14,7 @@ use types::{CommitteeIndex, RefusalCode, Root};
 
 use super::view::{OwnView, Watermark};
 use super::vote::Vote;
+use crate::refusal::{refuse, unnumbered};
 
 impl OwnView {
     /// The view of a committee whose shares have these marks. A share that may not sign this vote is left out, so that it keeps none of the others from
@@ -62,9 +63,8 @@ impl VoteCheck {
     /// # Errors
     /// The first rule that refuses it.
     pub fn judge(&self, vote: &Vote) -> Result<(), ValueRefusal> {
-        let refuse_payload = |reason| Err(ValueRefusal { code: None, reason });
         if vote.index.is_some_and(|index| index > FULL) {
-            return refuse_payload("the index says neither that the payload is there nor that it is missing");
+            return unnumbered("the index says neither that the payload is there nor that it is missing");
         }
         let (beacon, own) = (&vote.beacon, &self.own.beacon);
         if beacon.source.epoch >= beacon.target.epoch {
@@ -74,7 +74,7 @@ impl VoteCheck {
             );
         }
         if vote.index == Some(FULL) && self.slot_block == Some(beacon.block_root) {
-            return refuse_payload("the payload of a block of this slot is said to be there");
+            return unnumbered("the payload of a block of this slot is said to be there");
         }
         if beacon.source.epoch != own.source.epoch {
             return refuse(
@@ -105,10 +105,6 @@ impl ValueCheck for VoteCheck {
             None => refuse(RefusalCode::DecodeBeaconVote, "not a beacon vote of this slot"),
         }
     }
-}
-
-fn refuse(code: RefusalCode, reason: &'static str) -> Result<(), ValueRefusal> {
-    Err(ValueRefusal::rule(code, reason))
 }
 
 /// Double vote, surrounding or surrounded vote against everything below the watermark (EIP-3076, minimal form).

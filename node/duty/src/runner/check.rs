@@ -24,11 +24,12 @@ use qbft::{ValueCheck, ValueRefusal};
 use types::consensus_data::{AggregatorCommitteeConsensusData, Contributions, ProposerConsensusData};
 use types::{
     BeaconFork, BeaconRole, DataVersion, Decode, Mainnet, Minimal, Preset, PresetName, PublicKeyBytes,
-    RefusalCode, Slot, SsvFork, ValidatorIndex,
+    RefusalCode, Slot, SsvFork, ValidatorDuty, ValidatorIndex,
 };
 
 use super::proposal_check;
 use super::setup::Facts;
+use crate::refusal::{refuse, unnumbered};
 
 /// The check of a duty of one validator.
 #[derive(Debug, Clone)]
@@ -68,24 +69,39 @@ impl DutyCheck {
         if self.role != BeaconRole::SyncCommitteeContribution {
             has_version_of(self.beacon_fork, data.version)?;
         }
-        let epoch = data.duty.slot.get().checked_div(self.preset.slots_per_epoch()).unwrap_or(0);
-        if epoch > self.facts.current_epoch.get().saturating_add(1) {
-            return refuse(RefusalCode::DutyEpochTooFarFuture, "the duty is too far in the future");
-        }
-        if data.duty.role != self.role {
-            return refuse(RefusalCode::WrongBeaconRoleType, "the duty has another role");
-        }
-        if data.duty.public_key != self.public_key {
-            return refuse(RefusalCode::WrongValidatorPubkey, "the duty is another validator's");
-        }
-        if data.duty.validator_index != self.validator {
-            return refuse(RefusalCode::WrongValidatorIndex, "the duty's validator has another number");
-        }
+        self.check_epoch(&data.duty)?;
+        self.check_role(&data.duty)?;
+        self.check_validator(&data.duty)?;
         if data.duty.slot != self.slot {
-            return Err(ValueRefusal { code: None, reason: "the duty is of another slot" });
+            return unnumbered("the duty is of another slot");
         }
         self.slashable(data)?;
         self.contradictory(data)
+    }
+
+    pub(super) fn check_epoch(&self, duty: &ValidatorDuty) -> Result<(), ValueRefusal> {
+        let epoch = duty.slot.get().checked_div(self.preset.slots_per_epoch()).unwrap_or(0);
+        if epoch > self.facts.current_epoch.get().saturating_add(1) {
+            return refuse(RefusalCode::DutyEpochTooFarFuture, "the duty is too far in the future");
+        }
+        Ok(())
+    }
+
+    pub(super) fn check_role(&self, duty: &ValidatorDuty) -> Result<(), ValueRefusal> {
+        if duty.role != self.role {
+            return refuse(RefusalCode::WrongBeaconRoleType, "the duty has another role");
+        }
+        Ok(())
+    }
+
+    pub(super) fn check_validator(&self, duty: &ValidatorDuty) -> Result<(), ValueRefusal> {
+        if duty.public_key != self.public_key {
+            return refuse(RefusalCode::WrongValidatorPubkey, "the duty is another validator's");
+        }
+        if duty.validator_index != self.validator {
+            return refuse(RefusalCode::WrongValidatorIndex, "the duty's validator has another number");
+        }
+        Ok(())
     }
 
     fn contradictory(&self, data: &ProposerConsensusData) -> Result<(), ValueRefusal> {
@@ -97,10 +113,7 @@ impl DutyCheck {
             PresetName::Minimal => contradicts::<Minimal>(&data.data_ssz),
         };
         if contradicts {
-            return Err(ValueRefusal {
-                code: None,
-                reason: "two different contributions for one subcommittee",
-            });
+            return unnumbered("two different contributions for one subcommittee");
         }
         Ok(())
     }
@@ -110,10 +123,9 @@ impl DutyCheck {
             return Ok(());
         }
         match (data.block(self.preset), self.facts.highest_block) {
-            (Ok(block), Some(highest)) if block.slot() <= highest => Err(ValueRefusal {
-                code: None,
-                reason: "our share has signed a block at or beyond this slot",
-            }),
+            (Ok(block), Some(highest)) if block.slot() <= highest => {
+                unnumbered("our share has signed a block at or beyond this slot")
+            }
             (Ok(_), _) => Ok(()),
             (Err(code), _) => refuse(code, "the block does not decode"),
         }
@@ -140,7 +152,7 @@ impl ValueCheck for DutyCheck {
             (Err(_), SsvFork::Boole) => {
                 refuse(RefusalCode::ProposerConsensusDataDecode, "not a proposer's data")
             }
-            (Err(_), SsvFork::Alan) => Err(ValueRefusal { code: None, reason: "not a validator's data" }),
+            (Err(_), SsvFork::Alan) => unnumbered("not a validator's data"),
         }
     }
 }
@@ -183,10 +195,6 @@ fn aggregation<P: Preset>(fork: BeaconFork, full_data: &[u8]) -> Result<(), Valu
     }
 }
 
-pub(super) const fn refuse(code: RefusalCode, reason: &'static str) -> Result<(), ValueRefusal> {
-    Err(ValueRefusal::rule(code, reason))
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -194,7 +202,7 @@ mod tests {
         AggregateAndProofElectra, AttestationData, AttestationElectra, SyncCommitteeContribution,
     };
     use types::consensus_data::{Contribution, ValidatorConsensusData};
-    use types::{ByteList, Encode, Epoch, List, Root, SignatureBytes, ValidatorDuty};
+    use types::{ByteList, Encode, Epoch, List, Root, SignatureBytes};
 
     const BLOCK: &[u8] = include_bytes!("../../../types/src/beacon/block/fixtures/capella_blinded.ssz");
 

@@ -18,7 +18,8 @@ use types::beacon::gloas::proposal::GloasProposalData;
 use types::consensus_data::ProposerConsensusData;
 use types::{Decode, Mainnet, Minimal, Preset, PresetName, RefusalCode};
 
-use super::check::{DutyCheck, refuse};
+use super::check::DutyCheck;
+use crate::refusal::{refuse, unnumbered};
 
 pub(super) fn check(duty: &DutyCheck, full_data: &[u8]) -> Result<(), ValueRefusal> {
     let Ok(data) = ProposerConsensusData::from_ssz_bytes(full_data) else {
@@ -34,15 +35,13 @@ pub(super) fn check(duty: &DutyCheck, full_data: &[u8]) -> Result<(), ValueRefus
         PresetName::Mainnet => block::<Mainnet>(&data)?,
         PresetName::Minimal => block::<Minimal>(&data)?,
     }
-    is_own(duty, &data)?;
+    duty.check_role(&data.duty)?;
+    duty.check_epoch(&data.duty)?;
+    duty.check_validator(&data.duty)?;
     if duty.facts.highest_block.is_some_and(|highest| data.duty.slot <= highest) {
         return unnumbered("our share has signed a block at or beyond this slot");
     }
     Ok(())
-}
-
-const fn unnumbered(reason: &'static str) -> Result<(), ValueRefusal> {
-    Err(ValueRefusal { code: None, reason })
 }
 
 /// Rules 4 to 8.
@@ -69,25 +68,6 @@ fn block<P: Preset>(data: &ProposerConsensusData) -> Result<(), ValueRefusal> {
     }
     if proposal.is_self_built() == proposal.payload_root.is_zero() {
         return refuse(RefusalCode::QbftValueInvalid, "the payload root does not fit who built the payload");
-    }
-    Ok(())
-}
-
-/// Rule 9.
-fn is_own(own: &DutyCheck, data: &ProposerConsensusData) -> Result<(), ValueRefusal> {
-    let duty = &data.duty;
-    if duty.role != own.role {
-        return refuse(RefusalCode::WrongBeaconRoleType, "the duty has another role");
-    }
-    let epoch = duty.slot.get().checked_div(own.preset.slots_per_epoch()).unwrap_or(0);
-    if epoch > own.facts.current_epoch.get().saturating_add(1) {
-        return refuse(RefusalCode::DutyEpochTooFarFuture, "the duty is too far in the future");
-    }
-    if duty.public_key != own.public_key {
-        return refuse(RefusalCode::WrongValidatorPubkey, "the duty is another validator's");
-    }
-    if duty.validator_index != own.validator {
-        return refuse(RefusalCode::WrongValidatorIndex, "the duty's validator has another number");
     }
     Ok(())
 }
