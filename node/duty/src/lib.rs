@@ -6,11 +6,11 @@
 //!
 //! * [`committee`]: attestations and sync committee messages of one committee and slot, decided together;
 //! * [`runner`]: every other duty: proposal, aggregation, contribution, registration, exit;
-//! * [`sign_only`]: what a validator only signs, from Gloas on: votes on payloads, and wishes to builders;
+//! * [`sign_only`]: what a validator only signs, from Gloas on: votes on payloads, and proposer preferences;
 //! * [`collector`]: partial signatures until a quorum signs the same;
 //! * [`recombine`]: from a quorum of partial signatures to the validator's signature, many at once;
 //! * [`Quotas`]: room for messages that wait, a quota for each operator;
-//! * [`reason`]: why a duty failed, and in which room; [`Warning`]: what else is to be said of it.
+//! * [`reason`]: why a duty failed, and in which phase; [`Warning`]: what went wrong beside its outcome.
 
 #![deny(clippy::arithmetic_side_effects)]
 

@@ -89,9 +89,9 @@ pub enum FailureReason {
     NoOwnValue,
     /// The own value failed the own value check (the beacon node contradicts itself or our signing history).
     OwnValueRefused,
-    /// No proposal was accepted before the duty lost its worth.
+    /// No proposal was accepted before the duty expired.
     NoProposal,
-    /// A proposal was accepted, but the committee did not decide before the duty lost its worth.
+    /// A proposal was accepted, but the committee did not decide before the duty expired.
     NotDecided,
     /// The decided value fails the own value check, so this operator does not sign it.
     DecidedValueRefused,
@@ -138,7 +138,7 @@ impl FailureReason {
         Self::SubmissionUnanswered,
     ];
 
-    /// Where in the walk the duty ended.
+    /// The phase in which the duty ended.
     #[must_use]
     pub const fn phase(self) -> DutyPhase {
         match self {

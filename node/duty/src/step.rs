@@ -1,4 +1,4 @@
-//! What can happen to a duty, and what a duty wants done: the same words for every machine.
+//! What can happen to a duty, and what a duty wants done: the same types for every machine.
 //!
 //! A machine is never asked for what only another one knows, and such an answer changes nothing in it.
 
@@ -39,7 +39,7 @@ pub enum Input {
     /// The duty may start.
     Begin,
     /// The answer to [`Effect::BeginConsensus`]: true if the node may speak in this consensus, false if it may have spoken before a restart. Then it
-    /// follows without a word, and signs what is decided.
+    /// sends no consensus message, and signs what is decided.
     ConsensusPermitted(bool),
     /// A message for this duty, from a peer or our own coming back. Its RSA signatures are verified.
     Message(SignedSsvMessage),

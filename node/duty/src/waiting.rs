@@ -32,15 +32,15 @@ pub(crate) struct Waiting {
 impl Waiting {
     /// For a committee's vote.
     pub(crate) const fn for_votes() -> Self {
-        Self::with_share(VOTE_BYTES)
+        Self::with_quota(VOTE_BYTES)
     }
 
     /// For a duty whose value may be large.
     pub(crate) const fn for_values() -> Self {
-        Self::with_share(VALUE_BYTES)
+        Self::with_quota(VALUE_BYTES)
     }
 
-    const fn with_share(bytes: usize) -> Self {
+    const fn with_quota(bytes: usize) -> Self {
         let quotas = Quotas::of(Quota { messages: MESSAGES, bytes });
         Self { messages: VecDeque::new(), quotas, dropped: 0 }
     }

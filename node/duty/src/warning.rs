@@ -1,8 +1,8 @@
-//! What is to be said of a duty beside its outcome: it was submitted, and yet not all went well on the chain, or at this node.
+//! Warnings on a duty: it may have been submitted, and yet something went wrong on the chain or at this node.
 
 use std::fmt;
 
-/// What is to be said of a duty beside its outcome.
+/// Something that went wrong with a duty, whatever its outcome.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord)]
 pub enum Warning {
     /// No block of the following epoch holds it.

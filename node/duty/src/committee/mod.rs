@@ -12,7 +12,7 @@
 //!   round waits for the own view. The reference waits in every case.
 //! * From Gloas on the vote says whether the payload of the head is there. That of an earlier slot's view does not hold for this one, so a
 //!   node whose beacon node is slow proposes nothing then.
-//! * A node that may have spoken in this slot's consensus before a restart follows without a word, and signs what is decided:
+//! * A node that may have spoken in this slot's consensus before a restart sends no consensus message, and signs what is decided:
 //!   a second proposal or prepare could differ from the first, a signature is guarded by its watermark.
 //! * Messages that come too early wait (see [`crate::waiting`]).
 //! * One bad partial signature costs nobody a duty: it is dropped and reported, and the next good one completes the quorum.

@@ -1,4 +1,4 @@
-//! A duty in the midst of its walk, put together from what it has done so far.
+//! A running duty, rebuilt from what it has done so far.
 
 use std::sync::Arc;
 

@@ -1,4 +1,4 @@
-//! What a committee's duty is told once.
+//! The fixed parameters of a committee's duty.
 
 use std::sync::Arc;
 
@@ -71,7 +71,7 @@ impl Setup {
         MessageId::committee(self.domain, RunnerRole::Committee, &self.committee_id)
     }
 
-    /// What consensus is told once.
+    /// The configuration of its consensus.
     #[must_use]
     pub fn qbft_config(&self) -> Config {
         Config {

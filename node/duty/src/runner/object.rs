@@ -55,9 +55,9 @@ pub enum ShareObject {
     Envelope(BlindedEnvelope),
     /// A vote on the payload of the slot.
     PayloadAttestation(PayloadAttestationData),
-    /// A proposer's wishes to builders.
+    /// A proposer's preferences for builders.
     Preferences(ProposerPreferences),
-    /// A proposer's leave to ask a builder for a bid.
+    /// A proposer's authorisation to ask a builder for a bid.
     RequestAuth(BuilderRequestAuth),
 }
 

@@ -1,4 +1,4 @@
-//! What a runner is told once.
+//! The fixed parameters of a runner.
 
 use std::sync::Arc;
 
@@ -206,7 +206,7 @@ impl RunnerSetup {
         Controller::new(self.qbft_config(), id)
     }
 
-    /// What consensus is told once.
+    /// The configuration of its consensus.
     #[must_use]
     pub fn qbft_config(&self) -> Config {
         Config {

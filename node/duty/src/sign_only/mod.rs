@@ -36,7 +36,7 @@ use crate::refusal::Refusal;
 use crate::runner::{Domains, ShareObject};
 use crate::signature_exchange::{SignatureExchange, quorum_of};
 
-/// What the duty is told once.
+/// The fixed parameters of the duty.
 #[derive(Debug, Clone)]
 pub struct Setup {
     /// The SSV fork of the duty's epoch.
