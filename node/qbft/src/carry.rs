@@ -1,4 +1,4 @@
-//! What messages of others weigh, for those who carry them on and for those who keep them.
+//! The size of messages from others: whether they fit into a justification, and how they are stored.
 //!
 //! A round change travels on in the proposal that it justifies, a prepare in a round change and then in a proposal. Both have limits
 //! that no rule of the protocol holds a live message to. One that is larger would keep the leader from proposing, or an operator from
@@ -47,7 +47,7 @@ pub fn without_idle_data(message: SignedSsvMessage) -> SignedSsvMessage {
 impl Instance {
     /// The message as it is kept. Full data that mean nothing are left out, and a value that is known is held once: each message comes
     /// with a copy of its own, and an operator may send one for each round.
-    pub(crate) fn lighter(&self, message: Arc<ProcessingMessage>) -> Arc<ProcessingMessage> {
+    pub(crate) fn compact(&self, message: Arc<ProcessingMessage>) -> Arc<ProcessingMessage> {
         if message.full_data().is_empty() {
             return message;
         }

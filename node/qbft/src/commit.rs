@@ -72,7 +72,7 @@ impl Instance {
 
     /// Takes over a valid decided message. True if it decided this instance.
     pub(crate) fn accept_decided(&mut self, message: Arc<ProcessingMessage>) -> bool {
-        let message = self.lighter(message);
+        let message = self.compact(message);
         let state = &mut self.state;
         if state.decided {
             let known = state.commits.longest_unique_signers(message.round(), message.root());

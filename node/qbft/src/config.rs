@@ -1,4 +1,4 @@
-//! What an instance is told once: its committee, who leads, who verifies, and where it stops.
+//! The fixed parameters of an instance: its committee, who leads, who verifies, and where it stops.
 
 use std::sync::Arc;
 

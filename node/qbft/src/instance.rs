@@ -1,4 +1,4 @@
-//! One consensus instance: the door through which every input comes, and the rules that all messages share.
+//! One consensus instance: the entry point of every input, and the rules that all messages share.
 
 use std::sync::Arc;
 
@@ -120,9 +120,7 @@ impl Instance {
         }
         self.state.round = Round::FIRST;
         self.arm_timer(Round::FIRST, effects);
-        let proposal = (self.leader(Round::FIRST) == self.committee().own())
-            .then(|| self.create_proposal(&value, [], []))
-            .transpose();
+        let proposal = self.leads(Round::FIRST).then(|| self.create_proposal(&value, [], [])).transpose();
         self.start_value = Some(value);
         match proposal? {
             Some(proposal) => self.broadcast(proposal, effects),
@@ -145,8 +143,7 @@ impl Instance {
         let was_waiting = self.waits_for_value();
         let value = self.start_value.insert(value).clone();
         let round = self.state.round;
-        let is_its_turn =
-            self.leader(round) == self.committee().own() && self.state.accepted_proposal.is_none();
+        let is_its_turn = self.leads(round) && self.state.accepted_proposal.is_none();
         if !was_waiting || !is_its_turn || self.state.decided || !self.can_process() {
             return Ok(());
         }
@@ -221,6 +218,11 @@ impl Instance {
         self.config.leader.leader(self.state.height, round)
     }
 
+    /// Whether this operator leads the round.
+    pub(crate) fn leads(&self, round: Round) -> bool {
+        self.leader(round) == self.committee().own()
+    }
+
     pub(crate) fn check_height(&self, message: &ProcessingMessage) -> Result<(), Refusal> {
         if message.qbft().height == self.state.height {
             return Ok(());
@@ -228,11 +230,11 @@ impl Instance {
         Err(RefusalCode::WrongMessageHeight.into())
     }
 
-    /// One signer, and a member.
-    pub(crate) fn check_single_member(&self, message: &ProcessingMessage) -> Result<(), Refusal> {
+    /// The signer, if there is one only and it is a member.
+    pub(crate) fn check_single_member(&self, message: &ProcessingMessage) -> Result<OperatorId, Refusal> {
         let signer = message.single_signer()?;
         if self.committee().contains(signer) {
-            return Ok(());
+            return Ok(signer);
         }
         Err(RefusalCode::SignerIsNotInCommittee.into())
     }

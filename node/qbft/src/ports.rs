@@ -1,4 +1,4 @@
-//! What the machine asks of the world while it runs: three questions, all answered at once and without side effects.
+//! What the caller provides: the value check, signature verification and the leader. All answer at once and have no side effects.
 
 use std::fmt;
 

@@ -35,7 +35,8 @@ impl Instance {
         if message.root() != root {
             return Err(RefusalCode::ProposedDataMismatch.into());
         }
-        self.check_single_member(message)
+        self.check_single_member(message)?;
+        Ok(())
     }
 
     /// The same for a prepare that arrived inside another message, with its signature.

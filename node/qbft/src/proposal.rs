@@ -11,10 +11,7 @@ impl Instance {
     /// The rules of a proposal, in the order that decides which refusal is given.
     pub(crate) fn check_proposal(&self, message: &ProcessingMessage) -> Result<(), Refusal> {
         self.check_height(message)?;
-        let signer = message.single_signer()?;
-        if !self.committee().contains(signer) {
-            return Err(RefusalCode::SignerIsNotInCommittee.into());
-        }
+        let signer = self.check_single_member(message)?;
         if signer != self.leader(message.round()) {
             return Err(RefusalCode::ProposalLeaderInvalid.into());
         }
@@ -39,7 +36,7 @@ impl Instance {
         message: Arc<ProcessingMessage>,
         effects: &mut Effects,
     ) -> Result<(), Refusal> {
-        let message = self.lighter(message);
+        let message = self.compact(message);
         if !self.state.proposals.add_first(Arc::clone(&message)) {
             return Ok(());
         }

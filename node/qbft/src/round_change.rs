@@ -83,7 +83,7 @@ impl Instance {
     }
 
     /// Stores a valid round change. The one that completes a quorum lets the leader propose; f+1 for higher rounds
-    /// move us to the lowest of them.
+    /// move us to the highest round that so many have reached.
     pub(crate) fn accept_round_change(
         &mut self,
         message: Arc<ProcessingMessage>,
@@ -96,7 +96,7 @@ impl Instance {
         }
         let had_quorum = self.has_round_change_quorum(round);
         let owes_proposal = self.asked_to_lead == Some(Lead::Owed(round));
-        let message = self.lighter(message);
+        let message = self.compact(message);
         if !self.state.round_changes.add_first(message) || (had_quorum && !owes_proposal) {
             return Ok(());
         }
@@ -123,10 +123,6 @@ impl Instance {
         let proposal = self.create_proposal(&candidate.value, round_changes, &candidate.prepares)?;
         self.asked_to_lead = Some(Lead::Proposed(self.state.round));
         self.broadcast(proposal, effects)
-    }
-
-    fn leads(&self, round: Round) -> bool {
-        self.leader(round) == self.committee().own()
     }
 
     fn has_round_change_quorum(&self, round: Round) -> bool {
