@@ -18,30 +18,42 @@ pub(crate) const EPOCHS: u64 = 3;
 /// Sync committee periods kept.
 const PERIODS: usize = 2;
 
-/// The duties of an epoch, and for whom they were asked.
-#[derive(Debug, Default)]
-struct EpochPage {
+/// The duties of one kind in an epoch.
+#[derive(Debug)]
+struct Page<T> {
     dependent_root: Root,
     is_stale: bool,
+    /// The validators that they were asked for; none for proposals, which are of the whole chain.
     asked: BTreeSet<ValidatorIndex>,
-    by_slot: HashMap<Slot, Vec<AttesterDuty>>,
+    duties: T,
 }
 
-/// The proposals of an epoch, of the whole chain.
+/// The pages of the newest [`EPOCHS`] epochs.
 #[derive(Debug, Default)]
-struct ProposerPage {
-    dependent_root: Root,
-    is_stale: bool,
-    duties: Vec<ProposerDuty>,
-}
+struct Epochs<T>(BTreeMap<Epoch, Page<T>>);
 
-/// The votes on payloads of an epoch, and for whom they were asked.
-#[derive(Debug, Default)]
-struct PayloadPage {
-    dependent_root: Root,
-    is_stale: bool,
-    asked: BTreeSet<ValidatorIndex>,
-    duties: Vec<PtcDuty>,
+impl<T> Epochs<T> {
+    fn put(&mut self, epoch: Epoch, dependent_root: Root, asked: BTreeSet<ValidatorIndex>, duties: T) {
+        self.0.insert(epoch, Page { dependent_root, is_stale: false, asked, duties });
+        while u64::try_from(self.0.len()).unwrap_or(u64::MAX) > EPOCHS {
+            self.0.pop_first();
+        }
+    }
+
+    /// The duties of an epoch, stale or not.
+    fn duties(&self, epoch: Epoch) -> Option<&T> {
+        self.0.get(&epoch).map(|page| &page.duties)
+    }
+
+    fn fresh(&self, epoch: Epoch) -> Option<&Page<T>> {
+        self.0.get(&epoch).filter(|page| !page.is_stale)
+    }
+
+    /// Marks the page of an epoch unless it depends on one of `roots`. True if that made it stale.
+    fn mark_stale(&mut self, epoch: Epoch, roots: &[Root]) -> bool {
+        let page = self.0.get_mut(&epoch).filter(|page| !roots.contains(&page.dependent_root));
+        page.is_some_and(|page| !std::mem::replace(&mut page.is_stale, true))
+    }
 }
 
 #[derive(Debug, Default)]
@@ -53,27 +65,27 @@ struct PeriodPage {
 
 #[derive(Debug, Default)]
 struct Pages {
-    epochs: BTreeMap<Epoch, EpochPage>,
-    proposers: BTreeMap<Epoch, ProposerPage>,
+    attesters: Epochs<HashMap<Slot, Vec<AttesterDuty>>>,
+    proposers: Epochs<Vec<ProposerDuty>>,
     /// The same with the root that preferences name, from Gloas on.
-    preferences: BTreeMap<Epoch, ProposerPage>,
-    payloads: BTreeMap<Epoch, PayloadPage>,
+    preferences: Epochs<Vec<ProposerDuty>>,
+    payloads: Epochs<Vec<PtcDuty>>,
     periods: BTreeMap<u64, PeriodPage>,
 }
 
-/// The duty book.
+/// The duties that the beacon nodes have given.
 #[derive(Debug, Default)]
 pub(crate) struct DutyCache(RwLock<Pages>);
 
 impl DutyCache {
     /// Whether the attester duties of an epoch are here for exactly these validators, and not stale.
     pub(crate) fn has_epoch(&self, epoch: Epoch, asked: &BTreeSet<ValidatorIndex>) -> bool {
-        self.read().epochs.get(&epoch).is_some_and(|page| page.asked == *asked && !page.is_stale)
+        self.read().attesters.fresh(epoch).is_some_and(|page| page.asked == *asked)
     }
 
     /// Whether the proposals of an epoch are here, and not stale.
     pub(crate) fn has_proposers(&self, epoch: Epoch) -> bool {
-        self.read().proposers.get(&epoch).is_some_and(|page| !page.is_stale)
+        self.read().proposers.fresh(epoch).is_some()
     }
 
     /// Whether the sync committee duties of a period are here for exactly these validators.
@@ -89,30 +101,17 @@ impl DutyCache {
         let mut pages = self.write();
         let mut stale = BTreeSet::new();
         for (epoch, root) in [(epoch, previous), (next, current)] {
-            if let Some(page) = pages.epochs.get_mut(&epoch)
-                && page.dependent_root != root
-                && !std::mem::replace(&mut page.is_stale, true)
-            {
-                stale.insert(epoch);
-            }
-            if let Some(page) = pages.payloads.get_mut(&epoch)
-                && page.dependent_root != root
-                && !std::mem::replace(&mut page.is_stale, true)
-            {
-                stale.insert(epoch);
-            }
-            if let Some(page) = pages.preferences.get_mut(&epoch)
-                && page.dependent_root != root
-                && !std::mem::replace(&mut page.is_stale, true)
-            {
+            let marked = [
+                pages.attesters.mark_stale(epoch, &[root]),
+                pages.payloads.mark_stale(epoch, &[root]),
+                pages.preferences.mark_stale(epoch, &[root]),
+            ];
+            if marked.contains(&true) {
                 stale.insert(epoch);
             }
         }
         // From Fulu on a node may name the root that attestations depend on: proposals are known an epoch ahead.
-        if let Some(page) = pages.proposers.get_mut(&epoch)
-            && ![previous, current].contains(&page.dependent_root)
-            && !std::mem::replace(&mut page.is_stale, true)
-        {
+        if pages.proposers.mark_stale(epoch, &[previous, current]) {
             stale.insert(epoch);
         }
         stale
@@ -120,84 +119,68 @@ impl DutyCache {
 
     /// Writes the page of an epoch.
     pub(crate) fn put_epoch(&self, epoch: Epoch, asked: BTreeSet<ValidatorIndex>, duties: AttesterDuties) {
-        let mut page = EpochPage {
-            dependent_root: duties.dependent_root,
-            is_stale: false,
-            asked,
-            by_slot: HashMap::new(),
-        };
+        let mut by_slot = HashMap::<_, Vec<_>>::new();
         for duty in duties.duties {
-            page.by_slot.entry(duty.slot).or_default().push(duty);
+            by_slot.entry(duty.slot).or_default().push(duty);
         }
-        let mut pages = self.write();
-        pages.epochs.insert(epoch, page);
-        while u64::try_from(pages.epochs.len()).unwrap_or(u64::MAX) > EPOCHS {
-            pages.epochs.pop_first();
-        }
+        self.write().attesters.put(epoch, duties.dependent_root, asked, by_slot);
     }
 
     /// Writes the proposals of an epoch.
     pub(crate) fn put_proposers(&self, epoch: Epoch, duties: ProposerDuties) {
         let ProposerDuties { dependent_root, duties, .. } = duties;
-        let mut pages = self.write();
-        pages.proposers.insert(epoch, ProposerPage { dependent_root, is_stale: false, duties });
-        while u64::try_from(pages.proposers.len()).unwrap_or(u64::MAX) > EPOCHS {
-            pages.proposers.pop_first();
-        }
+        self.write().proposers.put(epoch, dependent_root, BTreeSet::new(), duties);
     }
 
     /// Whether the proposals that preferences are for are here, and not stale.
     pub(crate) fn has_preferences(&self, epoch: Epoch) -> bool {
-        self.read().preferences.get(&epoch).is_some_and(|page| !page.is_stale)
+        self.read().preferences.fresh(epoch).is_some()
     }
 
-    /// Whether there are preferences of a validator for a proposal in this slot; `None` if that is not known, or not any more.
-    pub(crate) fn has_wish(&self, epoch: Epoch, slot: Slot, validator: ValidatorIndex) -> Option<bool> {
+    /// Whether a validator has a proposal in this slot to send preferences for; `None` if that is not known, or stale.
+    pub(crate) fn may_send_preferences(
+        &self,
+        epoch: Epoch,
+        slot: Slot,
+        validator: ValidatorIndex,
+    ) -> Option<bool> {
         let pages = self.read();
-        let page = pages.preferences.get(&epoch).filter(|page| !page.is_stale)?;
+        let page = pages.preferences.fresh(epoch)?;
         Some(page.duties.iter().any(|duty| duty.slot == slot && duty.validator_index == validator))
     }
 
     /// Writes the proposals that preferences are for.
     pub(crate) fn put_preferences(&self, epoch: Epoch, duties: ProposerDuties) {
         let ProposerDuties { dependent_root, duties, .. } = duties;
-        let mut pages = self.write();
-        pages.preferences.insert(epoch, ProposerPage { dependent_root, is_stale: false, duties });
-        while u64::try_from(pages.preferences.len()).unwrap_or(u64::MAX) > EPOCHS {
-            pages.preferences.pop_first();
-        }
+        self.write().preferences.put(epoch, dependent_root, BTreeSet::new(), duties);
     }
 
     /// The proposals after a slot, each with the root that its preferences name.
     pub(crate) fn preferences_after(&self, slot: Slot) -> Vec<(Root, ProposerDuty)> {
         let pages = self.read();
-        let of = |page: &ProposerPage| {
+        let of = |page: &Page<Vec<ProposerDuty>>| {
             let root = page.dependent_root;
             page.duties.iter().map(move |duty| (root, *duty)).collect::<Vec<_>>()
         };
-        let all = pages.preferences.values().filter(|page| !page.is_stale).flat_map(of);
+        let all = pages.preferences.0.values().filter(|page| !page.is_stale).flat_map(of);
         all.filter(|(_, duty)| duty.slot > slot).collect()
     }
 
     /// Whether the votes on payloads of an epoch are here for exactly these validators, and not stale.
     pub(crate) fn has_payload_votes(&self, epoch: Epoch, asked: &BTreeSet<ValidatorIndex>) -> bool {
-        self.read().payloads.get(&epoch).is_some_and(|page| page.asked == *asked && !page.is_stale)
+        self.read().payloads.fresh(epoch).is_some_and(|page| page.asked == *asked)
     }
 
     /// Writes the votes on payloads of an epoch.
     pub(crate) fn put_payload_votes(&self, epoch: Epoch, asked: BTreeSet<ValidatorIndex>, duties: PtcDuties) {
         let PtcDuties { dependent_root, duties, .. } = duties;
-        let mut pages = self.write();
-        pages.payloads.insert(epoch, PayloadPage { dependent_root, is_stale: false, asked, duties });
-        while u64::try_from(pages.payloads.len()).unwrap_or(u64::MAX) > EPOCHS {
-            pages.payloads.pop_first();
-        }
+        self.write().payloads.put(epoch, dependent_root, asked, duties);
     }
 
     /// Who votes on the payload of a slot.
     pub(crate) fn payload_voters(&self, epoch: Epoch, slot: Slot) -> Vec<PtcDuty> {
         let pages = self.read();
-        let duties = pages.payloads.get(&epoch).map(|page| page.duties.iter()).into_iter().flatten();
+        let duties = pages.payloads.duties(epoch).into_iter().flatten();
         duties.filter(|duty| duty.slot == slot).copied().collect()
     }
 
@@ -214,7 +197,7 @@ impl DutyCache {
     /// The attester duties of an epoch, in the order of their slots.
     pub(crate) fn votes(&self, epoch: Epoch) -> Vec<AttesterDuty> {
         let pages = self.read();
-        let duties = pages.epochs.get(&epoch).into_iter().flat_map(|page| page.by_slot.values().flatten());
+        let duties = pages.attesters.duties(epoch).into_iter().flat_map(HashMap::values).flatten();
         let mut duties: Vec<_> = duties.copied().collect();
         duties.sort_unstable_by_key(|duty| (duty.slot, duty.validator_index));
         duties
@@ -223,21 +206,21 @@ impl DutyCache {
     /// The attester duties of a slot.
     pub(crate) fn attesters(&self, epoch: Epoch, slot: Slot) -> Vec<AttesterDuty> {
         let pages = self.read();
-        pages.epochs.get(&epoch).and_then(|page| page.by_slot.get(&slot)).cloned().unwrap_or_default()
+        pages.attesters.duties(epoch).and_then(|by_slot| by_slot.get(&slot)).cloned().unwrap_or_default()
     }
 
     /// Who proposes in a slot: nobody if that is not known.
     pub(crate) fn proposers(&self, epoch: Epoch, slot: Slot) -> Vec<ProposerDuty> {
         let pages = self.read();
-        let duties = pages.proposers.get(&epoch).map(|page| page.duties.iter()).into_iter().flatten();
+        let duties = pages.proposers.duties(epoch).into_iter().flatten();
         duties.filter(|duty| duty.slot == slot).copied().collect()
     }
 
     /// Whether a validator proposes in a slot; `None` if the proposals of its epoch are not known.
     pub(crate) fn proposes(&self, epoch: Epoch, slot: Slot, validator: ValidatorIndex) -> Option<bool> {
         let pages = self.read();
-        let page = pages.proposers.get(&epoch)?;
-        Some(page.duties.iter().any(|duty| duty.slot == slot && duty.validator_index == validator))
+        let duties = pages.proposers.duties(epoch)?;
+        Some(duties.iter().any(|duty| duty.slot == slot && duty.validator_index == validator))
     }
 
     /// Whether a validator sits in the sync committee of a period, as far as that is known.

@@ -1,4 +1,4 @@
-//! The beacon chain's duties as validation sees them, by the book.
+//! The beacon chain's duties as validation sees them, from the [`DutyCache`].
 
 use types::rules::NetworkRules;
 use types::{Epoch, PublicKeyBytes, Slot, ValidatorIndex};
@@ -7,7 +7,7 @@ use validation::{DutyKnowledge, DutyView};
 use crate::state::duty_cache::DutyCache;
 use crate::state::exits::Exits;
 
-/// What the book says, and which exits the registry told of.
+/// The cached duties, and the exits that the registry announced.
 pub(crate) struct DutyCacheView<'a> {
     pub duty_cache: &'a DutyCache,
     /// An observer knows of none, and ignores their messages.
@@ -21,7 +21,7 @@ impl DutyView for DutyCacheView<'_> {
     }
 
     fn tells_builders(&self, slot: Slot, validator: ValidatorIndex) -> DutyKnowledge {
-        knowledge(self.duty_cache.has_wish(self.rules.epoch_of(slot), slot, validator))
+        knowledge(self.duty_cache.may_send_preferences(self.rules.epoch_of(slot), slot, validator))
     }
 
     /// Members of the next period have duties from the last slot of this one on.
@@ -54,15 +54,15 @@ mod tests {
     fn what_is_not_fetched_is_told_from_what_is_not() {
         let (rules, duty_cache) = (NetworkRules::builtin("mainnet").unwrap(), DutyCache::default());
         let exits = crate::state::exits::tests::none();
-        let registry_view = DutyCacheView { duty_cache: &duty_cache, exits: Some(&exits), rules: &rules };
+        let view = DutyCacheView { duty_cache: &duty_cache, exits: Some(&exits), rules: &rules };
         let key = PublicKeyBytes([1; 48]);
-        assert_eq!(registry_view.proposes(Slot(33), ValidatorIndex(5)), DutyKnowledge::NotFetched);
+        assert_eq!(view.proposes(Slot(33), ValidatorIndex(5)), DutyKnowledge::NotFetched);
         let duty = ProposerDuty { public_key: key, validator_index: ValidatorIndex(5), slot: Slot(33) };
         let duties =
             ProposerDuties { dependent_root: Root::ZERO, execution_optimistic: false, duties: vec![duty] };
         duty_cache.put_proposers(Epoch(1), duties);
-        assert_eq!(registry_view.proposes(Slot(33), ValidatorIndex(5)), DutyKnowledge::Yes);
-        assert_eq!(registry_view.proposes(Slot(34), ValidatorIndex(5)), DutyKnowledge::No);
+        assert_eq!(view.proposes(Slot(33), ValidatorIndex(5)), DutyKnowledge::Yes);
+        assert_eq!(view.proposes(Slot(34), ValidatorIndex(5)), DutyKnowledge::No);
     }
 
     /// Peers tell builders anew as soon as they see the reorganisation, which may be before we have asked who proposes now.
@@ -70,8 +70,8 @@ mod tests {
     fn after_a_reorganisation_nobody_is_known_to_have_no_proposal() {
         let (rules, duty_cache) = (NetworkRules::builtin("mainnet").unwrap(), DutyCache::default());
         let exits = crate::state::exits::tests::none();
-        let registry_view = DutyCacheView { duty_cache: &duty_cache, exits: Some(&exits), rules: &rules };
-        let tells = |index| registry_view.tells_builders(Slot(70), ValidatorIndex(index));
+        let view = DutyCacheView { duty_cache: &duty_cache, exits: Some(&exits), rules: &rules };
+        let tells = |index| view.tells_builders(Slot(70), ValidatorIndex(index));
         assert_eq!(tells(5), DutyKnowledge::NotFetched);
         let proposals = |root| {
             let (public_key, validator_index) = (PublicKeyBytes([1; 48]), ValidatorIndex(5));
@@ -103,8 +103,8 @@ mod tests {
         };
         duty_cache.put_period(1, BTreeSet::from([ValidatorIndex(5)]), vec![duty]);
         let exits = crate::state::exits::tests::none();
-        let registry_view = DutyCacheView { duty_cache: &duty_cache, exits: Some(&exits), rules: &rules };
-        let sits = |epoch| registry_view.in_sync_committee(Epoch(epoch), ValidatorIndex(5));
+        let view = DutyCacheView { duty_cache: &duty_cache, exits: Some(&exits), rules: &rules };
+        let sits = |epoch| view.in_sync_committee(Epoch(epoch), ValidatorIndex(5));
         assert!(!sits(254) && sits(255) && sits(256) && sits(511) && !sits(512));
     }
 }
