@@ -50,6 +50,11 @@ impl SlotClock {
         self.now().unwrap_or(Slot(0))
     }
 
+    /// The slot that begins next; the first one before genesis.
+    pub(crate) fn next_slot(&self) -> Slot {
+        self.now().map_or(Slot(0), Slot::next)
+    }
+
     /// The current epoch, the first one before genesis.
     #[must_use]
     pub fn epoch(&self) -> Epoch {
@@ -97,13 +102,7 @@ impl SlotClock {
 
     /// Waits for a moment, in milliseconds since 1970.
     pub async fn sleep_until(&self, unix_millis: u64) {
-        loop {
-            let left = unix_millis.saturating_mul(1_000).saturating_sub(unix_micros());
-            if left == 0 {
-                return;
-            }
-            tokio::time::sleep(Duration::from_micros(left).min(LONGEST_SLEEP)).await;
-        }
+        while !self.reach(unix_millis).await {}
     }
 }
 

@@ -367,7 +367,7 @@ async fn follow(
                 .ok()
                 .map(|()| subscriptions);
         }
-        let next = clock.start_of(clock.now().map_or(Slot(0), Slot::next));
+        let next = clock.start_of(clock.next_slot());
         tokio::select! {
             changed = directories.changed() => match changed {
                 Ok(()) => is_new = true,

@@ -42,19 +42,9 @@ impl DropReason {
     }
 }
 
-#[derive(Default)]
-struct Counts {
-    mailbox_full: AtomicU64,
-    too_many_early: AtomicU64,
-    too_many_waiting: AtomicU64,
-    peer_share_full: AtomicU64,
-    intake_full: AtomicU64,
-    block_not_seen: AtomicU64,
-}
-
 /// The counts, shared.
 #[derive(Clone, Default)]
-pub(crate) struct Drops(Arc<Counts>);
+pub(crate) struct Drops(Arc<[AtomicU64; DropReason::ALL.len()]>);
 
 impl Drops {
     pub(crate) fn count(&self, reason: DropReason, times: u64) {
@@ -70,14 +60,7 @@ impl Drops {
     }
 
     fn of(&self, reason: DropReason) -> &AtomicU64 {
-        match reason {
-            DropReason::MailboxFull => &self.0.mailbox_full,
-            DropReason::TooManyEarly => &self.0.too_many_early,
-            DropReason::TooManyWaiting => &self.0.too_many_waiting,
-            DropReason::PeerShareFull => &self.0.peer_share_full,
-            DropReason::IntakeFull => &self.0.intake_full,
-            DropReason::BlockNotSeen => &self.0.block_not_seen,
-        }
+        &self.0[reason as usize]
     }
 }
 

@@ -14,8 +14,8 @@ use journal::DutyLog;
 use network::{NetworkEvent, NetworkHandle};
 use registry::RegistryStatus;
 use tokio::sync::{Notify, mpsc, watch};
+use types::ChainRules;
 use types::rules::ForkLifecycle;
-use types::{ChainRules, Slot};
 use validation::SeenState;
 
 use self::gossip::Listener;
@@ -180,7 +180,7 @@ async fn follow(
         }
         tokio::select! {
             changed = directories.changed() => if changed.is_err() { return },
-            _ = clock.reach(clock.start_of(clock.now().map_or(Slot(0), Slot::next))) => {}
+            _ = clock.reach(clock.start_of(clock.next_slot())) => {}
         }
     }
 }

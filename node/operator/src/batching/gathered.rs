@@ -3,18 +3,15 @@
 //! Until Boole each validator has duties of its own to aggregate, so that an operator has as many selection proofs to make at one moment, and
 //! as many objects to submit, as it has attesters in the slot. Together they cost a fraction.
 //!
-//! **Bound**: [`QUEUE`] questions wait; who comes then waits for a place. At most [`BATCH`] of them are answered together.
+//! **Bound**: [`QUEUE`] questions wait; who comes then waits for a place. At most [`super::BATCH`] of them are answered together.
 
 use std::time::Duration;
 
 use tokio::sync::{mpsc, oneshot};
 
-/// Questions that wait.
-const QUEUE: usize = 1024;
-/// Questions answered together.
-const BATCH: usize = 256;
+use super::{QUEUE, next_batch};
 
-/// The way to the task that gathers questions of type `Q`, each answered by an `A`.
+/// A handle to the task that gathers questions of type `Q`, each answered by an `A`.
 pub(crate) struct Gathered<Q, A>(mpsc::Sender<(Q, oneshot::Sender<A>)>);
 
 impl<Q: Send + 'static, A: Send + 'static> Gathered<Q, A> {
@@ -26,15 +23,8 @@ impl<Q: Send + 'static, A: Send + 'static> Gathered<Q, A> {
     {
         let (sender, mut asked) = mpsc::channel::<(Q, oneshot::Sender<A>)>(QUEUE);
         tokio::spawn(async move {
-            while let Some((first, asker)) = asked.recv().await {
-                tokio::time::sleep(pause).await;
-                let (mut questions, mut askers) = (vec![first], vec![asker]);
-                while questions.len() < BATCH
-                    && let Ok((question, asker)) = asked.try_recv()
-                {
-                    questions.push(question);
-                    askers.push(asker);
-                }
+            while let Some(batch) = next_batch(&mut asked, pause).await {
+                let (questions, askers): (Vec<_>, Vec<_>) = batch.into_iter().unzip();
                 let answers = work(questions);
                 tokio::spawn(async move {
                     for (asker, answer) in askers.into_iter().zip(answers.await) {

@@ -1,7 +1,7 @@
 //! Submissions that come one by one, sent together: before Boole each validator aggregates by itself, so that an operator has as many
 //! aggregates to submit at one moment as it has aggregators.
 //!
-//! **Bound**: [`QUEUE`] submissions wait; who comes then waits for a place. A batch has at most [`BATCH`] of them.
+//! **Bound**: [`QUEUE`] submissions wait; who comes then waits for a place. A batch has at most [`super::BATCH`] of them.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -10,25 +10,23 @@ use beacon::{BeaconError, Call, ItemFailure};
 use tokio::sync::{mpsc, oneshot};
 use types::BeaconFork;
 
-/// Submissions that wait.
-const QUEUE: usize = 1024;
-/// Submissions in one batch.
-const BATCH: usize = 256;
+use super::{QUEUE, next_batch};
+
 const RETRIES: usize = 2;
 
 /// The items that no beacon node accepted, by their place in what was given.
 pub(crate) type Refused = Vec<ItemFailure>;
 
-struct Parcel<T> {
+struct Request<T> {
     fork: BeaconFork,
     objects: Vec<T>,
     answer: oneshot::Sender<Result<Refused, BeaconError>>,
 }
 
-/// The way to the task that sends.
+/// A handle to the task that sends.
 pub(crate) struct SubmissionBatch<T> {
     call: Call,
-    sender: mpsc::Sender<Parcel<T>>,
+    sender: mpsc::Sender<Request<T>>,
 }
 
 impl<T: Send + 'static> SubmissionBatch<T> {
@@ -41,19 +39,11 @@ impl<T: Send + 'static> SubmissionBatch<T> {
     where
         F: Future<Output = Result<Refused, BeaconError>> + Send + 'static,
     {
-        let (sender, mut parcels) = mpsc::channel::<Parcel<T>>(QUEUE);
+        let (sender, mut requests) = mpsc::channel::<Request<T>>(QUEUE);
         tokio::spawn(async move {
-            let mut batch = Vec::with_capacity(BATCH);
-            while let Some(first) = parcels.recv().await {
-                tokio::time::sleep(pause).await;
-                batch.push(first);
-                while batch.len() < BATCH
-                    && let Ok(parcel) = parcels.try_recv()
-                {
-                    batch.push(parcel);
-                }
-                for (fork, parcels) in by_fork(batch.drain(..)) {
-                    let (objects, owners) = unpack(parcels);
+            while let Some(batch) = next_batch(&mut requests, pause).await {
+                for (fork, requests) in by_fork(batch) {
+                    let (objects, owners) = unpack(requests);
                     let sent = send(fork, objects);
                     tokio::spawn(async move { answer(owners, &sent.await) });
                 }
@@ -69,7 +59,7 @@ impl<T: Send + 'static> SubmissionBatch<T> {
     pub(crate) async fn submit(&self, fork: BeaconFork, objects: Vec<T>) -> Result<Refused, BeaconError> {
         let (answer, answered) = oneshot::channel();
         let stopping = BeaconError::Unsendable { call: self.call, why: "the node stops" };
-        if self.sender.send(Parcel { fork, objects, answer }).await.is_err() {
+        if self.sender.send(Request { fork, objects, answer }).await.is_err() {
             return Err(stopping);
         }
         answered.await.unwrap_or(Err(stopping))
@@ -90,10 +80,10 @@ pub(crate) async fn with_retries<E, F: Future<Output = Result<(), E>>>(
     send().await
 }
 
-fn by_fork<T>(parcels: impl Iterator<Item = Parcel<T>>) -> BTreeMap<BeaconFork, Vec<Parcel<T>>> {
+fn by_fork<T>(requests: Vec<Request<T>>) -> BTreeMap<BeaconFork, Vec<Request<T>>> {
     let mut groups = BTreeMap::<_, Vec<_>>::new();
-    for parcel in parcels {
-        groups.entry(parcel.fork).or_default().push(parcel);
+    for request in requests {
+        groups.entry(request.fork).or_default().push(request);
     }
     groups
 }
@@ -101,11 +91,11 @@ fn by_fork<T>(parcels: impl Iterator<Item = Parcel<T>>) -> BTreeMap<BeaconFork, 
 /// Who waits for an answer, and for how many objects.
 type Owner = (usize, oneshot::Sender<Result<Refused, BeaconError>>);
 
-fn unpack<T>(parcels: Vec<Parcel<T>>) -> (Vec<T>, Vec<Owner>) {
+fn unpack<T>(requests: Vec<Request<T>>) -> (Vec<T>, Vec<Owner>) {
     let (mut objects, mut owners) = (Vec::new(), Vec::new());
-    for parcel in parcels {
-        owners.push((parcel.objects.len(), parcel.answer));
-        objects.extend(parcel.objects);
+    for request in requests {
+        owners.push((request.objects.len(), request.answer));
+        objects.extend(request.objects);
     }
     (objects, owners)
 }

@@ -18,13 +18,13 @@ use types::beacon::{
 use types::{BeaconRole, RunnerRole, Slot, ValidatorIndex};
 
 use crate::batching::submissions::Refused;
-use crate::clock::unix_millis;
+use crate::clock::{SlotClock, unix_millis};
 use crate::committee::context::Context;
 use crate::committee::deadlines;
 use crate::ledger::scope::Scope;
 
-/// How long to wait before it is looked again whether the chain has a block, in milliseconds.
-const LOOK_AGAIN: u64 = 100;
+/// Milliseconds between two checks whether the chain has a block or a payload.
+const POLL_MILLIS: u64 = 100;
 
 /// Which objects, and what became of them.
 pub(crate) type Answer<K> = (Vec<K>, Result<(), SubmitError>);
@@ -98,16 +98,19 @@ pub(crate) async fn submit(
 /// another operator's node, which alone has what a blinded block leaves out. So what counts is whether the chain has it by the end of
 /// its slot.
 async fn block(context: &Context, slot: Slot, proposal: &AnySignedProposal) -> Result<Refused, BeaconError> {
-    let (root, blinded, clock) = (proposal.block_root(), proposal.is_blinded(), &context.clock);
-    let end = clock.start_of(slot.next());
+    let (root, blinded) = (proposal.block_root(), proposal.is_blinded());
     let knows = || async { context.beacon.block_votes(root).await.is_ok() };
-    let wait = || async {
-        clock.sleep_until(unix_millis().saturating_add(LOOK_AGAIN).min(end)).await;
-        unix_millis() < end
-    };
+    let wait = || pause_within(&context.clock, slot);
     published(context.beacon.publish_block(proposal), knows, wait).await?;
     tracing::info!(%root, blinded, "block published");
     Ok(Refused::new())
+}
+
+/// Waits for [`POLL_MILLIS`], at most until the end of the slot. True if the slot is not over then.
+async fn pause_within(clock: &SlotClock, slot: Slot) -> bool {
+    let end = clock.start_of(slot.next());
+    clock.sleep_until(unix_millis().saturating_add(POLL_MILLIS).min(end)).await;
+    unix_millis() < end
 }
 
 /// Whether a block or a payload is out: it was taken, or some node `knows` it while `wait` says that there is time.
@@ -135,9 +138,7 @@ async fn payload(
     slot: Slot,
     contents: &SignedEnvelopeContents,
 ) -> Result<Refused, BeaconError> {
-    let clock = &context.clock;
-    let (end, root) =
-        (clock.start_of(slot.next()), contents.signed_execution_payload_envelope.message.beacon_block_root);
+    let root = contents.signed_execution_payload_envelope.message.beacon_block_root;
     // A node that did not have the block yet takes the payload later. It may have megabytes, so it is offered ever more seldom.
     let looks = AtomicU32::new(0);
     let knows = || async {
@@ -145,10 +146,7 @@ async fn payload(
         context.beacon.has_payload(root).await
             || is_turn && context.beacon.publish_payload(contents.clone()).await.is_ok()
     };
-    let wait = || async {
-        clock.sleep_until(unix_millis().saturating_add(LOOK_AGAIN).min(end)).await;
-        unix_millis() < end
-    };
+    let wait = || pause_within(&context.clock, slot);
     published(context.beacon.publish_payload(contents.clone()), knows, wait).await?;
     tracing::info!(%slot, %root, "payload published");
     Ok(Refused::new())
@@ -184,7 +182,7 @@ async fn objects_of_one_kind(
                 votes.push(PayloadAttestationMessage { validator_index: validator, data, signature });
             }
             ShareObject::Preferences(message) => preferences.push(message.sign(signature)),
-            ShareObject::Exit(message) => hand_in(context, slot, &message.sign(signature)).await?,
+            ShareObject::Exit(message) => submit_exit(context, slot, &message.sign(signature)).await?,
             // Nobody submits these: they are for the way to a block or an aggregate.
             ShareObject::Randao(_)
             | ShareObject::Block(_)
@@ -218,7 +216,7 @@ async fn objects_of_one_kind(
 
 /// Offers an exit in every slot until a beacon node takes it or the chain knows of it: it is asked for once, and it may come too early for a
 /// young validator. Then the request is struck out. A request that is cancelled meanwhile is not offered again.
-async fn hand_in(context: &Context, slot: Slot, exit: &SignedVoluntaryExit) -> Result<(), BeaconError> {
+async fn submit_exit(context: &Context, slot: Slot, exit: &SignedVoluntaryExit) -> Result<(), BeaconError> {
     let (validator, clock) = (exit.message.validator_index, &context.clock);
     let mut of_slot = context.exits.pending().into_iter().filter(|pending| pending.slot == slot);
     let request = of_slot.find(|pending| context.statuses.index_of(&pending.validator) == Some(validator));

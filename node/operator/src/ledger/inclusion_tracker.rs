@@ -124,7 +124,7 @@ impl<B: Blocks> InclusionTracker<B> {
     /// Looks until nobody tells of heads any more.
     pub(crate) async fn run(mut self, mut heads: watch::Receiver<Option<SeenHead>>, journal: JournalWriter) {
         loop {
-            let next = self.clock.start_of(self.clock.now().map_or(Slot(0), Slot::next));
+            let next = self.clock.start_of(self.clock.next_slot());
             tokio::select! {
                 changed = heads.changed() => {
                     tokio::time::sleep(Duration::from_millis(self.clock.rules().network.slot_millis() / VOTES_FIRST)).await;

@@ -46,7 +46,7 @@ impl Pending {
     pub(super) async fn run(self: Arc<Self>, beacon: BeaconNodes) {
         let (clock, mut seeing) = (&self.node.clock, CATCHING_UP);
         loop {
-            let next = clock.now().map_or(Slot(0), Slot::next);
+            let next = clock.next_slot();
             clock.reach(clock.start_of(next)).await;
             // Without blocks an observer cannot tell a missed duty from one that it has not heard of.
             seeing = if beacon.status().is_ready() { seeing.saturating_add(1) } else { 0 };

@@ -75,9 +75,7 @@ impl Guards {
             "an operator registers this validator with builders in another way than we do"
         );
     }
-}
 
-impl Guards {
     /// A block that the own beacon node made: its fees should go where the owner says. A builder's block pays the builder, who pays the
     /// proposer in it, so only local blocks are looked at. True if they do not.
     pub(crate) fn note_block(&self, own: &OwnValidator, block: &AnyProposedBlock) -> bool {
@@ -125,7 +123,7 @@ impl Monitors {
             if let Some(slot) = self.clock.now() {
                 self.look_at_validators(slot).await;
             }
-            let next = self.clock.start_of(self.clock.now().map_or(Slot(0), Slot::next));
+            let next = self.clock.start_of(self.clock.next_slot());
             self.clock.reach(next).await;
         }
     }

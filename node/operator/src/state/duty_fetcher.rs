@@ -13,7 +13,7 @@ use beacon::{
     AttesterDuty, BeaconError, BeaconNodes, CommitteeSubscription, SyncDuty, SyncSubscription, Validator,
 };
 use tokio::sync::Notify;
-use types::{Address, Epoch, NetworkRules, PublicKeyBytes, Slot, ValidatorIndex};
+use types::{Address, Epoch, NetworkRules, PublicKeyBytes, ValidatorIndex};
 
 use crate::clock::SlotClock;
 use crate::state::directory::{Directory, OwnValidator};
@@ -126,7 +126,7 @@ impl DutyFetcher {
             }
             due.statuses.notify_one();
             due.ring_for_pages();
-            let next = self.clock.start_of(self.clock.now().map_or(Slot(0), Slot::next));
+            let next = self.clock.start_of(self.clock.next_slot());
             tokio::select! {
                 // Also when the clock is set back: `next` may be hours away then.
                 _ = self.clock.reach(next) => {}
