@@ -1,7 +1,7 @@
 //! The questions that the commands ask an execution client, with typed answers.
 
 use alloy_primitives::{Address, B256, Bytes, U64, U128, U256};
-use contracts_abi::Call;
+use contracts_abi::{Call, RegistryEvent, decode};
 use jsonrpsee::core::params::ArrayParams;
 use jsonrpsee::rpc_params;
 use serde::Deserialize;
@@ -47,6 +47,11 @@ impl From<registry::ContractLog> for Log {
 }
 
 impl Log {
+    /// The registry's event in it. What does not decode has no effect anywhere, so it does not count here either.
+    pub fn event(&self) -> Option<RegistryEvent> {
+        decode(&self.topics, &self.data).ok().flatten()
+    }
+
     /// Block and index: the order of the chain.
     pub fn place(&self) -> (u64, u64) {
         (self.block_number.to(), self.log_index.to())

@@ -5,7 +5,7 @@ use std::ops::RangeInclusive;
 
 use alloy_primitives::{Address, U256};
 use contracts_abi::view::accounting::{self, Books};
-use contracts_abi::{ClusterRef, Generation, decode, topics_with_cluster};
+use contracts_abi::{ClusterRef, Generation, topics_with_cluster};
 use serde::Serialize;
 
 use super::error::ChainError;
@@ -154,7 +154,7 @@ impl Registry {
             let topics = vec![topics_with_cluster(), owners.iter().map(Address::into_word).collect()];
             let keep = |_, mut logs: Vec<Log>| {
                 logs.sort_by_key(Log::place);
-                for event in logs.iter().filter_map(|log| decode(&log.topics, &log.data).ok().flatten()) {
+                for event in logs.iter().filter_map(Log::event) {
                     latest.extend(
                         event.cluster().map(|(owner, ids, cluster)| ((owner, ids.to_vec()), cluster)),
                     );

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use alloy_primitives::{Address, B256};
-use contracts_abi::{Cluster, ClusterRef, RegistryEvent, cluster_id, decode, topic, topics_with_cluster};
+use contracts_abi::{Cluster, ClusterRef, RegistryEvent, cluster_id, topic, topics_with_cluster};
 use crypto::rsa::OperatorPublicKey;
 use types::{OperatorId, PublicKeyBytes};
 
@@ -52,8 +52,7 @@ impl History {
         }
         registry.warn_of_old_head(out).await?;
         let Found { logs, unchecked, last_block } = registry.logs(&vec![kinds, about], proof, out).await?;
-        // What does not decode has no effect anywhere, so it does not count here either.
-        let decoded = |log: &Log| Some((log.block_number.to::<u64>(), decode(&log.topics, &log.data).ok()??));
+        let decoded = |log: &Log| Some((log.block_number.to::<u64>(), log.event()?));
         let (blocks, events) = logs.iter().filter_map(decoded).unzip();
         Ok(Self { owner, events, blocks, unchecked_blocks: unchecked, last_block })
     }
@@ -132,8 +131,8 @@ impl History {
     pub fn cluster(&self, operator_ids: &[OperatorId]) -> ClusterRef {
         let operator_ids: Vec<u64> = operator_ids.iter().map(|id| id.get()).collect();
         let wanted = cluster_id(self.owner, &operator_ids);
-        let latest = self.events.iter().rev().filter_map(RegistryEvent::cluster);
-        let latest = latest.into_iter().find(|(owner, ids, _)| cluster_id(*owner, ids) == wanted);
+        let mut newest_first = self.events.iter().rev().filter_map(RegistryEvent::cluster);
+        let latest = newest_first.find(|(owner, ids, _)| cluster_id(*owner, ids) == wanted);
         ClusterRef { operator_ids, cluster: latest.map_or(Cluster::NEW, |(_, _, cluster)| cluster) }
     }
 

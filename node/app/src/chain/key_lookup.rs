@@ -1,6 +1,6 @@
 //! Finds the operator that registered a key.
 
-use contracts_abi::{RegistryEvent, decode, topic};
+use contracts_abi::{RegistryEvent, topic};
 use types::OperatorId;
 
 use super::{ChainError, OperatorTerms, Proof, Registry};
@@ -18,8 +18,7 @@ impl Registry {
     ) -> Result<Option<OperatorTerms>, ChainError> {
         let added = self.logs(&vec![topic("OperatorAdded").into_iter().collect()], Proof::None, out).await?;
         for log in added.logs {
-            if let Ok(Some(RegistryEvent::OperatorAdded { operator_id, public_key, .. })) =
-                decode(&log.topics, &log.data)
+            if let Some(RegistryEvent::OperatorAdded { operator_id, public_key, .. }) = log.event()
                 && public_key[..] == *text.as_bytes()
             {
                 return self.operator_terms(OperatorId(operator_id)).await.map(Some);

@@ -14,12 +14,10 @@ use url::Url;
 use super::error::ChainError;
 use super::eth::{Log, Topics};
 use super::logs;
-use super::rpc::Rpc;
+use super::rpc::{REQUEST_TIMEOUT, Rpc};
 use super::words::plural;
 use crate::output::Output;
 
-/// An answer that takes longer is given up.
-const REQUEST_TIMEOUT: Duration = Duration::from_secs(30);
 /// Views that are under way at the same time.
 pub(super) const VIEWS_AT_ONCE: usize = 8;
 /// Whoever waits longer wants to know how far it is.

@@ -15,7 +15,7 @@ use tokio::time::sleep;
 use super::error::ChainError;
 
 /// A request that takes longer is given up.
-const REQUEST_TIMEOUT: Duration = Duration::from_secs(30);
+pub(super) const REQUEST_TIMEOUT: Duration = Duration::from_secs(30);
 /// The largest answer that is read: 20,000 logs of a registration have about 80 MB.
 const MAX_ANSWER_BYTES: u32 = 128 * 1024 * 1024;
 /// A client that limits the number of questions is asked again so often, after a pause that doubles each time.
@@ -72,15 +72,11 @@ impl Rpc {
                 Transport::Http(client) => client.request(method, params.clone()).await,
                 Transport::Ws(client) => client.request(method, params.clone()).await,
             };
-            match answer.map_err(|error| self.explain(method, error)) {
+            match answer.map_err(|error| explained(&self.shown, method, error)) {
                 Err(error) if pace.slows_down(&error).await => {}
                 answer => return answer,
             }
         }
-    }
-
-    fn explain(&self, method: &'static str, error: ClientError) -> ChainError {
-        explained(&self.shown, method, error)
     }
 }
 

@@ -4,11 +4,11 @@ use std::cell::Cell;
 use std::time::Duration;
 
 use alloy_primitives::{Address, B256};
-use contracts_abi::{Call, RegistryEvent, Revert, Transaction, decode};
+use contracts_abi::{Call, RegistryEvent, Revert, Transaction};
 use tokio::time::{Instant, sleep};
 
 use super::error::ChainError;
-use super::eth::Receipt;
+use super::eth::{Log, Receipt};
 use super::gas::GasCeilings;
 use super::registry::Registry;
 use super::wallet::Wallet;
@@ -197,8 +197,7 @@ impl<'a> Sender<'a> {
         if receipt.status.is_zero() {
             return Err(ChainError::Failed { hash, reason: self.reason(sent, block).await });
         }
-        let events =
-            receipt.logs.iter().filter_map(|log| decode(&log.topics, &log.data).ok().flatten()).collect();
+        let events = receipt.logs.iter().filter_map(Log::event).collect();
         Ok(Mined { hash, block, block_hash: receipt.block_hash, events })
     }
 

@@ -7,7 +7,6 @@ use std::fmt::{self, Display, Write as _};
 use std::fs;
 use std::net::{SocketAddr, TcpListener, UdpSocket};
 use std::path::Path;
-use std::time::Duration;
 
 use beacon::{BeaconNodes, ForkNotice};
 use crypto::rsa::OperatorPublicKey;
@@ -16,7 +15,7 @@ use serde::Serialize;
 use tokio::time::timeout;
 use types::NetworkRules;
 
-use super::network_key;
+use super::{CLIENT_TIMEOUT, network_key};
 use crate::chain::Registry;
 use crate::config::{Loaded, NodeConfig, Row};
 use crate::dkg::endpoint::certificate;
@@ -26,9 +25,6 @@ use crate::output::Output;
 use crate::remote_signer::ConfiguredSigner;
 use crate::setup::{beacon_settings, check_registry_max_age, operator_public_key, rules};
 use crate::standby_group;
-
-/// How long a client or node has to answer.
-const PATIENCE: Duration = Duration::from_secs(10);
 
 /// One thing that was looked at.
 #[derive(Debug, Serialize)]
@@ -122,10 +118,22 @@ fn registry_max_age(config: &NodeConfig, rules: &NetworkRules) -> Option<Finding
     Some(Finding::of("registry age", checked.map(|warning| format!("dangerous: {warning}"))))
 }
 
+pub(super) fn operator_key_state(config: &NodeConfig, key: Option<&OperatorPublicKey>) -> &'static str {
+    match key {
+        None => "none: this is an observer",
+        Some(_) if config.operator.key_file.is_some() => "opens",
+        Some(_) => "not on this node",
+    }
+}
+
 fn operator_key(config: &NodeConfig, key: Option<&OperatorPublicKey>) -> String {
-    let Some(key) = key else { return "none: this is an observer".into() };
-    let place = if config.operator.key_file.is_some() { "opens" } else { "not on this node" };
-    format!("{place}; fingerprint 0x{}", hex::encode(key.fingerprint()))
+    let fingerprint = key.map(|key| format!("; fingerprint 0x{}", hex::encode(key.fingerprint())));
+    format!("{}{}", operator_key_state(config, key), fingerprint.unwrap_or_default())
+}
+
+/// The folder itself, or the one that it would be created in.
+pub(super) fn nearest_folder(path: &Path) -> &Path {
+    path.ancestors().find(|folder| folder.is_dir()).unwrap_or_else(|| Path::new("."))
 }
 
 pub(super) fn network_key_file(path: &Path) -> anyhow::Result<String> {
@@ -136,7 +144,7 @@ pub(super) fn network_key_file(path: &Path) -> anyhow::Result<String> {
 }
 
 pub(super) fn data_folder(path: &Path) -> anyhow::Result<String> {
-    let there = path.ancestors().find(|folder| folder.is_dir()).unwrap_or_else(|| Path::new("."));
+    let there = nearest_folder(path);
     if path.exists() && !path.is_dir() {
         return Err(usage(format!("{} is no folder: check data_dir", path.display())));
     }
@@ -186,10 +194,10 @@ pub(super) fn ports(config: &NodeConfig) -> Vec<Finding> {
 async fn execution_clients(config: &NodeConfig, rules: &NetworkRules) -> Vec<Finding> {
     let mut findings = Vec::new();
     for url in &config.execution.urls {
-        let answer = match timeout(PATIENCE, Registry::open(url, rules)).await {
+        let answer = match timeout(CLIENT_TIMEOUT, Registry::open(url, rules)).await {
             Ok(Ok(_)) => Ok(format!("chain {}, registry {}", rules.chain_id, rules.contract)),
             Ok(Err(error)) => Err(error.into()),
-            Err(_) => Err(anyhow::anyhow!("no answer within {PATIENCE:?}")),
+            Err(_) => Err(anyhow::anyhow!("no answer within {CLIENT_TIMEOUT:?}")),
         };
         findings.push(Finding::of("execution client", answer));
     }
@@ -204,7 +212,7 @@ async fn beacon_nodes(config: &NodeConfig, rules: &NetworkRules) -> Vec<Finding>
         Err(error) => return vec![Finding::of(what, Err(error.into()))],
     };
     // Silence shows in the status below; another chain is all there is to say.
-    if let Ok(Err(error)) = timeout(PATIENCE, nodes.chain()).await {
+    if let Ok(Err(error)) = timeout(CLIENT_TIMEOUT, nodes.chain()).await {
         return vec![Finding::of(what, Err(error.into()))];
     }
     let finding = |node: beacon::NodeStatus| match node.not_ready_because {

@@ -7,7 +7,6 @@ use std::collections::BTreeSet;
 use std::fmt::{self, Display};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
-use std::time::Duration;
 
 use anyhow::Context;
 use beacon::{BeaconNodes, Expectations};
@@ -18,8 +17,8 @@ use types::ChainRules;
 use vault::Vault;
 use vault::interchange::{self, Interchange, ShareAccount};
 
-use super::migration;
 use super::node_args::NodeArgs;
+use super::{CLIENT_TIMEOUT, migration};
 use crate::chain::words::{by_count, plural};
 use crate::config::Loaded;
 use crate::exit::{decide, usage};
@@ -30,8 +29,6 @@ use crate::{spoiled, text};
 
 /// No document is longer: the whole history of some ten thousand keys fits.
 const MAX_DOCUMENT: u64 = 1024 * 1024 * 1024;
-/// How long the beacon nodes have to answer.
-const PATIENCE: Duration = Duration::from_secs(10);
 
 /// `capstan history ...`
 #[derive(Debug, Subcommand)]
@@ -145,7 +142,7 @@ async fn open_or_create(folder: &Path, config: Option<Loaded>, out: Output) -> a
     };
     let rules = Arc::new(rules(&config)?);
     let nodes = BeaconNodes::start(&beacon_settings(&config, &rules), Expectations::of(&rules, None))?;
-    let spec = tokio::time::timeout(PATIENCE, nodes.chain()).await;
+    let spec = tokio::time::timeout(CLIENT_TIMEOUT, nodes.chain()).await;
     let spec =
         spec.context("no beacon node answers: start one, or import unchecked with --data-dir alone")??;
     drop(Vault::open(db, Arc::new(ChainRules::new(rules, spec)?))?);

@@ -33,3 +33,8 @@ pub mod validator_register;
 pub mod validator_remove;
 pub mod validator_split;
 pub mod validators;
+
+use std::time::Duration;
+
+/// How long a command that tests a beacon node or an execution client waits for it.
+const CLIENT_TIMEOUT: Duration = Duration::from_secs(10);

@@ -1,11 +1,16 @@
 //! How commands that work on a data folder are told which one.
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 use anyhow::Context;
 use clap::Args;
 
 use crate::config::{Layers, Loaded, load};
+
+/// The configuration as `capstan run` would have it without flags: the file, if one is named, and the variables.
+pub(super) fn load_config(file: Option<&Path>) -> anyhow::Result<Loaded> {
+    load(&Layers::of_process(file.map(Path::to_owned), Vec::new()))
+}
 
 /// Which node of this machine. Variables count as for `capstan run`.
 #[derive(Debug, Args)]
@@ -21,7 +26,7 @@ pub struct NodeArgs {
 impl NodeArgs {
     /// The data folder and the configuration.
     pub(crate) fn load(&self) -> anyhow::Result<(PathBuf, Loaded)> {
-        let loaded = load(&Layers::of_process(self.config.clone(), Vec::new()))?;
+        let loaded = load_config(self.config.as_deref())?;
         Ok((self.data_dir.as_ref().unwrap_or(&loaded.config.data_dir).clone(), loaded))
     }
 

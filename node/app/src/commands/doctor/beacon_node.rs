@@ -8,8 +8,8 @@ use operator::{ClockState, LIVENESS_FLAGS};
 use tokio::time::{sleep, timeout};
 use types::{NetworkRules, ValidatorIndex};
 
-use super::PATIENCE;
 use super::report::{Finding, Grade, millis};
+use crate::commands::CLIENT_TIMEOUT;
 use crate::config::NodeConfig;
 use crate::setup::beacon_settings;
 
@@ -34,7 +34,7 @@ pub(super) async fn check(config: &NodeConfig, rules: &NetworkRules) -> Vec<Find
 /// A node that does not answer is no error here: its status says why.
 async fn connect(settings: &Settings, rules: &NetworkRules) -> anyhow::Result<BeaconNodes> {
     let nodes = BeaconNodes::start(settings, Expectations::of(rules, None))?;
-    timeout(PATIENCE, nodes.chain()).await.ok().transpose()?;
+    timeout(CLIENT_TIMEOUT, nodes.chain()).await.ok().transpose()?;
     Ok(nodes)
 }
 

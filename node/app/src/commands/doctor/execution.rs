@@ -4,13 +4,13 @@ use registry::{Probe, Timing};
 use types::NetworkRules;
 use url::Url;
 
-use super::PATIENCE;
 use super::report::{Finding, Grade, millis};
 use crate::chain::Registry;
+use crate::commands::CLIENT_TIMEOUT;
 use crate::output::Output;
 
 pub(super) async fn check(url: &Url, rules: &NetworkRules) -> Vec<Finding> {
-    let client = match Probe::connect(url, rules, PATIENCE).await {
+    let client = match Probe::connect(url, rules, CLIENT_TIMEOUT).await {
         Ok(client) => client,
         Err(error) => {
             let advice = "check that it runs on this network, and that execution.urls has its JSON-RPC port";

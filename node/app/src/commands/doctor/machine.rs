@@ -14,7 +14,7 @@ const WRITES: u64 = 15;
 
 /// `node` is the running node's process.
 pub(super) fn check(data_dir: &Path, node: Option<Process>) -> Vec<Finding> {
-    let disk = data_dir.ancestors().find(|folder| folder.is_dir()).unwrap_or_else(|| Path::new("."));
+    let disk = check::nearest_folder(data_dir);
     let untested = |what, error: io::Error| Grade::Skipped.of(what, error, "run this as the node's user");
     vec![
         Grade::Failed.on_error(

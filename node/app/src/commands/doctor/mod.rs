@@ -10,14 +10,14 @@ mod standby;
 
 use std::net::SocketAddr;
 use std::path::PathBuf;
-use std::time::Duration;
 
 use clap::Args;
 use futures::future::join_all;
 
 use self::report::{Finding, Grade, Report};
 use super::check;
-use crate::config::{Layers, NodeConfig, load};
+use crate::commands::node_args::load_config;
+use crate::config::NodeConfig;
 use crate::control::Request;
 use crate::control::client::Control;
 use crate::dkg::endpoint;
@@ -27,8 +27,6 @@ use crate::ledger::source::Source;
 use crate::output::Output;
 use crate::setup::{execution_urls, operator_public_key, rules};
 
-/// How long a client has to answer.
-const PATIENCE: Duration = Duration::from_secs(10);
 /// The checks that only a running node can answer.
 const NEED_THE_NODE: [&str; 3] = ["peers", "committees", "reachable"];
 
@@ -55,7 +53,7 @@ pub struct DoctorArgs {
 /// # Errors
 /// The configuration cannot be used, or a check failed.
 pub async fn run(args: &DoctorArgs, out: Output) -> anyhow::Result<()> {
-    let config = load(&Layers::of_process(args.config.clone(), Vec::new()))?.config;
+    let config = load_config(args.config.as_deref())?.config;
     let (rules, urls) = (rules(&config)?, execution_urls(&config)?);
     let control = Control::connect(&config.data_dir);
     let is_running = control.is_ok();
@@ -63,8 +61,7 @@ pub async fn run(args: &DoctorArgs, out: Output) -> anyhow::Result<()> {
     let mut checks = machine::check(&config.data_dir, process.ok());
 
     let key = operator_public_key(&config, out);
-    let place = if config.operator.key_file.is_some() { "opens" } else { "not on this node" };
-    let opens = key.as_ref().map(|key| if key.is_some() { place } else { "none: this is an observer" });
+    let opens = key.as_ref().map(|key| check::operator_key_state(&config, key.as_ref()));
     checks.push(Grade::Failed.on_error(
         "operator key",
         opens,

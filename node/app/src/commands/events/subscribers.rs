@@ -7,7 +7,7 @@ use events::delivery::{DeadLetter, EventsStatus, SubscriberStatus};
 use reqwest::Method;
 use serde::de::DeserializeOwned;
 
-use crate::config::{Layers, load};
+use crate::commands::node_args::load_config;
 use crate::exit::usage;
 use crate::ledger::source::{PlaceArgs, Source};
 use crate::output::Output;
@@ -90,9 +90,7 @@ impl ActionArgs {
     async fn post<T: DeserializeOwned>(&self, path: &str, id: Option<&str>) -> anyhow::Result<T> {
         let SubscriberArgs { subscriber, place } = &self.whom;
         let file = match (&self.token_file, &place.config) {
-            (None, Some(config)) => {
-                load(&Layers::of_process(Some(config.clone()), Vec::new()))?.config.api.token_file
-            }
+            (None, Some(config)) => load_config(Some(config))?.config.api.token_file,
             (file, _) => file.clone(),
         };
         let file = file.ok_or_else(|| {

@@ -7,7 +7,7 @@ use serde::Serialize;
 
 use super::Shown;
 use super::verify::read_file;
-use crate::config::{Layers, load};
+use crate::commands::node_args::load_config;
 use crate::exit::usage;
 use crate::files::create_folder;
 use crate::output::Output;
@@ -50,7 +50,7 @@ struct Restored {
 }
 
 pub(super) fn run(args: &RestoreArgs, out: Output) -> anyhow::Result<()> {
-    let config = load(&Layers::of_process(Some(args.config.clone()), Vec::new()))?.config;
+    let config = load_config(Some(&args.config))?.config;
     let rules = rules(&config)?;
     let snapshot = read_file(&args.file)?;
     let digest = snapshot.digest();

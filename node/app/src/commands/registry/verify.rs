@@ -14,7 +14,7 @@ use url::Url;
 
 use super::Place;
 use crate::chain::words::{by_count, plural};
-use crate::config::{Layers, load};
+use crate::commands::node_args::load_config;
 use crate::exit::{Exit, told, usage};
 use crate::networks;
 use crate::output::Output;
@@ -91,9 +91,7 @@ pub(super) async fn run(args: &VerifyArgs, out: Output) -> anyhow::Result<()> {
 fn rules(args: &VerifyArgs, ours: &Snapshot) -> anyhow::Result<NetworkRules> {
     let rules = match (&args.network, &args.place.config) {
         (Some(network), _) => networks::by_name_or_file(network)?,
-        (None, Some(file)) => {
-            setup::rules(&load(&Layers::of_process(Some(file.clone()), Vec::new()))?.config)?
-        }
+        (None, Some(file)) => setup::rules(&load_config(Some(file))?.config)?,
         (None, None) => networks::by_name_or_file(&ours.of.network)
             .context("name the registry's network with --network or --config")?,
     };
