@@ -54,7 +54,7 @@ use crate::state::subscriptions::Subscriptions;
 use crate::state::validator_statuses::ValidatorStatuses;
 use crate::tasks::Tasks;
 
-/// What the conductor conducts.
+/// The services and settings that the conductor works with.
 pub struct Parts {
     /// The network and its chain.
     pub rules: Arc<ChainRules>,
@@ -80,11 +80,11 @@ pub struct Parts {
     pub log: DutyLog,
     /// What protects the validators beside the signing history.
     pub safety: Safety,
-    /// What the operator wishes of blocks.
+    /// How blocks are built.
     pub proposals: Proposals,
     /// The exits that owners ask for.
     pub exits: broadcast::Receiver<ExitRequest>,
-    /// The owners that have their fees go elsewhere.
+    /// Changes of fee recipients.
     pub recipient_changes: broadcast::Receiver<RecipientChange>,
 }
 
@@ -305,7 +305,7 @@ impl Conductor {
         Ok(Self { context, overview, tasks })
     }
 
-    /// Waits until one of the conductor's tasks ends, which none does while the node runs; says which. It is a defect, or the room that
+    /// Waits until one of the conductor's tasks ends, which none does while the node runs; says which. It is a defect, or the service that
     /// it listens to has ended.
     pub async fn ended(&self) -> &'static str {
         self.tasks.ended().await

@@ -7,8 +7,8 @@
 //!
 //! The journal keeps a copy of each record, written by [`crate::ledger::journal_writer`].
 //!
-//! **Bounds**: [`Ledger::SLOTS`] slots, [`Ledger::CAPACITY`] records and [`Ledger::COURSES`] courses are kept in memory; beyond that the
-//! oldest slots leave (the journal has a longer history), and messages of new courses are not noted. A slot with running duties, as an
+//! **Bounds**: [`Ledger::SLOTS`] slots, [`Ledger::CAPACITY`] records and the message times of [`Ledger::TIMED_MACHINES`] machines are kept in memory; beyond that the
+//! oldest slots leave (the journal has a longer history), and messages of new machines are not noted. A slot with running duties, as an
 //! exit that is offered for days, stays as long as there is room; those around it leave.
 
 pub(crate) mod canonical_chain;
@@ -62,7 +62,7 @@ pub struct Ledger {
 #[derive(Debug, Default)]
 struct Inner {
     slots: BTreeMap<Slot, Vec<Entry>>,
-    courses: BTreeMap<MessageTimesKey, Noted>,
+    message_times: BTreeMap<MessageTimesKey, Noted>,
     records: usize,
     /// Older slots were dropped, but for those in which something ran.
     first_kept: Slot,
@@ -70,7 +70,7 @@ struct Inner {
     whole_from: Option<Slot>,
     balance: Balance,
     figures: Figures,
-    /// Committees of which something was noted after their last word was written.
+    /// Slots and committees whose records changed after they were last written to the journal.
     unwritten: BTreeSet<(Slot, CommitteeId)>,
 }
 
@@ -84,7 +84,7 @@ pub(crate) struct Entry {
 
 #[derive(Debug, Default)]
 struct Noted {
-    course: MessageTimes,
+    times: MessageTimes,
     /// Its times are in the figures.
     measured: bool,
 }
@@ -94,8 +94,8 @@ impl Ledger {
     pub const SLOTS: u64 = 256;
     /// Records kept in memory.
     pub const CAPACITY: usize = 200_000;
-    /// Courses kept in memory.
-    pub const COURSES: usize = 200_000;
+    /// Duty machines whose message times are kept in memory.
+    pub const TIMED_MACHINES: usize = 200_000;
 
     /// The ledger of this operator, or of an observer, whose committees stand in the directory.
     #[must_use]
@@ -163,15 +163,15 @@ impl Ledger {
     pub(crate) fn hear(&self, slot: Slot, committee: CommitteeId, message: &SignedSsvMessage, micros: u64) {
         let key = message_times::key(slot, &message.ssv_message.msg_id);
         let mut inner = self.lock();
-        if inner.course(key).is_some_and(|noted| noted.course.hear(message, micros)) {
+        if inner.times_of(key).is_some_and(|noted| noted.times.hear(message, micros)) {
             inner.unwritten.insert((slot, committee));
         }
     }
 
     /// Notes that this node entered a round of the machine that messages with this id belong to.
     pub(crate) fn enter_round(&self, slot: Slot, id: &MessageId, round: Round, span: RoundSpan) {
-        if let Some(noted) = self.lock().course(message_times::key(slot, id)) {
-            noted.course.enter(round, span);
+        if let Some(noted) = self.lock().times_of(message_times::key(slot, id)) {
+            noted.times.enter(round, span);
         }
     }
 
@@ -200,7 +200,7 @@ impl Ledger {
     pub fn of_slot(&self, slot: Slot) -> Option<Vec<DutyRecord>> {
         let inner = self.lock();
         let entries = inner.slots.get(&slot)?;
-        Some(entries.iter().map(|entry| self.with_leaders(inner.told(entry))).collect())
+        Some(entries.iter().map(|entry| self.with_leaders(inner.full_record(entry))).collect())
     }
 
     /// The records of one slot: those in memory, and those that the journal alone has, of older slots or of an earlier run.
@@ -226,7 +226,7 @@ impl Ledger {
         inner.unwritten.remove(&(slot, committee));
         let entries = inner.slots.get(&slot).into_iter().flatten();
         let ours = entries.filter(|entry| entry.record.committee_id == committee);
-        ours.map(|entry| self.with_leaders(inner.told(entry))).collect()
+        ours.map(|entry| self.with_leaders(inner.full_record(entry))).collect()
     }
 
     /// Committees that something was noted of after they were written, in slots up to this one.
@@ -276,7 +276,7 @@ impl Ledger {
     }
 
     fn lock(&self) -> MutexGuard<'_, Inner> {
-        // A panic elsewhere must not take the books with it: every change is complete before the lock is released.
+        // A panic elsewhere must not take the ledger with it: every change is complete before the lock is released.
         self.inner.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
@@ -288,16 +288,17 @@ impl Inner {
         entries.find(|entry| entry.record.validator_index == validator && entry.record.role == role)
     }
 
-    fn course(&mut self, key: MessageTimesKey) -> Option<&mut Noted> {
-        let has_room = self.courses.len() < Ledger::COURSES || self.courses.contains_key(&key);
-        has_room.then(|| self.courses.entry(key).or_default())
+    fn times_of(&mut self, key: MessageTimesKey) -> Option<&mut Noted> {
+        let has_room =
+            self.message_times.len() < Ledger::TIMED_MACHINES || self.message_times.contains_key(&key);
+        has_room.then(|| self.message_times.entry(key).or_default())
     }
 
     /// A record with what was heard of its duty.
-    fn told(&self, entry: &Entry) -> DutyRecord {
+    fn full_record(&self, entry: &Entry) -> DutyRecord {
         let mut record = entry.record.clone();
-        if let Some(noted) = message_times::keys_of(&record).find_map(|key| self.courses.get(&key)) {
-            noted.course.tell(&mut record);
+        if let Some(noted) = message_times::keys_of(&record).find_map(|key| self.message_times.get(&key)) {
+            noted.times.write_into(&mut record);
         }
         record
     }
@@ -327,13 +328,13 @@ impl Inner {
 
     /// The first duty of a machine that ends brings its times into the figures.
     fn measure(&mut self, mut record: DutyRecord) {
-        let found = message_times::keys_of(&record).find(|key| self.courses.contains_key(key));
+        let found = message_times::keys_of(&record).find(|key| self.message_times.contains_key(key));
         let Some(key) = found else { return };
-        if let Some(noted) = self.courses.get_mut(&key)
+        if let Some(noted) = self.message_times.get_mut(&key)
             && !noted.measured
         {
             noted.measured = true;
-            noted.course.tell(&mut record);
+            noted.times.write_into(&mut record);
             self.figures.measure(key.1.role(), &record);
         }
     }
@@ -355,7 +356,7 @@ impl Inner {
             }
             // What was heard of slots without duties of ours.
             let stays = |slot: &Slot| *slot >= first_kept || self.slots.contains_key(slot);
-            self.courses.retain(|(slot, _), _| stays(slot));
+            self.message_times.retain(|(slot, _), _| stays(slot));
             self.unwritten.retain(|(slot, _)| stays(slot));
         }
         while self.records > Ledger::CAPACITY
@@ -380,8 +381,8 @@ impl Inner {
         let running = u64::try_from(running).unwrap_or(u64::MAX);
         self.balance.scheduled = self.balance.scheduled.saturating_sub(running);
         self.balance.running = self.balance.running.saturating_sub(running);
-        let courses = (slot, MessageId([0; 56]))..=(slot, MessageId([u8::MAX; 56]));
-        self.courses.extract_if(courses, |_, _| true).for_each(drop);
+        let keys = (slot, MessageId([0; 56]))..=(slot, MessageId([u8::MAX; 56]));
+        self.message_times.extract_if(keys, |_, _| true).for_each(drop);
         let unwritten = (slot, CommitteeId([0; 32]))..=(slot, CommitteeId([u8::MAX; 32]));
         self.unwritten.extract_if(unwritten, |_| true).for_each(drop);
     }

@@ -1,4 +1,4 @@
-//! The first word in a consensus, written down before it is said: many duties that begin together share one write.
+//! Records the start of a consensus in the signing history before its first message is sent. Duties that begin together share one write.
 //!
 //! **Bound**: [`QUEUE`] requests wait; who comes then waits for a place.
 
@@ -35,7 +35,7 @@ impl Speaker {
     }
 }
 
-/// The name under which a validator's word in its committee is recorded: a digest in the place of a committee's name, which is a
+/// The name under which the consensus of one validator is recorded: a digest in the place of a committee's name, which is a
 /// digest too.
 fn voice(committee: CommitteeId, id: &MessageId) -> CommitteeId {
     let digest = Sha256::new().chain_update(committee.0).chain_update(id.executor()).finalize();
@@ -44,7 +44,7 @@ fn voice(committee: CommitteeId, id: &MessageId) -> CommitteeId {
 
 type Request = (Speaker, oneshot::Sender<bool>);
 
-/// The way to the task that writes.
+/// A handle to the task that writes.
 #[derive(Clone)]
 pub(crate) struct ConsensusStarts(mpsc::Sender<Request>);
 

@@ -41,7 +41,7 @@ pub(crate) struct Context {
     pub network: NetworkHandle,
     pub beacon: BeaconNodes,
     pub signer: Signer,
-    /// For those who can wait a moment.
+    /// Signs in batches, for duties that can wait a moment.
     pub signing: Gathered<Wish, Vec<Answer>>,
     pub views: Views,
     pub ledger: Arc<Ledger>,
@@ -107,7 +107,7 @@ const GATHERING: u64 = 600;
 /// The part of a slot for which registrations are gathered: they come by the thousand, and nobody waits for them.
 const GATHERING_REGISTRATIONS: u64 = 24;
 
-/// The ways on which objects that many duties have at once go out together: aggregates, contributions and registrations.
+/// Starts the tasks that submit in batches: aggregates, contributions and registrations.
 pub(crate) fn together(
     beacon: &BeaconNodes,
     slot_millis: u64,
@@ -136,11 +136,11 @@ pub(crate) fn together(
     (aggregates, contributions, registrations)
 }
 
-/// The way on which many duties have their selection proofs and registrations signed together.
+/// Starts the task that signs selection proofs and registrations in batches.
 pub(crate) fn sign_together(signer: &Signer, pause: Duration) -> Gathered<Wish, Vec<Answer>> {
     let signer = signer.clone();
-    Gathered::start(pause, move |preferences| {
+    Gathered::start(pause, move |requests| {
         let signer = signer.clone();
-        async move { signer.sign_all(preferences).await }
+        async move { signer.sign_all(requests).await }
     })
 }

@@ -1,4 +1,4 @@
-//! How long a duty is worth something: after that it is given up, and what is left of it ends as failed. Data keyed by fork and role.
+//! When a duty is due, and when it expires: then it is given up, and what is left of it ends as failed.
 
 use types::rules::{ChainRules, NetworkRules, RoundBase};
 use types::{Round, RunnerRole, Slot};
@@ -14,7 +14,7 @@ use types::{Round, RunnerRole, Slot};
 /// | exit | for ever | it is asked for once |
 /// | payload attestation | 0 | the next block holds it |
 /// | preferences | 0 | they are for the block of their slot |
-pub(crate) const fn useful_slots(rules: &NetworkRules, role: RunnerRole) -> Option<u64> {
+const fn useful_slots(rules: &NetworkRules, role: RunnerRole) -> Option<u64> {
     match role {
         RunnerRole::Committee
         | RunnerRole::Aggregator

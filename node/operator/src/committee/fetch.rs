@@ -32,10 +32,10 @@ const VOTES_PATIENCE: u64 = 4;
 /// The same where contributions wait with them, which must reach the next slot's block: 1 s of 12 s.
 const SYNC_PATIENCE: u64 = 12;
 
-/// Takes what the beacon nodes say where they give nothing.
+/// Records the error of a beacon node in the duty's ledger entry.
 type Note<'a> = dyn Fn(&str) + Send + Sync + 'a;
 
-/// Asks; `None` if no beacon node gave anything while it was worth something.
+/// Asks; `None` if no beacon node gave anything in time.
 pub(crate) async fn fetch(
     context: &Context,
     role: RunnerRole,

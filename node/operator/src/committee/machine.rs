@@ -13,7 +13,7 @@ pub(crate) enum Machine {
     /// What a validator only signs, from Gloas on.
     SignOnly(Box<SignOnly>),
     /// Any other duty.
-    Walk(Box<Runner>),
+    Runner(Box<Runner>),
 }
 
 impl Machine {
@@ -21,7 +21,7 @@ impl Machine {
         match self {
             Self::Vote(machine) => machine.duty().slot,
             Self::SignOnly(machine) => machine.duty().slot,
-            Self::Walk(machine) => machine.plan().slot(),
+            Self::Runner(machine) => machine.plan().slot(),
         }
     }
 
@@ -30,7 +30,7 @@ impl Machine {
         match self {
             Self::Vote(machine) => machine.controller().id(),
             Self::SignOnly(machine) => machine.message_id(),
-            Self::Walk(machine) => machine.controller().id(),
+            Self::Runner(machine) => machine.controller().id(),
         }
     }
 
@@ -39,14 +39,14 @@ impl Machine {
         match self {
             Self::Vote(machine) => &machine.duty().validator_duties,
             Self::SignOnly(machine) => std::slice::from_ref(machine.duty()),
-            Self::Walk(machine) => machine.plan().entries(),
+            Self::Runner(machine) => machine.plan().entries(),
         }
     }
 
     /// What is registered with builders, if that is the duty.
     pub(crate) const fn registration(&self) -> Option<&ValidatorRegistration> {
         match self {
-            Self::Walk(machine) => match machine.plan() {
+            Self::Runner(machine) => match machine.plan() {
                 Plan::Registration(_, registration) => Some(registration),
                 Plan::Proposal(_)
                 | Plan::Aggregation(_)
@@ -70,7 +70,7 @@ impl Machine {
         match self {
             Self::Vote(machine) => machine.is_finished(),
             Self::SignOnly(machine) => machine.has_ended(),
-            Self::Walk(machine) => machine.has_ended(),
+            Self::Runner(machine) => machine.has_ended(),
         }
     }
 
@@ -79,7 +79,7 @@ impl Machine {
         match self {
             Self::Vote(machine) => machine.dropped_messages(),
             Self::SignOnly(_) => 0,
-            Self::Walk(machine) => machine.dropped_messages(),
+            Self::Runner(machine) => machine.dropped_messages(),
         }
     }
 
@@ -88,7 +88,7 @@ impl Machine {
         match self {
             Self::Vote(machine) => machine.step(input),
             Self::SignOnly(machine) => machine.step(input),
-            Self::Walk(machine) => machine.step(input),
+            Self::Runner(machine) => machine.step(input),
         }
     }
 }

@@ -1,4 +1,4 @@
-//! Who can wait a moment, so that its signatures are made and verified together with those of others.
+//! Which duties can wait a moment, so that their signatures are made and verified together with those of others.
 
 use std::time::Duration;
 
@@ -8,7 +8,7 @@ use types::RunnerRole;
 /// The part of a slot that such a duty waits: 100 ms at 12 s. Selection proofs are begun seconds before they are needed.
 const PART: u64 = 120;
 
-/// How long who can wait does.
+/// How long such a duty waits.
 pub(crate) const fn patience(slot_millis: u64) -> Duration {
     Duration::from_millis(slot_millis / PART)
 }

@@ -1,12 +1,12 @@
-//! What the operator wishes of blocks: the settings of `[proposals]`.
+//! The settings of `[proposals]`.
 
 use types::Epoch;
 use types::rules::{ChainRules, NetworkRules};
 
-/// The weight under which no builder is asked.
+/// The boost factor at which no builder is asked.
 pub(crate) const LOCAL: u64 = 0;
 
-/// The wishes.
+/// How this operator has blocks built.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Proposals {
     /// What own blocks carry; zeroes fill it up.

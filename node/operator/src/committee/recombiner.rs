@@ -19,7 +19,7 @@ pub(crate) struct Recombiner {
 }
 
 impl Recombiner {
-    /// `pause` is how long those who can wait do.
+    /// `pause` is how long duties that can wait are batched.
     pub(crate) fn start(pool: CryptoPool, pause: Duration) -> Self {
         let worker = Worker { pool, coefficients: Arc::default() };
         let patient = worker.clone();

@@ -1,4 +1,4 @@
-//! The way to each committee's task. A task starts with the committee's first duty or message and ends when the committee is gone.
+//! The mailbox of each committee's task. A task starts with the committee's first duty or message and ends when the committee is gone.
 
 use std::collections::HashMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};

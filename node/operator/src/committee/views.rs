@@ -39,7 +39,7 @@ impl Views {
             .map(|data| self.vote_of(data, slot))
     }
 
-    /// The vote of this slot. `None` if no beacon node gave one until the duty was worth nothing any more.
+    /// The vote of this slot. `None` if no beacon node gave one before the duty expired.
     pub(crate) async fn vote(&self, slot: Slot, teller: Option<NodeId>) -> Option<Vote> {
         self.data(slot, teller).await.as_ref().map(|data| self.vote_of(data, slot))
     }

@@ -40,7 +40,7 @@ impl Log for DutyLog {
 }
 
 /// Whoever waits until everything is written; nobody does after an ordinary write.
-type Bell = Option<oneshot::Sender<()>>;
+type Wakeup = Option<oneshot::Sender<()>>;
 
 /// What is to be written, each once.
 #[derive(Default)]
@@ -68,23 +68,23 @@ impl Waiting {
     }
 }
 
-/// The way to the task that writes.
+/// A handle to the task that writes.
 #[derive(Clone)]
 pub(crate) struct JournalWriter {
     waiting: Arc<Waiting>,
-    bell: mpsc::Sender<Bell>,
+    wake: mpsc::Sender<Wakeup>,
 }
 
 impl JournalWriter {
     /// Starts the task; it ends with the last of the returned handles, when it has written what they left.
     pub(crate) fn start(ledger: Arc<Ledger>, log: impl Log) -> Self {
-        let (bell, mut rung) = mpsc::channel::<Bell>(1);
+        let (wake, mut wakeups) = mpsc::channel::<Wakeup>(1);
         let waiting = Arc::new(Waiting::default());
         let collected = Arc::clone(&waiting);
         tokio::spawn(async move {
-            while let Some(mut asked) = rung.recv().await {
+            while let Some(mut asked) = wakeups.recv().await {
                 if asked.is_none() {
-                    asked = collect(&mut rung).await;
+                    asked = collect(&mut wakeups).await;
                 }
                 if !write(&ledger, &log, &collected).await {
                     return;
@@ -96,20 +96,20 @@ impl JournalWriter {
             }
             write(&ledger, &log, &collected).await;
         });
-        Self { waiting, bell }
+        Self { waiting, wake }
     }
 
     /// Has the records of a committee's slot written.
     pub(crate) fn write(&self, slot: Slot, committee: CommitteeId) {
         self.waiting.add((slot, committee));
-        // A bell that has been rung rings for this one too.
-        let _ = self.bell.try_send(None);
+        // A wake-up that is pending serves this write too.
+        let _ = self.wake.try_send(None);
     }
 
     /// Waits until everything that was to be written is, or was tried.
     pub(crate) async fn flush(&self) {
         let (done, written) = oneshot::channel();
-        if self.bell.send(Some(done)).await.is_ok() {
+        if self.wake.send(Some(done)).await.is_ok() {
             let _ = written.await;
         }
     }
@@ -121,10 +121,10 @@ impl JournalWriter {
 }
 
 /// Lets [`PAUSE`] pass, unless somebody waits for the write.
-async fn collect(rung: &mut mpsc::Receiver<Bell>) -> Bell {
+async fn collect(wakeups: &mut mpsc::Receiver<Wakeup>) -> Wakeup {
     let end = Instant::now() + PAUSE;
     loop {
-        match timeout_at(end, rung.recv()).await {
+        match timeout_at(end, wakeups.recv()).await {
             Ok(Some(None)) => {}
             Ok(Some(waiting)) => return waiting,
             Ok(None) | Err(_) => return None,

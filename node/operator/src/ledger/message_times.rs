@@ -1,10 +1,10 @@
-//! The course of one duty as it is heard: who sent what and when, and which rounds this node went through.
+//! The message times of one duty machine: who sent what and when, and which rounds this node went through.
 //!
 //! It is noted where messages come in, whether the duty's machine still runs, takes the message or refuses it: what an operator did and
-//! when is a fact of its own. One course serves all records of its machine, so that a message costs the same whether the committee
+//! when is a fact of its own. One set of times serves all records of its machine, so that a message costs the same whether the committee
 //! has one validator or a thousand.
 //!
-//! **Bounds**: [`journal::MAX_OPERATORS`] operators and [`ROUNDS`] rounds a course.
+//! **Bounds**: [`journal::MAX_OPERATORS`] operators and [`ROUNDS`] rounds a machine.
 
 use std::collections::BTreeMap;
 
@@ -14,18 +14,18 @@ use types::{
     SignedSsvMessage, Slot,
 };
 
-/// Rounds of one course; no role has more.
+/// Rounds of one machine; no role has more.
 const ROUNDS: usize = 16;
 
-/// Which course: that of a slot, a role, and a committee or validator, whatever the domain.
+/// Which machine: that of a slot, a role, and a committee or validator, whatever the domain.
 pub(crate) type MessageTimesKey = (Slot, MessageId);
 
-/// The key of the course that messages with this id belong to.
+/// The key of the machine that messages with this id belong to.
 pub(crate) fn key(slot: Slot, id: &MessageId) -> MessageTimesKey {
     (slot, MessageId::new(DomainType::default(), id.role(), &id.executor()))
 }
 
-/// The keys of the courses that a record may belong to: aggregators run alone or in committees, by fork.
+/// The keys of the machines that a record may belong to: aggregators run alone or in committees, by fork.
 pub(crate) fn keys_of(record: &DutyRecord) -> impl Iterator<Item = MessageTimesKey> + use<> {
     let domain = DomainType::default();
     let (slot, committee, validator) = (record.slot, record.committee_id, record.public_key);
@@ -49,13 +49,13 @@ pub(crate) fn keys_of(record: &DutyRecord) -> impl Iterator<Item = MessageTimesK
 /// What was heard of one duty.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct MessageTimes {
-    rounds: BTreeMap<Round, RoundBook>,
+    rounds: BTreeMap<Round, RoundTimes>,
     pre_signatures: Times,
     post_signatures: Times,
 }
 
 #[derive(Debug, Clone, Default)]
-struct RoundBook {
+struct RoundTimes {
     span: Option<RoundSpan>,
     proposals: Times,
     prepares: Times,
@@ -66,8 +66,8 @@ struct RoundBook {
 impl MessageTimes {
     /// Notes a message. True if it told something new.
     pub(crate) fn hear(&mut self, message: &SignedSsvMessage, micros: u64) -> bool {
-        let Some(said) = Said::of(message) else { return false };
-        let Some(times) = self.times_of(said) else { return false };
+        let Some(step) = Step::of(message) else { return false };
+        let Some(times) = self.times_of(step) else { return false };
         let mut is_new = false;
         for operator in &message.operator_ids {
             if times.len() < MAX_OPERATORS && !times.contains_key(operator) {
@@ -80,57 +80,57 @@ impl MessageTimes {
 
     /// Notes that this node entered a round.
     pub(crate) fn enter(&mut self, round: Round, span: RoundSpan) {
-        if let Some(book) = self.round(round) {
-            book.span.get_or_insert(span);
+        if let Some(times) = self.round(round) {
+            times.span.get_or_insert(span);
         }
     }
 
-    fn round(&mut self, round: Round) -> Option<&mut RoundBook> {
+    fn round(&mut self, round: Round) -> Option<&mut RoundTimes> {
         let has_room = self.rounds.len() < ROUNDS || self.rounds.contains_key(&round);
         has_room.then(|| self.rounds.entry(round).or_default())
     }
 
-    fn times_of(&mut self, said: Said) -> Option<&mut Times> {
-        Some(match said {
-            Said::Proposal(round) => &mut self.round(round)?.proposals,
-            Said::Prepare(round) => &mut self.round(round)?.prepares,
-            Said::Commit(round) => &mut self.round(round)?.commits,
-            Said::RoundChange(round) => &mut self.round(round)?.round_changes,
-            Said::PreSignature => &mut self.pre_signatures,
-            Said::PostSignature => &mut self.post_signatures,
+    fn times_of(&mut self, step: Step) -> Option<&mut Times> {
+        Some(match step {
+            Step::Proposal(round) => &mut self.round(round)?.proposals,
+            Step::Prepare(round) => &mut self.round(round)?.prepares,
+            Step::Commit(round) => &mut self.round(round)?.commits,
+            Step::RoundChange(round) => &mut self.round(round)?.round_changes,
+            Step::PreSignature => &mut self.pre_signatures,
+            Step::PostSignature => &mut self.post_signatures,
         })
     }
 
     /// Writes into a record what belongs to it.
-    pub(crate) fn tell(&self, record: &mut DutyRecord) {
+    pub(crate) fn write_into(&self, record: &mut DutyRecord) {
         let round =
             record.round.filter(|round| self.rounds.contains_key(round)).or_else(|| self.last_round());
-        let book = round.and_then(|round| self.rounds.get(&round)).cloned().unwrap_or_default();
+        let times = round.and_then(|round| self.rounds.get(&round)).cloned().unwrap_or_default();
         record.heard = Heard {
             round,
-            proposals: book.proposals,
-            prepares: book.prepares,
-            commits: book.commits,
-            round_changes: book.round_changes,
+            proposals: times.proposals,
+            prepares: times.prepares,
+            commits: times.commits,
+            round_changes: times.round_changes,
             pre_signatures: self.pre_signatures.clone(),
             post_signatures: self.post_signatures.clone(),
         };
-        let spans = self.rounds.iter().filter_map(|(round, book)| Some((*round, book.span?)));
+        let spans = self.rounds.iter().filter_map(|(round, times)| Some((*round, times.span?)));
         record.rounds = spans.collect();
     }
 
     /// The last round that this node entered, or else the last of those that came furthest: one operator alone can ask for any round.
     fn last_round(&self) -> Option<Round> {
-        let entered = self.rounds.iter().rev().find(|(_, book)| book.span.is_some());
+        let entered = self.rounds.iter().rev().find(|(_, times)| times.span.is_some());
         let furthest =
-            || self.rounds.iter().max_by_key(|(_, book)| (book.commits.len(), book.prepares.len()));
+            || self.rounds.iter().max_by_key(|(_, times)| (times.commits.len(), times.prepares.len()));
         entered.or_else(furthest).map(|(round, _)| *round)
     }
 }
 
-/// What a message says, as far as the books care.
+/// The step of a duty that a message belongs to.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Said {
+enum Step {
     Proposal(Round),
     Prepare(Round),
     Commit(Round),
@@ -139,7 +139,7 @@ enum Said {
     PostSignature,
 }
 
-impl Said {
+impl Step {
     /// Both payloads begin with fixed numbers, so nothing is decoded that the duty's machine decodes anyway.
     fn of(message: &SignedSsvMessage) -> Option<Self> {
         let data: &[u8] = &message.ssv_message.data;
@@ -254,17 +254,17 @@ mod tests {
     #[test]
     fn the_deciding_round_is_told_and_the_first_word_counts() {
         use QbftMessageType::{Commit, Prepare, Proposal, RoundChange};
-        let mut course = MessageTimes::default();
-        assert!(course.hear(&consensus(Proposal, 1, &[2]), 10));
-        assert!(course.hear(&consensus(Prepare, 1, &[1]), 11));
-        assert!(course.hear(&consensus(RoundChange, 2, &[3]), 20));
-        assert!(course.hear(&consensus(Prepare, 2, &[1]), 21));
-        assert!(!course.hear(&consensus(Prepare, 2, &[1]), 22), "a second time tells nothing");
-        assert!(course.hear(&consensus(Prepare, 2, &[4]), 23));
-        assert!(course.hear(&consensus(Commit, 2, &[1, 3, 4]), 30), "a decided message");
+        let mut times = MessageTimes::default();
+        assert!(times.hear(&consensus(Proposal, 1, &[2]), 10));
+        assert!(times.hear(&consensus(Prepare, 1, &[1]), 11));
+        assert!(times.hear(&consensus(RoundChange, 2, &[3]), 20));
+        assert!(times.hear(&consensus(Prepare, 2, &[1]), 21));
+        assert!(!times.hear(&consensus(Prepare, 2, &[1]), 22), "a second time tells nothing");
+        assert!(times.hear(&consensus(Prepare, 2, &[4]), 23));
+        assert!(times.hear(&consensus(Commit, 2, &[1, 3, 4]), 30), "a decided message");
         let mut record = record(BeaconRole::Attester);
         record.round = Some(Round(2));
-        course.tell(&mut record);
+        times.write_into(&mut record);
         let heard = &record.heard;
         assert_eq!(heard.round, Some(Round(2)));
         assert!(heard.proposals.is_empty());
@@ -272,7 +272,7 @@ mod tests {
         assert_eq!(who(&heard.commits), [(1, 30), (3, 30), (4, 30)]);
         assert_eq!(who(&heard.round_changes), [(3, 20)]);
         record.round = Some(Round(1));
-        course.tell(&mut record);
+        times.write_into(&mut record);
         assert_eq!(
             (who(&record.heard.proposals), who(&record.heard.prepares)),
             (vec![(2, 10)], vec![(1, 11)])
@@ -281,45 +281,45 @@ mod tests {
 
     #[test]
     fn without_a_proposal_the_last_round_that_was_entered_is_told() {
-        let mut course = MessageTimes::default();
+        let mut times = MessageTimes::default();
         let span = RoundSpan::new;
-        course.enter(Round(1), span(1, 5));
-        course.enter(Round(2), span(5, 9));
-        course.enter(Round(2), span(6, 9));
-        course.hear(&consensus(QbftMessageType::RoundChange, 3, &[1]), 8);
+        times.enter(Round(1), span(1, 5));
+        times.enter(Round(2), span(5, 9));
+        times.enter(Round(2), span(6, 9));
+        times.hear(&consensus(QbftMessageType::RoundChange, 3, &[1]), 8);
         let mut record = record(BeaconRole::Attester);
-        course.tell(&mut record);
+        times.write_into(&mut record);
         assert_eq!(record.heard.round, Some(Round(2)));
         assert_eq!(record.rounds, [(Round(1), span(1, 5)), (Round(2), span(5, 9))].into());
     }
 
     #[test]
     fn partial_signatures_are_of_two_stages() {
-        let mut course = MessageTimes::default();
-        assert!(course.hear(&partial(PartialSignatureType::Randao, 1), 5));
-        assert!(course.hear(&partial(PartialSignatureType::PostConsensus, 1), 6));
-        assert!(!course.hear(&partial(PartialSignatureType::Other(10), 2), 7));
+        let mut times = MessageTimes::default();
+        assert!(times.hear(&partial(PartialSignatureType::Randao, 1), 5));
+        assert!(times.hear(&partial(PartialSignatureType::PostConsensus, 1), 6));
+        assert!(!times.hear(&partial(PartialSignatureType::Other(10), 2), 7));
         let mut record = record(BeaconRole::Proposer);
-        course.tell(&mut record);
+        times.write_into(&mut record);
         assert_eq!(who(&record.heard.pre_signatures), [(1, 5)]);
         assert_eq!(who(&record.heard.post_signatures), [(1, 6)]);
     }
 
     #[test]
     fn operators_and_rounds_are_bounded_and_nonsense_is_not_noted() {
-        let mut course = MessageTimes::default();
+        let mut times = MessageTimes::default();
         for operator in 1..=20 {
-            course.hear(&consensus(QbftMessageType::Prepare, 1, &[operator]), operator);
+            times.hear(&consensus(QbftMessageType::Prepare, 1, &[operator]), operator);
         }
         for round in 2..=40 {
-            course.hear(&consensus(QbftMessageType::Prepare, round, &[1]), round);
+            times.hear(&consensus(QbftMessageType::Prepare, round, &[1]), round);
         }
-        assert_eq!(course.rounds.len(), ROUNDS);
-        assert_eq!(course.rounds[&Round(1)].prepares.len(), MAX_OPERATORS);
+        assert_eq!(times.rounds.len(), ROUNDS);
+        assert_eq!(times.rounds[&Round(1)].prepares.len(), MAX_OPERATORS);
         let mut short = consensus(QbftMessageType::Prepare, 1, &[1]);
         short.ssv_message.data = ByteList::try_from(vec![1_u8; 12]).unwrap();
-        assert!(!course.hear(&short, 1));
-        assert!(!course.hear(&consensus(QbftMessageType::Other(9), 1, &[1]), 1));
+        assert!(!times.hear(&short, 1));
+        assert!(!times.hear(&consensus(QbftMessageType::Other(9), 1, &[1]), 1));
     }
 
     #[test]

@@ -1,4 +1,4 @@
-//! The vault behind the registry's door: shares are armed with the floor of the moment, and exits that owners ask for are kept.
+//! The registry's access to the vault: shares are armed with the floor of the moment, and exits that owners ask for are kept.
 //!
 //! The floor is no better than the clock. With one that is ahead a share would refuse every vote until that time has come, and with one that is behind it
 //! would vote where it may have voted elsewhere. So the clock is held against the beacon nodes first ([`crate::safety::clock_check`]); while it
@@ -65,7 +65,7 @@ pub struct Armory {
 }
 
 impl Armory {
-    /// The door to this vault. `witness` tells what the beacon nodes say of the time whenever it is asked.
+    /// An armory for this vault. `witness` tells what the beacon nodes say of the time whenever it is asked.
     #[must_use]
     pub fn new(
         vault: Arc<Vault>,

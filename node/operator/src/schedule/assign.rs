@@ -3,7 +3,9 @@
 use std::collections::HashMap;
 use std::sync::Arc;
 
-use duty::runner::{ByProof, Domains, Facts, Past, Plan as Walk, ProposalForm, RunnerSetup, ShareObject};
+use duty::runner::{
+    ByProof, Domains, Facts, Past, Plan as RunnerPlan, ProposalForm, RunnerSetup, ShareObject,
+};
 use duty::sign_only::{self, SignOnly};
 use duty::{AttestationIndex, CommitteeKeys, CommitteeRunner, Refusal, Runner, Setup};
 use qbft::RoundRobin;
@@ -56,57 +58,58 @@ impl RunnerFactory<'_> {
             SsvFork::Boole if !plan.candidates.is_empty() => {
                 let validator_duties = plan.candidates.clone();
                 let duty = AggregatorCommitteeDuty { slot: self.slot, validator_duties };
-                self.walk(plan, Walk::AggregatorCommittee(duty), &mut assigned);
+                self.runner(plan, RunnerPlan::AggregatorCommittee(duty), &mut assigned);
             }
             SsvFork::Boole => {}
             SsvFork::Alan => {
                 for duty in plan.candidates.iter().cloned() {
-                    let walk = if duty.role == BeaconRole::Aggregator {
-                        Walk::Aggregation(duty)
+                    let runner_plan = if duty.role == BeaconRole::Aggregator {
+                        RunnerPlan::Aggregation(duty)
                     } else {
-                        Walk::Contribution(duty)
+                        RunnerPlan::Contribution(duty)
                     };
-                    self.walk(plan, walk, &mut assigned);
+                    self.runner(plan, runner_plan, &mut assigned);
                 }
             }
         }
         for duty in plan.proposals.iter().cloned() {
-            self.walk(plan, Walk::Proposal(duty), &mut assigned);
+            self.runner(plan, RunnerPlan::Proposal(duty), &mut assigned);
         }
         for duty in plan.payload_votes.iter().cloned() {
-            self.alone(plan, duty, None, &mut assigned);
+            self.sign_only(plan, duty, None, &mut assigned);
         }
         for (duty, preferences) in plan.preferences.iter().cloned() {
-            self.alone(plan, duty, Some(preferences), &mut assigned);
+            self.sign_only(plan, duty, Some(preferences), &mut assigned);
         }
         for (duty, registration) in plan.registrations.iter().cloned() {
-            self.walk(plan, Walk::Registration(duty, registration), &mut assigned);
+            self.runner(plan, RunnerPlan::Registration(duty, registration), &mut assigned);
         }
         for (duty, exit) in plan.exits.iter().cloned() {
-            self.walk(plan, Walk::Exit(duty, exit), &mut assigned);
+            self.runner(plan, RunnerPlan::Exit(duty, exit), &mut assigned);
         }
         assigned
     }
 
     fn vote(&self, plan: &Plan) -> Result<Assignment, Refusal> {
-        let (keys, signers) = people(plan.votes.iter(), plan);
+        let (keys, signers) = keys_and_signers(plan.votes.iter(), plan);
         let duty = CommitteeDuty { slot: self.slot, validator_duties: plan.votes.clone() };
         let machine = CommitteeRunner::new(self.vote_setup(Arc::clone(&keys)), duty)?;
         Ok(Assignment { machine: Machine::Vote(Box::new(machine)), keys, signers })
     }
 
-    fn walk(&self, plan: &Plan, walk: Walk, assigned: &mut Assigned) {
-        let entries = walk.entries().to_vec();
-        let (keys, signers) = people(entries.iter(), plan);
-        let highest_block = matches!(walk, Walk::Proposal(_))
+    fn runner(&self, plan: &Plan, runner_plan: RunnerPlan, assigned: &mut Assigned) {
+        let entries = runner_plan.entries().to_vec();
+        let (keys, signers) = keys_and_signers(entries.iter(), plan);
+        let highest_block = matches!(runner_plan, RunnerPlan::Proposal(_))
             .then(|| entries.first().and_then(|duty| plan.own.get(&duty.validator_index)))
             .flatten()
             .map(|own| (self.highest_block)(own.share));
-        let setup = self.walk_setup(walk.role(), walk.slot(), Arc::clone(&keys), highest_block);
-        match Runner::new(setup, walk, Past::default()) {
+        let setup =
+            self.runner_setup(runner_plan.role(), runner_plan.slot(), Arc::clone(&keys), highest_block);
+        match Runner::new(setup, runner_plan, Past::default()) {
             Ok(machine) => {
                 assigned.at_once.push(Assignment {
-                    machine: Machine::Walk(Box::new(machine)),
+                    machine: Machine::Runner(Box::new(machine)),
                     keys,
                     signers,
                 });
@@ -116,14 +119,14 @@ impl RunnerFactory<'_> {
     }
 
     /// What a validator only signs: a vote on the payload of the slot, or `preferences` for a block of a later one.
-    fn alone(
+    fn sign_only(
         &self,
         plan: &Plan,
         duty: ValidatorDuty,
         preferences: Option<ProposerPreferences>,
         assigned: &mut Assigned,
     ) {
-        let (keys, signers) = people(std::iter::once(&duty), plan);
+        let (keys, signers) = keys_and_signers(std::iter::once(&duty), plan);
         let network = &self.rules.network;
         let setup = sign_only::Setup {
             fork: network.fork_at(duty.slot),
@@ -182,7 +185,7 @@ impl RunnerFactory<'_> {
     }
 
     /// `slot` is the duty's: that of an exit may be long past.
-    fn walk_setup(
+    fn runner_setup(
         &self,
         role: RunnerRole,
         slot: Slot,
@@ -229,7 +232,10 @@ fn domains(rules: &ChainRules, epoch: Epoch) -> Domains {
 type Signers = Arc<HashMap<ValidatorIndex, vault::Signer>>;
 
 /// The keys and shares of the validators of these duties.
-fn people<'a>(duties: impl Iterator<Item = &'a ValidatorDuty>, plan: &Plan) -> (Arc<CommitteeKeys>, Signers) {
+fn keys_and_signers<'a>(
+    duties: impl Iterator<Item = &'a ValidatorDuty>,
+    plan: &Plan,
+) -> (Arc<CommitteeKeys>, Signers) {
     let of =
         |duty: &ValidatorDuty| plan.own.get(&duty.validator_index).map(|own| (duty.validator_index, own));
     let own: HashMap<ValidatorIndex, &Arc<OwnValidator>> = duties.filter_map(of).collect();

@@ -6,10 +6,10 @@
 //!   before would be signed.
 //! * Peers hear of a validator's registrations in the order of their slots only. So of several changes of an owner that come due together
 //!   the newest counts, and none after it that has an earlier slot.
-//! * A change that waited for longer than a registration is worth something ([`crate::committee::deadlines`]) is left to the validators' next turns.
+//! * A change that waited until its registration expired ([`crate::committee::deadlines`]) is left to the validators' next turns.
 //!
-//! **Bounds**: [`WAITING`] changes; beyond it the oldest leaves, and the log says so. What was begun is remembered for as long as it is
-//! worth something.
+//! **Bounds**: [`WAITING`] changes; beyond it the oldest leaves, and the log says so. What was begun is remembered until it
+//! expires.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -1,4 +1,4 @@
-//! What the beacon nodes tell unasked: heads start duties, and reorganisations make them be asked for again.
+//! The event streams of the beacon nodes: a head starts duties, and after a reorganisation duties are fetched again.
 
 use std::sync::Arc;
 

@@ -24,7 +24,7 @@ use crate::state::validator_statuses::{Inquiry, ValidatorStatuses};
 /// How long before a sync committee period its duties are asked for, in epochs.
 const PERIOD_AHEAD_EPOCHS: u64 = 2;
 
-/// The task that asks, and what it writes into.
+/// The task that fetches duties and statuses, and where it stores them.
 pub(crate) struct DutyFetcher {
     pub clock: Arc<SlotClock>,
     pub beacon: BeaconNodes,
@@ -37,19 +37,20 @@ pub(crate) struct DutyFetcher {
     pub bell: Arc<Notify>,
 }
 
-/// Of what beacon nodes are to know: the epoch in which they were told last, how many had not heard it by then, and what they were told.
-type Told<T> = Option<(Epoch, u64, T)>;
+/// What was last sent to the beacon nodes: in which epoch, the value of [`BeaconNodes::uninformed`] then, and the content. It is sent
+/// again when one of the three changes.
+type Sent<T> = Option<(Epoch, u64, T)>;
 
-/// What was told to the beacon nodes last.
+/// The fee recipients and subscriptions that were sent last.
 #[derive(Default)]
-struct LastTold {
-    recipients: Told<Vec<(ValidatorIndex, Address)>>,
-    committees: Told<Vec<AttesterDuty>>,
-    seats: Told<Vec<SyncSubscription>>,
+struct LastSent {
+    recipients: Sent<Vec<(ValidatorIndex, Address)>>,
+    committees: Sent<Vec<AttesterDuty>>,
+    seats: Sent<Vec<SyncSubscription>>,
 }
 
-/// What is to be done: each is rung for by itself, so that no question waits for the answer to another, and one that fails or is never
-/// answered costs no other duty.
+/// One wake-up for each kind of request, so that none waits for the answer to another, and one that fails or is never answered costs
+/// no other duty.
 #[derive(Debug, Default)]
 struct Due {
     statuses: Notify,
@@ -71,7 +72,7 @@ enum Page {
     /// From Gloas on.
     PayloadVotes,
     /// The proposals that preferences are for, from Gloas on.
-    BegunPreferences,
+    Preferences,
     Recipients,
     /// The subnets on which the nodes are to collect votes for our duties.
     Subscriptions,
@@ -84,13 +85,13 @@ impl Due {
             Page::Proposers => &self.proposers,
             Page::SyncCommittees => &self.sync_committees,
             Page::PayloadVotes => &self.payload_votes,
-            Page::BegunPreferences => &self.preferences,
+            Page::Preferences => &self.preferences,
             Page::Recipients => &self.recipients,
             Page::Subscriptions => &self.subscriptions,
         }
     }
 
-    fn ring_for_pages(&self) {
+    fn wake_pages(&self) {
         let own = [&self.attesters, &self.proposers, &self.sync_committees, &self.payload_votes];
         for page in own.into_iter().chain([&self.preferences, &self.recipients, &self.subscriptions]) {
             page.notify_one();
@@ -103,29 +104,29 @@ impl DutyFetcher {
     pub(crate) async fn run(self) {
         let due = Due::default();
         tokio::join!(
-            self.ring(&due),
-            self.keep_roster(&due),
+            self.start_rounds(&due),
+            self.keep_statuses(&due),
             self.keep(&due, Page::Attesters),
             self.keep(&due, Page::Proposers),
             self.keep(&due, Page::SyncCommittees),
             self.keep(&due, Page::PayloadVotes),
-            self.keep(&due, Page::BegunPreferences),
+            self.keep(&due, Page::Preferences),
             self.keep(&due, Page::Recipients),
             self.keep(&due, Page::Subscriptions),
         );
     }
 
     /// Begins the rounds. A directory that is new is shown to validation before anything is asked about it.
-    async fn ring(&self, due: &Due) {
+    async fn start_rounds(&self, due: &Due) {
         let mut shown = None;
         loop {
             let directory = self.directory.load_full();
             if !shown.as_ref().is_some_and(|shown| Arc::ptr_eq(shown, &directory)) {
-                self.show();
+                self.update_view();
                 shown = Some(directory);
             }
             due.statuses.notify_one();
-            due.ring_for_pages();
+            due.wake_pages();
             let next = self.clock.start_of(self.clock.next_slot());
             tokio::select! {
                 // Also when the clock is set back: `next` may be hours away then.
@@ -136,11 +137,11 @@ impl DutyFetcher {
     }
 
     /// Lets validation see what is known now.
-    fn show(&self) {
+    fn update_view(&self) {
         self.registry_view.store(Arc::new(DirectoryView::new(&self.directory.load(), &self.statuses)));
     }
 
-    async fn keep_roster(&self, due: &Due) {
+    async fn keep_statuses(&self, due: &Due) {
         let mut inquiry = Inquiry::default();
         loop {
             due.statuses.notified().await;
@@ -161,25 +162,25 @@ impl DutyFetcher {
             let keys = inquiry.next(&directory, &forks, &self.statuses);
             if keys.is_empty() {
                 if is_news {
-                    due.ring_for_pages();
+                    due.wake_pages();
                 }
                 return Ok(());
             }
             let found = self.beacon.validators(&keys).await?;
             inquiry.note(&keys);
             if self.statuses.learn(&keys, &found) {
-                self.show();
+                self.update_view();
                 is_news = true;
                 if keys.iter().any(|key| directory.own(key).is_some()) {
-                    due.ring_for_pages();
+                    due.wake_pages();
                 }
             }
         }
     }
 
-    /// Keeps one page up to date whenever it is rung for.
+    /// Keeps one page up to date whenever it is woken.
     async fn keep(&self, due: &Due, page: Page) {
-        let mut told = LastTold::default();
+        let mut sent = LastSent::default();
         loop {
             due.of(page).notified().await;
             let epoch = self.clock.epoch();
@@ -188,11 +189,11 @@ impl DutyFetcher {
                 Page::Proposers => self.proposers(epoch).await,
                 Page::SyncCommittees => self.sync_committees(epoch).await,
                 Page::PayloadVotes => self.payload_votes(epoch).await,
-                Page::BegunPreferences => self.preferences(epoch).await,
+                Page::Preferences => self.preferences(epoch).await,
                 // An observer only asks: its beacon nodes build nothing for these validators.
                 Page::Recipients | Page::Subscriptions if self.directory.load().is_observer => Ok(()),
-                Page::Recipients => self.prepare_proposers(epoch, &mut told).await,
-                Page::Subscriptions => self.subscribe(epoch, &mut told).await,
+                Page::Recipients => self.prepare_proposers(epoch, &mut sent).await,
+                Page::Subscriptions => self.subscribe(epoch, &mut sent).await,
             };
             match done {
                 Err(error) => {
@@ -208,39 +209,39 @@ impl DutyFetcher {
 
     /// Tells the beacon nodes who receives the fees of the blocks they build, in each epoch, when something changes, and when one of them may
     /// not know it: they forget it after two epochs, and when they are restarted.
-    async fn prepare_proposers(&self, epoch: Epoch, told: &mut LastTold) -> Result<(), BeaconError> {
+    async fn prepare_proposers(&self, epoch: Epoch, sent: &mut LastSent) -> Result<(), BeaconError> {
         let uninformed = *self.beacon.uninformed().borrow();
         let (directory, known) = (self.directory.load_full(), self.statuses.all());
         let now = (epoch, uninformed, recipients(&directory, &known, epoch));
-        if told.recipients.as_ref() != Some(&now) {
+        if sent.recipients.as_ref() != Some(&now) {
             self.beacon.prepare_proposers(&now.2).await?;
-            told.recipients = Some(now);
+            sent.recipients = Some(now);
         }
         Ok(())
     }
 
     /// Tells the beacon nodes on which subnets to collect for us, as often as they are told of fee recipients and for the same reasons.
-    async fn subscribe(&self, epoch: Epoch, told: &mut LastTold) -> Result<(), BeaconError> {
+    async fn subscribe(&self, epoch: Epoch, sent: &mut LastSent) -> Result<(), BeaconError> {
         // One that is refused does not keep the other back.
-        let committees = self.subscribe_committees(epoch, &mut told.committees).await;
-        self.subscribe_seats(epoch, &mut told.seats).await.and(committees)
+        let committees = self.subscribe_committees(epoch, &mut sent.committees).await;
+        self.subscribe_seats(epoch, &mut sent.seats).await.and(committees)
     }
 
     async fn subscribe_committees(
         &self,
         epoch: Epoch,
-        told: &mut Told<Vec<AttesterDuty>>,
+        sent: &mut Sent<Vec<AttesterDuty>>,
     ) -> Result<(), BeaconError> {
         let uninformed = *self.beacon.uninformed().borrow();
         let epochs = [epoch, epoch.saturating_add(1)];
         let now =
             (epoch, uninformed, epochs.into_iter().flat_map(|epoch| self.duty_cache.votes(epoch)).collect());
-        if told.as_ref() != Some(&now) {
+        if sent.as_ref() != Some(&now) {
             let slot = self.clock.slot();
             let coming = now.2.iter().filter(|duty| duty.slot >= slot);
             let subscriptions: Vec<_> = coming.map(committee_subscription).collect();
             self.beacon.subscribe_committees(&subscriptions).await?;
-            *told = Some(now);
+            *sent = Some(now);
         }
         Ok(())
     }
@@ -248,12 +249,12 @@ impl DutyFetcher {
     async fn subscribe_seats(
         &self,
         epoch: Epoch,
-        told: &mut Told<Vec<SyncSubscription>>,
+        sent: &mut Sent<Vec<SyncSubscription>>,
     ) -> Result<(), BeaconError> {
         let now = (epoch, *self.beacon.uninformed().borrow(), self.seats(epoch));
-        if told.as_ref() != Some(&now) {
+        if sent.as_ref() != Some(&now) {
             self.beacon.subscribe_sync_committees(&now.2).await?;
-            *told = Some(now);
+            *sent = Some(now);
         }
         Ok(())
     }
@@ -279,8 +280,8 @@ impl DutyFetcher {
 
     /// The attesters of this epoch, and of the next one when it is near.
     async fn attesters(&self, epoch: Epoch) -> Result<(), BeaconError> {
-        self.epoch_page(epoch).await?;
-        if self.is_late_in(epoch) { self.epoch_page(epoch.saturating_add(1)).await } else { Ok(()) }
+        self.attester_page(epoch).await?;
+        if self.is_late_in(epoch) { self.attester_page(epoch.saturating_add(1)).await } else { Ok(()) }
     }
 
     /// The proposers of this epoch, and of the next one when it is near.
@@ -365,7 +366,7 @@ impl DutyFetcher {
         }
     }
 
-    async fn epoch_page(&self, epoch: Epoch) -> Result<(), BeaconError> {
+    async fn attester_page(&self, epoch: Epoch) -> Result<(), BeaconError> {
         let asked = self.statuses.own(&self.directory.load(), |validator| validator.attests_in(epoch));
         if asked.is_empty() || self.duty_cache.has_epoch(epoch, &asked) {
             return Ok(());
