@@ -62,7 +62,7 @@ pub struct Cli {
     pub command: Command,
 }
 
-/// The first word.
+/// The top-level commands.
 #[derive(Debug, Subcommand)]
 pub enum Command {
     /// Run the operator node
@@ -178,45 +178,51 @@ impl Cli {
         let out = Output::new(self.json);
         match self.command {
             Command::Run(args) => run::run(&args, out),
-            Command::Doctor(args) => wait(Box::pin(doctor::run(&args, out))),
+            Command::Doctor(args) => block_on(Box::pin(doctor::run(&args, out))),
             Command::Reload(args) => control::reload(&args, out),
             Command::Drain(args) => control::drain(&args, out),
             Command::Backup(args) => save::run(&args, out),
             Command::Restore(args) => restore::run(&args, out),
             Command::Import(command) => import::run(&command, out),
             Command::Operator(OperatorCommand::Key(command)) => operator_key::run(command, out),
-            Command::Operator(OperatorCommand::Register(args)) => wait(operator_register::run(&args, out)),
-            Command::Operator(OperatorCommand::Show(args)) => wait(operator_show::run(&args, out)),
-            Command::Operator(OperatorCommand::Manage(command)) => wait(operator_manage::run(&command, out)),
-            Command::Operators(args) => wait(operators::run(&args, out)),
-            Command::Validator(ValidatorCommand::Split(args)) => wait(validator_split::run(&args, out)),
-            Command::Validator(ValidatorCommand::Register(args)) => wait(validator_register::run(&args, out)),
+            Command::Operator(OperatorCommand::Register(args)) => {
+                block_on(operator_register::run(&args, out))
+            }
+            Command::Operator(OperatorCommand::Show(args)) => block_on(operator_show::run(&args, out)),
+            Command::Operator(OperatorCommand::Manage(command)) => {
+                block_on(operator_manage::run(&command, out))
+            }
+            Command::Operators(args) => block_on(operators::run(&args, out)),
+            Command::Validator(ValidatorCommand::Split(args)) => block_on(validator_split::run(&args, out)),
+            Command::Validator(ValidatorCommand::Register(args)) => {
+                block_on(validator_register::run(&args, out))
+            }
             Command::Validator(ValidatorCommand::Remove(args)) => {
-                wait(validator_remove::run(Work::Remove, &args, out))
+                block_on(validator_remove::run(Work::Remove, &args, out))
             }
             Command::Validator(ValidatorCommand::Exit(args)) => {
-                wait(validator_remove::run(Work::Exit, &args, out))
+                block_on(validator_remove::run(Work::Exit, &args, out))
             }
-            Command::Validator(ValidatorCommand::Ready(args)) => wait(validator_ready::run(&args, out)),
-            Command::Cluster(command) => wait(cluster::run(&command, out)),
-            Command::Account(command) => wait(account::run(&command, out)),
-            Command::Dkg(command) => wait(Box::pin(dkg::run(command, out))),
+            Command::Validator(ValidatorCommand::Ready(args)) => block_on(validator_ready::run(&args, out)),
+            Command::Cluster(command) => block_on(cluster::run(&command, out)),
+            Command::Account(command) => block_on(account::run(&command, out)),
+            Command::Dkg(command) => block_on(Box::pin(dkg::run(command, out))),
             Command::Network(NetworkCommand::Key(command)) => network_key::run(command, out),
-            Command::Standby(command) => wait(standby::run(command, out)),
-            Command::Signer(args) => wait(signer::run(&args, out)),
-            Command::Status(args) => wait(status::tell(&args, out)),
-            Command::Validators(args) => wait(validators::list(&args, out)),
-            Command::Duty(args) => wait(duty::tell(&args, out)),
-            Command::Duties(args) => wait(duty::sum_up(&args, out)),
-            Command::Events(args) => wait(events::run(&args, out)),
-            Command::History(command) => wait(history::run(command, out)),
-            Command::Registry(command) => wait(registry::run(command, out)),
+            Command::Standby(command) => block_on(standby::run(command, out)),
+            Command::Signer(args) => block_on(signer::run(&args, out)),
+            Command::Status(args) => block_on(status::run(&args, out)),
+            Command::Validators(args) => block_on(validators::run(&args, out)),
+            Command::Duty(args) => block_on(duty::run_slot(&args, out)),
+            Command::Duties(args) => block_on(duty::run_range(&args, out)),
+            Command::Events(args) => block_on(events::run(&args, out)),
+            Command::History(command) => block_on(history::run(command, out)),
+            Command::Registry(command) => block_on(registry::run(command, out)),
         }
     }
 }
 
-/// Does the work of a command that talks to a chain.
-fn wait(work: impl Future<Output = anyhow::Result<()>>) -> anyhow::Result<()> {
+/// Runs an async command on a single-threaded runtime.
+fn block_on(work: impl Future<Output = anyhow::Result<()>>) -> anyhow::Result<()> {
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
     runtime.context("the runtime cannot be started")?.block_on(work)
 }

@@ -1,4 +1,4 @@
-//! Whether an account signed a text: a plain one by its key, a contract by its own word (EIP-1271).
+//! Whether an account signed a text: a plain one by its key, a contract by `isValidSignature` (EIP-1271).
 
 use alloy_primitives::{Address, B256};
 use contracts_abi::account::{is_signed_by, is_valid_signature_call, read_is_valid_signature};

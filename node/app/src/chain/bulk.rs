@@ -141,7 +141,7 @@ impl Bulk {
     }
 
     /// A line for each transaction, and what is left to do.
-    pub(crate) fn tell(&self, work: Work, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+    pub(crate) fn write_summary(&self, work: Work, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         for (number, BatchOutcome { batch, outcome }) in (1..).zip(&self.transactions) {
             if self.batches > 1 {
                 write!(f, "batch {number} of {}: ", self.batches)?;

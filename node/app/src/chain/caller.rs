@@ -1,4 +1,4 @@
-//! The way of every call: it is simulated, and then sent, shown, or written for a Safe.
+//! Makes contract calls: each is simulated, and then sent, shown, or written for a Safe.
 
 use std::io::{IsTerminal, stderr};
 use std::path::PathBuf;
@@ -61,7 +61,8 @@ struct Done {
     outcome: Outcome,
 }
 
-enum Way<'a> {
+/// What is done with a call.
+enum Mode<'a> {
     Send(Box<Sender<'a>>),
     Show,
     /// Files are written last, so that a refused call leaves none.
@@ -76,9 +77,9 @@ pub struct Caller<'a> {
     registry: &'a Registry,
     /// The account.
     pub account: Address,
-    way: Way<'a>,
+    mode: Mode<'a>,
     /// Deposits of calls that were prepared but not sent: the account must cover them all.
-    promised: U256,
+    unsent_deposits: U256,
     /// A transaction of the account was pending when the command began.
     had_pending: bool,
     progress: Option<Progress>,
@@ -86,7 +87,7 @@ pub struct Caller<'a> {
 }
 
 impl<'a> Caller<'a> {
-    /// Opens the signer, if there is one, and waits for its pending transactions: read the chain after this. `usual` is the account to
+    /// Opens the signer, if there is one, and waits for its pending transactions: read the chain after this. `default_account` is the account to
     /// assume where neither a key nor `--from` names one.
     ///
     /// # Errors
@@ -94,36 +95,37 @@ impl<'a> Caller<'a> {
     pub async fn open(
         registry: &'a Registry,
         args: &SendArgs,
-        usual: Option<Address>,
+        default_account: Option<Address>,
         out: Output,
     ) -> anyhow::Result<Self> {
-        let (named, ceilings, mut had_pending) = (args.from.or(usual), GasCeilings::of(args)?, false);
-        let (account, way) = if let Some(wallet) = Wallet::open(args, named, out).await? {
+        let (named, ceilings, mut had_pending) =
+            (args.from.or(default_account), GasCeilings::of(args)?, false);
+        let (account, mode) = if let Some(wallet) = Wallet::open(args, named, out).await? {
             let signer = wallet.address();
             if let Some(from) = args.from.filter(|from| *from != signer) {
                 return Err(usage(format!("--from is {from}, but the signer key is that of {signer}")));
             }
             let sender = Box::new(Sender::new(registry, wallet, ceilings, args.wait(), out));
             had_pending = sender.wait_for_pending().await?;
-            (signer, Way::Send(sender))
+            (signer, Mode::Send(sender))
         } else {
             let account =
                 named.ok_or_else(|| usage("name the account that will make the call with --from"))?;
-            let safe = |file| Way::Safe { files: vec![file], batches: Vec::new() };
-            (account, args.safe_batch.clone().map_or(Way::Show, safe))
+            let safe = |file| Mode::Safe { files: vec![file], batches: Vec::new() };
+            (account, args.safe_batch.clone().map_or(Mode::Show, safe))
         };
-        Ok(Self { registry, account, way, promised: U256::ZERO, had_pending, progress: None, out })
+        Ok(Self { registry, account, mode, unsent_deposits: U256::ZERO, had_pending, progress: None, out })
     }
 
     /// Whether calls are sent, so that each is in a block before the next is built.
     #[must_use]
     pub const fn sends(&self) -> bool {
-        matches!(self.way, Way::Send(_))
+        matches!(self.mode, Mode::Send(_))
     }
 
     /// The nonce of the next transaction, if calls are sent.
     pub(super) fn next_nonce(&self) -> Option<u64> {
-        if let Way::Send(sender) = &self.way { sender.next_nonce() } else { None }
+        if let Mode::Send(sender) = &self.mode { sender.next_nonce() } else { None }
     }
 
     /// For calls that move a fixed amount, which the contract would move a second time.
@@ -173,7 +175,7 @@ impl<'a> Caller<'a> {
     /// # Errors
     /// The reason, unless calls are only shown.
     pub fn refuse(&self, reason: anyhow::Error) -> anyhow::Result<()> {
-        if !matches!(self.way, Way::Show) {
+        if !matches!(self.mode, Mode::Show) {
             return Err(reason);
         }
         self.out.note(format_args!("warning: as things stand, {reason:#}"));
@@ -182,15 +184,15 @@ impl<'a> Caller<'a> {
 
     /// Announces several calls: they share a progress bar, or get numbered files.
     pub fn plan(&mut self, what: &'static str, calls: usize) {
-        match &mut self.way {
-            Way::Send(sender) if calls > 1 => {
+        match &mut self.mode {
+            Mode::Send(sender) if calls > 1 => {
                 sender.is_quiet = stderr().is_terminal();
                 self.progress = Some(self.out.progress(what, u64::try_from(calls).unwrap_or(u64::MAX)));
             }
-            Way::Safe { files, .. } if calls > 1 => {
+            Mode::Safe { files, .. } if calls > 1 => {
                 *files = files.iter().flat_map(|file| batches::numbered(file, calls)).collect();
             }
-            Way::Send(_) | Way::Show | Way::Safe { .. } => {}
+            Mode::Send(_) | Mode::Show | Mode::Safe { .. } => {}
         }
     }
 
@@ -212,8 +214,8 @@ impl<'a> Caller<'a> {
                 reason
             }
         };
-        let outcome = match &mut self.way {
-            Way::Send(sender) => {
+        let outcome = match &mut self.mode {
+            Mode::Send(sender) => {
                 if let Some((token, approve)) = approval {
                     sender.send(token, approve).await.context("approving the SSV tokens")?;
                 }
@@ -221,12 +223,12 @@ impl<'a> Caller<'a> {
                 self.progress.iter_mut().for_each(Progress::advance);
                 return Ok((Outcome::Sent { transaction_hash: hash, block }, events));
             }
-            Way::Show => {
+            Mode::Show => {
                 let approval =
                     approval.map(|(token, approve)| Box::new(ShownCall::new(chain_id, token, &approve)));
                 Outcome::Shown(ShownCall { refused_now, approval, ..ShownCall::new(chain_id, to, &call) })
             }
-            Way::Safe { files, batches } => {
+            Mode::Safe { files, batches } => {
                 let safe_batch = files.get(batches.len()).context("more calls than were planned")?.clone();
                 if safe_batch.exists() {
                     return Err(usage(format!(
@@ -241,7 +243,7 @@ impl<'a> Caller<'a> {
                 Outcome::Written { safe_batch }
             }
         };
-        self.promised = self.promised.saturating_add(deposit);
+        self.unsent_deposits = self.unsent_deposits.saturating_add(deposit);
         Ok((outcome, Vec::new()))
     }
 
@@ -250,7 +252,7 @@ impl<'a> Caller<'a> {
         if deposit.is_zero() {
             return Ok(None);
         }
-        let (asset, needed) = (self.registry.asset(), self.promised.saturating_add(deposit));
+        let (asset, needed) = (self.registry.asset(), self.unsent_deposits.saturating_add(deposit));
         let (held, approval) = match asset {
             Asset::Eth => (self.registry.rpc.balance(self.account).await?, None),
             Asset::Ssv => {
@@ -269,12 +271,12 @@ impl<'a> Caller<'a> {
         Ok(approval)
     }
 
-    /// Writes the files for a Safe, if that is the way.
+    /// Writes the files for a Safe, if any were asked for.
     ///
     /// # Errors
     /// The file system refuses.
     pub fn finish(self) -> anyhow::Result<()> {
-        let Way::Safe { files, batches } = &self.way else { return Ok(()) };
+        let Mode::Safe { files, batches } = &self.mode else { return Ok(()) };
         files
             .iter()
             .zip(batches)

@@ -217,8 +217,8 @@ pub enum ChainError {
 const TOO_MANY_REQUESTS: u16 = 429;
 
 impl ChainError {
-    /// Whether a smaller question may be answered. Clients and providers refuse what is too much by an error, under any HTTP status, or by
-    /// silence.
+    /// Whether a smaller request may succeed. Clients and providers refuse a large one with a JSON-RPC error, any HTTP status, or a
+    /// timeout.
     pub(super) fn is_too_much(&self) -> bool {
         let Self::Unreachable { cause, .. } = self else { return matches!(self, Self::Refused { .. }) };
         match transport(cause) {
@@ -228,7 +228,7 @@ impl ChainError {
         }
     }
 
-    /// Whether there were too many questions in too little time.
+    /// Whether the client rate-limited the request.
     pub(super) fn is_throttled(&self) -> bool {
         if let Self::Unreachable { cause, .. } = self {
             return matches!(transport(cause), Some(HttpError::Rejected { status_code: TOO_MANY_REQUESTS }));

@@ -1,4 +1,4 @@
-//! The questions that the commands ask an execution client, with typed answers.
+//! The `eth_` methods that the commands call, with typed results.
 
 use alloy_primitives::{Address, B256, Bytes, U64, U128, U256};
 use contracts_abi::{Call, RegistryEvent, decode};
@@ -58,7 +58,7 @@ impl Log {
     }
 }
 
-/// What a block says of itself.
+/// The fields of a block header that are used.
 #[derive(Debug, Deserialize)]
 #[serde(rename_all = "camelCase")]
 struct Header {

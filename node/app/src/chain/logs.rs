@@ -8,7 +8,7 @@ use super::eth::Log;
 /// The largest range asked for at once. Many providers take no more.
 const MAX_BLOCKS: u64 = 10_000;
 /// After so many answers a size that was refused is tried again: what is too much also depends on how many logs there are.
-const FORGIVEN_AFTER: u32 = 64;
+const GROW_AFTER: u32 = 64;
 
 /// All logs of a range, oldest first. `fetch` asks for the logs of some blocks, both ends included. When the client
 /// refuses a range or is too slow for it, half of it is asked for, and for a while no more than that. What is refused for a
@@ -43,7 +43,7 @@ pub async fn each<F: Future<Output = Result<Vec<Log>, ChainError>>>(
                 take(to.saturating_sub(first), logs.into_iter().filter(|log| !log.removed).collect());
                 from = to.saturating_add(1);
                 answers += 1;
-                if answers == FORGIVEN_AFTER {
+                if answers == GROW_AFTER {
                     (size, answers) = (size.saturating_mul(2).min(MAX_BLOCKS), 0);
                 }
             }

@@ -20,10 +20,10 @@ use crate::output::Output;
 
 /// Views that are under way at the same time.
 pub(super) const VIEWS_AT_ONCE: usize = 8;
-/// Whoever waits longer wants to know how far it is.
-const SOON: Duration = Duration::from_secs(3);
+/// Progress is shown for work that takes longer.
+const PROGRESS_AFTER: Duration = Duration::from_secs(3);
 
-/// How far logs are held against the blocks that they are of: an execution client may leave some out.
+/// How far logs are verified against their blocks: an execution client may leave some out.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Proof {
     /// Not at all: the contract itself refuses what does not fit.
@@ -35,10 +35,10 @@ pub enum Proof {
 }
 
 impl Proof {
-    const fn patience(self) -> Duration {
+    const fn time_limit(self) -> Duration {
         match self {
             Self::None => Duration::ZERO,
-            Self::Within(patience) => patience,
+            Self::Within(time_limit) => time_limit,
             Self::Whole => Duration::MAX,
         }
     }
@@ -48,7 +48,7 @@ impl Proof {
 pub(super) struct Found {
     /// In the order of the chain.
     pub logs: Vec<Log>,
-    /// Blocks that were not held against.
+    /// Blocks whose logs were not verified.
     pub unchecked: u64,
     /// The last block that was read.
     pub last_block: u64,
@@ -125,24 +125,28 @@ impl Registry {
         self.view(calldata, view::accounting::read_number).await
     }
 
-    /// All logs with these topics from the contract's first block to the latest. What takes long shows on `out` how far it is.
+    /// All logs with these topics from the contract's first block to the latest. Progress goes to `out`.
     pub(super) async fn logs(&self, topics: &Topics, proof: Proof, out: Output) -> Result<Found, ChainError> {
         let (first, latest) = (self.rules.deploy_block, self.rpc.block_number().await?);
         let total = latest.saturating_sub(first);
         let mut logs = BTreeMap::new();
         if proof != Proof::Whole {
             let fetch = async |from, to| self.rpc.logs(self.address, topics, from, to).await;
-            let read = shown(out, "reading the registry's events", total);
+            let read = delayed_progress(out, "reading the registry's events", total);
             let listed = logs::all(fetch, first..=latest, read).await?;
             logs.extend(listed.into_iter().map(|log| (log.place(), log)));
         }
         let mut checked_to = None;
         if proof != Proof::None {
-            let mut checked = shown(out, "reading the registry's events, held against the blocks", total);
+            let mut checked = delayed_progress(
+                out,
+                "reading the registry's events and verifying them against the blocks",
+                total,
+            );
             let progress = |read: registry::Progress| checked(read.block.saturating_sub(first));
             let mut complete =
                 ContractLogs::new(std::slice::from_ref(&self.url), Arc::clone(&self.rules), REQUEST_TIMEOUT)?;
-            let found = complete.read_within(proof.patience(), topics, progress).await?;
+            let found = complete.read_within(proof.time_limit(), topics, progress).await?;
             if !found.holes.is_empty() {
                 out.note(format_args!(
                     "warning: the execution client left the events of {} out of its answers, so they were read from the chain: its index of \
@@ -161,11 +165,11 @@ plural(found.holes.len(), "block")
     }
 }
 
-/// Tells how far long work is, once it takes long.
-fn shown(out: Output, what: &'static str, total: u64) -> impl FnMut(u64) {
+/// Shows progress, once the work takes long.
+fn delayed_progress(out: Output, what: &'static str, total: u64) -> impl FnMut(u64) {
     let (began, mut shown) = (Instant::now(), None);
     move |done| {
-        if began.elapsed() > SOON {
+        if began.elapsed() > PROGRESS_AFTER {
             shown.get_or_insert_with(|| out.progress(what, total)).reach(done);
         }
     }

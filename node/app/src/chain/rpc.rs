@@ -18,8 +18,8 @@ use super::error::ChainError;
 pub(super) const REQUEST_TIMEOUT: Duration = Duration::from_secs(30);
 /// The largest answer that is read: 20,000 logs of a registration have about 80 MB.
 const MAX_ANSWER_BYTES: u32 = 128 * 1024 * 1024;
-/// A client that limits the number of questions is asked again so often, after a pause that doubles each time.
-const SLOWER: u32 = 5;
+/// How often a rate-limited request is retried. The pause doubles each time.
+const THROTTLED_RETRIES: u32 = 5;
 const FIRST_PAUSE: Duration = Duration::from_millis(500);
 /// JSON-RPC code of a reverted call (geth and most others).
 const REVERTED: i32 = 3;
@@ -60,20 +60,20 @@ impl Rpc {
         Ok(Self { transport, shown })
     }
 
-    /// Asks one question, in a pace that the client takes.
+    /// Makes one request, and retries it while the client rate-limits.
     pub async fn ask<T: DeserializeOwned>(
         &self,
         method: &'static str,
         params: ArrayParams,
     ) -> Result<T, ChainError> {
-        let mut pace = Pace::default();
+        let mut backoff = Backoff::default();
         loop {
             let answer = match &self.transport {
                 Transport::Http(client) => client.request(method, params.clone()).await,
                 Transport::Ws(client) => client.request(method, params.clone()).await,
             };
             match answer.map_err(|error| explained(&self.shown, method, error)) {
-                Err(error) if pace.slows_down(&error).await => {}
+                Err(error) if backoff.waits_after(&error).await => {}
                 answer => return answer,
             }
         }
@@ -95,21 +95,21 @@ pub(super) fn explained(url: &str, method: &'static str, error: ClientError) -> 
     )
 }
 
-/// Waits where a client wants fewer questions.
-struct Pace {
+/// The pauses between retries of a rate-limited request.
+struct Backoff {
     left: u32,
     pause: Duration,
 }
 
-impl Default for Pace {
+impl Default for Backoff {
     fn default() -> Self {
-        Self { left: SLOWER, pause: FIRST_PAUSE }
+        Self { left: THROTTLED_RETRIES, pause: FIRST_PAUSE }
     }
 }
 
-impl Pace {
-    /// False, at once, when something else is wrong or it was waited often enough.
-    async fn slows_down(&mut self, error: &ChainError) -> bool {
+impl Backoff {
+    /// Pauses and returns true if the error is a rate limit and retries are left.
+    async fn waits_after(&mut self, error: &ChainError) -> bool {
         if self.left == 0 || !error.is_throttled() {
             return false;
         }

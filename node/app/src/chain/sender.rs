@@ -14,9 +14,9 @@ use super::registry::Registry;
 use super::wallet::Wallet;
 use crate::output::Output;
 
-/// How often the receipt is asked for, and how seldom while the client does not answer as it should.
+/// The pause between requests for a receipt. It grows up to the maximum while they fail.
 const POLL: Duration = Duration::from_millis(250);
-const POLL_AT_LEAST: Duration = Duration::from_secs(4);
+const MAX_POLL: Duration = Duration::from_secs(4);
 /// How long a receipt that was seen before may be missing: another client behind a load balancer may get the block later.
 const RECHECK: Duration = Duration::from_secs(5);
 /// An estimate on the block that last settled the operators lacks the writes that settle them again.
@@ -44,7 +44,7 @@ pub struct Mined {
     /// The block.
     pub block: u64,
     block_hash: B256,
-    /// What the registry told, in order.
+    /// The registry's events, in order.
     pub events: Vec<RegistryEvent>,
 }
 
@@ -98,7 +98,7 @@ impl<'a> Sender<'a> {
     /// Waits until the account has no pending transaction, such as one of an interrupted run. Returns whether there was one.
     pub async fn wait_for_pending(&self) -> Result<bool, ChainError> {
         let (rpc, account, began) = (&self.registry.rpc, self.address(), Instant::now());
-        let (first, mut next, mut is_told) = (rpc.mined_nonce(account).await?, 0, false);
+        let (first, mut next, mut is_announced) = (rpc.mined_nonce(account).await?, 0, false);
         loop {
             // The highest answer counts: behind a load balancer, only one client may have the transaction.
             next = rpc.next_nonce(account).await?.max(next);
@@ -110,7 +110,7 @@ impl<'a> Sender<'a> {
             if began.elapsed() >= self.wait {
                 return Err(ChainError::Pending { account, nonce });
             }
-            if !std::mem::replace(&mut is_told, true) {
+            if !std::mem::replace(&mut is_announced, true) {
                 self.out.note(format_args!("waiting for a pending transaction of {account}"));
             }
             sleep(POLL).await;
@@ -120,9 +120,9 @@ impl<'a> Sender<'a> {
     /// The nonce of the next transaction. A gap means that the account did something which this run has not read, perhaps a registration
     /// that used up the owner's next nonce.
     async fn take_nonce(&self) -> Result<u64, ChainError> {
-        let told = self.registry.rpc.next_nonce(self.address()).await?;
-        let nonce = self.next_nonce.get().unwrap_or(told);
-        if told > nonce {
+        let reported = self.registry.rpc.next_nonce(self.address()).await?;
+        let nonce = self.next_nonce.get().unwrap_or(reported);
+        if reported > nonce {
             return Err(ChainError::AccountInUse(self.address()));
         }
         self.next_nonce.set(Some(nonce.saturating_add(1)));
@@ -217,7 +217,7 @@ impl<'a> Sender<'a> {
                     None
                 }
                 Err(error) => {
-                    pause = pause.saturating_mul(2).min(POLL_AT_LEAST);
+                    pause = pause.saturating_mul(2).min(MAX_POLL);
                     Some(Box::new(error))
                 }
             };

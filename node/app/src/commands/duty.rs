@@ -10,10 +10,10 @@ use crate::ledger::report::Report;
 use crate::ledger::source::{PlaceArgs, Source};
 use crate::output::Output;
 
-/// Slots that are summed up when nobody says which.
-const RECENT: u64 = 64;
+/// Slots that are summed up by default.
+const DEFAULT_SLOTS: u64 = 64;
 /// Slots that one command sums up at most.
-const MOST: u64 = 8_192;
+const MAX_SLOTS: u64 = 8_192;
 
 /// `capstan duty`
 #[derive(Debug, Args)]
@@ -102,7 +102,7 @@ fn role(text: &str) -> Result<DutyRole, NoRole> {
 ///
 /// # Errors
 /// No node can be asked, or nothing is recorded of that slot.
-pub async fn tell(args: &DutyArgs, out: Output) -> anyhow::Result<()> {
+pub async fn run_slot(args: &DutyArgs, out: Output) -> anyhow::Result<()> {
     let (source, slot) = (Source::open(&args.place, out).await?, Slot(args.slot));
     let records = source.records(slot, slot).await?;
     let is_empty = records.is_empty();
@@ -132,20 +132,20 @@ fn nothing(slot: Slot, newest: Option<Slot>, is_empty: bool, source: &str) -> St
 /// Runs `capstan duties`.
 ///
 /// # Errors
-/// No node can be asked, or the range of slots is none.
-pub async fn sum_up(args: &DutiesArgs, out: Output) -> anyhow::Result<()> {
+/// No node can be asked, or the range of slots is empty or too long.
+pub async fn run_range(args: &DutiesArgs, out: Output) -> anyhow::Result<()> {
     let source = Source::open(&args.place, out).await?;
     let newest = match args.to_slot {
         Some(slot) => Some(Slot(slot)),
         None => source.newest().await?,
     };
     let Some(to) = newest else { anyhow::bail!("{} holds no duty at all", source.name()) };
-    let from = args.from_slot.map_or_else(|| to.saturating_sub(RECENT.saturating_sub(1)), Slot);
+    let from = args.from_slot.map_or_else(|| to.saturating_sub(DEFAULT_SLOTS.saturating_sub(1)), Slot);
     if from > to {
         return Err(usage(format!("--from-slot {from} is after the last slot, {to}")));
     }
-    if to.get().saturating_sub(from.get()) >= MOST {
-        return Err(usage(format!("{from} to {to} are more than {MOST} slots: ask in parts")));
+    if to.get().saturating_sub(from.get()) >= MAX_SLOTS {
+        return Err(usage(format!("{from} to {to} are more than {MAX_SLOTS} slots: ask in parts")));
     }
     let filter = Filter {
         validators: args.validator.clone(),

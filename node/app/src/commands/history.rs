@@ -175,7 +175,7 @@ fn show(args: &ShowArgs, out: Output) -> anyhow::Result<()> {
 fn export(args: &ExportArgs, out: Output) -> anyhow::Result<()> {
     let document = interchange::export(&open(&args.node.folder()?, out)?)?;
     write_new_secret(&args.out, format!("{}\n", serde_json::to_string_pretty(&document)?).as_bytes())?;
-    let done = Done { file: &args.out, shares: document.data.len() };
+    let done = Exported { file: &args.out, shares: document.data.len() };
     out.result(&done, format_args!("{} written to {}", plural(done.shares, "share"), args.out.display()))
 }
 
@@ -187,10 +187,10 @@ async fn import(args: &ImportArgs, out: Output) -> anyhow::Result<()> {
     let db = open_or_create(&folder, config, out).await?;
     let accounts = interchange::show(&db)?;
     let unused_history = accounts.iter().all(|account| account.validator.is_none());
-    let strangers = Strangers::of(&document, &accounts);
+    let other_keys = OtherKeys::of(&document, &accounts);
     let shares = interchange::import_and_bind(&db, &document, now).with_context(|| {
         let nothing = format!("nothing was imported from {}", args.file.display());
-        match strangers.whole_validators {
+        match other_keys.whole_validators {
             0 => nothing,
             whole => format!(
                 "{nothing}; {whole} of its keys {}",
@@ -198,7 +198,7 @@ async fn import(args: &ImportArgs, out: Output) -> anyhow::Result<()> {
             ),
         }
     })?;
-    let done = Imported { file: &args.file, data_dir, new_folder, unused_history, shares, strangers };
+    let done = Imported { file: &args.file, data_dir, new_folder, unused_history, shares, other_keys };
     out.result(&done, &done)
 }
 
@@ -213,14 +213,14 @@ fn read(path: &Path) -> anyhow::Result<Interchange> {
 
 /// Keys of a document that are no shares of this operator, as far as its history knows.
 #[derive(Serialize)]
-struct Strangers {
+struct OtherKeys {
     /// Keys of whole validators that this operator holds shares of.
     whole_validators: usize,
     /// Keys that this node has never signed with.
     unknown: usize,
 }
 
-impl Strangers {
+impl OtherKeys {
     fn of(document: &Interchange, accounts: &[ShareAccount]) -> Self {
         let keys: BTreeSet<_> = document.data.iter().map(|entry| entry.pubkey).collect();
         let validators: BTreeSet<_> = accounts.iter().filter_map(|account| account.validator).collect();
@@ -242,12 +242,12 @@ struct Imported<'a> {
     /// Every key of the document.
     shares: usize,
     #[serde(flatten)]
-    strangers: Strangers,
+    other_keys: OtherKeys,
 }
 
 impl Display for Imported<'_> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let Strangers { whole_validators, unknown } = self.strangers;
+        let OtherKeys { whole_validators, unknown } = self.other_keys;
         let own = self.shares.saturating_sub(whole_validators).saturating_sub(unknown);
         write!(
             f,
@@ -283,7 +283,7 @@ impl Display for Imported<'_> {
 }
 
 #[derive(Serialize)]
-struct Done<'a> {
+struct Exported<'a> {
     file: &'a Path,
     shares: usize,
 }

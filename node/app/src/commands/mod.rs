@@ -1,7 +1,7 @@
 //! The commands, one module each.
 //!
-//! Every module has its arguments (`clap`) and `run(args, out)`, which does the work and speaks through
-//! [`crate::output::Output`]. `crate::cli` holds the tree; a command that does not work yet is not in it.
+//! Every module has its arguments (`clap`) and `run(args, out)`, which does the work and prints through
+//! [`crate::output::Output`]. `crate::cli` holds the tree. `migration`, `node_args` and `staking_help` are shared by several commands.
 
 pub mod account;
 pub mod backup;

@@ -61,7 +61,7 @@ pub struct ShowArgs {
     pub password_file: Option<PathBuf>,
 }
 
-/// What both commands tell.
+/// The result of both commands.
 #[derive(Serialize)]
 struct Shown<'a> {
     file: &'a Path,
@@ -87,19 +87,19 @@ fn new(args: &NewArgs, out: Output) -> anyhow::Result<()> {
     let key = OperatorPrivateKey::generate()?;
     let text = encrypt_operator_key(&key, &password, &mut rand::rng())?;
     write_new_secret(&args.out, format!("{text}\n").as_bytes())?;
-    tell(&args.out, key.public_key(), true, out)
+    print_public_key(&args.out, key.public_key(), true, out)
 }
 
 fn show(args: &ShowArgs, out: Output) -> anyhow::Result<()> {
     let file = parse(&args.key)?;
     let stated = file.public_key();
     if let (Some(public), None) = (&stated, &args.password_file) {
-        return tell(&args.key, public, false, out);
+        return print_public_key(&args.key, public, false, out);
     }
     let what = args.key.display().to_string();
     let password = password::existing(args.password_file.as_deref(), &what, "--password-file", out)?;
     let key = file.open(Some(&password)).with_context(|| format!("operator key file {what}"))?;
-    tell(&args.key, key.public_key(), true, out)
+    print_public_key(&args.key, key.public_key(), true, out)
 }
 
 /// Opens an operator key file with the password from its file, if one is configured.
@@ -164,7 +164,12 @@ pub fn parse(path: &Path) -> anyhow::Result<OperatorKeyFile> {
     file.with_context(|| format!("{} is not an operator key file, or is damaged", path.display()))
 }
 
-fn tell(file: &Path, public: &OperatorPublicKey, opened: bool, out: Output) -> anyhow::Result<()> {
+fn print_public_key(
+    file: &Path,
+    public: &OperatorPublicKey,
+    opened: bool,
+    out: Output,
+) -> anyhow::Result<()> {
     let shown = Shown {
         file,
         public_key: public.to_base64(),

@@ -35,22 +35,22 @@ pub struct StatusArgs {
 ///
 /// # Errors
 /// No node can be asked.
-pub async fn tell(args: &StatusArgs, out: Output) -> anyhow::Result<()> {
+pub async fn run(args: &StatusArgs, out: Output) -> anyhow::Result<()> {
     let source = Source::open(&args.place, out).await?;
     let status = source.status().await?;
     // A node of an older version has no such route.
     let clusters = source.ask::<Clusters>("/v1/clusters").await.unwrap_or_default();
-    out.result(&status, format!("{}{}", Told(&status), Health(&clusters.clusters)))?;
+    out.result(&status, format!("{}{}", StatusText(&status), ClustersText(&clusters.clusters)))?;
     if args.ready && !status.ready { Err(told(Exit::Failed, "the node is not ready")) } else { Ok(()) }
 }
 
-/// Clusters that are named; `/v1/clusters` has all.
-const NAMED: usize = 10;
+/// How many clusters are listed; `/v1/clusters` has all.
+const MAX_LISTED: usize = 10;
 
 /// The clusters that need attention.
-struct Health<'a>(&'a [Cluster]);
+struct ClustersText<'a>(&'a [Cluster]);
 
-impl fmt::Display for Health<'_> {
+impl fmt::Display for ClustersText<'_> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         if self.0.is_empty() {
             return Ok(());
@@ -58,7 +58,7 @@ impl fmt::Display for Health<'_> {
         let troubled: Vec<_> =
             self.0.iter().map(|one| (one, troubles(one))).filter(|(_, found)| !found.is_empty()).collect();
         write!(f, "\nclusters    {}, {} in need of attention", self.0.len(), troubled.len())?;
-        for (cluster, found) in troubled.iter().take(NAMED) {
+        for (cluster, found) in troubled.iter().take(MAX_LISTED) {
             write!(
                 f,
                 "\n            {} with {}: {}",
@@ -134,9 +134,9 @@ fn write_standby(f: &mut fmt::Formatter<'_>, standby: &api::Standby) -> fmt::Res
     Ok(())
 }
 
-struct Told<'a>(&'a Status);
+struct StatusText<'a>(&'a Status);
 
-impl fmt::Display for Told<'_> {
+impl fmt::Display for StatusText<'_> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let Status { version, network, ready, not_ready_because, notes, operator, registry, .. } = self.0;
         writeln!(
@@ -165,14 +165,14 @@ impl fmt::Display for Told<'_> {
             "duties      {} submitted, {} failed, {} running",
             duties.submitted, duties.failed, duties.running
         )?;
-        write!(f, "registry    {}", Read(registry))
+        write!(f, "registry    {}", RegistryText(registry))
     }
 }
 
 /// How far the contract is read, and how certain it is that nothing is missing.
-struct Read<'a>(&'a RegistryStatus);
+struct RegistryText<'a>(&'a RegistryStatus);
 
-impl fmt::Display for Read<'_> {
+impl fmt::Display for RegistryText<'_> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let Some(block) = self.0.block else { return f.write_str("nothing read yet") };
         let Completeness { is_proven, proven_block, holes, repaired, snapshot } = &self.0.completeness;
@@ -214,7 +214,8 @@ mod tests {
     use super::*;
 
     fn read(completeness: Completeness) -> String {
-        Read(&RegistryStatus { block: Some(90), completeness, ..RegistryStatus::default() }).to_string()
+        RegistryText(&RegistryStatus { block: Some(90), completeness, ..RegistryStatus::default() })
+            .to_string()
     }
 
     #[test]
@@ -233,7 +234,7 @@ mod tests {
             ..api::Committee::default()
         };
         let ill = Cluster { runway_days: Some(29), committee: Some(committee), ..well.clone() };
-        let text = Health(&[well, ill]).to_string();
+        let text = ClustersText(&[well, ill]).to_string();
         let expected =
             "0xa1 with 1,2: 29 days of runway; no operator to spare; operator 2 took part in 1 of 10 duties";
         assert!(text.contains("2, 1 in need") && text.ends_with(expected), "{text}");

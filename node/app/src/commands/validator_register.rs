@@ -63,7 +63,7 @@ pub struct ValidatorsRegistered {
 
 impl fmt::Display for ValidatorsRegistered {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        self.bulk.tell(Work::Register, f)?;
+        self.bulk.write_summary(Work::Register, f)?;
         if self.already_registered > 0 {
             writeln!(f, "{} had been registered before", plural(self.already_registered, "validator"))?;
         }
@@ -81,7 +81,7 @@ pub async fn run(args: &ValidatorRegisterArgs, out: Output) -> anyhow::Result<()
     out.result(&done, &done)
 }
 
-/// What [`run`] does before it speaks.
+/// As [`run`], but returns the result instead of printing it.
 ///
 /// # Errors
 /// As [`run`].

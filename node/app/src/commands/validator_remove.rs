@@ -60,7 +60,7 @@ pub struct ValidatorsLeft {
 
 impl fmt::Display for ValidatorsLeft {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        self.bulk.tell(self.work, f)?;
+        self.bulk.write_summary(self.work, f)?;
         match self.not_registered {
             0 => Ok(()),
             count => write!(f, "{} skipped: not registered", plural(count, "validator")),
@@ -78,7 +78,7 @@ pub async fn run(work: Work, args: &ValidatorRemoveArgs, out: Output) -> anyhow:
     out.result(&done, &done)
 }
 
-/// What [`run`] does before it speaks.
+/// As [`run`], but returns the result instead of printing it.
 ///
 /// # Errors
 /// As [`run`].

@@ -136,7 +136,7 @@ pub async fn run(args: &ValidatorSplitArgs, out: Output) -> anyhow::Result<()> {
     out.result(&done, &done)
 }
 
-/// What [`run`] does before it speaks.
+/// As [`run`], but returns the result instead of printing it.
 ///
 /// # Errors
 /// As [`run`].

@@ -56,8 +56,8 @@ pub struct ValidatorsArgs {
 /// Runs `capstan validators`.
 ///
 /// # Errors
-/// No node can be asked, or the question is none.
-pub async fn list(args: &ValidatorsArgs, out: Output) -> anyhow::Result<()> {
+/// No node can be asked, or it refuses the filters.
+pub async fn run(args: &ValidatorsArgs, out: Output) -> anyhow::Result<()> {
     let source = Source::open(&args.place, out).await?;
     let query = [
         ("state", args.state.clone()),

@@ -1,4 +1,4 @@
-//! Arguments that all who ask for a ceremony take.
+//! Arguments of the commands that start a ceremony.
 
 use std::path::PathBuf;
 
@@ -82,14 +82,14 @@ fn named_url(text: &str) -> Result<(OperatorId, String), String> {
     Ok((id, url.to_owned()))
 }
 
-/// The chain, as far as it is asked.
-struct Known {
+/// The network's rules, and the owner's history if an execution client was given.
+struct ChainState {
     rules: NetworkRules,
     history: Option<History>,
 }
 
 /// Everything that a ceremony needs to begin.
-pub struct Ready {
+pub struct Prepared {
     /// The operators.
     pub operators: Operators,
     /// The first validator's terms; the next ones have the next nonces.
@@ -107,7 +107,7 @@ pub async fn prepare(
     terms: &TermsArgs,
     ids: &[OperatorId],
     out: Output,
-) -> anyhow::Result<Ready> {
+) -> anyhow::Result<Prepared> {
     let rules = networks::by_name_or_file(&terms.network)?;
     files::can_write(&terms.out)?;
     let history = match &reach.execution_url {
@@ -117,13 +117,13 @@ pub async fn prepare(
             Some(History::read_for_shares(&registry, terms.owner, ids, out).await?)
         }
     };
-    let known = Known { rules, history };
-    let first = known.terms(terms)?;
-    let operators = known.operators(reach, ids)?;
-    Ok(Ready { operators, first, network: known.rules.name })
+    let chain = ChainState { rules, history };
+    let first = chain.terms(terms)?;
+    let operators = chain.operators(reach, ids)?;
+    Ok(Prepared { operators, first, network: chain.rules.name })
 }
 
-impl Known {
+impl ChainState {
     fn terms(&self, args: &TermsArgs) -> anyhow::Result<Terms> {
         let public = chain_of(&self.rules.name);
         let fork = match (args.fork_version, public) {
@@ -190,7 +190,7 @@ impl Known {
 }
 
 impl ReachArgs {
-    /// Opens the way to these operators.
+    /// Makes the client for these operators.
     ///
     /// # Errors
     /// An entry or the file of authorities cannot be used.
@@ -198,7 +198,7 @@ impl ReachArgs {
         Operators::new(entries, Trust { ca_file: self.ca_file.as_deref(), insecure: self.insecure })
     }
 
-    /// Makes a key for this run, and asks under its name.
+    /// Generates the initiator's key for this run, which signs its requests.
     ///
     /// # Errors
     /// No key can be made.

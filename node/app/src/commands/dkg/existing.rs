@@ -1,4 +1,4 @@
-//! `capstan dkg resign` and `capstan dkg reshare`: what an owner can ask for keys that are there.
+//! `capstan dkg resign` and `capstan dkg reshare`: ceremonies on the keys of an earlier one.
 
 use std::fmt;
 use std::path::{Path, PathBuf};
@@ -13,7 +13,7 @@ use clap::Args;
 use serde::Serialize;
 use types::{Encode, OperatorId};
 
-use super::args::{ReachArgs, Ready, TermsArgs, prepare};
+use super::args::{Prepared, ReachArgs, TermsArgs, prepare};
 use crate::chain::accounts::Accounts;
 use crate::chain::args::committee;
 use crate::chain::{nonce, signer_key};
@@ -24,7 +24,7 @@ use crate::text;
 /// The largest file of proofs that is read: a hundred validators of 13 operators have 2 MB.
 const MAX_PROOFS: u64 = 64 * 1024 * 1024;
 /// Validators that one signature of the owner is for.
-const MOST: usize = 100;
+const MAX_VALIDATORS: usize = 100;
 
 /// What the owner has, and how it agrees.
 #[derive(Debug, Clone, Args)]
@@ -106,8 +106,8 @@ fn read(path: &Path) -> anyhow::Result<Vec<Vec<SignedProof>>> {
         .map_err(|error| usage(format!("{} is not a proofs.json of a ceremony: {error}", path.display())))?;
     match all.len() {
         0 => Err(usage(format!("there is no proof in {}", path.display()))),
-        count if count > MOST => Err(usage(format!(
-            "{count} validators in {}: an owner signs for {MOST} at once; take the files of single validators, or split it",
+        count if count > MAX_VALIDATORS => Err(usage(format!(
+            "{count} validators in {}: an owner signs for {MAX_VALIDATORS} at once; take the files of single validators, or split it",
             path.display()
         ))),
         _ => Ok(all),
@@ -166,7 +166,7 @@ pub async fn resign(args: &ResignArgs, out: Output) -> anyhow::Result<()> {
     let ids = committee(&args.operators)?;
     let RequestArgs { owned, terms, reach } = &args.request;
     let proofs = read(&owned.proofs)?;
-    let Ready { operators, first, network } = prepare(reach, terms, &ids, out).await?;
+    let Prepared { operators, first, network } = prepare(reach, terms, &ids, out).await?;
     let committee = operators.committee(&ids)?;
     let messages = messages(proofs, &first, |proofs, terms| resign_message(&committee, proofs, terms))?;
     let Some(signature) = signature(owned, reach, &first, &messages, out).await? else {
@@ -188,7 +188,7 @@ pub async fn reshare(args: &ReshareArgs, out: Output) -> anyhow::Result<()> {
     let mut everybody = [old.as_slice(), &new].concat();
     everybody.sort_unstable();
     everybody.dedup();
-    let Ready { operators, first, network } = prepare(reach, terms, &everybody, out).await?;
+    let Prepared { operators, first, network } = prepare(reach, terms, &everybody, out).await?;
     let (old, new) = (operators.committee(&old)?, operators.committee(&new)?);
     let messages = messages(proofs, &first, |proofs, terms| reshare_message(&old, &new, proofs, terms))?;
     let Some(signature) = signature(owned, reach, &first, &messages, out).await? else {

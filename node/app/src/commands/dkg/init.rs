@@ -3,7 +3,7 @@
 use clap::Args;
 use types::OperatorId;
 
-use super::args::{ReachArgs, Ready, TermsArgs, prepare};
+use super::args::{Prepared, ReachArgs, TermsArgs, prepare};
 use crate::chain::args::committee;
 use crate::chain::nonce;
 use crate::output::Output;
@@ -31,7 +31,7 @@ pub struct InitArgs {
 /// Something is missing, or an operator did not do its part.
 pub async fn run(args: &InitArgs, out: Output) -> anyhow::Result<()> {
     let ids = committee(&args.operators)?;
-    let Ready { operators, first, network } = prepare(&args.reach, &args.terms, &ids, out).await?;
+    let Prepared { operators, first, network } = prepare(&args.reach, &args.terms, &ids, out).await?;
     let committee = operators.committee(&ids)?;
     let terms = (0..u64::from(args.validators)).map(|more| {
         let nonce = nonce::later(first.nonce, more);

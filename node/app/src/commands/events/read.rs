@@ -82,11 +82,11 @@ pub(super) async fn run(args: &ReadArgs, out: Output) -> anyhow::Result<()> {
         return print_pages(args, out, async |start| Ok(log.read(start, &filter, PAGE)?)).await;
     }
     print_pages(args, out, async |start| {
-        let mut is_told = false;
+        let mut is_announced = false;
         loop {
             match ask(&source, start, &text, args.follow).await {
-                Err(error) if args.follow && is_passing(&error) => {
-                    if !std::mem::replace(&mut is_told, true) {
+                Err(error) if args.follow && is_transient(&error) => {
+                    if !std::mem::replace(&mut is_announced, true) {
                         out.note(format_args!("{error}; waiting for it"));
                     }
                     tokio::time::sleep(RECONNECT).await;
@@ -98,7 +98,7 @@ pub(super) async fn run(args: &ReadArgs, out: Output) -> anyhow::Result<()> {
     .await
 }
 
-fn is_passing(error: &anyhow::Error) -> bool {
+fn is_transient(error: &anyhow::Error) -> bool {
     let is_busy = |refused: &Refused| matches!(refused.code.as_u16(), 429 | 502..=504);
     error.is::<reqwest::Error>() || error.downcast_ref().is_some_and(is_busy)
 }

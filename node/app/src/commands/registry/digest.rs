@@ -37,9 +37,9 @@ pub struct DigestArgs {
     pub place: Place,
 }
 
-/// What a running node tells.
+/// The digest that a running node reports.
 #[derive(Debug, Serialize)]
-struct Told {
+struct NodeDigest {
     network: String,
     block: Option<u64>,
     digest: String,
@@ -56,12 +56,12 @@ pub(super) async fn run(args: &DigestArgs, out: Output) -> anyhow::Result<()> {
     let Some(digest) = status.registry.digest else {
         anyhow::bail!("{} has not read the contract to its head yet", source.name());
     };
-    let told = Told { network: status.network, block: status.registry.block, digest };
+    let shown = NodeDigest { network: status.network, block: status.registry.block, digest };
     let text = format!(
         "digest      {}\nat block    {} of network {}",
-        told.digest,
-        told.block.unwrap_or_default(),
-        told.network
+        shown.digest,
+        shown.block.unwrap_or_default(),
+        shown.network
     );
-    out.result(&told, text)
+    out.result(&shown, text)
 }
