@@ -7,10 +7,12 @@
 //!   handle of `<path>/db` afterwards; the periodic flush is off, nothing is written behind the caller's back;
 //! * damaged files panic at open or roll back silently to an earlier commit: see `contain`, the account in `head` and the
 //!   witness in `lock`; [`SledFile::rolled_back_from`] tells;
+//! * a crash during an open can leave a partial snapshot, which the next open takes for corruption: see `remove_partial_snapshots`;
 //! * its file lock is released by a background thread some time after a close: opening waits for it, bounded, since our
 //!   own lock already proves that no other process has the file.
 
-use std::fs::{File, OpenOptions};
+use std::fs::{self, File, OpenOptions};
+use std::io;
 use std::marker::PhantomData;
 use std::path::{Path, PathBuf};
 use std::sync::{Mutex, MutexGuard, PoisonError};
@@ -197,7 +199,7 @@ impl<T: Table + Ord> SledFile<T> {
 
     /// Makes every later sync fail: a device has nothing to sync, and `fdatasync` says so.
     #[cfg(any(test, feature = "faulty-disk"))]
-    pub fn break_disk(&mut self) -> std::io::Result<()> {
+    pub fn break_disk(&mut self) -> io::Result<()> {
         self.engine.log = File::open("/dev/null")?;
         Ok(())
     }
@@ -233,11 +235,32 @@ fn full_key(table: &str, key: &[u8]) -> Vec<u8> {
 }
 
 fn is_lock_error(error: &sled::Error) -> bool {
-    matches!(error, sled::Error::Io(io) if io.to_string().contains("could not acquire lock"))
+    matches!(error, sled::Error::Io(cause) if cause.to_string().contains("could not acquire lock"))
+}
+
+/// At every open sled writes a snapshot of its page table to `snap.<position>.generating` and renames it. It does not skip that name when it
+/// looks for the newest snapshot. Nothing is lost with such a file: the snapshot before it is removed only after the rename, and the log has the rest.
+fn remove_partial_snapshots(path: &Path) -> io::Result<()> {
+    if !path.is_dir() {
+        return Ok(());
+    }
+    for entry in fs::read_dir(path)? {
+        let entry = entry?.path();
+        if entry.extension().is_some_and(|extension| extension == "generating") {
+            fs::remove_file(entry)?;
+        }
+    }
+    Ok(())
 }
 
 impl Engine {
     fn open(path: &Path, file: DatabaseFile) -> Result<Self, StoreError> {
+        remove_partial_snapshots(path).map_err(|source| StoreError::Io {
+            file,
+            action: "opening",
+            path: path.to_owned(),
+            source,
+        })?;
         let config = sled::Config::new().path(path).cache_capacity(CACHE_BYTES).flush_every_ms(None);
         let mut attempt = 1;
         let db = loop {

@@ -2,6 +2,8 @@
 
 #![allow(clippy::unwrap_used, clippy::panic, reason = "a test stops at the first surprise")]
 
+#[path = "fixtures/interrupted.rs"]
+mod interrupted;
 mod support;
 
 use std::fs;
