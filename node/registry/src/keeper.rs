@@ -49,7 +49,7 @@ pub(crate) use range::{EventAt, EventBlock, KeeperError, Range, Report};
 /// Blocks below the cursor that can be taken back; a deeper reorganisation rebuilds the state.
 pub const UNDO_BLOCKS: u64 = 256;
 /// Skipped events that are kept with their reason; the oldest are forgotten first.
-const SKIPPED_KEPT: usize = 4096;
+pub(crate) const SKIPPED_KEPT: usize = 4096;
 
 /// Everything the keeper is built from; it is built anew after its database failed.
 #[derive(Clone)]

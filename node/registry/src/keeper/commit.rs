@@ -145,7 +145,8 @@ impl Keeper {
             db::put_skipped(&mut batch, *place, *reason, *topic);
         }
         let kept = self.skipped.len().saturating_add(work.skipped.len());
-        let surplus = self.skipped.iter().take(kept.saturating_sub(SKIPPED_KEPT));
+        let oldest_first = self.skipped.iter().chain(work.skipped.iter().map(|(place, _, _)| place));
+        let surplus = oldest_first.take(kept.saturating_sub(SKIPPED_KEPT));
         surplus.for_each(|place| db::remove_skipped(&mut batch, *place));
         if let Some(is_removed) = work.removal {
             binding::note_removal(&mut batch, is_removed);

@@ -6,7 +6,9 @@ use contracts_abi::RegistryEvent;
 use types::Root;
 
 use super::*;
-use crate::keeper::{EventAt, EventBlock, Keeper, KeeperError, KeeperSetup, Range, UNDO_BLOCKS};
+use crate::keeper::{
+    EventAt, EventBlock, Keeper, KeeperError, KeeperSetup, Range, SKIPPED_KEPT, UNDO_BLOCKS,
+};
 use crate::set::{BlockRef, RecipientChange};
 
 pub(super) fn setup(folder: &Path, own: u64, armer: &Arc<Spy>) -> KeeperSetup {
@@ -368,4 +370,14 @@ fn only_recent_blocks_can_be_gone_back_to() {
     drop(keeper);
     let keeper = Keeper::open(&setup(folder.path(), 1, &Spy::new())).unwrap();
     assert_eq!(keeper.known_blocks().len(), 3);
+}
+
+#[test]
+fn skipped_events_of_one_range_are_bounded_on_disk() {
+    let folder = tempfile::tempdir().unwrap();
+    let mut keeper = Keeper::open(&setup(folder.path(), 1, &Spy::new())).unwrap();
+    keeper.apply(&block(1, vec![None; SKIPPED_KEPT + 3])).unwrap();
+    drop(keeper);
+    let kept = crate::db::load_skipped(&store::RegistryDb::open(folder.path()).unwrap()).unwrap();
+    assert_eq!((kept.len(), kept[0].index), (SKIPPED_KEPT, 3));
 }
