@@ -121,6 +121,10 @@ pub enum StoreError {
 }
 
 impl StoreError {
+    pub(crate) fn damaged(file: DatabaseFile, detail: impl Into<String>) -> Self {
+        Self::Damaged { file, detail: detail.into() }
+    }
+
     /// True when trying again cannot help and a person must choose (exit code 3 of the commands).
     #[must_use]
     pub const fn operator_must_decide(&self) -> bool {

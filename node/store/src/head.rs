@@ -2,7 +2,7 @@
 
 use migrations::DatabaseFile;
 
-use crate::frame;
+use crate::{StoreError, frame};
 
 /// Name under which the head record is kept; never a table of a lineage.
 pub(crate) const HEAD_TABLE: &str = "meta";
@@ -109,6 +109,15 @@ pub(crate) enum HeadError {
     Layout,
     /// It belongs to another file.
     Kind,
+}
+
+impl HeadError {
+    pub(crate) fn in_file(self, file: DatabaseFile) -> StoreError {
+        match self {
+            Self::Kind => StoreError::OtherKind { file },
+            Self::Checksum | Self::Layout => StoreError::damaged(file, "the head record is unreadable"),
+        }
+    }
 }
 
 struct Reader<'a>(&'a [u8]);

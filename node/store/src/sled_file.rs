@@ -23,7 +23,7 @@ use migrations::{DatabaseFile, Lineage, Row, Rows, RowsError, Table};
 
 use crate::batch::{Batch, Changes};
 use crate::contain::contained;
-use crate::head::{FileId, Generation, HEAD_KEY, HEAD_TABLE, Head, HeadError, Tally};
+use crate::head::{FileId, Generation, HEAD_KEY, HEAD_TABLE, Head, Tally};
 use crate::lock::{FileLock, Witness, create_folder, sync_folder};
 use crate::migrate::{refuse_newer, step_failed};
 use crate::{StoreError, frame};
@@ -309,12 +309,7 @@ impl Engine {
         let stored =
             self.db.get(full_key(HEAD_TABLE, HEAD_KEY)).map_err(|error| self.failed("reading", error))?;
         stored
-            .map(|bytes| {
-                Head::unseal(self.file, &bytes).map_err(|error| match error {
-                    HeadError::Kind => StoreError::OtherKind { file: self.file },
-                    HeadError::Checksum | HeadError::Layout => self.damaged("the head record is unreadable"),
-                })
-            })
+            .map(|bytes| Head::unseal(self.file, &bytes).map_err(|error| error.in_file(self.file)))
             .transpose()
     }
 
@@ -383,13 +378,13 @@ impl Engine {
     }
 
     fn damaged(&self, detail: impl Into<String>) -> StoreError {
-        StoreError::Damaged { file: self.file, detail: detail.into() }
+        StoreError::damaged(self.file, detail)
     }
 }
 
 fn failed(file: DatabaseFile, action: &'static str, error: sled::Error) -> StoreError {
     if matches!(error, sled::Error::Corruption { .. }) {
-        return StoreError::Damaged { file, detail: error.to_string() };
+        return StoreError::damaged(file, error.to_string());
     }
     StoreError::Engine { file, action, source: Box::new(error) }
 }

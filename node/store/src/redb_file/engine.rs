@@ -1,12 +1,10 @@
 //! redb itself: verification at open, writes, reads, and its errors in our words.
 
-use std::marker::PhantomData;
-
 use migrations::{DatabaseFile, Lineage, Row, Table};
 use redb::{Database, ReadableDatabase, ReadableTable, TableDefinition, TableHandle};
 
 use super::Transaction;
-use crate::head::{HEAD_KEY, HEAD_TABLE, Head, HeadError, Tally};
+use crate::head::{HEAD_KEY, HEAD_TABLE, Head, Tally};
 use crate::lock::Witness;
 use crate::migrate::{refuse_newer, step_failed};
 use crate::{StoreError, frame};
@@ -39,22 +37,21 @@ impl Engine {
         &self,
         lineage: &'static Lineage,
         witness: Option<Witness>,
-        _tables: PhantomData<T>,
     ) -> Result<Head, StoreError> {
         let (head, tally) = self.tally()?;
         let mut head = match head {
             Some(head) => head,
             None if tally == Tally::default() => Head::new(self.file),
-            None => return Err(damaged(self.file, "the head record is gone")),
+            None => return Err(StoreError::damaged(self.file, "the head record is gone")),
         };
         refuse_newer(lineage, head.schema)?;
-        tally.compare(&head).map_err(|detail| damaged(self.file, detail))?;
+        tally.compare(&head).map_err(|detail| StoreError::damaged(self.file, detail))?;
         if let Some(last) = witness.filter(|last| last.is_beyond(&head)) {
             let (found, last) = (head.generation.0, last.generation.0);
             let detail = format!(
                 "commit {last} was made and {found} is the last one in it: it lost some, or it is an older copy"
             );
-            return Err(damaged(self.file, detail));
+            return Err(StoreError::damaged(self.file, detail));
         }
         for step in lineage.after(head.schema) {
             let written = self.write(head, |transaction: &mut Transaction<'_, T>| {
@@ -81,20 +78,15 @@ impl Engine {
             for row in table.iter().map_err(|error| failed(self.file, "reading", error))? {
                 let (key, bytes) = row.map_err(|error| failed(self.file, "reading", error))?;
                 if name == HEAD_TABLE && key.value() == HEAD_KEY {
-                    head = Some(self.open_head(bytes.value())?);
+                    head = Some(
+                        Head::unseal(self.file, bytes.value()).map_err(|error| error.in_file(self.file))?,
+                    );
                 } else {
                     tally.add(unseal(self.file, &name, key.value(), bytes.value())?.1);
                 }
             }
         }
         Ok((head, tally))
-    }
-
-    fn open_head(&self, bytes: &[u8]) -> Result<Head, StoreError> {
-        Head::unseal(self.file, bytes).map_err(|error| match error {
-            HeadError::Kind => StoreError::OtherKind { file: self.file },
-            HeadError::Checksum | HeadError::Layout => damaged(self.file, "the head record is unreadable"),
-        })
     }
 
     pub(super) fn write<T: Table, R, E>(
@@ -174,7 +166,7 @@ pub(super) fn builder() -> redb::Builder {
 pub(super) fn check_integrity(database: &mut Database, file: DatabaseFile) -> Result<(), StoreError> {
     let clean = database.check_integrity().map_err(|error| open_failed(file, error))?;
     if !clean {
-        return Err(damaged(file, "the engine's own check failed and it had to repair the file"));
+        return Err(StoreError::damaged(file, "the engine's own check failed and it had to repair the file"));
     }
     Ok(())
 }
@@ -200,11 +192,7 @@ pub(super) fn unseal(
 ) -> Result<(Vec<u8>, u32), StoreError> {
     frame::unseal(name, key, bytes)
         .map(|(value, sum)| (value.to_vec(), sum))
-        .ok_or_else(|| damaged(file, format!("a row of table `{name}` fails its checksum")))
-}
-
-pub(super) fn damaged(file: DatabaseFile, detail: impl Into<String>) -> StoreError {
-    StoreError::Damaged { file, detail: detail.into() }
+        .ok_or_else(|| StoreError::damaged(file, format!("a row of table `{name}` fails its checksum")))
 }
 
 pub(super) fn open_failed(file: DatabaseFile, error: redb::DatabaseError) -> StoreError {
@@ -214,7 +202,7 @@ pub(super) fn open_failed(file: DatabaseFile, error: redb::DatabaseError) -> Sto
 pub(super) fn failed(file: DatabaseFile, action: &'static str, error: impl Into<redb::Error>) -> StoreError {
     let error = error.into();
     if let redb::Error::Corrupted(detail) = error {
-        return damaged(file, detail);
+        return StoreError::damaged(file, detail);
     }
     StoreError::Engine { file, action, source: Box::new(error) }
 }

@@ -90,7 +90,7 @@ impl<T: Table> RedbFile<T> {
         contained(file, || check_integrity(&mut database, file))?;
         let engine = Engine { database, file };
         let witness = lock.as_ref().and_then(FileLock::witness);
-        let head = contained(file, || engine.adopt(lineage, witness, PhantomData::<T>))?;
+        let head = contained(file, || engine.adopt::<T>(lineage, witness))?;
         let writer = Mutex::new(Writer { head, stopped: false });
         let opened = Self { engine, writer, lock, tables: PhantomData };
         opened.testify(&head);

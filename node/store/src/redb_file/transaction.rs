@@ -6,7 +6,7 @@ use std::marker::PhantomData;
 use migrations::{DatabaseFile, Row, Rows, RowsError, Table};
 use redb::ReadableTable;
 
-use super::engine::{Bytes, collect, damaged, definition, failed, unseal};
+use super::engine::{Bytes, collect, definition, failed, unseal};
 use crate::head::{Generation, HEAD_KEY, HEAD_TABLE, Head};
 use crate::{StoreError, frame};
 
@@ -87,7 +87,9 @@ impl<'t, T: Table> Transaction<'t, T> {
                 .map_err(|error| failed(self.file, "opening a table", error))?;
             self.open.insert(name.to_owned(), table);
         }
-        self.open.get_mut(name).ok_or_else(|| damaged(self.file, format!("table `{name}` is gone")))
+        self.open
+            .get_mut(name)
+            .ok_or_else(|| StoreError::damaged(self.file, format!("table `{name}` is gone")))
     }
 
     fn fetch(&mut self, name: &str, key: &[u8]) -> Result<Option<(Vec<u8>, u32)>, StoreError> {
