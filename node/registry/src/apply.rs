@@ -163,7 +163,7 @@ fn operator_added(
         return Err(Malformed::OperatorKeyTaken);
     }
     let row = Arc::new(OperatorRow { id, owner, public_text: public_text.to_vec() });
-    changes.push(Change::Operator(Changed { key: id, before: None, after: Some(row) }));
+    changes.push(Change::Operator(Changed::added(id, row)));
     Ok(Outcome::Applied)
 }
 
@@ -203,7 +203,7 @@ fn validator_added(
     let operators = registration.operator_ids.iter().map(|id| OperatorId(*id));
     let committee = operators.zip(blob.keys()).map(|(operator, share)| Member { operator, share }).collect();
     let row = Arc::new(ValidatorRow { key, owner, committee, liquidated: false });
-    changes.push(Change::Validator(Changed { key, before: None, after: Some(Arc::clone(&row)) }));
+    changes.push(Change::Validator(Changed::added(key, Arc::clone(&row))));
     let own = judge.own_text.and_then(|text| state.operator_with(text));
     let own = own.and_then(|own| own_part(&row, &blob, own));
     let Some((share, ciphertext)) = own else { return Ok(Outcome::Applied) };
@@ -213,7 +213,7 @@ fn validator_added(
     })?;
     let fault = opened.as_ref().err().copied();
     let stored = Arc::new(ShareRow { usable: opened.is_ok(), ciphertext: ciphertext.to_vec(), fault });
-    changes.push(Change::Share(Changed { key, before: None, after: Some(stored) }));
+    changes.push(Change::Share(Changed::added(key, stored)));
     *secret = Ok(Some((SharePlace { validator: key, share }, opened.map_err(|_| Malformed::OwnShare)?)));
     Ok(Outcome::Applied)
 }

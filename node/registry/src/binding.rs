@@ -7,6 +7,9 @@ use types::rules::NetworkRules;
 use crate::error::RegistryError;
 use crate::ports::HistoryMark;
 
+pub(crate) const NETWORK: &[u8] = b"network";
+pub(crate) const CHAIN_ID: &[u8] = b"chain_id";
+pub(crate) const CONTRACT: &[u8] = b"contract";
 const HISTORY: &[u8] = b"history";
 const OPERATOR: &[u8] = b"operator_key";
 const REMOVED: &[u8] = b"operator_removed";
@@ -15,9 +18,9 @@ const REMOVED: &[u8] = b"operator_removed";
 pub(crate) fn check(db: &RegistryDb, rules: &NetworkRules, own_text: &[u8]) -> Result<(), RegistryError> {
     let chain = rules.chain_id.to_le_bytes();
     let facts: [(&'static str, &[u8], &[u8]); 3] = [
-        ("network", b"network", rules.name.as_bytes()),
-        ("chain id", b"chain_id", &chain),
-        ("contract", b"contract", rules.contract.as_slice()),
+        ("network", NETWORK, rules.name.as_bytes()),
+        ("chain id", CHAIN_ID, &chain),
+        ("contract", CONTRACT, rules.contract.as_slice()),
     ];
     let mut batch = Batch::new();
     for (what, key, expected) in facts {

@@ -11,11 +11,10 @@ use url::Url;
 use crate::clients::Clients;
 use crate::error::{RegistryError, check_urls};
 use crate::execution::{CallError, Client, Query};
+use crate::fetch::WINDOW;
 use crate::reading::{self, FoundBlock, ReadError};
 use crate::set::BlockRef;
 
-/// Blocks that are proven together.
-const WINDOW: u64 = 2000;
 /// How often each client may fail in a row before the reading is given up.
 const ATTEMPTS: u32 = 3;
 /// Between two attempts.

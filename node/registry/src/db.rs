@@ -155,23 +155,23 @@ pub(crate) fn load_state(db: &RegistryDb) -> Result<State, RegistryError> {
     let mut state = State::default();
     each(db, RegistryTable::Operators, |_, value| {
         let row: OperatorRow = decode(value, "operators")?;
-        state.absorb(&Change::Operator(Changed { key: row.id, before: None, after: Some(Arc::new(row)) }));
+        state.absorb(&Change::Operator(Changed::added(row.id, Arc::new(row))));
         Ok(())
     })?;
     each(db, RegistryTable::Validators, |_, value| {
         let row: ValidatorRow = decode(value, "validators")?;
-        state.absorb(&Change::Validator(Changed { key: row.key, before: None, after: Some(Arc::new(row)) }));
+        state.absorb(&Change::Validator(Changed::added(row.key, Arc::new(row))));
         Ok(())
     })?;
     each(db, RegistryTable::Shares, |key, value| {
         let row: ShareRow = decode(value, "shares")?;
         let key = public_key(key, "shares")?;
-        state.absorb(&Change::Share(Changed { key, before: None, after: Some(Arc::new(row)) }));
+        state.absorb(&Change::Share(Changed::added(key, Arc::new(row))));
         Ok(())
     })?;
     each(db, RegistryTable::Owners, |_, value| {
         let row: OwnerRow = decode(value, "owners")?;
-        state.absorb(&Change::Owner(Changed { key: row.owner, before: None, after: Some(row) }));
+        state.absorb(&Change::Owner(Changed::added(row.owner, row)));
         Ok(())
     })?;
     Ok(state)
@@ -193,9 +193,7 @@ const FIRST_READING: &[u8] = b"first reading";
 
 fn load_block(db: &RegistryDb, key: &[u8]) -> Result<Option<BlockRef>, RegistryError> {
     let Some(bytes) = db.get(RegistryTable::Cursor, key)? else { return Ok(None) };
-    let (number, hash) = bytes.split_first_chunk::<8>().ok_or_else(|| layout("cursor"))?;
-    let hash = Root::try_from(hash).map_err(|_| layout("cursor"))?;
-    Ok(Some(BlockRef { number: u64::from_le_bytes(*number), hash }))
+    BlockRef::from_bytes(&bytes).map(Some).ok_or_else(|| layout("cursor"))
 }
 
 /// Reads the cursor.
@@ -224,7 +222,7 @@ pub(crate) fn put_first_reading(batch: &mut Batch<RegistryTable>, is_first: bool
 
 /// Writes the cursor, and whether everything up to it is proven complete.
 pub(crate) fn put_cursor(batch: &mut Batch<RegistryTable>, block: BlockRef, is_proven: bool) {
-    let value = [&block.number.to_le_bytes()[..], block.hash.as_slice()].concat();
+    let value = block.to_bytes();
     if is_proven {
         batch.put(RegistryTable::Cursor, PROVEN, value.clone());
     }

@@ -9,34 +9,33 @@ use crate::keeper::{EventAt, EventBlock, Range};
 use crate::reading::{self, FoundBlock, ReadError};
 use crate::set::BlockRef;
 
-/// Blocks that are read and applied together, at most.
+/// Blocks that are proven together, at most.
 pub(crate) const WINDOW: u64 = 2000;
 
-/// Reads the first blocks of a range, or all of them. `parent` is the block before the first, if it was read; `head` is the newest block, as it was seen a moment ago.
+/// Reads the first blocks of a range, or all of them. `parent` is the block before the first, if it was read; `head` is the newest block, as it was
+/// seen a moment ago. Blocks up to `unproven` are read from the client's index, without a proof that nothing is missing.
 pub(crate) async fn range(
     client: &Client,
     contract: Address,
     parent: Option<BlockRef>,
     numbers: RangeInclusive<u64>,
+    unproven: Option<u64>,
     head: &Header,
 ) -> Result<Range, ReadError> {
-    let found = reading::read(client, &Query::all(contract), parent, numbers, head).await?;
+    let (query, (first, last)) = (Query::all(contract), numbers.into_inner());
+    let unproven = unproven.filter(|unproven| first <= *unproven);
+    let found = match unproven {
+        Some(unproven) => reading::read_index(client, &query, first..=last.min(unproven)).await?,
+        None => {
+            let last = last.min(first.saturating_add(WINDOW.saturating_sub(1)));
+            reading::read(client, &query, parent, first..=last, head).await?
+        }
+    };
     for block in &found.holes {
         tracing::warn!(client = %client.name, block, "the execution client left registry events out of an answer: read from the block itself");
     }
     let blocks = found.blocks.iter().map(block).collect();
-    Ok(Range { blocks, end: found.end.block(), is_proven: true, holes: found.holes.len() })
-}
-
-/// Reads the first blocks of a range of old ones as the client's index has them, without a proof that nothing is missing.
-pub(crate) async fn indexed(
-    client: &Client,
-    contract: Address,
-    numbers: RangeInclusive<u64>,
-) -> Result<Range, ReadError> {
-    let found = reading::read_index(client, &Query::all(contract), numbers).await?;
-    let blocks = found.blocks.iter().map(block).collect();
-    Ok(Range { blocks, end: found.end.block(), is_proven: false, holes: 0 })
+    Ok(Range { blocks, end: found.end.block(), is_proven: unproven.is_none(), holes: found.holes.len() })
 }
 
 /// Decodes the logs of a block. Those that are none of the contract's known events are left out.

@@ -290,13 +290,7 @@ impl Follower {
         let nonces = self.keeper.as_ref().ok_or(Trouble::Fatal(RegistryError::Worker))?.next_nonces();
         let unproven = self.read_unproven(target);
         let read = async |after: Option<BlockRef>, from: u64, nonces: NextNonces| {
-            let range = match unproven.filter(|last| from <= *last) {
-                Some(last) => fetch::indexed(client, contract, from..=last).await?,
-                None => {
-                    let to = target.min(from.saturating_add(WINDOW.saturating_sub(1)));
-                    fetch::range(client, contract, after, from..=to, head).await?
-                }
-            };
+            let range = fetch::range(client, contract, after, from..=target, unproven, head).await?;
             Ok(verify(range, nonces, threads).await)
         };
         let found = match self.ahead.take().filter(|ahead| Some(ahead.after) == cursor) {

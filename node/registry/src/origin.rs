@@ -55,16 +55,12 @@ pub struct Milestone {
 
 impl Milestone {
     fn bytes(&self) -> Vec<u8> {
-        let Self { block, digest } = self;
-        [&block.number.to_le_bytes()[..], block.hash.as_slice(), digest.as_slice()].concat()
+        [self.block.to_bytes().as_slice(), self.digest.as_slice()].concat()
     }
 
     fn read(bytes: &[u8]) -> Option<Self> {
-        let (number, bytes) = bytes.split_first_chunk::<8>()?;
-        let (hash, bytes) = bytes.split_first_chunk::<32>()?;
-        let digest = Root::from(<[u8; 32]>::try_from(bytes).ok()?);
-        let block = BlockRef { number: u64::from_le_bytes(*number), hash: Root::from(*hash) };
-        Some(Self { block, digest })
+        let (block, digest) = bytes.split_last_chunk::<32>()?;
+        Some(Self { block: BlockRef::from_bytes(block)?, digest: Root::from(*digest) })
     }
 }
 

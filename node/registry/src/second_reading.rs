@@ -15,7 +15,7 @@ use types::PublicKeyBytes;
 use crate::clients::Clients;
 use crate::error::RegistryError;
 use crate::execution::{CallError, Client, Header};
-use crate::fetch::{self, WINDOW};
+use crate::fetch;
 use crate::keeper::{Keeper, KeeperError, KeeperSetup, Other};
 use crate::ports::{ArmFailed, Armer, Arming, HistoryMark, SharePlace, ShareToArm};
 use crate::reading::ReadError;
@@ -222,14 +222,7 @@ impl SecondReading {
         let last = self.setup.milestone.filter(|block| (first..=last).contains(block)).unwrap_or(last);
         let unproven = self.proven_last.and_then(|count| head.number().checked_sub(count));
         let contract = self.setup.rules.contract;
-        let found = match unproven.filter(|unproven| first <= *unproven) {
-            Some(unproven) => fetch::indexed(client, contract, first..=last.min(unproven)).await,
-            None => {
-                let to = last.min(first.saturating_add(WINDOW.saturating_sub(1)));
-                fetch::range(client, contract, cursor, first..=to, head).await
-            }
-        };
-        match found {
+        match fetch::range(client, contract, cursor, first..=last, unproven, head).await {
             Ok(range) => {
                 self.holes = self.holes.saturating_add(u64::try_from(range.holes).unwrap_or(u64::MAX));
                 self.with_keeper(move |keeper| keeper.apply(&range).map(drop)).await?;

@@ -19,6 +19,18 @@ pub struct BlockRef {
     pub hash: Root,
 }
 
+impl BlockRef {
+    /// As it is stored: the number (little-endian), then the hash.
+    pub(crate) fn to_bytes(self) -> Vec<u8> {
+        [&self.number.to_le_bytes()[..], self.hash.as_slice()].concat()
+    }
+
+    pub(crate) fn from_bytes(bytes: &[u8]) -> Option<Self> {
+        let (number, hash) = bytes.split_first_chunk::<8>()?;
+        Some(Self { number: u64::from_le_bytes(*number), hash: Root::try_from(hash).ok()? })
+    }
+}
+
 /// Our share of a validator.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct OwnShare {

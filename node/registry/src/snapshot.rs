@@ -17,6 +17,7 @@ use store::{RegistryDb, RegistryTable};
 use types::rules::NetworkRules;
 use types::{Address, Root};
 
+use crate::binding;
 use crate::db;
 use crate::digest::RowsDigest;
 use crate::error::RegistryError;
@@ -49,7 +50,7 @@ impl RegistryName {
     fn of_database(db: &RegistryDb) -> Result<Option<Self>, RegistryError> {
         let fact = |name: &[u8]| db.get(RegistryTable::Binding, name);
         let (Some(network), Some(chain), Some(contract)) =
-            (fact(b"network")?, fact(b"chain_id")?, fact(b"contract")?)
+            (fact(binding::NETWORK)?, fact(binding::CHAIN_ID)?, fact(binding::CONTRACT)?)
         else {
             return Ok(None);
         };

@@ -31,6 +31,11 @@ pub(crate) struct Changed<K, V> {
 }
 
 impl<K, V> Changed<K, V> {
+    /// A row that did not exist before.
+    pub(crate) const fn added(key: K, row: V) -> Self {
+        Self { key, before: None, after: Some(row) }
+    }
+
     fn inverted(self) -> Self {
         Self { key: self.key, before: self.after, after: self.before }
     }
@@ -140,8 +145,8 @@ fn set<K: Ord + Copy, V: Clone>(map: &mut BTreeMap<K, V>, changed: &Changed<K, V
 
 /// What leads from one map to another.
 pub(crate) fn changes<K: Ord + Copy, V: Clone + PartialEq>(
-    before: &Arc<BTreeMap<K, V>>,
-    after: &Arc<BTreeMap<K, V>>,
+    before: &BTreeMap<K, V>,
+    after: &BTreeMap<K, V>,
 ) -> Vec<Changed<K, V>> {
     let gone = before.iter().filter(|(key, _)| !after.contains_key(key));
     let gone = gone.map(|(key, value)| Changed { key: *key, before: Some(value.clone()), after: None });

@@ -6,6 +6,7 @@ use types::{Address, OperatorId, PublicKeyBytes};
 
 use super::Snapshot;
 use crate::rows::{OperatorRow, OwnerRow, ValidatorRow};
+use crate::state::{Changed, changes};
 
 /// One entry that is not the same in both.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -48,22 +49,20 @@ impl Snapshot {
     }
 }
 
-fn differences<K: Ord + Copy, V: PartialEq>(
+fn differences<K: Ord + Copy, V: Clone + PartialEq>(
     ours: &BTreeMap<K, V>,
     truth: &BTreeMap<K, V>,
     words: impl Fn(&V, &V) -> Vec<&'static str>,
 ) -> Vec<Difference<K>> {
-    let surplus = ours.keys().filter(|key| !truth.contains_key(key));
-    let surplus = surplus.map(|key| Difference { key: *key, what: vec!["surplus"] });
-    let others = truth.iter().filter_map(|(key, row)| {
-        let what = match ours.get(key) {
-            None => vec!["missing"],
-            Some(found) if found == row => return None,
-            Some(found) => words(found, row),
+    let describe = |changed: Changed<K, V>| {
+        let what = match (&changed.before, &changed.after) {
+            (None, _) => vec!["missing"],
+            (_, None) => vec!["surplus"],
+            (Some(found), Some(row)) => words(found, row),
         };
-        Some(Difference { key: *key, what })
-    });
-    let mut all: Vec<_> = surplus.chain(others).collect();
+        Difference { key: changed.key, what }
+    };
+    let mut all: Vec<_> = changes(ours, truth).into_iter().map(describe).collect();
     all.sort_by_key(|difference| difference.key);
     all
 }

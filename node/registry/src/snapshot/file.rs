@@ -189,8 +189,7 @@ impl<R: Read> Source<R> {
                 if state.operator_with(&row.public_text).is_some() {
                     return Err(SnapshotError::File("two operators have one key"));
                 }
-                let (key, after) = (row.id, Some(Arc::new(row)));
-                state.absorb(&Change::Operator(Changed { key, before: None, after }));
+                state.absorb(&Change::Operator(Changed::added(row.id, Arc::new(row))));
                 Ok(())
             },
         )?;
@@ -202,8 +201,7 @@ impl<R: Read> Source<R> {
                 if !matches!(row.committee.len(), 4 | 7 | 10 | 13) || operators.len() != row.committee.len() {
                     return Err(SnapshotError::File("a validator has a committee that cannot be"));
                 }
-                let (key, after) = (row.key, Some(Arc::new(row)));
-                state.absorb(&Change::Validator(Changed { key, before: None, after }));
+                state.absorb(&Change::Validator(Changed::added(row.key, Arc::new(row))));
                 Ok(())
             },
         )?;
@@ -211,7 +209,7 @@ impl<R: Read> Source<R> {
             MAX_OWNER,
             |row: &OwnerRow| row.owner,
             |row| {
-                state.absorb(&Change::Owner(Changed { key: row.owner, before: None, after: Some(row) }));
+                state.absorb(&Change::Owner(Changed::added(row.owner, row)));
                 Ok(())
             },
         )?;

@@ -64,17 +64,14 @@ impl Snapshot {
     ) -> Result<(), SnapshotError> {
         let db = RegistryDb::open(folder)?;
         binding::check(&db, rules, own_text.as_bytes())?;
-        let operators = self.state.operators.iter().map(|(key, row)| {
-            Change::Operator(Changed { key: *key, before: None, after: Some(row.clone()) })
-        });
-        let validators = self.state.validators.iter().map(|(key, row)| {
-            Change::Validator(Changed { key: *key, before: None, after: Some(row.clone()) })
-        });
-        let owners = self
+        let operators =
+            self.state.operators.iter().map(|(key, row)| Change::Operator(Changed::added(*key, row.clone())));
+        let validators = self
             .state
-            .owners
+            .validators
             .iter()
-            .map(|(key, row)| Change::Owner(Changed { key: *key, before: None, after: Some(*row) }));
+            .map(|(key, row)| Change::Validator(Changed::added(*key, row.clone())));
+        let owners = self.state.owners.iter().map(|(key, row)| Change::Owner(Changed::added(*key, *row)));
         let mut batch = Batch::new();
         for change in operators.chain(validators).chain(owners) {
             db::put_change(&mut batch, &change);
