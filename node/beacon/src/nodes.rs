@@ -4,11 +4,11 @@ use crate::ask::bids::Bids;
 use crate::ask::broadcast::{Sending, Submission, to_all};
 use crate::ask::cache::DataCache;
 use crate::ask::failover::{first_good, race};
-use crate::http::Reply;
 use crate::http::call::{Budget, Budgets, Call};
 use crate::http::clock_offset::unix_micros;
 use crate::http::error::{BeaconError, CallError, ChainError, NodeName, SettingsError};
 use crate::http::event::{BeaconEvent, NodeId};
+use crate::http::{Reply, Request};
 use crate::node::Node;
 use crate::node::agreement::Expectations;
 use crate::node::forks::{self, ForkNotice, watch_forks};
@@ -175,6 +175,24 @@ impl BeaconNodes {
         to_all(self.supervision(), self.usable(call)?, call, request.into()).await
     }
 
+    /// Submits a batch in JSON to every node; `fork` is for the calls that name one.
+    pub(crate) async fn submit_batch<T: Serialize>(
+        &self,
+        call: Call,
+        path: &str,
+        fork: Option<BeaconFork>,
+        items: &[T],
+    ) -> Result<Submission, BeaconError> {
+        if items.is_empty() {
+            return Err(BeaconError::Unsendable { call, why: "an empty batch" });
+        }
+        let mut request = Request::post(path.into(), encode(call, items)?);
+        if let Some(fork) = fork {
+            request = request.version(fork.name());
+        }
+        self.submit(call, request).await
+    }
+
     /// Counts up whenever a node may not know what all were told of duties to come (fee recipients, subscriptions): it came back, perhaps from
     /// a restart, or did not take it. Then it is to be told again.
     #[must_use]
@@ -270,19 +288,19 @@ impl BeaconNodes {
         Ok((node.name.clone(), value))
     }
 
-    /// The preset of the chain, which a usable node has settled.
+    /// The chain, which a usable node has settled.
+    fn spec(&self, call: Call) -> Result<Arc<BeaconSpec>, BeaconError> {
+        self.supervision().agreement.spec().ok_or_else(|| self.no_usable_node(call))
+    }
+
+    /// The preset of the chain.
     pub(crate) fn preset(&self, call: Call) -> Result<PresetName, BeaconError> {
-        self.inner
-            .supervision
-            .agreement
-            .spec()
-            .map(|spec| spec.preset)
-            .ok_or_else(|| self.no_usable_node(call))
+        Ok(self.spec(call)?.preset)
     }
 
     /// The fork in which the chain is now.
     pub(crate) fn fork_now(&self, call: Call) -> Result<BeaconFork, BeaconError> {
-        let spec = self.inner.supervision.agreement.spec().ok_or_else(|| self.no_usable_node(call))?;
+        let spec = self.spec(call)?;
         let seconds = (unix_micros() / 1_000_000).saturating_sub(spec.genesis.genesis_time);
         self.fork_of(call, Slot(seconds.checked_div(spec.seconds_per_slot).unwrap_or_default()))
     }
@@ -290,7 +308,7 @@ impl BeaconNodes {
     /// The fork of a slot on the chain.
     pub(crate) fn fork_of(&self, call: Call, slot: Slot) -> Result<BeaconFork, BeaconError> {
         let epoch = self.epoch_of(call, slot)?;
-        let spec = self.inner.supervision.agreement.spec().ok_or_else(|| self.no_usable_node(call))?;
+        let spec = self.spec(call)?;
         Ok(spec.forks.at(epoch))
     }
 

@@ -8,15 +8,15 @@
 use crate::ask::broadcast::Submission;
 use crate::http::call::Call;
 use crate::http::error::{BeaconError, CallError};
-use crate::http::json::{Data, read_json};
-use crate::http::{Encoding, Reply, Request};
-use crate::nodes::{BeaconNodes, encode};
+use crate::http::json::read_object;
+use crate::http::{Reply, Request};
+use crate::nodes::BeaconNodes;
 use types::beacon::{
     AnyAttestation, AnyContribution, Attestation, AttestationElectra, SignedAggregate, SignedContribution,
     SyncCommitteeContribution,
 };
 use types::preset::{ByPreset, Preset};
-use types::{BeaconFork, CommitteeIndex, Decode, DecodeError, PresetName, Root, Slot, TreeHash};
+use types::{BeaconFork, CommitteeIndex, PresetName, Root, Slot, TreeHash};
 
 /// An aggregate in the layout of its fork.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -69,8 +69,8 @@ impl BeaconNodes {
         );
         let read = |reply: &Reply| {
             let contribution = match preset {
-                PresetName::Mainnet => ByPreset::Mainnet(object(reply)?),
-                PresetName::Minimal => ByPreset::Minimal(object(reply)?),
+                PresetName::Mainnet => ByPreset::Mainnet(read_object(reply)?),
+                PresetName::Minimal => ByPreset::Minimal(read_object(reply)?),
             };
             let (found, signers) = match &contribution {
                 ByPreset::Mainnet(contribution) => {
@@ -100,18 +100,13 @@ impl BeaconNodes {
         aggregates: &[SignedAggregate],
     ) -> Result<Submission, BeaconError> {
         let call = Call::SubmitAggregates;
-        if aggregates.is_empty() {
-            return Err(BeaconError::Unsendable { call, why: "an empty batch" });
-        }
         if !aggregates.iter().all(|aggregate| aggregate.fits(fork)) {
             return Err(BeaconError::Unsendable {
                 call,
                 why: "the aggregates are not in the form of the fork",
             });
         }
-        let body = encode(call, aggregates)?;
-        let request = Request::post("/eth/v2/validator/aggregate_and_proofs".into(), body);
-        self.submit(call, request.version(fork.name())).await
+        self.submit_batch(call, "/eth/v2/validator/aggregate_and_proofs", Some(fork), aggregates).await
     }
 
     /// Submits signed contributions of one slot to every node.
@@ -122,21 +117,8 @@ impl BeaconNodes {
         &self,
         contributions: &[SignedContribution],
     ) -> Result<Submission, BeaconError> {
-        let call = Call::SubmitContributions;
-        if contributions.is_empty() {
-            return Err(BeaconError::Unsendable { call, why: "an empty batch" });
-        }
-        let body = encode(call, contributions)?;
-        self.submit(call, Request::post("/eth/v1/validator/contribution_and_proofs".into(), body)).await
-    }
-}
-
-/// One object, in SSZ or as the `data` of JSON.
-fn object<T: Decode + serde::de::DeserializeOwned>(reply: &Reply) -> Result<T, CallError> {
-    let unreadable = |error: DecodeError| CallError::Malformed(format!("not valid SSZ: {error:?}"));
-    match reply.encoding {
-        Encoding::Ssz => T::from_ssz_bytes(&reply.body).map_err(unreadable),
-        Encoding::Json => Ok(read_json::<Data<T>>(reply)?.data),
+        let path = "/eth/v1/validator/contribution_and_proofs";
+        self.submit_batch(Call::SubmitContributions, path, None, contributions).await
     }
 }
 
@@ -148,22 +130,18 @@ fn read_aggregate(reply: &Reply, fork: BeaconFork, preset: PresetName) -> Result
         return Err(CallError::Malformed(format!("an aggregate of {said} in a slot of {fork}")));
     }
     if !fork.has_electra_attestations() {
-        return object(reply).map(Aggregate::Phase0);
+        return read_object(reply).map(Aggregate::Phase0);
     }
     match preset {
-        PresetName::Mainnet => object(reply).map(ByPreset::Mainnet),
-        PresetName::Minimal => object(reply).map(ByPreset::Minimal),
+        PresetName::Mainnet => read_object(reply).map(ByPreset::Mainnet),
+        PresetName::Minimal => read_object(reply).map(ByPreset::Minimal),
     }
     .map(Aggregate::Electra)
 }
 
 /// What a node says that has nothing for us, in the words of the API.
 fn nothing_collected() -> CallError {
-    CallError::Status {
-        status: 404,
-        message: "an aggregate of nobody's signatures".into(),
-        failures: Vec::new(),
-    }
+    CallError::not_found("an aggregate of nobody's signatures")
 }
 
 fn voters(aggregate: &Aggregate) -> usize {

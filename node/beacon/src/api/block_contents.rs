@@ -167,19 +167,17 @@ fn read_block<P: Preset>(
     reply: &Reply,
     layout: fn(AttestationElectra<P>) -> AnyAttestation,
 ) -> Result<BlockVotes, CallError> {
-    let malformed = |error: &dyn fmt::Display| CallError::Malformed(error.to_string());
     let block = match reply.encoding {
         Encoding::Ssz => {
-            let unsaid = || malformed(&"a block in SSZ without the header Eth-Consensus-Version");
-            let fork = reply.version.ok_or_else(unsaid)?;
+            let fork = reply.version.ok_or_else(|| CallError::missing_header("Eth-Consensus-Version"))?;
             SignedProposal::<P>::from_ssz(fork, !fork.is_gloas(), &reply.body)
-                .map_err(|error| malformed(&error))?
+                .map_err(CallError::malformed)?
         }
         Encoding::Json => {
             let BlockJson { version, data } =
-                serde_json::from_slice(&reply.body).map_err(|error| malformed(&error))?;
+                serde_json::from_slice(&reply.body).map_err(CallError::malformed)?;
             SignedProposal::<P>::from_json(version, !version.is_gloas(), data.get().as_bytes())
-                .map_err(|error| malformed(&error))?
+                .map_err(CallError::malformed)?
         }
     };
     let fork = block.fork();
@@ -225,7 +223,7 @@ fn read_block<P: Preset>(
             Ok(votes(
                 fork,
                 &block.message,
-                attestations.map_err(|error: DecodeError| malformed(&format!("{error:?}")))?,
+                attestations.map_err(|error: DecodeError| CallError::Malformed(format!("{error:?}")))?,
                 &body.sync_aggregate,
                 &body.voluntary_exits,
             ))
@@ -233,7 +231,9 @@ fn read_block<P: Preset>(
         SignedProposal::Capella(_)
         | SignedProposal::Deneb(_)
         | SignedProposal::Electra(_)
-        | SignedProposal::Fulu(_) => Err(malformed(&"a full block where a blinded one was asked for")),
+        | SignedProposal::Fulu(_) => {
+            Err(CallError::malformed("a full block where a blinded one was asked for"))
+        }
     }
 }
 

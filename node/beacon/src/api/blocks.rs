@@ -92,20 +92,21 @@ struct BlockJson<'a> {
 }
 
 fn read_block(reply: &Reply, preset: PresetName) -> Result<AnyProposedBlock, CallError> {
-    let unsaid = |what| CallError::Malformed(format!("a block in SSZ without the header {what}"));
-    let unreadable = |error: &dyn std::fmt::Display| CallError::Malformed(error.to_string());
     match reply.encoding {
         Encoding::Ssz => {
-            let fork = before_gloas(reply.version.ok_or_else(|| unsaid("Eth-Consensus-Version"))?)?;
-            let blinded = reply.blinded.ok_or_else(|| unsaid("Eth-Execution-Payload-Blinded"))?;
-            AnyProposedBlock::of_ssz(preset, fork, blinded, &reply.body).map_err(|error| unreadable(&error))
+            let fork = before_gloas(
+                reply.version.ok_or_else(|| CallError::missing_header("Eth-Consensus-Version"))?,
+            )?;
+            let blinded =
+                reply.blinded.ok_or_else(|| CallError::missing_header("Eth-Execution-Payload-Blinded"))?;
+            AnyProposedBlock::of_ssz(preset, fork, blinded, &reply.body).map_err(CallError::malformed)
         }
         Encoding::Json => {
             let BlockJson { version, execution_payload_blinded, data } =
-                serde_json::from_slice(&reply.body).map_err(|error| unreadable(&error))?;
+                serde_json::from_slice(&reply.body).map_err(CallError::malformed)?;
             let (fork, blinded) = (before_gloas(version)?, execution_payload_blinded);
             AnyProposedBlock::of_json(preset, fork, blinded, data.get().as_bytes())
-                .map_err(|error| unreadable(&error))
+                .map_err(CallError::malformed)
         }
     }
 }

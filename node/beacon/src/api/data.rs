@@ -6,8 +6,8 @@ use crate::ask::gather::{Answers, Verdict, Wait, gather};
 use crate::http::call::Call;
 use crate::http::error::{BeaconError, CallError};
 use crate::http::event::NodeId;
-use crate::http::json::{Data, read_json};
-use crate::http::{Encoding, Reply, Request};
+use crate::http::json::read_object;
+use crate::http::{Reply, Request};
 use crate::node::Node;
 use crate::node::heads::{self, Heads};
 use crate::node::supervise::Supervision;
@@ -16,7 +16,7 @@ use futures::future::join_all;
 use std::sync::Arc;
 use tokio::time::{Instant, timeout_at};
 use types::beacon::AttestationData;
-use types::{CommitteeIndex, Decode, Epoch, Slot};
+use types::{CommitteeIndex, Epoch, Slot};
 
 impl BeaconNodes {
     /// The attestation data of a slot; fetched once, however many ask. `index` is 0 from Electra on; what Gloas answers in its place says
@@ -142,11 +142,7 @@ fn request(asked: Asked) -> Request {
 
 /// Reads the answer and holds it against the question: a node that answers another question is not believed.
 fn read(reply: &Reply, asked: Asked) -> Result<AttestationData, CallError> {
-    let data = match reply.encoding {
-        Encoding::Ssz => AttestationData::from_ssz_bytes(&reply.body)
-            .map_err(|error| CallError::Malformed(format!("attestation data in SSZ: {error:?}")))?,
-        Encoding::Json => read_json::<Data<AttestationData>>(reply)?.data,
-    };
+    let data: AttestationData = read_object(reply)?;
     if data.slot != asked.slot || !asked.fits(data.index) {
         return Err(CallError::Malformed(format!(
             "attestation data for slot {} and index {} where slot {} and index {} were asked for",
@@ -165,6 +161,8 @@ fn read(reply: &Reply, asked: Asked) -> Result<AttestationData, CallError> {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::http::Encoding;
+    use crate::http::json::{Data, read_json};
     use bytes::Bytes;
 
     const JSON: &[u8] = include_bytes!("../../tests/answers/attestation_data.json");

@@ -7,6 +7,7 @@ use crate::http::quoted::Quoted;
 use crate::http::{Reply, Request};
 use crate::nodes::{BeaconNodes, encode};
 use serde::Deserialize;
+use serde::de::DeserializeOwned;
 use types::{
     BeaconRole, CommitteeIndex, Epoch, List, PublicKeyBytes, Root, Slot, ValidatorDuty, ValidatorIndex,
 };
@@ -144,11 +145,8 @@ impl BeaconNodes {
         let call = Call::AttesterDuties;
         let request = indices_request(call, "attester", epoch, indices)?;
         let slots_per_epoch = self.preset(call)?.slots_per_epoch();
-        let read = |reply: &Reply| {
-            let answer: DutiesJson<AttesterDutyJson> = read_json(reply)?;
-            let slots = answer.data.iter().map(|duty| duty.slot.0);
-            all_in(epoch, slots_per_epoch, slots).map(|()| answer)
-        };
+        let read =
+            |reply: &Reply| read_duties(reply, epoch, slots_per_epoch, |duty: &AttesterDutyJson| duty.slot);
         Ok(self.read(call, request, read).await?.into())
     }
 
@@ -191,27 +189,25 @@ impl BeaconNodes {
         let call = Call::ProposerDuties;
         let slots_per_epoch = self.preset(call)?.slots_per_epoch();
         let request = Request::get(format!("/eth/{form}/validator/duties/proposer/{}", epoch.0));
-        let read = |reply: &Reply| {
-            let answer: DutiesJson<SlotDutyJson> = read_json(reply)?;
-            let slots = answer.data.iter().map(|duty| duty.slot.0);
-            all_in(epoch, slots_per_epoch, slots).map(|()| answer)
-        };
+        let read =
+            |reply: &Reply| read_duties(reply, epoch, slots_per_epoch, |duty: &SlotDutyJson| duty.slot);
         Ok(self.read(call, request, read).await?.into())
     }
 }
 
-/// A node that tells of another epoch is not believed: its duties would never be found under their slots.
-pub(crate) fn all_in(
+/// Reads the duties of an epoch. An answer about another epoch is refused: its duties would never be found under their slots.
+pub(crate) fn read_duties<T: DeserializeOwned>(
+    reply: &Reply,
     epoch: Epoch,
     slots_per_epoch: u64,
-    mut slots: impl Iterator<Item = u64>,
-) -> Result<(), CallError> {
-    match slots.find(|slot| slot.checked_div(slots_per_epoch) != Some(epoch.0)) {
-        None => Ok(()),
-        Some(slot) => {
-            Err(CallError::Malformed(format!("a duty in slot {slot} where epoch {epoch} was asked for")))
-        }
+    slot_of: impl Fn(&T) -> Quoted,
+) -> Result<DutiesJson<T>, CallError> {
+    let answer: DutiesJson<T> = read_json(reply)?;
+    let is_outside = |slot: &Quoted| slot.0.checked_div(slots_per_epoch) != Some(epoch.0);
+    if let Some(Quoted(slot)) = answer.data.iter().map(slot_of).find(is_outside) {
+        return Err(CallError::Malformed(format!("a duty in slot {slot} where epoch {epoch} was asked for")));
     }
+    Ok(answer)
 }
 
 pub(crate) fn indices_request(

@@ -3,18 +3,16 @@
 //! Sources: beacon-APIs `getPtcDuties`, `producePayloadAttestationData`, `submitPayloadAttestationMessages`. Nodes differ in how they ask for the
 //! slot (in the query since beacon-APIs#626, in the path before) and in how they say that they saw no block (204, or 404 before).
 
-use crate::api::duties::{DutiesJson, SlotDutyJson, all_in, indices_request};
+use crate::api::duties::{DutiesJson, SlotDutyJson, indices_request, read_duties};
 use crate::ask::broadcast::Submission;
 use crate::http::call::Call;
 use crate::http::error::{BeaconError, CallError};
-use crate::http::json::{Data, read_json};
-use crate::http::{Encoding, Reply, Request};
+use crate::http::json::read_object;
+use crate::http::{Reply, Request};
 use crate::node::supervise::Asking;
-use crate::nodes::{BeaconNodes, encode};
+use crate::nodes::BeaconNodes;
 use types::beacon::gloas::payload_attestation::{PayloadAttestationData, PayloadAttestationMessage};
-use types::{
-    BeaconFork, BeaconRole, Decode, Epoch, PublicKeyBytes, Root, Slot, ValidatorDuty, ValidatorIndex,
-};
+use types::{BeaconFork, BeaconRole, Epoch, PublicKeyBytes, Root, Slot, ValidatorDuty, ValidatorIndex};
 
 /// One validator's seat in the payload timeliness committee of a slot.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -57,10 +55,8 @@ impl BeaconNodes {
         let call = Call::PtcDuties;
         let request = indices_request(call, "ptc", epoch, indices)?;
         let slots_per_epoch = self.preset(call)?.slots_per_epoch();
-        let read = |reply: &Reply| {
-            let answer: DutiesJson<SlotDutyJson> = read_json(reply)?;
-            all_in(epoch, slots_per_epoch, answer.data.iter().map(|duty| duty.slot.0)).map(|()| answer)
-        };
+        let read =
+            |reply: &Reply| read_duties(reply, epoch, slots_per_epoch, |duty: &SlotDutyJson| duty.slot);
         Ok(self.read(call, request, read).await?.into())
     }
 
@@ -92,13 +88,8 @@ impl BeaconNodes {
         &self,
         messages: &[PayloadAttestationMessage],
     ) -> Result<Submission, BeaconError> {
-        let call = Call::SubmitPayloadAttestations;
-        if messages.is_empty() {
-            return Err(BeaconError::Unsendable { call, why: "an empty batch" });
-        }
-        let body = encode(call, messages)?;
-        let request = Request::post("/eth/v1/beacon/pool/payload_attestations".into(), body);
-        self.submit(call, request.version(BeaconFork::Gloas.name())).await
+        let path = "/eth/v1/beacon/pool/payload_attestations";
+        self.submit_batch(Call::SubmitPayloadAttestations, path, Some(BeaconFork::Gloas), messages).await
     }
 }
 
@@ -107,11 +98,7 @@ fn observation(reply: &Reply, slot: Slot) -> Result<PayloadAttestationData, Call
     if reply.body.is_empty() {
         return Err(CallError::not_found("the node saw no block of this slot"));
     }
-    let data = match reply.encoding {
-        Encoding::Ssz => PayloadAttestationData::from_ssz_bytes(&reply.body)
-            .map_err(|error| CallError::Malformed(format!("payload attestation data: {error:?}")))?,
-        Encoding::Json => read_json::<Data<PayloadAttestationData>>(reply)?.data,
-    };
+    let data: PayloadAttestationData = read_object(reply)?;
     if data.slot != slot {
         let why = format!("payload attestation data for slot {} where slot {slot} was asked for", data.slot);
         return Err(CallError::Malformed(why));

@@ -8,6 +8,7 @@ use crate::ask::broadcast::Sending;
 use crate::http::call::Call;
 use crate::http::error::{BeaconError, CallError};
 use crate::http::event::NodeId;
+use crate::http::json::read_ssz;
 use crate::http::quoted::Quoted;
 use crate::http::{Encoding, Reply, Request};
 use crate::node::supervise::Asking;
@@ -73,17 +74,16 @@ fn read(reply: &Reply, preset: PresetName) -> Result<(AnyProposedBlock, Option<O
 }
 
 fn read_as<P: Preset>(reply: &Reply) -> Result<(ProposedBlock<P>, Option<OwnPayload>), CallError> {
-    let unsaid = |what| CallError::Malformed(format!("a block in SSZ without the header {what}"));
     let (fork, is_included, json) = match reply.encoding {
         Encoding::Ssz => {
-            let fork = reply.version.ok_or_else(|| unsaid("Eth-Consensus-Version"))?;
-            let is_included =
-                reply.payload_included.ok_or_else(|| unsaid("Eth-Execution-Payload-Included"))?;
+            let fork = reply.version.ok_or_else(|| CallError::missing_header("Eth-Consensus-Version"))?;
+            let is_included = reply
+                .payload_included
+                .ok_or_else(|| CallError::missing_header("Eth-Execution-Payload-Included"))?;
             (fork, is_included, None)
         }
         Encoding::Json => {
-            let json: BlockJson<'_> =
-                serde_json::from_slice(&reply.body).map_err(|error| unreadable(&error))?;
+            let json: BlockJson<'_> = serde_json::from_slice(&reply.body).map_err(CallError::malformed)?;
             (json.version, json.execution_payload_included, Some(json.data.get()))
         }
     };
@@ -107,13 +107,9 @@ fn read_as<P: Preset>(reply: &Reply) -> Result<(ProposedBlock<P>, Option<OwnPayl
 
 fn decode<T: Decode + for<'a> Deserialize<'a>>(reply: &Reply, json: Option<&str>) -> Result<T, CallError> {
     match json {
-        Some(json) => serde_json::from_str(json).map_err(|error| unreadable(&error)),
-        None => T::from_ssz_bytes(&reply.body).map_err(|error| unreadable(&format!("{error:?}"))),
+        Some(json) => serde_json::from_str(json).map_err(CallError::malformed),
+        None => read_ssz(reply),
     }
-}
-
-fn unreadable(error: &dyn std::fmt::Display) -> CallError {
-    CallError::Malformed(error.to_string())
 }
 
 impl BeaconNodes {

@@ -3,11 +3,10 @@
 //! Sources: beacon-APIs `submitProposerPreferences` (404 at a node that does not have Gloas yet), `submitBuilderPreferences`.
 
 use crate::ask::broadcast::Submission;
-use crate::http::Request;
 use crate::http::call::Call;
 use crate::http::error::BeaconError;
 use crate::http::quoted::Quoted;
-use crate::nodes::{BeaconNodes, encode};
+use crate::nodes::BeaconNodes;
 use serde::{Serialize, Serializer};
 use types::beacon::gloas::preferences::{SignedBuilderRequestAuth, SignedProposerPreferences};
 use types::{BeaconFork, PublicKeyBytes};
@@ -39,7 +38,8 @@ impl BeaconNodes {
         &self,
         preferences: &[SignedProposerPreferences],
     ) -> Result<Submission, BeaconError> {
-        self.prefer(Call::SubmitPreferences, "/eth/v1/validator/proposer_preferences", preferences).await
+        let path = "/eth/v1/validator/proposer_preferences";
+        self.submit_batch(Call::SubmitPreferences, path, Some(BeaconFork::Gloas), preferences).await
     }
 
     /// Tells every node which builders to ask for which proposer.
@@ -50,20 +50,7 @@ impl BeaconNodes {
         &self,
         preferences: &[BuilderPreferences],
     ) -> Result<Submission, BeaconError> {
-        self.prefer(Call::SubmitBuilderPreferences, "/eth/v1/validator/builder_preferences", preferences)
-            .await
-    }
-
-    async fn prefer<T: Serialize>(
-        &self,
-        call: Call,
-        path: &str,
-        items: &[T],
-    ) -> Result<Submission, BeaconError> {
-        if items.is_empty() {
-            return Err(BeaconError::Unsendable { call, why: "an empty batch" });
-        }
-        let request = Request::post(path.into(), encode(call, items)?).version(BeaconFork::Gloas.name());
-        self.submit(call, request).await
+        let path = "/eth/v1/validator/builder_preferences";
+        self.submit_batch(Call::SubmitBuilderPreferences, path, Some(BeaconFork::Gloas), preferences).await
     }
 }

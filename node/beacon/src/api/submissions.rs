@@ -8,7 +8,7 @@ use crate::http::Request;
 use crate::http::call::Call;
 use crate::http::error::BeaconError;
 use crate::http::quoted::Quoted;
-use crate::nodes::{BeaconNodes, encode, unencodable};
+use crate::nodes::{BeaconNodes, unencodable};
 use types::beacon::{Attestation, BeaconFork, SingleAttestation, SyncCommitteeMessage};
 use types::{CommitteeIndex, Epoch, Slot, ValidatorIndex};
 
@@ -152,12 +152,8 @@ impl BeaconNodes {
         &self,
         messages: &[SyncCommitteeMessage],
     ) -> Result<Submission, BeaconError> {
-        let call = Call::SubmitSyncMessages;
-        if messages.is_empty() {
-            return Err(BeaconError::Unsendable { call, why: "an empty batch" });
-        }
-        let body = encode(call, messages)?;
-        self.submit(call, Request::post("/eth/v1/beacon/pool/sync_committees".into(), body)).await
+        self.submit_batch(Call::SubmitSyncMessages, "/eth/v1/beacon/pool/sync_committees", None, messages)
+            .await
     }
 
     /// Announces attestations to come to every node. No subscriptions, no call.

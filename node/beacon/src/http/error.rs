@@ -218,6 +218,16 @@ impl CallError {
         matches!(self, Self::Status { status: 404 | 405, .. })
     }
 
+    /// An answer that a decoder refused.
+    pub(crate) fn malformed(error: impl fmt::Display) -> Self {
+        Self::Malformed(error.to_string())
+    }
+
+    /// A block in SSZ that cannot be decoded without this header.
+    pub(crate) fn missing_header(name: &str) -> Self {
+        Self::Malformed(format!("a block in SSZ without the header {name}"))
+    }
+
     /// That there is no such thing, where a node says it otherwise than with 404.
     pub(crate) fn not_found(message: &str) -> Self {
         Self::Status { status: 404, message: message.to_owned(), failures: Vec::new() }
@@ -266,7 +276,7 @@ pub enum BeaconError {
         nodes: Vec<(NodeName, String)>,
     },
     /// Every node asked failed.
-    #[error("{call}: no beacon node gave an answer within {budget:?}{}", Attempts(.attempts))]
+    #[error("{call}: no beacon node gave an answer within {budget:?}{}", Reasons(.attempts))]
     AllFailed {
         /// The kind of call.
         call: Call,
@@ -361,24 +371,12 @@ impl fmt::Display for NodeName {
 }
 
 /// Shows `: a: reason; b: reason`, or nothing.
-struct Reasons<'a>(&'a [(NodeName, String)]);
+struct Reasons<'a, T>(&'a [(NodeName, T)]);
 
-impl fmt::Display for Reasons<'_> {
+impl<T: fmt::Display> fmt::Display for Reasons<'_, T> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         for (position, (node, reason)) in self.0.iter().enumerate() {
             write!(f, "{} {node}: {reason}", if position == 0 { ":" } else { ";" })?;
-        }
-        Ok(())
-    }
-}
-
-/// As [`Reasons`], for failed attempts.
-struct Attempts<'a>(&'a [(NodeName, CallError)]);
-
-impl fmt::Display for Attempts<'_> {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        for (position, (node, error)) in self.0.iter().enumerate() {
-            write!(f, "{} {node}: {error}", if position == 0 { ":" } else { ";" })?;
         }
         Ok(())
     }

@@ -1,6 +1,7 @@
 //! What a beacon node says unasked (`GET /eth/v1/events`), typed.
 
 use crate::http::error::NodeName;
+use crate::http::json::Data;
 use crate::http::quoted::Quoted;
 use crate::http::sse::Frame;
 use serde::Deserialize;
@@ -88,7 +89,7 @@ impl EventKind {
     pub(crate) fn read(frame: &Frame) -> Result<Option<Self>, serde_json::Error> {
         let kind = match frame.event.as_str() {
             "head" => Self::Head(serde_json::from_str::<HeadJson>(&frame.data)?.into()),
-            "head_v2" => Self::Head(serde_json::from_str::<Versioned<HeadV2Json>>(&frame.data)?.data.into()),
+            "head_v2" => Self::Head(serde_json::from_str::<Data<HeadV2Json>>(&frame.data)?.data.into()),
             "chain_reorg" => Self::Reorg(serde_json::from_str::<ReorgJson>(&frame.data)?.into()),
             "finalized_checkpoint" => {
                 Self::Finalized(serde_json::from_str::<FinalizedJson>(&frame.data)?.into())
@@ -122,11 +123,6 @@ impl From<HeadJson> for Head {
             execution_optimistic: json.execution_optimistic,
         }
     }
-}
-
-#[derive(Deserialize)]
-struct Versioned<T> {
-    data: T,
 }
 
 /// Told once for a block, and from Gloas on again when its payload is there: the same head both times.

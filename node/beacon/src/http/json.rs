@@ -1,9 +1,10 @@
-//! Answers in JSON.
+//! Answers in JSON, and those that may come in SSZ instead.
 
 use crate::http::error::CallError;
 use crate::http::{Encoding, Reply};
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
+use types::Decode;
 
 /// The envelope of most answers.
 #[derive(Deserialize)]
@@ -16,5 +17,18 @@ pub(crate) fn read_json<T: DeserializeOwned>(reply: &Reply) -> Result<T, CallErr
     if reply.encoding != Encoding::Json {
         return Err(CallError::Malformed("SSZ where only JSON was asked for".into()));
     }
-    serde_json::from_slice(&reply.body).map_err(|error| CallError::Malformed(error.to_string()))
+    serde_json::from_slice(&reply.body).map_err(CallError::malformed)
+}
+
+/// Reads an SSZ answer.
+pub(crate) fn read_ssz<T: Decode>(reply: &Reply) -> Result<T, CallError> {
+    T::from_ssz_bytes(&reply.body).map_err(|error| CallError::Malformed(format!("not valid SSZ: {error:?}")))
+}
+
+/// Reads one object, in SSZ or as the `data` of JSON.
+pub(crate) fn read_object<T: Decode + DeserializeOwned>(reply: &Reply) -> Result<T, CallError> {
+    match reply.encoding {
+        Encoding::Ssz => read_ssz(reply),
+        Encoding::Json => Ok(read_json::<Data<T>>(reply)?.data),
+    }
 }

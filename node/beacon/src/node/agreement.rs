@@ -91,10 +91,9 @@ impl Agreement {
 
     /// A node was looked at for the first time, whatever came of it.
     pub fn note_attempt(&self, node: NodeId) {
-        if self.state().attempted.insert(node) {
-            self.changed.send_modify(|count| *count = count.wrapping_add(1));
-        } else if self.changed.receiver_count() > 0 {
-            // Somebody waits for the chain although every node was looked at: tell each further round.
+        let is_first = self.state().attempted.insert(node);
+        // Whoever still waits for the chain hears of each further round too.
+        if is_first || self.changed.receiver_count() > 0 {
             self.changed.send_modify(|count| *count = count.wrapping_add(1));
         }
     }
