@@ -2,6 +2,7 @@
 // then the beacon chain and everything that lives on it.
 import { mkdirSync, rmSync } from "node:fs";
 import { Network } from "../judge/network.mjs";
+import { firstSlotOf } from "../lib/beacon-api.mjs";
 import { endOnInterrupt } from "../lib/interrupt.mjs";
 import { Processes, endAll } from "../lib/processes.mjs";
 import { buildProgram } from "../lib/programs.mjs";
@@ -16,9 +17,16 @@ export function stepPrinter() {
   return /** @param {string} text */ (text) => console.log(`[${String(Math.round((Date.now() - start) / 1000)).padStart(4)} s] ${text}`);
 }
 
-/** Whatever `untilFinalized` says: finality is reached, and after this time it is enough. */
-const ENOUGH = { finalized: 3, seconds: 1_080 };
-const TABLE_DEADLINE_MILLIS = 600_000;
+/** Epochs from one epoch's start to its finality, with three to spare. */
+const FINALITY_EPOCHS = 5;
+const LEAST_DEADLINE_MILLIS = 600_000;
+
+/**
+ * How long `up` waits, from genesis, for an epoch to be finalized.
+ * @param {number} epoch
+ * @param {number} secondsPerSlot
+ */
+export const finalityDeadlineMillis = (epoch, secondsPerSlot) => Math.max(LEAST_DEADLINE_MILLIS, firstSlotOf(epoch + FINALITY_EPOCHS) * secondsPerSlot * 1000);
 
 /**
  * Throws when a network runs in the folder; removes what is left of an earlier one.
@@ -37,7 +45,6 @@ export function clearFolder(layout, processes) {
  * @param {{ secondsPerSlot: number, binary?: string, untilFinalized: number }} input
  */
 export async function up(layout, { secondsPerSlot, binary, untilFinalized }) {
-  const started = Date.now();
   const step = stepPrinter();
   const processes = new Processes(layout);
   clearFolder(layout, processes);
@@ -46,10 +53,8 @@ export async function up(layout, { secondsPerSlot, binary, untilFinalized }) {
   const net = new Network({ layout, program });
   try {
     await net.start({ secondsPerSlot, step });
-    const isTimeUp = () => Date.now() - started > ENOUGH.seconds * 1000;
-    /** @param {{ finalized: number }} input */
-    const isDone = ({ finalized }) => finalized >= untilFinalized || (finalized >= ENOUGH.finalized && isTimeUp());
-    await watch(() => snapshot(net), isDone, { everyMillis: secondsPerSlot * 1000, deadlineMillis: TABLE_DEADLINE_MILLIS });
+    const deadlineMillis = finalityDeadlineMillis(untilFinalized, secondsPerSlot);
+    await watch(() => snapshot(net), ({ finalized }) => finalized >= untilFinalized, { everyMillis: secondsPerSlot * 1000, deadlineMillis });
   } catch (error) {
     console.error(`\nup failed; the logs are in ${layout.logDir}`);
     await endAll(processes);

@@ -15,6 +15,7 @@ import { membersNow, swing } from "../lib/state.mjs";
 import { Tail } from "../lib/tail.mjs";
 import { waitFor } from "../lib/wait.mjs";
 import { encryptKeystore } from "../setup/keystore.mjs";
+import { finalityDeadlineMillis } from "../setup/up.mjs";
 
 test("interop keys are those of the published list", () => {
   assert.equal(interopSecret(0).toString("hex"), "25295f0d1d592a90b333e26e85149708208e9f8e8bc18f6c77bd62f8ad7a6866");
@@ -73,6 +74,23 @@ test("a tail reads whole lines once", () => {
   assert.deepEqual(tail.read(), [{ a: 2 }]);
   assert.deepEqual(tail.read(), []);
   rmSync(dir, { recursive: true });
+});
+
+test("a character that is written in two parts is read whole", (t) => {
+  const dir = mkdtempSync(path.join(os.tmpdir(), "tail-"));
+  t.after(() => rmSync(dir, { recursive: true }));
+  const file = path.join(dir, "log.jsonl");
+  const [tail, line] = [new Tail(file), Buffer.from('"µs"\n')];
+  appendFileSync(file, line.subarray(0, 2));
+  assert.deepEqual(tail.read(), []);
+  appendFileSync(file, line.subarray(2));
+  assert.deepEqual(tail.read(), ["µs"]);
+});
+
+test("up waits longer than the chain needs to finalize the epoch that was asked for", () => {
+  for (const [epoch, secondsPerSlot] of [[2, 3], [30, 3], [2, 30], [10, 12]]) {
+    assert.ok(finalityDeadlineMillis(epoch, secondsPerSlot) > (epoch + 3) * 8 * secondsPerSlot * 1000, `epoch ${epoch}, slots of ${secondsPerSlot} s`);
+  }
 });
 
 test("a process is known by id and start time, and ends when told", async () => {
