@@ -7,7 +7,7 @@ import { OPERATORS, PLAN } from "./plan.mjs";
 /** @import { Peer } from "../devnet.d/lib/types.mjs" */
 
 /** Peers that a mesh has at least where the topic has so many (D_low). */
-const MESH_LOW = 6;
+export const MESH_LOW = 6;
 
 /**
  * @param {Layout} layout
@@ -38,7 +38,7 @@ export async function allPeers(layout) {
  * Sizes of the meshes of an operator, smallest first.
  * @param {Peer[]} peers
  */
-export function meshSizes(peers) {
+function meshSizes(peers) {
   const sizes = countBy(peers.flatMap(({ mesh }) => mesh), (subnet) => subnet);
   return [...sizes.values()].sort((a, b) => a - b);
 }
@@ -47,7 +47,7 @@ export function meshSizes(peers) {
  * Smallest first, what the meshes of an operator must have: all other members of the committee, or six.
  * @param {number} operator
  */
-export function wantedSizes(operator) {
+function wantedSizes(operator) {
   return clustersOf(PLAN, operator)
     .map(({ operators }) => Math.min(operators.length - 1, MESH_LOW))
     .sort((a, b) => a - b);
@@ -58,7 +58,7 @@ export function wantedSizes(operator) {
  * @param {number} operator
  * @param {Peer[] | null} peers
  */
-export function isMeshed(operator, peers) {
+function isMeshed(operator, peers) {
   const sizes = peers ? meshSizes(peers) : [];
   return wantedSizes(operator).every((wanted, at) => (sizes[at] ?? 0) >= wanted);
 }

@@ -1,6 +1,7 @@
 // Who is cut off, stopped, killed or dialled while dialling is back in every mesh within a minute, and nobody holds it against him.
 import { existsSync, readFileSync } from "node:fs";
 import { sleep, waitFor } from "../devnet.d/lib/wait.mjs";
+import { MESH_LOW } from "./meshes.mjs";
 import { OPERATORS, USUAL } from "./plan.mjs";
 import { Talkers } from "./talkers.mjs";
 /** @import { Peers } from "./meshes.mjs" */
@@ -11,8 +12,6 @@ const KINDS = /** @type {const} */ (["cut", "frozen", "killed", "dialling"]);
 const AWAY_MILLIS = 40_000;
 /** Everybody has to be back in this time. */
 const BACK_MILLIS = 60_000;
-/** D_low of gossipsub. */
-const MESH_LOW = 6;
 /** Endings that are a judgement of the peer. */
 const JUDGEMENTS = /left: (BadScore|Trimmed|Flooding|HandshakeFailed|NoSharedSubnet|OtherNetwork)/g;
 
@@ -151,7 +150,8 @@ export async function showReturns(net, subnets) {
     report.check(`round ${number + 1} of ${all.length} (${who}): the killed and the dialling are back`, restarted.seconds !== null, describe(restarted));
     report.check("... and so are the cut off and the frozen: every mesh is whole, no score below 0", back.seconds !== null, describe(back));
     if (number === 0) {
-      const left = OPERATORS.filter((_, index) => index >= 8).map((node) => OPERATORS.indexOf(node));
+      const disturbed = Object.values(round).flat();
+      const left = [...OPERATORS.keys()].filter((index) => !disturbed.includes(OPERATORS[index]));
       const later = await talkers.heard();
       const rate = Math.min(...left.map((index) => later[index] - heard[index])) / ((Date.now() - at) / 1000);
       net.note(`${subnets} subnets, ${rate.toFixed(0)} messages a second heard by those who were left alone`);

@@ -3,7 +3,6 @@ import { rmSync } from "node:fs";
 import { valueAt } from "../devnet.d/lib/maps.mjs";
 import { waitFor } from "../devnet.d/lib/wait.mjs";
 import { writeNetworkFile } from "../devnet.d/setup/network-file.mjs";
-import { operatorName } from "../devnet.d/setup/operators.mjs";
 import { within } from "./namespaces.mjs";
 import { OPERATORS, PORTS, SECONDS_PER_SLOT, peerAddress } from "./plan.mjs";
 import { tell } from "./switch.mjs";
@@ -44,7 +43,7 @@ export class Talkers {
    * Not an operator's name: its log is another one.
    * @param {number} node
    */
-  name = (node) => operatorName(node).replace("operator", "talker");
+  name = (node) => `talker-${node}`;
 
   /**
    * One answer; a talker that stands still gives none.

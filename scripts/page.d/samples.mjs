@@ -107,7 +107,7 @@ const status = (validators, changes = {}) => ({
 });
 
 /** A failed attestation: two of four were silent, and a third was late. @param {number} slot @param {number} index @param {Partial<Duty>} [changes] @returns {Duty} */
-export const failedDuty = (slot, index, changes = {}) => ({
+const failedDuty = (slot, index, changes = {}) => ({
   slot,
   role: "attester",
   validator_index: 1_200_000 + index,

@@ -1,10 +1,9 @@
 // Faults of one beacon node of two: the operators must notice, and do their duties with the other one.
 import { ratio } from "../judge/inclusion.mjs";
-import { percent } from "../judge/report.mjs";
+import { inPercent, percent } from "../judge/report.mjs";
 import { votesOfAttestation } from "../judge/votes.mjs";
 import { BeaconApi } from "../lib/beacon-api.mjs";
 import { valueAt } from "../lib/maps.mjs";
-import { inPercent } from "./claims.mjs";
 import { LIMITS, MOST, WELL, claimDone, during, everybody, rowsOf } from "./during.mjs";
 import { accountHeads, compareHeads } from "./judge.mjs";
 import { failedIn, named, promptShare } from "./lines.mjs";

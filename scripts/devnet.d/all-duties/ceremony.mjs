@@ -1,10 +1,11 @@
 // Validators whose keys never existed whole: made by four operators in a ceremony before genesis, given to seven by the same operators at work.
 import { readFileSync } from "node:fs";
 import path from "node:path";
+import { inPercent } from "../judge/report.mjs";
 import { epochOf } from "../lib/beacon-api.mjs";
 import { windowOf } from "../lib/window.mjs";
 import { reshareValidators } from "../setup/ceremony.mjs";
-import { claimVotes, inPercent, tellRefusals } from "./claims.mjs";
+import { claimVotes, tellRefusals } from "./claims.mjs";
 import { tellLedgers } from "./ledger-claims.mjs";
 import { claimPairs, claimTakeover } from "./moved-claims.mjs";
 import { LAST_EPOCH } from "./moved-judge.mjs";

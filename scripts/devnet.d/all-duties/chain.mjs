@@ -1,5 +1,5 @@
 // The chain that lives on Capstan alone: fourteen epochs over both forks, with an exit requested on the contract.
-import { percent } from "../judge/report.mjs";
+import { percent, span } from "../judge/report.mjs";
 import { claimBalances } from "../judge/totals.mjs";
 import { epochOf, firstSlotOf } from "../lib/beacon-api.mjs";
 import { SLOTS_PER_EPOCH } from "../lib/layout.mjs";
@@ -7,10 +7,10 @@ import { valueAt } from "../lib/maps.mjs";
 import { clusterOf, validatorsOf } from "../lib/plans.mjs";
 import { Tail } from "../lib/tail.mjs";
 import { inWindow, windowOf } from "../lib/window.mjs";
+import { listenerLog, startListener } from "../setup/testkit.mjs";
 import { claimAnnounced, claimBlocks, claimFinality, claimForkMessages, claimForks, claimFull, claimRecipients, claimSync, claimVotes, tellRefusals } from "./claims.mjs";
 import { claimExit, requestExit } from "./exit.mjs";
 import { claimBooks, claimSelected, selectedIn, tellLedgers } from "./ledger-claims.mjs";
-import { listenerLog, startListener } from "./liars.mjs";
 import { judgeWithheld, signedShare } from "./listening.mjs";
 /** @import { Network } from "../judge/network.mjs" */
 /** @import { Window } from "../lib/types.mjs" */
@@ -111,6 +111,6 @@ function claimDoppelganger(net, window, lines) {
     const mine = new Set(validatorsOf(net.plan, operator));
     const duties = net.evidence.duties.filter(({ slot, validator }) => inWindow(window, slot) && mine.has(validator));
     const { due, signed, share } = signedShare({ lines, duties, operator });
-    report.check(`and then signs: its signatures of ${percent(SIGNED_SHARE)} of its validators' votes are heard`, due > 0 && share >= SIGNED_SHARE, `slots ${window.from} to ${window.to}: ${signed} of ${due} (${percent(share)})`);
+    report.check(`and then signs: its signatures of ${percent(SIGNED_SHARE)} of its validators' votes are heard`, due > 0 && share >= SIGNED_SHARE, `${span(window)}: ${signed} of ${due} (${percent(share)})`);
   }
 }

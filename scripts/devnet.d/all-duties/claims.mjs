@@ -2,8 +2,9 @@
 import { readFileSync } from "node:fs";
 import { Announced, judgePrepared, judgeSubscribed, judgeSyncSubscribed } from "../judge/announced.mjs";
 import { accountSync, accountVotes, ratio } from "../judge/inclusion.mjs";
+import { dutyKey } from "../judge/keys.mjs";
 import { keysOf } from "../judge/published.mjs";
-import { percent } from "../judge/report.mjs";
+import { examples, percent, span } from "../judge/report.mjs";
 import { epochOf, firstSlotOf } from "../lib/beacon-api.mjs";
 import { SLOTS_PER_EPOCH } from "../lib/layout.mjs";
 import { countBy, valueAt } from "../lib/maps.mjs";
@@ -11,25 +12,11 @@ import { clusterValidators, range, validatorsOf } from "../lib/plans.mjs";
 import { accountBlocks, accountForks, accountFull, accountRecipients, judgeFinality } from "./judge.mjs";
 import { domainsOf, judgeForkMessages } from "./listening.mjs";
 /** @import { Network } from "../judge/network.mjs" */
-/** @import { SlotDuty, Window } from "../lib/types.mjs" */
+/** @import { Window } from "../lib/types.mjs" */
 /** @import { Astray, ListenerLine } from "./listening.mjs" */
 
 export const LIMITS = { blocks: 0.98, votes: 0.99, sync: 0.99 };
 const SHOWN = 6;
-
-/** @param {number} limit */
-export const inPercent = (limit) => `${Math.round(100 * limit)} %`;
-
-/**
- * @template T
- * @param {T[]} list
- * @param {(item: T) => string} text
- */
-export const shown = (list, text) => (list.length === 0 ? "" : `; ${list.slice(0, SHOWN).map(text).join(" ")}${list.length > SHOWN ? ` and ${list.length - SHOWN} more` : ""}`);
-/** @param {SlotDuty} duty */
-const slotAndValidator = ({ slot, validator }) => `${slot}/${validator}`;
-/** @param {Window} window */
-export const span = ({ from, to }) => `slots ${from} to ${to}`;
 
 /**
  * @param {Network} net
@@ -50,7 +37,7 @@ export function claimBlocks(net, window, { share = LIMITS.blocks, claim = "98 % 
   const { evidence } = net;
   const published = keysOf(evidence.items("proposer", window));
   const account = accountBlocks({ window, blocks: evidence.blocks, published, proposerOf: (slot) => evidence.proposerOf(slot), isCounted });
-  const empty = shown(account.empty, ({ slot, proposer }) => `${slot}/${proposer}`);
+  const empty = examples(account.empty, ({ slot, proposer }) => `${slot}/${proposer}`);
   return net.report.check(
     claim,
     account.due > 0 && account.foreign.length === 0 && ratio(account.ours, account.due) >= share,
@@ -68,7 +55,7 @@ export function claimVotes(net, window, { share = LIMITS.votes, claim = "99 % of
   const everybody = new Set(range({ first: 0, last: net.plan.validators - 1 }));
   const account = accountVotes({ duties, validators, aggregators: everybody, included, ...window });
   const { due, included: count, missing } = account;
-  return net.report.check(claim, due > 0 && ratio(count, due) >= share, `${span(window)}: ${count} of ${due} (${percent(ratio(count, due))})${shown(missing, slotAndValidator)}`);
+  return net.report.check(claim, due > 0 && ratio(count, due) >= share, `${span(window)}: ${count} of ${due} (${percent(ratio(count, due))})${examples(missing, dutyKey)}`);
 }
 
 /**
@@ -82,7 +69,7 @@ export function claimSync(net, window, { share = LIMITS.sync, claim = "99 % of t
   return net.report.check(
     claim,
     due > 0 && ratio(included, due) >= share,
-    `${span(window)}: ${included} of ${due} (${percent(ratio(included, due))}), ${noBlock} before an empty slot${shown(missing, slotAndValidator)}`,
+    `${span(window)}: ${included} of ${due} (${percent(ratio(included, due))}), ${noBlock} before an empty slot${examples(missing, dutyKey)}`,
   );
 }
 
@@ -103,7 +90,7 @@ export function tellRefusals(net) {
  */
 export function claimRecipients(net, window, recipientOf) {
   const { due, right, wrong } = accountRecipients({ window, blocks: net.evidence.blocks, recipientOf });
-  net.report.check("every block pays the owner of its proposer", due > 0 && wrong.length === 0, `${right} of ${due}${shown(wrong, ({ slot, proposer, paid }) => `${slot}/${proposer} pays ${paid}`)}`);
+  net.report.check("every block pays the owner of its proposer", due > 0 && wrong.length === 0, `${right} of ${due}${examples(wrong, ({ slot, proposer, paid }) => `${slot}/${proposer} pays ${paid}`)}`);
 }
 
 /**
@@ -135,7 +122,7 @@ export function claimForkMessages(net, window, lines) {
   net.report.check(
     `duties before slot ${booleSlot} are on Alan's topics, with its domain and roles, those from it on on Boole's, in every epoch those of every operator`,
     counts.alan > 0 && counts.boole > 0 && astray.length === 0 && unheard.length === 0,
-    `${span(window)}: ${counts.alan} messages of Alan's slots and ${counts.boole} of Boole's heard, ${astray.length} astray${shown(astray, first)}${unheard.length === 0 ? "" : `; not heard: ${unheard.slice(0, SHOWN).join(", ")}`}`,
+    `${span(window)}: ${counts.alan} messages of Alan's slots and ${counts.boole} of Boole's heard, ${astray.length} astray${examples(astray, first)}${unheard.length === 0 ? "" : `; not heard: ${unheard.slice(0, SHOWN).join(", ")}`}`,
   );
 }
 
@@ -147,7 +134,7 @@ export function claimForkMessages(net, window, lines) {
 export function claimFull(net, window) {
   const { blocks } = net.evidence;
   const { due, full, missing } = accountFull({ window, blocks, published: net.evidence.items("proposer", window) });
-  net.report.check("every block was published full by an operator", due > 0 && missing.length === 0, `${span(window)}: ${full} of ${due}${shown(missing, String)}`);
+  net.report.check("every block was published full by an operator", due > 0 && missing.length === 0, `${span(window)}: ${full} of ${due}${examples(missing)}`);
 }
 
 /**
@@ -180,6 +167,6 @@ export function claimAnnounced(net, window, recipientOf) {
     /** @param {"due" | "good"} name */
     const sum = (name) => accounts.reduce((total, account) => total + account[name], 0);
     const missing = accounts.flatMap((account) => account.missing);
-    net.report.check(`${claim}, by each of its operators at each beacon node`, accounts.every(({ due }) => due > 0) && missing.length === 0, `${span(window)}: ${sum("good")} of ${sum("due")}${shown(missing, String)}`);
+    net.report.check(`${claim}, by each of its operators at each beacon node`, accounts.every(({ due }) => due > 0) && missing.length === 0, `${span(window)}: ${sum("good")} of ${sum("due")}${examples(missing)}`);
   }
 }

@@ -3,6 +3,7 @@
 import { spawn } from "node:child_process";
 import { closeSync, cpSync, openSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import path from "node:path";
+import { span } from "../judge/report.mjs";
 import { sleep } from "../lib/wait.mjs";
 /** @import { ChildProcess } from "node:child_process" */
 /** @import { Network } from "../judge/network.mjs" */
@@ -141,7 +142,7 @@ async function besideOneAtWork(net) {
   const done = votes.filter(({ outcome }) => outcome === "submitted");
   const others = votes.filter(({ outcome }) => outcome !== "submitted").map(({ slot, outcome, reason }) => `${slot}: ${reason ?? outcome}`);
   const told = others.length === 0 ? "" : ` (${[...new Set(others)].join(", ")})`;
-  report.check("the one at work does all its votes meanwhile", votes.length > 0 && done.length === votes.length, `${done.length} of ${votes.length} in slots ${window.from} to ${window.to}${told}`);
+  report.check("the one at work does all its votes meanwhile", votes.length > 0 && done.length === votes.length, `${done.length} of ${votes.length} in ${span(window)}${told}`);
 }
 
 /**

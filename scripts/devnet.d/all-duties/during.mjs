@@ -1,10 +1,10 @@
 // A fault that lasts a window of slots, and what must be done of everybody's duties in spite of it.
 import { accountDone } from "../judge/books.mjs";
 import { ratio } from "../judge/inclusion.mjs";
-import { percent } from "../judge/report.mjs";
-import { range } from "../lib/plans.mjs";
+import { inPercent, percent } from "../judge/report.mjs";
+import { clusterValidators } from "../lib/plans.mjs";
 import { windowOf } from "../lib/window.mjs";
-import { claimBlocks, claimSync, claimVotes, inPercent } from "./claims.mjs";
+import { claimBlocks, claimSync, claimVotes } from "./claims.mjs";
 import { claimSelected, dutiesSeen } from "./ledger-claims.mjs";
 /** @import { Network } from "../judge/network.mjs" */
 /** @import { Window } from "../lib/types.mjs" */
@@ -27,7 +27,7 @@ export const MOST = 0.9;
  * The validators of all clusters.
  * @param {Network} net
  */
-export const everybody = (net) => new Set(net.plan.clusters.flatMap(range));
+export const everybody = (net) => new Set(clusterValidators(net.plan));
 
 /**
  * Runs `window` slots of a fault between `begin` and `end`; the epoch before it is for the change. `look` is taken at the end of

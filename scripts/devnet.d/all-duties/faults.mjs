@@ -1,16 +1,16 @@
 // Faults, one after the other on one network. Each is made from outside, lasts two epochs, and must show as the line that
 // it is in the ledgers of operators that are well; what can be done in spite of it is done, by everybody's word but theirs.
+import { startFar, startFromFar } from "../far/far.mjs";
 import { ASSIGNED_ROLES } from "../judge/books.mjs";
 import { validatorOfKey } from "../judge/keys.mjs";
-import { millis, percent } from "../judge/report.mjs";
+import { inPercent, millis, percent } from "../judge/report.mjs";
 import { epochOf } from "../lib/beacon-api.mjs";
+import { startWithWrongClock } from "../lib/faketime.mjs";
 import { faulty, range } from "../lib/plans.mjs";
 import { waitFor } from "../lib/wait.mjs";
 import { BEACON_FAULTS } from "./beacon-faults.mjs";
-import { inPercent } from "./claims.mjs";
 import { LIMITS, MOST, WELL, claimDone, during, everybody, rowsOf } from "./during.mjs";
 import { dutiesSeen, selectedIn, tellLedgers } from "./ledger-claims.mjs";
-import { startFar, startFromFar, startWithWrongClock } from "./liars.mjs";
 import { LIES } from "./lies.mjs";
 import { behind, lostRows, missingShare, named, onTimeShare, warnedShare } from "./lines.mjs";
 import { tellWords } from "./words.mjs";

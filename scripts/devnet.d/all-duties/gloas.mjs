@@ -2,11 +2,11 @@
 // then the payload of a block does not come.
 import { PTC_SIZE } from "@lodestar/params";
 import { ratio } from "../judge/inclusion.mjs";
-import { percent } from "../judge/report.mjs";
+import { examples, percent, span } from "../judge/report.mjs";
 import { claimBalances } from "../judge/totals.mjs";
 import { votesOfAttestation } from "../judge/votes.mjs";
 import { firstSlotOf } from "../lib/beacon-api.mjs";
-import { request } from "../lib/http.mjs";
+import { post } from "../lib/http.mjs";
 import { SLOTS_PER_EPOCH } from "../lib/layout.mjs";
 import { slotsOf, windowOf } from "../lib/window.mjs";
 import { claimBlocks, claimFinality, claimSync, claimVotes, tellRefusals } from "./claims.mjs";
@@ -21,9 +21,6 @@ const LIMITS = { payloads: 0.98, statuses: 0.99, seats: 0.95 };
 const WITH_ONE_DEAD = { payloads: 0.87, statuses: 0.99, seats: 0.9 };
 const DEAD = 2;
 
-/** @param {(string | number)[]} list */
-const some = (list) => (list.length === 0 ? "" : `; ${list.slice(0, 8).join(" ")}`);
-
 /**
  * @param {Network} net
  * @param {Window} window
@@ -33,15 +30,14 @@ const some = (list) => (list.length === 0 ? "" : `; ${list.slice(0, 8).join(" ")
 function claimPayloads(net, window, limits, prefix = "") {
   const { report, evidence } = net;
   const { blocks } = evidence;
-  const span = `slots ${window.from} to ${window.to}`;
   const payloads = accountPayloads({ window, blocks });
-  report.check(`${prefix}${percent(limits.payloads)} of the slots have a block and its payload`, ratio(payloads.full, payloads.due) >= limits.payloads, `${span}: ${payloads.full} of ${payloads.due}${some(payloads.missing)}`);
+  report.check(`${prefix}${percent(limits.payloads)} of the slots have a block and its payload`, ratio(payloads.full, payloads.due) >= limits.payloads, `${span(window)}: ${payloads.full} of ${payloads.due}${examples(payloads.missing)}`);
   /** @param {Attestation} attestation */
   const votesOf = (attestation) => votesOfAttestation(attestation, evidence.committees);
   const votes = accountStatuses({ window, blocks, votesOf });
-  report.check(`${prefix}${percent(limits.statuses)} of the votes say of the payload what is so`, votes.known > 0 && ratio(votes.right, votes.known) >= limits.statuses, `${span}: ${votes.right} of ${votes.known}${some(votes.wrong)}`);
+  report.check(`${prefix}${percent(limits.statuses)} of the votes say of the payload what is so`, votes.known > 0 && ratio(votes.right, votes.known) >= limits.statuses, `${span(window)}: ${votes.right} of ${votes.known}${examples(votes.wrong)}`);
   const seats = accountSeats({ window, blocks, seats: PTC_SIZE });
-  report.check(`${prefix}${percent(limits.seats)} of the votes on payloads are in the next block`, seats.due > 0 && ratio(seats.right, seats.due) >= limits.seats, `${span}: ${seats.right} of ${seats.due} seats${some(seats.missing)}`);
+  report.check(`${prefix}${percent(limits.seats)} of the votes on payloads are in the next block`, seats.due > 0 && ratio(seats.right, seats.due) >= limits.seats, `${span(window)}: ${seats.right} of ${seats.due} seats${examples(seats.missing)}`);
 }
 
 /**
@@ -53,7 +49,7 @@ function claimWishes(net, window) {
   const accepted = net.evidence.accepted("proposer_preferences", window);
   const due = [...slotsOf(window)];
   const missing = due.filter((slot) => !accepted.has(`proposer_preferences/${slot}/${net.evidence.proposerOf(slot)}`));
-  net.report.check("the preferences of every proposer were accepted", missing.length === 0, `slots ${window.from} to ${window.to}: ${due.length - missing.length} of ${due.length}${some(missing)}`);
+  net.report.check("the preferences of every proposer were accepted", missing.length === 0, `${span(window)}: ${due.length - missing.length} of ${due.length}${examples(missing)}`);
 }
 
 /**
@@ -62,7 +58,7 @@ function claimWishes(net, window) {
  * @param {boolean} isRefused
  */
 const refusePayloads = (net, isRefused) =>
-  Promise.all(net.layout.beacons.map(({ url }) => request(`${url}/devnet/payloads`, { method: "POST", body: JSON.stringify({ isRefused }) })));
+  Promise.all(net.layout.beacons.map(({ url }) => post(`${url}/devnet/payloads`, { isRefused })));
 
 /** @param {Network} net */
 export async function runGloas(net) {

@@ -1,6 +1,5 @@
 // 100 SIGKILLs at random moments, half of them to two operators at once, while owners request exits: nothing slashable is signed, and no exit is lost.
 import { randomInt } from "node:crypto";
-import path from "node:path";
 import { clusterOf, clusterValidators, range } from "../lib/plans.mjs";
 import { sleep } from "../lib/wait.mjs";
 import { windowOf } from "../lib/window.mjs";
@@ -116,7 +115,7 @@ async function claimHistories(net) {
   const histories = await Promise.all(
     net.plan.operators.map(async (operator) => {
       await net.stopOperator(operator);
-      return net.capstan.showHistory({ dataDir: path.join(net.layout.operatorDir(operator), "data") });
+      return net.capstan.showHistory({ dataDir: net.layout.dataDir(operator) });
     }),
   );
   const votes = histories.map(({ shares }) => shares.reduce((sum, share) => sum + share.votes, 0));

@@ -5,10 +5,10 @@ import { assignedByRole, compareBooks, compareInclusion, oddities, summarize } f
 import { ratio } from "../judge/inclusion.mjs";
 import { validatorOfKey } from "../judge/keys.mjs";
 import { keysOf } from "../judge/published.mjs";
+import { examples, inPercent, span } from "../judge/report.mjs";
 import { valueAt } from "../lib/maps.mjs";
 import { clusterValidators, validatorsOf } from "../lib/plans.mjs";
 import { inWindow, slotsOf } from "../lib/window.mjs";
-import { inPercent, shown, span } from "./claims.mjs";
 import { comparePublished, publishedInChain } from "./judge.mjs";
 import { Selection } from "./selection.mjs";
 /** @import { Network } from "../judge/network.mjs" */
@@ -72,7 +72,7 @@ export function claimSelected(net, window, { keys, asked }, { share = 1, prefix 
     net.report.check(
       `${prefix}${name} ${share === 1 ? "published = selected by the validators' secrets" : `of ${inPercent(share)} of those selected are taken, and none of others is published`}`,
       selected.size > 0 && ratio(done, selected.size) >= share && extra.length === 0,
-      `${span(window)}: ${all.size} of ${asked.get(role)} selected, ${selected.size} of them meant here, ${done} published and taken, ${missing.length} missing, ${extra.length} too many${shown([...missing, ...extra], (key) => key)}`,
+      `${span(window)}: ${all.size} of ${asked.get(role)} selected, ${selected.size} of them meant here, ${done} published and taken, ${missing.length} missing, ${extra.length} too many${examples([...missing, ...extra])}`,
     );
   }
 }
@@ -115,13 +115,13 @@ export function claimBooks(net, window, selection, { operators = net.plan.operat
     net.report.check(
       `operator ${operator}: duties of the beacon node = ledger, submitted in the ledger = taken through the proxies`,
       odd.length === 0 && books.running === 0 && books.assigned > 0,
-      `${books.assigned} assigned, ${books.booked} booked; ${books.submitted} submitted, ${books.taken} taken; ${books.running} still running${shown(odd, (text) => text)}`,
+      `${books.assigned} assigned, ${books.booked} booked; ${books.submitted} submitted, ${books.taken} taken; ${books.running} still running${examples(odd)}`,
     );
     const inclusion = compareInclusion({ rows, included: net.evidence.included });
     net.report.check(
       `operator ${operator}: the blocks that its ledger names for its votes are those that hold them`,
       inclusion.submitted > 0 && ratio(inclusion.told, inclusion.submitted) >= TOLD_SHARE && inclusion.odd.length === 0,
-      `${inclusion.told} of ${inclusion.submitted} votes told of, ${inclusion.odd.length} otherwise in the chain${shown(inclusion.odd, ({ slot, validator, told, inChain }) => `${slot}/${validator} told ${told} is ${inChain}`)}`,
+      `${inclusion.told} of ${inclusion.submitted} votes told of, ${inclusion.odd.length} otherwise in the chain${examples(inclusion.odd, ({ slot, validator, told, inChain }) => `${slot}/${validator} told ${told} is ${inChain}`)}`,
     );
   }
 }

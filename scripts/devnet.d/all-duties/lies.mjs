@@ -1,9 +1,8 @@
 // Faults of one operator that lies: it signs everything badly, and has a second vice or none. Each may cost its committees a round of
 // consensus, and no duty.
-import { percent } from "../judge/report.mjs";
-import { inPercent } from "./claims.mjs";
+import { inPercent, percent } from "../judge/report.mjs";
+import { startTraitor } from "../setup/testkit.mjs";
 import { LIMITS, WELL, claimDone, during, everybody, rowsOf } from "./during.mjs";
-import { startTraitor } from "./liars.mjs";
 import { badSigners, heardShare } from "./lines.mjs";
 /** @import { Network } from "../judge/network.mjs" */
 /** @import { Window } from "../lib/types.mjs" */

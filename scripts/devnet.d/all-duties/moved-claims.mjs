@@ -1,10 +1,11 @@
 // The claims about validators that move to other operators.
+import { inPercent } from "../judge/report.mjs";
 import { epochOf, firstSlotOf } from "../lib/beacon-api.mjs";
 import { SLOTS_PER_EPOCH } from "../lib/layout.mjs";
 import { valueAt } from "../lib/maps.mjs";
 import { clustersOf, range } from "../lib/plans.mjs";
 import { windowOf } from "../lib/window.mjs";
-import { claimVotes, inPercent } from "./claims.mjs";
+import { claimVotes } from "./claims.mjs";
 import { lostRows } from "./lines.mjs";
 import { FIRST_EPOCH, LAST_EPOCH, judgePairs, judgeTakeover, signedBy } from "./moved-judge.mjs";
 import { moving } from "./moving.mjs";

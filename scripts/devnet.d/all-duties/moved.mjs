@@ -3,10 +3,10 @@
 import { writeFileSync } from "node:fs";
 import { epochOf, firstSlotOf } from "../lib/beacon-api.mjs";
 import { unixMicros } from "../lib/clock.mjs";
+import { clockFromFile } from "../lib/faketime.mjs";
 import { SLOTS_PER_EPOCH } from "../lib/layout.mjs";
 import { waitFor } from "../lib/wait.mjs";
 import { tellRefusals } from "./claims.mjs";
-import { faketimeLibrary } from "./liars.mjs";
 import { claimPairs, judgeLostClient, judgeStartedBehind, judgeStartedWithoutClient, judgeTookBack, stayingWith } from "./moved-claims.mjs";
 import { FIRST_EPOCH, LAST_EPOCH } from "./moved-judge.mjs";
 import { move, moving, takeBack } from "./moving.mjs";
@@ -102,7 +102,7 @@ async function tookBack(net, [first, second]) {
 async function startedBehind(net, [first, second]) {
   const file = net.layout.path("clock");
   writeFileSync(file, `-${(SLOTS_PER_EPOCH * net.slotMillis) / 1000}\n`);
-  const env = { LD_PRELOAD: faketimeLibrary(), FAKETIME_TIMESTAMP_FILE: file, FAKETIME_CACHE_DURATION: "1", FAKETIME_DONT_FAKE_MONOTONIC: "1", DONT_FAKE_MONOTONIC: "1" };
+  const env = clockFromFile(file);
   await Promise.all(second.operators.map((operator) => net.stopOperator(operator)));
   for (const operator of second.operators) net.startOperator(operator, { env });
   await answer(net, first, "freeze");

@@ -1,6 +1,6 @@
 // A pool of three owners takes 500 validators from the choice of operators to their removal, on a registry that charges fees.
 import { writeFileSync } from "node:fs";
-import { request } from "../lib/http.mjs";
+import { post } from "../lib/http.mjs";
 import { SLOTS_PER_EPOCH } from "../lib/layout.mjs";
 import { clusterValidators, range, validatorsOf } from "../lib/plans.mjs";
 import { sleep, waitFor } from "../lib/wait.mjs";
@@ -102,7 +102,7 @@ async function deposit({ net }, deposits) {
     signature: `0x${signature}`,
     index: String(net.plan.validators + at),
   }));
-  await request(`${net.layout.beaconUrl}/devnet/deposits`, { method: "POST", body: JSON.stringify(requests) });
+  await post(`${net.layout.beaconUrl}/devnet/deposits`, requests);
   net.report.note(`${requests.length} deposits handed to the beacon node in slot ${net.slot}`);
 }
 

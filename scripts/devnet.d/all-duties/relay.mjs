@@ -1,12 +1,13 @@
 // Blocks with a relay in the way: it has nothing, is late, talks nonsense, and in each case the local block wins in time.
 import { earliest } from "../judge/latency.mjs";
 import { epochOf } from "../lib/beacon-api.mjs";
-import { request } from "../lib/http.mjs";
-import { SLOTS_PER_EPOCH, packageDir } from "../lib/layout.mjs";
+import { post, request } from "../lib/http.mjs";
+import { SLOTS_PER_EPOCH } from "../lib/layout.mjs";
 import { clusterValidators } from "../lib/plans.mjs";
 import { Tail } from "../lib/tail.mjs";
 import { waitFor } from "../lib/wait.mjs";
 import { inWindow, windowOf } from "../lib/window.mjs";
+import { startScript } from "../setup/consensus.mjs";
 import { publicKeyHex } from "../setup/validators.mjs";
 import { recipientsOf } from "./chain.mjs";
 import { claimBlocks, claimVotes } from "./claims.mjs";
@@ -34,15 +35,10 @@ const relayLog = (layout) => `${layout.logDir}/relay.jsonl`;
  */
 export async function beforeRelay({ layout, processes }, secondsPerSlot) {
   const lateMillis = secondsPerSlot * 500; // half a slot: later than any beacon node waits for a bid
-  processes.start("relay", {
-    command: process.execPath,
-    args: [
-      ...["relay/relay.mjs", "--beacon", layout.beaconUrl, "--port", String(layout.relayPort)],
-      ...["--out", relayLog(layout), "--late-millis", String(lateMillis)],
-    ],
-    cwd: packageDir,
-    env: { LODESTAR_PRESET: "minimal", NODE_NO_WARNINGS: "1" },
-  });
+  startScript(processes, "relay", [
+    ...["relay/relay.mjs", "--beacon", layout.beaconUrl, "--port", String(layout.relayPort)],
+    ...["--out", relayLog(layout), "--late-millis", String(lateMillis)],
+  ]);
   await waitFor("relay", () => request(`${layout.relayUrl}/eth/v1/builder/status`).then(() => true), { deadlineMillis: 20_000 });
 }
 
@@ -54,7 +50,7 @@ export async function runRelay(net) {
   for (const { manner, epochs, claim } of PHASES) {
     const window = windowOf(epochs[0], epochs[1]);
     await net.reach(window.from - 1, 0.95);
-    await request(`${layout.relayUrl}/manner`, { method: "POST", body: JSON.stringify({ manner }) });
+    await post(`${layout.relayUrl}/manner`, { manner });
     windows.push({ manner, claim, window });
     await net.reach(window.to);
   }

@@ -1,12 +1,10 @@
 // Who was to aggregate, computed from the validators' secrets: selection proofs are signatures, and everybody knows the
 // interop keys.
-import * as params from "@lodestar/params";
 import { isAggregatorFromCommitteeLength, isSyncCommitteeAggregator } from "@lodestar/state-transition";
+import { SUBCOMMITTEE_SIZE } from "../helper/duties.mjs";
 import { keyOf } from "../judge/keys.mjs";
 /** @import { Signer } from "../helper/signer.mjs" */
 /** @import { AttesterDuty, SyncDuty } from "../lib/types.mjs" */
-
-const SUBCOMMITTEE_SIZE = params.SYNC_COMMITTEE_SIZE / params.SYNC_COMMITTEE_SUBNET_COUNT;
 
 /** Signs with the keys of interop validators: `helper/signer.mjs` of the network's configuration. */
 export class Selection {

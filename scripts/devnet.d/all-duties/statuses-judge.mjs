@@ -1,4 +1,5 @@
 // Whether what a node says of itself is what happened to it, whoever asks: `/v1/status`, `capstan status`, the metric, `/v1/validators`.
+import { bytesOf } from "../lib/hex.mjs";
 /** @import { Status, ValidatorState } from "../lib/types.mjs" */
 
 /** `sharesData` of a registration: a signature, the key of each operator's share, each share encrypted to its operator. */
@@ -22,7 +23,7 @@ const ENCRYPTED_BYTES = 256;
  * @param {{ place: number, operators: number }} whose
  */
 export function garbleShare(sharesData, { place, operators }) {
-  const bytes = Buffer.from(sharesData.slice(2), "hex");
+  const bytes = bytesOf(sharesData);
   if (bytes.length !== SIGNATURE_BYTES + operators * (KEY_BYTES + ENCRYPTED_BYTES)) throw new Error(`${bytes.length} bytes are no shares of ${operators} operators`);
   const last = SIGNATURE_BYTES + operators * KEY_BYTES + (place + 1) * ENCRYPTED_BYTES - 1;
   bytes[last] ^= 1;

@@ -1,7 +1,7 @@
 // What a node says of itself when something is wrong with its shares, its clusters, its committee, its network or its registration: whether it is
 // ready, and the cause by name.
 import { readFileSync, writeFileSync } from "node:fs";
-import { capture } from "../lib/command.mjs";
+import { outputOf } from "../lib/command.mjs";
 import { messageOf } from "../lib/errors.mjs";
 import { request } from "../lib/http.mjs";
 import { range } from "../lib/plans.mjs";
@@ -62,8 +62,7 @@ async function ask(net, operator) {
   const url = net.layout.apiUrl(operator);
   /** @type {Status} */
   const status = await request(`${url}/v1/status`);
-  const { code, stdout, stderr } = await capture(net.program, ["status", "--config", "capstan.toml"], { cwd: net.layout.operatorDir(operator) });
-  if (code !== 0) throw new Error(`capstan status ended with ${code}: ${(stderr || stdout).trim()}`);
+  const stdout = await outputOf(net.program, ["status", "--config", "capstan.toml"], { cwd: net.layout.operatorDir(operator) });
   const metrics = await (await fetch(`${url}/metrics`, { signal: AbortSignal.timeout(10_000) })).text();
   /** @type {{ validators: ValidatorState[] }} */
   const { validators } = await request(`${url}/v1/validators`);

@@ -1,9 +1,9 @@
 // One operator is restarted, reloaded and drained again and again, and then restored from an outdated backup. The other three never stop, so
 // their ledger says what there was to do.
 import { readFileSync, renameSync, writeFileSync } from "node:fs";
-import path from "node:path";
 import { keyOf } from "../judge/keys.mjs";
-import { findSlashable } from "../judge/slashing.mjs";
+import { span } from "../judge/report.mjs";
+import { claimNoSlashableVotes } from "../judge/safety.mjs";
 import { epochOf } from "../lib/beacon-api.mjs";
 import { capture } from "../lib/command.mjs";
 import { countBy } from "../lib/maps.mjs";
@@ -11,7 +11,7 @@ import { STATUSES, range } from "../lib/plans.mjs";
 import { waitFor } from "../lib/wait.mjs";
 import { inWindow } from "../lib/window.mjs";
 import { operatorName } from "../setup/operators.mjs";
-import { claimVotes, span } from "./claims.mjs";
+import { claimVotes } from "./claims.mjs";
 /** @import { Network } from "../judge/network.mjs" */
 /** @import { DutyRow, Plan, Window } from "../lib/types.mjs" */
 
@@ -62,7 +62,7 @@ async function start(net) {
  */
 async function reload(net) {
   const { layout } = net;
-  const file = path.join(layout.operatorDir(CHANGED), "capstan.toml");
+  const file = layout.configFile(CHANGED);
   const pairs = [[layout.beaconUrlsOf(CHANGED)[0], layout.beaconUrl], [layout.executionUrlOf(CHANGED), layout.executionUrl], ['"info"', '"info,app=debug"']];
   const config = pairs.reduce((text, [a, b]) => (text.includes(a) ? text.replace(a, b) : text.replace(b, a)), readFileSync(file, "utf8"));
   writeFileSync(file, config);
@@ -153,7 +153,7 @@ async function restoreOutdated(net) {
   const stopped = net.slot;
   const { code } = await attempt(net, "restore", "early.tar");
   report.check("it is refused over the newer history", code === 3, `code ${code}`);
-  const data = path.join(net.layout.operatorDir(CHANGED), "data");
+  const data = net.layout.dataDir(CHANGED);
   renameSync(data, `${data}-lost`);
   await command(net, "restore", "early.tar");
   await net.reachEndOf(epochOf(await start(net)) + 1);
@@ -162,8 +162,7 @@ async function restoreOutdated(net) {
   const votes = net.rows(CHANGED, window).filter(({ role, outcome }) => role === "attester" && outcome === "submitted");
   const first = Math.min(...votes.map(({ slot }) => slot));
   report.check("in an empty folder it votes again, but not in the epoch of the stop", votes.length > 0 && epochOf(first) > epochOf(stopped), `stopped in slot ${stopped}, votes from ${first}`);
-  const { pairs, distinct } = findSlashable([...net.evidence.allVotes()]);
-  report.check("no slashable pair", distinct > 0 && pairs.length === 0, `${pairs.length} among ${distinct} votes`);
+  claimNoSlashableVotes(net);
 }
 
 /** @param {Network} net */

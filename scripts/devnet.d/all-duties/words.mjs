@@ -1,6 +1,5 @@
 // What an operator is told in words: `capstan duty`, as a person would ask it.
-import path from "node:path";
-import { capture } from "../lib/command.mjs";
+import { outputOf } from "../lib/command.mjs";
 /** @import { Network } from "../judge/network.mjs" */
 /** @import { DutyRow } from "../lib/types.mjs" */
 
@@ -25,10 +24,9 @@ export function tale(text) {
  * @param {DutyRow} row
  */
 export async function tellWords(net, operator, row) {
-  const config = path.join(net.layout.operatorDir(operator), "capstan.toml");
+  const config = net.layout.configFile(operator);
   const asked = ["duty", String(row.slot), "--config", config, "--role", row.role, "--validator", String(row.validator_index)];
-  const { code, stdout, stderr } = await capture(net.program, asked, { cwd: net.layout.operatorDir(operator) });
-  if (code !== 0) throw new Error(`capstan duty ended with ${code}: ${(stderr || stdout).trim()}`);
+  const stdout = await outputOf(net.program, asked, { cwd: net.layout.operatorDir(operator) });
   net.report.note(`capstan duty ${row.slot} at operator ${operator}:`);
   for (const line of tale(stdout)) net.report.note(`  ${line}`);
 }

@@ -5,7 +5,7 @@ const MAX_BUILDERS = 64;
 const GRAFFITI = /^0x[0-9a-f]{64}$/i;
 
 /** A request that the route does not take; `statusCode` is its answer. */
-export class BadRequest extends Error {
+class BadRequest extends Error {
   /**
    * @param {string} message
    * @param {number} [statusCode]

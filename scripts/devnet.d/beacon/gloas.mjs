@@ -3,6 +3,7 @@
 import { routes } from "@lodestar/api";
 import { BeaconStateView } from "@lodestar/state-transition";
 import { ssz } from "@lodestar/types";
+import { prefixedHex } from "../lib/hex.mjs";
 import { readBuilderConfig } from "./builder-config.mjs";
 import { BlockType } from "../node_modules/@lodestar/beacon-node/lib/chain/produceBlock/index.js";
 import { ApiError } from "../node_modules/@lodestar/beacon-node/lib/api/impl/errors.js";
@@ -116,7 +117,7 @@ function adaptEnvelopes(api, { config, chain }) {
     if (refuses.payloads) throw new ApiError(503, "no payload is taken now");
     const signedExecutionPayloadEnvelope = "signedExecutionPayloadEnvelope" in given ? given.signedExecutionPayloadEnvelope : given;
     const { beaconBlockRoot, payload } = signedExecutionPayloadEnvelope.message;
-    const root = `0x${Buffer.from(beaconBlockRoot).toString("hex")}`;
+    const root = prefixedHex(beaconBlockRoot);
     if ("blobs" in given && !chain.blockProductionCache.has(root)) {
       if (given.blobs.length > 0) throw new ApiError(400, "this network has no blobs");
       // all that publishing asks of it where there are no blobs

@@ -2,7 +2,7 @@
 import { assignedByRole, compareBooks } from "../judge/books.mjs";
 import { accountVotes, ratio, takenTooLate } from "../judge/inclusion.mjs";
 import { keysOf } from "../judge/published.mjs";
-import { percent } from "../judge/report.mjs";
+import { percent, span } from "../judge/report.mjs";
 import { firstSlotOf } from "../lib/beacon-api.mjs";
 import { OPERATORS, SLOTS_PER_EPOCH } from "../lib/layout.mjs";
 import { countBy, valueAt } from "../lib/maps.mjs";
@@ -24,7 +24,7 @@ const ROLES = new Set(["attester", "sync_committee"]);
  * @param {Context} ctx
  * @param {Window} window
  */
-export function accountWindow(ctx, { from, to }) {
+function accountWindow(ctx, { from, to }) {
   const { evidence } = ctx;
   const requests = requestsIn(ctx, { from, to }).filter(({ role }) => role === "attester");
   const tooLate = takenTooLate({ requests, slotStart: (slot) => ctx.slotStartMicros(slot), slotMicros: ctx.slotMillis * 1000 });
@@ -32,7 +32,7 @@ export function accountWindow(ctx, { from, to }) {
 }
 
 /** @param {VoteAccount} account */
-export function describeAccount({ due, included, missing, late, apart }) {
+function describeAccount({ due, included, missing, late, apart }) {
   const text = `${included} of ${due} votes in blocks (${percent(ratio(included, due))}); ${apart.included} of ${apart.due} in committees without an aggregator${late > 0 ? `; ${late} more that the beacon node took too late` : ""}`;
   const shown = missing.slice(0, 6).map(({ slot, validator }) => `${slot}/${validator}`);
   return missing.length > 0 ? `${text}; missing slot/validator ${shown.join(" ")}${missing.length > shown.length ? " ..." : ""}` : text;
@@ -70,7 +70,7 @@ export function checkInclusion(ctx, window, { claim, share, atLeast = 1 }) {
   return ctx.report.check(
     claim,
     account.due >= atLeast && ratio(account.included, account.due) >= share && ratio(account.late, account.due + account.late) <= MOST_TAKEN_TOO_LATE,
-    `slots ${window.from} to ${window.to}: ${describeAccount(account)}`,
+    `${span(window)}: ${describeAccount(account)}`,
   );
 }
 
@@ -87,7 +87,7 @@ export const rowsOf = (ctx, window, operators) => operators.flatMap((operator) =
  * @param {Context} ctx
  * @param {Window} window
  */
-export function checkBooks(ctx, window) {
+function checkBooks(ctx, window) {
   const { report, evidence } = ctx;
   const duties = assignedByRole(evidence, ctx.members(window.from, window.to), window);
   const assigned = new Map([...duties].filter(([role]) => ROLES.has(role)));
@@ -133,7 +133,7 @@ function answers(ctx, window, role) {
  * @param {Context} ctx
  * @param {Window} window
  */
-export function checkAnswers(ctx, window) {
+function checkAnswers(ctx, window) {
   const votes = answers(ctx, window, "attester");
   ctx.report.check("99 % of the published votes are answered 200", votes.all > 0 && ratio(votes.good, votes.all) >= 0.99, votes.text);
   const sync = answers(ctx, window, "sync_committee");

@@ -5,6 +5,7 @@ import { ssz } from "@lodestar/types";
 import { connect, valueOf } from "../helper/client.mjs";
 import { Signer } from "../helper/signer.mjs";
 import { epochOf } from "../lib/beacon-api.mjs";
+import { prefixedHex } from "../lib/hex.mjs";
 import { VALIDATORS, range } from "../lib/layout.mjs";
 import { sleep } from "../lib/wait.mjs";
 /** @import { Connection } from "../helper/client.mjs" */
@@ -18,13 +19,11 @@ const SYNC = "/eth/v1/beacon/pool/sync_committees";
  * `hex` with the lowest bit of its last byte flipped.
  * @param {string} hex
  */
-export function flipBit(hex) {
+function flipBit(hex) {
   const last = Number.parseInt(hex.slice(-2), 16) ^ 1;
   return hex.slice(0, -2) + last.toString(16).padStart(2, "0");
 }
 
-/** @param {Uint8Array} bytes */
-const hex = (bytes) => `0x${Buffer.from(bytes).toString("hex")}`;
 /** @param {{ status: number, body: string }} answer */
 const shown = ({ status, body }) => `${status} ${body.replace(/\s+/g, " ").slice(0, 160)}`;
 
@@ -60,7 +59,7 @@ async function checkVote(report, beacon, { api, config, genesisMillis, slotMilli
     committee_index: String(duty.committee),
     attester_index: String(VALIDATORS.probe),
     data: ssz.phase0.AttestationData.toJson(data),
-    signature: hex(signer.sign(VALIDATORS.probe, signer.attestationRoot(data))),
+    signature: prefixedHex(signer.sign(VALIDATORS.probe, signer.attestationRoot(data))),
   };
   await spoiltAndGood(report, beacon, { what: "a vote", path: VOTES, spoilt: { ...good, signature: flipBit(good.signature) }, good });
 }
@@ -80,9 +79,9 @@ async function checkSyncMessage(report, beacon, { api, config, genesisMillis, sl
   const signer = new Signer(config, [member.validator]);
   const good = {
     slot: String(slot),
-    beacon_block_root: hex(root),
+    beacon_block_root: prefixedHex(root),
     validator_index: String(member.validator),
-    signature: hex(signer.sign(member.validator, signer.syncMessageRoot(slot, root))),
+    signature: prefixedHex(signer.sign(member.validator, signer.syncMessageRoot(slot, root))),
   };
   const what = "a sync message";
   await spoiltAndGood(report, beacon, { what, path: SYNC, spoilt: { ...good, beacon_block_root: flipBit(good.beacon_block_root) }, good });

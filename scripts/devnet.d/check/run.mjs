@@ -1,6 +1,6 @@
 // The order of a check. Windows of slots are measured as they pass and judged once their votes are settled.
 import { SETTLING_SLOTS } from "../judge/inclusion.mjs";
-import { Report } from "../judge/report.mjs";
+import { Report, span } from "../judge/report.mjs";
 import { claimBalances } from "../judge/totals.mjs";
 import { Layout } from "../lib/layout.mjs";
 import { Processes } from "../lib/processes.mjs";
@@ -40,7 +40,7 @@ async function keepBooks(ctx, from) {
 async function watchMainJob(ctx, plan) {
   const from = nextEpochStart(Math.max(ctx.slot + 1, ctx.change?.steadyFrom ?? 0));
   const window = { from, to: from + plan.main - 1 };
-  ctx.report.note(`measuring the main job in slots ${window.from} to ${window.to}`);
+  ctx.report.note(`measuring the main job in ${span(window)}`);
   await ctx.reach(window.to + 1);
   await keepBooks(ctx, window.from);
   return window;
@@ -162,4 +162,3 @@ export async function runCheck({ dir, stage = 5, isShort, startNetwork }) {
   if (work) await runLive({ dir, report, plan: isShort ? SHORT : FULL, work, startNetwork });
   return report.finish();
 }
-

@@ -1,5 +1,4 @@
 // Whether any validator could be slashed for what was seen of it, or for what its operators wrote down.
-import path from "node:path";
 import { findSlashable, plantDouble, plantSurround } from "../judge/slashing.mjs";
 import { OPERATORS } from "../lib/layout.mjs";
 /** @import { Window } from "../lib/types.mjs" */
@@ -42,7 +41,7 @@ export async function checkHistories(ctx) {
   await Promise.all(OPERATORS.map((operator) => ctx.stopOperator(operator)));
   /** @type {Awaited<ReturnType<typeof ctx.capstan.showHistory>>[]} */
   const histories = [];
-  for (const operator of OPERATORS) histories.push(await ctx.capstan.showHistory({ dataDir: path.join(ctx.layout.operatorDir(operator), "data") }));
+  for (const operator of OPERATORS) histories.push(await ctx.capstan.showHistory({ dataDir: ctx.layout.dataDir(operator) }));
   const votes = histories.map(({ shares }) => shares.reduce((sum, share) => sum + share.votes, 0));
   const pairs = histories.reduce((sum, { slashable_pairs: found }) => sum + found, 0);
   ctx.report.check(

@@ -2,6 +2,7 @@
 //   node far/forward.mjs --millis 400 --forward 19671:19631 --forward ...
 import net from "node:net";
 import { parseArgs } from "node:util";
+import { exitOnSignal } from "../lib/exit.mjs";
 import { Manner } from "../proxy/manner.mjs";
 /** @import { Socket } from "node:net" */
 
@@ -31,4 +32,4 @@ for (const forward of args.forward) {
   await new Promise((resolve, reject) => server.once("error", reject).listen(port, "127.0.0.1", () => resolve(null)));
 }
 console.log(`forwarding after ${args.millis} ms: ${args.forward.join(" ")}`);
-for (const name of ["SIGTERM", "SIGINT"]) process.once(name, () => process.exit(0));
+exitOnSignal();

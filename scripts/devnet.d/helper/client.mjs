@@ -1,6 +1,8 @@
 // A typed Beacon API client for one node.
 import { WireFormat, getClient } from "@lodestar/api";
 import { chainConfigFromJson, createBeaconConfig, createChainForkConfig } from "@lodestar/config";
+import { bytesOf } from "../lib/hex.mjs";
+import { request } from "../lib/http.mjs";
 /** @import { ApiClient } from "@lodestar/api" */
 /** @import { BeaconConfig } from "@lodestar/config" */
 
@@ -10,9 +12,8 @@ import { chainConfigFromJson, createBeaconConfig, createChainForkConfig } from "
  * @returns {Promise<T>}
  */
 async function getData(url) {
-  const response = await fetch(url);
-  if (!response.ok) throw new Error(`${url}: ${response.status}`);
-  const { data } = /** @type {{ data: T }} */ (await response.json());
+  /** @type {{ data: T }} */
+  const { data } = await request(url);
   return data;
 }
 
@@ -26,7 +27,7 @@ async function getData(url) {
 export async function connect(baseUrl) {
   /** @type {[Record<string, string>, { genesis_time: string, genesis_validators_root: string }]} */
   const [spec, genesis] = await Promise.all([getData(`${baseUrl}/eth/v1/config/spec`), getData(`${baseUrl}/eth/v1/beacon/genesis`)]);
-  const config = createBeaconConfig(createChainForkConfig(chainConfigFromJson(spec)), Buffer.from(genesis.genesis_validators_root.slice(2), "hex"));
+  const config = createBeaconConfig(createChainForkConfig(chainConfigFromJson(spec)), bytesOf(genesis.genesis_validators_root));
   const globalInit = { requestWireFormat: WireFormat.json, responseWireFormat: WireFormat.ssz, timeoutMs: 10_000 };
   return {
     api: getClient({ baseUrl, globalInit }, { config }),

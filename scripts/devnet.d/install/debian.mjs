@@ -19,7 +19,7 @@ const WIPE = "sudo apt purge capstan && sudo rm -rf /etc/capstan /var/lib/capsta
 const capstan = (...args) => `sudo -u capstan capstan ${args.join(" ")} --config ${CONFIG}`;
 
 /** @param {Network} net */
-const bootnode = ({ layout }) => /"enr:[^"]*"/.exec(readFileSync(path.join(layout.operatorDir(MOVER), "capstan.toml"), "utf8"))?.[0];
+const bootnode = ({ layout }) => /"enr:[^"]*"/.exec(readFileSync(layout.configFile(MOVER), "utf8"))?.[0];
 
 /**
  * @param {Machine} machine

@@ -1,7 +1,7 @@
 // A fresh Debian under its own systemd, with an ordinary user who may use sudo. It shares this machine's network.
 import { existsSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import path from "node:path";
-import { capture } from "../lib/command.mjs";
+import { outputOf } from "../lib/command.mjs";
 import { waitFor } from "../lib/wait.mjs";
 /** @import { Network } from "../judge/network.mjs" */
 
@@ -14,8 +14,7 @@ const TIMEOUT_MILLIS = 1_200_000;
  * @param {...string} words
  */
 export async function run(...words) {
-  const { code, stdout, stderr } = await capture(words[0], words.slice(1), { timeoutMillis: TIMEOUT_MILLIS });
-  if (code !== 0) throw new Error(`${words.join(" ")} ended with ${code}:\n${stdout}${stderr}`);
+  const stdout = await outputOf(words[0], words.slice(1), { timeoutMillis: TIMEOUT_MILLIS });
   return stdout.trim();
 }
 

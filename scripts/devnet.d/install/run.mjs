@@ -3,7 +3,7 @@
 import { spawnSync } from "node:child_process";
 import { cpSync, mkdirSync, rmSync } from "node:fs";
 import path from "node:path";
-import { findSlashable } from "../judge/slashing.mjs";
+import { claimNoSlashableVotes } from "../judge/safety.mjs";
 import { repository } from "../lib/layout.mjs";
 import { CLUSTER } from "../lib/plans.mjs";
 import { EARLIER_PROGRAM, runPackage } from "./debian.mjs";
@@ -53,6 +53,5 @@ export async function runInstall(net) {
   await runPackage(net, machine);
   await machine.shell(...blocks("INSTALL.md", "The archive"), "/usr/local/bin/capstan --version");
   await runImage(net, machine.path(await machine.shell("ls capstan-*-image.tar")), machine.path("."));
-  const { pairs, distinct } = findSlashable([...net.evidence.allVotes()]);
-  net.report.check("no slashable pair", distinct > 0 && pairs.length === 0, `${pairs.length} among ${distinct} votes`);
+  claimNoSlashableVotes(net);
 }

@@ -2,7 +2,7 @@
 import { statSync } from "node:fs";
 import { epochOf, firstSlotOf } from "../lib/beacon-api.mjs";
 import { Capstan } from "../lib/capstan.mjs";
-import { request } from "../lib/http.mjs";
+import { post } from "../lib/http.mjs";
 import { ledgerRows } from "../lib/ledger.mjs";
 import { valueAt } from "../lib/maps.mjs";
 import { Processes, endAll } from "../lib/processes.mjs";
@@ -219,6 +219,6 @@ export class Network {
    * @param {Carrying} manner
    */
   async carry(operator, node, manner) {
-    await request(`http://127.0.0.1:${this.layout.proxyControlPort}/${operator}-${node}`, { method: "POST", body: JSON.stringify(manner) });
+    await post(`http://127.0.0.1:${this.layout.proxyControlPort}/${operator}-${node}`, manner);
   }
 }

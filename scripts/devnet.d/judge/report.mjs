@@ -1,5 +1,6 @@
 // Collects and prints the verdicts. Every one states what was measured, passed or failed.
 import { messageOf } from "../lib/errors.mjs";
+/** @import { Window } from "../lib/types.mjs" */
 
 export class Report {
   #passed = 0;
@@ -69,3 +70,23 @@ export class Report {
 export const percent = (share) => `${(100 * share).toFixed(2)} %`;
 /** @param {number | null} micros */
 export const millis = (micros) => (micros === null ? "-" : `${(micros / 1000).toFixed(1)} ms`);
+
+/**
+ * A limit, in whole percent.
+ * @param {number} limit
+ */
+export const inPercent = (limit) => `${Math.round(100 * limit)} %`;
+
+/** @param {Window} window */
+export const span = ({ from, to }) => `slots ${from} to ${to}`;
+
+const MAX_EXAMPLES = 6;
+
+/**
+ * The first items of a list, to be appended to a measurement; empty if there are none.
+ * @template T
+ * @param {T[]} list
+ * @param {(item: T) => string} [text]
+ */
+export const examples = (list, text = String) =>
+  list.length === 0 ? "" : `; ${list.slice(0, MAX_EXAMPLES).map((item) => text(item)).join(" ")}${list.length > MAX_EXAMPLES ? ` and ${list.length - MAX_EXAMPLES} more` : ""}`;

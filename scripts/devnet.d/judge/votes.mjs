@@ -1,4 +1,5 @@
 // Votes as three independent witnesses show them: blocks, the beacon node's events, the proxies' logs.
+import { bytesOf } from "../lib/hex.mjs";
 import { valueOrNew } from "../lib/maps.mjs";
 /** @import { Attestation, AttestationData, AttesterDuty, Block } from "../lib/types.mjs" */
 
@@ -33,7 +34,7 @@ export function voteOf(validator, data) {
 export function bitvector(hex) {
   /** @type {number[]} */
   const set = [];
-  Buffer.from(hex.slice(2), "hex").forEach((byte, at) => {
+  bytesOf(hex).forEach((byte, at) => {
     for (let bit = 0; bit < 8; bit++) if (byte & (1 << bit)) set.push(8 * at + bit);
   });
   return set;

@@ -34,3 +34,15 @@ export function capture(command, args, { cwd, env = {}, timeoutMillis = 120_000 
     child.on("close", (code, signal) => resolve({ code: code ?? signal, stdout, stderr }));
   });
 }
+
+/**
+ * Runs a command and returns its standard output; throws all that it printed if it fails.
+ * @param {string} command
+ * @param {string[]} args
+ * @param {Parameters<typeof capture>[2]} [options]
+ */
+export async function outputOf(command, args, options) {
+  const { code, stdout, stderr } = await capture(command, args, options);
+  if (code !== 0) throw new Error(`${[command, ...args].join(" ")} ended with ${code}:\n${stdout}${stderr}`);
+  return stdout;
+}

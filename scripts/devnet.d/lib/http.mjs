@@ -34,6 +34,15 @@ export async function request(url, { method = "GET", body, headers = {}, timeout
 }
 
 /**
+ * Posts a value as JSON.
+ * @template T the answer, as for `request`
+ * @param {string} url
+ * @param {unknown} value
+ * @returns {Promise<T>}
+ */
+export const post = (url, value) => request(url, { method: "POST", body: JSON.stringify(value) });
+
+/**
  * The bytes of a request that a server of ours was sent.
  * @param {AsyncIterable<Buffer>} incoming
  */
@@ -53,7 +62,7 @@ export async function bodyOf(incoming) {
  */
 export async function rpc(url, method, params = []) {
   /** @type {{ result: T, error?: { message: string, code: number } }} */
-  const { result, error } = await request(url, { method: "POST", body: JSON.stringify({ jsonrpc: "2.0", id: 1, method, params }) });
+  const { result, error } = await post(url, { jsonrpc: "2.0", id: 1, method, params });
   if (error) throw new Error(`${method}: ${error.message} (${error.code})`);
   return result;
 }

@@ -45,7 +45,7 @@ export class Layout {
     this.executionPort = basePort;
     this.beaconPort = basePort + 1;
     this.executionUrl = `http://${HOST}:${this.executionPort}`;
-    /** One per beacon node of the plan. The last one is asked when one is enough: it is the first that faults strike. */
+    /** One per beacon node of the plan. The scripts ask the last one, because faults strike the first. */
     this.beacons = plan.beacons.map((name, at) => ({ name, port: this.beaconPort + at, url: `http://${HOST}:${this.beaconPort + at}` }));
     this.beaconUrl = this.beacons[this.beacons.length - 1].url;
     this.relayPort = basePort + 8;
@@ -105,6 +105,16 @@ export class Layout {
   /** @param {number} operator */
   operatorDir(operator) {
     return this.path("operators", String(operator));
+  }
+
+  /** @param {number} operator */
+  configFile(operator) {
+    return path.join(this.operatorDir(operator), "capstan.toml");
+  }
+
+  /** @param {number} operator */
+  dataDir(operator) {
+    return path.join(this.operatorDir(operator), "data");
   }
 
   /** @param {string} name */

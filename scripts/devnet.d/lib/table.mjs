@@ -3,6 +3,7 @@ import { dutyKey } from "../judge/keys.mjs";
 import { request } from "./http.mjs";
 import { OPERATORS } from "./layout.mjs";
 import { valueAt } from "./maps.mjs";
+import { sleep } from "./wait.mjs";
 /** @import { Network } from "../judge/network.mjs" */
 /** @import { Layout } from "./layout.mjs" */
 /** @import { Status } from "./types.mjs" */
@@ -108,6 +109,6 @@ export async function watch(take, isDone, { everyMillis, deadlineMillis, print =
       return now;
     }
     if (Date.now() > deadline) throw new Error(`not there after ${Math.round(deadlineMillis / 1000)} s:\n${formatTable(now).join("\n")}`);
-    await new Promise((resolve) => setTimeout(resolve, everyMillis));
+    await sleep(everyMillis);
   }
 }

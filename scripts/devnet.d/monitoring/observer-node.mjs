@@ -1,6 +1,5 @@
 // `capstan run` without an operator key, beside the operators of a local network.
 import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
-import path from "node:path";
 import { request } from "../lib/http.mjs";
 import { range } from "../lib/plans.mjs";
 /** @import { Network } from "../judge/network.mjs" */
@@ -18,7 +17,7 @@ const ROLES = ["attester", "sync_committee", "proposer"];
 export function startObserverNode(net, owners) {
   const { layout, plan } = net;
   const { tcp, udp, api, dkg: metrics } = layout.ports(OBSERVER);
-  const bootnodes = /^bootnodes = .*$/m.exec(readFileSync(path.join(layout.operatorDir(plan.operators[1]), "capstan.toml"), "utf8"));
+  const bootnodes = /^bootnodes = .*$/m.exec(readFileSync(layout.configFile(plan.operators[1]), "utf8"));
   const config = `network.file = "../../network.toml"
 execution.urls = ["${layout.executionUrl}"]
 beacon.urls = ["${layout.beaconUrl}"]
@@ -28,7 +27,7 @@ metrics.port = ${metrics}
 p2p = { listen = "127.0.0.1", external_address = "127.0.0.1", tcp_port = ${tcp}, udp_port = ${udp}, ${bootnodes?.[0]} }
 `;
   mkdirSync(layout.operatorDir(OBSERVER), { recursive: true });
-  writeFileSync(path.join(layout.operatorDir(OBSERVER), "capstan.toml"), config);
+  writeFileSync(layout.configFile(OBSERVER), config);
   net.startOperator(OBSERVER);
   return `http://127.0.0.1:${metrics}`;
 }

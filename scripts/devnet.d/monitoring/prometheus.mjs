@@ -13,7 +13,7 @@ const PORT = 7;
  * @param {string} rules
  * @param {boolean} [keepsRanges] for a rule that counts more events than fit into seconds
  */
-export const hurried = (rules, keepsRanges) => rules.replace(/\bfor: \d+[mhd]/g, "for: 6s").replace(/\[\d+[mhd]\]/g, (range) => (keepsRanges ? range : "[30s]"));
+const hurried = (rules, keepsRanges) => rules.replace(/\bfor: \d+[mhd]/g, "for: 6s").replace(/\[\d+[mhd]\]/g, (range) => (keepsRanges ? range : "[30s]"));
 
 /** @typedef {{ title: string, targets?: { expr?: string }[], panels?: Panel[] }} Panel */
 
@@ -22,7 +22,7 @@ export const hurried = (rules, keepsRanges) => rules.replace(/\bfor: \d+[mhd]/g,
  * @param {{ panels?: Panel[] }} dashboard
  * @returns {{ title: string, queries: string[] }[]}
  */
-export const panelsOf = ({ panels = [] }) =>
+const panelsOf = ({ panels = [] }) =>
   panels.flatMap((panel) => [{ title: panel.title, queries: (panel.targets ?? []).flatMap(({ expr }) => expr || []) }, ...panelsOf(panel)]).filter(({ queries }) => queries.length > 0);
 
 export class Prometheus {

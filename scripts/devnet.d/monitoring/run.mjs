@@ -3,9 +3,9 @@
 import { readdirSync } from "node:fs";
 import path from "node:path";
 import { liquidate, send, topUp, wordCalldata } from "../all-duties/calls.mjs";
-import { startWithWrongClock } from "../all-duties/liars.mjs";
 import { registerGarbled } from "../all-duties/statuses.mjs";
 import { subscribe } from "../events/subscribers.mjs";
+import { startWithWrongClock } from "../lib/faketime.mjs";
 import { request } from "../lib/http.mjs";
 import { repository } from "../lib/layout.mjs";
 import { STATUSES, range } from "../lib/plans.mjs";

@@ -6,6 +6,7 @@ import { parseArgs } from "node:util";
 import { BeaconApi, epochOf, firstSlotOf } from "../lib/beacon-api.mjs";
 import { unixMicros } from "../lib/clock.mjs";
 import { messageOf } from "../lib/errors.mjs";
+import { exitOnSignal } from "../lib/exit.mjs";
 import { given } from "../lib/given.mjs";
 import { sleep } from "../lib/wait.mjs";
 import { EventReader } from "../proxy/events.mjs";
@@ -55,12 +56,7 @@ async function followDuties() {
   }
 }
 
-for (const name of ["SIGTERM", "SIGINT"]) {
-  process.once(name, async () => {
-    await journal.close();
-    process.exit(0);
-  });
-}
+exitOnSignal(() => journal.close());
 os.setPriority(10); // nothing waits for it
 console.log(`observing ${args.beacon}`);
 await Promise.all([followEvents(), followDuties()]);

@@ -6,6 +6,7 @@ import http from "node:http";
 import path from "node:path";
 import { parseArgs } from "node:util";
 import { messageOf } from "../lib/errors.mjs";
+import { exitOnSignal } from "../lib/exit.mjs";
 import { given } from "../lib/given.mjs";
 import { bodyOf } from "../lib/http.mjs";
 import { Journal } from "./journal.mjs";
@@ -49,9 +50,4 @@ async function control(request, response) {
 if (args.control) await new Promise((resolve) => http.createServer(control).listen(Number(args.control), "127.0.0.1", () => resolve(null)));
 console.log(`listening: ${args.relay.join(" ")}`);
 
-for (const name of ["SIGTERM", "SIGINT"]) {
-  process.once(name, async () => {
-    await Promise.all(journals.map((journal) => journal.close()));
-    process.exit(0);
-  });
-}
+exitOnSignal(() => Promise.all(journals.map((journal) => journal.close())));

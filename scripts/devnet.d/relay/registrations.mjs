@@ -4,6 +4,7 @@ import { PublicKey, Signature, verify } from "@chainsafe/blst";
 import { DOMAIN_APPLICATION_BUILDER } from "@lodestar/params";
 import { computeDomain, computeSigningRoot } from "@lodestar/state-transition";
 import { ArrayOf, ssz } from "@lodestar/types";
+import { bytesOf } from "../lib/hex.mjs";
 /** @import { bellatrix } from "@lodestar/types" */
 
 const NO_ROOT = new Uint8Array(32);
@@ -16,8 +17,8 @@ const List = ArrayOf(ssz.bellatrix.SignedValidatorRegistrationV1);
  * @param {SignedRegistration} signed
  * @param {string} forkVersion
  */
-export function isSigned({ message, signature }, forkVersion) {
-  const domain = computeDomain(DOMAIN_APPLICATION_BUILDER, Buffer.from(forkVersion.slice(2), "hex"), NO_ROOT);
+function isSigned({ message, signature }, forkVersion) {
+  const domain = computeDomain(DOMAIN_APPLICATION_BUILDER, bytesOf(forkVersion), NO_ROOT);
   const root = computeSigningRoot(ssz.bellatrix.ValidatorRegistrationV1, message, domain);
   try {
     return verify(root, PublicKey.fromBytes(message.pubkey, true), Signature.fromBytes(signature, true));

@@ -7,8 +7,9 @@ import http from "node:http";
 import { parseArgs } from "node:util";
 import { unixMicros } from "../lib/clock.mjs";
 import { messageOf } from "../lib/errors.mjs";
+import { exitOnSignal } from "../lib/exit.mjs";
 import { given } from "../lib/given.mjs";
-import { bodyOf } from "../lib/http.mjs";
+import { bodyOf, request as fetchJson } from "../lib/http.mjs";
 import { sleep } from "../lib/wait.mjs";
 import { Journal } from "../proxy/journal.mjs";
 import { readRegistrations } from "./registrations.mjs";
@@ -27,8 +28,8 @@ let knownForkVersion = null;
 /** Asked when the first registration comes: whoever forwards it is up by then. */
 async function genesisForkVersion() {
   if (knownForkVersion === null) {
-    const response = await fetch(`${args.beacon}/eth/v1/beacon/genesis`);
-    const { data } = /** @type {{ data: { genesis_fork_version: string } }} */ (await response.json());
+    /** @type {{ data: { genesis_fork_version: string } }} */
+    const { data } = await fetchJson(`${args.beacon}/eth/v1/beacon/genesis`);
     knownForkVersion = data.genesis_fork_version;
   }
   return knownForkVersion;
@@ -105,9 +106,4 @@ async function serve(request, response) {
 
 await new Promise((resolve) => http.createServer(serve).listen(Number(args.port), "127.0.0.1", () => resolve(null)));
 console.log(`relay on port ${args.port}`);
-for (const name of ["SIGTERM", "SIGINT"]) {
-  process.once(name, async () => {
-    await journal.close();
-    process.exit(0);
-  });
-}
+exitOnSignal(() => journal.close());

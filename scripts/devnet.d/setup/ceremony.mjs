@@ -1,7 +1,7 @@
 // Validators whose keys their operators make together, all by the product's own commands: nobody has such a key, and neither has this program.
 import { readFileSync, writeFileSync } from "node:fs";
 import path from "node:path";
-import { capture } from "../lib/command.mjs";
+import { outputOf } from "../lib/command.mjs";
 import { waitFor } from "../lib/wait.mjs";
 import { accepts } from "./consensus.mjs";
 /** @import { Capstan } from "../lib/capstan.mjs" */
@@ -33,8 +33,7 @@ export async function createCertificates(layout) {
     const cwd = layout.operatorDir(operator);
     const { certificate, secret } = CERTIFICATE;
     const name = ["-subj", `/CN=operator-${operator}`, "-addext", "subjectAltName=IP:127.0.0.1"];
-    const { code, stderr } = await capture("openssl", ["req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:prime256v1", "-nodes", "-days", "3650", "-keyout", secret, "-out", certificate, ...name], { cwd });
-    if (code !== 0) throw new Error(`openssl makes no certificate: ${stderr.trim()}`);
+    await outputOf("openssl", ["req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:prime256v1", "-nodes", "-days", "3650", "-keyout", secret, "-out", certificate, ...name], { cwd });
     all.push(readFileSync(path.join(cwd, certificate), "utf8"));
   }
   writeFileSync(authoritiesFile(layout), all.join(""));

@@ -7,8 +7,15 @@ import { waitFor } from "../lib/wait.mjs";
 /** @import { Processes } from "../lib/processes.mjs" */
 /** @import { Range } from "../lib/types.mjs" */
 
-const NODE = process.execPath;
-const env = { LODESTAR_PRESET: "minimal", NODE_NO_WARNINGS: "1" };
+/**
+ * Starts a program of this folder in the background.
+ * @param {Processes} processes
+ * @param {string} name
+ * @param {string[]} args its file, then its arguments
+ */
+export function startScript(processes, name, args) {
+  processes.start(name, { command: process.execPath, args, cwd: packageDir, env: { LODESTAR_PRESET: "minimal", NODE_NO_WARNINGS: "1" } });
+}
 
 /**
  * `builder` is the URL of a relay; `isBlinded` makes the nodes answer with blinded blocks of their own payloads; `deposits` is a file with the
@@ -26,21 +33,16 @@ export async function startBeacons(layout, processes, { genesisTime, secondsPerS
   const { forks, shardCommitteePeriod, validators } = layout.plan;
   for (const { name, port } of layout.beacons) {
     const peers = layout.beacons.filter((other) => other.name !== name).flatMap(({ url }) => ["--peer", url]);
-    processes.start(name, {
-      command: NODE,
-      args: [
-        ...["beacon/beacon.mjs", "--port", String(port), "--dir", layout.path(name)],
-        ...["--genesis-time", String(genesisTime), "--seconds-per-slot", String(secondsPerSlot), "--validators", String(validators)],
-        ...["--fulu-epoch", String(forks.fulu), "--gloas-epoch", String(forks.gloas ?? Infinity)],
-        ...["--shard-committee-period", String(shardCommitteePeriod), ...peers],
-        ...(builder ? ["--builder", builder] : []),
-        ...(deposits ? ["--deposits", deposits] : []),
-        ...(isBlinded ? ["--blinded-local"] : []),
-        ...(layout.plan.isTimed ? ["--verify-last"] : []),
-      ],
-      cwd: packageDir,
-      env,
-    });
+    startScript(processes, name, [
+      ...["beacon/beacon.mjs", "--port", String(port), "--dir", layout.path(name)],
+      ...["--genesis-time", String(genesisTime), "--seconds-per-slot", String(secondsPerSlot), "--validators", String(validators)],
+      ...["--fulu-epoch", String(forks.fulu), "--gloas-epoch", String(forks.gloas ?? Infinity)],
+      ...["--shard-committee-period", String(shardCommitteePeriod), ...peers],
+      ...(builder ? ["--builder", builder] : []),
+      ...(deposits ? ["--deposits", deposits] : []),
+      ...(isBlinded ? ["--blinded-local"] : []),
+      ...(layout.plan.isTimed ? ["--verify-last"] : []),
+    ]);
   }
   await Promise.all(layout.beacons.map(({ name, url }) => waitFor(name, () => new BeaconApi(url).clock(), { deadlineMillis: 60_000 })));
 }
@@ -51,12 +53,7 @@ export async function startBeacons(layout, processes, { genesisTime, secondsPerS
  * @param {Range} validators
  */
 export function startHelper(layout, processes, { first, last }) {
-  processes.start("helper", {
-    command: NODE,
-    args: ["helper/helper.mjs", "--beacon", layout.beaconUrl, "--range", `${first}..${last}`],
-    cwd: packageDir,
-    env,
-  });
+  startScript(processes, "helper", ["helper/helper.mjs", "--beacon", layout.beaconUrl, "--range", `${first}..${last}`]);
 }
 
 /**
@@ -64,12 +61,7 @@ export function startHelper(layout, processes, { first, last }) {
  * @param {Processes} processes
  */
 export function startObserver(layout, processes) {
-  processes.start("observer", {
-    command: NODE,
-    args: ["observer/observer.mjs", "--beacon", layout.beaconUrl, "--out", layout.observerLog, "--validators", String(layout.plan.validators)],
-    cwd: packageDir,
-    env,
-  });
+  startScript(processes, "observer", ["observer/observer.mjs", "--beacon", layout.beaconUrl, "--out", layout.observerLog, "--validators", String(layout.plan.validators)]);
 }
 
 /**
@@ -79,12 +71,7 @@ export function startObserver(layout, processes) {
 export async function startProxies(layout, processes) {
   const nodes = [{ name: "execution", port: layout.executionPort }, ...layout.beacons];
   const relays = layout.plan.operators.flatMap((operator) => nodes.map(({ name, port }) => `${operator}-${name}=${layout.ports(operator)[name]}:${port}`));
-  processes.start("proxy", {
-    command: NODE,
-    args: ["proxy/proxy.mjs", "--dir", layout.logDir, "--control", String(layout.proxyControlPort), ...relays.flatMap((relay) => ["--relay", relay])],
-    cwd: packageDir,
-    env,
-  });
+  startScript(processes, "proxy", ["proxy/proxy.mjs", "--dir", layout.logDir, "--control", String(layout.proxyControlPort), ...relays.flatMap((relay) => ["--relay", relay])]);
   const ports = [layout.proxyControlPort, ...layout.plan.operators.flatMap((operator) => nodes.map(({ name }) => layout.ports(operator)[name]))];
   await Promise.all(ports.map((port) => waitFor(`proxy on port ${port}`, () => accepts(port), { deadlineMillis: 20_000 })));
 }

@@ -3,11 +3,10 @@ import { SecretKey } from "@chainsafe/blst";
 import { DOMAIN_DEPOSIT } from "@lodestar/params";
 import { computeDomain, computeSigningRoot } from "@lodestar/state-transition";
 import { ssz } from "@lodestar/types";
+import { bytesOf, hex } from "../lib/hex.mjs";
 import { interopSecret } from "../lib/interop.mjs";
 
 const STAKE_GWEI = 32_000_000_000;
-/** @param {Uint8Array} bytes */
-const hex = (bytes) => Buffer.from(bytes).toString("hex");
 
 /**
  * An entry of `deposit_data.json`.
@@ -18,7 +17,7 @@ export function depositOf(index, { withdrawal, forkVersion }) {
   const key = SecretKey.fromBytes(interopSecret(index));
   const withdrawalCredentials = Buffer.from(`01${withdrawal.slice(2).padStart(62, "0")}`, "hex");
   const message = { pubkey: key.toPublicKey().toBytes(), withdrawalCredentials, amount: STAKE_GWEI };
-  const domain = computeDomain(DOMAIN_DEPOSIT, Buffer.from(forkVersion.slice(2), "hex"), new Uint8Array(32));
+  const domain = computeDomain(DOMAIN_DEPOSIT, bytesOf(forkVersion), new Uint8Array(32));
   const signature = key.sign(computeSigningRoot(ssz.phase0.DepositMessage, message, domain)).toBytes();
   return {
     pubkey: hex(message.pubkey),

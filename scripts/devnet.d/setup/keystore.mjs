@@ -1,9 +1,8 @@
 // EIP-2335 keystores of interop keys. The work factor is low: everybody knows these keys anyway.
 import { createCipheriv, createHash, pbkdf2Sync, randomBytes, randomUUID } from "node:crypto";
+import { hex } from "../lib/hex.mjs";
 
 const ITERATIONS = 4096;
-/** @param {Uint8Array} bytes */
-const hex = (bytes) => Buffer.from(bytes).toString("hex");
 
 /**
  * The keystore (version 4) of a 32-byte secret, as an object.

@@ -76,7 +76,7 @@ export async function writeConfigurations(layout, capstan) {
     const addresses = layout.addresses(operator);
     const bootnodes = operator === bootstrap ? [] : [enr];
     writeFileSync(
-      path.join(layout.operatorDir(operator), "capstan.toml"),
+      layout.configFile(operator),
       `data_dir = "data"
 
 [network]

@@ -3,6 +3,7 @@
 import { randomBytes } from "node:crypto";
 import { mkdirSync, rmSync, writeFileSync } from "node:fs";
 import { SecretKey } from "@chainsafe/blst";
+import { prefixedHex } from "../lib/hex.mjs";
 import { interopSecret } from "../lib/interop.mjs";
 import { encryptKeystore } from "./keystore.mjs";
 /** @import { Capstan } from "../lib/capstan.mjs" */
@@ -11,7 +12,7 @@ import { encryptKeystore } from "./keystore.mjs";
 /** @param {number} index */
 const publicKeyOf = (index) => SecretKey.fromBytes(interopSecret(index)).toPublicKey().toBytes();
 /** @param {number} index */
-export const publicKeyHex = (index) => `0x${Buffer.from(publicKeyOf(index)).toString("hex")}`;
+export const publicKeyHex = (index) => prefixedHex(publicKeyOf(index));
 
 /**
  * Writes the keystores of interop validators to the folder `keystores` in `dir`, and the file `password` beside it.

@@ -1,10 +1,11 @@
 // Four working operators move to remote signers, so that no signature of the chain is made in a node. Then signers fail, and operators move back.
 import { rmSync } from "node:fs";
 import path from "node:path";
-import { claimBlocks, claimSync, claimVotes, span } from "../all-duties/claims.mjs";
+import { claimBlocks, claimSync, claimVotes } from "../all-duties/claims.mjs";
 import { claimExit, requestExit } from "../all-duties/exit.mjs";
 import { claimSelected, selectedIn } from "../all-duties/ledger-claims.mjs";
-import { findSlashable } from "../judge/slashing.mjs";
+import { span } from "../judge/report.mjs";
+import { claimNoSlashableVotes } from "../judge/safety.mjs";
 import { epochOf, firstSlotOf } from "../lib/beacon-api.mjs";
 import { countBy } from "../lib/maps.mjs";
 import { waitFor } from "../lib/wait.mjs";
@@ -152,8 +153,7 @@ async function gloas(net, machines) {
  * @param {SignerMachine[]} machines
  */
 async function claimNothingSlashable(net, machines) {
-  const { pairs, distinct } = findSlashable([...net.evidence.allVotes()]);
-  net.report.check("no slashable pair on the wire", distinct > 0 && pairs.length === 0, `${pairs.length} among ${distinct} votes`);
+  claimNoSlashableVotes(net, "no slashable pair on the wire");
   for (const machine of machines) {
     await machine.stop();
     const { shares, slashable_pairs: found } = await net.capstan.showHistory({ dataDir: path.join(machine.dir, "signer-data") });

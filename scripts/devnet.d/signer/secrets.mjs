@@ -2,15 +2,13 @@
 import { constants, createDecipheriv, createPrivateKey, pbkdf2Sync, privateDecrypt } from "node:crypto";
 import { readFileSync, readdirSync, statSync } from "node:fs";
 import path from "node:path";
+import { bytesOf } from "../lib/hex.mjs";
 import { rpc } from "../lib/http.mjs";
 /** @import { SignerMachine } from "./machine.mjs" */
 
 /** Of a registration with four operators: a signature, four public keys, four ciphertexts. */
 const CIPHERTEXTS_AT = 96 + 4 * 48;
 const SHARES_LENGTH = (CIPHERTEXTS_AT + 4 * 256).toString(16).padStart(64, "0");
-
-/** @param {string} text */
-export const bytesOf = (text) => Buffer.from(text.replace(/^0x/, ""), "hex");
 
 /**
  * The secret in the modules of an EIP-2335 keystore with PBKDF2.

@@ -7,7 +7,8 @@ import { SecretKey } from "@chainsafe/blst";
 import * as params from "@lodestar/params";
 import { computeDomain, computeSigningRoot } from "@lodestar/state-transition";
 import { ssz } from "@lodestar/types";
-import { bytesOf, decrypt } from "./secrets.mjs";
+import { bytesOf } from "../lib/hex.mjs";
+import { decrypt } from "./secrets.mjs";
 
 /**
  * Each request type with its domain, its SSZ type, and where the object is in the body.

@@ -1,7 +1,7 @@
 // An etcd of three members that asks its clients for certificates.
 import { mkdirSync, rmSync } from "node:fs";
 import path from "node:path";
-import { capture } from "../lib/command.mjs";
+import { outputOf } from "../lib/command.mjs";
 import { repository } from "../lib/layout.mjs";
 /** @import { Network } from "../judge/network.mjs" */
 /** @import { Layout } from "../lib/layout.mjs" */
@@ -42,11 +42,8 @@ export async function startEtcd(net) {
   const cwd = net.layout.path("etcd");
   rmSync(cwd, { recursive: true, force: true });
   mkdirSync(cwd, { recursive: true });
-  /** @type {(command: string, args: string) => Promise<void>} */
-  const run = async (command, args) => {
-    const { code, stderr } = await capture(command, args.split(" "), { cwd });
-    if (code !== 0) throw new Error(`${command} ended with ${code}: ${stderr}`);
-  };
+  /** @type {(command: string, args: string) => Promise<string>} */
+  const run = (command, args) => outputOf(command, args.split(" "), { cwd });
   const signed = " -CA ca.pem -CAkey ca.key -addext basicConstraints=CA:FALSE -addext subjectAltName=IP:127.0.0.1";
   for (const name of ["ca", "server", "client"]) {
     await run("openssl", `req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=${name} -keyout ${name}.key -out ${name}.pem${name === "ca" ? "" : signed}`);

@@ -1,7 +1,7 @@
 // Faults that strike the active machines at random moments and in random order, and what each may cost.
 import { randomInt } from "node:crypto";
 import { readFileSync } from "node:fs";
-import { span } from "../all-duties/claims.mjs";
+import { span } from "../judge/report.mjs";
 import { countBy } from "../lib/maps.mjs";
 import { sleep } from "../lib/wait.mjs";
 import { MEMBERS, killMember, startMember } from "./etcd.mjs";

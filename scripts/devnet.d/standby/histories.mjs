@@ -1,6 +1,5 @@
 // What the machines have signed together, by their signing histories.
-import path from "node:path";
-import { capture } from "../lib/command.mjs";
+import { outputOf } from "../lib/command.mjs";
 import { valueOrNew } from "../lib/maps.mjs";
 import { PLACES } from "./plan.mjs";
 /** @import { Network } from "../judge/network.mjs" */
@@ -27,8 +26,7 @@ export async function claimHistories(net) {
   const counts = [];
   let pairs = 0;
   for (const place of PLACES) {
-    const { code, stdout, stderr } = await capture(net.tools.records, [path.join(net.layout.operatorDir(place), "data")]);
-    if (code !== 0) throw new Error(`the history of machine ${place} cannot be read: ${stderr}`);
+    const stdout = await outputOf(net.tools.records, [net.layout.dataDir(place)]);
     const lines = stdout.split("\n").filter(Boolean);
     counts.push(lines.length);
     for (const line of lines) {

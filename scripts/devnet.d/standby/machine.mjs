@@ -1,7 +1,7 @@
 // One machine of a standby group, with a clock of its own, and lines to etcd and to its peers that can be cut.
 import { appendFileSync, copyFileSync, mkdirSync, readFileSync, renameSync, writeFileSync } from "node:fs";
 import path from "node:path";
-import { faketimeLibrary } from "../all-duties/liars.mjs";
+import { clockFromFile } from "../lib/faketime.mjs";
 import { request } from "../lib/http.mjs";
 import { packageDir, range } from "../lib/layout.mjs";
 import { operatorName } from "../setup/operators.mjs";
@@ -60,11 +60,10 @@ cert_file = "../../etcd/client.pem"
 key_file = "../../etcd/client.key"
 `,
     );
+    const clock = clockFromFile(path.join(this.dir, "clock"));
     this.env = {
-      LD_PRELOAD: `${faketimeLibrary()} ${farLibrary}`,
-      FAKETIME_TIMESTAMP_FILE: path.join(this.dir, "clock"),
-      FAKETIME_CACHE_DURATION: "1",
-      FAKETIME_DONT_FAKE_MONOTONIC: "1",
+      ...clock,
+      LD_PRELOAD: `${clock.LD_PRELOAD} ${farLibrary}`,
       FAR_FIRST: String(peers.first),
       FAR_LAST: String(peers.last),
       FAR_OUT: String(shift),

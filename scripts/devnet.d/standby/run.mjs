@@ -3,11 +3,13 @@
 // CAPSTAN_STANDBY_FAULTS: how often each fault strikes (2). CAPSTAN_STANDBY_FROM: an older `capstan` that the first machines run at the beginning.
 import { cpSync, rmSync } from "node:fs";
 import path from "node:path";
-import { claimBlocks, claimSync, claimVotes, span } from "../all-duties/claims.mjs";
+import { claimBlocks, claimSync, claimVotes } from "../all-duties/claims.mjs";
 import { claimSelected, selectedIn } from "../all-duties/ledger-claims.mjs";
-import { buildFarLibrary, startListener } from "../all-duties/liars.mjs";
+import { buildFarLibrary } from "../far/far.mjs";
+import { span } from "../judge/report.mjs";
 import { capture } from "../lib/command.mjs";
 import { startOperator } from "../setup/operators.mjs";
+import { startListener } from "../setup/testkit.mjs";
 import { Alerts } from "./alerts.mjs";
 import { strikeEtcd, strikeMachines } from "./faults.mjs";
 import { Group } from "./group.mjs";
@@ -27,7 +29,7 @@ const OLDER = process.env.CAPSTAN_STANDBY_FROM && path.resolve(process.env.CAPST
 async function beginWith(net, program) {
   for (const operator of GROUPS) {
     await net.stopOperator(operator);
-    rmSync(path.join(net.layout.operatorDir(operator), "data"), { recursive: true });
+    rmSync(net.layout.dataDir(operator), { recursive: true });
     startOperator(net.layout, net.processes, program, operator);
   }
 }
@@ -91,7 +93,7 @@ async function setUp(net, wire) {
  * @param {string} program
  */
 async function claimOlderRefuses(net, program) {
-  const [own, stranger] = [GROUPS[0], STRANGER].map((place) => path.join(net.layout.operatorDir(place), "data"));
+  const [own, stranger] = [GROUPS[0], STRANGER].map((place) => net.layout.dataDir(place));
   rmSync(stranger, { recursive: true });
   // The history alone, so that no other file can be the reason.
   cpSync(path.join(own, "history.redb"), path.join(stranger, "history.redb"));

@@ -1,10 +1,10 @@
 // What the standby groups have sent, as a listening peer heard it.
-import { listenerLog } from "../all-duties/liars.mjs";
 import { WIRE_ROLE } from "../all-duties/listening.mjs";
 import { valueOrNew } from "../lib/maps.mjs";
 import { validatorsOf } from "../lib/plans.mjs";
 import { Tail } from "../lib/tail.mjs";
 import { slotsOf } from "../lib/window.mjs";
+import { listenerLog } from "../setup/testkit.mjs";
 import { GROUPS } from "./plan.mjs";
 /** @import { Network } from "../judge/network.mjs" */
 /** @import { Window } from "../lib/types.mjs" */
