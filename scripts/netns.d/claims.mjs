@@ -43,7 +43,7 @@ export async function claimMeshes(net, claim, { since, limitSeconds }) {
  * @param {Window} window
  */
 export async function claimDuties(net, claim, window) {
-  const sum = tally(net.evidence, await net.readBooks(window), window);
+  const sum = tally(net.evidence, await net.readLedgers(window), window);
   net.report.check(claim, isDone(sum), describeTally(sum, window));
 }
 

@@ -1,5 +1,5 @@
 // Duties of the clusters: as the operators' ledgers tell, against what the beacon node assigned; and what is in blocks.
-import { ASSIGNED_ROLES, assignedByRole } from "../devnet.d/judge/books.mjs";
+import { ASSIGNED_ROLES, assignedByRole } from "../devnet.d/judge/ledgers.mjs";
 import { accountSync, accountVotes, ratio } from "../devnet.d/judge/inclusion.mjs";
 import { keyOf } from "../devnet.d/judge/keys.mjs";
 import { percentile } from "../devnet.d/judge/latency.mjs";
@@ -38,7 +38,7 @@ const countIn = (map, name, by = 1) => map.set(name, (map.get(name) ?? 0) + by);
 
 /**
  * Ledger rows by operator.
- * @typedef {Map<number, DutyRow[]>} Books
+ * @typedef {Map<number, DutyRow[]>} Ledgers
  */
 
 /**
@@ -55,14 +55,14 @@ const countIn = (map, name, by = 1) => map.set(name, (map.get(name) ?? 0) + by);
 
 /**
  * @param {Evidence} evidence
- * @param {Books} books
+ * @param {Ledgers} ledgers
  * @param {Window} window
  */
-export function tally(evidence, books, window) {
+export function tally(evidence, ledgers, window) {
   /** @type {Tally} */
   const sum = { due: new Map(), done: new Map(), uncalled: [], reasons: new Map(), rounds: new Map(), decidedAt: [] };
   for (const operator of OPERATORS) {
-    const rows = valueAt(books, operator).filter((row) => ASSIGNED_ROLES.includes(row.role));
+    const rows = valueAt(ledgers, operator).filter((row) => ASSIGNED_ROLES.includes(row.role));
     const booked = new Map(rows.map((row) => [keyOf(row.role, row.slot, row.validator_index), row]));
     for (const [role, keys] of assignedTo(evidence, operator, window)) {
       countIn(sum.due, role, keys.size);
@@ -161,11 +161,11 @@ export function describeBlocks({ votes, sync, proposals }, { from, to }) {
 
 /**
  * The first slot from `from` on whose rows were all submitted, in every operator's ledger; null if none was.
- * @param {Books} books
+ * @param {Ledgers} ledgers
  * @param {Window} window
  */
-export function firstWholeSlot(books, window) {
-  const rows = [...books.values()].flat().filter((row) => ASSIGNED_ROLES.includes(row.role));
+export function firstWholeSlot(ledgers, window) {
+  const rows = [...ledgers.values()].flat().filter((row) => ASSIGNED_ROLES.includes(row.role));
   for (const slot of slotsOf(window)) {
     const ofSlot = rows.filter((row) => row.slot === slot);
     if (ofSlot.length > 0 && ofSlot.every((row) => row.outcome === "submitted")) return slot;

@@ -1,4 +1,4 @@
-// Builds the programs, makes the namespaces, runs the show in the chain's namespace, and removes everything again.
+// Builds the programs, makes the namespaces, runs the scenario in the chain's namespace, and removes everything again.
 import { spawn, spawnSync } from "node:child_process";
 import { existsSync } from "node:fs";
 import { fileURLToPath } from "node:url";
@@ -32,7 +32,7 @@ const read = () => parseArgs({ options: OPTIONS });
 
 const PARTS = ["duties", "returns"];
 
-function demandMachine() {
+function checkRequirements() {
   if (process.platform !== "linux" || process.getuid?.() !== 0) throw new Error("this takes root on Linux: it makes network namespaces");
   if (!existsSync("/dev/net/tun")) throw new Error("there is no /dev/net/tun: load the module tun");
   if (spawnSync("ip", ["-V"]).error) throw new Error("there is no program ip: scripts/setup installs it (Debian: iproute2)");
@@ -46,13 +46,13 @@ const programs = async (options) => ({
 });
 
 /**
- * Starts the show. `code` is its exit code, `end` tells it to end.
+ * Starts the scenario. `code` is its exit code, `end` tells it to end.
  * @param {Namespaces} namespaces
  * @param {Programs} programs
  * @param {Options} options
  */
-function startShow(namespaces, { capstan, netswitch, talker }, options) {
-  const script = fileURLToPath(new URL("show.mjs", import.meta.url));
+function startScenario(namespaces, { capstan, netswitch, talker }, options) {
+  const script = fileURLToPath(new URL("scenario.mjs", import.meta.url));
   const args = [script, "--run", String(namespaces.run), "--capstan", capstan, "--switch", netswitch, "--talker", talker];
   if (options.part) args.push("--part", options.part);
   if (options.subnets) args.push("--subnets", options.subnets);
@@ -69,23 +69,23 @@ function startShow(namespaces, { capstan, netswitch, talker }, options) {
 }
 
 /**
- * The show's exit code. Whatever happens, its processes end before the namespaces go.
+ * The scenario's exit code. Whatever happens, its processes end before the namespaces go.
  * @param {Programs} found
  * @param {Options} options
  */
 async function run(found, options) {
   const namespaces = new Namespaces(process.pid);
-  /** @type {ReturnType<typeof startShow> | null} */
-  let show = null;
+  /** @type {ReturnType<typeof startScenario> | null} */
+  let scenario = null;
   onInterrupt(async () => {
-    show?.end();
-    await show?.code;
+    scenario?.end();
+    await scenario?.code;
     namespaces.remove();
   });
   try {
     namespaces.create();
-    show = startShow(namespaces, found, options);
-    return await show.code;
+    scenario = startScenario(namespaces, found, options);
+    return await scenario.code;
   } finally {
     namespaces.remove();
   }
@@ -94,7 +94,7 @@ async function run(found, options) {
 try {
   const { values: options } = read();
   if (options.part !== undefined && !PARTS.includes(options.part)) throw new Error(`--part is one of ${PARTS.join(", ")}`);
-  demandMachine();
+  checkRequirements();
   const layout = new NetnsLayout({ dir: options.dir });
   clearFolder(layout, new Processes(layout));
   await installPackages();

@@ -76,14 +76,14 @@ export class NetnsNetwork extends Network {
    * @param {Window} window
    * @param {number[]} [operators]
    */
-  async readBooks(window, operators) {
-    const books = await super.readBooks(window, operators);
+  async readLedgers(window, operators) {
+    const ledgers = await super.readLedgers(window, operators);
     const look = async () => {
       await this.evidence.refresh();
       return this.evidence.dutiesOfEpoch(epochOf(window.to + 1));
     };
     await waitFor("the next epoch's duties", look, { deadlineMillis: 10_000 });
-    return books;
+    return ledgers;
   }
 
   /** @param {number} operator */

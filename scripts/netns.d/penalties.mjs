@@ -1,5 +1,5 @@
-// What operators held against each other, by their logs: `peers` tell a score and how a peer stands now, and only the log tells
-// what a score is made of (by the words of the gossip library) and why peers parted that are back.
+// Penalties and disconnections, read from the operators' logs. `/v1/peers` has only the current score and state; the gossip library's log lines
+// say what a score is made of, and the node's say why a peer that is back had left.
 import { existsSync, readFileSync } from "node:fs";
 import { countBy } from "../devnet.d/lib/maps.mjs";
 import { operatorName } from "../devnet.d/setup/operators.mjs";

@@ -1,4 +1,4 @@
-// Who is cut off, stopped, killed or dialled while dialling is back in every mesh within a minute, and nobody holds it against him.
+// A peer that is cut off, frozen, killed, or dialled while it dials must be back in every mesh within a minute, without a penalty.
 import { existsSync, readFileSync } from "node:fs";
 import { sleep, waitFor } from "../devnet.d/lib/wait.mjs";
 import { MESH_LOW } from "./meshes.mjs";
@@ -132,7 +132,7 @@ const describe = ({ seconds, left }) => (seconds === null ? `not whole: ${left.s
  * @param {NetnsNetwork} net
  * @param {number} subnets
  */
-export async function showReturns(net, subnets) {
+export async function runReturns(net, subnets) {
   const { report } = net;
   report.section("who was away is back within a minute, under the main network's messages");
   const returns = new Returns(net, subnets);
@@ -158,6 +158,6 @@ export async function showReturns(net, subnets) {
     }
   }
   const judged = returns.judgements();
-  report.check("nobody was sent away for his conduct", judged.length === 0, judged.length === 0 ? "no judgement" : judged.join(" "));
+  report.check("no peer was disconnected for misconduct", judged.length === 0, judged.length === 0 ? "no judgement" : judged.join(" "));
   await Promise.all(OPERATORS.map((node) => talkers.kill(node)));
 }

@@ -1,4 +1,4 @@
-// Ten peers that talk without end (`talker` of node/testkit), one in each operator's namespace.
+// Ten load peers (`talker` of node/testkit), one in each operator's namespace.
 import { rmSync } from "node:fs";
 import { valueAt } from "../devnet.d/lib/maps.mjs";
 import { waitFor } from "../devnet.d/lib/wait.mjs";

@@ -4,9 +4,9 @@ import { inPercent, percent } from "../judge/report.mjs";
 import { votesOfAttestation } from "../judge/votes.mjs";
 import { BeaconApi } from "../lib/beacon-api.mjs";
 import { valueAt } from "../lib/maps.mjs";
-import { LIMITS, MOST, WELL, claimDone, during, everybody, rowsOf } from "./during.mjs";
+import { LIMITS, MOST, HEALTHY, claimDone, during, everybody, rowsOf } from "./during.mjs";
 import { accountHeads, compareHeads } from "./judge.mjs";
-import { failedIn, named, promptShare } from "./lines.mjs";
+import { failedIn, named, promptShare } from "./faults-judge.mjs";
 /** @import { Network } from "../judge/network.mjs" */
 /** @import { Window } from "../lib/types.mjs" */
 /** @import { Fault, Judged } from "./faults.mjs" */
@@ -23,13 +23,13 @@ const BEACON_ROOMS = ["beacon", "submission"];
  */
 
 /**
- * Which beacon node each operator that is well would ask now, by its own word.
+ * Which beacon node each healthy operator would ask now, by its own word.
  * @param {Network} net
  */
-const statusesOf = (net) => Promise.all(WELL.map(async (operator) => ({ operator, node: (await net.status(operator))?.beacon?.node ?? null })));
+const statusesOf = (net) => Promise.all(HEALTHY.map(async (operator) => ({ operator, node: (await net.status(operator))?.beacon?.node ?? null })));
 
 /**
- * Whoever is well must have noticed that A is not to be asked first.
+ * Every healthy operator must have noticed that A is not to be asked first.
  * @param {Network} net
  * @param {string} claim
  * @param {Asking[]} statuses
@@ -37,7 +37,7 @@ const statusesOf = (net) => Promise.all(WELL.map(async (operator) => ({ operator
 function claimAsksB(net, claim, statuses) {
   /** @param {Asking} asking */
   const isB = ({ operator, node }) => node !== null && node === net.layout.beaconUrlsOf(operator)[1];
-  net.report.check(`${claim}: operators ${WELL.join(" ")} say that they ask the other one first`, statuses.every(isB), statuses.map(({ operator, node }) => `${operator}: ${node}`).join(", "));
+  net.report.check(`${claim}: operators ${HEALTHY.join(" ")} say that they ask the other one first`, statuses.every(isB), statuses.map(({ operator, node }) => `${operator}: ${node}`).join(", "));
 }
 
 /**
@@ -55,22 +55,22 @@ function claimHeads(net, window, claim) {
     submitted > 0 && known >= MOST * submitted && ratio(right, known) >= LIMITS.votes,
     `${right} of ${known} votes in blocks (${percent(ratio(right, known))}), ${submitted} submitted${wrong.length > 0 ? `; wrong ${wrong.slice(0, 6).join(" ")}` : ""}`,
   );
-  const books = compareHeads({ rows: rowsOf(net, window), isRight });
+  const compared = compareHeads({ rows: rowsOf(net, window), isRight });
   net.report.check(
     `${claim}: the ledgers say of their votes' heads what the chain says`,
-    books.submitted > 0 && books.told >= MOST * books.submitted && books.odd.length === 0,
-    `${books.told} of ${books.submitted} votes told of, ${books.odd.length} otherwise${books.odd.length > 0 ? `: ${books.odd.slice(0, 6).join(" ")}` : ""}`,
+    compared.submitted > 0 && compared.told >= MOST * compared.submitted && compared.odd.length === 0,
+    `${compared.told} of ${compared.submitted} votes told of, ${compared.odd.length} otherwise${compared.odd.length > 0 ? `: ${compared.odd.slice(0, 6).join(" ")}` : ""}`,
   );
 }
 
 /**
- * Answers of beacon node A to operators that are well, in the window.
+ * Answers of beacon node A to healthy operators, in the window.
  * @param {Network} net
  * @param {Window} window
  */
 function answersOfA(net, window) {
   const [from, to] = [net.slotStartMicros(window.from), net.slotStartMicros(window.to)];
-  const exchanges = WELL.flatMap((operator) => valueAt(net.evidence.traffic, operator).exchanges);
+  const exchanges = HEALTHY.flatMap((operator) => valueAt(net.evidence.traffic, operator).exchanges);
   return exchanges.filter(({ node, answeredMicros }) => node === FROZEN && answeredMicros !== null && answeredMicros >= from && answeredMicros <= to);
 }
 
@@ -81,9 +81,9 @@ export const BEACON_FAULTS = [
     /** @param {Network} net */
     run: (net) =>
       during(net, {
-        begin: () => Promise.all(net.plan.operators.map((operator) => net.carry(operator, FROZEN, { manner: "freeze" }))),
+        begin: () => Promise.all(net.plan.operators.map((operator) => net.setProxyMode(operator, FROZEN, { mode: "freeze" }))),
         look: () => statusesOf(net),
-        end: () => Promise.all(net.plan.operators.map((operator) => net.carry(operator, FROZEN, { manner: "pass" }))),
+        end: () => Promise.all(net.plan.operators.map((operator) => net.setProxyMode(operator, FROZEN, { mode: "pass" }))),
       }),
     /**
      * @param {Network} net
@@ -125,7 +125,7 @@ export const BEACON_FAULTS = [
       net.report.check(
         `${this.claim}: its head was older than the window when the window ended, and it served on`,
         head < window.from && served.length > 0,
-        `head ${head} in slot ${window.to}; ${served.length} answers 2xx to operators ${WELL.join(" ")} in slots ${window.from} to ${window.to - 1}`,
+        `head ${head} in slot ${window.to}; ${served.length} answers 2xx to operators ${HEALTHY.join(" ")} in slots ${window.from} to ${window.to - 1}`,
       );
       claimAsksB(net, this.claim, statuses);
       claimHeads(net, window, this.claim);

@@ -1,7 +1,7 @@
 // Blinded blocks: the beacon nodes answer with blinded blocks of their own payloads, and take them back signed.
 import { windowOf } from "../lib/window.mjs";
-import { claimBlocks, claimVotes, tellRefusals } from "./claims.mjs";
-import { tellLedgers } from "./ledger-claims.mjs";
+import { claimBlocks, claimVotes, noteRefusals } from "./claims.mjs";
+import { noteLedgers } from "./ledger-claims.mjs";
 /** @import { Network } from "../judge/network.mjs" */
 
 const EPOCHS = { first: 1, last: 4, settling: 1 };
@@ -12,12 +12,12 @@ export async function runBlinded(net) {
   report.section("blinded blocks of the beacon nodes' own payloads");
   const window = windowOf(EPOCHS.first, EPOCHS.last);
   await net.reachEndOf(EPOCHS.last + EPOCHS.settling);
-  await net.readBooks(window);
+  await net.readLedgers(window);
   claimBlocks(net, window, { claim: "98 % of the slots have a block although all are blinded" });
   const proposals = net.evidence.items("proposer", window);
   const blinded = proposals.filter((item) => item.detail.isBlinded).length;
   report.check("every proposal was published blinded", proposals.length > 0 && blinded === proposals.length, `${blinded} of ${proposals.length} proposals, by operator and slot`);
   claimVotes(net, window);
-  tellLedgers(net, window);
-  tellRefusals(net);
+  noteLedgers(net, window);
+  noteRefusals(net);
 }

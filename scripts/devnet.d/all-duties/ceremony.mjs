@@ -5,8 +5,8 @@ import { inPercent } from "../judge/report.mjs";
 import { epochOf } from "../lib/beacon-api.mjs";
 import { windowOf } from "../lib/window.mjs";
 import { reshareValidators } from "../setup/ceremony.mjs";
-import { claimVotes, tellRefusals } from "./claims.mjs";
-import { tellLedgers } from "./ledger-claims.mjs";
+import { claimVotes, noteRefusals } from "./claims.mjs";
+import { noteLedgers } from "./ledger-claims.mjs";
 import { claimPairs, claimTakeover } from "./moved-claims.mjs";
 import { LAST_EPOCH } from "./moved-judge.mjs";
 import { replace } from "./moving.mjs";
@@ -65,7 +65,7 @@ export async function runCeremony(net) {
   claimTakeover(net, seen, { to: { name: "new", operators: newcomers, beacons: plan.beacons }, since, registeredIn });
   claimVotes(net, second, { share: SHARE, claim: `with the new shares, ${votes}` });
   claimPairs(net, seen);
-  await net.readBooks(second);
-  tellLedgers(net, second);
-  tellRefusals(net);
+  await net.readLedgers(second);
+  noteLedgers(net, second);
+  noteRefusals(net);
 }

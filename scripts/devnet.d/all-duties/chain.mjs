@@ -8,15 +8,15 @@ import { clusterOf, validatorsOf } from "../lib/plans.mjs";
 import { Tail } from "../lib/tail.mjs";
 import { inWindow, windowOf } from "../lib/window.mjs";
 import { listenerLog, startListener } from "../setup/testkit.mjs";
-import { claimAnnounced, claimBlocks, claimFinality, claimForkMessages, claimForks, claimFull, claimRecipients, claimSync, claimVotes, tellRefusals } from "./claims.mjs";
+import { claimAnnounced, claimBlocks, claimFinality, claimForkMessages, claimForks, claimFull, claimRecipients, claimSync, claimVotes, noteRefusals } from "./claims.mjs";
 import { claimExit, requestExit } from "./exit.mjs";
-import { claimBooks, claimSelected, selectedIn, tellLedgers } from "./ledger-claims.mjs";
+import { claimLedgers, claimSelected, selectedIn, noteLedgers } from "./ledger-claims.mjs";
 import { judgeWithheld, signedShare } from "./listening.mjs";
 /** @import { Network } from "../judge/network.mjs" */
 /** @import { Window } from "../lib/types.mjs" */
 /** @import { ListenerLine } from "./listening.mjs" */
 
-/** The epochs that are judged, and those after which their votes and their books are settled. */
+/** The epochs that are judged, and those after which their votes and their ledgers are settled. */
 export const EPOCHS = { first: 2, last: 13, settling: 2 };
 /** The exit is requested when both forks are behind, early enough to end within the run. */
 const EXIT = { epoch: 6, validator: 23 };
@@ -33,14 +33,14 @@ export function recipientsOf({ state, plan }) {
 }
 
 /**
- * Reads the books of an epoch when two more have passed: its duties have ended and the chain has their blocks.
+ * Reads the ledgers of an epoch when two more have passed: its duties have ended and the chain has their blocks.
  * @param {Network} net
  */
-function readBooksBehind(net) {
+function readSettledLedgers(net) {
   net.onSlot = async (slot) => {
     const epoch = epochOf(slot);
     if (slot !== firstSlotOf(epoch) + 1 || epoch < EPOCHS.settling) return;
-    await net.readBooks(windowOf(epoch - EPOCHS.settling));
+    await net.readLedgers(windowOf(epoch - EPOCHS.settling));
   };
 }
 
@@ -50,13 +50,13 @@ export async function runChain(net) {
   report.section("the chain that lives on its operators alone");
   const window = windowOf(EPOCHS.first, EPOCHS.last);
   await startListener(net);
-  readBooksBehind(net);
+  readSettledLedgers(net);
   await net.reach(firstSlotOf(EXIT.epoch), 0.1);
   const exit = await requestExit(net, EXIT.validator);
   await net.reachEndOf(EPOCHS.last);
   exit.stop();
   await net.reachEndOf(EPOCHS.last + EPOCHS.settling);
-  await net.readBooks({ from: firstSlotOf(EPOCHS.last - 1), to: window.to });
+  await net.readLedgers({ from: firstSlotOf(EPOCHS.last - 1), to: window.to });
 
   claimFinality(net, { from: EPOCHS.first, to: EPOCHS.last, slotsPerEpoch: SLOTS_PER_EPOCH });
   claimBlocks(net, window);
@@ -74,11 +74,11 @@ export async function runChain(net) {
   claimSelected(net, window, selection);
 
   report.section("the ledgers");
-  claimBooks(net, window, selection);
+  claimLedgers(net, window, selection);
   await claimBalances(net);
   claimDoppelganger(net, window, lines);
-  tellLedgers(net, window);
-  tellRefusals(net);
+  noteLedgers(net, window);
+  noteRefusals(net);
 
   report.section("the exit that was requested on the contract");
   claimExit(net, exit);

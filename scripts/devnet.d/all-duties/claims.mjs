@@ -77,7 +77,7 @@ export function claimSync(net, window, { share = LIMITS.sync, claim = "99 % of t
  * What beacon nodes refused, told and not judged.
  * @param {Network} net
  */
-export function tellRefusals(net) {
+export function noteRefusals(net) {
   const refused = [...net.evidence.traffic.values()].flatMap(({ requests }) => requests.filter(({ status }) => status !== null && status >= 300));
   const counts = countBy(refused, ({ role, status, answer = "" }) => `${role} ${status} ${answer.replace(/\s+/g, " ").slice(0, 120)}`);
   for (const [text, count] of [...counts].sort((a, b) => b[1] - a[1]).slice(0, SHOWN)) net.report.note(`refused ${count} times: ${text}`);

@@ -137,7 +137,7 @@ async function besideOneAtWork(net) {
   report.check("the copy has signed nothing", isUnsigned, isUnsigned ? "its history is as it was copied" : "its history has changed");
   const window = { from, to: net.slot + 2 };
   await net.reach(window.to + 2);
-  await net.readBooks(window, [COPIED]);
+  await net.readLedgers(window, [COPIED]);
   const votes = net.rows(COPIED, window).filter(({ role }) => role === "attester");
   const done = votes.filter(({ outcome }) => outcome === "submitted");
   const others = votes.filter(({ outcome }) => outcome !== "submitted").map(({ slot, outcome, reason }) => `${slot}: ${reason ?? outcome}`);
@@ -188,7 +188,7 @@ async function oneThatStoodStill(net) {
   const { began } = still;
   if (began === null) throw new Error("the node is ready and was not registered");
   const window = { from: began, to: net.slot };
-  await net.readBooks(window, [COPIED]);
+  await net.readLedgers(window, [COPIED]);
   const done = net.rows(COPIED, window).filter(({ role, outcome }) => role === "attester" && outcome === "submitted");
   const first = Math.min(...done.map(({ slot }) => slot)) - began;
   report.check("alone it votes from the second slot after its start on", first <= FIRST_DUTIES, `from the ${first}. on`);

@@ -1,5 +1,5 @@
-// A fault that lasts a window of slots, and what must be done of everybody's duties in spite of it.
-import { accountDone } from "../judge/books.mjs";
+// Runs a fault for a window of slots, and checks which duties were done in spite of it.
+import { accountDone } from "../judge/ledgers.mjs";
 import { ratio } from "../judge/inclusion.mjs";
 import { inPercent, percent } from "../judge/report.mjs";
 import { clusterValidators } from "../lib/plans.mjs";
@@ -10,8 +10,8 @@ import { claimSelected, dutiesSeen } from "./ledger-claims.mjs";
 /** @import { Window } from "../lib/types.mjs" */
 /** @import { Selected } from "./ledger-claims.mjs" */
 
-/** Operators that no fault strikes: their books are read, and of the one with the wrong clock. Operator 4 is in every cluster. */
-export const WELL = [3, 4, 7];
+/** Operators that no fault strikes: their ledgers are read, and of the one with the wrong clock. Operator 4 is in every cluster. */
+export const HEALTHY = [3, 4, 7];
 const EPOCHS_EACH = 2;
 /** @typedef {{ done: number, votes: number, blocks: number, sync: number, aggregates: number }} Limits */
 
@@ -53,7 +53,7 @@ export async function during(net, { begin, look, end }) {
  * @param {Window} window
  * @param {number[]} [operators]
  */
-export const rowsOf = (net, window, operators = WELL) => operators.flatMap((operator) => net.rows(operator, window));
+export const rowsOf = (net, window, operators = HEALTHY) => operators.flatMap((operator) => net.rows(operator, window));
 
 /**
  * What must be done of the duties of `validators`: by the beacon node, the validators' secrets, the proxies and the blocks.
@@ -63,7 +63,7 @@ export const rowsOf = (net, window, operators = WELL) => operators.flatMap((oper
  * @param {{ validators: Set<number>, claim: string, limits?: Limits }} input
  */
 export function claimDone(net, window, selection, { validators, claim, limits = LIMITS }) {
-  const accounts = WELL.map((operator) => accountDone({ ...dutiesSeen(net, window, operator, selection), validators }));
+  const accounts = HEALTHY.map((operator) => accountDone({ ...dutiesSeen(net, window, operator, selection), validators }));
   /** @param {"due" | "done"} name */
   const sum = (name) => accounts.reduce((total, account) => total + account[name], 0);
   const [due, done] = [sum("due"), sum("done")];
@@ -71,7 +71,7 @@ export function claimDone(net, window, selection, { validators, claim, limits = 
   net.report.check(
     `${claim}: ${inPercent(limits.done)} of what can be done is done`,
     due > 0 && ratio(done, due) >= limits.done,
-    `${done} of ${due} duties of operators ${WELL.join(" ")} taken by a beacon node (${percent(ratio(done, due))})${missing.length > 0 ? `; missing ${missing.join(" ")}` : ""}`,
+    `${done} of ${due} duties of operators ${HEALTHY.join(" ")} taken by a beacon node (${percent(ratio(done, due))})${missing.length > 0 ? `; missing ${missing.join(" ")}` : ""}`,
   );
   claimVotes(net, window, { share: limits.votes, validators, claim: `${claim}: ${inPercent(limits.votes)} of the attestations are in blocks` });
   claimBlocks(net, window, { share: limits.blocks, isCounted: (proposer) => proposer !== undefined && validators.has(proposer), claim: `${claim}: ${inPercent(limits.blocks)} of the slots have their block` });

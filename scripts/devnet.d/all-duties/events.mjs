@@ -12,7 +12,7 @@ import { sleep, waitFor } from "../lib/wait.mjs";
 import { OBSERVER, startObserverNode } from "../monitoring/observer-node.mjs";
 import { publicKeyHex } from "../setup/validators.mjs";
 import { exitCalldata, liquidate, send, wordCalldata } from "./calls.mjs";
-import { takeBack } from "./moving.mjs";
+import { reorganise } from "./moving.mjs";
 import { registerGarbled } from "./statuses.mjs";
 /** @import { Network } from "../judge/network.mjs" */
 /** @import { Plan } from "../lib/types.mjs" */
@@ -80,7 +80,7 @@ async function killAgainAndAgain(net, listeners, emitter) {
   const from = net.slot;
   for (let round = 1; round <= KILLS; round++) {
     await Promise.all([killNode(), killConsumer(), emitter.emit(EVENTS_PER_KILL)]);
-    if (round === KILLS / 4) await takeBack(net, (await emitter.flush()).block - 2);
+    if (round === KILLS / 4) await reorganise(net, (await emitter.flush()).block - 2);
     net.startOperator(KILLED, SUBSCRIBED);
     await waitFor("open registry", async () => (await net.status(KILLED))?.registry.block, { everyMillis: 50 });
     if (round === KILLS / 2) await net.processes.stop("nats", { signal: "SIGKILL" });

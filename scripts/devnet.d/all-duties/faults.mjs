@@ -1,7 +1,7 @@
-// Faults, one after the other on one network. Each is made from outside, lasts two epochs, and must show as the line that
-// it is in the ledgers of operators that are well; what can be done in spite of it is done, by everybody's word but theirs.
+// Faults, one after the other on one network. Each is injected from outside and lasts two epochs. The healthy operators' ledgers must show its
+// cause, and the chain and the proxies must show that every duty that was still possible was done.
 import { startFar, startFromFar } from "../far/far.mjs";
-import { ASSIGNED_ROLES } from "../judge/books.mjs";
+import { ASSIGNED_ROLES } from "../judge/ledgers.mjs";
 import { validatorOfKey } from "../judge/keys.mjs";
 import { inPercent, millis, percent } from "../judge/report.mjs";
 import { epochOf } from "../lib/beacon-api.mjs";
@@ -9,11 +9,11 @@ import { startWithWrongClock } from "../lib/faketime.mjs";
 import { faulty, range } from "../lib/plans.mjs";
 import { waitFor } from "../lib/wait.mjs";
 import { BEACON_FAULTS } from "./beacon-faults.mjs";
-import { LIMITS, MOST, WELL, claimDone, during, everybody, rowsOf } from "./during.mjs";
-import { dutiesSeen, selectedIn, tellLedgers } from "./ledger-claims.mjs";
-import { LIES } from "./lies.mjs";
-import { behind, lostRows, missingShare, named, onTimeShare, warnedShare } from "./lines.mjs";
-import { tellWords } from "./words.mjs";
+import { LIMITS, MOST, HEALTHY, claimDone, during, everybody, rowsOf } from "./during.mjs";
+import { dutiesSeen, selectedIn, noteLedgers } from "./ledger-claims.mjs";
+import { TRAITOR_FAULTS } from "./traitor-faults.mjs";
+import { behind, lostRows, missingShare, named, onTimeShare, warnedShare } from "./faults-judge.mjs";
+import { noteDutyReport } from "./duty-report.mjs";
 /** @import { Network } from "../judge/network.mjs" */
 /** @import { Cluster, DutyRow, Status, Window } from "../lib/types.mjs" */
 /** @import { Selected } from "./ledger-claims.mjs" */
@@ -25,17 +25,17 @@ import { tellWords } from "./words.mjs";
  */
 
 /**
- * `books` are the operators whose ledgers are read, `example` the row that is asked about in words.
+ * `ledgers` are the operators whose ledgers are read, `example` the row that `capstan duty` is asked about.
  * @typedef {{
  *   claim: string,
  *   run(net: Network): Promise<{ window: Window, seen: unknown }>,
  *   judge(net: Network, judged: Judged<unknown>): void,
- *   books?: number[],
+ *   ledgers?: number[],
  *   example?(net: Network, window: Window): DutyRow | undefined,
  * }} Fault
  */
 
-/** Of the operators that are well, the one that is asked in words. */
+/** The healthy operator at which `capstan duty` is run. */
 const WITNESS = 4;
 const FAR = { operator: 6, millis: 400 };
 const CLOCK = { operator: 5, seconds: 0.2 };
@@ -113,11 +113,11 @@ const FAULTS = [
         late.heardShare >= HEARD_SHARE && late.earlyShare <= 0.05,
         `heard in ${late.heard} of ${late.rows} duties (${percent(late.heardShare)}), ${millis(late.median)} behind the others at the median, in ${late.early} less than ${FAR.millis} ms`,
       );
-      const others = WELL.map((operator) => onTimeShare(rows, operator, far / 2).share);
-      net.report.check(`${this.claim}: and nobody else's`, others.every((share) => share >= HEARD_SHARE), `those of operators ${WELL.join(" ")} within ${FAR.millis / 2} ms of the others' in ${others.map(percent).join(", ")}`);
+      const others = HEALTHY.map((operator) => onTimeShare(rows, operator, far / 2).share);
+      net.report.check(`${this.claim}: and nobody else's`, others.every((share) => share >= HEARD_SHARE), `those of operators ${HEALTHY.join(" ")} within ${FAR.millis / 2} ms of the others' in ${others.map(percent).join(", ")}`);
     },
   },
-  ...LIES,
+  ...TRAITOR_FAULTS,
   {
     claim: `operator ${CLOCK.operator}'s clock is ${CLOCK.seconds * 1000} ms ahead`,
     /** @param {Network} net */
@@ -136,7 +136,7 @@ const FAULTS = [
           await net.restart(CLOCK.operator);
         },
       }),
-    books: [...WELL, CLOCK.operator],
+    ledgers: [...HEALTHY, CLOCK.operator],
     /**
      * @param {Network} net
      * @param {Judged<Status | null>} judged
@@ -198,7 +198,7 @@ const FAULTS = [
       const isTheirs = (key) => dead.has(validatorOfKey(key));
       const taken = ASSIGNED_ROLES.flatMap((role) => [...net.evidence.accepted(role, window)].filter(isTheirs));
       net.report.check(`${this.claim}: nothing of theirs was taken by a beacon node`, dead.size > 0 && taken.length === 0, `${taken.length} objects of ${dead.size} validators${taken.length > 0 ? `: ${taken.slice(0, 4).join(" ")}` : ""}`);
-      const due = WELL.flatMap((operator) => [...dutiesSeen(net, window, operator, selection).assigned.values()].flatMap((keys) => [...keys].filter(isTheirs))).length;
+      const due = HEALTHY.flatMap((operator) => [...dutiesSeen(net, window, operator, selection).assigned.values()].flatMap((keys) => [...keys].filter(isTheirs))).length;
       const lost = lostRows(rowsOf(net, window).filter((row) => dead.has(row.validator_index)), NO_QUORUM);
       net.report.check(
         `${this.claim}: every duty of theirs failed, and the ledgers say why`,
@@ -238,10 +238,10 @@ export async function runFaults(net, { faults = FAULTS }) {
   for (const { fault, window, seen } of done) {
     report.section(fault.claim);
     await report.attempt(fault.claim, async () => {
-      await net.readBooks(window, fault.books ?? WELL);
+      await net.readLedgers(window, fault.ledgers ?? HEALTHY);
       fault.judge(net, { window, seen, selection: await selectedIn(net, window) });
-      tellLedgers(net, window, [WITNESS]);
-      await tellWords(net, WITNESS, fault.example?.(net, window) ?? exampleOf(net, window));
+      noteLedgers(net, window, [WITNESS]);
+      await noteDutyReport(net, WITNESS, fault.example?.(net, window) ?? exampleOf(net, window));
     });
   }
 }

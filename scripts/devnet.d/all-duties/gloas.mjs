@@ -9,9 +9,9 @@ import { firstSlotOf } from "../lib/beacon-api.mjs";
 import { post } from "../lib/http.mjs";
 import { SLOTS_PER_EPOCH } from "../lib/layout.mjs";
 import { slotsOf, windowOf } from "../lib/window.mjs";
-import { claimBlocks, claimFinality, claimSync, claimVotes, tellRefusals } from "./claims.mjs";
+import { claimBlocks, claimFinality, claimSync, claimVotes, noteRefusals } from "./claims.mjs";
 import { accountPayloads, accountSeats, accountStatuses } from "./gloas-judge.mjs";
-import { claimSelected, selectedIn, tellLedgers } from "./ledger-claims.mjs";
+import { claimSelected, selectedIn, noteLedgers } from "./ledger-claims.mjs";
 /** @import { Network } from "../judge/network.mjs" */
 /** @import { Attestation, Window } from "../lib/types.mjs" */
 
@@ -45,7 +45,7 @@ function claimPayloads(net, window, limits, prefix = "") {
  * @param {Network} net
  * @param {Window} window
  */
-function claimWishes(net, window) {
+function claimPreferences(net, window) {
   const accepted = net.evidence.accepted("proposer_preferences", window);
   const due = [...slotsOf(window)];
   const missing = due.filter((slot) => !accepted.has(`proposer_preferences/${slot}/${net.evidence.proposerOf(slot)}`));
@@ -69,13 +69,13 @@ export async function runGloas(net) {
   claimFinality(net, { from: FORKS.gloas, to: FORKS.boole + 3, slotsPerEpoch: SLOTS_PER_EPOCH });
   claimBlocks(net, window);
   claimPayloads(net, window, LIMITS);
-  claimWishes(net, window);
+  claimPreferences(net, window);
   claimVotes(net, window);
   claimSync(net, window);
   claimSelected(net, window, await selectedIn(net, window));
-  await net.readBooks(window);
+  await net.readLedgers(window);
   await claimBalances(net);
-  tellLedgers(net, window);
+  noteLedgers(net, window);
 
   report.section("one operator dead");
   await net.stopOperator(DEAD, "SIGKILL");
@@ -98,5 +98,5 @@ export async function runGloas(net) {
   const { missing } = accountPayloads({ window: { from: slot, to: slot }, blocks: net.evidence.blocks });
   report.check("the block stands without its payload", net.evidence.blocks.has(slot) && missing.length === 1, `slot ${slot}`);
   claimPayloads(net, after, { ...WITH_ONE_DEAD, statuses: 0.98 }, "after a payload that did not come: ");
-  tellRefusals(net);
+  noteRefusals(net);
 }

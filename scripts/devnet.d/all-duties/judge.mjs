@@ -1,5 +1,5 @@
 // The judgements over one window of slots: pure functions of what was seen. Each returns what it counted.
-import { without } from "../judge/books.mjs";
+import { without } from "../judge/ledgers.mjs";
 import { keyOf } from "../judge/keys.mjs";
 import { valueAt } from "../lib/maps.mjs";
 import { inWindow, slotsOf } from "../lib/window.mjs";

@@ -1,7 +1,7 @@
 // The claims about what the ledgers say, and about who was to aggregate: the ledgers must know that too.
 import { connect } from "../helper/client.mjs";
 import { Signer } from "../helper/signer.mjs";
-import { assignedByRole, compareBooks, compareInclusion, oddities, summarize } from "../judge/books.mjs";
+import { assignedByRole, compareLedger, compareInclusion, differences, summarize } from "../judge/ledgers.mjs";
 import { ratio } from "../judge/inclusion.mjs";
 import { validatorOfKey } from "../judge/keys.mjs";
 import { keysOf } from "../judge/published.mjs";
@@ -106,16 +106,16 @@ const TOLD_SHARE = 0.9;
  * @param {Selected} selection
  * @param {{ operators?: number[] }} [options]
  */
-export function claimBooks(net, window, selection, { operators = net.plan.operators } = {}) {
+export function claimLedgers(net, window, selection, { operators = net.plan.operators } = {}) {
   for (const operator of operators) {
     const { assigned, accepted, selected } = dutiesSeen(net, window, operator, selection);
     const rows = net.rows(operator, window);
-    const books = compareBooks({ assigned, rows, accepted, selected });
-    const odd = oddities(books);
+    const compared = compareLedger({ assigned, rows, accepted, selected });
+    const odd = differences(compared);
     net.report.check(
       `operator ${operator}: duties of the beacon node = ledger, submitted in the ledger = taken through the proxies`,
-      odd.length === 0 && books.running === 0 && books.assigned > 0,
-      `${books.assigned} assigned, ${books.booked} booked; ${books.submitted} submitted, ${books.taken} taken; ${books.running} still running${examples(odd)}`,
+      odd.length === 0 && compared.running === 0 && compared.assigned > 0,
+      `${compared.assigned} assigned, ${compared.booked} booked; ${compared.submitted} submitted, ${compared.taken} taken; ${compared.running} still running${examples(odd)}`,
     );
     const inclusion = compareInclusion({ rows, included: net.evidence.included });
     net.report.check(
@@ -132,7 +132,7 @@ export function claimBooks(net, window, selection, { operators = net.plan.operat
  * @param {Window} window
  * @param {number[]} [operators]
  */
-export function tellLedgers(net, window, operators = net.plan.operators) {
+export function noteLedgers(net, window, operators = net.plan.operators) {
   for (const operator of operators) {
     const counts = summarize(net.rows(operator, window)).map(([name, count]) => `${count} ${name}`);
     net.report.note(`operator ${operator}: ${counts.join(", ")}`);

@@ -6,7 +6,7 @@ import { valueAt } from "../lib/maps.mjs";
 import { clustersOf, range } from "../lib/plans.mjs";
 import { windowOf } from "../lib/window.mjs";
 import { claimVotes } from "./claims.mjs";
-import { lostRows } from "./lines.mjs";
+import { lostRows } from "./faults-judge.mjs";
 import { FIRST_EPOCH, LAST_EPOCH, judgePairs, judgeTakeover, signedBy } from "./moved-judge.mjs";
 import { moving } from "./moving.mjs";
 /** @import { Network } from "../judge/network.mjs" */
@@ -156,7 +156,7 @@ export function judgeStartedBehind(net, seen, { moved, cut }) {
  * @param {Signed} seen
  */
 export function claimPairs(net, seen) {
-  const { votes, blocks, isAwake } = judgePairs(seen);
+  const { votes, blocks, findsPlanted } = judgePairs(seen);
   /** @param {Pair<Given>[]} pairs */
   const shown = (pairs) => pairs.slice(0, SHOWN).map(({ kind, first, second }) => `${kind} ${first.slot}/${first.validator} of operators ${first.operator} and ${second.operator}`).join(", ");
   /**
@@ -165,5 +165,5 @@ export function claimPairs(net, seen) {
    */
   const tell = (name, { distinct, pairs }) => `${distinct} ${name}, ${pairs.length} pairs${pairs.length > 0 ? ` (${shown(pairs)})` : ""}`;
   net.report.check("no slashable pair among all votes and blocks that any operator gave to a beacon node", votes.pairs.length + blocks.pairs.length === 0 && votes.distinct > 0 && blocks.distinct > 0, `${tell("votes", votes)}; ${tell("blocks", blocks)}`);
-  net.report.check("the same search finds a planted double vote, surround vote and double block", isAwake, isAwake ? "all three" : "not all three");
+  net.report.check("the same search finds a planted double vote, surround vote and double block", findsPlanted, findsPlanted ? "all three" : "not all three");
 }

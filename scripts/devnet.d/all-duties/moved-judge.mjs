@@ -20,7 +20,7 @@ export function judgePairs({ votes, blocks }) {
   const plants = victim === undefined ? [] : [plantDouble(victim), plantSurround(victim)].map((vote) => findSlashable([...votes, vote]).pairs.length - found.pairs.length);
   const last = blocks.at(-1);
   if (last) plants.push(findDoubleBlocks([...blocks, plantDouble(last)]).pairs.length - doubles.pairs.length);
-  return { votes: found, blocks: doubles, isAwake: plants.length === 3 && plants.every((more) => more >= 1) };
+  return { votes: found, blocks: doubles, findsPlanted: plants.length === 3 && plants.every((more) => more >= 1) };
 }
 
 /**

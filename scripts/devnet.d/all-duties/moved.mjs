@@ -6,10 +6,10 @@ import { unixMicros } from "../lib/clock.mjs";
 import { clockFromFile } from "../lib/faketime.mjs";
 import { SLOTS_PER_EPOCH } from "../lib/layout.mjs";
 import { waitFor } from "../lib/wait.mjs";
-import { tellRefusals } from "./claims.mjs";
+import { noteRefusals } from "./claims.mjs";
 import { claimPairs, judgeLostClient, judgeStartedBehind, judgeStartedWithoutClient, judgeTookBack, stayingWith } from "./moved-claims.mjs";
 import { FIRST_EPOCH, LAST_EPOCH } from "./moved-judge.mjs";
-import { move, moving, takeBack } from "./moving.mjs";
+import { move, moving, reorganise } from "./moving.mjs";
 import { signaturesSeen } from "./signatures.mjs";
 /** @import { Network } from "../judge/network.mjs" */
 /** @import { Side } from "../lib/types.mjs" */
@@ -24,9 +24,9 @@ const READ_DEADLINE_MILLIS = 30_000;
  * How the side's execution clients answer from now on: `"freeze"` is not at all.
  * @param {Network} net
  * @param {Side} side
- * @param {string} manner
+ * @param {string} mode
  */
-const answer = (net, { operators }, manner) => Promise.all(operators.map((operator) => net.carry(operator, "execution", { manner })));
+const answer = (net, { operators }, mode) => Promise.all(operators.map((operator) => net.setProxyMode(operator, "execution", { mode })));
 
 /**
  * @param {Network} net
@@ -87,7 +87,7 @@ async function awaitKnown(net, side) {
 async function tookBack(net, [first, second]) {
   const moved = await move(net, { from: first, to: second });
   await awaitKnown(net, second);
-  await takeBack(net, moved.removalBlock);
+  await reorganise(net, moved.removalBlock);
   const backSince = net.slot;
   await net.reachEndOf(epochOf(backSince) + LAST_EPOCH);
   return { moved, backSince };
@@ -137,7 +137,7 @@ export async function runMoved(net) {
     try {
       report.note(`${claim}, from slot ${net.slot} on`);
       done.push({ claim, judge, outcome: await run(net, plan.sides ?? []) });
-      await readBooksOf(net);
+      await readRecentLedgers(net);
     } catch (error) {
       report.broken(claim, error);
       break; // who has the validators now is not what the next one expects
@@ -150,14 +150,14 @@ export async function runMoved(net) {
     report.section(claim);
     await report.attempt(claim, () => judge(net, seen, outcome));
   }
-  tellRefusals(net);
+  noteRefusals(net);
 }
 
 /**
- * Before a restart: the books of the last epochs.
+ * Before a restart: the ledgers of the last epochs.
  * @param {Network} net
  */
-async function readBooksOf(net) {
+async function readRecentLedgers(net) {
   const to = net.slot;
-  await net.readBooks({ from: Math.max(0, to - (LAST_EPOCH + 1) * SLOTS_PER_EPOCH), to });
+  await net.readLedgers({ from: Math.max(0, to - (LAST_EPOCH + 1) * SLOTS_PER_EPOCH), to });
 }

@@ -71,7 +71,7 @@ export async function move(net, { from, to }) {
  * @param {Network} net
  * @param {number} block
  */
-export async function takeBack(net, block) {
+export async function reorganise(net, block) {
   const url = net.layout.executionUrl;
   const head = Number(await rpc(url, "eth_blockNumber"));
   const depth = head - block + 1 + SPARE_BLOCKS;

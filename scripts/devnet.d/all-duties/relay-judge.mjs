@@ -10,7 +10,7 @@ const TIMELY = 2 / 3;
 /**
  * A line of the relay's log (`relay/relay.mjs`).
  * @typedef {{ type: "registrations", good: ToldRegistration[], bad: ToldRegistration[] }
- *   | { type: "header", slot: number, manner: string } | { type: "unknown" | "error" }} RelayLine
+ *   | { type: "header", slot: number, mode: string } | { type: "unknown" | "error" }} RelayLine
  */
 
 /**

@@ -11,7 +11,7 @@ import { startScript } from "../setup/consensus.mjs";
 import { publicKeyHex } from "../setup/validators.mjs";
 import { recipientsOf } from "./chain.mjs";
 import { claimBlocks, claimVotes } from "./claims.mjs";
-import { tellLedgers } from "./ledger-claims.mjs";
+import { noteLedgers } from "./ledger-claims.mjs";
 import { inTime, judgeRegistrations } from "./relay-judge.mjs";
 /** @import { Network } from "../judge/network.mjs" */
 /** @import { Layout } from "../lib/layout.mjs" */
@@ -19,9 +19,9 @@ import { inTime, judgeRegistrations } from "./relay-judge.mjs";
 /** @import { RelayLine } from "./relay-judge.mjs" */
 
 const PHASES = [
-  { manner: "none", epochs: [2, 3], claim: "the relay has nothing (204)" },
-  { manner: "late", epochs: [4, 5], claim: "the relay is late beyond its budget" },
-  { manner: "garbage", epochs: [6, 7], claim: "the relay answers garbage" },
+  { mode: "none", epochs: [2, 3], claim: "the relay has nothing (204)" },
+  { mode: "late", epochs: [4, 5], claim: "the relay is late beyond its budget" },
+  { mode: "garbage", epochs: [6, 7], claim: "the relay answers garbage" },
 ];
 const SETTLING_EPOCHS = 1;
 
@@ -47,23 +47,23 @@ export async function runRelay(net) {
   const { report, layout } = net;
   report.section("a relay in the way");
   const windows = [];
-  for (const { manner, epochs, claim } of PHASES) {
+  for (const { mode, epochs, claim } of PHASES) {
     const window = windowOf(epochs[0], epochs[1]);
     await net.reach(window.from - 1, 0.95);
-    await post(`${layout.relayUrl}/manner`, { manner });
-    windows.push({ manner, claim, window });
+    await post(`${layout.relayUrl}/mode`, { mode });
+    windows.push({ mode, claim, window });
     await net.reach(window.to);
   }
   await net.reachEndOf(epochOf(net.slot) + SETTLING_EPOCHS);
   const all = { from: windows[0].window.from, to: windows[windows.length - 1].window.to };
-  await net.readBooks(all);
+  await net.readLedgers(all);
 
   /** @type {Tail<RelayLine>} */
   const log = new Tail(relayLog(layout));
   const lines = log.read();
   claimRegistrations(net, lines);
-  for (const { manner, claim, window } of windows) {
-    const asked = claimAsked(net, { lines, manner, claim, window });
+  for (const { mode, claim, window } of windows) {
+    const asked = claimAsked(net, { lines, mode, claim, window });
     /**
      * @param {number | undefined} _proposer
      * @param {number} slot
@@ -73,16 +73,16 @@ export async function runRelay(net) {
     claimInTime(net, { claim, window });
   }
   claimVotes(net, all);
-  tellLedgers(net, all);
+  noteLedgers(net, all);
 }
 
 /**
- * The relay was really asked in this manner, or the local block would have had nothing to win against: the slots for which it was.
+ * The relay was really asked in this mode, or the local block would have had nothing to win against: the slots for which it was.
  * @param {Network} net
- * @param {{ lines: RelayLine[], manner: string, claim: string, window: Window }} input
+ * @param {{ lines: RelayLine[], mode: string, claim: string, window: Window }} input
  */
-function claimAsked(net, { lines, manner, claim, window }) {
-  const askedIn = lines.flatMap((line) => (line.type === "header" && line.manner === manner ? [line.slot] : []));
+function claimAsked(net, { lines, mode, claim, window }) {
+  const askedIn = lines.flatMap((line) => (line.type === "header" && line.mode === mode ? [line.slot] : []));
   const asked = new Set(askedIn.filter((slot) => inWindow(window, slot)));
   const slots = window.to - window.from + 1;
   net.report.check(`${claim}: it was asked`, asked.size >= slots / 2, `for ${asked.size} of ${slots} slots`);

@@ -5,8 +5,8 @@ import { millis } from "../judge/report.mjs";
 import { claimBalances } from "../judge/totals.mjs";
 import { SLOTS_PER_EPOCH } from "../lib/layout.mjs";
 import { windowOf } from "../lib/window.mjs";
-import { claimBlocks, claimFinality, claimSync, claimVotes, tellRefusals } from "./claims.mjs";
-import { claimBooks, claimSelected, selectedIn, tellLedgers } from "./ledger-claims.mjs";
+import { claimBlocks, claimFinality, claimSync, claimVotes, noteRefusals } from "./claims.mjs";
+import { claimLedgers, claimSelected, selectedIn, noteLedgers } from "./ledger-claims.mjs";
 /** @import { Network } from "../judge/network.mjs" */
 /** @import { Window } from "../lib/types.mjs" */
 
@@ -19,19 +19,19 @@ export async function runSlow(net) {
   report.section("slots of twelve seconds, round timeouts of the public networks");
   const window = windowOf(EPOCHS.first, EPOCHS.last);
   await net.reachEndOf(EPOCHS.last + EPOCHS.settling);
-  await net.readBooks(window);
+  await net.readLedgers(window);
   claimFinality(net, { from: EPOCHS.first, to: EPOCHS.last, slotsPerEpoch: SLOTS_PER_EPOCH });
   claimBlocks(net, window);
   claimVotes(net, window);
   claimSync(net, window);
   const selection = await selectedIn(net, window);
   claimSelected(net, window, selection);
-  claimBooks(net, window, selection);
+  claimLedgers(net, window, selection);
   await claimBalances(net);
   report.section("what the ledgers say");
-  tellLedgers(net, window);
-  tellStations(net, window);
-  tellRefusals(net);
+  noteLedgers(net, window);
+  noteStations(net, window);
+  noteRefusals(net);
 }
 
 /**
@@ -39,7 +39,7 @@ export async function runSlow(net) {
  * @param {Network} net
  * @param {Window} window
  */
-function tellStations(net, window) {
+function noteStations(net, window) {
   const rows = net.plan.operators.flatMap((operator) => net.rows(operator, window));
   for (const role of [...new Set(rows.map((row) => row.role))].sort()) {
     const mine = rows.filter((row) => row.role === role && row.outcome === "submitted");

@@ -1,4 +1,4 @@
-// Whether what a node says of itself is what happened to it, whoever asks: `/v1/status`, `capstan status`, the metric, `/v1/validators`.
+// Compares a node's status with the expected one, in every form: `/v1/status`, `capstan status`, the metric, `/v1/validators`.
 import { bytesOf } from "../lib/hex.mjs";
 /** @import { Status, ValidatorState } from "../lib/types.mjs" */
 

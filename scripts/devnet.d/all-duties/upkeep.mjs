@@ -91,7 +91,7 @@ const listed = (rows) => [...countBy(rows, ({ slot, role }) => `${role}@${slot}`
 async function drainInOutage(net) {
   const { report } = net;
   report.section("a drain without a beacon node");
-  await net.carry(CHANGED, "beacon", { manner: "freeze" });
+  await net.setProxyMode(CHANGED, "beacon", { mode: "freeze" });
   await waitFor("unready beacon node", async () => (await net.status(CHANGED))?.not_ready_because.some((why) => why.includes("beacon.urls")));
   // Four epochs, whose proposers nobody knows.
   const drain = (/** @type {number} */ seconds) => attempt(net, "drain", "--slots", "32", "--timeout", String(seconds));
@@ -100,7 +100,7 @@ async function drainInOutage(net) {
   const began = net.slot;
   const { code } = await drain(100);
   report.check("a lasting outage does", code === 0, `code ${code} after ${net.slot - began} slots`);
-  await net.carry(CHANGED, "beacon", { manner: "pass" });
+  await net.setProxyMode(CHANGED, "beacon", { mode: "pass" });
   await net.stopOperator(CHANGED);
   await net.reach((await start(net)) + 1);
 }
@@ -128,7 +128,7 @@ async function changeOften(net) {
   }
   const window = { from: first, to: net.slot + 3 };
   await net.reach(window.to + 3);
-  await net.readBooks(window, [CHANGED, WITNESS]);
+  await net.readLedgers(window, [CHANGED, WITNESS]);
   for (const change of changes) report.note(`${change.kind}, ${span(change)}: missed ${listed(missed(net, change))}`);
   const beyond = missed(net, window).filter(({ slot }) => !changes.some((change) => change.kind !== "reload" && inWindow(change, slot)));
   const all = net.rows(WITNESS, window).filter(({ outcome }) => outcome !== "not_selected");
@@ -158,7 +158,7 @@ async function restoreOutdated(net) {
   await command(net, "restore", "early.tar");
   await net.reachEndOf(epochOf(await start(net)) + 1);
   const window = { from: stopped, to: net.slot };
-  await net.readBooks(window, [CHANGED]);
+  await net.readLedgers(window, [CHANGED]);
   const votes = net.rows(CHANGED, window).filter(({ role, outcome }) => role === "attester" && outcome === "submitted");
   const first = Math.min(...votes.map(({ slot }) => slot));
   report.check("in an empty folder it votes again, but not in the epoch of the stop", votes.length > 0 && epochOf(first) > epochOf(stopped), `stopped in slot ${stopped}, votes from ${first}`);

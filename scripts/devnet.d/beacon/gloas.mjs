@@ -86,7 +86,7 @@ export function adaptApi(api, { config, chain }) {
   api.validator.submitProposerPreferences ??= old(api.beacon).submitSignedProposerPreferences;
   const { getSpec } = api.config;
   api.config.getSpec = async () => ({ data: { ...(await getSpec()).data, GAS_LIMIT_SCHEDULE } });
-  tellOfHeads(config, chain);
+  emitHeadV2(config, chain);
 }
 
 /**
@@ -152,7 +152,7 @@ function adaptObservation(api, config) {
  * @param {BeaconConfig} config
  * @param {BeaconChain} chain
  */
-function tellOfHeads(config, chain) {
+function emitHeadV2(config, chain) {
   /** @type {Head | undefined} */
   let last;
   /**

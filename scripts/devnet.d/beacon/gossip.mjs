@@ -20,7 +20,7 @@ const RELAYED = "x-relayed";
 const COLLECT_MILLIS = 5;
 /**
  * What nodes tell each other, by kind.
- * @typedef {object} Told
+ * @typedef {object} Messages
  * @property {SignedBeaconBlock} block
  * @property {SingleAttestation} attestation
  * @property {SignedAggregateAndProof} aggregate
@@ -34,7 +34,7 @@ const COLLECT_MILLIS = 5;
 
 /** @typedef {{ assertOk(): void }} Answer */
 
-/** @type {Set<keyof Told>} */
+/** @type {Set<keyof Messages>} */
 const URGENT = new Set(["block", "envelope"]);
 const KNOWN = "ALREADY_KNOWN";
 const BLOCKS = /^\/eth\/v\d\/beacon\/(blinded_)?blocks/;
@@ -44,7 +44,7 @@ export class Gossip {
   #logger;
   /** @type {AsyncLocalStorage<{ isRelayed: boolean }>} */
   #request = new AsyncLocalStorage();
-  /** @type {{ [K in keyof Told]: Set<Told[K]> }} */
+  /** @type {{ [K in keyof Messages]: Set<Messages[K]> }} */
   #waiting = {
     block: new Set(),
     attestation: new Set(),
@@ -105,9 +105,9 @@ export class Gossip {
   }
 
   /**
-   * @template {keyof Told} K
+   * @template {keyof Messages} K
    * @param {K} kind
-   * @param {Told[K]} object
+   * @param {Messages[K]} object
    */
   async #tell(kind, object) {
     const isKnownToPeers = this.#request.getStore()?.isRelayed === true;
@@ -134,7 +134,7 @@ export class Gossip {
   }
 
   /**
-   * @template {keyof Told} K
+   * @template {keyof Messages} K
    * @param {K} kind
    */
   #flush(kind) {
@@ -183,7 +183,7 @@ const envelopeOf = (signedExecutionPayloadEnvelope) => ({ signedExecutionPayload
 
 /**
  * How each kind is sent to a peer: all in one request where the API takes lists.
- * @type {{ [K in keyof Told]: (peer: ApiClient, objects: Told[K][]) => Promise<Answer[]> }}
+ * @type {{ [K in keyof Messages]: (peer: ApiClient, objects: Messages[K][]) => Promise<Answer[]> }}
  */
 const send = {
   block: (peer, blocks) => Promise.all(blocks.map((block) => peer.beacon.publishBlockV2({ signedBlockContents: contentsOf(block) }))),

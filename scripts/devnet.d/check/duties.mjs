@@ -1,5 +1,5 @@
 // The main job: votes and sync messages of the clusters' validators, by the beacon node, the proxies and the ledgers.
-import { assignedByRole, compareBooks } from "../judge/books.mjs";
+import { assignedByRole, compareLedger } from "../judge/ledgers.mjs";
 import { accountVotes, ratio, takenTooLate } from "../judge/inclusion.mjs";
 import { keysOf } from "../judge/published.mjs";
 import { percent, span } from "../judge/report.mjs";
@@ -87,20 +87,20 @@ export const rowsOf = (ctx, window, operators) => operators.flatMap((operator) =
  * @param {Context} ctx
  * @param {Window} window
  */
-function checkBooks(ctx, window) {
+function checkLedgers(ctx, window) {
   const { report, evidence } = ctx;
   const duties = assignedByRole(evidence, ctx.members(window.from, window.to), window);
   const assigned = new Map([...duties].filter(([role]) => ROLES.has(role)));
   for (const operator of OPERATORS) {
     const sent = keysOf([...ROLES].flatMap((role) => valueAt(evidence.traffic, operator).items(role, window)));
-    const books = compareBooks({ assigned, rows: rowsOf(ctx, window, [operator]), accepted: sent, selected: new Set() });
-    const { unbooked, invented, unseen, unsubmitted } = books;
+    const compared = compareLedger({ assigned, rows: rowsOf(ctx, window, [operator]), accepted: sent, selected: new Set() });
+    const { unbooked, invented, unseen, unsubmitted } = compared;
     const odd = [...unbooked, ...invented, ...unseen, ...unsubmitted];
     report.check(
       `operator ${operator}: duties of the beacon node = ledger, submitted in the ledger = sent through the proxy`,
-      odd.length === 0 && books.assigned > 0,
-      `${books.assigned} assigned, ${books.booked} in the ledger (${unbooked.length} missing, ${invented.length} too many); ` +
-        `${books.submitted} submitted, ${books.taken} sent (${unseen.length} not seen, ${unsubmitted.length} not booked)${odd.length > 0 ? `; ${odd.slice(0, 4).join(" ")}` : ""}`,
+      odd.length === 0 && compared.assigned > 0,
+      `${compared.assigned} assigned, ${compared.booked} in the ledger (${unbooked.length} missing, ${invented.length} too many); ` +
+        `${compared.submitted} submitted, ${compared.taken} sent (${unseen.length} not seen, ${unsubmitted.length} not booked)${odd.length > 0 ? `; ${odd.slice(0, 4).join(" ")}` : ""}`,
     );
   }
 }
@@ -152,7 +152,7 @@ export function checkMainJob(ctx, window) {
     atLeast: MIN_SETTLED_VOTES,
   });
   checkAnswers(ctx, window);
-  checkBooks(ctx, window);
+  checkLedgers(ctx, window);
 }
 
 /**

@@ -1,4 +1,4 @@
-// Operators that die: one is borne, two stop the cluster without a vote too many, and both come back.
+// Killed operators: the cluster tolerates one, stops safely with two, and recovers when both return.
 import { OPERATORS, SLOTS_PER_EPOCH } from "../lib/layout.mjs";
 import { countBy } from "../lib/maps.mjs";
 import { requestsIn, rowsOf } from "./duties.mjs";
@@ -51,7 +51,7 @@ export async function loseSecond(ctx, slots) {
  * @param {Loss} loss
  */
 export async function checkSecondLoss(ctx, { killed, to, survivors }) {
-  await ctx.readBooks({ from: killed - 1, to }, survivors);
+  await ctx.readLedgers({ from: killed - 1, to }, survivors);
   const decided = rowsOf(ctx, { from: killed - 1, to }, survivors).filter((row) => row.micros?.decided != null);
   const lastDecided = Math.max(...decided.map((row) => row.slot));
   const requests = requestsIn(ctx, { from: lastDecided + 1, to }, survivors);
@@ -68,12 +68,12 @@ export async function checkSecondLoss(ctx, { killed, to, survivors }) {
  * @param {Loss} loss
  */
 export async function checkLostDuties(ctx, { killed, to, survivors }) {
-  await ctx.readBooks({ from: killed + 1, to }, survivors);
+  await ctx.readLedgers({ from: killed + 1, to }, survivors);
   const lost = rowsOf(ctx, { from: killed + 1, to }, survivors);
   const failed = lost.filter((row) => row.outcome === "failed" && row.reason && row.room);
   const late = lost.filter((row) => row.outcome === "submitted");
   ctx.report.check(
-    "every duty of the time with two operators is on the survivors' books with its end: failed with a reason, or decided late",
+    "every duty of the time with two operators is in the survivors' ledgers with its end: failed with a reason, or decided late",
     failed.length > 0 && failed.length + late.length === lost.length,
     `${lost.length} duties in slots ${killed + 1} to ${to}: ${late.length} submitted late, ${failed.length} failed: ${reasonCounts(failed)}`,
   );

@@ -1,4 +1,4 @@
-// The negative, shown first: without the operators there are no cluster votes and the chain does not justify.
+// The negative control, run first: without the operators there are no cluster votes and the chain does not justify.
 import { accountVotes } from "../judge/inclusion.mjs";
 import { epochOf, firstSlotOf } from "../lib/beacon-api.mjs";
 import { OPERATORS, SLOTS_PER_EPOCH } from "../lib/layout.mjs";

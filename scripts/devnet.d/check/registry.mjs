@@ -2,7 +2,7 @@
 import { epochOf, firstSlotOf } from "../lib/beacon-api.mjs";
 import { rpc } from "../lib/http.mjs";
 import { CHANGING_OWNER, OPERATORS, SLOTS_PER_EPOCH } from "../lib/layout.mjs";
-import { membersNow, swing } from "../lib/state.mjs";
+import { membersNow, nextSwap } from "../lib/state.mjs";
 import { waitFor } from "../lib/wait.mjs";
 import { inWindow } from "../lib/window.mjs";
 import { assignValidators, publicKeyHex } from "../setup/validators.mjs";
@@ -128,7 +128,7 @@ export async function changeValidators(ctx) {
   const { report, capstan, layout, state } = ctx;
   report.section("one validator joins, one leaves");
   const { account } = CHANGING_OWNER;
-  const { joiner, leaver } = swing(state);
+  const { joiner, leaver } = nextSwap(state);
   const address = state.accounts[account];
   const slot = ctx.slot;
   const [added] = await assignValidators(layout, capstan, { account, address, indices: [joiner], operators: OPERATORS });

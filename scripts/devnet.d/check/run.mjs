@@ -25,12 +25,12 @@ const SHORT = { main: 24, one: 8, second: 4, speed: 40, deadline: 140, isTimed: 
 const SPARE_SLOTS = 2;
 
 /**
- * Books are read before an operator may lose them, up to the last slot that is over.
+ * Ledgers are read before an operator may lose them, up to the last slot that is over.
  * @param {Context} ctx
  * @param {number} from
  */
-async function keepBooks(ctx, from) {
-  await ctx.report.attempt("the operators' ledgers", () => ctx.readBooks({ from, to: ctx.slot - 1 }));
+async function keepLedgers(ctx, from) {
+  await ctx.report.attempt("the operators' ledgers", () => ctx.readLedgers({ from, to: ctx.slot - 1 }));
 }
 
 /**
@@ -42,7 +42,7 @@ async function watchMainJob(ctx, plan) {
   const window = { from, to: from + plan.main - 1 };
   ctx.report.note(`measuring the main job in ${span(window)}`);
   await ctx.reach(window.to + 1);
-  await keepBooks(ctx, window.from);
+  await keepLedgers(ctx, window.from);
   return window;
 }
 
@@ -61,7 +61,7 @@ async function settle(ctx, plan, slot) {
  * @param {Context} ctx
  * @param {Lengths} plan
  */
-async function wholeShow(ctx, plan) {
+async function fullCheck(ctx, plan) {
   const start = ctx.slot;
   await ctx.report.attempt("the network without operators", () => checkNegative(ctx));
   await ctx.report.attempt("operators ready", () => (ctx.resume ? ctx.resume : ctx.restartAll()));
@@ -77,13 +77,13 @@ async function wholeShow(ctx, plan) {
   const back = await ctx.report.attempt("the return of both", () => comeBack(ctx));
   const returned = ctx.slot;
   await settle(ctx, plan, back?.to ?? ctx.slot);
-  await keepBooks(ctx, returned);
+  await keepLedgers(ctx, returned);
 
   if (one) checkInclusion(ctx, one, { claim: "one operator killed: still 98 % of the votes in blocks", share: 0.98 });
   if (second) await ctx.report.attempt("the lost duties", () => checkLostDuties(ctx, second));
   if (back) checkInclusion(ctx, back, { claim: "both back: 98 % again within two epochs", share: 0.98 });
   checkMainJob(ctx, main);
-  await ctx.report.attempt("the balance of the books", () => claimBalances(ctx));
+  await ctx.report.attempt("the balance of the ledgers", () => claimBalances(ctx));
   await ctx.report.attempt("finality", () => checkFinality(ctx, 3));
   ctx.report.section("the validators that joined and left");
   // between these two there was no quorum, or it had just begun to come back
@@ -107,14 +107,14 @@ const liveStages = {
   4: async (ctx, plan) => {
     const main = await watchMainJob(ctx, plan);
     await settle(ctx, { ...plan, speed: SHORT.speed }, main.to);
-    await keepBooks(ctx, main.from);
+    await keepLedgers(ctx, main.from);
     checkMainJob(ctx, main);
-    await ctx.report.attempt("the balance of the books", () => claimBalances(ctx));
+    await ctx.report.attempt("the balance of the ledgers", () => claimBalances(ctx));
     await ctx.report.attempt("finality", () => checkFinality(ctx, 1));
     checkSlashable(ctx, main);
     checkSpeed(ctx, { minSlots: SHORT.speed, isTimed: true });
   },
-  5: wholeShow,
+  5: fullCheck,
 };
 
 /**

@@ -4,7 +4,7 @@ import { createServer, request } from "node:http";
 import { pipeline } from "node:stream";
 import { buffer } from "node:stream/consumers";
 import { liquidate } from "../all-duties/calls.mjs";
-import { takeBack } from "../all-duties/moving.mjs";
+import { reorganise } from "../all-duties/moving.mjs";
 import { SLOTS_PER_EPOCH } from "../lib/layout.mjs";
 import { waitFor } from "../lib/wait.mjs";
 import { claimFinal, claimSchemas, finalize } from "./claims.mjs";
@@ -74,7 +74,7 @@ async function claimLosingBranch(net) {
   const final = doomed.filter((event) => event.final);
   net.report.check("an execution client that calls its head finalized makes nothing final", doomed.length === 2 && final.length === 0, `${final.length} of ${doomed.length} final`);
   const expected = idsOf([...doomed, ...(await ready()).slice(before)]).reverse();
-  await takeBack(net, liquidation.block);
+  await reorganise(net, liquidation.block);
   await net.reach(net.slot + 3);
   const reverted = (await eventsOf(net, DECEIVED, "&type=cluster,validator")).filter(({ type }) => type === "event.reverted");
   claimSame(net, "validator.ready is reverted with its reactivation, newest first", { found: reverted.map(({ data }) => String(data.id)), expected });

@@ -3,7 +3,7 @@
 import net from "node:net";
 import { parseArgs } from "node:util";
 import { exitOnSignal } from "../lib/exit.mjs";
-import { Manner } from "../proxy/manner.mjs";
+import { Link } from "../proxy/link.mjs";
 /** @import { Socket } from "node:net" */
 
 const { values: args } = parseArgs({ options: { millis: { type: "string" }, forward: { type: "string", multiple: true, default: [] } } });
@@ -14,12 +14,12 @@ const { values: args } = parseArgs({ options: { millis: { type: "string" }, forw
  * @param {Socket} to
  */
 function carry(from, to) {
-  const manner = new Manner();
-  manner.change({ manner: "delay", millis: Number(args.millis) });
-  from.on("data", (bytes) => manner.carry(() => to.destroyed || to.write(bytes)));
-  from.on("end", () => manner.carry(() => to.end()));
+  const link = new Link();
+  link.change({ mode: "delay", millis: Number(args.millis) });
+  from.on("data", (bytes) => link.carry(() => to.destroyed || to.write(bytes)));
+  from.on("end", () => link.carry(() => to.end()));
   from.on("error", () => to.destroy());
-  from.on("close", () => manner.carry(() => to.end()));
+  from.on("close", () => link.carry(() => to.end()));
 }
 
 for (const forward of args.forward) {

@@ -35,7 +35,7 @@ export async function claimAtWork(net, claim) {
   const window = { from: net.slot + 1, to: net.slot + SLOTS_PER_EPOCH / 2 };
   await net.reach(window.to);
   const ended = async () => {
-    await net.readBooks(window, [1]);
+    await net.readLedgers(window, [1]);
     const rows = net.rows(1, window).filter(({ role }) => role === "attester");
     return rows.every(({ outcome }) => outcome !== "running") && rows;
   };

@@ -1,4 +1,4 @@
-// What a beacon node is told ahead of duties: who proposes for whose benefit, and which subnets somebody will need.
+// What a beacon node is told ahead of duties: fee recipients of proposers, and subnet subscriptions.
 import { valueOrNew } from "../lib/maps.mjs";
 import { inWindow, slotsOf } from "../lib/window.mjs";
 /** @import { Exchange, SlotDuty, Window } from "../lib/types.mjs" */

@@ -1,4 +1,4 @@
-// What was seen so far of a network: the proxies' logs, the observer's log, the blocks and the finality of the beacon chain.
+// What was seen so far of a network: the proxies' logs, the recorder's log, the blocks and the finality of the beacon chain.
 // `refresh` takes only what is new.
 import { BeaconApi, epochOf } from "../lib/beacon-api.mjs";
 import { valueAt } from "../lib/maps.mjs";
@@ -7,12 +7,12 @@ import { dutyKey } from "./keys.mjs";
 import { Traffic } from "./traffic.mjs";
 import { Committees, voteOf, votesOfBlock } from "./votes.mjs";
 /** @import { Layout } from "../lib/layout.mjs" */
-/** @import { AttesterDuty, Block, Blocks, EpochDuties, ObserverLine, ProxyLine, Window } from "../lib/types.mjs" */
+/** @import { AttesterDuty, Block, Blocks, EpochDuties, RecorderLine, ProxyLine, Window } from "../lib/types.mjs" */
 /** @import { Vote } from "./votes.mjs" */
 
 export class Evidence {
-  /** @type {Tail<ObserverLine>} */
-  #observer;
+  /** @type {Tail<RecorderLine>} */
+  #recorder;
   /** @type {{ operator: number, node: string, tail: Tail<ProxyLine> }[]} */
   #proxies;
   #nextSlot = 1;
@@ -52,11 +52,11 @@ export class Evidence {
    */
   finality = [];
 
-  /** @param {Pick<Layout, "beaconUrl" | "observerLog" | "proxyLog" | "plan">} layout */
+  /** @param {Pick<Layout, "beaconUrl" | "recorderLog" | "proxyLog" | "plan">} layout */
   constructor(layout) {
     const { operators, beacons } = layout.plan;
     this.beacon = new BeaconApi(layout.beaconUrl);
-    this.#observer = new Tail(layout.observerLog);
+    this.#recorder = new Tail(layout.recorderLog);
     this.#proxies = operators.flatMap((operator) => beacons.map((node) => ({ operator, node, tail: new Tail(layout.proxyLog(operator, node)) })));
     /** Traffic by operator. */
     this.traffic = new Map(operators.map((operator) => [operator, new Traffic()]));
@@ -64,7 +64,7 @@ export class Evidence {
 
   /** Reads what is new, up to the head of the beacon node; returns where the chain is. */
   async refresh() {
-    for (const entry of this.#observer.read()) this.observe(entry);
+    for (const entry of this.#recorder.read()) this.observe(entry);
     for (const { operator, node, tail } of this.#proxies) for (const entry of tail.read()) valueAt(this.traffic, operator).add(entry, node);
     const headSlot = await this.beacon.headSlot();
     for (; this.#nextSlot <= headSlot; this.#nextSlot++) {
@@ -77,7 +77,7 @@ export class Evidence {
     return now;
   }
 
-  /** @param {ObserverLine} entry */
+  /** @param {RecorderLine} entry */
   observe(entry) {
     if (entry.type === "event" && entry.event === "single_attestation") this.heard.push(voteOf(entry.data.attester_index, entry.data.data));
     if (entry.type !== "duties" || this.epochs.has(entry.epoch)) return;

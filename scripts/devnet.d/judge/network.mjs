@@ -17,7 +17,7 @@ import { Evidence } from "./evidence.mjs";
 import { keyOf } from "./keys.mjs";
 import { Report } from "./report.mjs";
 /** @import { Layout } from "../lib/layout.mjs" */
-/** @import { Carrying, DutyRow, State, Window } from "../lib/types.mjs" */
+/** @import { LinkMode, DutyRow, State, Window } from "../lib/types.mjs" */
 /** @import { BeaconOptions } from "../setup/consensus.mjs" */
 
 /** Between the start of the beacon node and genesis: the operators must know their validators by then. */
@@ -190,15 +190,15 @@ export class Network {
   }
 
   /**
-   * Reads the operators' books of the window, before a restart may lose them; what was read earlier is read again, as it may have ended
+   * Reads the operators' ledgers of the window, before a restart may lose them; what was read earlier is read again, as it may have ended
    * since. Returns the rows by operator.
    * @param {Window} window
    * @param {number[]} [operators]
    */
-  async readBooks(window, operators = this.plan.operators) {
+  async readLedgers(window, operators = this.plan.operators) {
     const read = operators.map(async (operator) => {
-      const book = valueAt(this.ledgers, operator);
-      for (const row of await ledgerRows(this.layout, operator, window)) book.set(keyOf(row.role, row.slot, row.validator_index), row);
+      const ledger = valueAt(this.ledgers, operator);
+      for (const row of await ledgerRows(this.layout, operator, window)) ledger.set(keyOf(row.role, row.slot, row.validator_index), row);
     });
     await Promise.all(read);
     return new Map(operators.map((operator) => [operator, this.rows(operator, window)]));
@@ -213,12 +213,12 @@ export class Network {
   }
 
   /**
-   * Changes how the proxy between `operator` and `node` carries: see `proxy/manner.mjs`.
+   * Changes the mode of the proxy between `operator` and `node`: see `proxy/link.mjs`.
    * @param {number} operator
    * @param {string} node
-   * @param {Carrying} manner
+   * @param {LinkMode} mode
    */
-  async carry(operator, node, manner) {
-    await post(`http://127.0.0.1:${this.layout.proxyControlPort}/${operator}-${node}`, manner);
+  async setProxyMode(operator, node, mode) {
+    await post(`http://127.0.0.1:${this.layout.proxyControlPort}/${operator}-${node}`, mode);
   }
 }

@@ -7,7 +7,7 @@ import { keyOf } from "./keys.mjs";
 /** @import { Network } from "./network.mjs" */
 
 /**
- * The invariant on the books.
+ * The invariant of the ledger.
  * @param {Totals} totals
  */
 export const balances = ({ scheduled, submitted, failed, running }) => scheduled === submitted + failed + running;
@@ -77,7 +77,7 @@ const describe = ({ operator, rows, submitted, failed, running, odd }) =>
   `${operator}: ${rows} rows, ${submitted} submitted, ${failed} failed, ${running} running${odd.length > 0 ? ` (${odd.slice(0, 4).join(", ")})` : ""}`;
 
 /**
- * The invariant on the books, as each operator states it now, and its totals against its own rows.
+ * The invariant of the ledger, as each operator states it now, and its totals against its own rows.
  * @param {Network} net
  */
 export async function claimBalances(net) {

@@ -130,8 +130,8 @@ export class Layout {
     return path.join(this.logDir, `proxy-${operator}-${node}.jsonl`);
   }
 
-  get observerLog() {
-    return path.join(this.logDir, "observer.jsonl");
+  get recorderLog() {
+    return path.join(this.logDir, "recorder.jsonl");
   }
 
   /** @param {number} account */

@@ -46,7 +46,7 @@ export function membersNow(state) {
  * The validator that is out and could join, and the one that is in and could leave.
  * @param {State} state
  */
-export function swing(state) {
+export function nextSwap(state) {
   const isIn = membersNow(state).has(VALIDATORS.leaver);
   return isIn ? { joiner: VALIDATORS.joiner, leaver: VALIDATORS.leaver } : { joiner: VALIDATORS.leaver, leaver: VALIDATORS.joiner };
 }

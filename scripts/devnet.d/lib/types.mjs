@@ -1,4 +1,4 @@
-// The shapes that several files speak of: plans, what operators and beacon nodes answer, what proxies and observer write down.
+// The shapes that several files speak of: plans, what operators and beacon nodes answer, what proxies and recorder write down.
 // Types alone; whoever needs one names it in an `@import`.
 /** @import { gloas } from "@lodestar/types" */
 
@@ -56,8 +56,8 @@
  */
 
 /**
- * How a relay carries: see `proxy/manner.mjs`.
- * @typedef {{ manner: string, millis?: number }} Carrying
+ * Whether a link passes, delays or holds bytes: see `proxy/link.mjs`.
+ * @typedef {{ mode: string, millis?: number }} LinkMode
  */
 
 // --- what the product answers
@@ -228,7 +228,7 @@
 
 /** @typedef {Exchange | ProxyEvent | { type: "subscribed" | "unread" }} ProxyLine */
 
-// --- what the observer writes down
+// --- what the recorder writes down
 
 /** @typedef {{ type: "event", event: "single_attestation", micros: number, data: { attester_index: string, data: AttestationData } }} VoteEvent */
 
@@ -236,6 +236,6 @@
 
 /** @typedef {{ type: "gap", micros: number, reason: string }} Gap */
 
-/** @typedef {VoteEvent | ChainEvent | Gap | ({ type: "duties", epoch: number } & EpochDuties)} ObserverLine */
+/** @typedef {VoteEvent | ChainEvent | Gap | ({ type: "duties", epoch: number } & EpochDuties)} RecorderLine */
 
 export {};

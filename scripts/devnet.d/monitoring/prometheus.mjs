@@ -13,7 +13,7 @@ const PORT = 7;
  * @param {string} rules
  * @param {boolean} [keepsRanges] for a rule that counts more events than fit into seconds
  */
-const hurried = (rules, keepsRanges) => rules.replace(/\bfor: \d+[mhd]/g, "for: 6s").replace(/\[\d+[mhd]\]/g, (range) => (keepsRanges ? range : "[30s]"));
+const shortenWaits = (rules, keepsRanges) => rules.replace(/\bfor: \d+[mhd]/g, "for: 6s").replace(/\[\d+[mhd]\]/g, (range) => (keepsRanges ? range : "[30s]"));
 
 /** @typedef {{ title: string, targets?: { expr?: string }[], panels?: Panel[] }} Panel */
 
@@ -32,7 +32,7 @@ export class Prometheus {
    */
   constructor({ layout, processes }, { ruleFiles, jobs, keepsRanges }) {
     rmSync(layout.path("prometheus"), { recursive: true, force: true });
-    const rules = ruleFiles.map((file) => hurried(readFileSync(file, "utf8"), keepsRanges));
+    const rules = ruleFiles.map((file) => shortenWaits(readFileSync(file, "utf8"), keepsRanges));
     rules.forEach((text, index) => writeFileSync(layout.path(`rules-${index}.yml`), text));
     /** The names of all alerts. */
     this.alerts = [...rules.join("\n").matchAll(/- alert: (\w+)/g)].map(([, name]) => name);

@@ -160,7 +160,7 @@ class Run {
   async cutOff() {
     const { net, prometheus } = this;
     net.report.section("no beacon node, no execution client, no peers; an observer with a wrong address");
-    await Promise.all(["beacon", "execution"].map((node) => net.carry(1, node, { manner: "freeze" })));
+    await Promise.all(["beacon", "execution"].map((node) => net.setProxyMode(1, node, { mode: "freeze" })));
     await Promise.all([3, 4, 5, 6, OBSERVER].map((operator) => net.stopOperator(operator)));
     startObserverNode(net, [address(1)]);
     await this.claimAlerts({ CapstanNothingObserved: OBSERVER, CapstanFewPeers: 1, CapstanRegistryTooOld: 1, CapstanFundsUnread: 1, SSVLowPeerCount: 1, SSVNodeBehindChain: 1, SSVNodeBehindExecution: 1, SSVBeaconNodeInactive: 1 });

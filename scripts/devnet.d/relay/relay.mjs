@@ -1,7 +1,7 @@
-// A block relay that earns nobody's trust: takes registrations and checks their signatures, and answers questions for a
-// header in the manner it is told to: nothing to offer (204), late, or garbage.
+// A faulty builder relay: it takes registrations and checks their signatures, and answers header requests according to
+// its mode: no bid (204), late, or garbage.
 //   node relay/relay.mjs --beacon URL --port N --out FILE --late-millis N
-// `POST /manner` with {"manner":"none"}, {"manner":"late"} or {"manner":"garbage"} changes the manner. What was asked and
+// `POST /mode` with {"mode":"none"}, {"mode":"late"} or {"mode":"garbage"} changes the mode. What was asked and
 // answered goes to FILE, a line of JSON each.
 import http from "node:http";
 import { parseArgs } from "node:util";
@@ -20,8 +20,8 @@ const { values: args } = parseArgs({
 });
 const journal = new Journal(given(args.out, "out"));
 const GARBAGE = '{"version":"electra","data":{"message":{"header":{"block_hash":"0xnothing"},"value":"115792089237316195423570985008687907853269984665640564039457584007913129639935"}}}';
-const MANNERS = ["none", "late", "garbage"];
-let manner = "none";
+const MODES = ["none", "late", "garbage"];
+let mode = "none";
 
 /** @type {string | null} */
 let knownForkVersion = null;
@@ -64,10 +64,10 @@ async function offerHeader(path, response) {
   const named = /\/header\/(\d+)\/(0x[0-9a-f]+)\/(0x[0-9a-f]+)$/i.exec(path);
   if (!named) throw new Error("a header is asked for by slot, parent and public key");
   const [, slot, parent, publicKey] = named;
-  const asked = { type: "header", micros: unixMicros(), slot: Number(slot), parent, public_key: publicKey, manner };
-  if (manner === "late") await sleep(Number(args["late-millis"]));
+  const asked = { type: "header", micros: unixMicros(), slot: Number(slot), parent, public_key: publicKey, mode };
+  if (mode === "late") await sleep(Number(args["late-millis"]));
   journal.write({ ...asked, answered_micros: unixMicros() });
-  if (manner === "garbage") answer(response, 200, GARBAGE);
+  if (mode === "garbage") answer(response, 200, GARBAGE);
   else response.writeHead(204).end();
 }
 
@@ -75,11 +75,11 @@ async function offerHeader(path, response) {
  * @param {IncomingMessage} request
  * @param {ServerResponse} response
  */
-async function changeManner(request, response) {
-  /** @type {{ manner: string }} */
-  const { manner: wanted } = JSON.parse((await bodyOf(request)).toString("utf8"));
-  if (!MANNERS.includes(wanted)) return answer(response, 400, JSON.stringify({ message: `there is no manner ${wanted}` }));
-  manner = wanted;
+async function changeMode(request, response) {
+  /** @type {{ mode: string }} */
+  const { mode: wanted } = JSON.parse((await bodyOf(request)).toString("utf8"));
+  if (!MODES.includes(wanted)) return answer(response, 400, JSON.stringify({ message: `there is no mode ${wanted}` }));
+  mode = wanted;
   answer(response, 200, "{}");
 }
 
@@ -93,7 +93,7 @@ async function serve(request, response) {
     if (path === "/eth/v1/builder/status") answer(response, 200);
     else if (path === "/eth/v1/builder/validators") await takeRegistrations(request, response);
     else if (path.startsWith("/eth/v1/builder/header/")) await offerHeader(path, response);
-    else if (path === "/manner") await changeManner(request, response);
+    else if (path === "/mode") await changeMode(request, response);
     else {
       journal.write({ type: "unknown", micros: unixMicros(), method: request.method, path });
       answer(response, 404, JSON.stringify({ code: 404, message: "not served" }));

@@ -8,7 +8,7 @@ import { saveState } from "../lib/state.mjs";
 import { operatorStatus } from "../lib/table.mjs";
 import { waitFor } from "../lib/wait.mjs";
 import { createCertificates, hasCeremonies, makeValidators } from "./ceremony.mjs";
-import { startBeacons, startHelper, startObserver } from "./consensus.mjs";
+import { startBeacons, startHelper, startRecorder } from "./consensus.mjs";
 import { deployRegistry, startExecution, writeAccountKeys } from "./execution.mjs";
 import { writeNetworkFile } from "./network-file.mjs";
 import { createKeys, operatorName, registerOnChain, writeConfigurations } from "./operators.mjs";
@@ -19,7 +19,7 @@ import { createKeys, operatorName, registerOnChain, writeConfigurations } from "
 const READY_DEADLINE_MILLIS = 90_000;
 
 /**
- * Starts the chain of the layout's plan, with the observer and the helper; returns the time of its genesis, `genesisDelaySeconds`
+ * Starts the chain of the layout's plan, with the recorder and the helper; returns the time of its genesis, `genesisDelaySeconds`
  * after the start of the beacon nodes. `beaconOptions` are those of `startBeacons`.
  * @param {object} input
  * @param {Layout} input.layout
@@ -67,7 +67,7 @@ export async function startChain({ layout, processes, program, secondsPerSlot, g
   saveState(layout, { program, secondsPerSlot, genesisTime, contract, accounts: accounts.available_accounts, operators, clusters, changes: [] });
   step(`starting ${plan.beacons.length === 1 ? "the beacon node" : `${plan.beacons.length} beacon nodes`}, genesis in ${genesisDelaySeconds} s`);
   await startBeacons(layout, processes, { genesisTime, secondsPerSlot, ...beaconOptions });
-  startObserver(layout, processes);
+  startRecorder(layout, processes);
   if (plan.helper) startHelper(layout, processes, plan.helper);
   return genesisTime;
 }

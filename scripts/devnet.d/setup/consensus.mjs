@@ -1,4 +1,4 @@
-// The beacon node, the helper client, the observer and the proxies.
+// The beacon node, the helper client, the recorder and the proxies.
 import net from "node:net";
 import { BeaconApi } from "../lib/beacon-api.mjs";
 import { packageDir } from "../lib/layout.mjs";
@@ -60,8 +60,8 @@ export function startHelper(layout, processes, { first, last }) {
  * @param {Layout} layout
  * @param {Processes} processes
  */
-export function startObserver(layout, processes) {
-  startScript(processes, "observer", ["observer/observer.mjs", "--beacon", layout.beaconUrl, "--out", layout.observerLog, "--validators", String(layout.plan.validators)]);
+export function startRecorder(layout, processes) {
+  startScript(processes, "recorder", ["recorder/recorder.mjs", "--beacon", layout.beaconUrl, "--out", layout.recorderLog, "--validators", String(layout.plan.validators)]);
 }
 
 /**
@@ -70,8 +70,8 @@ export function startObserver(layout, processes) {
  */
 export async function startProxies(layout, processes) {
   const nodes = [{ name: "execution", port: layout.executionPort }, ...layout.beacons];
-  const relays = layout.plan.operators.flatMap((operator) => nodes.map(({ name, port }) => `${operator}-${name}=${layout.ports(operator)[name]}:${port}`));
-  startScript(processes, "proxy", ["proxy/proxy.mjs", "--dir", layout.logDir, "--control", String(layout.proxyControlPort), ...relays.flatMap((relay) => ["--relay", relay])]);
+  const proxies = layout.plan.operators.flatMap((operator) => nodes.map(({ name, port }) => `${operator}-${name}=${layout.ports(operator)[name]}:${port}`));
+  startScript(processes, "proxy", ["proxy/proxy.mjs", "--dir", layout.logDir, "--control", String(layout.proxyControlPort), ...proxies.flatMap((proxy) => ["--proxy", proxy])]);
   const ports = [layout.proxyControlPort, ...layout.plan.operators.flatMap((operator) => nodes.map(({ name }) => layout.ports(operator)[name]))];
   await Promise.all(ports.map((port) => waitFor(`proxy on port ${port}`, () => accepts(port), { deadlineMillis: 20_000 })));
 }

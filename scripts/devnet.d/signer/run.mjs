@@ -36,7 +36,7 @@ export const SIGNER = {
  */
 async function votesOf({ net, operator }, window) {
   await net.reach(window.to);
-  await net.readBooks(window, [operator]);
+  await net.readLedgers(window, [operator]);
   const rows = net.rows(operator, window).filter(({ role }) => role === "attester");
   const done = rows.filter(({ outcome }) => outcome === "submitted").length;
   return { isAll: done > 0 && done === rows.length, text: `${span(window)}: ${done} of ${rows.length} votes` };
@@ -56,7 +56,7 @@ async function allDuties(net, machines) {
   const before = await Promise.all(machines.map((machine) => machine.status()));
   const exit = await requestExit(net, 23);
   await net.reach(window.to + 3);
-  await net.readBooks({ from: window.from, to: net.slot });
+  await net.readLedgers({ from: window.from, to: net.slot });
   claimBlocks(net, window);
   claimVotes(net, window);
   claimSync(net, window);
@@ -138,7 +138,7 @@ async function claimDoctor(machine) {
 async function gloas(net, machines) {
   const window = windowOf(Math.max(SIGNER.forks.gloas, net.epoch + 1));
   await net.reach(window.to + 2);
-  await net.readBooks(window);
+  await net.readLedgers(window);
   claimBlocks(net, window);
   claimVotes(net, window);
   for (const { operator } of machines) {

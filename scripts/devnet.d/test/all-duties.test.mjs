@@ -4,7 +4,7 @@ import { clusterIn, exitCalldata, liquidateCalldata, removeOperatorCalldata } fr
 import { accountBlocks, accountForks, accountFull, accountHeads, accountRecipients, comparePublished, judgeExit, judgeFinality, publishedInChain } from "../all-duties/judge.mjs";
 import { inTime, judgeRegistrations } from "../all-duties/relay-judge.mjs";
 import { Selection } from "../all-duties/selection.mjs";
-import { tale } from "../all-duties/words.mjs";
+import { firstDuty } from "../all-duties/duty-report.mjs";
 import { accountSync } from "../judge/inclusion.mjs";
 import { keyOf } from "../judge/keys.mjs";
 import { ALL_DUTIES, clusterValidators, faulty, validatorsOf } from "../lib/plans.mjs";
@@ -181,8 +181,8 @@ test("a liquidation names the cluster as the last event told it", () => {
   assert.equal(removeOperatorCalldata(4), `0x2e168e0e${word(4)}`);
 });
 
-test("the tale of a duty ends where the node's own steps begin", () => {
+test("the report of a duty ends where the node's own steps begin", () => {
   const text = "slot 7: 2 duties\n\nattestation of 1: submitted\n  who was late\n    operator 6\n  what this node did\n      0.2 s  started\n\nattestation of 2\n";
-  assert.deepEqual(tale(text), ["attestation of 1: submitted", "  who was late", "    operator 6"]);
-  assert.deepEqual(tale("slot 7: no duties\n"), []);
+  assert.deepEqual(firstDuty(text), ["attestation of 1: submitted", "  who was late", "    operator 6"]);
+  assert.deepEqual(firstDuty("slot 7: no duties\n"), []);
 });

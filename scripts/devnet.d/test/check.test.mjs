@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { describeSlot } from "../check/duties.mjs";
-import { assignedByRole } from "../judge/books.mjs";
+import { assignedByRole } from "../judge/ledgers.mjs";
 import { Evidence } from "../judge/evidence.mjs";
 import { accountVotes, takenTooLate } from "../judge/inclusion.mjs";
 import { dutyKey } from "../judge/keys.mjs";
@@ -142,7 +142,7 @@ test("a sample needs an early head event and a publication", () => {
 });
 
 test("assigned duties are votes once and sync messages in every slot", () => {
-  const evidence = new Evidence({ beaconUrl: "http://unused", observerLog: "unused", plan: { operators: [], beacons: [] } });
+  const evidence = new Evidence({ beaconUrl: "http://unused", recorderLog: "unused", plan: { operators: [], beacons: [] } });
   const epochs = [
     { attesters: [{ validator: 1, slot: 7, committee: 0, position: 0 }, { validator: 2, slot: 6, committee: 0, position: 0 }], sync: [{ validator: 2 }], proposers: [{ validator: 1, slot: 6 }, { validator: 3, slot: 7 }] },
     { attesters: [{ validator: 1, slot: 8, committee: 0, position: 0 }], sync: [{ validator: 1 }, { validator: 3 }], proposers: [] },

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { compareHeads } from "../all-duties/judge.mjs";
-import { badSigners, behind, failedIn, heardShare, lostRows, missingShare, onTimeShare, promptShare, warnedShare } from "../all-duties/lines.mjs";
-import { accountDone, assignedByRole, compareBooks, compareInclusion, oddities, summarize } from "../judge/books.mjs";
+import { badSigners, behind, failedIn, heardShare, lostRows, missingShare, onTimeShare, promptShare, warnedShare } from "../all-duties/faults-judge.mjs";
+import { accountDone, assignedByRole, compareLedger, compareInclusion, differences, summarize } from "../judge/ledgers.mjs";
 
 const rowOf = (role, slot, validator, outcome, rest = {}) => ({ role, slot, validator_index: validator, outcome, ...rest });
 
@@ -41,7 +41,7 @@ test("books that leave out, invent, boast, hide or misjudge are found", () => {
     rowOf("aggregator", 7, 2, "not_selected"),
     rowOf("validator_registration", 7, 2, "submitted"),
   ];
-  const odd = (change) => oddities(compareBooks({ assigned, rows, accepted, selected, ...change }));
+  const odd = (change) => differences(compareLedger({ assigned, rows, accepted, selected, ...change }));
   assert.deepEqual(odd({}), []);
   assert.deepEqual(odd({ rows: rows.slice(1) }), ["unbooked attester/7/1", "unsubmitted attester/7/1"]);
   assert.deepEqual(odd({ rows: [...rows, rowOf("attester", 7, 3, "failed")] }), ["invented attester/7/3"]);
@@ -49,7 +49,7 @@ test("books that leave out, invent, boast, hide or misjudge are found", () => {
   assert.deepEqual(odd({ rows: [rowOf("attester", 7, 1, "failed"), ...rows.slice(1)] }), ["unsubmitted attester/7/1"]);
   assert.deepEqual(odd({ selected: new Set(["aggregator/7/1", "aggregator/7/2"]) }), ["misjudged aggregator/7/2"]);
   assert.deepEqual(odd({ selected: new Set() }), ["misjudged aggregator/7/1"]);
-  assert.equal(compareBooks({ assigned, rows: [rowOf("attester", 7, 1, "running")], accepted, selected }).running, 1);
+  assert.equal(compareLedger({ assigned, rows: [rowOf("attester", 7, 1, "running")], accepted, selected }).running, 1);
 });
 
 test("what can be done is counted without the ledger, and what no node took is missing", () => {
@@ -73,7 +73,7 @@ test("a contribution of two subcommittees is one duty on the books", () => {
   const parts = new Set([`${key}/0`, `${key}/3`]);
   const assigned = new Map([["sync_committee_contribution", new Set([key])]]);
   const rows = [rowOf("sync_committee_contribution", 7, 1, "submitted")];
-  assert.deepEqual(oddities(compareBooks({ assigned, rows, accepted: parts, selected: parts })), []);
+  assert.deepEqual(differences(compareLedger({ assigned, rows, accepted: parts, selected: parts })), []);
 });
 
 test("a ledger that names another block than the chain, or none, is found", () => {

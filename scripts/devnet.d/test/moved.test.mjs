@@ -46,11 +46,11 @@ test("what two committees signed for one validator is found, and a search that f
   const votes = [...votesIn(17, [3]), ...votesIn(25, [3])];
   const blocks = blocksIn({ slot: 17, proposer: 9, parent: 1, state: 2 });
   const good = judgePairs({ votes, blocks });
-  assert.deepEqual([good.votes.pairs.length, good.blocks.pairs.length, good.isAwake], [0, 0, true]);
+  assert.deepEqual([good.votes.pairs.length, good.blocks.pairs.length, good.findsPlanted], [0, 0, true]);
   assert.equal(judgePairs({ votes: [...votes, ...votesIn(17, [3], { root: "0xbb" })], blocks }).votes.pairs.length, 1);
   assert.equal(judgePairs({ votes, blocks: [...blocks, ...blocksIn({ slot: 17, proposer: 9, parent: 1, state: 3 })] }).blocks.pairs.length, 1);
-  assert.equal(judgePairs({ votes: [], blocks }).isAwake, false);
-  assert.equal(judgePairs({ votes, blocks: [] }).isAwake, false);
+  assert.equal(judgePairs({ votes: [], blocks }).findsPlanted, false);
+  assert.equal(judgePairs({ votes, blocks: [] }).findsPlanted, false);
 });
 
 test("new operators that sign too early, too late, in vain or not at all are found", () => {

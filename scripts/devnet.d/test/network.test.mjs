@@ -74,7 +74,7 @@ test("slots count in which every operator runs, from the second one after its st
 test("what was read of a ledger stays when the operator has lost it", async (t) => {
   const rows = [{ role: "attester", slot: 7, validator_index: 1, outcome: "running" }, { role: "attester", slot: 8, validator_index: 1, outcome: "submitted" }];
   const net = await networkOf(t, rows);
-  const outcomes = async () => [...(await net.readBooks({ from: 7, to: 8 })).values()].map((each) => each.map(({ outcome }) => outcome));
+  const outcomes = async () => [...(await net.readLedgers({ from: 7, to: 8 })).values()].map((each) => each.map(({ outcome }) => outcome));
   assert.deepEqual(await outcomes(), [["running", "submitted"], ["running", "submitted"]]);
   rows.splice(0, 2, { ...rows[0], outcome: "failed" });
   assert.deepEqual(await outcomes(), [["failed", "submitted"], ["failed", "submitted"]]);

@@ -7,8 +7,8 @@ import { test } from "node:test";
 import { EventReader } from "../proxy/events.mjs";
 import { HttpReader } from "../proxy/http.mjs";
 import { Journal } from "../proxy/journal.mjs";
-import { Manner } from "../proxy/manner.mjs";
-import { startRelay } from "../proxy/relay.mjs";
+import { Link } from "../proxy/link.mjs";
+import { startProxyServer } from "../proxy/server.mjs";
 
 /** Feeds `text` in pieces of `size` bytes, piece n at n microseconds; returns what the reader said. */
 function read(text, size, hasBody) {
@@ -80,8 +80,8 @@ test("events carry the time of their own first byte", () => {
   );
 });
 
-test("a relay passes bytes unchanged and writes down both directions", async () => {
-  const directory = mkdtempSync(path.join(os.tmpdir(), "relay-"));
+test("a proxy passes bytes unchanged and writes down both directions", async () => {
+  const directory = mkdtempSync(path.join(os.tmpdir(), "proxy-"));
   const node = http.createServer((request, response) => {
     if (request.url === "/events") {
       response.writeHead(200, { "content-type": "text/event-stream" });
@@ -98,14 +98,14 @@ test("a relay passes bytes unchanged and writes down both directions", async () 
   await new Promise((resolve) => node.listen(0, "127.0.0.1", resolve));
   const file = path.join(directory, "journal.jsonl");
   const journal = new Journal(file);
-  const relay = await startRelay({ port: 0, targetPort: node.address().port, journal });
-  const url = `http://127.0.0.1:${relay.address().port}`;
+  const proxy = await startProxyServer({ port: 0, targetPort: node.address().port, journal });
+  const url = `http://127.0.0.1:${proxy.address().port}`;
 
   const post = (target) => fetch(url + target, { method: "POST", body: '{"a":1}', headers: { connection: "close" } });
   assert.equal(await (await post("/accepted")).text(), '{"echo":{"a":1}}');
   assert.equal((await post("/refused")).status, 400);
   assert.match(await (await fetch(`${url}/events`)).text(), /"slot":"7"/);
-  relay.close();
+  proxy.close();
   node.closeAllConnections();
   node.close();
   await journal.close();
@@ -122,25 +122,25 @@ test("a relay passes bytes unchanged and writes down both directions", async () 
   rmSync(directory, { recursive: true });
 });
 
-test("a relay's manner keeps the order, freezes and delays without losing anything", async () => {
-  const manner = new Manner();
+test("a link keeps the order, freezes and delays without losing anything", async () => {
+  const link = new Link();
   const done = [];
-  const carry = (name) => manner.carry(() => done.push(name));
+  const carry = (name) => link.carry(() => done.push(name));
   carry("at once");
   assert.deepEqual(done, ["at once"]);
-  manner.change({ manner: "freeze" });
+  link.change({ mode: "freeze" });
   carry("frozen 1");
   carry("frozen 2");
   assert.deepEqual(done, ["at once"]);
-  manner.change({ manner: "delay", millis: 30 });
+  link.change({ mode: "delay", millis: 30 });
   const before = performance.now();
-  const delayed = new Promise((resolve) => manner.carry(() => resolve(performance.now())));
-  manner.carry(() => done.push("after"));
+  const delayed = new Promise((resolve) => link.carry(() => resolve(performance.now())));
+  link.carry(() => done.push("after"));
   assert.deepEqual(done, ["at once", "frozen 1", "frozen 2"]);
   assert.ok((await delayed) - before >= 30);
-  manner.change({ manner: "pass" });
-  await new Promise((resolve) => manner.carry(resolve));
+  link.change({ mode: "pass" });
+  await new Promise((resolve) => link.carry(resolve));
   assert.deepEqual(done, ["at once", "frozen 1", "frozen 2", "after"]);
-  assert.throws(() => manner.change({ manner: "lie" }), /no manner/);
-  assert.throws(() => manner.change({ manner: "delay", millis: -1 }), /whole number/);
+  assert.throws(() => link.change({ mode: "lie" }), /no mode/);
+  assert.throws(() => link.change({ mode: "delay", millis: -1 }), /whole number/);
 });

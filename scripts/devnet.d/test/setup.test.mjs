@@ -11,7 +11,7 @@ import { interopSecret, parseRanges } from "../lib/interop.mjs";
 import { VALIDATORS, Layout, clusterIndices, packageDir, repository } from "../lib/layout.mjs";
 import { Processes, endAll } from "../lib/processes.mjs";
 import { buildProgram, built } from "../lib/programs.mjs";
-import { membersNow, swing } from "../lib/state.mjs";
+import { membersNow, nextSwap } from "../lib/state.mjs";
 import { Tail } from "../lib/tail.mjs";
 import { waitFor } from "../lib/wait.mjs";
 import { encryptKeystore } from "../setup/keystore.mjs";
@@ -49,9 +49,9 @@ test("the cluster holds more than a third of the stake and the helper less than 
 test("validators that join and leave swap places, again and again", () => {
   const { leaver, joiner } = VALIDATORS;
   const state = { changes: [] };
-  assert.deepEqual([membersNow(state).has(leaver), membersNow(state).has(joiner), swing(state)], [true, false, { joiner, leaver }]);
+  assert.deepEqual([membersNow(state).has(leaver), membersNow(state).has(joiner), nextSwap(state)], [true, false, { joiner, leaver }]);
   state.changes.push({ added: joiner, removed: leaver });
-  assert.deepEqual([membersNow(state).has(leaver), membersNow(state).has(joiner), swing(state)], [false, true, { joiner: leaver, leaver: joiner }]);
+  assert.deepEqual([membersNow(state).has(leaver), membersNow(state).has(joiner), nextSwap(state)], [false, true, { joiner: leaver, leaver: joiner }]);
   state.changes.push({ added: leaver, removed: joiner });
   assert.deepEqual(membersNow(state), membersNow({ changes: [] }));
 });

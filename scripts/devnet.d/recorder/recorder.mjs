@@ -1,6 +1,6 @@
 // Writes down what the beacon node itself says while the network runs: its events, and every epoch's duties of all
 // validators. Checks read this instead of asking for what the node has forgotten by then.
-//   node observer/observer.mjs --beacon URL --out FILE --validators 256
+//   node recorder/recorder.mjs --beacon URL --out FILE --validators 256
 import os from "node:os";
 import { parseArgs } from "node:util";
 import { BeaconApi, epochOf, firstSlotOf } from "../lib/beacon-api.mjs";
@@ -58,5 +58,5 @@ async function followDuties() {
 
 exitOnSignal(() => journal.close());
 os.setPriority(10); // nothing waits for it
-console.log(`observing ${args.beacon}`);
+console.log(`recording ${args.beacon}`);
 await Promise.all([followEvents(), followDuties()]);

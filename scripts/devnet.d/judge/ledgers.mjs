@@ -82,7 +82,7 @@ export function accountDone({ assigned, accepted, selected, validators }) {
  * @param {Set<string>} input.accepted keys that a node took of this operator
  * @param {Set<string>} input.selected keys of aggregates and contributions that were due
  */
-export function compareBooks({ assigned, rows, accepted, selected }) {
+export function compareLedger({ assigned, rows, accepted, selected }) {
   /** @type {Map<string, DutyRow>} */
   const booked = new Map();
   for (const row of rows) if (ASSIGNED_ROLES.includes(row.role)) booked.set(keyOf(row.role, row.slot, row.validator_index), row);
@@ -106,8 +106,8 @@ export function compareBooks({ assigned, rows, accepted, selected }) {
   };
 }
 
-/** @param {ReturnType<typeof compareBooks>} books */
-export const oddities = ({ unbooked, invented, unseen, unsubmitted, misjudged }) => [
+/** @param {ReturnType<typeof compareLedger>} compared */
+export const differences = ({ unbooked, invented, unseen, unsubmitted, misjudged }) => [
   ...unbooked.map((key) => `unbooked ${key}`),
   ...invented.map((key) => `invented ${key}`),
   ...unseen.map((key) => `unseen ${key}`),

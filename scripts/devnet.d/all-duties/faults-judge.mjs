@@ -1,4 +1,4 @@
-// What the ledger must say under each fault: judgements over the rows of operators that are not themselves at fault.
+// What the ledgers must say under each fault: pure functions over the rows of the healthy operators.
 import { ratio } from "../judge/inclusion.mjs";
 import { percentile } from "../judge/latency.mjs";
 import { countBy } from "../lib/maps.mjs";

@@ -1,4 +1,4 @@
-// The order of the show, inside the chain's namespace. `main.mjs` starts it.
+// The order of the scenario, inside the chain's namespace. `main.mjs` starts it.
 import { parseArgs } from "node:util";
 import { SETTLING_SLOTS } from "../devnet.d/judge/inclusion.mjs";
 import { Report } from "../devnet.d/judge/report.mjs";
@@ -12,7 +12,7 @@ import { allPeers, describeMeshes, meshing } from "./meshes.mjs";
 import { Namespaces } from "./namespaces.mjs";
 import { NetnsNetwork } from "./network.mjs";
 import { FULL, OPERATORS, PARTITION, SHORT, SLOW, SUBNETS, USUAL } from "./plan.mjs";
-import { showReturns } from "./returns.mjs";
+import { runReturns } from "./returns.mjs";
 
 const MESH_SECONDS = 30;
 const HEAL_SECONDS = 60;
@@ -60,7 +60,7 @@ async function cut(net, title, { slots, healedSlots, isLong }) {
   await net.change(`partition ${PARTITION.map((group) => group.join(",")).join("/")}`);
   const window = await pass(net, slots);
   const { cut_off } = await net.packets();
-  const sum = tally(net.evidence, await net.readBooks(window), window);
+  const sum = tally(net.evidence, await net.readLedgers(window), window);
   report.check("without a quorum on either side nobody submits anything", isIdle(sum) && cut_off > before.cut_off, `${describeTally(sum, window)}; ${cut_off - before.cut_off} packets cut off`);
   if (isLong) {
     const all = await allPeers(layout);
@@ -74,7 +74,7 @@ async function cut(net, title, { slots, healedSlots, isLong }) {
   const after = await pass(net, healedSlots);
   await claimDuties(net, "then 95 % of the duties are submitted again", after);
   const whole = { from: healedIn, to: after.to };
-  net.note(`healed in slot ${healedIn}; the first slot with every duty submitted by every operator is ${firstWholeSlot(await net.readBooks(whole), whole)}`);
+  net.note(`healed in slot ${healedIn}; the first slot with every duty submitted by every operator is ${firstWholeSlot(await net.readLedgers(whole), whole)}`);
   await claimConductAfterCut(net, "the cut costs an honest node some score at most, for what did not arrive: no rejection, no parting, no other penalty", { since, healed });
   return after;
 }
@@ -83,7 +83,7 @@ async function cut(net, title, { slots, healedSlots, isLong }) {
  * @param {NetnsNetwork} net
  * @param {typeof FULL} lengths
  */
-async function showDuties(net, lengths) {
+async function runDuties(net, lengths) {
   const { report, evidence } = net;
   await net.startChain();
   await meet(net);
@@ -126,13 +126,13 @@ const net = new NetnsNetwork({
 endOnInterrupt(net.processes);
 try {
   await net.startSwitch();
-  if (args.part !== "duties") await showReturns(net, Number(args.subnets ?? SUBNETS));
-  if (args.part !== "returns") await showDuties(net, args.short ? SHORT : FULL);
+  if (args.part !== "duties") await runReturns(net, Number(args.subnets ?? SUBNETS));
+  if (args.part !== "returns") await runDuties(net, args.short ? SHORT : FULL);
   const { delivered, lost, cut_off, overflowed } = await net.packets();
   net.note(`packets: ${delivered} delivered, ${lost} lost, ${cut_off} cut off, ${overflowed} dropped in the switch`);
   net.note(`logs in ${net.layout.logDir}`);
 } catch (error) {
-  net.report.broken("the show itself", error);
+  net.report.broken("the scenario itself", error);
 } finally {
   await net.end();
 }

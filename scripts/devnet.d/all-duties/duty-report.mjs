@@ -1,4 +1,4 @@
-// What an operator is told in words: `capstan duty`, as a person would ask it.
+// Prints what `capstan duty` tells an operator about one duty.
 import { outputOf } from "../lib/command.mjs";
 /** @import { Network } from "../judge/network.mjs" */
 /** @import { DutyRow } from "../lib/types.mjs" */
@@ -10,7 +10,7 @@ const OWN_STEPS = "what this node did";
  * The first duty of an answer without the node's own steps: lines, trimmed, without empty ones.
  * @param {string} text
  */
-export function tale(text) {
+export function firstDuty(text) {
   const [, ...paragraphs] = text.split(/\n\s*\n/);
   const lines = (paragraphs[0] ?? "").split("\n").map((line) => line.trimEnd());
   const end = lines.findIndex((line) => line.trim() === OWN_STEPS);
@@ -23,10 +23,10 @@ export function tale(text) {
  * @param {number} operator
  * @param {DutyRow} row
  */
-export async function tellWords(net, operator, row) {
+export async function noteDutyReport(net, operator, row) {
   const config = net.layout.configFile(operator);
   const asked = ["duty", String(row.slot), "--config", config, "--role", row.role, "--validator", String(row.validator_index)];
   const stdout = await outputOf(net.program, asked, { cwd: net.layout.operatorDir(operator) });
   net.report.note(`capstan duty ${row.slot} at operator ${operator}:`);
-  for (const line of tale(stdout)) net.report.note(`  ${line}`);
+  for (const line of firstDuty(stdout)) net.report.note(`  ${line}`);
 }

@@ -4,7 +4,7 @@ import { unixMicros } from "../lib/clock.mjs";
 import { messageOf } from "../lib/errors.mjs";
 import { EventReader } from "./events.mjs";
 import { HttpReader } from "./http.mjs";
-import { Manner } from "./manner.mjs";
+import { Link } from "./link.mjs";
 /** @import { ResponseHead } from "./http.mjs" */
 /** @import { Journal } from "./journal.mjs" */
 /** @import { Socket } from "node:net" */
@@ -170,14 +170,14 @@ class ExchangeLog {
 let connections = 0;
 
 /**
- * `from` to `to`, with back-pressure and by the relay's `manner`; `see` looks at the bytes after they are on their way,
+ * Copies `from` to `to` over `link`, with back-pressure; `see` looks at the bytes after they are on their way,
  * when and as they reach the other side.
  * @param {Socket} from
  * @param {Socket} to
- * @param {Manner} manner
+ * @param {Link} link
  * @param {(bytes: Buffer, micros: number) => void} see
  */
-function forward(from, to, manner, see) {
+function forward(from, to, link, see) {
   /** @param {Buffer} bytes */
   const pass = (bytes) => {
     if (to.destroyed) return;
@@ -188,21 +188,21 @@ function forward(from, to, manner, see) {
     }
     see(bytes, micros);
   };
-  from.on("data", (bytes) => manner.carry(() => pass(bytes)));
-  from.on("end", () => manner.carry(() => to.end()));
+  from.on("data", (bytes) => link.carry(() => pass(bytes)));
+  from.on("end", () => link.carry(() => to.end()));
   from.on("error", () => to.destroy());
 }
 
 /**
  * Listens on 127.0.0.1:`port` for the node on 127.0.0.1:`targetPort`; resolves to the server.
- * @param {{ port: number, targetPort: number, journal: Journal, manner?: Manner }} input
+ * @param {{ port: number, targetPort: number, journal: Journal, link?: Link }} input
  */
-export function startRelay({ port, targetPort, journal, manner = new Manner() }) {
+export function startProxyServer({ port, targetPort, journal, link = new Link() }) {
   const server = net.createServer({ allowHalfOpen: true, noDelay: true }, (client) => {
     const node = net.connect({ port: targetPort, host: "127.0.0.1", allowHalfOpen: true, noDelay: true });
     const log = new ExchangeLog(journal, ++connections);
-    forward(client, node, manner, (bytes, micros) => log.requests.push(bytes, micros));
-    forward(node, client, manner, (bytes, micros) => log.answers.push(bytes, micros));
+    forward(client, node, link, (bytes, micros) => log.requests.push(bytes, micros));
+    forward(node, client, link, (bytes, micros) => log.answers.push(bytes, micros));
     let open = 2;
     const closed = () => {
       open -= 1;

@@ -1,9 +1,9 @@
-// Faults of one operator that lies: it signs everything badly, and has a second vice or none. Each may cost its committees a round of
-// consensus, and no duty.
+// Faults of a traitor: an operator that sends bad partial signatures, and in most windows malformed consensus messages too. Each fault may cost
+// its committees a round of consensus, but no duty.
 import { inPercent, percent } from "../judge/report.mjs";
 import { startTraitor } from "../setup/testkit.mjs";
-import { LIMITS, WELL, claimDone, during, everybody, rowsOf } from "./during.mjs";
-import { badSigners, heardShare } from "./lines.mjs";
+import { LIMITS, HEALTHY, claimDone, during, everybody, rowsOf } from "./during.mjs";
+import { badSigners, heardShare } from "./faults-judge.mjs";
 /** @import { Network } from "../judge/network.mjs" */
 /** @import { Window } from "../lib/types.mjs" */
 /** @import { Fault, Judged } from "./faults.mjs" */
@@ -13,26 +13,26 @@ const TRAITOR = 2;
 const NAMED_SHARE = 0.7;
 /** The same where its signatures wait behind its own megabytes, and mostly come too late to be looked at. */
 const NAMED_SHARE_BEHIND_MEGABYTES = 0.1;
-const LIES_LIMITS = { ...LIMITS, votes: 0.99 };
+const TRAITOR_LIMITS = { ...LIMITS, votes: 0.99 };
 /** By how much the memory of an honest operator may differ from what it was before: the allocator keeps some of what was freed. */
 const GROWTH = { share: 0.25, megabytes: 32 };
 
 /**
- * What the operators that are well had in use before there was a liar.
+ * What the healthy operators had in use before there was a liar.
  * @type {number[]}
  */
 let calm = [];
 /** @param {Network} net */
-const memoryOf = (net) => WELL.map((operator) => net.processes.megabytesOf(`operator-${operator}`));
+const memoryOf = (net) => HEALTHY.map((operator) => net.processes.megabytesOf(`operator-${operator}`));
 /** @param {number[]} memory */
-const inMegabytes = (memory) => WELL.map((operator, at) => `operator ${operator} ${memory[at]} MB`).join(", ");
+const inMegabytes = (memory) => HEALTHY.map((operator, at) => `operator ${operator} ${memory[at]} MB`).join(", ");
 
 /**
- * How many messages each operator that is well refused by a rule of gossip, since it started.
+ * How many messages each healthy operator refused by a rule of gossip, since it started.
  * @param {Network} net
  * @param {string} rule
  */
-const refusedBy = (net, rule) => Promise.all(WELL.map(async (operator) => (await net.status(operator))?.refused?.[rule] ?? 0));
+const refusedBy = (net, rule) => Promise.all(HEALTHY.map(async (operator) => (await net.status(operator))?.refused?.[rule] ?? 0));
 
 /**
  * A window in which the traitor has this `conduct`. `heard` tells what of it the ledgers note, and in which share of the duties at least;
@@ -69,7 +69,7 @@ const lie = ({ does, conduct, heard, refused, named: leastNamed = NAMED_SHARE })
    * @param {Judged<{ memory: number[], refusals: number[] }>} judged
    */
   judge(net, { window, seen: { memory, refusals }, selection }) {
-    claimDone(net, window, selection, { validators: everybody(net), claim: this.claim, limits: LIES_LIMITS });
+    claimDone(net, window, selection, { validators: everybody(net), claim: this.claim, limits: TRAITOR_LIMITS });
     const rows = rowsOf(net, window);
     const { due, named, share, wronged, submitted } = badSigners(rows, TRAITOR);
     net.report.check(
@@ -81,13 +81,13 @@ const lie = ({ does, conduct, heard, refused, named: leastNamed = NAMED_SHARE })
       const came = heardShare(rows, TRAITOR, heard);
       net.report.check(`${this.claim}: they really came`, came.share >= heard.share, `heard in ${came.heard} of ${came.rows} votes of its clusters (${percent(came.share)})`);
     }
-    if (refused) net.report.check(`${this.claim}: they really came, and are not passed on`, refusals.every((count) => count > 0), `${refused} at operators ${WELL.join(" ")}: ${refusals.join(" ")}`);
+    if (refused) net.report.check(`${this.claim}: they really came, and are not passed on`, refusals.every((count) => count > 0), `${refused} at operators ${HEALTHY.join(" ")}: ${refusals.join(" ")}`);
     const isFlat = memory.every((megabytes, at) => megabytes <= calm[at] * (1 + GROWTH.share) + GROWTH.megabytes);
     net.report.check(`${this.claim}: the others' memory is what it was before there was a liar`, isFlat, `${inMegabytes(memory)}; before ${inMegabytes(calm)}`);
   },
 });
 
-export const LIES = [
+export const TRAITOR_FAULTS = [
   lie({ does: "sends bad partial signatures", conduct: "bad-signatures" }),
   lie({ does: "commits to the right value in its own words", conduct: "odd-commits", heard: { step: "commits", share: 0.6 } }),
   lie({ does: "asks for rounds with justifications that mean nothing", conduct: "junk-justifications", heard: { step: "round_changes", share: 0.1 } }),
