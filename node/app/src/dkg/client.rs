@@ -155,7 +155,7 @@ impl Operators {
             };
             match exchange(request, limit).await {
                 Ok((StatusCode::TOO_MANY_REQUESTS, _)) if began.elapsed() < RETRY_FOR => {
-                    sleep(RETRY_PAUSE).await
+                    sleep(RETRY_PAUSE).await;
                 }
                 Ok((status, body)) if status.is_success() => return Answer::Body(body),
                 Ok((_, body)) => return Answer::Refused(body),
