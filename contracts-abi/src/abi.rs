@@ -7,7 +7,7 @@ ethers_contract::abigen!(V1, "./abi/v1.2.0.abi");
 ethers_contract::abigen!(V2, "./abi/v2.0.0.abi");
 ethers_contract::abigen!(Erc20, "./abi/token.abi");
 
-/// The three of the registry.
+/// The three ABIs of the registry, without that of the token.
 pub(crate) fn all() -> [&'static Abi; 3] {
     [&shared::SHARED_ABI, &v1::V1_ABI, &v2::V2_ABI]
 }

@@ -1,4 +1,4 @@
-//! What accounts say outside of transactions: a text signed by a person's key, or by whatever a contract takes for a signature (EIP-1271).
+//! Signed messages: by an account's key (EIP-191), or as a contract account validates them (EIP-1271).
 
 use alloy_primitives::{Address, B256};
 use ethers_core::abi::{Token, encode};

@@ -1,4 +1,4 @@
-//! Between the numbers and addresses of `ethers` and those of our own words.
+//! Converts numbers and addresses between `ethers` and `alloy`.
 
 use alloy_primitives::{Address, U256};
 use ethers_core::types as ethers;

@@ -1,4 +1,4 @@
-//! The events of the registry, in our own words.
+//! The events of the registry, typed.
 
 use alloy_primitives::{Address, U256};
 

@@ -27,7 +27,7 @@ pub enum HistoryTable {
     Attestations,
     /// Blocks signed, one row per share, slot and signing root.
     Proposals,
-    /// Last slot in which consensus was begun, per committee and role.
+    /// Last slot in which consensus was started, per committee and role.
     Started,
     /// Exits that were requested and are not done, one row per validator.
     Exits,

@@ -1,4 +1,4 @@
-//! Lineage of the `journal` file: what happened, told to whoever subscribed.
+//! Lineage of the `journal` file: duty records and the event log.
 
 use crate::lineage::{DatabaseFile, Lineage, Table};
 
@@ -20,7 +20,7 @@ pub enum JournalTable {
     Events,
     /// How far each subscriber has read.
     Cursors,
-    /// What is remembered about peers.
+    /// Reserved for notes on peers; nothing writes it.
     Peers,
     /// The place of each event, by its id.
     Ids,

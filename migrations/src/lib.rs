@@ -1,6 +1,6 @@
 //! Numbered, append-only schema steps, one lineage per database file.
 //!
-//! A lineage is the life story of one file: `registry`, `history` or `journal`. Its steps are numbered from 1 without
+//! A lineage is the schema history of one file: `registry`, `history` or `journal`. Its steps are numbered from 1 without
 //! gaps, each in a file of its own beside a page that tells the layout of every table (`registry/0001_rows.rs`, ...).
 //! A step that has been released is never edited, reordered or removed: a changed layout is a new step.
 //!

@@ -8,9 +8,9 @@ use std::fmt;
 pub enum DatabaseFile {
     /// Cluster state from the contract: rebuilt from the chain when lost.
     Registry,
-    /// Signing watermarks and records: irreplaceable.
+    /// Signing marks and records: irreplaceable.
     History,
-    /// Duty ledger, outbox and peer notes: costs history only when lost.
+    /// Duty records and the event log: only past records are lost with it.
     Journal,
 }
 
@@ -44,7 +44,7 @@ pub struct Step {
 
 /// All steps of one file, oldest first.
 pub struct Lineage {
-    /// The file this is the story of.
+    /// The file that the steps apply to.
     pub file: DatabaseFile,
     /// The steps; the i-th has number i + 1.
     pub steps: &'static [Step],

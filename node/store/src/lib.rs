@@ -6,7 +6,7 @@
 //! |---|---|---|---|
 //! | [`RegistryDb`] | sled | one batch, one flush, one `fdatasync` | rebuilt from the chain |
 //! | [`HistoryDb`] | redb | one transaction, synced by the engine | irreplaceable |
-//! | [`JournalDb`] | sled | as the registry | costs history only |
+//! | [`JournalDb`] | sled | as the registry | past records are lost |
 //!
 //! What holds for all three:
 //!
@@ -21,10 +21,10 @@
 //!    reported as damage.
 //! 4. **Every commit has a generation**, and every file an identity, both in the head record: a reader of two files can
 //!    tell that one of them is older than the other expects. The last ones also stand in the lock file, so that a file which lost
-//!    commits is noticed: a history is refused then, the others tell ([`SledFile::rolled_back_from`]).
+//!    commits is noticed: a history is refused then, the others report it ([`SledFile::rolled_back_from`]).
 //! 5. **A schema newer than this binary knows is refused**, an older one is migrated step by step, each step one commit.
 //!
-//! Keys and values are plain bytes: the rooms above own their encodings.
+//! Keys and values are plain bytes: the crates above own their encodings.
 
 mod batch;
 mod contain;
@@ -51,7 +51,7 @@ pub use sled_file::SledFile;
 pub type RegistryDb = SledFile<RegistryTable>;
 /// Signing marks and records.
 pub type HistoryDb = RedbFile<HistoryTable>;
-/// Duty records and peer notes.
+/// Duty records and the event log.
 pub type JournalDb = SledFile<JournalTable>;
 
 #[cfg(test)]

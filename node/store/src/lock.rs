@@ -67,7 +67,7 @@ impl FileLock {
     }
 
     /// Writes the witness. It proves nothing by being absent, so a failure is only a missed chance to notice damage.
-    pub(crate) fn testify(&self, witness: Witness) {
+    pub(crate) fn write_witness(&self, witness: Witness) {
         let mut bytes = [&witness.id.0[..], &witness.generation.0.to_le_bytes()].concat();
         bytes.extend_from_slice(&crc32fast::hash(&bytes).to_le_bytes());
         if let Err(error) = self.file.write_all_at(&bytes, 0) {

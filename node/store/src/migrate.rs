@@ -1,4 +1,4 @@
-//! Brings a file to the newest schema: one commit per step.
+//! The errors of a migration. Each engine applies the steps itself, one commit per step.
 
 use migrations::{DatabaseFile, Lineage, Step, StepError};
 
@@ -12,7 +12,7 @@ pub(crate) fn refuse_newer(lineage: &Lineage, schema: u32) -> Result<(), StoreEr
     Ok(())
 }
 
-/// Dresses the error of a step.
+/// Adds file and step to the error of a step.
 pub(crate) fn step_failed(file: DatabaseFile, step: &'static Step, source: StepError) -> StoreError {
     StoreError::Step { file, number: step.number, name: step.name, source }
 }

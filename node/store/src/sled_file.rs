@@ -83,7 +83,7 @@ impl<T: Table + Ord> SledFile<T> {
             tracing::warn!(file = %lineage.file, from = last.0, to = found.generation.0,
                 "the database went back to an earlier commit: the file was damaged or replaced by an older one");
         }
-        lock.testify(Witness::of(&head));
+        lock.write_witness(Witness::of(&head));
         let writer = Mutex::new(Writer { head, stopped: false });
         Ok(Self { engine, writer, lock, rolled_back_from, tables: PhantomData })
     }
@@ -112,7 +112,7 @@ impl<T: Table + Ord> SledFile<T> {
         match contained(self.engine.file, || self.engine.write(head, batch.into_changes())) {
             Ok(next) => {
                 writer.head = next;
-                self.lock.testify(Witness::of(&next));
+                self.lock.write_witness(Witness::of(&next));
                 Ok(next.generation)
             }
             Err(error) => {

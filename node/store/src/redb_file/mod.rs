@@ -58,7 +58,7 @@ impl<T: Table> RedbFile<T> {
         Self::open(folder)
     }
 
-    /// A file on a given disk instead of a path, without a lock: how the rooms above are tried on a disk that fails.
+    /// A file on a given disk instead of a path, without a lock: for tests with a disk that fails.
     ///
     /// # Errors
     /// As [`RedbFile::open`].
@@ -93,14 +93,14 @@ impl<T: Table> RedbFile<T> {
         let head = contained(file, || engine.adopt::<T>(lineage, witness))?;
         let writer = Mutex::new(Writer { head, stopped: false });
         let opened = Self { engine, writer, lock, tables: PhantomData };
-        opened.testify(&head);
+        opened.write_witness(&head);
         Ok(opened)
     }
 
-    /// Leaves word of the last commit, for whoever opens the file next.
-    fn testify(&self, head: &Head) {
+    /// Notes the last commit in the lock file, for whoever opens the file next.
+    fn write_witness(&self, head: &Head) {
         if let Some(lock) = &self.lock {
-            lock.testify(Witness::of(head));
+            lock.write_witness(Witness::of(head));
         }
     }
 
@@ -122,7 +122,7 @@ impl<T: Table> RedbFile<T> {
         match contained(self.engine.file, || self.engine.write(head, work)) {
             Ok(Written { head, failed, answer }) => {
                 if head.generation != writer.head.generation {
-                    self.testify(&head);
+                    self.write_witness(&head);
                 }
                 writer.head = head;
                 writer.stopped = failed;
