@@ -1,4 +1,4 @@
-//! The configured execution clients: what each takes, and how well each did its work.
+//! The configured execution clients, with the request limits and the failure count of each.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -18,7 +18,7 @@ struct Endpoint {
     url: Url,
     name: Arc<str>,
     limits: Arc<Limits>,
-    /// Failures at the work since it last did it.
+    /// Failures since its last success.
     failures: u32,
 }
 
@@ -65,7 +65,7 @@ impl Clients {
     }
 
     /// Places of the clients: who failed least comes first, then who was configured first.
-    pub(crate) fn by_merit(&self) -> Vec<usize> {
+    pub(crate) fn by_failures(&self) -> Vec<usize> {
         let mut places: Vec<usize> = (0..self.endpoints.len()).collect();
         places.sort_by_key(|place| self.endpoints.get(*place).map(|endpoint| endpoint.failures));
         places
@@ -87,7 +87,7 @@ impl Clients {
         self.endpoints.iter_mut().find(|endpoint| *endpoint.name == *name)
     }
 
-    /// It answered the questions that a connection begins with, and failed at the work.
+    /// It passed the checks of a new connection, and failed afterwards.
     pub(crate) fn failed(&mut self, name: &str) {
         if let Some(endpoint) = self.endpoint(name) {
             endpoint.failures = endpoint.failures.saturating_add(1).min(FAILURES_MOST);
@@ -98,17 +98,17 @@ impl Clients {
         }
     }
 
-    /// Whether it failed at the work and did not do it since.
+    /// Whether it has failed since its last success.
     pub(crate) fn has_failed(&self, place: usize) -> bool {
         self.endpoints.get(place).is_some_and(|endpoint| endpoint.failures > 0)
     }
 
-    /// Everybody gets another chance.
+    /// Resets all failure counts.
     pub(crate) fn forgive(&mut self) {
         self.endpoints.iter_mut().for_each(|endpoint| endpoint.failures = 0);
     }
 
-    /// It did its work.
+    /// Resets the failure count of a client that succeeded.
     pub(crate) fn worked(&mut self, name: &str) {
         if let Some(endpoint) = self.endpoint(name) {
             endpoint.failures = 0;
@@ -128,13 +128,13 @@ mod tests {
             [0, 1, 2].map(|place| clients.name(place).to_string()),
             ["http://a:1", "http://a:1 (2)", "ws://b:2"]
         );
-        assert_eq!(clients.by_merit(), [0, 1, 2]);
+        assert_eq!(clients.by_failures(), [0, 1, 2]);
         clients.failed("http://a:1");
         clients.failed("http://a:1 (2)");
         clients.failed("http://a:1");
-        assert_eq!(clients.by_merit(), [2, 1, 0]);
+        assert_eq!(clients.by_failures(), [2, 1, 0]);
         clients.worked("http://a:1");
-        assert_eq!(clients.by_merit(), [0, 2, 1]);
+        assert_eq!(clients.by_failures(), [0, 2, 1]);
     }
 
     #[test]
@@ -143,7 +143,7 @@ mod tests {
         let mut clients = Clients::new(&urls, Duration::from_secs(1));
         let mut asked = [0; 2];
         for _ in 0..100 {
-            let place = clients.by_merit()[0];
+            let place = clients.by_failures()[0];
             asked[place] += 1;
             clients.failed(&clients.name(place));
         }

@@ -1,4 +1,4 @@
-//! The contract's logs for whoever has no registry at hand: all of them, or an error.
+//! The contract's logs for commands that have no registry database: all of them, or an error.
 
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -131,7 +131,7 @@ impl ContractLogs {
         let mut found = CompleteLogs::default();
         let mut attempts = ATTEMPTS.saturating_mul(u32::try_from(self.clients.count()).unwrap_or(u32::MAX));
         loop {
-            let place = self.clients.by_merit().first().copied().unwrap_or_default();
+            let place = self.clients.by_failures().first().copied().unwrap_or_default();
             let (name, before) = (self.clients.name(place), found.end);
             let Err(error) = self.read_from(place, &query, &mut found, &mut progress, is_over).await else {
                 return Ok(found);

@@ -1,4 +1,4 @@
-//! From what blocks hold to what is applied: logs decoded, in order.
+//! Fetches a range of blocks and decodes its logs for the keeper.
 
 use std::ops::RangeInclusive;
 

@@ -1,7 +1,7 @@
 //! Follows the chain: history first, then each new block; supervises the connection, for ever.
 //!
 //! One loop serves both: look at the head, read what lies between cursor and target, apply, publish when the target is reached, wait
-//! for the bell or the clock.
+//! for a new head or the next poll.
 
 mod branches;
 mod choice;
@@ -28,8 +28,8 @@ use crate::second_reading::SecondReading;
 use crate::set::{BlockRef, ExitRequest, RecipientChange, ValidatorSet};
 use crate::status::{Completeness, Problem, RegistryStatus};
 
-/// Where the follower tells what it knows.
-pub(crate) struct Outlets {
+/// The channels that the follower publishes to.
+pub(crate) struct Senders {
     pub set: watch::Sender<Arc<ValidatorSet>>,
     pub status: watch::Sender<RegistryStatus>,
     pub completeness: watch::Sender<Completeness>,
@@ -62,16 +62,16 @@ pub struct Follower {
     keeper: Option<Keeper>,
     clients: Clients,
     timing: Timing,
-    outlets: Outlets,
+    senders: Senders,
     backoff: Duration,
     /// A client passed every check once; from then on a client that does not is passed over.
-    met: bool,
+    has_connected: bool,
     /// The history was read to its end in this process.
     live: bool,
     /// The state changed since the last set was published.
     unpublished: bool,
     /// Clients in whose chain none of our blocks was found, since the first of them.
-    strangers: BTreeSet<String>,
+    diverged: BTreeSet<String>,
     lost_since: Option<Instant>,
     second: Second,
     skipped: u64,
@@ -102,19 +102,19 @@ impl Follower {
         keeper: Keeper,
         clients: Clients,
         timing: Timing,
-        outlets: Outlets,
+        senders: Senders,
     ) -> Self {
         Self {
             setup,
             keeper: Some(keeper),
             clients,
             timing,
-            outlets,
+            senders,
             backoff: timing.backoff_least,
-            met: false,
+            has_connected: false,
             live: false,
             unpublished: false,
-            strangers: BTreeSet::new(),
+            diverged: BTreeSet::new(),
             lost_since: None,
             second: Second::None,
             skipped: 0,
@@ -145,7 +145,7 @@ impl Follower {
     pub async fn run(mut self) -> Result<(), RegistryError> {
         loop {
             if self.clients.update() {
-                self.strangers.clear();
+                self.diverged.clear();
             }
             let trouble = match self.connect().await {
                 Ok(choice) => {
@@ -176,9 +176,9 @@ impl Follower {
         let client = &choice.client;
         let name = client.name.to_string();
         tracing::info!(client = %name, "following the registry");
-        self.outlets.status.send_modify(|status| status.endpoint = Some(name.clone()));
-        let mut bell = match client.heads().await {
-            Ok(bell) => bell,
+        self.senders.status.send_modify(|status| status.endpoint = Some(name.clone()));
+        let mut heads = match client.heads().await {
+            Ok(heads) => heads,
             Err(error) => return Trouble::Client(unreachable(&name, &error)),
         };
         let since = Instant::now();
@@ -197,11 +197,11 @@ impl Follower {
                 tracing::warn!(client = %name, "the execution client has no new blocks, looking at the others");
                 return Trouble::Elsewhere;
             }
-            if self.wait(&mut bell).await.is_none() {
+            if self.wait(&mut heads).await.is_none() {
                 // It ends with the connection, and also when nobody listened for long, as while the history is read.
                 tokio::time::sleep(self.timing.poll).await;
-                bell = match client.heads().await {
-                    Ok(bell) => bell,
+                heads = match client.heads().await {
+                    Ok(heads) => heads,
                     Err(error) => return Trouble::Client(unreachable(&name, &error)),
                 };
             }
@@ -211,13 +211,13 @@ impl Follower {
     /// This client has our blocks and did its work.
     fn found(&mut self, client: &Client) {
         self.clients.worked(&client.name);
-        self.strangers.clear();
+        self.diverged.clear();
         self.lost_since = None;
     }
 
-    /// Until the bell rings or it is time to look; `None` when there is no bell any more.
-    async fn wait(&self, bell: &mut Option<Heads>) -> Option<()> {
-        let Some(bell) = bell else {
+    /// Waits for a new head or the next poll; `None` when the subscription has ended.
+    async fn wait(&self, heads: &mut Option<Heads>) -> Option<()> {
+        let Some(heads) = heads else {
             tokio::time::sleep(self.timing.poll).await;
             return Some(());
         };
@@ -225,7 +225,7 @@ impl Follower {
         let is_proven = self.keeper.as_ref().is_some_and(Keeper::is_proven);
         let pause = if is_proven { self.timing.poll_beside_bell } else { self.timing.poll };
         tokio::select! {
-            rung = bell.next() => rung,
+            head = heads.next() => head,
             () = tokio::time::sleep(pause) => Some(()),
         }
     }
@@ -237,9 +237,9 @@ impl Follower {
                 return Err(Trouble::Elsewhere);
             }
             let head = client.head().await.map_err(|error| lost(client, &error))?;
-            self.outlets.status.send_modify(|status| status.head_block = Some(head.number()));
+            self.senders.status.send_modify(|status| status.head_block = Some(head.number()));
             if let Some(cursor) = self.cursor().filter(|cursor| cursor.number > head.number()) {
-                if self.is_borrowed() {
+                if self.is_from_snapshot() {
                     // Nobody has seen the block of the snapshot: it may be one that never comes.
                     self.start_over(client).await?;
                     continue;
@@ -325,24 +325,24 @@ impl Follower {
     }
 
     async fn apply(&mut self, client: &Client, range: Range, nonces: OwnerNonces) -> Result<(), Trouble> {
-        self.tell_holes(u64::try_from(range.holes).unwrap_or(u64::MAX));
+        self.count_holes(u64::try_from(range.holes).unwrap_or(u64::MAX));
         let report = self.with_keeper(move |keeper| keeper.apply_verified(&range, &nonces)).await?;
         self.note(&report);
         self.found(client);
         for exit in report.exits {
             // Nobody may be listening.
-            let _unheard = self.outlets.exits.send(exit);
+            let _unheard = self.senders.exits.send(exit);
         }
         // What happened while the node was away, the other operators have registered without it.
         for change in report.recipients.into_iter().filter(|_| self.live) {
-            let _unheard = self.outlets.recipients.send(change);
+            let _unheard = self.senders.recipients.send(change);
         }
         Ok(())
     }
 
-    fn tell_holes(&self, holes: u64) {
+    fn count_holes(&self, holes: u64) {
         if holes > 0 {
-            self.outlets.completeness.send_modify(|known| known.holes = known.holes.saturating_add(holes));
+            self.senders.completeness.send_modify(|known| known.holes = known.holes.saturating_add(holes));
         }
     }
 
@@ -353,9 +353,9 @@ impl Follower {
         let (cursor, skipped, live) = (self.cursor(), self.skipped, self.live);
         let proven = self.keeper.as_ref().filter(|keeper| keeper.is_proven()).and_then(Keeper::cursor);
         if let Some(block) = proven {
-            self.outlets.completeness.send_modify(|known| known.proven = Some(block.number));
+            self.senders.completeness.send_modify(|known| known.proven = Some(block.number));
         }
-        self.outlets.status.send_modify(|status| {
+        self.senders.status.send_modify(|status| {
             status.skipped = skipped;
             // At the head, block and digest change together when the target is reached.
             if !live {
@@ -404,7 +404,7 @@ impl Follower {
             .await?;
         self.publish_activity();
         if let Some(set) = set {
-            self.outlets.set.send_replace(set);
+            self.senders.set.send_replace(set);
             self.unpublished = false;
         }
         if !self.live {
@@ -412,8 +412,8 @@ impl Follower {
             self.live = true;
         }
         let problem = staleness(client, head, self.timing.stale_after);
-        let problem = problem.or_else(|| self.is_borrowed().then_some(Problem::FromSnapshot));
-        self.outlets.status.send_if_modified(|status| {
+        let problem = problem.or_else(|| self.is_from_snapshot().then_some(Problem::FromSnapshot));
+        self.senders.status.send_if_modified(|status| {
             let before = status.clone();
             (status.block, status.digest, status.problem) = (block, digest, problem);
             status.block_time = Some(time);
@@ -425,8 +425,8 @@ impl Follower {
 
     /// Events on top of a snapshot are not published: they are judged by a state that may be wrong.
     fn publish_activity(&self) {
-        let Some(keeper) = self.keeper.as_ref().filter(|keeper| !keeper.is_borrowed()) else { return };
-        self.outlets.activity.send_if_modified(|published| {
+        let Some(keeper) = self.keeper.as_ref().filter(|keeper| !keeper.is_from_snapshot()) else { return };
+        self.senders.activity.send_if_modified(|published| {
             let finalized = published.as_ref().and_then(|activity| activity.finalized);
             let before = published.replace(Activity {
                 finalized,
@@ -480,8 +480,8 @@ impl Follower {
     }
 
     /// Whether the state is that of a snapshot still.
-    fn is_borrowed(&self) -> bool {
-        self.keeper.as_ref().is_some_and(Keeper::is_borrowed)
+    fn is_from_snapshot(&self) -> bool {
+        self.keeper.as_ref().is_some_and(Keeper::is_from_snapshot)
     }
 
     fn cursor(&self) -> Option<BlockRef> {
@@ -489,7 +489,7 @@ impl Follower {
     }
 
     fn report(&self, problem: Problem) {
-        self.outlets.status.send_if_modified(|status| {
+        self.senders.status.send_if_modified(|status| {
             let changed = status.problem.as_ref() != Some(&problem);
             status.problem = Some(problem);
             changed

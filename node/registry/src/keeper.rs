@@ -1,4 +1,4 @@
-//! The synchronous heart: blocks go in, rows and cursor change as one, shares are armed before and let go after.
+//! Applies blocks, synchronously: rows and cursor change in one commit, shares are armed before it and disarmed after it.
 //!
 //! A range of blocks is applied in this order, so that whatever fails leaves something that can be tried again:
 //!
@@ -6,9 +6,9 @@
 //! 2. leave out shares that belong to another validator, arm those that became ours, strike out the exits of validators that were removed, and write down those that were asked for (durable in the
 //!    signing history, idempotent);
 //! 3. commit rows, cursor, undo rows and the state of the signing history, as one batch;
-//! 4. let go of the shares that are not ours any more.
+//! 4. disarm the shares that are not ours any more.
 //!
-//! A failure in 2 or 3 takes the changes in memory back, and lets go of what was armed for them. A failure in 4 is tried again with the next range: the
+//! A failure in 2 or 3 takes the changes in memory back, and disarms what was armed for them. A failure in 4 is tried again with the next range: the
 //! published set does not name the validator any more, so nothing asks for its signature.
 //!
 //! When a validator is registered again with other shares, both are armed between 2 and 4. The new one waits like that of any other committee
@@ -171,7 +171,7 @@ impl Keeper {
     }
 
     /// Whether the state is that of a snapshot whose history is not read yet.
-    pub(crate) fn is_borrowed(&self) -> bool {
+    pub(crate) fn is_from_snapshot(&self) -> bool {
         self.origin.is_some_and(|origin| origin.is_in_use())
     }
 
@@ -256,7 +256,7 @@ impl Keeper {
             let own_text = Arc::clone(&self.setup.own_text);
             let owner_nonce =
                 |key: &_, signature: &_, owner: &_, nonce| nonces.holds(key, signature, owner, nonce);
-            let own_text = (!self.is_borrowed()).then_some(&*own_text);
+            let own_text = (!self.is_from_snapshot()).then_some(&*own_text);
             let judge = Judge { own_text, decryptor: &*self.setup.decryptor, owner_nonce: &owner_nonce };
             let applied = at.event.as_ref().map(|event| apply(&self.state, event, &judge));
             let outcome =
@@ -286,7 +286,7 @@ impl Keeper {
                 let number = block.block.number;
                 tracing::warn!(block = number, log = at.index, %reason, "a registry event was skipped");
                 if reason == Malformed::OwnShare {
-                    self.tell_unusable(at);
+                    self.log_unusable_share(at);
                 }
                 work.skipped.push((LogPlace { block: number, index: at.index }, reason, at.topic));
                 work.report.skipped = work.report.skipped.saturating_add(1);
@@ -303,7 +303,7 @@ impl Keeper {
     }
 
     /// Names the validator that is registered with a share which we cannot use.
-    fn tell_unusable(&self, at: &EventAt) {
+    fn log_unusable_share(&self, at: &EventAt) {
         let Some(RegistryEvent::ValidatorAdded { public_key, .. }) = &at.event else { return };
         let Ok(validator) = PublicKeyBytes::try_from(public_key.as_slice()) else { return };
         let Some(why) = self.state.shares.get(&validator).and_then(|row| row.fault) else { return };

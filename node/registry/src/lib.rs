@@ -1,12 +1,12 @@
 //! Follows the contract and keeps the cluster state, provably complete.
 //!
-//! # The story
+//! # Data flow
 //!
 //! ```text
 //! execution clients -> reading: every block's header, its bloom filter, and the logs that belong to it
 //!     -> Follower: blocks in order, reorganisations seen from parent hashes
 //!     -> contracts_abi::decode -> apply: one event, a pure function of state and chain data
-//!     -> Keeper: arm our shares, keep what owners ask for, commit rows and cursor as one, undo when the chain went another way
+//!     -> Keeper: arm our shares, keep what owners ask for, commit rows and cursor as one, undo after a reorganisation
 //!     -> ValidatorSet: published after the commit
 //! ```
 //!

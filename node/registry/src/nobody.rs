@@ -1,4 +1,4 @@
-//! The operator of whoever only wants to know the contract's state.
+//! A stand-in for the operator, for readers of the contract's state that have no key.
 
 use crypto::bls::SecretKey;
 use crypto::rsa::ShareError;
@@ -8,7 +8,7 @@ use types::PublicKeyBytes;
 use crate::ports::{ArmFailed, Armer, Arming, HistoryMark, ShareDecryptor, SharePlace, ShareToArm};
 use crate::set::ExitRequest;
 
-/// An operator that is none: it has no shares, and nothing is signed for it.
+/// Decrypts no share and arms none.
 #[derive(Debug, Clone, Copy)]
 pub struct Nobody;
 

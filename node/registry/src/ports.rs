@@ -103,7 +103,7 @@ pub struct HistoryMark {
 /// Why shares could not be armed or disarmed, or exits not be written down; it is tried again.
 pub type ArmFailed = Box<dyn std::error::Error + Send + Sync>;
 
-/// Who makes shares able to sign: the vault, behind a narrow door. Calls block.
+/// What the registry needs of the vault: it makes shares able to sign. Calls block.
 pub trait Armer: Send + Sync {
     /// Notes for which validator each of these shares was given to us, in the order of their registrations, durably and idempotently. A share belongs to its
     /// first validator for ever. Called before [`Armer::arm`], also for what was taken away again since.

@@ -1,4 +1,4 @@
-//! The door: configuration in, a follower to run and views to read out.
+//! The entry point: opens the registry, and returns the follower to run and a handle to read from.
 
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -12,7 +12,7 @@ use crate::activity::Activity;
 use crate::clients::Clients;
 use crate::counts::{Counter, Counts};
 use crate::error::{RegistryError, check_urls};
-use crate::follower::{Follower, Outlets};
+use crate::follower::{Follower, Senders};
 use crate::keeper::{Keeper, KeeperSetup};
 use crate::ports::{Armer, ShareOpener};
 use crate::set::{ExitRequest, RecipientChange, ValidatorSet};
@@ -23,7 +23,7 @@ const EXITS_WAITING: usize = 1024;
 /// Changes of fee recipients that may wait unread, likewise.
 const RECIPIENTS_WAITING: usize = 1024;
 
-/// What the registry is told.
+/// The configuration of the registry.
 #[derive(Clone)]
 pub struct RegistryConfig {
     /// The data folder.
@@ -41,9 +41,9 @@ pub struct RegistryConfig {
 /// How often things are tried, and how long they may take.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Timing {
-    /// Between two looks at the head, where no bell rings.
+    /// Between two polls of the head, without a subscription to new heads.
     pub poll: Duration,
-    /// Between two looks at the head beside the bell, in case it is silent.
+    /// Between two polls of the head with a subscription, in case that is silent.
     pub poll_beside_bell: Duration,
     /// For one call.
     pub request: Duration,
@@ -115,9 +115,9 @@ impl Registry {
         };
         let mut keeper = Keeper::open(&setup)?;
         let digest = keeper.digest();
-        let (set_outlet, set) = watch::channel(Arc::new(keeper.set()));
-        let (status_outlet, status) = watch::channel(RegistryStatus::starting(keeper.cursor(), digest));
-        let (completeness_outlet, completeness) = watch::channel(Completeness {
+        let (set_sender, set) = watch::channel(Arc::new(keeper.set()));
+        let (status_sender, status) = watch::channel(RegistryStatus::starting(keeper.cursor(), digest));
+        let (completeness_sender, completeness) = watch::channel(Completeness {
             proven: keeper.cursor().filter(|_| keeper.is_proven()).map(|block| block.number),
             origin: keeper.origin(),
             ..Completeness::default()
@@ -125,16 +125,16 @@ impl Registry {
         let (exits, _) = broadcast::channel(EXITS_WAITING);
         let (recipients, _) = broadcast::channel(RECIPIENTS_WAITING);
         let (activity, _) = watch::channel(None);
-        let outlets = Outlets {
+        let senders = Senders {
             activity: activity.clone(),
-            set: set_outlet,
-            status: status_outlet,
-            completeness: completeness_outlet,
+            set: set_sender,
+            status: status_sender,
+            completeness: completeness_sender,
             exits: exits.clone(),
             recipients: recipients.clone(),
         };
         let counter = clients.counter.clone();
-        let follower = Follower::new(setup, keeper, clients, config.timing, outlets);
+        let follower = Follower::new(setup, keeper, clients, config.timing, senders);
         Ok((Self { set, status, completeness, exits, recipients, counter, activity }, follower))
     }
 

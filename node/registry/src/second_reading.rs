@@ -48,18 +48,18 @@ impl From<CallError> for SecondError {
 }
 
 /// Remembers since when shares are ours, and arms none. Whose they are is noted in the vault as with any reading.
-struct Aside {
+struct DeferredArmer {
     vault: Arc<dyn Armer>,
     since: Mutex<BTreeMap<PublicKeyBytes, u64>>,
 }
 
-impl Aside {
+impl DeferredArmer {
     fn since(&self) -> MutexGuard<'_, BTreeMap<PublicKeyBytes, u64>> {
         self.since.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
-impl Armer for Aside {
+impl Armer for DeferredArmer {
     fn claim(&self, given: &[SharePlace]) -> Result<Vec<SharePlace>, ArmFailed> {
         self.vault.claim(given)
     }
@@ -97,7 +97,7 @@ pub(crate) struct SecondReading {
     /// All but so many of the newest blocks are read from the clients' index, as on any first start: duties wait for it. Whoever changes over to this reads
     /// once more.
     proven_last: Option<u64>,
-    aside: Arc<Aside>,
+    aside: Arc<DeferredArmer>,
     keeper: Option<Keeper>,
     /// Blocks of which a client had left logs out of its answer, since they were told.
     holes: u64,
@@ -106,8 +106,8 @@ pub(crate) struct SecondReading {
 impl SecondReading {
     /// Opens the one that was begun, or begins one. Blocks.
     pub(crate) fn open(setup: &KeeperSetup, proven_last: Option<u64>) -> Result<Self, RegistryError> {
-        let aside = Arc::new(Aside { vault: Arc::clone(&setup.armer), since: Mutex::default() });
-        let armer: Arc<dyn Armer> = Arc::<Aside>::clone(&aside);
+        let aside = Arc::new(DeferredArmer { vault: Arc::clone(&setup.armer), since: Mutex::default() });
+        let armer: Arc<dyn Armer> = Arc::<DeferredArmer>::clone(&aside);
         // Duties come first, if there are any.
         let threads = if proven_last.is_some() { setup.threads } else { 1 };
         let setup = KeeperSetup { folder: folder(&setup.folder), armer, threads, ..setup.clone() };
@@ -155,7 +155,7 @@ impl SecondReading {
     ) -> Result<Self, RegistryError> {
         loop {
             clients.update();
-            let place = clients.by_merit().first().copied().unwrap_or_default();
+            let place = clients.by_failures().first().copied().unwrap_or_default();
             let before = self.cursor();
             let error = match self.read_from(&clients, place, &progress).await {
                 Ok(()) => return Ok(self),

@@ -1,4 +1,4 @@
-//! Our shares at the vault: armed before their validators are published, let go once they are gone.
+//! Our shares at the vault: armed before their validators are published, disarmed once they are gone.
 //!
 //! What is armed and what the registry says is ours are two sets. Whatever fails, they meet again with the next blocks, with or without changes
 //! in them.
@@ -41,10 +41,10 @@ impl Shares {
         self.armed
     }
 
-    /// The vault holds these too, from before the database was opened anew: those that are not ours are let go.
+    /// The vault holds these too, from before the database was opened anew: those that are not ours are disarmed.
     pub(crate) fn take_over(&mut self, armed: BTreeSet<SharePlace>) {
         self.armed.extend(armed);
-        self.let_go();
+        self.disarm_stale();
     }
 
     pub(crate) fn arm(&mut self, shares: Vec<ShareToArm>, arming: Arming) -> Result<(), ArmFailed> {
@@ -63,7 +63,7 @@ impl Shares {
     }
 
     /// Disarms what is not ours. What fails is tried again with the next blocks.
-    pub(crate) fn let_go(&mut self) {
+    pub(crate) fn disarm_stale(&mut self) {
         let is_gone = |place: &&SharePlace| !self.ours.contains(place);
         let gone: Vec<SharePlace> = self.armed.iter().filter(is_gone).copied().collect();
         if gone.is_empty() {

@@ -1,4 +1,4 @@
-//! How the registry is: for readiness and for people.
+//! The status of the registry, for readiness and for people.
 
 use types::Root;
 

@@ -41,7 +41,7 @@ enum Transport {
     Ws(WsClient),
 }
 
-/// A bell that rings with each new head.
+/// A subscription to new heads. It only signals that there is one.
 pub(crate) struct Heads(Subscription<Value>);
 
 impl Heads {
@@ -51,21 +51,21 @@ impl Heads {
     }
 }
 
-/// Asks again, ever more slowly, while a client says that it is asked too often.
-struct Patience {
+/// Exponential backoff while a client limits our request rate.
+struct Backoff {
     attempts: u32,
     pause: Duration,
 }
 
-impl Default for Patience {
+impl Default for Backoff {
     fn default() -> Self {
         Self { attempts: THROTTLE_ATTEMPTS, pause: THROTTLE_PAUSE }
     }
 }
 
-impl Patience {
-    /// Waits; false, at once, when it was waited often enough.
-    async fn is_left(&mut self) -> bool {
+impl Backoff {
+    /// Waits before the next attempt; false, at once, when none is left.
+    async fn wait(&mut self) -> bool {
         let Some(attempts) = self.attempts.checked_sub(1) else { return false };
         tokio::time::sleep(self.pause).await;
         *self = Self { attempts, pause: self.pause.saturating_mul(2) };
@@ -112,7 +112,7 @@ impl Client {
         method: &'static str,
         parameters: impl ToRpcParams + Clone + Send,
     ) -> Result<R, CallError> {
-        let mut patience = Patience::default();
+        let mut backoff = Backoff::default();
         loop {
             let began = Instant::now();
             let answer = match &self.transport {
@@ -121,7 +121,7 @@ impl Client {
             };
             self.counter.request(method, began);
             match answer.map_err(CallError::from) {
-                Err(CallError::Throttled) if patience.is_left().await => {}
+                Err(CallError::Throttled) if backoff.wait().await => {}
                 answer => return answer,
             }
         }
@@ -136,13 +136,13 @@ impl Client {
         if let [question] = questions.as_slice() {
             return Ok(vec![self.call(method, question.clone()).await?]);
         }
-        let mut patience = Patience::default();
+        let mut backoff = Backoff::default();
         loop {
             let began = Instant::now();
             let answers = self.batch_once(method, &questions).await;
             self.counter.request(method, began);
             match answers {
-                Err(CallError::Throttled) if patience.is_left().await => {}
+                Err(CallError::Throttled) if backoff.wait().await => {}
                 answer => return answer,
             }
         }
@@ -237,7 +237,7 @@ impl Client {
         self.call("eth_getBlockReceipts", rpc_params![U64::from(number)]).await
     }
 
-    /// The bell, where the client can ring one.
+    /// Subscribes to new heads; `None` where the client has no subscriptions.
     pub(crate) async fn heads(&self) -> Result<Option<Heads>, CallError> {
         let Transport::Ws(client) = &self.transport else { return Ok(None) };
         match client.subscribe("eth_subscribe", rpc_params!["newHeads"], "eth_unsubscribe").await {

@@ -1,4 +1,4 @@
-//! What a client turned out to take: learnt from its refusals, remembered for as long as the process runs.
+//! The request sizes and methods that a client accepts: learnt from its refusals, remembered for as long as the process runs.
 
 use std::sync::{Mutex, MutexGuard, PoisonError};
 

@@ -1,6 +1,6 @@
 //! An execution client, spoken to in JSON-RPC over HTTP or WebSocket.
 //!
-//! `eth_subscribe("newHeads")` serves as a bell only: what is in a block is always asked for, since no subscription can begin in the past or
+//! `eth_subscribe("newHeads")` only wakes the follower: what is in a block is always asked for, since no subscription can begin in the past or
 //! tells what it lost. Where a client does not have it, or has no `eth_getHeaderByNumber` or `eth_getBlockReceipts`, it is used without.
 
 mod client;

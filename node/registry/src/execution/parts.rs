@@ -1,4 +1,4 @@
-//! Many blocks asked for in as many questions as a client wants, several at a time.
+//! Splits a range of blocks into requests of the size that a client accepts, and sends several at a time.
 
 use std::ops::RangeInclusive;
 

@@ -6,7 +6,7 @@ use types::{Address, Root};
 
 use crate::set::BlockRef;
 
-/// The head of a block.
+/// The header of a block.
 #[derive(Clone, Debug, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub(crate) struct Header {
@@ -31,7 +31,7 @@ impl Header {
         self.timestamp.to()
     }
 
-    /// What its filter says of such a log.
+    /// The bloom filter of its logs.
     pub(crate) fn bloom(&self) -> &Bloom {
         &self.logs_bloom
     }

@@ -1,4 +1,4 @@
-//! The chain went another way, or its history was never proven: back to a block that both have, or a second reading beside the state in use.
+//! Reorganisations and unproven history: a rollback to a common ancestor, or a second reading beside the state in use.
 
 use std::time::{Duration, Instant};
 
@@ -49,7 +49,7 @@ impl Follower {
         let report = self.with_keeper(move |keeper| keeper.roll_back(block)).await?;
         self.note(&report);
         // Until the new branch is read, the state is as old as the block both have.
-        self.outlets.status.send_modify(|status| {
+        self.senders.status.send_modify(|status| {
             status.block_time = status.block_time.map(|time| time.min(header.timestamp()));
         });
         Ok(())
@@ -59,15 +59,15 @@ impl Follower {
     /// twice, and others that do not answer are waited for until the registry is too old to sign by in any case. Then the new branch is read
     /// beside the present state, which stays until it is read.
     pub(super) async fn start_over(&mut self, client: &Client) -> Result<(), Trouble> {
-        let is_known = !self.strangers.insert(client.name.to_string());
+        let is_known = !self.diverged.insert(client.name.to_string());
         let lost_since = *self.lost_since.get_or_insert_with(Instant::now);
-        let are_all = self.strangers.len() >= self.clients.count();
+        let are_all = self.diverged.len() >= self.clients.count();
         if !is_known || !(are_all || lost_since.elapsed() > self.timing.stale_after) {
             let reason = "none of the last blocks we read is in its chain".to_owned();
             return Err(Trouble::Client(Problem::Inconsistent { url: client.name.to_string(), reason }));
         }
         if matches!(self.second, Second::None) {
-            if self.is_borrowed() {
+            if self.is_from_snapshot() {
                 tracing::error!(
                     "the block of the snapshot is not in the chain: reading the contract's history from the start"
                 );
@@ -79,7 +79,7 @@ impl Follower {
             self.read_again();
         }
         // What the contract says on this branch is not known.
-        self.outlets.status.send_modify(|status| status.block_time = None);
+        self.senders.status.send_modify(|status| status.block_time = None);
         self.report(Problem::Syncing);
         match self.second_reading(self.timing.poll_beside_bell).await {
             Some(second) => self.change_over(second, client, None).await,
@@ -102,8 +102,8 @@ impl Follower {
         let keeper = self.keeper.as_ref();
         let milestone = keeper.and_then(Keeper::origin).map(|origin| origin.snapshot.block.number);
         let setup = KeeperSetup { milestone, ..self.setup.clone() };
-        let proven_last = keeper.is_some_and(Keeper::is_borrowed).then_some(self.timing.proven_first);
-        let completeness = self.outlets.completeness.clone();
+        let proven_last = keeper.is_some_and(Keeper::is_from_snapshot).then_some(self.timing.proven_first);
+        let completeness = self.senders.completeness.clone();
         let mut second = JoinSet::new();
         second.spawn(async move {
             let opened = tokio::task::spawn_blocking(move || SecondReading::open(&setup, proven_last)).await;
@@ -154,7 +154,7 @@ impl Follower {
             return Ok(());
         }
         if matches!(self.second, Second::None) {
-            if self.is_borrowed() {
+            if self.is_from_snapshot() {
                 tracing::info!(
                     "the registry is that of a snapshot: reading the contract's history, duties begin then"
                 );
@@ -172,10 +172,10 @@ impl Follower {
     }
 
     /// Says what the history that was read last tells of the snapshot that the registry began from.
-    fn tell_origin(&self, is_first: bool) {
+    fn publish_origin(&self, is_first: bool) {
         let Some(origin) = self.keeper.as_ref().and_then(Keeper::origin) else { return };
-        let before = self.outlets.completeness.borrow().origin;
-        self.outlets.completeness.send_modify(|known| known.origin = Some(origin));
+        let before = self.senders.completeness.borrow().origin;
+        self.senders.completeness.send_modify(|known| known.origin = Some(origin));
         if before == Some(origin) && !is_first {
             return;
         }
@@ -205,7 +205,7 @@ impl Follower {
             (_, _) => head.number().saturating_sub(self.setup.rules.follow_distance),
         };
         let finished = second.finish(client, last, &head).await;
-        self.tell_holes(second.take_holes());
+        self.count_holes(second.take_holes());
         match finished {
             Ok(()) => {}
             Err(SecondError::Read(error)) => {
@@ -226,7 +226,7 @@ impl Follower {
             return Ok(());
         }
         let newest = present.is_none().then(|| head.timestamp());
-        let (data, was_borrowed) = (self.setup.folder.clone(), self.is_borrowed());
+        let (data, was_from_snapshot) = (self.setup.folder.clone(), self.is_from_snapshot());
         let (report, difference) = self
             .with_keeper(move |keeper| {
                 let Some(other) = second.other(newest) else { return Ok(Default::default()) };
@@ -237,28 +237,28 @@ impl Follower {
             })
             .await?;
         self.found(client);
-        self.tell_origin(was_borrowed);
-        if was_borrowed {
-            tell_snapshot(&difference);
-            self.outlets.status.send_modify(|status| status.digest = None);
+        self.publish_origin(was_from_snapshot);
+        if was_from_snapshot {
+            log_snapshot_difference(&difference);
+            self.senders.status.send_modify(|status| status.digest = None);
             self.note(&report);
             return Ok(());
         }
-        tell(&difference, present.is_some());
+        log_difference(&difference, present.is_some());
         if present.is_some() && !difference.is_none() {
             // That of the repaired state is told when it is published.
-            self.outlets.status.send_modify(|status| status.digest = None);
+            self.senders.status.send_modify(|status| status.digest = None);
         }
         self.note(&report);
         if present.is_some() && !difference.is_none() {
-            self.outlets.completeness.send_modify(|known| known.repaired = known.repaired.saturating_add(1));
+            self.senders.completeness.send_modify(|known| known.repaired = known.repaired.saturating_add(1));
         }
         Ok(())
     }
 }
 
 /// Says what the snapshot had wrong, at the present block.
-fn tell_snapshot(difference: &Difference) {
+fn log_snapshot_difference(difference: &Difference) {
     let Difference { added, removed, changed, operators, shares, owners } = difference;
     tracing::info!(shares, "the contract's history is read and takes the place of the snapshot");
     let is_right = [added, removed, changed].iter().all(|list| list.is_empty());
@@ -276,7 +276,7 @@ fn tell_snapshot(difference: &Difference) {
 }
 
 /// Says what was missing.
-fn tell(difference: &Difference, is_same_chain: bool) {
+fn log_difference(difference: &Difference, is_same_chain: bool) {
     if !is_same_chain {
         tracing::warn!(?difference, "the new branch of the chain is read");
     } else if difference.is_none() {

@@ -21,11 +21,11 @@ impl Follower {
     pub(super) async fn connect(&mut self) -> Result<Choice, Trouble> {
         let mut worst = Problem::Starting;
         let (mut second_best, mut last_resort) = (None, None);
-        for place in self.clients.by_merit() {
+        for place in self.clients.by_failures() {
             match self.try_client(place).await {
                 Ok((client, problem)) => {
                     let has_failed = self.clients.has_failed(place);
-                    if problem.is_none() && !has_failed && !self.strangers.contains(&*client.name) {
+                    if problem.is_none() && !has_failed && !self.diverged.contains(&*client.name) {
                         return Ok(Choice { client, is_second_best: false });
                     }
                     if has_failed { &mut last_resort } else { &mut second_best }.get_or_insert(client);
@@ -61,7 +61,7 @@ impl Follower {
         let newest = client.head().await.map_err(failed)?;
         let head = newest.number();
         // The block of a snapshot may be one that never comes.
-        let read = self.cursor().filter(|_| !self.is_borrowed());
+        let read = self.cursor().filter(|_| !self.is_from_snapshot());
         let read = read.map_or(rules.deploy_block, |cursor| cursor.number);
         let problem = if behind > TOLERATED_BEHIND {
             Some(Problem::ClientSyncing { url: name.to_string(), behind })
@@ -73,7 +73,7 @@ impl Follower {
         let has_contract = behind <= TOLERATED_BEHIND && head >= rules.deploy_block;
         match problem {
             // Whether the contract is there cannot be told before the client knows the block it was deployed in.
-            Some(problem) if !self.met && !has_contract => Err(Trouble::Client(problem)),
+            Some(problem) if !self.has_connected && !has_contract => Err(Trouble::Client(problem)),
             problem => {
                 if !client.has_code(rules.contract).await.map_err(failed)? {
                     let contract = rules.contract;
@@ -82,7 +82,7 @@ impl Follower {
                         RegistryError::NoContract { url: name.to_string(), contract },
                     ));
                 }
-                self.met = true;
+                self.has_connected = true;
                 let stands_still = staleness(&client, &newest, self.timing.leave_after);
                 Ok((client, problem.or(stands_still)))
             }
@@ -91,7 +91,7 @@ impl Follower {
 
     /// At the start a client of another chain is for the operator to decide; later it is passed over.
     fn unfit(&self, url: String, error: RegistryError) -> Trouble {
-        if self.met {
+        if self.has_connected {
             return Trouble::Client(Problem::NotUsable { url, reason: error.to_string() });
         }
         Trouble::Fatal(error)

@@ -13,18 +13,18 @@ impl Follower {
     pub(super) async fn follow_finality(&mut self, client: &Client) {
         let Some(cursor) = self.cursor() else { return };
         let is_due = self.finality_asked_at.is_none_or(|at| at.number.abs_diff(cursor.number) >= ASK_EVERY);
-        if self.outlets.activity.is_closed() || !is_due {
+        if self.senders.activity.is_closed() || !is_due {
             return;
         }
         self.finality_asked_at = Some(cursor);
-        let known = self.outlets.activity.borrow().as_ref().and_then(|activity| activity.finalized);
+        let known = self.senders.activity.borrow().as_ref().and_then(|activity| activity.finalized);
         // The next block must not wait for it.
         let answer =
             tokio::time::timeout(self.timing.request / 5, newly_finalized(client, cursor, known)).await;
         let is_logged = std::mem::replace(&mut self.lacks_finality, !matches!(answer, Ok(Ok(_))));
         match answer {
             Ok(Ok(None)) => {}
-            Ok(Ok(finalized)) => self.outlets.activity.send_modify(|published| {
+            Ok(Ok(finalized)) => self.senders.activity.send_modify(|published| {
                 published.iter_mut().for_each(|activity| activity.finalized = finalized);
             }),
             _ if is_logged => {}

@@ -53,7 +53,7 @@ impl Keeper {
         let mut work =
             Work { changes, removal, origin, returned: other.since, again: other.again, ..Work::default() };
         // No events were published of a snapshot's state, so there is nothing to correct.
-        let repair = (!difference.is_none() && !self.is_borrowed()).then(|| Repair {
+        let repair = (!difference.is_none() && !self.is_from_snapshot()).then(|| Repair {
             block: end.number,
             block_hash: end.hash,
             validators: [&difference.added, &difference.removed, &difference.changed]

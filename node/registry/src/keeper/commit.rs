@@ -20,7 +20,7 @@ use crate::set::{BlockRef, ExitRequest};
 use crate::state::{Change, Changed};
 
 impl Keeper {
-    /// Arms, strikes out and keeps exits, commits, lets go.
+    /// Arms, strikes out and keeps exits, commits, disarms.
     pub(super) fn commit(&mut self, work: &mut Work, end: BlockRef) -> Result<(), KeeperError> {
         self.leave_out_foreign(work)?;
         work.report.changed = !work.changes.is_empty();
@@ -30,7 +30,7 @@ impl Keeper {
             self.committed(work, end);
             self.shares.settle(ours);
         }
-        self.shares.let_go();
+        self.shares.disarm_stale();
         answer
     }
 

@@ -1,4 +1,4 @@
-//! What goes into the keeper, and what comes out.
+//! The input and output of the keeper.
 
 use contracts_abi::RegistryEvent;
 use store::StoreError;

@@ -1,4 +1,4 @@
-//! Changes on their way to the disk.
+//! The changes of a range until they are committed.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;

@@ -1,4 +1,4 @@
-//! The state that other execution clients tell: they are followed as a node follows its own, into a folder that goes away.
+//! The state according to other execution clients: they are followed as a node follows its own, into a temporary folder.
 
 use std::path::Path;
 use std::sync::Arc;

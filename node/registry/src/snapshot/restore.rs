@@ -18,7 +18,7 @@ use crate::state::{Change, Changed};
 /// Rows in one commit.
 const AT_ONCE: usize = 10_000;
 /// Where the new registry is made, inside the data folder.
-const WORKSHOP: &str = "registry.new";
+const STAGING: &str = "registry.new";
 
 impl Snapshot {
     /// Makes a registry of this state in a data folder that has none, for the operator whose public key is registered as `own_text`.
@@ -41,17 +41,17 @@ impl Snapshot {
         }
         // What an earlier registry left half-read does not know of this snapshot.
         SecondReading::discard(data);
-        let workshop = data.join(WORKSHOP);
-        remove(&workshop)?;
-        fs::create_dir(&workshop)?;
-        let made = self.make(&workshop, rules, own_text, BlockRef { number: self.block, hash });
+        let staging = data.join(STAGING);
+        remove(&staging)?;
+        fs::create_dir(&staging)?;
+        let made = self.make(&staging, rules, own_text, BlockRef { number: self.block, hash });
         let put = made.and_then(|()| {
-            let made = workshop.join(DatabaseFile::Registry.name());
+            let made = staging.join(DatabaseFile::Registry.name());
             fs::File::open(&made)?.sync_all()?;
             fs::rename(made, &place)?;
             Ok(fs::File::open(data)?.sync_all()?)
         });
-        remove(&workshop)?;
+        remove(&staging)?;
         put
     }
 

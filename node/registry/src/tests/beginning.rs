@@ -64,7 +64,7 @@ async fn proven(node: &Node, backend: &Backend) {
     assert!(tokio::time::timeout(std::time::Duration::from_secs(120), proven).await.is_ok());
 }
 
-fn is_borrowed(status: &RegistryStatus) -> bool {
+fn is_from_snapshot(status: &RegistryStatus) -> bool {
     status.problem == Some(Problem::FromSnapshot)
 }
 
@@ -89,7 +89,7 @@ async fn a_new_node_follows_a_snapshot_at_once_and_signs_when_it_has_read_the_hi
     assert_eq!(node.registry.set().validators().len(), 2, "before anything is read");
     backend.change(|chain| chain.mine(&[registration(owner(1), 2, &FOUR, 52)]));
     let digest = first.at_head(&backend).await.digest;
-    node.until(|status| status.digest == digest && is_borrowed(status)).await;
+    node.until(|status| status.digest == digest && is_from_snapshot(status)).await;
     let set = node.registry.set();
     assert_eq!((set.own_operator, set.own_active().count()), (Some(OperatorId(1)), 0));
     node.kill().await;
