@@ -241,8 +241,8 @@ impl Http {
     }
 
     /// When to ask next, for the sake of the date: now or within a second, in microseconds since the Unix epoch.
-    pub fn telling_moment(&self) -> u64 {
-        self.estimate().telling_moment(unix_micros())
+    pub fn next_sample_time(&self) -> u64 {
+        self.estimate().next_sample_time(unix_micros())
     }
 
     fn note_date(&self, sent_unix_micros: u64, headers: &HeaderMap) {

@@ -1,6 +1,6 @@
 //! Talks to one or many beacon nodes.
 //!
-//! [`BeaconNodes`] is the door. It starts at once and needs no node to be up; each configured node is looked after by a task of
+//! [`BeaconNodes`] is the entry point. It starts at once and needs no node to be up; each configured node is looked after by a task of
 //! its own (`supervise`): is it there, on our chain (`agreement`), in step (`health`), and do connections lie open for the next
 //! duty? Only the chain itself is waited for ([`BeaconNodes::chain`]), and only another chain than the expected one is an error
 //! that ends the process ([`ChainError`]).

@@ -36,7 +36,7 @@ pub(crate) struct Node {
     pub requests: Requests,
     health: Mutex<Health>,
     usable: watch::Sender<bool>,
-    /// Rung when a call failed through the node's fault: its supervisor looks at once instead of at the next probe.
+    /// Notified when a call failed through the node's fault: its supervisor looks at once instead of at the next probe.
     pub trouble: Notify,
 }
 

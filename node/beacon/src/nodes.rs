@@ -1,7 +1,7 @@
 //! The configured beacon nodes as one: the only type the conductor speaks to.
 
 use crate::ask::bids::Bids;
-use crate::ask::broadcast::{Sending, Submission, to_all};
+use crate::ask::broadcast::{Outgoing, Submission, to_all};
 use crate::ask::cache::DataCache;
 use crate::ask::failover::{first_good, race};
 use crate::http::call::{Budget, Budgets, Call};
@@ -18,7 +18,7 @@ use crate::node::set::{NodeSet, ReplaceError};
 use crate::node::settings::{Settings, build_nodes};
 use crate::node::status::{NodeStatus, Status};
 use crate::node::stream::{Sink, follow};
-use crate::node::supervise::{Asking, Supervision};
+use crate::node::supervise::{Query, Supervision};
 use bytes::Bytes;
 use serde::Serialize;
 use std::sync::Arc;
@@ -170,7 +170,7 @@ impl BeaconNodes {
     pub(crate) async fn submit(
         &self,
         call: Call,
-        request: impl Into<Sending>,
+        request: impl Into<Outgoing>,
     ) -> Result<Submission, BeaconError> {
         to_all(self.supervision(), self.usable(call)?, call, request.into()).await
     }
@@ -205,13 +205,13 @@ impl BeaconNodes {
         self.usable_after(call, None)
     }
 
-    /// As [`Self::usable`], `teller` before all others if it is usable.
+    /// As [`Self::usable`], `head_source` before all others if it is usable.
     pub(crate) fn usable_after(
         &self,
         call: Call,
-        teller: Option<NodeId>,
+        head_source: Option<NodeId>,
     ) -> Result<Vec<Arc<Node>>, BeaconError> {
-        let nodes = self.ordered(teller);
+        let nodes = self.ordered(head_source);
         if nodes.is_empty() { Err(self.no_usable_node(call)) } else { Ok(nodes) }
     }
 
@@ -265,15 +265,16 @@ impl BeaconNodes {
     pub(crate) async fn race<T>(
         &self,
         call: Call,
-        question: impl Into<Asking>,
-        teller: Option<NodeId>,
+        question: impl Into<Query>,
+        head_source: Option<NodeId>,
         read: impl Fn(&Reply) -> Result<T, CallError> + Copy,
     ) -> Result<(NodeName, T), BeaconError> {
         let (best_head, now, keep_up) =
             (self.best_head(), Instant::now(), self.inner.supervision.budgets.keep_up);
-        let is_in_step = |node: &Arc<Node>| Some(node.id) == teller || node.health().is_in_step(best_head);
+        let is_in_step =
+            |node: &Arc<Node>| Some(node.id) == head_source || node.health().is_in_step(best_head);
         let has_kept_up = |node: &Arc<Node>| node.health().has_kept_up(now, keep_up);
-        let usable = self.usable_after(call, teller)?;
+        let usable = self.usable_after(call, head_source)?;
         let (mut nodes, others): (Vec<_>, Vec<_>) =
             usable.into_iter().partition(|node| is_in_step(node) && has_kept_up(node));
         let (second, laggards): (Vec<_>, Vec<_>) = others.into_iter().partition(is_in_step);
@@ -330,7 +331,7 @@ impl BeaconNodes {
     pub(crate) async fn read<T>(
         &self,
         call: Call,
-        question: impl Into<Asking>,
+        question: impl Into<Query>,
         read: impl Fn(&Reply) -> Result<T, CallError> + Copy,
     ) -> Result<T, BeaconError> {
         let nodes = self.usable(call)?;
@@ -342,14 +343,14 @@ impl BeaconNodes {
         Ok(value)
     }
 
-    /// The usable nodes, best first; `teller` before all others if it is usable.
-    fn ordered(&self, teller: Option<NodeId>) -> Vec<Arc<Node>> {
+    /// The usable nodes, best first; `head_source` before all others if it is usable.
+    fn ordered(&self, head_source: Option<NodeId>) -> Vec<Arc<Node>> {
         let best_head = self.best_head();
         let nodes = self.all();
         let mut ranked: Vec<_> = nodes
             .iter()
             .filter(|node| node.health().is_usable())
-            .map(|node| ((teller != Some(node.id), node.score(best_head)), node))
+            .map(|node| ((head_source != Some(node.id), node.score(best_head)), node))
             .collect();
         ranked.sort_by_key(|(key, _)| *key);
         ranked.into_iter().map(|(_, node)| Arc::clone(node)).collect()

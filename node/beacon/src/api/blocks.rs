@@ -5,7 +5,7 @@
 //! asked for is SSZ, and JSON is read too; what is sent is SSZ, and JSON to a node that does not take it. The bodies are bounded
 //! before they are read ([`crate::http::MAX_BODY`]). From Gloas on blocks are asked for otherwise: see `payloads`.
 
-use crate::ask::broadcast::Sending;
+use crate::ask::broadcast::Outgoing;
 use crate::http::call::Call;
 use crate::http::error::{BeaconError, CallError, NodeName};
 use crate::http::event::NodeId;
@@ -31,7 +31,7 @@ pub struct ProducedBlock {
 
 impl BeaconNodes {
     /// A block for `slot` with this randomness. `boost` weighs builders against the local execution client: 0 local, 100 whichever
-    /// pays more, 2^64-1 builders. `teller` is among the first asked, whatever its condition: it told of the newest head.
+    /// pays more, 2^64-1 builders. `head_source` is among the first asked, whatever its condition: it told of the newest head.
     ///
     /// # Errors
     /// See [`BeaconError`].
@@ -41,11 +41,11 @@ impl BeaconNodes {
         randao: SignatureBytes,
         graffiti: [u8; 32],
         boost: u64,
-        teller: Option<NodeId>,
+        head_source: Option<NodeId>,
     ) -> Result<ProducedBlock, BeaconError> {
         let call = Call::ProduceBlock;
         if self.fork_of(call, slot)?.is_gloas() {
-            return self.produce_gloas_block(slot, randao, graffiti, boost, teller).await;
+            return self.produce_gloas_block(slot, randao, graffiti, boost, head_source).await;
         }
         let preset = self.preset(call)?;
         let path = format!(
@@ -58,7 +58,7 @@ impl BeaconNodes {
             answers(&block, slot, randao)?;
             Ok(block)
         };
-        let (node, proposal) = self.race(call, Request::get(path).prefer_ssz(), teller, read).await?;
+        let (node, proposal) = self.race(call, Request::get(path).prefer_ssz(), head_source, read).await?;
         Ok(ProducedBlock { proposal, payload: None, node })
     }
 
@@ -78,7 +78,7 @@ impl BeaconNodes {
             let body = serde_json::to_vec(proposal.as_ref()).ok()?;
             Some(Request::post(path.into(), body.into()).version(fork).builder_url(builder.clone()))
         };
-        self.submit(Call::PublishBlock, Sending::or_in_json(request, Box::new(in_json))).await.map(|_| ())
+        self.submit(Call::PublishBlock, Outgoing::or_in_json(request, Box::new(in_json))).await.map(|_| ())
     }
 }
 

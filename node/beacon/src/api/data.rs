@@ -21,7 +21,7 @@ use types::{CommitteeIndex, Epoch, Slot};
 impl BeaconNodes {
     /// The attestation data of a slot; fetched once, however many ask. `index` is 0 from Electra on; what Gloas answers in its place says
     /// whether the payload of the head is there. Every usable node is asked at
-    /// once, `teller` first: the node whose head event started the duty has that head. Which answer is taken and how long others are
+    /// once, `head_source` first: the node whose head event started the duty has that head. Which answer is taken and how long others are
     /// waited for is `choice`'s.
     ///
     /// # Errors
@@ -31,23 +31,23 @@ impl BeaconNodes {
         &self,
         slot: Slot,
         index: CommitteeIndex,
-        teller: Option<NodeId>,
+        head_source: Option<NodeId>,
     ) -> Result<DataAnswer, BeaconError> {
         let question = (slot, index);
         let fetch = || {
-            let fetcher = self.fetcher(question, teller);
+            let fetcher = self.fetcher(question, head_source);
             async move { fetcher?.fetch().await }
         };
         self.data_cache().get(question, fetch).await
     }
 
-    fn fetcher(&self, question: Question, teller: Option<NodeId>) -> Result<Fetcher, BeaconError> {
+    fn fetcher(&self, question: Question, head_source: Option<NodeId>) -> Result<Fetcher, BeaconError> {
         let call = Call::AttestationData;
         let (slot, index) = question;
         let is_gloas = self.fork_of(call, slot)?.is_gloas();
         let asked = Asked { slot, index, epoch: self.epoch_of(call, slot)?, is_gloas };
         let wait = Wait { call, budget: self.budget(call), soft: self.budgets().choice };
-        let (nodes, heads) = (self.usable_after(call, teller)?, Arc::clone(self.heads()));
+        let (nodes, heads) = (self.usable_after(call, head_source)?, Arc::clone(self.heads()));
         // A head of a later slot is not what is asked for.
         let newest = self.best_head().map(|head| head.min(slot));
         let supervision = Arc::clone(self.supervision());

@@ -4,14 +4,14 @@
 //! publish, and any node takes it. The call has had two forms (beacon-APIs#630): a node that does not know the newer one is asked in the older one.
 
 use crate::api::blocks::{ProducedBlock, answers};
-use crate::ask::broadcast::Sending;
+use crate::ask::broadcast::Outgoing;
 use crate::http::call::Call;
 use crate::http::error::{BeaconError, CallError};
 use crate::http::event::NodeId;
 use crate::http::json::read_ssz;
 use crate::http::quoted::Quoted;
 use crate::http::{Encoding, Reply, Request};
-use crate::node::supervise::Asking;
+use crate::node::supervise::Query;
 use crate::nodes::{BeaconNodes, encode};
 use serde::{Deserialize, Serialize};
 use serde_json::value::RawValue;
@@ -39,7 +39,7 @@ fn question(
     randao: SignatureBytes,
     graffiti: [u8; 32],
     boost: u64,
-) -> Result<Asking, BeaconError> {
+) -> Result<Query, BeaconError> {
     let config = BuilderConfig { min_bid: Quoted(0), builder_boost_factor: Quoted(boost), builders: [] };
     let path = format!(
         "/eth/v4/validator/blocks/{}?randao_reveal={randao}&graffiti={}&include_payload=true",
@@ -49,7 +49,7 @@ fn question(
     let before = Request::get(format!("{path}&builder_boost_factor={boost}"));
     let request = Request::post(path, encode(Call::ProduceBlock, &config)?);
     let version = BeaconFork::Gloas.name();
-    Ok(Asking::or_before(request.prefer_ssz().version(version), before.prefer_ssz()))
+    Ok(Query::with_fallback(request.prefer_ssz().version(version), before.prefer_ssz()))
 }
 
 /// The answer in JSON. Its other fields, the values in wei, do not matter here.
@@ -120,7 +120,7 @@ impl BeaconNodes {
         randao: SignatureBytes,
         graffiti: [u8; 32],
         boost: u64,
-        teller: Option<NodeId>,
+        head_source: Option<NodeId>,
     ) -> Result<ProducedBlock, BeaconError> {
         let call = Call::ProduceBlock;
         let preset = self.preset(call)?;
@@ -130,7 +130,7 @@ impl BeaconNodes {
             Ok((proposal, payload, reply.builder_url.clone()))
         };
         let question = question(slot, randao, graffiti, boost)?;
-        let (node, (proposal, payload, builder)) = self.race(call, question, teller, read).await?;
+        let (node, (proposal, payload, builder)) = self.race(call, question, head_source, read).await?;
         if let Some(builder) = builder {
             self.bids().note(proposal.block_root(), builder);
         }
@@ -156,7 +156,7 @@ impl BeaconNodes {
             let body = serde_json::to_vec(payload.as_ref()).ok()?;
             Some(with_blobs(Request::post(path.into(), body.into())))
         };
-        let sending = Sending::or_in_json(with_blobs(request), Box::new(in_json));
+        let sending = Outgoing::or_in_json(with_blobs(request), Box::new(in_json));
         self.submit(Call::PublishPayload, sending).await.map(|_| ())
     }
 }

@@ -18,7 +18,7 @@ pub struct BuilderPreferences {
     pub proposer_pubkey: PublicKeyBytes,
     /// Where the builder is reached.
     pub url: String,
-    /// The proposer's leave to ask it.
+    /// The proposer's signed authorisation of requests to it.
     pub auth: SignedBuilderRequestAuth,
     /// The most that the builder may pay in the payload instead of in its bid, in Gwei.
     #[serde(serialize_with = "quoted")]

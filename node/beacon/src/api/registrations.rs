@@ -1,4 +1,4 @@
-//! What validators wish of others: registrations with builders, the fee recipients of their blocks, and to leave.
+//! Builder registrations, fee recipients (proposer preparations) and voluntary exits.
 //!
 //! All of it goes to every node: fee recipients because any of them may build the block, the rest because it costs nothing. Nodes forget
 //! preparations after about two epochs and expire registrations, so both are sent anew once an epoch, in batches of

@@ -28,18 +28,18 @@ pub struct Submission {
 pub(crate) type InJson = Box<dyn Fn() -> Option<Request> + Send + Sync>;
 
 /// A request, and what to send instead to a node that does not take its encoding (415).
-pub(crate) struct Sending {
+pub(crate) struct Outgoing {
     request: Request,
     in_json: Option<InJson>,
 }
 
-impl From<Request> for Sending {
+impl From<Request> for Outgoing {
     fn from(request: Request) -> Self {
         Self { request, in_json: None }
     }
 }
 
-impl Sending {
+impl Outgoing {
     pub fn or_in_json(request: Request, in_json: InJson) -> Self {
         Self { request, in_json: Some(in_json) }
     }
@@ -50,7 +50,7 @@ pub(crate) async fn to_all(
     supervision: &Arc<Supervision>,
     nodes: Vec<Arc<Node>>,
     call: Call,
-    request: Sending,
+    request: Outgoing,
 ) -> Result<Submission, BeaconError> {
     let budget = supervision.budgets.of(call);
     let deadline = Instant::now() + budget.total;
@@ -88,7 +88,7 @@ pub(crate) async fn to_all(
 async fn submit(
     node: &Node,
     call: Call,
-    sending: &Sending,
+    sending: &Outgoing,
     budget: Budget,
     deadline: Instant,
 ) -> Result<(), CallError> {

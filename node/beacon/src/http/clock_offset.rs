@@ -4,7 +4,7 @@
 //! header came, and its date is the second in which that was by the node's clock: the node's clock is ahead of ours by more than
 //! `date - received` and by less than `date + 1 s - sent`. Every exchange gives such an interval, and what lies in all of them is the
 //! narrower the nearer to the change of a second some of them were. Duties ask at the same places of every second, so one question in a
-//! while is asked for its date alone, when the node's second should change by what is known so far ([`OffsetEstimate::telling_moment`]): it
+//! while is asked for its date alone, when the node's second should change by what is known so far ([`OffsetEstimate::next_sample_time`]): it
 //! halves what is left, until that is as wide as the question takes.
 //!
 //! * A server that repeats a date beyond its second makes the upper ends too low, never the lower ones too high. So where the ends
@@ -160,7 +160,7 @@ impl OffsetEstimate {
     }
 
     /// When to ask next, at `now` or within a second after it: so that the answer is made when the node's second should change.
-    pub(crate) fn telling_moment(&self, now_unix_micros: u64) -> u64 {
+    pub(crate) fn next_sample_time(&self, now_unix_micros: u64) -> u64 {
         let Some(left) = self.left(now_unix_micros) else { return now_unix_micros };
         let travel = micros(left.round_trip / 2);
         let theirs = micros(now_unix_micros).saturating_add(left.middle()).saturating_add(travel);
@@ -250,7 +250,7 @@ mod tests {
             assert!(estimate.offset(now).unwrap().error_micros > 100_000, "the duties alone leave much open");
             let mut at = now;
             for _ in 0..9 {
-                at = estimate.telling_moment(at + 1_000_000);
+                at = estimate.next_sample_time(at + 1_000_000);
                 estimate.note(node.exchange(at));
             }
             let offset = estimate.offset(at).unwrap();
@@ -265,10 +265,10 @@ mod tests {
     #[test]
     fn the_telling_moment_is_within_a_second() {
         let mut estimate = OffsetEstimate::default();
-        assert_eq!(estimate.telling_moment(START), START, "nothing is known: any moment tells something");
+        assert_eq!(estimate.next_sample_time(START), START, "nothing is known: any moment tells something");
         moments(50).for_each(|sent| estimate.note(Node::ahead(300_000).exchange(sent)));
         for now in (0..2_000_000).step_by(37_000).map(|more| last(50) + more) {
-            let wait = estimate.telling_moment(now) - now;
+            let wait = estimate.next_sample_time(now) - now;
             assert!(wait < 1_000_000, "{wait}");
         }
     }
@@ -345,7 +345,7 @@ mod tests {
                 steady_micros: u64::MAX - number,
                 date_unix_seconds: u64::MAX,
             });
-            let _ = (estimate.offset(number), estimate.telling_moment(number));
+            let _ = (estimate.offset(number), estimate.next_sample_time(number));
         }
     }
 }

@@ -89,7 +89,7 @@ impl Agreement {
         self.state().settled.as_ref().map(|(_, reported)| reported.clone())
     }
 
-    /// A node was looked at for the first time, whatever came of it.
+    /// A node was probed, whatever came of it.
     pub fn note_attempt(&self, node: NodeId) {
         let is_first = self.state().attempted.insert(node);
         // Whoever still waits for the chain hears of each further round too.

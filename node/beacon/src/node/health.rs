@@ -1,4 +1,4 @@
-//! What is known about one node's condition. What it is worth is `score`'s.
+//! What is known about one node's condition; `score` ranks nodes by it.
 
 use crate::http::error::{CallError, ChainError};
 use crate::node::forks::Schedule;
@@ -56,7 +56,7 @@ pub struct Health {
     pub head_slot: Option<Slot>,
     /// When it said last that it was far behind the clock.
     pub behind_at: Option<Instant>,
-    /// Its name of itself.
+    /// The version that it reports.
     pub version: Option<String>,
     /// Smoothed time of small calls, in microseconds.
     pub latency_micros: Option<u64>,

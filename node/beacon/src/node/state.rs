@@ -17,7 +17,7 @@ struct VersionJson {
     version: String,
 }
 
-/// The node's name of itself, at most 100 characters of it.
+/// The version that the node reports, at most 100 characters of it.
 pub(crate) fn read_version(reply: &Reply) -> Result<String, CallError> {
     let answer: Data<VersionJson> = read_json(reply)?;
     Ok(answer.data.version.chars().filter(|c| !c.is_control()).take(100).collect())

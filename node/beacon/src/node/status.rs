@@ -20,7 +20,7 @@ pub struct Status {
 pub struct NodeStatus {
     /// Scheme, host and port.
     pub name: NodeName,
-    /// Its name of itself, once it has answered.
+    /// The version that it reports, once it has answered.
     pub version: Option<String>,
     /// Why it cannot serve duties now; `None` when it can.
     pub not_ready_because: Option<String>,

@@ -1,4 +1,4 @@
-//! The background care of one node: is it there, on our chain, in step, and are its connections open?
+//! Supervises one node in the background: is it reachable, on our chain, synced, and are its connections open?
 //!
 //! A node is verified (genesis and configuration) when it is first reached, when it comes back after having been lost, and every
 //! few minutes, as another chain may have been started at the same address. Whoever asks a lost node something before its supervisor has
@@ -99,22 +99,22 @@ impl Supervision {
     }
 }
 
-/// A question, and how it was asked before, for nodes that know the call in its older form alone.
+/// A request, and its older form for nodes that do not know the newer one.
 #[derive(Debug, Clone)]
-pub(crate) struct Asking {
+pub(crate) struct Query {
     request: Request,
-    before: Option<Request>,
+    fallback: Option<Request>,
 }
 
-impl From<Request> for Asking {
+impl From<Request> for Query {
     fn from(request: Request) -> Self {
-        Self { request, before: None }
+        Self { request, fallback: None }
     }
 }
 
-impl Asking {
-    pub const fn or_before(request: Request, before: Request) -> Self {
-        Self { request, before: Some(before) }
+impl Query {
+    pub const fn with_fallback(request: Request, fallback: Request) -> Self {
+        Self { request, fallback: Some(fallback) }
     }
 }
 
@@ -127,14 +127,14 @@ impl Supervision {
         &self,
         node: &Node,
         call: Call,
-        asking: &Asking,
+        query: &Query,
         deadline: Instant,
         read: impl Fn(&Reply) -> Result<T, CallError>,
     ) -> Result<T, CallError> {
-        let answer = self.ask(node, call, &asking.request, deadline, &read).await;
-        match (&answer, &asking.before) {
-            (Err(error), Some(before)) if error.is_unknown_call() => {
-                self.ask(node, call, before, deadline, read).await
+        let answer = self.ask(node, call, &query.request, deadline, &read).await;
+        match (&answer, &query.fallback) {
+            (Err(error), Some(fallback)) if error.is_unknown_call() => {
+                self.ask(node, call, fallback, deadline, read).await
             }
             (Ok(_) | Err(_), _) => answer,
         }
