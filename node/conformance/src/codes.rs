@@ -16,12 +16,20 @@ pub fn number(fork: SsvFork, code: RefusalCode) -> u64 {
     }
 }
 
-/// `expected` 0: nothing was refused. Else the refusal (its code and its words) carries exactly this number.
+/// `expected` 0: nothing was refused. Else the refusal (its code and its message) carries exactly this number.
 ///
 /// # Errors
 /// They differ.
 pub fn check(fork: SsvFork, expected: u64, got: Option<(Option<RefusalCode>, String)>) -> Result<()> {
-    check_number(expected, got.map(|(code, words)| (code.map(|code| number(fork, code)), words)))
+    check_number(expected, got.map(|(code, message)| (code.map(|code| number(fork, code)), message)))
+}
+
+/// The same for a refusal that is only a code.
+///
+/// # Errors
+/// They differ.
+pub fn check_code(fork: SsvFork, expected: u64, got: Option<RefusalCode>) -> Result<()> {
+    check(fork, expected, got.map(|code| (Some(code), code.to_string())))
 }
 
 /// The same for a refusal that has its number already.
@@ -33,7 +41,9 @@ pub fn check_number(expected: u64, got: Option<(Option<u64>, String)>) -> Result
         None if expected == 0 => Ok(()),
         None => bail!("refusal {expected} was expected, there was none"),
         Some((Some(number), _)) if number == expected && expected != 0 => Ok(()),
-        Some((Some(number), words)) => bail!("refusal {expected} was expected, got {number} ({words})"),
-        Some((None, words)) => bail!("refusal {expected} was expected, got one without a number ({words})"),
+        Some((Some(number), message)) => bail!("refusal {expected} was expected, got {number} ({message})"),
+        Some((None, message)) => {
+            bail!("refusal {expected} was expected, got one without a number ({message})")
+        }
     }
 }

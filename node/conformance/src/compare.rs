@@ -1,6 +1,23 @@
 //! Compares what we produced with what the vectors expect, field by field.
 
+use anyhow::{Result, anyhow, ensure};
 use serde_json::Value;
+use types::{Decode, Encode, Root};
+
+use crate::json::Hex;
+
+/// Decodes bytes and checks that the object encodes to the same bytes.
+pub(crate) fn round_trip<T: Decode + Encode>(bytes: &[u8]) -> Result<T> {
+    let object = T::from_ssz_bytes(bytes).map_err(|error| anyhow!("does not decode: {error:?}"))?;
+    ensure!(object.as_ssz_bytes() == bytes, "encodes to other bytes");
+    Ok(object)
+}
+
+/// Compares a root with the published one; `what` names it in the error.
+pub(crate) fn check_root(what: &str, got: Root, expected: &Hex) -> Result<()> {
+    ensure!(got.as_slice() == expected.0, "{what}: expected {}, got {got}", hex::encode(&expected.0));
+    Ok(())
+}
 
 /// The first place where the two differ, or `None`.
 ///

@@ -3,7 +3,7 @@
 //! Three more kinds of deviation need no names. The hash of a controller is recorded per run and compared where it is not
 //! stale; the state file decides in any case. The hash of a runner is compared nowhere: the reference's own harness replaces it by the
 //! state file, and 188 of the 192 that are recorded are left from older references. Files of sizes that the archives lack are rebuilt
-//! (`words::rebuilt`).
+//! (`data_types::rebuilt`).
 
 use types::SsvFork;
 

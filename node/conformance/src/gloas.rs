@@ -10,7 +10,7 @@ use std::collections::BTreeMap;
 use std::fs;
 use std::path::Path;
 
-use anyhow::{Context, Result, anyhow, bail, ensure};
+use anyhow::{Context, Result, bail, ensure};
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
 use types::beacon::AttestationData;
@@ -37,6 +37,7 @@ use types::{
     Preset, PresetName, Root, Slot, TreeHash,
 };
 
+use crate::compare::{check_root, round_trip};
 use crate::json::Hex;
 use crate::published;
 use crate::report::Family;
@@ -95,15 +96,9 @@ fn read<T: DeserializeOwned>(folder: &Path, name: &str) -> Result<Option<T>> {
 
 /// Decodes, encodes again, and compares the root.
 fn agrees<T: Decode + Encode + TreeHash>(ssz: &Hex, root: &Hex) -> Result<T> {
-    let object = T::from_ssz_bytes(&ssz.0).map_err(|error| anyhow!("the bytes do not decode: {error:?}"))?;
-    ensure!(object.as_ssz_bytes() == ssz.0, "it encodes to other bytes");
-    is_root("root", object.tree_hash_root(), root)?;
+    let object: T = round_trip(&ssz.0)?;
+    check_root("root", object.tree_hash_root(), root)?;
     Ok(object)
-}
-
-fn is_root(what: &str, got: Root, expected: &Hex) -> Result<()> {
-    ensure!(got.as_slice() == expected.0, "{what}: expected {}, got {got}", hex::encode(&expected.0));
-    Ok(())
 }
 
 /// One object of the specification's generator.
@@ -223,23 +218,24 @@ impl Example {
     fn vote(&self, examples: &Examples) -> Result<()> {
         let data: AttestationData = agrees(&self.ssz, &self.root)?;
         let value = self.committee_value.as_ref().context("no committee value")?;
-        let vote = GloasBeaconVote::from_ssz_bytes(&value.0).map_err(|_| anyhow!("the value is no vote"))?;
-        ensure!(vote.as_ssz_bytes() == value.0, "the vote encodes to other bytes");
+        let vote: GloasBeaconVote = round_trip(&value.0).context("the committee value")?;
         let (plain, slot) = (vote.without_payload(), Slot(examples.slot));
         let made = AttestationData::of_vote(&plain, slot, vote.attestation_data_index);
         ensure!(made == data, "the vote makes other data: {made:?}");
         let hash = self.committee_value_sha256.as_ref().context("no hash")?;
-        is_root("hash of the value", full_data_root(&value.0), hash)
+        check_root("hash of the value", full_data_root(&value.0), hash)
     }
 
     fn proposal(&self) -> Result<GloasProposalData<Mainnet>> {
         let block: BeaconBlock<BodyGloas<Mainnet>> = agrees(&self.ssz, &self.root)?;
         let bytes = self.gloas_proposal_data.as_ref().context("no proposal data")?;
-        let data = GloasProposalData::from_ssz_bytes(&bytes.0)
-            .map_err(|error| anyhow!("the proposal data do not decode: {error:?}"))?;
-        ensure!(data.as_ssz_bytes() == bytes.0, "the proposal data encode to other bytes");
+        let data: GloasProposalData<Mainnet> = round_trip(&bytes.0).context("the proposal data")?;
         ensure!(data.block == block, "the proposal data hold another block");
-        is_root("payload root", data.payload_root, self.payload_root.as_ref().context("no payload root")?)?;
+        check_root(
+            "payload root",
+            data.payload_root,
+            self.payload_root.as_ref().context("no payload root")?,
+        )?;
         ensure!(data.is_self_built() != data.payload_root.is_zero(), "bid and payload root do not fit");
         Ok(data)
     }
@@ -248,7 +244,7 @@ impl Example {
     fn envelope(&self, data: &GloasProposalData<Mainnet>) -> Result<()> {
         let whole: ExecutionPayloadEnvelope = agrees(&self.ssz, &self.root)?;
         let blinded = data.envelope().context("the bid is not self-built")?;
-        is_root("blinded envelope", blinded.tree_hash_root(), &self.root)?;
+        check_root("blinded envelope", blinded.tree_hash_root(), &self.root)?;
         ensure!(whole.blinded() == blinded, "the blinded envelope differs: {:?}", whole.blinded());
         let expected = self.field_roots.as_ref().context("no field roots")?;
         let fields = [
@@ -259,13 +255,13 @@ impl Example {
             blinded.parent_beacon_block_root,
         ];
         ensure!(expected.len() == fields.len(), "{} field roots", expected.len());
-        fields.iter().zip(expected).try_for_each(|(root, expected)| is_root("field", *root, expected))
+        fields.iter().zip(expected).try_for_each(|(root, expected)| check_root("field", *root, expected))
     }
 
     fn is_signed_under(&self, domain: BeaconDomain) -> Result<()> {
         ensure!(domain.0.as_slice() == self.domain.0, "domain: got {domain}");
         let object = Root::try_from(self.root.0.as_slice())?;
-        is_root("signing root", signing_root(object, domain), &self.signing_root)
+        check_root("signing root", signing_root(object, domain), &self.signing_root)
     }
 }
 
@@ -291,27 +287,20 @@ struct SignedOnChain {
 
 impl SignedOnChain {
     fn agrees(&self, chain: &Chain, kind: BeaconDomainType, root: Root, signature: &[u8]) -> Result<()> {
-        is_root("root", root, &self.message_root)?;
+        check_root("root", root, &self.message_root)?;
         ensure!(signature == self.signature.0, "another signature");
         let version = ForkVersion::try_from(chain.fork_version.0.as_slice())?;
         let epoch = Epoch(chain.slot / PresetName::Minimal.slots_per_epoch());
         let spec = self::chain(version, epoch, chain.genesis_validators_root, PresetName::Minimal)?;
         let domain = spec.domain(kind, epoch);
         ensure!(domain.0.as_slice() == self.domain.0, "domain: got {domain}");
-        is_root("signing root", signing_root(root, domain), &self.signing_root)
-    }
-
-    fn decode<T: Decode + Encode>(&self) -> Result<T> {
-        let object =
-            T::from_ssz_bytes(&self.ssz.0).map_err(|error| anyhow!("it does not decode: {error:?}"))?;
-        ensure!(object.as_ssz_bytes() == self.ssz.0, "it encodes to other bytes");
-        Ok(object)
+        check_root("signing root", signing_root(root, domain), &self.signing_root)
     }
 }
 
 impl Chain {
     fn signed_block(&self) -> Result<SignedBeaconBlock<BodyGloas<Minimal>>> {
-        self.signed_beacon_block.decode()
+        round_trip(&self.signed_beacon_block.ssz.0)
     }
 
     fn block(&self) -> Result<()> {
@@ -322,8 +311,8 @@ impl Chain {
 
     /// As the proposer signed it, from the block and the root of the payload alone.
     fn envelope(&self) -> Result<()> {
-        let signed: SignedExecutionPayloadEnvelope = self.signed_envelope.decode()?;
-        is_root("payload root", signed.message.payload.tree_hash_root(), &self.payload_root)?;
+        let signed: SignedExecutionPayloadEnvelope = round_trip(&self.signed_envelope.ssz.0)?;
+        check_root("payload root", signed.message.payload.tree_hash_root(), &self.payload_root)?;
         let payload_root = Root::try_from(self.payload_root.0.as_slice())?;
         let data = GloasProposalData { block: self.signed_block()?.message, payload_root };
         let root = data.envelope().context("the bid is not self-built")?.tree_hash_root();

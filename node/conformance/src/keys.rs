@@ -36,8 +36,8 @@ pub struct TestKeys {
     pub validators: BTreeMap<ValidatorIndex, PublicKeyBytes>,
 }
 
-/// The committee of most tests.
-const DEFAULT_COMMITTEE: usize = 4;
+/// The size of the committee of most tests.
+pub const DEFAULT_COMMITTEE: usize = 4;
 
 /// Where the shares of the validators lie that the vectors name without their keys: beside the folder of the vectors.
 pub const SHARE_KEYS: &str = "../protocol/testing_share_keys.json";

@@ -10,6 +10,7 @@ pub mod bundle;
 pub mod ceremonies;
 pub mod codes;
 pub mod compare;
+pub mod data_types;
 pub mod duties;
 pub mod exceptions;
 pub mod gloas;
@@ -26,7 +27,6 @@ pub mod runners;
 pub mod source;
 pub mod suite;
 pub mod vectors;
-pub mod words;
 
 use std::path::Path;
 
@@ -38,7 +38,7 @@ use source::Files;
 use suite::{ARCHIVES, Archive, Suite};
 
 /// The suites that are run, in this order.
-pub const SUITES: [&Suite; 3] = [&qbft::SUITE, &words::SUITE, &runners::SUITE];
+pub const SUITES: [&Suite; 3] = [&qbft::SUITE, &data_types::SUITE, &runners::SUITE];
 
 /// Loads the archives below `root`. The names of absent ones come second.
 ///
@@ -51,7 +51,7 @@ pub fn load(root: &Path) -> Result<(Vec<Archive>, Vec<String>)> {
         match Files::load(root, name, keep)? {
             Some(files) => {
                 let keys = TestKeys::load(root, &files, &format!("{}/tests/", qbft::SUITE.folder))?;
-                let blocks = words::blocks(&files);
+                let blocks = data_types::blocks(&files);
                 archives.push(Archive { name, fork, files, keys, blocks });
             }
             None => absent.push(format!("{}/{name}.tar.xz", root.display())),
@@ -88,7 +88,7 @@ pub fn run_some(root: &Path, wanted: impl Fn(&str) -> bool) -> Result<Report> {
         for suite in SUITES {
             report.families.extend(suite.run_some(archive, &wanted));
         }
-        report.families.extend(words::rebuilt(archive.name, archive.fork));
+        report.families.extend(data_types::rebuilt(archive.name, archive.fork));
     }
     let folders = [
         (interchange::FOLDER, interchange::family(root, &wanted)?),

@@ -3,9 +3,8 @@
 use anyhow::{Context, Result};
 use serde::{Deserialize, Serialize};
 use types::{
-    ByteList, CommitteeId, CommitteeMember, DomainType, Encode, List, MessageId, MsgType, Operator,
-    OperatorId, OperatorKeyPem, QbftMessage, QbftMessageType, Root, Round, SignedSsvMessage, Slot,
-    SsvMessage,
+    ByteList, CommitteeId, CommitteeMember, DomainType, List, MessageId, MsgType, Operator, OperatorId,
+    OperatorKeyPem, QbftMessage, QbftMessageType, Root, Round, SignedSsvMessage, Slot, SsvMessage,
 };
 
 use crate::json::{Base64, Domain, Hex, list};
@@ -197,10 +196,4 @@ impl From<&CommitteeMember> for MemberJson {
 #[must_use]
 pub fn root(message: &SignedSsvMessage) -> types::Root {
     types::TreeHash::tree_hash_root(message)
-}
-
-/// Its encoding.
-#[must_use]
-pub fn encoding(message: &SignedSsvMessage) -> Vec<u8> {
-    message.as_ssz_bytes()
 }

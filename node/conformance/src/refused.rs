@@ -9,19 +9,19 @@ use anyhow::{Result, bail, ensure};
 /// Why a file is refused, if it is; a reason that no file is expected to have is `None`.
 pub type Refused<R> = Option<(Option<R>, String)>;
 
-/// Holds what became of a file against what is expected: to be good, or to be refused for this reason.
+/// Compares the verdict on a file with the expected one: accepted, or refused for this reason.
 ///
 /// # Errors
 /// They differ.
 pub fn check<R: Debug + PartialEq>(expected: Option<R>, judged: Refused<R>) -> Result<()> {
     match (expected, judged) {
         (None, None) => Ok(()),
-        (None, Some((_, words))) => bail!("refused: {words}"),
+        (None, Some((_, message))) => bail!("refused: {message}"),
         (Some(expected), None) => bail!("accepted, where {expected:?} was expected"),
-        (Some(expected), Some((reason, words))) => {
+        (Some(expected), Some((reason, message))) => {
             ensure!(
                 reason.as_ref() == Some(&expected),
-                "refused for another reason than {expected:?}: {words}"
+                "refused for another reason than {expected:?}: {message}"
             );
             Ok(())
         }

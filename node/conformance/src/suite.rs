@@ -37,6 +37,10 @@ pub struct Kind {
     pub run: Run,
 }
 
+pub(crate) const fn kind(prefix: &'static str, run: Run) -> Kind {
+    Kind { prefix, run }
+}
+
 /// The tests of one file, by name.
 pub type Tests = Vec<(String, Outcome)>;
 

@@ -12,7 +12,7 @@ use std::sync::{Mutex, MutexGuard, OnceLock};
 
 use conformance::report::Outcome;
 use conformance::suite::{Archive, Suite};
-use conformance::{exceptions, load, qbft, runners, vectors, words};
+use conformance::{data_types, exceptions, load, qbft, runners, vectors};
 use rand::seq::IndexedRandom;
 use rand::{Rng, SeedableRng};
 use rand_chacha::ChaCha8Rng;
@@ -49,7 +49,7 @@ struct Picked {
 impl Picked {
     /// Any test of these kinds.
     fn any(archive: &Archive, kinds: &[&str], rng: &mut ChaCha8Rng) -> Self {
-        let suites: [&Suite; 3] = [&qbft::SUITE, &runners::SUITE, &words::SUITE];
+        let suites: [&Suite; 3] = [&qbft::SUITE, &runners::SUITE, &data_types::SUITE];
         let kind = kinds.choose(rng).unwrap();
         let of_kind = |suite: &&Suite| -> Vec<String> {
             let paths = suite.paths(archive);

@@ -12,12 +12,9 @@ use types::{ByteList, MessageId, OperatorId, Root, Round, Slot, Thresholds};
 
 use super::world::{TestValueCheck, sign};
 use crate::json::{Base64, Hex, list};
-use crate::keys::LOCAL;
+use crate::keys::{DEFAULT_COMMITTEE, LOCAL};
 use crate::model::{SignedJson, root};
 use crate::suite::Vector;
-
-/// The committee of these tests.
-const OPERATORS: usize = 4;
 
 #[derive(Deserialize)]
 #[serde(rename_all = "PascalCase")]
@@ -37,7 +34,7 @@ struct Test {
 pub(super) fn run(vector: &Vector<'_>) -> Result<()> {
     let test: Test = vector.parse()?;
     ensure!(test.expected_error_code == 0, "a refusal is expected, creating has none");
-    let key = vector.archive.keys.local(OPERATORS)?;
+    let key = vector.archive.keys.local(DEFAULT_COMMITTEE)?;
     let created = sign(key, create(&test, key.public_key())?)?;
     ensure!(root(&created).as_slice() == test.expected_root.0, "another message was created: {created:?}");
     Ok(())
@@ -77,9 +74,9 @@ fn create(test: &Test, key: &OperatorPublicKey) -> Result<Unsigned> {
 }
 
 fn instance(state: State, key: &OperatorPublicKey) -> Instance {
-    let members: Vec<_> = (1..).map(OperatorId).take(OPERATORS).collect();
+    let members: Vec<_> = (1..).map(OperatorId).take(DEFAULT_COMMITTEE).collect();
     let config = Config {
-        committee: Committee::new(LOCAL, members.clone(), Thresholds::of_size(OPERATORS)),
+        committee: Committee::new(LOCAL, members.clone(), Thresholds::of_size(DEFAULT_COMMITTEE)),
         leader: Arc::new(RoundRobin::new(members, None)),
         verifier: Arc::new(CommitteeKeys::new(vec![(LOCAL, key.clone())])),
         cut_off: super::world::CUT_OFF,

@@ -2,11 +2,11 @@
 
 use anyhow::{Context, Result, ensure};
 use serde::Deserialize;
-use types::{Decode, QbftMessage, RefusalCode, SignedSsvMessage};
+use types::{Decode, Encode, QbftMessage, RefusalCode, SignedSsvMessage};
 
 use crate::codes;
 use crate::json::{Base64, list};
-use crate::model::{SignedJson, encoding, root};
+use crate::model::{SignedJson, root};
 use crate::suite::Vector;
 
 #[derive(Deserialize)]
@@ -31,7 +31,7 @@ pub(super) fn run(vector: &Vector<'_>) -> Result<()> {
         }
         if !test.encoded_messages.is_empty() {
             let expected = test.encoded_messages.get(index).context("fewer encodings than messages")?;
-            ensure!(encoding(&message) == expected.bytes(), "message {index} encodes differently");
+            ensure!(message.as_ssz_bytes() == expected.bytes(), "message {index} encodes differently");
             let decoded = SignedSsvMessage::from_ssz_bytes(expected.bytes()).ok();
             ensure!(decoded.as_ref() == Some(&message), "message {index} decodes differently");
         }
@@ -40,11 +40,7 @@ pub(super) fn run(vector: &Vector<'_>) -> Result<()> {
             ensure!(root(&message).0 == *expected, "message {index} has another root");
         }
     }
-    codes::check(
-        vector.archive.fork,
-        test.expected_error_code,
-        last.map(|code| (Some(code), code.to_string())),
-    )
+    codes::check_code(vector.archive.fork, test.expected_error_code, last)
 }
 
 fn validate(message: &SignedSsvMessage) -> Result<Option<RefusalCode>> {

@@ -6,7 +6,7 @@ use anyhow::{Result, bail, ensure};
 use qbft::{Instance, InstanceInput, ProcessingMessage, Refusal};
 use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
-use types::{ByteList, CommitteeMember, OperatorId};
+use types::{CommitteeMember, OperatorId};
 
 use super::state::{InstanceIn, StateOut, TimerState};
 use super::world::{TestValueCheck, World};
@@ -38,15 +38,9 @@ pub(super) fn prepare<'a>(
     pre: &InstanceIn,
 ) -> Result<(World<'a>, CommitteeMember, Instance)> {
     let member = pre.state.committee_member.decode()?;
-    let state = pre.state.decode()?;
-    let leader = OperatorId(if state.height.get() == OTHER_LEADER_HEIGHT { 2 } else { 1 });
+    let leader = OperatorId(if pre.state.height == OTHER_LEADER_HEIGHT { 2 } else { 1 });
     let world = World::new(vector.archive.fork, &vector.archive.keys, &member, leader)?;
-    let start_value = pre.start_value.0.as_deref().map(ByteList::try_from).transpose()?;
-    let mut instance =
-        Instance::restore(Arc::clone(&world.config), state, start_value, Arc::new(TestValueCheck));
-    if pre.force_stop {
-        instance.stop();
-    }
+    let instance = pre.restore(&world.config, Arc::new(TestValueCheck))?;
     Ok((world, member, instance))
 }
 

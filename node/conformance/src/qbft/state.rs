@@ -1,9 +1,10 @@
 //! The JSON of instances, in Go's field order, and its conversions from and to our state.
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
 
 use anyhow::Result;
-use qbft::{Container, Instance, ProcessingMessage, State};
+use qbft::{Config, Container, Instance, ProcessingMessage, State, ValueCheck};
 use serde::{Deserialize, Serialize};
 use types::{ByteList, CommitteeMember, MessageId, Round, Slot};
 
@@ -170,6 +171,18 @@ pub struct InstanceIn {
     /// Whether it was stopped.
     #[serde(rename = "forceStop", default)]
     pub force_stop: bool,
+}
+
+impl InstanceIn {
+    /// The instance that it describes.
+    pub fn restore(&self, config: &Arc<Config>, check: Arc<dyn ValueCheck>) -> Result<Instance> {
+        let start_value = self.start_value.0.as_deref().map(ByteList::try_from).transpose()?;
+        let mut instance = Instance::restore(Arc::clone(config), self.state.decode()?, start_value, check);
+        if self.force_stop {
+            instance.stop();
+        }
+        Ok(instance)
+    }
 }
 
 /// An instance after a test.

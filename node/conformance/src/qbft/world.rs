@@ -21,15 +21,15 @@ pub const CUT_OFF: Round = Round(15);
 const CAPACITY: usize = 1_024;
 
 /// The leader of all vectors but the round-robin ones.
-struct Always(OperatorId);
+pub struct FixedLeader(pub OperatorId);
 
-impl Leader for Always {
+impl Leader for FixedLeader {
     fn leader(&self, _: Slot, _: Round) -> OperatorId {
         self.0
     }
 }
 
-/// Refuses one value, and none.
+/// Refuses the empty value and the one that the vectors call invalid.
 pub struct TestValueCheck;
 
 impl ValueCheck for TestValueCheck {
@@ -72,7 +72,7 @@ impl<'a> World<'a> {
         let verifier = CommitteeKeys::try_from(member)?;
         let config = Config {
             committee: Committee::from(member),
-            leader: Arc::new(Always(leader)),
+            leader: Arc::new(FixedLeader(leader)),
             verifier: Arc::new(verifier.clone()),
             cut_off: CUT_OFF,
             capacity: CAPACITY,
@@ -130,14 +130,17 @@ impl<'a> World<'a> {
         ensure!(sent == due, "{due} messages should have been published, {sent} were");
         for (index, (sent, due)) in self.broadcasts.iter().zip(expected).enumerate() {
             ensure!(root(sent) == root(&due.require()?), "published message {index} differs: {sent:?}");
-            let digest = Sha256::digest(sent.ssv_message.signed_bytes()).into();
-            let mut signatures = sent.operator_ids.iter().zip(&sent.signatures);
-            let good =
-                signatures.all(|(signer, signature)| self.verifier.verify(*signer, &digest, signature));
-            ensure!(good, "published message {index} does not verify");
+            ensure!(signatures_verify(&self.verifier, sent), "published message {index} does not verify");
         }
         Ok(())
     }
+}
+
+/// Whether every RSA signature of a message is its signer's.
+pub fn signatures_verify(keys: &CommitteeKeys, message: &SignedSsvMessage) -> bool {
+    let digest = Sha256::digest(message.ssv_message.signed_bytes()).into();
+    let mut signatures = message.operator_ids.iter().zip(&message.signatures);
+    signatures.all(|(signer, signature)| keys.verify(*signer, &digest, signature))
 }
 
 /// Signs a message of the local operator.

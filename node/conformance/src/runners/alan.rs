@@ -17,13 +17,13 @@ use crate::json::Base64;
 /// Where the proof lies in an encoded `AggregateAndProof`: after the index and an offset.
 const PROOF: std::ops::Range<usize> = 12..108;
 
-/// The duty with the positions that the machine is told.
-pub(super) fn told(duty: ValidatorDuty) -> Result<ValidatorDuty> {
+/// The duty with positions that really are in the subcommittees that the stub names.
+pub(super) fn with_real_positions(duty: ValidatorDuty) -> Result<ValidatorDuty> {
     moved(duty, |position| position.checked_mul(ALAN_POSITIONS))
 }
 
 /// The duty as the vector has it.
-fn of_vector(duty: ValidatorDuty) -> Result<ValidatorDuty> {
+fn with_stub_positions(duty: ValidatorDuty) -> Result<ValidatorDuty> {
     moved(duty, |position| position.checked_div(ALAN_POSITIONS))
 }
 
@@ -75,7 +75,7 @@ fn start_value(field: &mut Value) -> Result<()> {
     if data.duty.role == BeaconRole::SyncCommitteeContribution {
         data.version = DataVersion::Bellatrix;
     }
-    data.duty = of_vector(data.duty)?;
+    data.duty = with_stub_positions(data.duty)?;
     *field = serde_json::to_value(Base64(Some(data.as_ssz_bytes())))?;
     Ok(())
 }

@@ -8,17 +8,15 @@ use serde::Deserialize;
 use serde_json::{Map, Value, json};
 
 use super::env::Env;
-use super::machine::Held;
+use super::machine::RunnerUnderTest;
 use super::model::{DutyJson, Expected, RunnerJson};
+use super::run_with_shares;
 use super::shares::Shares;
 use super::state_path;
 use super::world::World;
-use super::{File, Many};
 use crate::compare::difference;
 use crate::exceptions;
-use crate::keys::SHARE_KEYS;
 use crate::model::{MemberJson, SignedJson};
-use crate::report::Outcome;
 use crate::suite::{Tests, Vector};
 
 #[derive(Deserialize)]
@@ -50,16 +48,7 @@ enum InputJson {
 }
 
 pub(super) fn run(vector: &Vector<'_>) -> Result<Tests> {
-    let Many { outer, tests } = vector.parse::<File<Test>>()?.into();
-    let one = |test: &Test| (test.name.clone(), outcome(vector, outer.as_deref(), test));
-    Ok(tests.iter().map(one).collect())
-}
-
-fn outcome(vector: &Vector<'_>, outer: Option<&str>, test: &Test) -> Outcome {
-    if !vector.archive.keys.has_validator_shares {
-        return Outcome::NotRun(format!("{SHARE_KEYS} is absent"));
-    }
-    run_test(vector, outer, test).into()
+    run_with_shares(vector, |test: &Test| &test.name, run_test)
 }
 
 fn run_test(vector: &Vector<'_>, outer: Option<&str>, test: &Test) -> Result<()> {
@@ -68,8 +57,8 @@ fn run_test(vector: &Vector<'_>, outer: Option<&str>, test: &Test) -> Result<()>
     let mut world = World::new(Env::new(vector.archive, before.committee_member.decode()?, shares)?);
     for runner in before.committee_runners.values().chain(before.aggregator_committee_runners.values()) {
         if let Some(state) = &runner.base_runner.state {
-            let held = Held::restore(&world.env, &runner.base_runner, state)?;
-            world.hold(held)?;
+            let tested = RunnerUnderTest::restore(&world.env, &runner.base_runner, state)?;
+            world.insert(tested)?;
         }
     }
     for input in &test.input {
@@ -93,13 +82,13 @@ fn run_test(vector: &Vector<'_>, outer: Option<&str>, test: &Test) -> Result<()>
 fn written(world: &World<'_>, expected: &Value, before: &CommitteeJson) -> Result<Value> {
     let votes = if expected.get("Runners").is_some() { "Runners" } else { "CommitteeRunners" };
     let mut maps = BTreeMap::from([(votes, Map::new()), ("AggregatorCommitteeRunners", Map::new())]);
-    for held in world.machines.values() {
-        let name = match held.machine {
+    for tested in world.machines.values() {
+        let name = match tested.machine {
             super::machine::Machine::Committee(_) => votes,
             super::machine::Machine::Other(_) => "AggregatorCommitteeRunners",
         };
-        let written = held.written(&world.env, true)?;
-        maps.entry(name).or_default().insert(held.slot().to_string(), written);
+        let written = tested.written(&world.env, true)?;
+        maps.entry(name).or_default().insert(tested.slot().to_string(), written);
     }
     let mut committee = json!({
         "CommitteeMember": MemberJson::from(&world.env.member),

@@ -9,14 +9,15 @@ use duty::runner::Past;
 use serde::Deserialize;
 use serde_json::Value;
 use types::{
-    AggregatorCommitteeDuty, BeaconRole, CommitteeDuty, CommitteeIndex, List, PublicKeyBytes, RefusalCode,
-    RunnerRole, Slot, ValidatorDuty, ValidatorIndex,
+    AggregatorCommitteeDuty, BeaconRole, CommitteeDuty, PublicKeyBytes, RefusalCode, RunnerRole,
+    ValidatorIndex,
 };
 
 use super::env::Env;
-use super::machine::Held;
-use super::model::Duty;
+use super::machine::RunnerUnderTest;
+use super::model::{Duty, SLOT, test_duty};
 use super::shares::Shares;
+use crate::keys::DEFAULT_COMMITTEE;
 use crate::suite::{Tests, Vector};
 
 #[derive(Deserialize)]
@@ -27,9 +28,6 @@ struct Test {
     role_error: BTreeMap<String, String>,
 }
 
-const SLOT: Slot = Slot(12);
-const COMMITTEE: usize = 4;
-
 pub(super) fn run(vector: &Vector<'_>) -> Result<Tests> {
     let test: Test = vector.parse()?;
     let one = |(role, expected): (&String, &String)| {
@@ -39,25 +37,32 @@ pub(super) fn run(vector: &Vector<'_>) -> Result<Tests> {
 }
 
 fn construct(vector: &Vector<'_>, test: &Test, role: &str, expected: &str) -> Result<()> {
-    let member = vector.archive.keys.member(COMMITTEE)?;
+    let member = vector.archive.keys.member(DEFAULT_COMMITTEE)?;
     let env = Env::new(vector.archive, member, Shares::decode(&test.shares)?)?;
     let role = RunnerRole::from_number(role.parse()?);
     let mut validators: Vec<ValidatorIndex> = env.shares.validators().collect();
     if validators.is_empty() {
         validators.push(ValidatorIndex(1));
     }
-    let made = Held::new(&env, &duty(role, &validators, vector.archive.keys.validator)?, Past::default())?;
+    let made = RunnerUnderTest::new(
+        &env,
+        &duty(role, &validators, vector.archive.keys.validator)?,
+        Past::default(),
+    )?;
     match made {
         Ok(_) => ensure!(expected.is_empty(), "made, where {expected:?} was expected"),
         Err(refusal) => {
-            ensure!(in_words(&refusal) == Some(expected), "expected {expected:?}, refused: {refusal}");
+            ensure!(
+                reference_message(&refusal) == Some(expected),
+                "expected {expected:?}, refused: {refusal}"
+            );
         }
     }
     Ok(())
 }
 
 /// What the reference says for a refusal of ours; its constructors have no numbers.
-fn in_words(refusal: &Refusal) -> Option<&'static str> {
+fn reference_message(refusal: &Refusal) -> Option<&'static str> {
     if matches!(refusal, Refusal::NotOneShare { .. }) {
         return Some("must have one share");
     }
@@ -65,17 +70,7 @@ fn in_words(refusal: &Refusal) -> Option<&'static str> {
 }
 
 fn duty(role: RunnerRole, validators: &[ValidatorIndex], public_key: PublicKeyBytes) -> Result<Duty> {
-    let entry = |role, validator_index| ValidatorDuty {
-        role,
-        public_key,
-        slot: SLOT,
-        validator_index,
-        committee_index: CommitteeIndex(3),
-        committee_length: 128,
-        committees_at_slot: 36,
-        validator_committee_index: 11,
-        validator_sync_committee_indices: List::empty(),
-    };
+    let entry = |role, validator_index| test_duty(role, public_key, validator_index);
     let all = |role| validators.iter().map(|index| entry(role, *index)).collect();
     let one = |role| match validators {
         [first, ..] => Ok(Duty::Validator(entry(role, *first))),

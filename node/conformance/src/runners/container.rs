@@ -52,9 +52,8 @@ pub(super) fn run(vector: &Vector<'_>) -> Result<()> {
     let mut rng = ChaCha20Rng::seed_from_u64(7);
     let results = recombine(&tasks, &keys, &mut CoefficientCache::default(), &mut rng);
     let result = results.into_iter().next().context("no result")?.result;
-    let refusal = RefusalCode::ReconstructSignature;
-    let refusal = result.is_err().then(|| (Some(refusal), refusal.to_string()));
-    codes::check(vector.archive.fork, test.expected_error_code, refusal)?;
+    let refusal = result.is_err().then_some(RefusalCode::ReconstructSignature);
+    codes::check_code(vector.archive.fork, test.expected_error_code, refusal)?;
     let signature = result.map(|signature| signature.0.to_vec()).unwrap_or_default();
     ensure!(signature == test.expected_result.bytes(), "another signature: {}", hex::encode(signature));
     Ok(())

@@ -10,40 +10,29 @@ use duty::runner::{
     Claim, Domains, Facts, Plan, ProposalForm, RunnerSetup, Selection, ShareRequest, ShareTask, Subject,
 };
 use duty::{Setup, SignRequest, Signed, SigningObject, SigningTask, Withheld};
-use qbft::{Committee, Leader};
+use qbft::Committee;
 use types::beacon::{ValidatorRegistration, VoluntaryExit};
 use types::signing::BeaconDomainType;
-use types::{
-    BeaconRole, CommitteeMember, Epoch, OperatorId, PresetName, Round, SignatureBytes, Slot, ValidatorDuty,
-};
+use types::{BeaconRole, CommitteeMember, Epoch, PresetName, SignatureBytes, Slot, ValidatorDuty};
 
 use super::alan;
 use super::beacon::{self, SLOTS_PER_EPOCH};
 use super::model::Duty;
 use super::shares::Shares;
 use crate::keys::LOCAL;
-use crate::qbft::world::CUT_OFF;
+use crate::qbft::world::{CUT_OFF, FixedLeader};
 use crate::suite::Archive;
 
-/// Operator 1 leads every round.
-struct Always;
-
-impl Leader for Always {
-    fn leader(&self, _: Slot, _: Round) -> OperatorId {
-        LOCAL
-    }
-}
-
-/// Selects as a vector says. Without a word, everybody is.
+/// The aggregators that a vector names. If it names none, every validator is selected.
 #[derive(Clone, Default)]
-pub(super) struct Chosen {
+pub(super) struct Aggregators {
     /// By beacon committee.
     pub(super) committees: BTreeMap<u64, bool>,
     /// By proof over a subcommittee; what is not there is not selected.
     pub(super) proofs: Option<BTreeMap<SignatureBytes, bool>>,
 }
 
-impl Selection for Chosen {
+impl Selection for Aggregators {
     fn selects(&self, claim: &Claim) -> bool {
         match claim.subject {
             Subject::Committee(index) => self.committees.get(&index.get()).copied().unwrap_or(true),
@@ -55,7 +44,7 @@ impl Selection for Chosen {
 }
 
 /// An epoch after every one of the vectors but the one that must lie in the future.
-const CURRENT_EPOCH: Epoch = Epoch(400_000);
+pub(super) const CURRENT_EPOCH: Epoch = Epoch(400_000);
 const GENESIS_TIME: u64 = 1_616_508_000;
 const SECONDS_PER_SLOT: u64 = 12;
 const GAS_LIMIT: u64 = 30_000_000;
@@ -71,7 +60,7 @@ pub(super) struct Env<'a> {
     /// Verifies RSA signatures.
     pub(super) verifier: Arc<qbft::CommitteeKeys>,
     /// Who aggregates.
-    pub(super) chosen: Chosen,
+    pub(super) aggregators: Aggregators,
     /// Slots whose attestations the vault refuses.
     pub(super) slashable: BTreeSet<Slot>,
 }
@@ -79,8 +68,8 @@ pub(super) struct Env<'a> {
 impl<'a> Env<'a> {
     pub(super) fn new(archive: &'a Archive, member: CommitteeMember, shares: Shares) -> Result<Self> {
         let verifier = Arc::new(qbft::CommitteeKeys::try_from(&member)?);
-        let (chosen, slashable) = (Chosen::default(), BTreeSet::new());
-        Ok(Self { archive, member, shares, verifier, chosen, slashable })
+        let (aggregators, slashable) = (Aggregators::default(), BTreeSet::new());
+        Ok(Self { archive, member, shares, verifier, aggregators, slashable })
     }
 
     /// What the machine of a committee's votes is told.
@@ -90,7 +79,7 @@ impl<'a> Env<'a> {
             domain: self.member.domain,
             committee_id: self.member.committee_id,
             committee: Committee::from(&self.member),
-            leader: Arc::new(Always),
+            leader: Arc::new(FixedLeader(LOCAL)),
             verifier: Arc::<qbft::CommitteeKeys>::clone(&self.verifier),
             cut_off: CUT_OFF,
             keys: self.shares.keys(),
@@ -107,7 +96,7 @@ impl<'a> Env<'a> {
             domain: self.member.domain,
             committee_id: self.member.committee_id,
             committee: Committee::from(&self.member),
-            leader: Arc::new(Always),
+            leader: Arc::new(FixedLeader(LOCAL)),
             verifier: Arc::<qbft::CommitteeKeys>::clone(&self.verifier),
             cut_off: CUT_OFF,
             keys: self.shares.keys(),
@@ -115,7 +104,7 @@ impl<'a> Env<'a> {
             preset: PresetName::Mainnet,
             beacon_fork: beacon::fork_at(slot),
             proposal_form: ProposalForm::AsFetched,
-            selection: Arc::new(self.chosen.clone()),
+            selection: Arc::new(self.aggregators.clone()),
             facts: Facts { current_epoch: CURRENT_EPOCH, highest_block: None },
         }
     }
@@ -130,7 +119,7 @@ impl<'a> Env<'a> {
         Ok(match duty.role {
             BeaconRole::Proposer => Plan::Proposal(duty),
             BeaconRole::Aggregator => Plan::Aggregation(duty),
-            BeaconRole::SyncCommitteeContribution => Plan::Contribution(alan::told(duty)?),
+            BeaconRole::SyncCommitteeContribution => Plan::Contribution(alan::with_real_positions(duty)?),
             BeaconRole::ValidatorRegistration => {
                 let registration = self.registration(&duty);
                 Plan::Registration(duty, registration)

@@ -6,9 +6,9 @@ use std::sync::Arc;
 use anyhow::{Context, Result, ensure};
 use duty::runner::{Past, Plan, Progress, Runner};
 use duty::{CommitteeRunner, Refusal, Stage, VoteCheck};
-use qbft::{Config, Controller, Instance, ValueCheck};
+use qbft::{Config, Controller, ValueCheck};
 use serde_json::{Value, json};
-use types::{ByteList, CommitteeDuty, MessageId, RunnerRole, Slot, ValidatorDuty};
+use types::{CommitteeDuty, MessageId, RunnerRole, Slot, ValidatorDuty};
 
 use super::alan;
 use super::beacon;
@@ -29,7 +29,7 @@ pub(super) enum Machine {
 }
 
 /// A machine, and what the reference's state says beyond it.
-pub(super) struct Held {
+pub(super) struct RunnerUnderTest {
     /// The machine.
     pub(super) machine: Machine,
     /// Whether its duty began: before that the reference has no state.
@@ -38,7 +38,7 @@ pub(super) struct Held {
     running: Option<Slot>,
 }
 
-impl Held {
+impl RunnerUnderTest {
     /// A machine whose duty has not begun. What the reference had of an earlier one comes as `past`.
     pub(super) fn new(env: &Env<'_>, duty: &Duty, past: Past) -> Result<Result<Self, Refusal>> {
         let machine = match duty {
@@ -239,13 +239,8 @@ fn controller(
     let config = Arc::new(config);
     let mut instances = Vec::new();
     for saved in saved.iter().flat_map(|saved| &saved.stored_instances) {
-        let state = saved.state.decode()?;
-        ensure!(state.id == id, "an instance with another identifier");
-        let start = saved.start_value.0.as_deref().map(ByteList::try_from).transpose()?;
-        let mut instance = Instance::restore(Arc::clone(&config), state, start, Arc::clone(check));
-        if saved.force_stop {
-            instance.stop();
-        }
+        let instance = saved.restore(&config, Arc::clone(check))?;
+        ensure!(instance.state().id == id, "an instance with another identifier");
         instances.push(instance);
     }
     let height = Slot(saved.map_or(0, |saved| saved.height));

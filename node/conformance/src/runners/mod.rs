@@ -22,11 +22,14 @@ mod world;
 
 use anyhow::{Result, bail};
 use serde::Deserialize;
+use serde::de::DeserializeOwned;
 use serde_json::Value;
 
 use crate::compare::difference;
 use crate::exceptions;
-use crate::suite::{Kind, Run, Suite, Vector};
+use crate::keys::SHARE_KEYS;
+use crate::report::Outcome;
+use crate::suite::{Run, Suite, Tests, Vector, kind};
 
 /// A file of one test, or of several.
 #[derive(Deserialize)]
@@ -54,6 +57,23 @@ impl<T> From<File<T>> for Many<T> {
             File::One(test) => Self { outer: None, tests: vec![*test] },
         }
     }
+}
+
+/// Runs each test of a file, unless the validators' shares are absent. `run` is given the file's name if it has several tests.
+fn run_with_shares<T: DeserializeOwned>(
+    vector: &Vector<'_>,
+    name: fn(&T) -> &String,
+    run: fn(&Vector<'_>, Option<&str>, &T) -> Result<()>,
+) -> Result<Tests> {
+    let Many { outer, tests } = Many::<T>::from(vector.parse::<File<T>>()?);
+    let outcome = |test: &T| {
+        if vector.archive.keys.has_validator_shares {
+            Outcome::from(run(vector, outer.as_deref(), test))
+        } else {
+            Outcome::NotRun(format!("{SHARE_KEYS} is absent"))
+        }
+    };
+    Ok(tests.iter().map(|test| (name(test).clone(), outcome(test))).collect())
 }
 
 /// Compares a runner or what it holds with the state file, without the parts that an exception names.
@@ -98,7 +118,3 @@ pub const SUITE: Suite = Suite {
         kind("committee.CommitteeSpecTest", Run::Each(committee::run)),
     ],
 };
-
-const fn kind(prefix: &'static str, run: Run) -> Kind {
-    Kind { prefix, run }
-}

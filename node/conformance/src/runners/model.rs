@@ -7,8 +7,8 @@ use duty::collector::{Collector, SignatureSlot};
 use serde::Deserialize;
 use serde_json::{Value, json};
 use types::{
-    AggregatorCommitteeDuty, BeaconRole, CommitteeDuty, OperatorId, PartialSignatureMessages, Root,
-    SignatureBytes, Slot, ValidatorDuty, ValidatorIndex,
+    AggregatorCommitteeDuty, BeaconRole, CommitteeDuty, CommitteeIndex, List, OperatorId,
+    PartialSignatureMessages, PublicKeyBytes, Root, SignatureBytes, Slot, ValidatorDuty, ValidatorIndex,
 };
 
 use super::output::Output;
@@ -17,6 +17,9 @@ use crate::duties::ValidatorDutyJson;
 use crate::json::{Base64, Hex, list};
 use crate::model::MemberJson;
 use crate::qbft::state::InstanceIn;
+
+/// The slot of the vectors that do not state their duty.
+pub(super) const SLOT: Slot = Slot(12);
 
 /// `CommitteeDuty`, `AggregatorCommitteeDuty`.
 #[derive(Debug, Clone, Deserialize)]
@@ -81,6 +84,25 @@ impl DutyJson {
             }
             _ => Ok(Duty::Committee(self.committee()?)),
         }
+    }
+}
+
+/// A validator's duty with the beacon committee that all vectors use.
+pub(super) fn test_duty(
+    role: BeaconRole,
+    public_key: PublicKeyBytes,
+    validator_index: ValidatorIndex,
+) -> ValidatorDuty {
+    ValidatorDuty {
+        role,
+        public_key,
+        slot: SLOT,
+        validator_index,
+        committee_index: CommitteeIndex(3),
+        committee_length: 128,
+        committees_at_slot: 36,
+        validator_committee_index: 11,
+        validator_sync_committee_indices: List::empty(),
     }
 }
 
@@ -199,9 +221,9 @@ impl Expected {
         output.check_beacon_roots(&roots.collect::<Result<Vec<_>>>()?)
     }
 
-    /// Of a start: bundles that are listed and were not sent are not looked for where nothing at all was sent.
+    /// Checks the start of a duty. The listed bundles are compared only if something was published.
     pub(super) fn check_start(&self, output: &Output) -> Result<()> {
         output.check_refusal(self.expected_error_code)?;
-        if output.said_anything { output.check_entries(&self.bundles()?) } else { Ok(()) }
+        if output.published_anything { output.check_entries(&self.bundles()?) } else { Ok(()) }
     }
 }

@@ -4,13 +4,11 @@ use anyhow::{Context, Result};
 use serde::Deserialize;
 use types::RefusalCode;
 
-use super::machine::{Held, past};
+use super::machine::{RunnerUnderTest, past};
 use super::model::{AnyDutyJson, BaseRunnerJson, Expected, RunnerJson};
 use super::processing::env;
 use super::world::World;
-use super::{File, Many, compare};
-use crate::keys::SHARE_KEYS;
-use crate::report::Outcome;
+use super::{compare, run_with_shares};
 use crate::suite::{Tests, Vector};
 
 #[derive(Deserialize)]
@@ -25,16 +23,7 @@ struct Test {
 }
 
 pub(super) fn run(vector: &Vector<'_>) -> Result<Tests> {
-    let Many { outer, tests } = vector.parse::<File<Test>>()?.into();
-    let one = |test: &Test| (test.name.clone(), outcome(vector, outer.as_deref(), test));
-    Ok(tests.iter().map(one).collect())
-}
-
-fn outcome(vector: &Vector<'_>, outer: Option<&str>, test: &Test) -> Outcome {
-    if !vector.archive.keys.has_validator_shares {
-        return Outcome::NotRun(format!("{SHARE_KEYS} is absent"));
-    }
-    run_test(vector, outer, test).into()
+    run_with_shares(vector, |test: &Test| &test.name, run_test)
 }
 
 fn run_test(vector: &Vector<'_>, outer: Option<&str>, test: &Test) -> Result<()> {
@@ -42,7 +31,7 @@ fn run_test(vector: &Vector<'_>, outer: Option<&str>, test: &Test) -> Result<()>
     let duty = test.duty.decode()?;
     let mut world = World::new(env(vector, runner)?);
     let past = match earlier(&world, runner)? {
-        Some(held) => held.into_past(),
+        Some(tested) => tested.into_past(),
         None => past(&world.env, runner, &duty)?,
     };
     world.start(&duty, past)?;
@@ -56,6 +45,6 @@ fn run_test(vector: &Vector<'_>, outer: Option<&str>, test: &Test) -> Result<()>
     compare(vector, outer, &test.name, written)
 }
 
-fn earlier(world: &World<'_>, runner: &BaseRunnerJson) -> Result<Option<Held>> {
-    runner.state.as_ref().map(|state| Held::restore(&world.env, runner, state)).transpose()
+fn earlier(world: &World<'_>, runner: &BaseRunnerJson) -> Result<Option<RunnerUnderTest>> {
+    runner.state.as_ref().map(|state| RunnerUnderTest::restore(&world.env, runner, state)).transpose()
 }

@@ -14,16 +14,16 @@ pub(super) struct Output {
     /// The bundles that were published, in order.
     bundles: Vec<PartialSignatureMessages>,
     /// Whether anything was published, consensus included.
-    pub(super) said_anything: bool,
+    pub(super) published_anything: bool,
     /// The roots of what was submitted.
     pub(super) beacon_roots: Vec<Root>,
-    /// The last refusal: its code and its words.
+    /// The last refusal: its code and its message.
     refusal: Option<(Option<RefusalCode>, String)>,
 }
 
 impl Output {
     pub(super) const fn new(fork: SsvFork) -> Self {
-        Self { fork, bundles: Vec::new(), said_anything: false, beacon_roots: Vec::new(), refusal: None }
+        Self { fork, bundles: Vec::new(), published_anything: false, beacon_roots: Vec::new(), refusal: None }
     }
 
     /// A refusal before any machine is asked.
@@ -38,7 +38,7 @@ impl Output {
     /// Signs and keeps what is published.
     pub(super) fn publish(&mut self, key: &OperatorPrivateKey, unsigned: qbft::Unsigned) -> Result<()> {
         let message = sign(key, unsigned)?;
-        self.said_anything = true;
+        self.published_anything = true;
         if message.ssv_message.msg_type == MsgType::PartialSignature {
             let bundle = PartialSignatureMessages::from_ssz_bytes(&message.ssv_message.data);
             self.bundles.push(bundle.map_err(|error| anyhow!("own bundle: {error:?}"))?);

@@ -5,16 +5,14 @@ use serde::Deserialize;
 use serde_json::Value;
 use types::{CommitteeMember, RunnerRole};
 
-use super::env::{Chosen, Env};
-use super::machine::{Held, past};
+use super::env::{Aggregators, Env};
+use super::machine::{RunnerUnderTest, past};
 use super::model::{AnyDutyJson, BaseRunnerJson, Expected, RunnerJson};
 use super::shares::Shares;
-use super::world::{World, is_committees, proposal_slot};
-use super::{File, Many, compare};
+use super::world::{World, proposal_slot};
+use super::{compare, run_with_shares};
 use crate::json::list;
-use crate::keys::SHARE_KEYS;
 use crate::model::SignedJson;
-use crate::report::Outcome;
 use crate::suite::{Tests, Vector};
 
 #[derive(Deserialize)]
@@ -36,25 +34,16 @@ struct Test {
 }
 
 pub(super) fn run(vector: &Vector<'_>) -> Result<Tests> {
-    let Many { outer, tests } = vector.parse::<File<Test>>()?.into();
-    let one = |test: &Test| (test.name.clone(), outcome(vector, outer.as_deref(), test));
-    Ok(tests.iter().map(one).collect())
-}
-
-fn outcome(vector: &Vector<'_>, outer: Option<&str>, test: &Test) -> Outcome {
-    if !vector.archive.keys.has_validator_shares {
-        return Outcome::NotRun(format!("{SHARE_KEYS} is absent"));
-    }
-    run_test(vector, outer, test).into()
+    run_with_shares(vector, |test: &Test| &test.name, run_test)
 }
 
 impl Test {
-    fn chosen(&self) -> Result<Chosen> {
+    fn aggregators(&self) -> Result<Aggregators> {
         let number = |value: &Value| value.as_u64().or_else(|| value.as_str()?.parse().ok());
         let index = |value: &Value| number(value).context("an index");
         let indices = self.beacon_aggregators.iter().map(index).collect::<Result<Vec<u64>>>()?;
         let committees = indices.into_iter().zip(self.beacon_aggregators_values.iter().copied()).collect();
-        Ok(Chosen { committees, proofs: None })
+        Ok(Aggregators { committees, proofs: None })
     }
 }
 
@@ -72,20 +61,20 @@ fn run_test(vector: &Vector<'_>, outer: Option<&str>, test: &Test) -> Result<()>
     let runner = &test.runner.base_runner;
     let role = RunnerRole::from_number(runner.runner_role_type);
     let mut env = env(vector, runner)?;
-    env.chosen = test.chosen()?;
+    env.aggregators = test.aggregators()?;
     let duty = test.duty.decode()?;
-    let held = match &runner.state {
-        Some(state) => Some(Held::restore(&env, runner, state)?),
+    let tested = match &runner.state {
+        Some(state) => Some(RunnerUnderTest::restore(&env, runner, state)?),
         None => None,
     };
     let mut world = World::new(env);
-    match held {
-        Some(held) => drop(world.hold(held)?),
+    match tested {
+        Some(tested) => drop(world.insert(tested)?),
         None => {
             let past = past(&world.env, runner, &duty)?;
             match test.dont_start_duty {
                 // The reference's runner can stand there without a duty; a duty that has not begun is what comes next to it.
-                true => drop(world.know(&duty, past)?),
+                true => drop(world.create(&duty, past)?),
                 false => world.start(&duty, past)?,
             }
         }
@@ -94,11 +83,11 @@ fn run_test(vector: &Vector<'_>, outer: Option<&str>, test: &Test) -> Result<()>
         let message = message.decode()?;
         let proposed = message.as_ref().and_then(proposal_slot);
         world.message(message)?;
-        if test.decided_slashable && is_committees(role) {
+        if test.decided_slashable && role.is_committee_role() {
             world.env.slashable.extend(proposed);
         }
     }
     test.expected.check(&world.output, true)?;
-    let held = world.machines.values().next().context("the duty is refused")?;
-    compare(vector, outer, &test.name, held.written(&world.env, false)?)
+    let tested = world.machines.values().next().context("the duty is refused")?;
+    compare(vector, outer, &test.name, tested.written(&world.env, false)?)
 }

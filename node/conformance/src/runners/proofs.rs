@@ -8,17 +8,16 @@ use duty::runner::Past;
 use serde::Deserialize;
 use serde_json::json;
 use types::{
-    AggregatorCommitteeDuty, BeaconRole, CommitteeIndex, List, SignatureBytes, Slot, SsvFork, ValidatorDuty,
-    ValidatorIndex,
+    AggregatorCommitteeDuty, BeaconRole, List, SignatureBytes, SsvFork, ValidatorDuty, ValidatorIndex,
 };
 
 use super::compare;
 use super::env::Env;
-use super::model::Duty;
+use super::model::{Duty, SLOT, test_duty};
 use super::shares::Shares;
 use super::world::World;
 use crate::json::{Base64, Hex};
-use crate::keys::{LOCAL, SHARE_KEYS};
+use crate::keys::{DEFAULT_COMMITTEE, LOCAL, SHARE_KEYS};
 use crate::model::SignedJson;
 use crate::suite::Vector;
 
@@ -32,27 +31,24 @@ struct Test {
     expected_error: String,
 }
 
-const COMMITTEE: usize = 4;
-const SLOT: Slot = Slot(12);
-
 pub(super) fn run(vector: &Vector<'_>) -> Result<()> {
     let test: Test = vector.parse()?;
     ensure!(test.expected_error.is_empty(), "an error without a number");
     let duty = duty(vector)?;
-    let member = vector.archive.keys.member(COMMITTEE)?;
+    let member = vector.archive.keys.member(DEFAULT_COMMITTEE)?;
     let mut env = Env::new(vector.archive, member, shares(vector)?)?;
     let proofs = test.proof_roots_map.iter();
     let proofs =
         proofs.map(|(Hex(proof), granted)| Ok((SignatureBytes::try_from(proof.as_slice())?, *granted)));
-    env.chosen.proofs = Some(proofs.collect::<Result<_>>()?);
+    env.aggregators.proofs = Some(proofs.collect::<Result<_>>()?);
     let mut world = World::new(env);
     world.start(&duty, Past::default())?;
     for message in &test.messages {
         world.message(message.decode()?)?;
     }
     world.output.check_refusal(0)?;
-    let held = world.machines.values().next().context("the duty is refused")?;
-    compare(vector, None, &test.name, held.written_state(&world.env)?)
+    let tested = world.machines.values().next().context("the duty is refused")?;
+    compare(vector, None, &test.name, tested.written_state(&world.env)?)
 }
 
 /// A contribution in slot 12. In a committee the entry carries the key of another validator with the same index.
@@ -63,15 +59,8 @@ fn duty(vector: &Vector<'_>) -> Result<Duty> {
         SsvFork::Boole => (*keys.validators.get(&validator_index).context(SHARE_KEYS)?, vec![0, 129, 257]),
     };
     let entry = ValidatorDuty {
-        role: BeaconRole::SyncCommitteeContribution,
-        public_key,
-        slot: SLOT,
-        validator_index,
-        committee_index: CommitteeIndex(3),
-        committee_length: 128,
-        committees_at_slot: 36,
-        validator_committee_index: 11,
         validator_sync_committee_indices: List::new(positions)?,
+        ..test_duty(BeaconRole::SyncCommitteeContribution, public_key, validator_index)
     };
     Ok(match vector.archive.fork {
         SsvFork::Alan => Duty::Validator(entry),

@@ -13,11 +13,11 @@ use types::{
     ValidatorIndex,
 };
 
+use super::env::CURRENT_EPOCH;
 use super::{File, Many};
 use crate::codes;
 use crate::json::{Base64, list};
 use crate::keys::LOCAL;
-use crate::report::Outcome;
 use crate::suite::{Tests, Vector};
 
 #[derive(Deserialize)]
@@ -39,15 +39,8 @@ struct Test {
 
 pub(super) fn run(vector: &Vector<'_>) -> Result<Tests> {
     let Many { tests, .. } = vector.parse::<File<Test>>()?.into();
-    Ok(tests.iter().map(|test| (test.name.clone(), outcome(vector, test))).collect())
+    Ok(tests.iter().map(|test| (test.name.clone(), run_test(vector, test).into())).collect())
 }
-
-fn outcome(vector: &Vector<'_>, test: &Test) -> Outcome {
-    run_test(vector, test).into()
-}
-
-/// An epoch after every one of the vectors but the one that must lie in the future.
-const CURRENT_EPOCH: Epoch = Epoch(400_000);
 
 /// The check of one validator's duty, in the slot that the value names: the reference looks at no other. Blocks are never slashable.
 fn duty_check(vector: &Vector<'_>, test: &Test, role: BeaconRole) -> Box<dyn ValueCheck> {

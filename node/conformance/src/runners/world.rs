@@ -6,20 +6,19 @@ use anyhow::{Context, Result, ensure};
 use crypto::threshold::CoefficientCache;
 use duty::runner::{Fetch, Fetched, Past, Submission};
 use duty::{Effect, Input, recombine};
-use qbft::VerifySigner;
 use rand_chacha::ChaCha20Rng;
 use rand_chacha::rand_core::SeedableRng;
-use sha2::{Digest, Sha256};
 use types::{
-    Decode, MsgType, PartialSignatureMessages, QbftMessage, QbftMessageType, RefusalCode, RunnerRole,
-    SignedSsvMessage, Slot,
+    Decode, MsgType, PartialSignatureMessages, QbftMessage, QbftMessageType, RefusalCode, SignedSsvMessage,
+    Slot,
 };
 
 use super::beacon;
 use super::env::Env;
-use super::machine::{Held, Machine};
+use super::machine::{Machine, RunnerUnderTest};
 use super::model::Duty;
 use super::output::Output;
+use crate::qbft::world::signatures_verify;
 
 /// One machine for each role and slot.
 type Key = (i32, Slot);
@@ -27,7 +26,7 @@ type Key = (i32, Slot);
 /// A committee or validator under test, and what came out of it.
 pub(super) struct World<'a> {
     pub(super) env: Env<'a>,
-    pub(super) machines: BTreeMap<Key, Held>,
+    pub(super) machines: BTreeMap<Key, RunnerUnderTest>,
     cache: CoefficientCache,
     rng: ChaCha20Rng,
     pub(super) output: Output,
@@ -40,25 +39,25 @@ impl<'a> World<'a> {
         Self { env, machines: BTreeMap::new(), cache, rng, output }
     }
 
-    /// Takes a machine in.
-    pub(super) fn hold(&mut self, held: Held) -> Result<Key> {
-        let key = (held.role().number(), held.slot());
-        ensure!(self.machines.insert(key, held).is_none(), "a second duty for a slot");
+    /// Adds a machine.
+    pub(super) fn insert(&mut self, tested: RunnerUnderTest) -> Result<Key> {
+        let key = (tested.role().number(), tested.slot());
+        ensure!(self.machines.insert(key, tested).is_none(), "a second duty for a slot");
         Ok(key)
     }
 
     /// Starts a duty, up to the point where it waits for others.
     pub(super) fn start(&mut self, duty: &Duty, past: Past) -> Result<()> {
-        match self.know(duty, past)? {
+        match self.create(duty, past)? {
             Some(key) => self.begin(key),
             None => Ok(()),
         }
     }
 
-    /// A machine for a duty that does not begin; `None` if the duty is refused.
-    pub(super) fn know(&mut self, duty: &Duty, past: Past) -> Result<Option<Key>> {
-        match Held::new(&self.env, duty, past)? {
-            Ok(held) => self.hold(held).map(Some),
+    /// Adds the machine of a duty without beginning it; `None` if the duty is refused.
+    pub(super) fn create(&mut self, duty: &Duty, past: Past) -> Result<Option<Key>> {
+        match RunnerUnderTest::new(&self.env, duty, past)? {
+            Ok(tested) => self.insert(tested).map(Some),
             Err(refusal) => {
                 self.output.refused(&refusal);
                 Ok(None)
@@ -68,8 +67,8 @@ impl<'a> World<'a> {
 
     /// Lets a duty begin.
     pub(super) fn begin(&mut self, key: Key) -> Result<()> {
-        let held = self.machines.get_mut(&key).context("no such duty")?;
-        held.begun = true;
+        let tested = self.machines.get_mut(&key).context("no such duty")?;
+        tested.begun = true;
         self.feed(key, Input::Begin)
     }
 
@@ -84,9 +83,7 @@ impl<'a> World<'a> {
             self.output.refuse(code);
             return Ok(());
         }
-        let digest = Sha256::digest(message.ssv_message.signed_bytes()).into();
-        let mut signatures = message.operator_ids.iter().zip(&message.signatures);
-        if !signatures.all(|(signer, signature)| self.env.verifier.verify(*signer, &digest, signature)) {
+        if !signatures_verify(&self.env.verifier, &message) {
             self.output.refuse(RefusalCode::SsvMessageHasInvalidSignature);
             return Ok(());
         }
@@ -94,7 +91,7 @@ impl<'a> World<'a> {
         self.feed(key, Input::Message(message))
     }
 
-    /// What has no machine of its own is for any other to refuse, of its role if there is one.
+    /// The machine of the message's role and slot. Failing that, one of its role or any other, which then refuses it.
     fn addressee(&self, message: &SignedSsvMessage) -> Option<Key> {
         let role = message.ssv_message.msg_id.role().number();
         let exact = slot_of(message).map(|slot| (role, slot)).filter(|key| self.machines.contains_key(key));
@@ -105,7 +102,7 @@ impl<'a> World<'a> {
     fn feed(&mut self, key: Key, input: Input) -> Result<()> {
         let mut inputs = VecDeque::from([input]);
         while let Some(input) = inputs.pop_front() {
-            let step = match self.machines.get_mut(&key).map(|held| &mut held.machine) {
+            let step = match self.machines.get_mut(&key).map(|tested| &mut tested.machine) {
                 Some(Machine::Committee(runner)) => runner.step(input),
                 Some(Machine::Other(runner)) => runner.step(input),
                 None => anyhow::bail!("no such duty at this slot"),
@@ -209,9 +206,4 @@ pub(super) fn proposal_slot(message: &SignedSsvMessage) -> Option<Slot> {
     }
     let inner = QbftMessage::from_ssz_bytes(&message.ssv_message.data).ok()?;
     (inner.msg_type == QbftMessageType::Proposal).then_some(inner.height)
-}
-
-/// Whether the machines of a role belong to a committee.
-pub(super) fn is_committees(role: RunnerRole) -> bool {
-    matches!(role, RunnerRole::Committee | RunnerRole::AggregatorCommittee)
 }

@@ -24,20 +24,15 @@ pub(super) fn run(vector: &Vector<'_>) -> Result<()> {
     for message in &test.messages {
         // Our type cannot be without a message inside: such bytes do not decode, and the reference's code is given for that.
         let Some(message) = message.decode()? else {
-            let code = RefusalCode::NilSsvMessage;
-            codes::check(
+            codes::check_code(
                 vector.archive.fork,
                 test.expected_error_code,
-                Some((Some(code), code.to_string())),
+                Some(RefusalCode::NilSsvMessage),
             )?;
             continue;
         };
         let refusal = message.validate().err();
-        codes::check(
-            vector.archive.fork,
-            test.expected_error_code,
-            refusal.map(|code| (Some(code), code.to_string())),
-        )?;
+        codes::check_code(vector.archive.fork, test.expected_error_code, refusal)?;
         for (index, pem) in test.keys.iter().enumerate() {
             let key = OperatorPublicKey::from_pem(std::str::from_utf8(pem.bytes())?)?;
             let signature = message.signatures.get(index).context("fewer signatures than keys")?;

@@ -16,7 +16,7 @@ mod rebuilt;
 mod signed;
 mod size;
 
-use crate::suite::{Kind, Run, Suite};
+use crate::suite::{Run, Suite, kind};
 
 pub use consensus_data::blocks;
 pub use rebuilt::families as rebuilt;
@@ -52,7 +52,3 @@ pub const SUITE: Suite = Suite {
         kind("ssvmsg.EncodingTest", Run::With(encoding::ssv_message)),
     ],
 };
-
-const fn kind(prefix: &'static str, run: Run) -> Kind {
-    Kind { prefix, run }
-}

@@ -23,8 +23,7 @@ pub(super) fn run(vector: &Vector<'_>) -> Result<()> {
     let test: Test = vector.parse()?;
     let member = test.committee_member.decode()?;
     let message = test.message.require()?;
-    let refusal = message.validate().err().map(|code| (Some(code), code.to_string()));
-    codes::check(vector.archive.fork, test.expected_error_code, refusal)?;
+    codes::check_code(vector.archive.fork, test.expected_error_code, message.validate().err())?;
     let signers: BTreeSet<_> = message.operator_ids.iter().collect();
     let quorum = member.thresholds().has_quorum(signers.len());
     ensure!(

@@ -1,6 +1,6 @@
 //! `*.EncodingTest`: bytes decode, encode back to the same bytes, and have the published root.
 
-use anyhow::{Context, Result, anyhow, ensure};
+use anyhow::{Context, Result, ensure};
 use serde::Deserialize;
 use types::consensus_data::{AggregatorCommitteeConsensusData, ProposerConsensusData};
 use types::{
@@ -8,6 +8,7 @@ use types::{
     TreeHash,
 };
 
+use crate::compare::round_trip;
 use crate::json::Base64;
 use crate::suite::Vector;
 
@@ -20,9 +21,7 @@ struct Test {
 
 fn check<T: Decode + Encode>(vector: &Vector<'_>, root: impl Fn(&T) -> Option<Root>) -> Result<()> {
     let test: Test = vector.parse()?;
-    let bytes = test.data.bytes();
-    let decoded = T::from_ssz_bytes(bytes).map_err(|error| anyhow!("does not decode: {error:?}"))?;
-    ensure!(decoded.as_ssz_bytes() == bytes, "encodes to other bytes");
+    let decoded: T = round_trip(test.data.bytes())?;
     let Some(root) = root(&decoded) else { return Ok(()) };
     let expected = Root::from(test.expected_root.context("no root in the vector")?);
     ensure!(root == expected, "root: expected {expected}, got {root}");

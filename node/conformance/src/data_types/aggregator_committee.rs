@@ -75,9 +75,5 @@ impl DataJson {
 pub(super) fn run(vector: &Vector<'_>) -> Result<()> {
     let test: Test = vector.parse()?;
     let refusal = test.agg_comm_consensus_data.decode()?.validate().err();
-    codes::check(
-        vector.archive.fork,
-        test.expected_error_code,
-        refusal.map(|code| (Some(code), code.to_string())),
-    )
+    codes::check_code(vector.archive.fork, test.expected_error_code, refusal)
 }
