@@ -1,5 +1,5 @@
-//! What tests of whole networks are made with: [`switch`], the network between nodes that run as processes of their own, and
-//! [`outsider`], what processes share that join a running network beside its operators.
+//! Tools for tests of whole networks: [`switch`] emulates the links between nodes that run as separate processes, and
+//! [`outsider`] reads the command line of the test peers that join such a network.
 
 pub mod outsider;
 pub mod switch;

@@ -1,14 +1,15 @@
-//! What the processes share that join a running network beside its operators, to look at it or to disturb it from there: the words
-//! they are started with, and what follows from them.
+//! The command line of the test peers that join a running network: `listener`, `talker` and `traitor`.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::net::IpAddr;
 use std::path::PathBuf;
+use std::str::FromStr;
 
-use network::{NetworkKey, Topic};
+use network::{NetworkConfig, NetworkKey, Topic};
 use types::rules::RulesError;
 use types::{NetworkRules, OperatorId, SsvFork, SubnetId};
 
-/// What is wrong with the words. All of it is for the caller to mend.
+/// What is wrong with the command line.
 #[derive(Debug, thiserror::Error)]
 pub enum ArgumentError {
     /// A word where an option belongs.
@@ -20,6 +21,9 @@ pub enum ArgumentError {
     /// An option that must be given is not.
     #[error("--{0} is missing")]
     Missing(&'static str),
+    /// An option whose value does not parse.
+    #[error("--{0} has an invalid value")]
+    Invalid(&'static str),
     /// A committee that is no list of numbers.
     #[error("{0} is no list of operators' numbers with commas between them")]
     Committee(String),
@@ -39,7 +43,7 @@ pub enum ArgumentError {
     Rules(#[from] RulesError),
 }
 
-/// The words: options that are given once, and the two that are given any number of times.
+/// The command line: options that are given once, and the two that are given any number of times.
 #[derive(Debug, Default, PartialEq, Eq)]
 pub struct Arguments {
     given: BTreeMap<String, String>,
@@ -78,6 +82,31 @@ impl Arguments {
     /// [`ArgumentError::Missing`].
     pub fn text(&self, name: &'static str) -> Result<&str, ArgumentError> {
         self.given.get(name).map(String::as_str).ok_or(ArgumentError::Missing(name))
+    }
+
+    /// The parsed value of an option.
+    ///
+    /// # Errors
+    /// [`ArgumentError::Missing`] or [`ArgumentError::Invalid`].
+    pub fn parse<T: FromStr>(&self, name: &'static str) -> Result<T, ArgumentError> {
+        self.text(name)?.parse().map_err(|_| ArgumentError::Invalid(name))
+    }
+
+    /// The configuration of a peer with this key, from `--listen`, `--tcp`, `--udp` and `--bootnode`.
+    ///
+    /// # Errors
+    /// As [`Self::parse`].
+    pub fn network_config(&self, key: NetworkKey) -> Result<NetworkConfig, ArgumentError> {
+        let listen: IpAddr = self.parse("listen")?;
+        Ok(NetworkConfig {
+            key,
+            listen,
+            tcp_port: self.parse("tcp")?,
+            udp_port: self.parse("udp")?,
+            external_address: Some(listen),
+            bootnodes: self.bootnodes.clone(),
+            ..NetworkConfig::loopback()
+        })
     }
 
     /// The rules in the network file (`--network`).
@@ -138,6 +167,14 @@ mod tests {
             read("--network /nowhere/at.all").unwrap().rules(),
             Err(ArgumentError::File { .. })
         ));
+    }
+
+    #[test]
+    fn an_invalid_value_names_its_option() {
+        let read = read("--tcp 13001 --share 0").unwrap();
+        assert_eq!(read.parse::<u16>("tcp").unwrap(), 13_001);
+        let error = read.parse::<std::num::NonZeroU64>("share").unwrap_err();
+        assert_eq!(error.to_string(), "--share has an invalid value");
     }
 
     /// The subnets are those of `types`, and two committees may share one.

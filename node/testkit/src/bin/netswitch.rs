@@ -14,7 +14,7 @@ use testkit::switch::control::{Command, parse};
 use testkit::switch::router::Router;
 
 /// The longest line that is read.
-const MOST_LINE_BYTES: u64 = 4096;
+const MAX_LINE_BYTES: u64 = 4096;
 
 struct Arguments {
     prefix: String,
@@ -41,7 +41,7 @@ fn serve(stream: UnixStream, router: &Router) -> std::io::Result<bool> {
     let mut reader = BufReader::new(stream);
     loop {
         let mut line = String::new();
-        if std::io::Read::take(&mut reader, MOST_LINE_BYTES).read_line(&mut line)? == 0 {
+        if std::io::Read::take(&mut reader, MAX_LINE_BYTES).read_line(&mut line)? == 0 {
             return Ok(false);
         }
         match parse(&line, &router.conditions()) {

@@ -1,5 +1,5 @@
-//! A peer that talks without end: it joins the first subnets, says its share of what the main network says on so many, and believes everything. It is the
-//! network part of a node alone, so that ten of them under load find room on one machine.
+//! A load peer: it joins the first subnets, publishes its share of the main network's message rate on them, and accepts every message. It is only the
+//! network part of a node, so that ten of them fit on one machine.
 //!
 //! ```text
 //! talker --network network.toml --key 64-HEX-DIGITS --listen 10.77.1.1 --tcp 13001 --udp 12001 --subnets 16 --share 10 --socket talker.sock [--bootnode enr:..]
@@ -10,12 +10,12 @@
 
 use std::error::Error;
 use std::io::Write;
-use std::net::IpAddr;
+use std::num::NonZeroU64;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
-use network::{Network, NetworkConfig, NetworkEvent, NetworkHandle, PeerRecord, PeerState, Topic, Verdict};
+use network::{Network, NetworkEvent, NetworkHandle, PeerRecord, PeerState, Topic, Verdict};
 use rand::RngCore;
 use testkit::outsider::{Arguments, network_key};
 use tokio::io::{AsyncBufReadExt, AsyncWriteExt, BufReader};
@@ -30,22 +30,23 @@ const PER_SUBNET: u64 = 14;
 /// A usual message.
 const BYTES: usize = 700;
 
-/// Says something on each topic in turn, `share` of these nodes together as much as the main network.
-async fn talk(network: NetworkHandle, topics: Vec<Topic>, share: u64) {
+/// Publishes on each topic in turn. `share` such peers together reach the main network's rate.
+async fn talk(network: NetworkHandle, topics: Vec<Topic>, share: NonZeroU64) {
     let a_second = u64::try_from(topics.len()).unwrap_or(u64::MAX).saturating_mul(PER_SUBNET);
-    let mut next =
-        tokio::time::interval(Duration::from_micros(1_000_000_u64.saturating_mul(share) / a_second.max(1)));
+    let mut next = tokio::time::interval(Duration::from_micros(
+        1_000_000_u64.saturating_mul(share.get()) / a_second.max(1),
+    ));
     next.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
     for topic in topics.iter().cycle() {
         next.tick().await;
         let mut data = vec![0; BYTES];
         rand::rng().fill_bytes(&mut data);
-        // Nobody may be there; that is what this is about.
+        // It may have no peers at the moment: the tests cut it off.
         let _ = network.publish(*topic, data).await;
     }
 }
 
-async fn believe(network: NetworkHandle, mut events: mpsc::Receiver<NetworkEvent>, heard: Arc<AtomicU64>) {
+async fn accept_all(network: NetworkHandle, mut events: mpsc::Receiver<NetworkEvent>, heard: Arc<AtomicU64>) {
     while let Some(event) = events.recv().await {
         match event {
             NetworkEvent::Message(message) => {
@@ -109,24 +110,16 @@ async fn serve(stream: UnixStream, network: NetworkHandle, heard: Arc<AtomicU64>
 #[tokio::main(flavor = "current_thread")]
 async fn main() -> Result<(), Failure> {
     let arguments = Arguments::read(std::env::args().skip(1))?;
-    let listen: IpAddr = arguments.text("listen")?.parse()?;
-    let config = NetworkConfig {
-        key: network_key(arguments.text("key")?)?,
-        listen,
-        tcp_port: arguments.text("tcp")?.parse()?,
-        udp_port: arguments.text("udp")?.parse()?,
-        external_address: Some(listen),
-        bootnodes: arguments.bootnodes.clone(),
-        ..NetworkConfig::loopback()
-    };
+    let share = arguments.parse("share")?;
+    let config = arguments.network_config(network_key(arguments.text("key")?)?)?;
     let (network, events) = Network::start(config, Arc::new(arguments.rules()?)).await?;
-    let subnets = (0..arguments.text("subnets")?.parse()?).filter_map(SubnetId::new);
+    let subnets = (0..arguments.parse("subnets")?).filter_map(SubnetId::new);
     let topics: Vec<_> = subnets.map(|subnet| Topic { fork: SsvFork::Alan, subnet }).collect();
     network.subscribe(topics.iter().copied()).await?;
 
     let heard = Arc::<AtomicU64>::default();
-    tokio::spawn(believe(network.clone(), events, Arc::clone(&heard)));
-    tokio::spawn(talk(network.clone(), topics, arguments.text("share")?.parse()?));
+    tokio::spawn(accept_all(network.clone(), events, Arc::clone(&heard)));
+    tokio::spawn(talk(network.clone(), topics, share));
     let path = arguments.text("socket")?;
     // Left behind by one that was killed.
     let _ = std::fs::remove_file(path);

@@ -1,6 +1,6 @@
 //! What happens to a packet between two nodes: cut off, lost, or delivered after a while.
 //!
-//! Each pair of nodes is a line of its own length: its delay is drawn once from the configured range and is the same in both
+//! Each pair of nodes has a link of its own: its delay is drawn once from the configured range and is the same in both
 //! directions. Jitter is drawn for each packet and added. Packets of one direction do not overtake each other, as on a real path:
 //! a packet that would arrive before the one ahead of it arrives with it.
 
@@ -46,27 +46,27 @@ impl Conditions {
 pub enum Fate {
     /// It arrives at this time.
     Arrives(Duration),
-    /// The line swallowed it.
+    /// Lost at random.
     Lost,
-    /// There is no line at the moment.
+    /// The two nodes are partitioned.
     CutOff,
 }
 
-/// The lines between all nodes. Times are since the start.
+/// The links between all nodes. Times are since the start.
 #[derive(Debug)]
 pub struct Links {
     seed: u64,
-    chance: ChaCha8Rng,
+    rng: ChaCha8Rng,
     conditions: Conditions,
     /// The latest arrival of each direction.
     latest: HashMap<(NodeNumber, NodeNumber), Duration>,
 }
 
 impl Links {
-    /// Lines with the chance of this seed.
+    /// Links whose randomness follows from this seed.
     #[must_use]
     pub fn new(seed: u64, conditions: Conditions) -> Self {
-        Self { seed, chance: ChaCha8Rng::seed_from_u64(seed), conditions, latest: HashMap::new() }
+        Self { seed, rng: ChaCha8Rng::seed_from_u64(seed), conditions, latest: HashMap::new() }
     }
 
     /// What the network is like now.
@@ -80,13 +80,13 @@ impl Links {
         self.conditions = conditions;
     }
 
-    /// The length of the line between two nodes, the same in both directions.
+    /// The delay of the link between two nodes, the same in both directions.
     #[must_use]
     pub fn delay(&self, one: NodeNumber, other: NodeNumber) -> Duration {
         let (low, high) = (one.min(other).get(), one.max(other).get());
         let pair = u64::from(low) << 8 | u64::from(high);
-        let mut chance = ChaCha8Rng::seed_from_u64(self.seed ^ (pair << 32));
-        Duration::from_millis(chance.random_range(self.conditions.delay_millis.clone()).into())
+        let mut rng = ChaCha8Rng::seed_from_u64(self.seed ^ (pair << 32));
+        Duration::from_millis(rng.random_range(self.conditions.delay_millis.clone()).into())
     }
 
     /// Decides about a packet that was sent `now`.
@@ -94,11 +94,10 @@ impl Links {
         if !self.conditions.joined(from, to) {
             return Fate::CutOff;
         }
-        if self.chance.random_range(0..1_000_000) < self.conditions.loss_ppm {
+        if self.rng.random_range(0..1_000_000) < self.conditions.loss_ppm {
             return Fate::Lost;
         }
-        let jitter =
-            Duration::from_millis(self.chance.random_range(0..=self.conditions.jitter_millis).into());
+        let jitter = Duration::from_millis(self.rng.random_range(0..=self.conditions.jitter_millis).into());
         let arrival = now + self.delay(from, to) + jitter;
         let latest = self.latest.entry((from, to)).or_default();
         *latest = arrival.max(*latest);

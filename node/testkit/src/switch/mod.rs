@@ -3,7 +3,7 @@
 //! Nodes are numbered from 1; node `n` has the address 10.77.`n`.1: a network of its own, since discovery bounds how many nodes of
 //! one it takes up. A packet that a node sends comes out of its device
 //! ([`router`]), is lost or given a time of arrival ([`link`]), waits ([`queue`]) and goes into the device of its receiver.
-//! What the network is like is told line by line over a Unix socket ([`control`]) while it runs. All chance comes from one seed.
+//! What the network is like is told line by line over a Unix socket ([`control`]) while it runs. All randomness comes from one seed.
 //!
 //! It stands in for the kernel's network emulation where that is not built in. The binary is `netswitch`; `scripts/netns` puts
 //! nodes into namespaces around it.
@@ -14,17 +14,17 @@ pub mod queue;
 pub mod router;
 
 /// The most nodes a network has: what the third byte of the address can tell.
-pub const MOST_NODES: u8 = 250;
+pub const MAX_NODES: u8 = 250;
 
 /// A node, from 1.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct NodeNumber(u8);
 
 impl NodeNumber {
-    /// A number from 1 to [`MOST_NODES`].
+    /// A number from 1 to [`MAX_NODES`].
     #[must_use]
     pub const fn new(number: u8) -> Option<Self> {
-        if number >= 1 && number <= MOST_NODES { Some(Self(number)) } else { None }
+        if number >= 1 && number <= MAX_NODES { Some(Self(number)) } else { None }
     }
 
     /// The number.

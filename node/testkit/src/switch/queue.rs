@@ -11,7 +11,7 @@ pub const CAPACITY: usize = 65_536;
 
 /// A packet that will arrive.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Flight {
+pub struct Delivery {
     /// When, since the start.
     pub arrives: Duration,
     /// Where.
@@ -52,11 +52,11 @@ impl Queue {
 
     /// Adds a packet. False if there is no room: it is dropped.
     #[must_use]
-    pub fn push(&mut self, flight: Flight) -> bool {
+    pub fn push(&mut self, delivery: Delivery) -> bool {
         if self.heap.len() >= self.capacity {
             return false;
         }
-        let Flight { arrives, to, packet } = flight;
+        let Delivery { arrives, to, packet } = delivery;
         self.heap.push(Reverse(Entry { arrives, number: self.sent, to, packet }));
         self.sent = self.sent.wrapping_add(1);
         true
@@ -69,11 +69,11 @@ impl Queue {
     }
 
     /// Takes a packet that has arrived by `now`.
-    pub fn pop(&mut self, now: Duration) -> Option<Flight> {
+    pub fn pop(&mut self, now: Duration) -> Option<Delivery> {
         if self.next_arrival()? > now {
             return None;
         }
-        self.heap.pop().map(|Reverse(Entry { arrives, to, packet, .. })| Flight { arrives, to, packet })
+        self.heap.pop().map(|Reverse(Entry { arrives, to, packet, .. })| Delivery { arrives, to, packet })
     }
 }
 
@@ -81,33 +81,33 @@ impl Queue {
 mod tests {
     use super::*;
 
-    fn flight(millis: u64, packet: u8) -> Flight {
+    fn delivery(millis: u64, packet: u8) -> Delivery {
         let to = NodeNumber::new(1).unwrap();
-        Flight { arrives: Duration::from_millis(millis), to, packet: vec![packet] }
+        Delivery { arrives: Duration::from_millis(millis), to, packet: vec![packet] }
     }
 
     #[test]
     fn packets_leave_by_arrival_and_then_as_they_came() {
         let mut queue = Queue::default();
-        for sent in [flight(20, 1), flight(10, 2), flight(20, 3), flight(30, 4)] {
+        for sent in [delivery(20, 1), delivery(10, 2), delivery(20, 3), delivery(30, 4)] {
             assert!(queue.push(sent));
         }
         let at = Duration::from_millis;
         assert_eq!(queue.pop(at(9)), None);
         assert_eq!(queue.next_arrival(), Some(at(10)));
         let order: Vec<u8> =
-            std::iter::from_fn(|| queue.pop(at(20))).map(|flight| flight.packet[0]).collect();
+            std::iter::from_fn(|| queue.pop(at(20))).map(|delivery| delivery.packet[0]).collect();
         assert_eq!(order, [2, 1, 3]);
-        assert_eq!(queue.pop(at(30)), Some(flight(30, 4)));
+        assert_eq!(queue.pop(at(30)), Some(delivery(30, 4)));
         assert_eq!(queue.next_arrival(), None);
     }
 
     #[test]
     fn a_full_queue_drops() {
         let mut queue = Queue::with_capacity(2);
-        assert!(queue.push(flight(1, 1)) && queue.push(flight(1, 2)));
-        assert!(!queue.push(flight(0, 3)));
+        assert!(queue.push(delivery(1, 1)) && queue.push(delivery(1, 2)));
+        assert!(!queue.push(delivery(0, 3)));
         assert!(queue.pop(Duration::from_millis(1)).is_some());
-        assert!(queue.push(flight(1, 4)));
+        assert!(queue.push(delivery(1, 4)));
     }
 }

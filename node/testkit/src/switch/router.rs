@@ -9,19 +9,19 @@ use tun_rs::{DeviceBuilder, SyncDevice};
 
 use super::NodeNumber;
 use super::link::{Conditions, Fate, Links};
-use super::queue::{Flight, Queue};
+use super::queue::{Delivery, Queue};
 
 /// The largest packet a device takes; a node's device has the usual 1500 bytes.
-const MOST_BYTES: usize = 65_535;
+const MAX_BYTES: usize = 65_535;
 
 /// Packets so far.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct Stats {
     /// Put into the receiver's device.
     pub delivered: u64,
-    /// Swallowed by a line.
+    /// Lost at random.
     pub lost: u64,
-    /// Sent over a line that was cut.
+    /// Sent across a partition.
     pub cut_off: u64,
     /// Dropped because too many were on their way.
     pub overflowed: u64,
@@ -101,7 +101,7 @@ impl Router {
     /// Takes packets out of a node's device for ever. A device that is down, or on its way into a namespace, gives errors.
     fn read(&self, from: NodeNumber) {
         let Some(device) = self.device(from) else { return };
-        let mut buffer = vec![0; MOST_BYTES];
+        let mut buffer = vec![0; MAX_BYTES];
         loop {
             match device.recv(&mut buffer) {
                 Ok(length) => self.take(from, buffer.get(..length).unwrap_or_default()),
@@ -121,7 +121,7 @@ impl Router {
         match state.links.send(from, to, now) {
             Fate::Arrives(arrives) => {
                 let is_next = state.queue.next_arrival().is_none_or(|next| arrives < next);
-                if !state.queue.push(Flight { arrives, to, packet: packet.to_vec() }) {
+                if !state.queue.push(Delivery { arrives, to, packet: packet.to_vec() }) {
                     state.stats.overflowed += 1;
                 } else if is_next {
                     self.state.1.notify_one();
@@ -137,11 +137,11 @@ impl Router {
         let mut state = self.state();
         loop {
             let now = self.start.elapsed();
-            if let Some(flight) = state.queue.pop(now) {
+            if let Some(delivery) = state.queue.pop(now) {
                 state.stats.delivered += 1;
                 drop(state);
                 // A device that is down loses its packets, like a cable that is pulled out.
-                let _ = self.device(flight.to).map(|device| device.send(&flight.packet));
+                let _ = self.device(delivery.to).map(|device| device.send(&delivery.packet));
                 state = self.state();
                 continue;
             }

@@ -8,15 +8,14 @@ use types::{
     SignedSsvMessage, Slot,
 };
 
-use crate::seal::Seal;
+use crate::signer::Signer;
 
 /// Slots of which it is remembered what was forged.
 const REMEMBERED_SLOTS: u64 = 64;
 
 /// Turns other operators' bundles into bad ones of its own, one for each that an honest operator would send.
-#[derive(Default)]
 pub struct Forger {
-    pub committees: Vec<Vec<OperatorId>>,
+    committees: Vec<Vec<OperatorId>>,
     /// What was forged already: a second bundle of the kind would be refused by its rules, not by its signatures.
     done: BTreeSet<(Slot, MessageId, u64)>,
 }
@@ -27,14 +26,14 @@ impl Forger {
     }
 
     /// The bad bundle that answers what was heard; none for other messages, own ones, and bundles that were answered before.
-    pub fn forge(&mut self, seal: &Seal, heard: &SignedSsvMessage) -> Option<SignedSsvMessage> {
+    pub fn forge(&mut self, signer: &Signer, heard: &SignedSsvMessage) -> Option<SignedSsvMessage> {
         let author = heard.operator_ids.first().copied()?;
         // Topics are shared, and in another committee's name it would be refused before anybody looks at a signature. The ids
         // of validators' own duties do not tell whose they are.
         let id = heard.ssv_message.msg_id;
         let is_mine = self.committees.iter().any(|all| CommitteeId::of(all) == id.committee_id());
         if heard.ssv_message.msg_type != MsgType::PartialSignature
-            || author == seal.operator
+            || author == signer.operator
             || !(id.role().is_committee_role() && is_mine)
         {
             return None;
@@ -46,11 +45,11 @@ impl Forger {
         let oldest = Slot(bundle.slot.get().saturating_sub(REMEMBERED_SLOTS));
         self.done.retain(|(slot, ..)| *slot >= oldest);
         let signed_by_me = bundle.messages.iter().cloned().map(|mut entry| {
-            entry.signer = seal.operator;
+            entry.signer = signer.operator;
             entry
         });
         bundle.messages = List::collect(signed_by_me).ok()?;
-        seal.close(MsgType::PartialSignature, id, bundle.as_ssz_bytes())
+        signer.sign(MsgType::PartialSignature, id, bundle.as_ssz_bytes())
     }
 }
 
@@ -64,8 +63,8 @@ mod tests {
         ValidatorIndex,
     };
 
-    fn seal(operator: u64) -> Seal {
-        Seal { operator: OperatorId(operator), key: OperatorPrivateKey::generate().unwrap() }
+    fn signer(operator: u64) -> Signer {
+        Signer { operator: OperatorId(operator), key: OperatorPrivateKey::generate().unwrap() }
     }
 
     fn heard(author: u64, slot: u64) -> SignedSsvMessage {
@@ -86,7 +85,7 @@ mod tests {
         };
         let committee = CommitteeId::of(&committee.map(OperatorId));
         let msg_id = MessageId::committee(DomainType([0, 0, 4, 3]), RunnerRole::Committee, &committee);
-        seal(author).close(MsgType::PartialSignature, msg_id, bundle.as_ssz_bytes()).unwrap()
+        signer(author).sign(MsgType::PartialSignature, msg_id, bundle.as_ssz_bytes()).unwrap()
     }
 
     fn forger() -> Forger {
@@ -95,7 +94,7 @@ mod tests {
 
     #[test]
     fn a_bundle_comes_back_in_the_own_name_with_the_other_share_s_signature() {
-        let own = seal(2);
+        let own = signer(2);
         let forged = forger().forge(&own, &heard(1, 40)).unwrap();
         assert_eq!(forged.operator_ids.to_vec(), [OperatorId(2)]);
         let digest = forged.ssv_message.signed_digest();
@@ -108,7 +107,7 @@ mod tests {
 
     #[test]
     fn one_bundle_of_a_kind_is_answered_once_and_neither_own_nor_foreign_ones() {
-        let (own, mut forger) = (seal(2), forger());
+        let (own, mut forger) = (signer(2), forger());
         let mut answers = |heard| forger.forge(&own, &heard).is_some();
         assert!(answers(heard(1, 40)));
         assert!(!answers(heard(3, 40)));

@@ -8,13 +8,12 @@
 //! ```
 
 mod forger;
-mod seal;
+mod signer;
 mod spoiler;
 
 use std::error::Error;
 use std::fs;
 use std::io::Write;
-use std::net::IpAddr;
 use std::sync::Arc;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
@@ -26,12 +25,12 @@ use tokio::time::Instant;
 use types::{Decode, Encode, NetworkRules, OperatorId, Round, SignedSsvMessage, Slot, SsvFork, SubnetId};
 
 use forger::Forger;
-use seal::Seal;
+use signer::Signer;
 use spoiler::Conduct;
 
 type Failure = Box<dyn Error>;
 
-/// After the moment from which on peers let a round change pass.
+/// How long after peers begin to accept a round change it is sent.
 const MARGIN: Duration = Duration::from_millis(30);
 /// Rounds asked for in a slot. The committee decides in one of them.
 const ROUNDS: u64 = 4;
@@ -42,26 +41,16 @@ fn open_key(arguments: &Arguments) -> Result<OperatorPrivateKey, Failure> {
     Ok(OperatorKeyFile::parse(&fs::read_to_string(arguments.text("key")?)?)?.open(Some(&password))?)
 }
 
-fn fork(name: &str) -> Result<SsvFork, Failure> {
-    match name {
-        "alan" => Ok(SsvFork::Alan),
-        "boole" => Ok(SsvFork::Boole),
-        other => Err(format!("there is no fork {other}").into()),
-    }
+fn fork(name: &str) -> Result<SsvFork, String> {
+    SsvFork::ALL
+        .into_iter()
+        .find(|fork| fork.name() == name)
+        .ok_or_else(|| format!("there is no fork {name}"))
 }
 
 fn config(arguments: &Arguments, fork: SsvFork) -> Result<NetworkConfig, Failure> {
-    let listen: IpAddr = arguments.text("listen")?.parse()?;
-    Ok(NetworkConfig {
-        key: network_key(&fs::read_to_string(arguments.text("network-key")?)?)?,
-        listen,
-        tcp_port: arguments.text("tcp")?.parse()?,
-        udp_port: arguments.text("udp")?.parse()?,
-        external_address: Some(listen),
-        bootnodes: arguments.bootnodes.clone(),
-        fork,
-        ..NetworkConfig::loopback()
-    })
+    let key = network_key(&fs::read_to_string(arguments.text("network-key")?)?)?;
+    Ok(NetworkConfig { fork, ..arguments.network_config(key)? })
 }
 
 /// The quick rounds of the chain's slots as they go by.
@@ -101,15 +90,14 @@ async fn main() -> Result<(), Failure> {
     let rules = Arc::new(arguments.rules()?);
     let name = arguments.text("conduct")?;
     let conduct = Conduct::named(name).ok_or_else(|| format!("there is no conduct {name}"))?;
-    let genesis = Duration::from_millis(arguments.text("genesis-millis")?.parse()?);
+    let genesis = Duration::from_millis(arguments.parse("genesis-millis")?);
     let genesis = UNIX_EPOCH.checked_add(genesis).ok_or("genesis is too far away")?;
     let rounds = Rounds { genesis, rules: Arc::clone(&rules) };
-    let seal =
-        Seal { operator: OperatorId(arguments.text("operator")?.parse()?), key: open_key(&arguments)? };
+    let signer = Signer { operator: OperatorId(arguments.parse("operator")?), key: open_key(&arguments)? };
     let mut forger = Forger::of(arguments.committees.clone());
     let (network, mut events) = Network::start(config(&arguments, fork)?, Arc::clone(&rules)).await?;
     network.subscribe(arguments.topics(fork)).await?;
-    writeln!(std::io::stdout(), "operator {} lies ({name}) as {}", seal.operator, network.peer_id())?;
+    writeln!(std::io::stdout(), "operator {} lies ({name}) as {}", signer.operator, network.peer_id())?;
 
     let mut next_round = Instant::now().checked_add(rounds.rest()).ok_or("the round is too far away")?;
     loop {
@@ -120,7 +108,7 @@ async fn main() -> Result<(), Failure> {
                 let (slot, round) = rounds.now();
                 for committee in arguments.committees.iter().filter(|_| round.get() <= ROUNDS.saturating_add(1)) {
                     let at = (rules.domain_at(slot), slot, round);
-                    if let Some(message) = conduct.round_change(&seal, committee, at) {
+                    if let Some(message) = conduct.round_change(&signer, committee, at) {
                         let topic = Topic { fork, subnet: SubnetId::of(fork, committee) };
                         publish(&network, topic, &message).await;
                     }
@@ -132,8 +120,8 @@ async fn main() -> Result<(), Failure> {
         let NetworkEvent::Message(InboundMessage { receipt, topic, data, .. }) = event else { continue };
         network.verdict(receipt, Verdict::Accept);
         let Ok(heard) = SignedSsvMessage::from_ssz_bytes(&data) else { continue };
-        let commit = conduct.answer(&seal, &arguments.committees, &heard);
-        for message in [commit, forger.forge(&seal, &heard)].into_iter().flatten() {
+        let commit = conduct.answer(&signer, &arguments.committees, &heard);
+        for message in [commit, forger.forge(&signer, &heard)].into_iter().flatten() {
             publish(&network, topic, &message).await;
         }
     }

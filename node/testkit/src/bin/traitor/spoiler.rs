@@ -6,7 +6,7 @@ use types::{
     QbftMessage, QbftMessageType, Root, Round, RunnerRole, SignedSsvMessage, Slot,
 };
 
-use crate::seal::Seal;
+use crate::signer::Signer;
 
 /// Two of these are as much as gossip lets a round change have.
 const JUNK_JUSTIFICATION_BYTES: usize = 24_000;
@@ -42,7 +42,7 @@ impl Conduct {
     /// quorum of prepares.
     pub fn answer(
         self,
-        seal: &Seal,
+        signer: &Signer,
         committees: &[Vec<OperatorId>],
         heard: &SignedSsvMessage,
     ) -> Option<SignedSsvMessage> {
@@ -59,13 +59,13 @@ impl Conduct {
             data_round: Round(7),
             ..bare(QbftMessageType::Commit, id, proposal.height, proposal.round, proposal.root)
         };
-        seal.close(MsgType::Consensus, id, commit.as_ssz_bytes())
+        signer.sign(MsgType::Consensus, id, commit.as_ssz_bytes())
     }
 
     /// The round change to `round` for the vote of this committee.
     pub fn round_change(
         self,
-        seal: &Seal,
+        signer: &Signer,
         committee: &[OperatorId],
         (domain, slot, round): (DomainType, Slot, Round),
     ) -> Option<SignedSsvMessage> {
@@ -74,14 +74,14 @@ impl Conduct {
         match self {
             Self::BadSignatures | Self::OddCommits => None,
             Self::JunkJustifications => {
-                let junk = seal.close(MsgType::Consensus, id, vec![0; JUNK_JUSTIFICATION_BYTES])?;
+                let junk = signer.sign(MsgType::Consensus, id, vec![0; JUNK_JUSTIFICATION_BYTES])?;
                 let junk = ByteList::new(junk.as_ssz_bytes()).ok()?;
                 let round_change_justification = List::new(vec![junk.clone(), junk]).ok()?;
                 let full_data = ByteList::new(vec![0; BeaconVote::SSZ_LEN]).ok()?;
                 let root = full_data_root(&full_data);
                 let change = QbftMessage { round_change_justification, root, data_round: Round(1), ..change };
-                let sealed = seal.close(MsgType::Consensus, id, change.as_ssz_bytes())?;
-                Some(SignedSsvMessage { full_data, ..sealed })
+                let signed = signer.sign(MsgType::Consensus, id, change.as_ssz_bytes())?;
+                Some(SignedSsvMessage { full_data, ..signed })
             }
             Self::JunkData => {
                 // Each its own, so that nobody can hold them once for all.
@@ -89,8 +89,8 @@ impl Conduct {
                 junk.splice(..16, [slot.get().to_le_bytes(), round.get().to_le_bytes()].concat());
                 let full_data = ByteList::new(junk).ok()?;
                 let change = QbftMessage { root: full_data_root(&full_data), ..change };
-                let sealed = seal.close(MsgType::Consensus, id, change.as_ssz_bytes())?;
-                Some(SignedSsvMessage { full_data, ..sealed })
+                let signed = signer.sign(MsgType::Consensus, id, change.as_ssz_bytes())?;
+                Some(SignedSsvMessage { full_data, ..signed })
             }
         }
     }
@@ -117,8 +117,8 @@ mod tests {
 
     const AT: (DomainType, Slot, Round) = (DomainType([0, 0, 4, 3]), Slot(40), Round(2));
 
-    fn seal(operator: u64) -> Seal {
-        Seal { operator: OperatorId(operator), key: OperatorPrivateKey::generate().unwrap() }
+    fn signer(operator: u64) -> Signer {
+        Signer { operator: OperatorId(operator), key: OperatorPrivateKey::generate().unwrap() }
     }
 
     fn inner(message: &SignedSsvMessage) -> QbftMessage {
@@ -133,18 +133,18 @@ mod tests {
         let committee = [1, 2, 3, 4].map(OperatorId).to_vec();
         let id = MessageId::committee(AT.0, RunnerRole::Committee, &CommitteeId::of(&committee));
         let proposal = bare(QbftMessageType::Proposal, id, Slot(40), Round(1), Root::repeat_byte(8));
-        let heard = seal(1).close(MsgType::Consensus, id, proposal.as_ssz_bytes()).unwrap();
-        let answer = |committees: &[Vec<_>]| Conduct::OddCommits.answer(&seal(2), committees, &heard);
+        let heard = signer(1).sign(MsgType::Consensus, id, proposal.as_ssz_bytes()).unwrap();
+        let answer = |committees: &[Vec<_>]| Conduct::OddCommits.answer(&signer(2), committees, &heard);
         let commit = inner(&answer(std::slice::from_ref(&committee)).unwrap());
         assert_eq!((commit.msg_type, commit.root), (QbftMessageType::Commit, proposal.root));
         assert!(answer(&[[1, 2, 3, 5].map(OperatorId).to_vec()]).is_none());
-        assert!(Conduct::JunkData.answer(&seal(2), &[committee], &heard).is_none());
+        assert!(Conduct::JunkData.answer(&signer(2), &[committee], &heard).is_none());
     }
 
     #[test]
     fn round_changes_are_heavy_and_valid_in_themselves() {
         let committee = [1, 2, 3, 4].map(OperatorId);
-        let change = |conduct: Conduct| conduct.round_change(&seal(2), &committee, AT);
+        let change = |conduct: Conduct| conduct.round_change(&signer(2), &committee, AT);
         let junk = change(Conduct::JunkJustifications).unwrap();
         assert!(inner(&junk).data_round == Round(1));
         assert!((48_000..=QbftMessage::MAX_ROUND_CHANGE_LEN).contains(&junk.ssv_message.data.len()));

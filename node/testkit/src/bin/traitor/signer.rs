@@ -1,17 +1,17 @@
-//! The traitor's name and key.
+//! The traitor's operator id and key.
 
 use crypto::rsa::OperatorPrivateKey;
 use types::{ByteList, List, MessageId, MsgType, OperatorId, SignedSsvMessage, SsvMessage};
 
 /// Signs as a registered operator.
-pub struct Seal {
+pub struct Signer {
     pub operator: OperatorId,
     pub key: OperatorPrivateKey,
 }
 
-impl Seal {
-    /// The message around `data`; none if they are too many.
-    pub fn close(&self, msg_type: MsgType, msg_id: MessageId, data: Vec<u8>) -> Option<SignedSsvMessage> {
+impl Signer {
+    /// The signed message with this `data`; none if the data is too long.
+    pub fn sign(&self, msg_type: MsgType, msg_id: MessageId, data: Vec<u8>) -> Option<SignedSsvMessage> {
         let ssv_message = SsvMessage { msg_type, msg_id, data: ByteList::new(data).ok()? };
         let signature = self.key.sign_digest(&ssv_message.signed_digest()).ok()?;
         Some(SignedSsvMessage {
