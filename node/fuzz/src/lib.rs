@@ -1,9 +1,9 @@
 //! Fuzz targets for every decoder that a stranger reaches, and for the state machines behind them.
 //!
-//! A target is a function of bytes that must come back: what it finds wrong it tells by a panic. Each has seeds, valid inputs
-//! to begin with. `scripts/fuzz` runs them under libFuzzer, guided by coverage, on the toolchain of the workspace
+//! A target is a function of bytes that panics when it finds a defect. Each has seeds, valid inputs to start
+//! from. `scripts/fuzz` runs them under libFuzzer, guided by coverage, on the toolchain of the workspace
 //! (`node/decisions/0030-fuzzing.md`); the tests of this crate run the seeds and some thousand seeded mutations of them, the same each
-//! time. `scripts/properties` is beside it: generated inputs whose fate is known, for decoders alone.
+//! time. `scripts/properties` complements it with generated inputs with a known result.
 //!
 //! | Target | Where the bytes come from |
 //! |---|---|
@@ -24,7 +24,7 @@
 //! | `contract_events` | choices: events of the contract, applied and taken back |
 //! | `interchange` | an EIP-3076 document to import |
 
-#![allow(clippy::panic, clippy::expect_used, reason = "a target tells by a panic what it found")]
+#![allow(clippy::panic, clippy::expect_used, reason = "a target reports a defect by panicking")]
 
 pub mod mutate;
 mod seeds;

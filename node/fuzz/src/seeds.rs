@@ -186,7 +186,8 @@ fn signed(
     }
 }
 
-fn fits<T, E: std::fmt::Debug>(made: Result<T, E>) -> T {
+/// Unwraps a part of a seed that has a size limit.
+pub fn fits<T, E: std::fmt::Debug>(made: Result<T, E>) -> T {
     made.expect("a seed is within its limits")
 }
 

@@ -14,6 +14,7 @@ use dkg::terms::{Deposit, Terms};
 use types::{Address, ByteList, Encode, ForkVersion, List, OperatorId, PublicKeyBytes, SignatureBytes};
 
 use super::ssz::canonical;
+use crate::seeds::fits;
 
 /// Valid texts of a published ceremony, and of `kyber`.
 const DEALS: &str = include_str!("../../../dkg/src/tests/fixtures/deals.json");
@@ -73,10 +74,6 @@ pub fn text(bytes: &[u8]) {
     if let Ok(deposit) = serde_json::from_slice::<Deposit>(bytes) {
         let _ = deposit.verify(Address::ZERO, 0);
     }
-}
-
-fn fits<T, E: std::fmt::Debug>(made: Result<T, E>) -> T {
-    made.expect("a seed is within its limits")
 }
 
 static OPERATORS: LazyLock<Operators> = LazyLock::new(|| {

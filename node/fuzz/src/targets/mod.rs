@@ -19,7 +19,7 @@ pub use gossip::reaches_the_signatures;
 pub struct Target {
     /// Its name on the command line.
     pub name: &'static str,
-    /// Runs it on one input; panics at what must not be.
+    /// Runs it on one input; panics if an invariant is broken.
     pub run: fn(&[u8]),
     /// Valid inputs to begin with.
     pub seeds: fn() -> Vec<Vec<u8>>,

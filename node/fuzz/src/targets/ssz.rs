@@ -1,4 +1,4 @@
-//! The encodings: what decodes is canonical, and whatever else a message can be asked is answered.
+//! The encodings: what decodes is canonical, and none of a decoded message's methods panics.
 
 use types::{
     BeaconVote, Decode, Encode, GloasBeaconVote, Mainnet, PartialSignatureMessages, PresetName, QbftMessage,
