@@ -1,6 +1,7 @@
 //! Timing two ways in turns.
 
-use anyhow::Result;
+use anyhow::{Result, ensure};
+use std::fmt;
 use std::time::{Duration, Instant};
 
 /// Runs of a comparison.
@@ -25,6 +26,20 @@ impl Figure {
         let at = |place: usize| runs.get(place).copied().unwrap_or(f64::NAN);
         Self { least: at(0), median: at(runs.len() / 2), greatest: at(runs.len().saturating_sub(1)) }
     }
+
+    /// The same figure in another unit.
+    #[must_use]
+    pub fn times(self, factor: f64) -> Self {
+        Self { least: self.least * factor, median: self.median * factor, greatest: self.greatest * factor }
+    }
+}
+
+/// `median (least..greatest)`, with the precision of the format, or two decimals.
+impl fmt::Display for Figure {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let (Self { least, median, greatest }, digits) = (self, f.precision().unwrap_or(2));
+        write!(f, "{median:.digits$} ({least:.digits$}..{greatest:.digits$})")
+    }
 }
 
 /// Two ways to do one thing. Times in microseconds for each item.
@@ -42,13 +57,14 @@ pub struct Comparison {
 /// at least `least_items` items are done, one after the other, so that a noisy neighbour disturbs both.
 ///
 /// # Errors
-/// The first error of either way.
+/// There are no items, or either way fails.
 pub fn compare(
     items: u32,
     least_items: u32,
     mut ours: impl FnMut() -> Result<()>,
     mut other: impl FnMut() -> Result<()>,
 ) -> Result<Comparison> {
+    ensure!(items > 0, "nothing to measure: the number of items must be at least 1");
     let repeats = least_items.div_ceil(items).max(1);
     let (mut ours_us, mut other_us, mut ratios) = (Vec::new(), Vec::new(), Vec::new());
     for run in 0..=RUNS {
@@ -94,5 +110,11 @@ mod tests {
     fn a_figure_is_median_and_extremes() {
         let figure = Figure::of(vec![5.0, 1.0, 3.0, 2.0, 4.0]);
         assert_eq!(figure, Figure { least: 1.0, median: 3.0, greatest: 5.0 });
+        assert_eq!(format!("{figure:.0}, {}", figure.times(0.5)), "3 (1..5), 1.50 (0.50..2.50)");
+    }
+
+    #[test]
+    fn no_items_are_an_error() {
+        assert!(compare(0, 1, || Ok(()), || Ok(())).is_err());
     }
 }

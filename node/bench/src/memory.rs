@@ -1,18 +1,15 @@
-//! How much memory the process has.
+//! How much memory a process uses.
 
 use anyhow::{Context, Result};
 
-/// Resident memory in kB, from `/proc/self/status`.
+/// Resident memory of a process in KiB.
 ///
 /// # Errors
-/// On a system without it.
-pub fn resident_kb() -> Result<u64> {
-    let status =
-        std::fs::read_to_string("/proc/self/status").context("no /proc: memory is told on Linux only")?;
-    let line = status
-        .lines()
-        .find_map(|line| line.strip_prefix("VmRSS:"))
-        .context("no VmRSS in /proc/self/status")?;
+/// The process has ended, or the system has no `/proc`.
+pub fn resident_kib(pid: u32) -> Result<u64> {
+    let path = format!("/proc/{pid}/status");
+    let status = std::fs::read_to_string(&path).with_context(|| format!("cannot read {path}"))?;
+    let line = status.lines().find_map(|line| line.strip_prefix("VmRSS:")).context("no VmRSS")?;
     let number = line.trim().strip_suffix("kB").context("VmRSS without its unit")?;
     Ok(number.trim().parse()?)
 }

@@ -7,7 +7,7 @@
 
 use anyhow::{Result, ensure};
 use bench::load::Load;
-use bench::measure::{Comparison, Figure, compare};
+use bench::measure::{Comparison, compare};
 use std::hint::black_box;
 use std::io::Write;
 
@@ -58,13 +58,10 @@ pub fn run(out: &mut impl Write) -> Result<()> {
         }
     }
     if let Some((size, (comparison, bound))) = last {
-        let ratio = comparison.ratio;
         writeln!(
             out,
-            "\nratio {:.2} ({:.2}..{:.2}) of one by one to ours, {:.2} of ours to the lower bound: {size} validators, ids 34, 512, 911, parts to verified signatures",
-            ratio.median,
-            ratio.least,
-            ratio.greatest,
+            "\nratio {} of one by one to ours, {:.2} of ours to the lower bound: {size} validators, ids 34, 512, 911, parts to verified signatures",
+            comparison.ratio,
             comparison.ours.median / bound,
         )?;
     }
@@ -129,9 +126,8 @@ fn product_us(load: &Load, size: u32) -> Result<f64> {
 }
 
 fn row(out: &mut impl Write, work: &str, size: u32, made: &Comparison, bound: f64) -> Result<()> {
-    let time = |figure: Figure| format!("{:.1} ({:.1}..{:.1})", figure.median, figure.least, figure.greatest);
-    let ratio = format!("{:.2} ({:.2}..{:.2})", made.ratio.median, made.ratio.least, made.ratio.greatest);
-    let (ours, other, over) = (time(made.ours), time(made.other), made.ours.median / bound);
+    let (ours, other) = (format!("{:.1}", made.ours), format!("{:.1}", made.other));
+    let (ratio, over) = (made.ratio.to_string(), made.ours.median / bound);
     writeln!(out, "{work:<34}{size:>5}  {ours:<24}{other:<24}{ratio:<18}{bound:>7.1} {over:>9.2}")?;
     Ok(())
 }

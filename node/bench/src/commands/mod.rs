@@ -6,5 +6,6 @@ pub mod dkg;
 pub mod flood;
 pub mod registry;
 pub mod signer;
+mod support;
 pub mod transport;
 pub mod validation;

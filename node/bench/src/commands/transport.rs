@@ -25,7 +25,7 @@ use types::{MessageId, Slot, SsvFork};
 use validation::{Context, PeerKey, SeenState};
 
 /// Messages between publication and verdict: less than a peer's send queue holds.
-const UNDER_WAY: u64 = 256;
+const IN_FLIGHT: u64 = 256;
 /// A node that is silent for so long has nothing more to say.
 const SILENCE: Duration = Duration::from_secs(3);
 
@@ -42,21 +42,21 @@ pub fn run(out: &mut impl Write) -> Result<()> {
         .collect::<Result<_>>()?;
     let runtime = tokio::runtime::Builder::new_multi_thread().enable_all().build()?;
     runtime.block_on(async {
-        let (speaker, mut speaker_events) =
+        let (publisher, mut publisher_events) =
             Network::start(NetworkConfig::loopback(), Arc::clone(&rules)).await?;
-        let (hearer, mut events) = Network::start(NetworkConfig::loopback(), rules).await?;
+        let (subscriber, mut events) = Network::start(NetworkConfig::loopback(), rules).await?;
         let names: std::collections::BTreeSet<_> = topics.iter().copied().collect();
-        for node in [&speaker, &hearer] {
+        for node in [&publisher, &subscriber] {
             node.subscribe(names.iter().copied()).await?;
         }
-        hearer.dial(speaker.peer_id(), speaker.address()).await?;
+        subscriber.dial(publisher.peer_id(), publisher.address()).await?;
         let count = names.len();
-        tokio::try_join!(subscribed(&mut speaker_events, count), subscribed(&mut events, count))?;
+        tokio::try_join!(subscribed(&mut publisher_events, count), subscribed(&mut events, count))?;
 
-        let judge = Judge::new(gossip, loaded, hearer.clone(), &corpus.messages);
+        let judge = Judge::new(gossip, loaded, subscriber.clone(), &corpus.messages);
         let tally = Arc::clone(&judge.tally);
         let gate = Gate::new(judge, CryptoPool::start()?);
-        let hearing = tokio::spawn(async move {
+        let receiving = tokio::spawn(async move {
             while let Some(event) = events.recv().await {
                 if let NetworkEvent::Message(message) = event {
                     let (peer, data) = (message.from.to_bytes(), message.data.clone());
@@ -65,10 +65,10 @@ pub fn run(out: &mut impl Write) -> Result<()> {
             }
         });
         let start = Instant::now();
-        publish_all(&speaker, &corpus.messages, &topics, &tally).await?;
+        publish_all(&publisher, &corpus.messages, &topics, &tally).await?;
         while tokio::time::timeout(SILENCE, tally.another.notified()).await.is_ok() {}
-        hearing.abort();
-        tell(out, &tally, (&speaker, &hearer), (start, corpus.messages.len()))
+        receiving.abort();
+        print_results(out, &tally, (&publisher, &subscriber), (start, corpus.messages.len()))
     })
 }
 
@@ -96,20 +96,20 @@ async fn subscribed(events: &mut mpsc::Receiver<NetworkEvent>, mut topics: usize
     Ok(())
 }
 
-/// Publishes all messages, as many ahead of the hearer as find place in the queues between them.
+/// Publishes all messages, as many ahead of the subscriber as find place in the queues between them.
 async fn publish_all(
-    speaker: &NetworkHandle,
+    publisher: &NetworkHandle,
     messages: &[Message],
     topics: &[Topic],
     tally: &Tally,
 ) -> Result<()> {
     for (published, message) in (0..).zip(messages) {
-        while tally.judged.load(Ordering::Acquire) + UNDER_WAY <= published {
+        while tally.judged.load(Ordering::Acquire) + IN_FLIGHT <= published {
             let another = tokio::time::timeout(SILENCE, tally.another.notified()).await;
-            another.with_context(|| format!("the hearer is silent after {published} messages"))?;
+            another.with_context(|| format!("the subscriber is silent after {published} messages"))?;
         }
         let topic = *topics.get(message.committee).context("no such committee")?;
-        speaker.publish(topic, Bytes::copy_from_slice(&message.data)).await?;
+        publisher.publish(topic, Bytes::copy_from_slice(&message.data)).await?;
     }
     Ok(())
 }
@@ -188,10 +188,10 @@ impl MessageHandler for Judge {
     }
 }
 
-fn tell(
+fn print_results(
     out: &mut impl Write,
     tally: &Tally,
-    (speaker, hearer): (&NetworkHandle, &NetworkHandle),
+    (publisher, subscriber): (&NetworkHandle, &NetworkHandle),
     (start, published): (Instant, usize),
 ) -> Result<()> {
     let judged = tally.judged.load(Ordering::Acquire);
@@ -201,7 +201,7 @@ fn tell(
     for (outcome, count) in tally.outcomes.lock().unwrap_or_else(PoisonError::into_inner).iter() {
         writeln!(out, "{count:>8}  {outcome}")?;
     }
-    for (name, node) in [("speaker", speaker), ("hearer", hearer)] {
+    for (name, node) in [("publisher", publisher), ("subscriber", subscriber)] {
         let drops = *node.drops().borrow();
         for reason in DropReason::ALL.into_iter().filter(|reason| drops.get(*reason) > 0) {
             writeln!(out, "{:>8}  dropped by the {name}: {}", drops.get(reason), reason.label())?;

@@ -13,8 +13,8 @@ use anyhow::{Context as _, Result, ensure};
 use bench::main_network::{
     Corpus, FIRST_SLOT, Gossip, Kind, Loaded, MESSAGES_PER_SECOND, MainNetwork, Message, of_slot,
 };
-use bench::measure::{Comparison, Figure, compare};
-use bench::memory::resident_kb;
+use bench::measure::{Comparison, compare};
+use bench::memory::resident_kib;
 use crypto::rsa::OperatorPublicKey;
 use operator::believe;
 use types::{Decode, SignedSsvMessage, Slot};
@@ -26,21 +26,21 @@ const MOST_MEMORY_MB: u64 = 300;
 const PIECE: usize = 1_000;
 
 pub fn run(out: &mut impl Write) -> Result<()> {
-    let at_start = resident_kb()?;
+    let at_start = resident_kib(std::process::id())?;
     let network = MainNetwork::new()?;
     let loaded = Loaded::new(&network, Corpus::keys()?);
     let gossip = Gossip::new(&network);
     drop(network);
-    let set_kb = resident_kb()?.saturating_sub(at_start);
+    let set_kb = resident_kib(std::process::id())?.saturating_sub(at_start);
 
     let network = MainNetwork::new()?;
     let corpus = Corpus::open(&network)?;
     mix(out, &corpus.messages)?;
     let load = Load { gossip: &gossip, loaded: &loaded };
     let (operators, committees, validators) = loaded.sizes();
-    let before = resident_kb()?;
+    let before = resident_kib(std::process::id())?;
     let seen = load.remember_window(&network)?;
-    let seen_kb = resident_kb()?.saturating_sub(before);
+    let seen_kb = resident_kib(std::process::id())?.saturating_sub(before);
     writeln!(
         out,
         "\nmemory: {} MB for {validators} validators, {committees} committees and {operators} operators with parsed keys;\n\
@@ -70,27 +70,19 @@ pub fn run(out: &mut impl Write) -> Result<()> {
     times(out, &made, corpus.messages.len(), signatures)?;
     let total_mb = (set_kb + seen_kb) / 1024;
     ensure!(total_mb <= MOST_MEMORY_MB, "memory: {total_mb} MB, more than {MOST_MEMORY_MB}");
-    writeln!(
-        out,
-        "\nratio {:.3} ({:.3}..{:.3}) of the raw RSA verification rate; {total_mb} MB",
-        made.ratio.median, made.ratio.least, made.ratio.greatest
-    )?;
+    writeln!(out, "\nratio {:.3} of the raw RSA verification rate; {total_mb} MB", made.ratio)?;
     Ok(())
 }
 
 fn times(out: &mut impl Write, made: &Comparison, messages: usize, signatures: u32) -> Result<()> {
     let per_message = f64::from(signatures) / f64::from(u32::try_from(messages)?);
-    let time = |figure: Figure, times: f64| {
-        let scaled = |us: f64| us * times;
-        format!("{:.2} ({:.2}..{:.2})", scaled(figure.median), scaled(figure.least), scaled(figure.greatest))
-    };
     writeln!(
         out,
         "\nmicroseconds, median of five runs (least..greatest), one thread\n{:<24}{:>26}{:>26}",
         "", "for each signature", "for each message"
     )?;
     for (name, figure) in [("bytes to verdict", made.ours), ("raw RSA verification", made.other)] {
-        writeln!(out, "{name:<24}{:>26}{:>26}", time(figure, 1.0), time(figure, per_message))?;
+        writeln!(out, "{name:<24}{:>26}{:>26}", figure.to_string(), figure.times(per_message).to_string())?;
     }
     let rate = 1e6 / (made.ours.median * per_message);
     let times = rate / f64::from(MESSAGES_PER_SECOND);

@@ -9,8 +9,8 @@ use crypto::rsa::{OperatorPrivateKey, OperatorPublicKey};
 use rayon::prelude::*;
 use types::{OperatorId, Slot};
 
+use super::cache::{self, Reader};
 use super::mix::{self, Kind, Payload};
-use super::shelf::{self, Reader};
 use super::{FIRST_SLOT, MainNetwork};
 
 /// Slots of messages. The load changes with this file's format: its name says both.
@@ -45,12 +45,12 @@ impl Corpus {
     /// # Errors
     /// When the folder is not usable or what is in it is damaged.
     pub fn open(network: &MainNetwork) -> Result<Self> {
-        let folder = shelf::folder()?;
+        let folder = cache::folder()?;
         let path = folder.join(FILE);
         if !path.exists() {
             make(network, &folder, &path)?;
         }
-        Self::read(&fs::read(&path)?).with_context(|| shelf::damaged(&path))
+        Self::read(&fs::read(&path)?).with_context(|| cache::damaged(&path))
     }
 
     fn read(bytes: &[u8]) -> Result<Self> {
@@ -75,7 +75,7 @@ impl Corpus {
     /// # Errors
     /// As [`Self::open`].
     pub fn keys() -> Result<HashMap<OperatorId, OperatorPublicKey>> {
-        let texts = shelf::public_texts(&shelf::folder()?)?;
+        let texts = cache::public_texts(&cache::folder()?)?;
         (1..)
             .zip(texts)
             .map(|(id, text)| Ok((OperatorId(id), OperatorPublicKey::from_base64(&text)?)))
@@ -84,8 +84,8 @@ impl Corpus {
 }
 
 fn make(network: &MainNetwork, folder: &Path, path: &Path) -> Result<()> {
-    let keys = shelf::private_keys(folder)?;
-    shelf::public_texts(folder)?;
+    let keys = cache::private_keys(folder)?;
+    cache::public_texts(folder)?;
     let mut out = Vec::new();
     for slot in (0..SLOTS).map(|n| FIRST_SLOT.saturating_add(n)) {
         let payloads = mix::of_slot(network, slot)?;
@@ -97,10 +97,10 @@ fn make(network: &MainNetwork, folder: &Path, path: &Path) -> Result<()> {
             }
             out.extend_from_slice(&slot.get().to_le_bytes());
             out.extend_from_slice(&u64::try_from(payload.signers.len())?.to_le_bytes());
-            shelf::put(&mut out, &data)?;
+            cache::put(&mut out, &data)?;
         }
     }
-    shelf::write(path, &out)
+    cache::write(path, &out)
 }
 
 fn sign(payload: &Payload, keys: &[OperatorPrivateKey]) -> Result<Vec<u8>> {

@@ -107,14 +107,14 @@ pub fn of_slot(network: &MainNetwork, slot: Slot) -> anyhow::Result<Vec<Payload>
     let domain = network.rules.network.domain_at(slot);
     let mut payloads = Vec::new();
     for (place, committee) in network.committees.iter().enumerate() {
-        let mut scribe = Scribe { rng: &mut rng, domain, slot, committee, place, payloads: &mut payloads };
-        scribe.committee_duty(network)?;
-        scribe.validator_duties(network)?;
+        let mut builder = Builder { rng: &mut rng, domain, slot, committee, place, payloads: &mut payloads };
+        builder.committee_duty(network)?;
+        builder.validator_duties(network)?;
     }
     Ok(payloads)
 }
 
-struct Scribe<'a> {
+struct Builder<'a> {
     rng: &'a mut ChaCha20Rng,
     domain: DomainType,
     slot: Slot,
@@ -123,7 +123,7 @@ struct Scribe<'a> {
     payloads: &'a mut Vec<Payload>,
 }
 
-impl Scribe<'_> {
+impl Builder<'_> {
     fn committee_duty(&mut self, network: &MainNetwork) -> anyhow::Result<()> {
         let validators = self.committee.validators.iter().map(|(index, _)| *index);
         let attesting = validators.clone().filter(|index| attests(*index, self.slot));

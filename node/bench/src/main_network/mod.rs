@@ -3,11 +3,11 @@
 //! Everything follows from a seed but the operators' keys and what they sign, which takes minutes once and is kept
 //! ([`Corpus`]).
 
+pub mod cache;
 mod corpus;
 mod gossip;
 mod loaded;
 mod mix;
-pub mod shelf;
 
 pub use corpus::{Corpus, Message};
 pub use gossip::{Gossip, peer_id};

@@ -108,8 +108,8 @@ async fn measure(cluster: Cluster, out: &mut impl Write) -> Result<()> {
     for (path, answers) in &routes {
         let took = Figure::of(answers.iter().map(|answer| answer.took.as_secs_f64() * 1e3).collect());
         let Answer { bytes, is_streamed, .. } = answers.last().context("no answer")?;
-        let manner = if *is_streamed { "streams" } else { "" };
-        writeln!(out, "{:>6.1} ({:>5.1}) {bytes:>9} bytes {manner:>7}  {path}", took.median, took.greatest)?;
+        let streams = if *is_streamed { "streams" } else { "" };
+        writeln!(out, "{:>6.1} ({:>5.1}) {bytes:>9} bytes {streams:>7}  {path}", took.median, took.greatest)?;
         slowest = slowest.max(took.greatest);
         page += if path.starts_with("/v1/slots") { 2 * bytes } else { 0 };
     }

@@ -110,9 +110,9 @@ impl BeaconChain {
         blocks.find(|(_, block)| block.root == root).map(|(slot, block)| (*slot, block.ssz.clone()))
     }
 
-    /// Notes that a validator of the cluster voted; says whether it was the first to say so.
-    pub fn vote(&self, slot: Slot, index: u64) -> bool {
-        self.memory().voted.entry(slot).or_default().insert(index)
+    /// Notes that a validator of the cluster voted.
+    pub fn vote(&self, slot: Slot, index: u64) {
+        self.memory().voted.entry(slot).or_default().insert(index);
     }
 
     /// How many of the cluster voted in a slot.

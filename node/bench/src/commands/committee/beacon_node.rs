@@ -8,7 +8,7 @@ use std::time::{Duration, Instant};
 use anyhow::Result;
 use axum::body::Bytes;
 use axum::extract::{DefaultBodyLimit, Path, Query, State};
-use axum::http::{StatusCode, Uri, header};
+use axum::http::{StatusCode, header};
 use axum::response::sse::{Event, Sse};
 use axum::response::{IntoResponse, Response};
 use axum::routing::{get, post};
@@ -22,28 +22,27 @@ use url::Url;
 use super::beacon_chain::{
     BeaconChain, COMMITTEES, FIRST_INDEX, MEMBERS, SECONDS_PER_SLOT, SLOTS_PER_EPOCH, checkpoint, everybody,
 };
+use crate::commands::support;
 
 /// When in its slot a block becomes the head: about as late as on the main network.
 const HEAD: Duration = Duration::from_millis(1_500);
 
-/// What the operators were told and what they submitted.
+/// When heads were announced, and what the operators submitted.
 #[derive(Default)]
-pub struct Books {
-    /// When the head of a slot was told.
-    told: BTreeMap<Slot, Instant>,
+pub struct Records {
+    /// When the head of a slot was announced.
+    announced: BTreeMap<Slot, Instant>,
     /// How long after that an operator's first votes of a slot came.
     pub delays: BTreeMap<(usize, Slot), Duration>,
     /// By operator: to whom the newest registration of each validator with builders gives the fees.
     pub registrations: BTreeMap<usize, HashMap<String, String>>,
     /// By operator: who left.
     pub exits: BTreeMap<usize, BTreeSet<String>>,
-    /// Requests that this node has no answer to.
-    pub unanswered: BTreeMap<String, u64>,
 }
 
 pub struct World {
     pub chain: BeaconChain,
-    pub books: Mutex<Books>,
+    pub records: Mutex<Records>,
     head: watch::Sender<Option<(Slot, Root)>>,
 }
 
@@ -56,22 +55,22 @@ struct View {
 
 impl World {
     pub fn new(chain: BeaconChain) -> Arc<Self> {
-        Arc::new(Self { chain, books: Mutex::default(), head: watch::Sender::new(None) })
+        Arc::new(Self { chain, records: Mutex::default(), head: watch::Sender::new(None) })
     }
 
-    pub fn books(&self) -> std::sync::MutexGuard<'_, Books> {
-        self.books.lock().unwrap_or_else(PoisonError::into_inner)
+    pub fn records(&self) -> std::sync::MutexGuard<'_, Records> {
+        self.records.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     /// Adds a block in every slot, for ever.
-    pub async fn live(self: Arc<Self>) -> Result<()> {
+    pub async fn produce_blocks(self: Arc<Self>) -> Result<()> {
         loop {
             let (slot, into) = self.now()?;
             let block = HEAD.saturating_sub(into);
             if into < HEAD && self.chain.head().0 < slot {
                 tokio::time::sleep(block).await;
                 let root = self.chain.propose(slot)?;
-                self.books().told.insert(slot, Instant::now());
+                self.records().announced.insert(slot, Instant::now());
                 self.head.send_replace(Some((slot, root)));
             }
             let (_, into) = self.now()?;
@@ -100,11 +99,7 @@ impl World {
 
     /// Answers one operator until the runtime ends.
     pub async fn serve(self: &Arc<Self>, operator: usize) -> Result<Url> {
-        let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await?;
-        let url = format!("http://{}", listener.local_addr()?).parse()?;
-        let router = router().with_state(View { world: Arc::clone(self), operator });
-        tokio::spawn(async move { axum::serve(listener, router).await });
-        Ok(url)
+        support::serve(router().with_state(View { world: Arc::clone(self), operator })).await
     }
 }
 
@@ -137,15 +132,7 @@ fn router() -> Router<View> {
         .route("/eth/v1/validator/prepare_beacon_proposer", taken())
         .route("/eth/v1/validator/register_validator", post(registrations))
         .route("/eth/v1/beacon/pool/voluntary_exits", post(exits))
-        .fallback(unanswered)
         .layer(DefaultBodyLimit::disable())
-}
-
-async fn unanswered(State(view): State<View>, uri: Uri) -> StatusCode {
-    let mut books = view.world.books();
-    let count = books.unanswered.entry(uri.path().to_owned()).or_default();
-    *count = count.saturating_add(1);
-    StatusCode::NOT_FOUND
 }
 
 fn syncing(view: &View) -> Value {
@@ -308,9 +295,9 @@ async fn votes(State(view): State<View>, Json(votes): Json<Vec<Value>>) -> Statu
     for vote in &votes {
         let slot = Slot(text(&vote["data"]["slot"]));
         view.world.chain.vote(slot, text(&vote["attester_index"]));
-        let mut books = view.world.books();
-        if let Some(told) = books.told.get(&slot).copied() {
-            books.delays.entry((view.operator, slot)).or_insert(now.saturating_duration_since(told));
+        let mut records = view.world.records();
+        if let Some(announced) = records.announced.get(&slot).copied() {
+            records.delays.entry((view.operator, slot)).or_insert(now.saturating_duration_since(announced));
         }
     }
     StatusCode::OK
@@ -320,12 +307,12 @@ async fn registrations(State(view): State<View>, Json(registrations): Json<Vec<V
     let text = |one: &Value, name| one["message"][name].as_str().map(str::to_lowercase);
     let given =
         registrations.iter().filter_map(|one| Some((text(one, "pubkey")?, text(one, "fee_recipient")?)));
-    view.world.books().registrations.entry(view.operator).or_default().extend(given);
+    view.world.records().registrations.entry(view.operator).or_default().extend(given);
     StatusCode::OK
 }
 
 async fn exits(State(view): State<View>, Json(exit): Json<Value>) -> StatusCode {
     let who = exit["message"]["validator_index"].as_str().map(str::to_owned);
-    view.world.books().exits.entry(view.operator).or_default().extend(who);
+    view.world.records().exits.entry(view.operator).or_default().extend(who);
     StatusCode::OK
 }

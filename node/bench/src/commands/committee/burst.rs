@@ -8,13 +8,13 @@ use std::collections::BTreeSet;
 use std::io::Write;
 
 use anyhow::{Result, ensure};
-use types::Slot;
+use types::{Address, Slot};
 
 use super::beacon_chain::SLOTS_PER_EPOCH;
 use super::cluster::{Cluster, OWNER};
 use super::running::Running;
 use crate::commands::registry::chain::{exited, liquidated, reactivated, recipient};
-use types::Address;
+use crate::commands::support::count_argument;
 
 const VALIDATORS: usize = 3_000;
 const EXITS: usize = 500;
@@ -28,7 +28,7 @@ const SLOTS: u64 = SLOTS_PER_EPOCH + 16;
 
 /// A second argument is another number of validators.
 pub fn run(out: &mut impl Write) -> Result<()> {
-    let count = std::env::args().nth(2).map_or(Ok(VALIDATORS), |text| text.parse())?;
+    let count = count_argument(VALIDATORS)?;
     let cluster = Cluster::new(count)?;
     tokio::runtime::Runtime::new()?.block_on(burst(cluster, out))
 }
@@ -50,12 +50,12 @@ async fn burst(cluster: Cluster, out: &mut impl Write) -> Result<()> {
     writeln!(out, "{} validators, {} exits, operator 4 is dead\n", keys.len(), leaving.len())?;
     let recipient = RECIPIENT.to_string().to_lowercase();
     let done = |place: usize| {
-        let books = world.books();
-        let registered = books
+        let records = world.records();
+        let registered = records
             .registrations
             .get(&place)
             .map_or(0, |all| all.values().filter(|to| **to == recipient).count());
-        (registered, books.exits.get(&place).map_or(0, BTreeSet::len))
+        (registered, records.exits.get(&place).map_or(0, BTreeSet::len))
     };
     let mut slots = 0;
     while slots < SLOTS && (0..running.nodes.len()).any(|place| done(place) != (keys.len(), leaving.len())) {

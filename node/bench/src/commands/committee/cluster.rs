@@ -45,11 +45,11 @@ fn register(nonce: usize, operators: &[OperatorPublicKey]) -> Result<(PublicKeyB
     let mut rng = rand::rng();
     let secret = SecretKey::from_scalar(Scalar::random(&mut rng))?;
     let shares = split(&secret, &OPERATORS.map(OperatorId), THRESHOLD, &mut rng)?;
-    let mut told = owner_nonce::sign(&secret, &OWNER, u64::try_from(nonce)?).0.to_vec();
-    shares.iter().for_each(|share| told.extend(share.secret.public_key().to_bytes().0));
+    let mut shares_data = owner_nonce::sign(&secret, &OWNER, u64::try_from(nonce)?).0.to_vec();
+    shares.iter().for_each(|share| shares_data.extend(share.secret.public_key().to_bytes().0));
     for (share, operator) in shares.iter().zip(operators) {
-        told.extend(encrypt_share(operator, &share.secret)?);
+        shares_data.extend(encrypt_share(operator, &share.secret)?);
     }
     let key = secret.public_key().to_bytes();
-    Ok((key, validator(OWNER, &key, &told)?))
+    Ok((key, validator(OWNER, &key, &shares_data)?))
 }

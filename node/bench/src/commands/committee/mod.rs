@@ -76,8 +76,7 @@ pub fn run(out: &mut impl Write) -> Result<()> {
         let measured = runtime.block_on(measure(cluster, options.slots))?;
         let votes = u32::try_from(size)? / u32::try_from(SLOTS_PER_EPOCH)?;
         let least = cryptography::of_a_slot(votes)?.as_secs_f64() * 1e3;
-        let show =
-            |figure: Figure| format!("{:.0} ({:.0}..{:.0})", figure.median, figure.least, figure.greatest);
+        let show = |figure: Figure| format!("{figure:.0}");
         writeln!(
             out,
             "{size:>10} {votes:>6} {:>24} {least:>13.0} {:>22} {:>22} {:>24} {:>12}",
@@ -136,7 +135,7 @@ async fn watch(world: &World, nodes: &[Node], first: Slot, slots: u64) -> Result
     let sent = differences.map(|(before, after)| Ok(mean(after.1.saturating_sub(before.1))? / 1_024.0));
     let window = first..Slot(first.0 + slots);
     let delays = world
-        .books()
+        .records()
         .delays
         .iter()
         .filter(|((_, slot), _)| window.contains(slot))

@@ -3,12 +3,15 @@
 use std::fs;
 use std::net::{Ipv4Addr, TcpListener, UdpSocket};
 use std::path::{Path, PathBuf};
-use std::process::{Child, Command, Stdio};
+use std::process::{Command, Stdio};
 
 use anyhow::{Context, Result, ensure};
+use bench::memory::resident_kib;
 use crypto::rsa::OperatorPrivateKey;
 use serde_json::Value;
 use url::Url;
+
+use crate::commands::support::Process;
 
 const HOST: Ipv4Addr = Ipv4Addr::LOCALHOST;
 /// Of the times in `/proc`: `USER_HZ`, the same on all systems that this runs on.
@@ -47,7 +50,7 @@ impl Site {
 }
 
 pub struct Node {
-    process: Child,
+    process: Process,
     pub api: Url,
     /// Where others reach it.
     pub record: String,
@@ -113,7 +116,7 @@ impl Node {
             .stderr(log)
             .spawn()?;
         let record = shown["enr"].as_str().context("a node without a record")?.to_owned();
-        Ok(Self { process, api: format!("http://{HOST}:{api}").parse()?, record, port })
+        Ok(Self { process: Process(process), api: format!("http://{HOST}:{api}").parse()?, record, port })
     }
 
     /// What its interface answers.
@@ -121,13 +124,9 @@ impl Node {
         Ok(reqwest::get(self.api.join(path)?).await?.json().await?)
     }
 
-    fn proc(&self, file: &str) -> Result<String> {
-        Ok(fs::read_to_string(format!("/proc/{}/{file}", self.process.id()))?)
-    }
-
     /// Milliseconds of processor time since its start.
     pub fn processor_millis(&self) -> Result<u64> {
-        let stat = self.proc("stat")?;
+        let stat = fs::read_to_string(format!("/proc/{}/stat", self.process.0.id()))?;
         // After the name in brackets, which may hold anything: state is the first field, user and system time the 12th and 13th.
         let (_, fields) = stat.rsplit_once(')').context("no process")?;
         let times = fields.split_whitespace().skip(11).take(2).map(str::parse::<u64>);
@@ -136,16 +135,14 @@ impl Node {
 
     /// Memory in KiB.
     pub fn memory_kib(&self) -> Result<u64> {
-        let status = self.proc("status")?;
-        let line = status.lines().find_map(|line| line.strip_prefix("VmRSS:")).context("no memory")?;
-        Ok(line.trim().trim_end_matches(" kB").parse()?)
+        resident_kib(self.process.0.id())
     }
 
     /// Bytes that it sent to the others over its open connections.
     pub fn sent(&self, others: &[u16]) -> Result<u64> {
         let output = Command::new("ss").args(["-tinpHO"]).output().context("ss of iproute2 is needed")?;
         let (output, owner) =
-            (String::from_utf8_lossy(&output.stdout), format!("pid={},", self.process.id()));
+            (String::from_utf8_lossy(&output.stdout), format!("pid={},", self.process.0.id()));
         let is_ours = |line: &&str| {
             let mut ports =
                 line.split_whitespace().skip(3).take(2).filter_map(|address| address.rsplit(':').next());
@@ -159,13 +156,5 @@ impl Node {
 
     pub const fn port(&self) -> u16 {
         self.port
-    }
-}
-
-impl Drop for Node {
-    fn drop(&mut self) {
-        // It may have ended by itself.
-        let _ = self.process.kill();
-        let _ = self.process.wait();
     }
 }

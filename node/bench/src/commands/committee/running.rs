@@ -1,9 +1,7 @@
 //! Four nodes at work in a scripted world.
 
 use std::collections::BTreeMap;
-use std::path::PathBuf;
 use std::sync::Arc;
-use std::time::{SystemTime, UNIX_EPOCH};
 
 use anyhow::{Result, ensure};
 use tempfile::TempDir;
@@ -16,6 +14,7 @@ use super::cluster::Cluster;
 use super::node::{Node, Site};
 use crate::commands::registry::chain::{Chain, Shape};
 use crate::commands::registry::client::{self, Pace};
+use crate::commands::support::{capstan, unix_seconds};
 
 /// The chain is this old, and some slots.
 const EPOCHS: u64 = 1_000;
@@ -30,15 +29,8 @@ pub struct Running {
     pub nodes: Vec<Node>,
     /// The slot that has just begun: the first of an epoch.
     pub first: Slot,
-    living: JoinHandle<Result<()>>,
+    producer: JoinHandle<Result<()>>,
     _folder: TempDir,
-}
-
-/// Beside this program, from the same build.
-fn program() -> Result<PathBuf> {
-    let path = std::env::current_exe()?.with_file_name("capstan");
-    ensure!(path.exists(), "{} is missing: build the node first", path.display());
-    Ok(path)
 }
 
 impl Running {
@@ -47,17 +39,17 @@ impl Running {
         // The HTTP client asks for it, though nothing here is encrypted. It fails where there is one already.
         let _ = rustls::crypto::aws_lc_rs::default_provider().install_default();
         let folder = tempfile::tempdir()?;
-        let now = SystemTime::now().duration_since(UNIX_EPOCH)?.as_secs();
+        let now = unix_seconds()?;
         let first = Slot((EPOCHS + 1) * SLOTS_PER_EPOCH);
         let genesis = now.saturating_sub((first.0 - WARM_UP) * SECONDS_PER_SLOT);
         let world = World::new(BeaconChain::new(genesis, cluster.validators));
         world.chain.propose(Slot(first.0 - WARM_UP - 1))?;
-        let living = tokio::spawn(Arc::clone(&world).live());
+        let producer = tokio::spawn(Arc::clone(&world).produce_blocks());
 
         let shape = Shape { first: 1, head: HISTORY, full: 0, grows: true };
-        let execution = Arc::new(Chain::of(shape, BTreeMap::from([(2, cluster.logs)]), now)?);
+        let execution = Arc::new(Chain::of(shape, BTreeMap::from([(2, cluster.logs)]), now));
         let url = client::serve(Arc::clone(&execution), Pace::default()).await?;
-        let site = Site { program: program()?, folder: folder.path().to_owned(), execution: url };
+        let site = Site { program: capstan()?, folder: folder.path().to_owned(), execution: url };
         site.write_network()?;
         let mut nodes: Vec<Node> = Vec::new();
         for (place, key) in cluster.operators.iter().enumerate() {
@@ -77,12 +69,12 @@ impl Running {
                 status["not_ready_because"]
             );
         }
-        Ok(Self { world, execution, nodes, first, living, _folder: folder })
+        Ok(Self { world, execution, nodes, first, producer, _folder: folder })
     }
 }
 
 impl Drop for Running {
     fn drop(&mut self) {
-        self.living.abort();
+        self.producer.abort();
     }
 }

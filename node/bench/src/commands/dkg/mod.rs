@@ -4,9 +4,9 @@
 //! multiplied. It may verify in batches, and is spared what costs next to nothing, so it errs on the low side. Against it stand ceremonies in one
 //! thread, without a network, and the commands as people use them.
 
-mod product;
+mod processes;
 
-use self::product::Product;
+use self::processes::Operators;
 use anyhow::{Context, Result, anyhow, ensure};
 use bench::measure::{Figure, compare};
 use crypto::bls::{
@@ -44,25 +44,22 @@ pub fn run(out: &mut impl Write) -> Result<()> {
         || (0..VALIDATORS).try_for_each(|_| arithmetic.of_one()),
         || (0..VALIDATORS).try_for_each(|nonce| ceremonies.hold(nonce)),
     )?;
-    let show = |Figure { least, median, greatest }: Figure, unit: f64| {
-        format!("{:.2} ({:.2}..{:.2})", median / unit, least / unit, greatest / unit)
-    };
     writeln!(out, "{VALIDATORS} validators, {OPERATORS} operators: median of five runs (least..greatest)\n")?;
     writeln!(out, "one thread, milliseconds for each validator")?;
-    writeln!(out, "  the arithmetic of a ceremony               {}", show(made.ours, 1e3))?;
-    writeln!(out, "  a ceremony, initiator and operators        {}", show(made.other, 1e3))?;
+    writeln!(out, "  the arithmetic of a ceremony               {}", made.ours.times(1e-3))?;
+    writeln!(out, "  a ceremony, initiator and operators        {}", made.other.times(1e-3))?;
     writeln!(out, "    one operator's part of it                {:.2}", ceremonies.operator_millis())?;
-    writeln!(out, "  ratio                                      {}", show(made.ratio, 1.0))?;
+    writeln!(out, "  ratio                                      {}", made.ratio)?;
 
     let cores = u32::try_from(std::thread::available_parallelism()?.get())?;
     let least = made.ours.median / 1e6 * f64::from(VALIDATORS) / f64::from(cores);
-    let product = Product::new(OPERATORS)?;
-    let runs: Result<Vec<_>> = (0..RUNS).map(|_| Ok(product.init(VALIDATORS)?.as_secs_f64())).collect();
+    let operators = Operators::new(OPERATORS)?;
+    let runs: Result<Vec<_>> = (0..RUNS).map(|_| Ok(operators.init(VALIDATORS)?.as_secs_f64())).collect();
     let took = Figure::of(runs?);
     writeln!(out, "\n`capstan dkg init` and operators over HTTPS, {cores} cores, seconds for all")?;
     writeln!(out, "  the arithmetic, on all cores               {least:.2}")?;
-    writeln!(out, "  the commands                               {}", show(took, 1.0))?;
-    writeln!(out, "\nratio {} of the commands to the arithmetic in them", show(took, least))?;
+    writeln!(out, "  the commands                               {took}")?;
+    writeln!(out, "\nratio {} of the commands to the arithmetic in them", took.times(1.0 / least))?;
     Ok(())
 }
 

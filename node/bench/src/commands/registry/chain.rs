@@ -6,17 +6,17 @@ use contracts_abi::{operator_key, topic};
 use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
 use std::sync::{PoisonError, RwLock};
-use std::time::{SystemTime, UNIX_EPOCH};
 use types::{Address, PublicKeyBytes, Root};
 
 use super::corpus::Registration;
+use crate::commands::support::unix_seconds;
 
 /// Of every validator.
 pub const OPERATORS: [u64; 4] = [1, 2, 3, 4];
 /// Logs of other contracts in a full block. Their bloom filter says "maybe" of more than half of all contracts.
-const CROWD: u64 = 300;
+const FOREIGN_LOGS: u64 = 300;
 /// Seconds between two blocks.
-const SLOT: u64 = 12;
+const BLOCK_SECONDS: u64 = 12;
 
 pub const CONTRACT: Address = Address::repeat_byte(0xc0);
 
@@ -42,8 +42,8 @@ pub struct Shape {
 pub struct Chain {
     pub shape: Shape,
     events: RwLock<BTreeMap<u64, Vec<Log>>>,
-    crowd: Vec<Log>,
-    crowd_bloom: Bloom,
+    foreign_logs: Vec<Log>,
+    foreign_bloom: Bloom,
     /// Unix seconds of the head at the start.
     start: u64,
 }
@@ -65,22 +65,22 @@ impl Chain {
             let number = shape.first.saturating_add(1).saturating_add(place);
             events.entry(number).or_default().push(self::registration(registration)?);
         }
-        Self::of(shape, events, seconds()?)
+        Ok(Self::of(shape, events, unix_seconds()?))
     }
 
     /// With these logs of the contract, by block. `start` are the Unix seconds of the newest block.
-    pub fn of(shape: Shape, events: BTreeMap<u64, Vec<Log>>, start: u64) -> Result<Self> {
-        let crowd = crowd();
-        let mut crowd_bloom = Bloom::ZERO;
-        crowd.iter().for_each(|log| crowd_bloom.accrue_raw_log(log.address, &log.topics));
-        Ok(Self { shape, events: RwLock::new(events), crowd, crowd_bloom, start })
+    pub fn of(shape: Shape, events: BTreeMap<u64, Vec<Log>>, start: u64) -> Self {
+        let foreign_logs = foreign_logs();
+        let mut foreign_bloom = Bloom::ZERO;
+        foreign_logs.iter().for_each(|log| foreign_bloom.accrue_raw_log(log.address, &log.topics));
+        Self { shape, events: RwLock::new(events), foreign_logs, foreign_bloom, start }
     }
 
     /// The newest block.
     pub fn head(&self) -> u64 {
         let since =
-            if self.shape.grows { seconds().unwrap_or_default().saturating_sub(self.start) } else { 0 };
-        self.shape.head.saturating_add(since / SLOT)
+            if self.shape.grows { unix_seconds().unwrap_or_default().saturating_sub(self.start) } else { 0 };
+        self.shape.head.saturating_add(since / BLOCK_SECONDS)
     }
 
     /// Puts logs into the next block.
@@ -97,14 +97,16 @@ impl Chain {
         if !(self.shape.first..=self.head()).contains(&number) {
             return "null".to_owned();
         }
-        let mut bloom = if self.is_full(number) { self.crowd_bloom } else { Bloom::ZERO };
+        let mut bloom = if self.is_full(number) { self.foreign_bloom } else { Bloom::ZERO };
         let events = self.events.read().unwrap_or_else(PoisonError::into_inner);
         let own = events.get(&number).into_iter().flatten();
         own.for_each(|log| bloom.accrue_raw_log(log.address, &log.topics));
         let (hash, parent) = (hash(number), hash(number.saturating_sub(1)));
         let (newer, older) = (number.saturating_sub(self.shape.head), self.shape.head.saturating_sub(number));
-        let time =
-            self.start.saturating_add(newer.saturating_mul(SLOT)).saturating_sub(older.saturating_mul(SLOT));
+        let time = self
+            .start
+            .saturating_add(newer.saturating_mul(BLOCK_SECONDS))
+            .saturating_sub(older.saturating_mul(BLOCK_SECONDS));
         format!(
             "{{\"number\":\"{number:#x}\",\"hash\":\"{hash}\",\"parentHash\":\"{parent}\",\"timestamp\":\"{time:#x}\",\"logsBloom\":\"{bloom}\"}}"
         )
@@ -118,7 +120,8 @@ impl Chain {
             return String::new();
         }
         let blocks = events.range(numbers);
-        let logs: Vec<String> = blocks.flat_map(|(number, logs)| self.shown(*number, logs.iter())).collect();
+        let logs: Vec<String> =
+            blocks.flat_map(|(number, logs)| self.logs_json(*number, logs.iter())).collect();
         logs.join(",")
     }
 
@@ -126,11 +129,11 @@ impl Chain {
     pub fn all_logs(&self, number: u64) -> String {
         let events = self.events.read().unwrap_or_else(PoisonError::into_inner);
         let own = events.get(&number).into_iter().flatten();
-        let others = self.crowd.iter().filter(|_| self.is_full(number));
-        self.shown(number, own.chain(others)).join(",")
+        let others = self.foreign_logs.iter().filter(|_| self.is_full(number));
+        self.logs_json(number, own.chain(others)).join(",")
     }
 
-    fn shown<'a>(&self, number: u64, logs: impl Iterator<Item = &'a Log>) -> Vec<String> {
+    fn logs_json<'a>(&self, number: u64, logs: impl Iterator<Item = &'a Log>) -> Vec<String> {
         let hash = hash(number);
         let log = |(index, log): (u64, &Log)| {
             let topics: Vec<String> = log.topics.iter().map(|topic| format!("\"{topic}\"")).collect();
@@ -143,10 +146,6 @@ impl Chain {
         };
         (0..).zip(logs).map(log).collect()
     }
-}
-
-fn seconds() -> Result<u64> {
-    Ok(SystemTime::now().duration_since(UNIX_EPOCH)?.as_secs())
 }
 
 /// The hash of a block ends with its number, so that the block can be told from it.
@@ -162,19 +161,19 @@ pub fn number_of(hash: Root) -> u64 {
 }
 
 /// Logs of others whose filter does not exclude the contract.
-fn crowd() -> Vec<Log> {
+fn foreign_logs() -> Vec<Log> {
     let log = |seed: u64, place: u64| {
         let word = |part: u64| keccak256([seed, place, part].map(u64::to_be_bytes).concat());
         let address = Address::from_word(word(9));
         Log { address, topics: (0..4).map(word).collect(), data: "0x".to_owned() }
     };
-    let crowds = (0..).map(|seed| (0..CROWD).map(|place| log(seed, place)).collect::<Vec<_>>());
-    let hides = |crowd: &Vec<Log>| {
+    let candidates = (0..).map(|seed| (0..FOREIGN_LOGS).map(|place| log(seed, place)).collect::<Vec<_>>());
+    let hides = |foreign_logs: &Vec<Log>| {
         let mut bloom = Bloom::ZERO;
-        crowd.iter().for_each(|log| bloom.accrue_raw_log(log.address, &log.topics));
+        foreign_logs.iter().for_each(|log| bloom.accrue_raw_log(log.address, &log.topics));
         bloom.contains_input(BloomInput::Raw(CONTRACT.as_slice()))
     };
-    crowds.into_iter().find(hides).unwrap_or_default()
+    candidates.into_iter().find(hides).unwrap_or_default()
 }
 
 fn word(number: usize) -> Vec<u8> {

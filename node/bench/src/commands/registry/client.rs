@@ -12,6 +12,7 @@ use serde_json::Value;
 use url::Url;
 
 use super::chain::{Chain, number_of};
+use crate::commands::support;
 
 /// How long a client takes.
 #[derive(Clone, Copy, Default)]
@@ -24,11 +25,7 @@ pub struct Pace {
 
 /// Serves until the runtime ends.
 pub async fn serve(chain: Arc<Chain>, pace: Pace) -> Result<Url> {
-    let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await?;
-    let url = format!("http://{}", listener.local_addr()?).parse()?;
-    let router = Router::new().route("/", post(answer)).with_state((chain, pace));
-    tokio::spawn(async move { axum::serve(listener, router).await });
-    Ok(url)
+    support::serve(Router::new().route("/", post(answer)).with_state((chain, pace))).await
 }
 
 async fn answer(

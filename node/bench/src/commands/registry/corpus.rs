@@ -1,7 +1,7 @@
 //! Registrations that are signed once and kept on disk.
 
 use anyhow::{Context, Result, ensure};
-use bench::main_network::shelf;
+use bench::main_network::cache;
 use crypto::bls::SecretKey;
 use crypto::owner_nonce;
 use rayon::prelude::*;
@@ -39,13 +39,13 @@ impl Registration {
 
 /// The first `count`, made at the first call.
 pub fn open(count: usize) -> Result<Vec<Registration>> {
-    let path = shelf::folder()?.join(format!("registrations-{count}"));
+    let path = cache::folder()?.join(format!("registrations-{count}"));
     if !path.exists() {
         let signed = (0..count).into_par_iter().map(sign).collect::<Result<Vec<_>>>()?;
-        shelf::write(&path, &signed.concat())?;
+        cache::write(&path, &signed.concat())?;
     }
     let bytes = std::fs::read(&path)?;
-    ensure!(bytes.len() == count.saturating_mul(KEY + SIGNATURE), shelf::damaged(&path));
+    ensure!(bytes.len() == count.saturating_mul(KEY + SIGNATURE), cache::damaged(&path));
     let read = |(number, bytes): (usize, &[u8])| {
         let (key, signature) = bytes.split_at_checked(KEY).context("a short entry")?;
         let (key, signature) = (PublicKeyBytes::try_from(key)?, SignatureBytes::try_from(signature)?);

@@ -8,11 +8,12 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, ensure};
 
+use super::REGISTRATIONS;
 use super::chain::{Chain, Shape};
 use super::client::{self, Pace};
 use super::corpus;
-use super::count;
 use super::node::Node;
+use crate::commands::support::count_argument;
 
 /// From the deployment of the contract to the end of 2026. Of the bloom filters there, more than half do not exclude the contract.
 const MAIN_NETWORK: Shape = Shape { first: 17_507_487, head: 24_000_000, full: 6, grows: false };
@@ -23,7 +24,7 @@ const WATCHED: Duration = Duration::from_secs(60);
 
 /// Prints both times. A second argument is another number of registrations.
 pub fn run(out: &mut impl Write) -> Result<()> {
-    let count = count()?;
+    let count = count_argument(REGISTRATIONS)?;
     let registrations = corpus::open(count)?;
     let Shape { first, head, .. } = MAIN_NETWORK;
     let runtime = tokio::runtime::Runtime::new()?;

@@ -11,7 +11,7 @@ pub mod first_start;
 mod node;
 
 use anyhow::{Context, Result, ensure};
-use bench::measure::{Figure, compare};
+use bench::measure::compare;
 use crypto::bls::{PublicKey, Signature, SignedBy, verify_distinct};
 use crypto::owner_nonce;
 use std::io::Write;
@@ -23,6 +23,7 @@ use self::chain::{Chain, Shape};
 use self::client::Pace;
 use self::corpus::Registration;
 use self::node::Node;
+use super::support::count_argument;
 
 /// As many as the main network had by the middle of 2026.
 const REGISTRATIONS: usize = 45_000;
@@ -31,13 +32,9 @@ const IN_A_BLOCK: u64 = 5;
 /// Items that a thread verifies together, as in a range of blocks.
 const TOGETHER: usize = 5_000;
 
-fn count() -> Result<usize> {
-    Ok(std::env::args().nth(2).map_or(Ok(REGISTRATIONS), |text| text.parse())?)
-}
-
 /// A second argument is another number of registrations.
 pub fn run(out: &mut impl Write) -> Result<()> {
-    let count = count()?;
+    let count = count_argument(REGISTRATIONS)?;
     let registrations = corpus::open(count)?;
     let claims = registrations.iter().map(Claim::read).collect::<Result<Vec<_>>>()?;
     let runtime = tokio::runtime::Runtime::new()?;
@@ -50,17 +47,12 @@ pub fn run(out: &mut impl Write) -> Result<()> {
         Ok(())
     };
     let made = compare(u32::try_from(count)?, 1, replay, || verify(&claims))?;
-    let time = |figure: Figure| format!("{:.0} ({:.0}..{:.0})", figure.median, figure.least, figure.greatest);
     writeln!(
         out,
         "microseconds for each of {count} registrations in {head} blocks, median of five runs (least..greatest)"
     )?;
-    writeln!(out, "replayed {}, verified alone {}", time(made.ours), time(made.other))?;
-    let Figure { least, median, greatest } = made.ratio;
-    writeln!(
-        out,
-        "\nratio {median:.2} ({least:.2}..{greatest:.2}) of verification alone to the whole replay"
-    )?;
+    writeln!(out, "replayed {:.0}, verified alone {:.0}", made.ours, made.other)?;
+    writeln!(out, "\nratio {} of verification alone to the whole replay", made.ratio)?;
     Ok(())
 }
 

@@ -4,7 +4,7 @@ use std::fs;
 use std::net::{Ipv4Addr, TcpListener, TcpStream};
 use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
-use std::process::{Child, Command, Stdio};
+use std::process::{Command, Stdio};
 use std::thread::sleep;
 use std::time::{Duration, Instant};
 
@@ -12,35 +12,24 @@ use anyhow::{Context, Result, ensure};
 use crypto::rsa::OperatorPrivateKey;
 use tempfile::TempDir;
 
+use crate::commands::support::{Process, capstan};
+
 const OWNER: &str = "0x4242424242424242424242424242424242424242";
 /// A certificate of the tests; it is not looked at.
 const CERTIFICATES: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../app/tests/cli/certificates");
-const PATIENCE: Duration = Duration::from_secs(20);
+const START_TIMEOUT: Duration = Duration::from_secs(20);
 
 /// A folder with the operators' keys.
-pub struct Product {
+pub struct Operators {
     program: PathBuf,
     folder: TempDir,
     /// With the port of each, and a file with its key.
     operators: Vec<(u16, PathBuf)>,
 }
 
-/// Processes that end with it.
-struct Running(Vec<Child>);
-
-impl Drop for Running {
-    fn drop(&mut self) {
-        for child in &mut self.0 {
-            // One that has ended already needs no end.
-            let _ = child.kill();
-            let _ = child.wait();
-        }
-    }
-}
-
-impl Product {
+impl Operators {
     pub fn new(count: usize) -> Result<Self> {
-        let program = std::env::current_exe()?.with_file_name("capstan");
+        let program = capstan()?;
         let folder = tempfile::tempdir()?;
         let (mut operators, mut listed) = (Vec::new(), Vec::new());
         for id in 1..=count {
@@ -76,8 +65,8 @@ impl Product {
         Ok(took)
     }
 
-    fn start(&self) -> Result<Running> {
-        let mut running = Running(Vec::new());
+    fn start(&self) -> Result<Vec<Process>> {
+        let mut running = Vec::new();
         for (id, (port, key)) in (1..).zip(&self.operators) {
             let certificates = Path::new(CERTIFICATES);
             let child = Command::new(&self.program)
@@ -98,12 +87,12 @@ impl Product {
                 .stderr(Stdio::null())
                 .spawn()
                 .with_context(|| format!("cannot start {}", self.program.display()))?;
-            running.0.push(child);
+            running.push(Process(child));
         }
         let start = Instant::now();
         for (port, _) in &self.operators {
             while TcpStream::connect((Ipv4Addr::LOCALHOST, *port)).is_err() {
-                ensure!(start.elapsed() < PATIENCE, "an operator does not listen on port {port}");
+                ensure!(start.elapsed() < START_TIMEOUT, "an operator does not listen on port {port}");
                 sleep(Duration::from_millis(20));
             }
         }

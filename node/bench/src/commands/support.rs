@@ -1,0 +1,46 @@
+//! What several measurements need: their argument, the `capstan` program, child processes and local servers.
+
+use std::path::PathBuf;
+use std::process::Child;
+use std::time::{SystemTime, UNIX_EPOCH};
+
+use anyhow::{Context, Result, ensure};
+use axum::Router;
+use url::Url;
+
+/// The number after the measurement's name on the command line, or `default`.
+pub fn count_argument(default: usize) -> Result<usize> {
+    let Some(text) = std::env::args().nth(2) else { return Ok(default) };
+    let count = text.parse::<usize>().ok().filter(|count| *count > 0);
+    count.with_context(|| format!("the count must be a whole number from 1 on, not `{text}`"))
+}
+
+/// The `capstan` beside this program, from the same build.
+pub fn capstan() -> Result<PathBuf> {
+    let path = std::env::current_exe()?.with_file_name("capstan");
+    ensure!(path.exists(), "{} is missing: build the node first", path.display());
+    Ok(path)
+}
+
+/// A child process that is killed when this is dropped.
+pub struct Process(pub Child);
+
+impl Drop for Process {
+    fn drop(&mut self) {
+        // It may have ended by itself.
+        let _ = self.0.kill();
+        let _ = self.0.wait();
+    }
+}
+
+/// Serves on a free loopback port until the runtime ends.
+pub async fn serve(router: Router) -> Result<Url> {
+    let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await?;
+    let url = format!("http://{}", listener.local_addr()?).parse()?;
+    tokio::spawn(async move { axum::serve(listener, router).await });
+    Ok(url)
+}
+
+pub fn unix_seconds() -> Result<u64> {
+    Ok(SystemTime::now().duration_since(UNIX_EPOCH)?.as_secs())
+}
