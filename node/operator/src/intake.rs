@@ -2,7 +2,7 @@
 //! and believed.
 //!
 //! ```text
-//! network ─> gate: own duties first, peers and duties in turns ─> crypto pool: judge, RSA, commit what was seen ─> verdict ─> mailbox of the committee
+//! network ─> gate: own duties apart, peers and duties in turns ─> crypto pool: judge, RSA, commit what was seen ─> verdict ─> mailbox of the committee
 //! ```
 //!
 //! **Bound**: what waits at the gate ([`queue::BOUNDS`]); what finds no place is ignored, and counted by reason. As many messages are being judged as the
@@ -17,7 +17,6 @@ mod gate;
 mod queue;
 #[cfg(test)]
 mod tests;
-mod waiting;
 
 use std::sync::{Arc, Mutex};
 use std::time::UNIX_EPOCH;
@@ -233,7 +232,7 @@ pub(crate) fn validate(
     let since = message.received_at.duration_since(UNIX_EPOCH).unwrap_or_default();
     let inbound = Inbound {
         data: &message.data,
-        topic: validation::Topic { fork: message.topic.fork, subnet: message.topic.subnet },
+        topic: message.topic,
         forwarder: &forwarder,
         received_at_millis: u64::try_from(since.as_millis()).unwrap_or(u64::MAX),
     };

@@ -1,7 +1,7 @@
-//! The threads for heavy mathematics. Nothing that takes more than some microseconds runs on the I/O threads.
+//! The threads for cryptography. Nothing that takes more than some microseconds runs on the I/O threads.
 //!
-//! **Bound**: [`CryptoPool::QUEUE`] pieces of work wait or run at once; who comes then waits for a place, which holds back its
-//! own source (a committee's mailbox, the gossip intake) and nobody else's.
+//! **Bound**: [`CryptoPool::QUEUE`] jobs wait or run at once. A further caller waits for a place, which delays only its own
+//! committee.
 
 use std::num::NonZeroUsize;
 use std::panic::{AssertUnwindSafe, catch_unwind};
@@ -21,22 +21,37 @@ pub struct PoolClosed;
 #[error("the threads of the crypto pool did not start: {0}")]
 pub struct PoolError(#[from] std::io::Error);
 
-/// A fixed set of threads, first come first served.
+/// Threads for the operator's duties, and others for gossip that the node only relays.
 #[derive(Debug, Clone)]
 pub struct CryptoPool {
-    threads: Arc<Threads>,
-    count: usize,
+    pub(crate) duties: Arc<Threads>,
+    pub(crate) relay: Arc<Threads>,
     places: Arc<Semaphore>,
 }
 
-/// The threads for blocking work of a runtime that does nothing else. They sleep where those of a pool for parallel loops look for work
-/// in vain: pieces come one by one here, thousands a minute.
+/// A fixed set of threads, first come first served: the blocking threads of a runtime that does nothing else. They sleep when idle.
+/// Those of a pool for parallel loops would spin, as jobs come one by one here, thousands a minute.
 #[derive(Debug)]
-struct Threads(Option<Runtime>);
+pub(crate) struct Threads {
+    runtime: Option<Runtime>,
+    count: usize,
+}
+
+/// Idle threads stay.
+const FOR_EVER: Duration = Duration::from_secs(1 << 30);
 
 impl Threads {
-    /// Without the guard a panic would be lost in silence: one message of a peer must not end the node, but be heard of.
-    fn spawn(&self, work: impl FnOnce() + Send + 'static) {
+    fn start(name: &str, count: usize) -> Result<Arc<Self>, PoolError> {
+        let runtime = Builder::new_current_thread()
+            .max_blocking_threads(count)
+            .thread_keep_alive(FOR_EVER)
+            .thread_name(name)
+            .build()?;
+        Ok(Arc::new(Self { runtime: Some(runtime), count }))
+    }
+
+    /// Starts a job; the caller bounds their number. A panic is logged: one message of a peer must not end the node.
+    pub(crate) fn spawn(&self, work: impl FnOnce() + Send + 'static) {
         let guarded = move || {
             if catch_unwind(AssertUnwindSafe(work)).is_err() {
                 tracing::error!(
@@ -44,44 +59,44 @@ impl Threads {
                 );
             }
         };
-        if let Some(runtime) = &self.0 {
+        if let Some(runtime) = &self.runtime {
             runtime.spawn_blocking(guarded);
         }
+    }
+
+    /// How many jobs run at once.
+    pub(crate) const fn count(&self) -> usize {
+        self.count
     }
 }
 
 impl Drop for Threads {
     fn drop(&mut self) {
         // Waiting for the threads is not possible where tasks run.
-        if let Some(runtime) = self.0.take() {
+        if let Some(runtime) = self.runtime.take() {
             runtime.shutdown_background();
         }
     }
 }
 
-/// Idle threads stay.
-const FOR_EVER: Duration = Duration::from_secs(1 << 30);
-
 impl CryptoPool {
-    /// Pieces of work that wait or run at once.
+    /// Jobs that wait or run at once.
     pub const QUEUE: usize = 1024;
 
-    /// A pool with a thread for each core.
+    /// A pool with a thread on each core for duties, and on every second core for relaying: a flood leaves half of the machine free.
     ///
     /// # Errors
     /// [`PoolError`] if the system gives no threads.
     pub fn start() -> Result<Self, PoolError> {
-        let count = std::thread::available_parallelism().map_or(1, NonZeroUsize::get);
-        let threads = Builder::new_current_thread()
-            .max_blocking_threads(count)
-            .thread_keep_alive(FOR_EVER)
-            .thread_name("crypto")
-            .build()?;
-        let threads = Arc::new(Threads(Some(threads)));
-        Ok(Self { threads, count, places: Arc::new(Semaphore::new(Self::QUEUE)) })
+        let cores = std::thread::available_parallelism().map_or(1, NonZeroUsize::get);
+        Ok(Self {
+            duties: Threads::start("crypto", cores)?,
+            relay: Threads::start("crypto-relay", (cores / 2).max(1))?,
+            places: Arc::new(Semaphore::new(Self::QUEUE)),
+        })
     }
 
-    /// Runs one piece of work and gives back what it returns.
+    /// Runs one job of a duty and gives back what it returns.
     ///
     /// # Errors
     /// [`PoolClosed`] if the work was lost, which only happens while the node stops, or by a defect.
@@ -91,23 +106,13 @@ impl CryptoPool {
     ) -> Result<T, PoolClosed> {
         let place = Arc::clone(&self.places).acquire_owned().await.map_err(|_| PoolClosed)?;
         let (answer, answered) = oneshot::channel();
-        self.threads.spawn(move || {
+        self.duties.spawn(move || {
             let result = work();
             drop(place);
             // Nobody waits for the answer any more when the asking task was stopped.
             let _ = answer.send(result);
         });
         answered.await.map_err(|_| PoolClosed)
-    }
-
-    /// Starts a piece of work that takes no place, for who bounds the number of its pieces itself: at most [`Self::threads`].
-    pub(crate) fn begin(&self, work: impl FnOnce() + Send + 'static) {
-        self.threads.spawn(work);
-    }
-
-    /// How many pieces run at once.
-    pub(crate) const fn threads(&self) -> usize {
-        self.count
     }
 }
 

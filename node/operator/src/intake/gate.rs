@@ -1,25 +1,27 @@
-//! The gate between the network and the crypto pool: messages wait in turns ([`Waiting`]) and are taken in by as many pieces of work as
-//! the pool has threads, each of which works off [`SHARE`] messages and then lets other mathematics have its turn.
+//! The gate between the network and the crypto pool. Messages about this operator's duties and those that it only relays have separate
+//! lanes, each with a [`FairQueue`] and threads of its own, so neither kind waits for the other.
+//!
+//! The lane is chosen from unverified bytes. A peer that lies about them gets its one turn among the peers in that lane.
+//!
+//! **Bound**: [`BOUNDS`] for each lane.
 
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use types::MessageId;
 use validation::claimed_id;
 
-use super::queue::ReachedBound;
-use super::waiting::{Place, Waiting};
-use crate::pool::CryptoPool;
+use super::queue::{BOUNDS, FairQueue, ReachedBound};
+use crate::pool::{CryptoPool, Threads};
 
-/// Messages that one piece of work takes in before it goes to the end of the pool's queue: half a millisecond.
-const SHARE: usize = 32;
+/// Messages that one job handles before it goes to the end of the pool's queue: about a millisecond.
+const BATCH: usize = 32;
 
 /// What becomes of the messages.
 pub trait MessageHandler: Send + Sync + 'static {
     /// A message with its circumstances.
     type Parcel: Send;
 
-    /// Whether what a message says it is about is a duty of this node's operator. Asked of every message that comes: a look into a
-    /// table, no more.
+    /// Whether a message with this id is about a duty of this node's operator. Asked for every message, so it must be cheap.
     fn is_own(&self, about: &MessageId) -> bool;
 
     /// Takes one in; runs on the crypto pool.
@@ -29,83 +31,98 @@ pub trait MessageHandler: Send + Sync + 'static {
     fn turn_away(&self, parcel: Self::Parcel, bound: ReachedBound);
 }
 
-struct Room<T> {
-    waiting: Waiting<T>,
-    /// Pieces of work that are taking messages in.
-    at_work: usize,
-}
-
-/// Lets messages in, in turns.
+/// Sorts messages into their lanes.
 pub struct Gate<P: MessageHandler> {
-    handler: P,
-    pool: CryptoPool,
-    runtime: tokio::runtime::Handle,
-    room: Mutex<Room<P::Parcel>>,
+    handler: Arc<P>,
+    own: Arc<Lane<P>>,
+    relayed: Arc<Lane<P>>,
 }
 
 impl<P: MessageHandler> Gate<P> {
     /// A gate on this pool. To be called within the runtime.
-    pub fn new(handler: P, pool: CryptoPool) -> Arc<Self> {
-        let room = Room { waiting: Waiting::new(), at_work: 0 };
-        let runtime = tokio::runtime::Handle::current();
-        Arc::new(Self { handler, pool, runtime, room: Mutex::new(room) })
+    pub fn new(handler: P, pool: CryptoPool) -> Self {
+        let handler = Arc::new(handler);
+        let lane = |threads| {
+            Arc::new(Lane {
+                handler: Arc::clone(&handler),
+                threads,
+                runtime: tokio::runtime::Handle::current(),
+                backlog: Mutex::new(Backlog { queue: FairQueue::new(BOUNDS), jobs: 0 }),
+            })
+        };
+        Self { own: lane(pool.duties), relayed: lane(pool.relay), handler }
     }
 
     /// Takes over a message that `peer` (its id) forwarded. Never waits.
-    pub fn admit(self: &Arc<Self>, peer: &[u8], data: &[u8], parcel: P::Parcel) {
+    pub fn admit(&self, peer: &[u8], data: &[u8], parcel: P::Parcel) {
         let about = claimed_id(data);
         let is_own = about.as_ref().is_some_and(|about| self.handler.is_own(about));
-        let place = Place { peer, about, is_own, len: data.len() };
-        let gone = self.room().waiting.push(&place, parcel);
-        for (parcel, bound) in gone {
+        let lane = if is_own { &self.own } else { &self.relayed };
+        let dropped = lane.backlog().queue.push(&peer.to_vec(), &about, data.len(), parcel);
+        for (parcel, bound) in dropped {
             self.handler.turn_away(parcel, bound);
         }
-        self.set_to_work();
-    }
-
-    /// Starts a piece of work if there is something to do and a thread for it.
-    fn set_to_work(self: &Arc<Self>) {
-        let mut room = self.room();
-        if room.waiting.is_empty() || room.at_work >= self.pool.threads() {
-            return;
-        }
-        room.at_work = room.at_work.saturating_add(1);
-        drop(room);
-        let shift = IntakeWork(Arc::clone(self));
-        self.pool.begin(move || shift.work());
-    }
-
-    fn room(&self) -> MutexGuard<'_, Room<P::Parcel>> {
-        self.room.lock().unwrap_or_else(PoisonError::into_inner)
+        lane.start_job();
     }
 }
 
-/// One piece of work. However it ends, by a defect too, its place is free again afterwards.
-struct IntakeWork<P: MessageHandler>(Arc<Gate<P>>);
+struct Lane<P: MessageHandler> {
+    handler: Arc<P>,
+    threads: Arc<Threads>,
+    runtime: tokio::runtime::Handle,
+    backlog: Mutex<Backlog<P::Parcel>>,
+}
 
-impl<P: MessageHandler> IntakeWork<P> {
-    fn work(self) {
-        // What takes messages in may start tasks.
+struct Backlog<T> {
+    /// By the peer's id, and by the id that the message claims.
+    queue: FairQueue<Vec<u8>, Option<MessageId>, T>,
+    /// Jobs that are emptying the queue: at most one for each thread.
+    jobs: usize,
+}
+
+impl<P: MessageHandler> Lane<P> {
+    /// Starts a job if a message waits and a thread is free.
+    fn start_job(self: &Arc<Self>) {
+        let mut backlog = self.backlog();
+        if backlog.queue.is_empty() || backlog.jobs >= self.threads.count() {
+            return;
+        }
+        backlog.jobs = backlog.jobs.saturating_add(1);
+        drop(backlog);
+        let job = Job(Arc::clone(self));
+        self.threads.spawn(move || job.run());
+    }
+
+    fn backlog(&self) -> MutexGuard<'_, Backlog<P::Parcel>> {
+        self.backlog.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+/// Handles one batch. However it ends, by a panic too, the next job can start.
+struct Job<P: MessageHandler>(Arc<Lane<P>>);
+
+impl<P: MessageHandler> Job<P> {
+    fn run(self) {
+        // The handler may start tasks.
         let _within = self.0.runtime.enter();
-        for _ in 0..SHARE {
-            let Some(parcel) = self.0.room().waiting.pop() else { return };
+        for _ in 0..BATCH {
+            let Some(parcel) = self.0.backlog().queue.pop() else { return };
             self.0.handler.take_in(parcel);
         }
     }
 }
 
-impl<P: MessageHandler> Drop for IntakeWork<P> {
+impl<P: MessageHandler> Drop for Job<P> {
     fn drop(&mut self) {
-        let gate = Arc::clone(&self.0);
         let is_empty = {
-            let mut room = gate.room();
-            room.at_work = room.at_work.saturating_sub(1);
-            room.waiting.is_empty()
+            let mut backlog = self.0.backlog();
+            backlog.jobs = backlog.jobs.saturating_sub(1);
+            backlog.queue.is_empty()
         };
-        // Work that is started from one of the pool's own threads overtakes all that waits there, so it is started from outside.
+        // The next job is started by way of the node's runtime, so the work ends when that stops.
         if !is_empty {
-            let runtime = gate.runtime.clone();
-            runtime.spawn(async move { gate.set_to_work() });
+            let lane = Arc::clone(&self.0);
+            self.0.runtime.spawn(async move { lane.start_job() });
         }
     }
 }

@@ -1,6 +1,7 @@
 //! Who is believed, and how the gate keeps its turns and bounds.
 
 mod belief;
+mod lanes;
 
 use super::*;
 use crate::pool::CryptoPool;

@@ -1,0 +1,129 @@
+//! Own duties and relayed messages do not wait for each other.
+
+use std::sync::Mutex;
+use std::time::Duration;
+
+use tokio::sync::mpsc;
+use tokio::time::timeout;
+use types::{
+    ByteList, CommitteeId, DomainType, Encode, List, MessageId, MsgType, OperatorId, RunnerRole,
+    SignedSsvMessage, SsvMessage,
+};
+
+use crate::intake::{Gate, MessageHandler, ReachedBound};
+use crate::pool::CryptoPool;
+
+/// Only a broken gate makes a test wait this long.
+const PATIENCE: Duration = Duration::from_secs(30);
+
+fn id(is_own: bool) -> MessageId {
+    let committee = CommitteeId::of(&[OperatorId(u64::from(is_own))]);
+    MessageId::committee(DomainType([0; 4]), RunnerRole::Committee, &committee)
+}
+
+/// An unsigned message with so many bytes of data.
+fn message(is_own: bool, len: usize) -> Vec<u8> {
+    let data = ByteList::new(vec![0; len]).unwrap();
+    SignedSsvMessage {
+        signatures: List::empty(),
+        operator_ids: List::empty(),
+        ssv_message: SsvMessage { msg_type: MsgType::Consensus, msg_id: id(is_own), data },
+        full_data: ByteList::empty(),
+    }
+    .as_ssz_bytes()
+}
+
+#[derive(Debug, PartialEq, Eq)]
+enum Outcome {
+    Handled { is_own: bool },
+    Dropped { is_own: bool },
+}
+
+/// Every message of one kind holds its thread until the test ends.
+struct Stalling {
+    stalls_own: bool,
+    until: Mutex<std::sync::mpsc::Receiver<()>>,
+    outcomes: mpsc::Sender<Outcome>,
+}
+
+impl MessageHandler for Stalling {
+    type Parcel = bool;
+
+    fn is_own(&self, about: &MessageId) -> bool {
+        *about == id(true)
+    }
+
+    fn take_in(&self, is_own: bool) {
+        if is_own == self.stalls_own {
+            let _ = self.until.lock().unwrap().recv();
+        } else {
+            self.outcomes.try_send(Outcome::Handled { is_own }).unwrap();
+        }
+    }
+
+    fn turn_away(&self, is_own: bool, _: ReachedBound) {
+        self.outcomes.try_send(Outcome::Dropped { is_own }).unwrap();
+    }
+}
+
+/// A gate with a flood of one kind that occupies every thread it can get.
+struct Flooded {
+    gate: Gate<Stalling>,
+    pool: CryptoPool,
+    outcomes: mpsc::Receiver<Outcome>,
+    _stall: std::sync::mpsc::SyncSender<()>,
+}
+
+impl Flooded {
+    fn by(is_own: bool) -> Self {
+        let ((stall, until), (sender, outcomes)) = (std::sync::mpsc::sync_channel(0), mpsc::channel(1_024));
+        let pool = CryptoPool::start().unwrap();
+        let handler = Stalling { stalls_own: is_own, until: Mutex::new(until), outcomes: sender };
+        let flooded = Self { gate: Gate::new(handler, pool.clone()), pool, outcomes, _stall: stall };
+        for _ in 0..500 {
+            flooded.admit(is_own, 0);
+        }
+        flooded
+    }
+
+    fn admit(&self, is_own: bool, len: usize) {
+        self.gate.admit(b"peer", &message(is_own, len), is_own);
+    }
+
+    async fn next(&mut self) -> Outcome {
+        timeout(PATIENCE, self.outcomes.recv()).await.expect("a thread is free").unwrap()
+    }
+}
+
+#[tokio::test]
+async fn an_own_duty_is_next_however_much_else_waits() {
+    let mut flooded = Flooded::by(false);
+    flooded.admit(true, 0);
+    assert_eq!(flooded.next().await, Outcome::Handled { is_own: true });
+}
+
+#[tokio::test]
+async fn a_flood_about_others_takes_no_thread_from_signing() {
+    let flooded = Flooded::by(false);
+    assert_eq!(timeout(PATIENCE, flooded.pool.run(|| 7)).await, Ok(Ok(7)));
+}
+
+#[tokio::test]
+async fn many_about_own_duties_do_not_end_the_passing_on() {
+    let mut flooded = Flooded::by(true);
+    flooded.admit(false, 0);
+    assert_eq!(flooded.next().await, Outcome::Handled { is_own: false });
+}
+
+#[tokio::test]
+async fn a_flood_about_others_takes_no_place_from_an_own_duty() {
+    const LARGE: usize = 512 * 1024;
+    let mut flooded = Flooded::by(false);
+    for _ in 0..128 {
+        flooded.admit(false, LARGE);
+    }
+    assert_eq!(flooded.next().await, Outcome::Dropped { is_own: false }, "the peer's share is full");
+    while flooded.outcomes.try_recv().is_ok() {}
+    flooded.admit(true, LARGE);
+    assert_eq!(flooded.next().await, Outcome::Handled { is_own: true });
+}
