@@ -14,6 +14,7 @@ mod node;
 mod running;
 
 use std::io::Write;
+use std::num::NonZeroU64;
 use std::time::Duration;
 
 use anyhow::{Context, Result, bail};
@@ -45,7 +46,7 @@ impl Options {
                 "--validators" => {
                     options.sizes = value.split(',').map(str::parse).collect::<Result<_, _>>()?;
                 }
-                "--slots" => options.slots = value.parse()?,
+                "--slots" => options.slots = value.parse::<NonZeroU64>()?.get(),
                 _ => bail!("usage: scripts/bench committee [--validators 100,1000,3000] [--slots 12]"),
             }
         }
