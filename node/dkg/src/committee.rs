@@ -2,7 +2,7 @@
 
 use crypto::rsa::OperatorPublicKey;
 use types::committee::Thresholds;
-use types::{List, OperatorId};
+use types::{COMMITTEE_SIZES, List, OperatorId};
 
 use crate::message::{KeyText, Operator, Operators};
 
@@ -111,7 +111,7 @@ impl Committee {
 
     /// How many of them can sign.
     pub fn threshold(&self) -> usize {
-        usize::try_from(Thresholds::of_size(self.0.len()).quorum()).unwrap_or(usize::MAX)
+        Thresholds::of_size(self.0.len()).quorum_len()
     }
 
     /// Whether these are the same operators with the same keys.
@@ -141,7 +141,7 @@ impl Committee {
 }
 
 fn check(ids: impl ExactSizeIterator<Item = OperatorId>) -> Result<(), CommitteeError> {
-    if !matches!(ids.len(), 4 | 7 | 10 | 13) {
+    if !COMMITTEE_SIZES.contains(&ids.len()) {
         return Err(CommitteeError::Size(ids.len()));
     }
     ids.into_iter()

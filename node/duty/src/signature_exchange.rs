@@ -12,7 +12,7 @@ use crate::step::Effect;
 
 /// How many partial signatures of this committee make the whole one.
 pub(crate) fn quorum_of(committee: &Committee) -> usize {
-    usize::try_from(Thresholds::of_size(committee.members().len()).quorum()).unwrap_or(usize::MAX)
+    Thresholds::of_size(committee.members().len()).quorum_len()
 }
 
 /// The results of a recombination, by outcome.

@@ -235,7 +235,7 @@ impl DutyRecord {
     #[must_use]
     pub fn quorum(&self) -> Option<usize> {
         let size = self.operators.len();
-        usize::try_from(Thresholds::of_size(size).quorum()).ok().filter(|_| size > 0)
+        (size > 0).then(|| Thresholds::of_size(size).quorum_len())
     }
 
     /// When a quorum had prepared in [`Heard::round`].

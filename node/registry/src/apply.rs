@@ -8,7 +8,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use contracts_abi::RegistryEvent;
-use types::{Address, OperatorId, PublicKeyBytes, SignatureBytes};
+use types::{Address, COMMITTEE_SIZES, OperatorId, PublicKeyBytes, SignatureBytes};
 
 use crate::blob::ShareBlob;
 use crate::ports::{ArmFailed, ShareKey, ShareOpener, SharePlace};
@@ -231,7 +231,7 @@ fn own_part<'a>(
 fn check_committee(state: &State, ids: &[u64]) -> Result<(), Malformed> {
     match ids.len() {
         0 => return Err(Malformed::CommitteeEmpty),
-        4 | 7 | 10 | 13 => {}
+        size if COMMITTEE_SIZES.contains(&size) => {}
         14.. => return Err(Malformed::CommitteeTooLarge),
         _ => return Err(Malformed::CommitteeSize),
     }

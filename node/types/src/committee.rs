@@ -11,6 +11,9 @@ byte_id! {
     OperatorKeyPem, 459
 }
 
+/// The numbers of operators that a registered committee can have: 3f + 1 for f from 1 to 4.
+pub const COMMITTEE_SIZES: [usize; 4] = [4, 7, 10, 13];
+
 /// How many signers it takes, derived from how many members may be faulty. The one place with this formula.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub struct Thresholds {
@@ -41,6 +44,12 @@ impl Thresholds {
     #[must_use]
     pub const fn quorum(self) -> u64 {
         self.faulty.saturating_mul(2).saturating_add(1)
+    }
+
+    /// [`Self::quorum`] as the length of a list of signers or shares.
+    #[must_use]
+    pub fn quorum_len(self) -> usize {
+        usize::try_from(self.quorum()).unwrap_or(usize::MAX)
     }
 
     /// f + 1: at least one honest signer.
@@ -178,6 +187,7 @@ mod tests {
                 (faulty, quorum, partial)
             );
             let quorum = usize::try_from(quorum).unwrap();
+            assert_eq!(thresholds.quorum_len(), quorum);
             assert!(thresholds.has_quorum(quorum) && !thresholds.has_quorum(quorum - 1));
         }
     }

@@ -43,7 +43,7 @@ pub use ssz::{Decode, DecodeError, Encode};
 pub use tree_hash::TreeHash;
 
 pub use beacon::{BeaconFork, DataVersion, ForkVersion};
-pub use committee::{CommitteeMember, Operator, OperatorKeyPem, Thresholds};
+pub use committee::{COMMITTEE_SIZES, CommitteeMember, Operator, OperatorKeyPem, Thresholds};
 pub use duty::{AggregatorCommitteeDuty, CommitteeDuty, ValidatorDuty};
 pub use ids::{
     CommitteeId, CommitteeIndex, DomainType, Epoch, MessageId, OperatorId, PublicKeyBytes, Root, Round,

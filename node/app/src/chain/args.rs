@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use alloy_primitives::{Address, U256};
 use clap::{ArgGroup, Args};
-use types::OperatorId;
+use types::{COMMITTEE_SIZES, OperatorId};
 
 use super::amount::{Amount, Money};
 use super::error::ChainError;
@@ -129,7 +129,7 @@ pub fn committee(ids: &[OperatorId]) -> anyhow::Result<Vec<OperatorId>> {
     if sorted.first().is_some_and(|id| id.get() == 0) {
         return Err(usage("there is no operator 0: ids start at 1"));
     }
-    if !matches!(sorted.len(), 4 | 7 | 10 | 13) {
+    if !COMMITTEE_SIZES.contains(&sorted.len()) {
         return Err(usage(format!("a committee has 4, 7, 10 or 13 operators, not {}", sorted.len())));
     }
     Ok(sorted)

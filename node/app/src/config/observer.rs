@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use operator::Selection;
 use serde::Deserialize;
-use types::{Address, OperatorId};
+use types::{Address, COMMITTEE_SIZES, OperatorId};
 
 /// `[observer]`
 #[derive(Debug, Clone, Default, PartialEq, Eq, Deserialize)]
@@ -67,5 +67,5 @@ fn cluster(text: &str) -> Result<(Address, BTreeSet<OperatorId>), String> {
     let form = || "a cluster is its owner and 4, 7, 10 or 13 operators, as in 0xOWNER:1-2-3-4".to_owned();
     let (address, ids) = text.split_once(':').ok_or_else(form)?;
     let ids: BTreeSet<_> = ids.split(['-', ',']).map(operator).collect::<Result<_, _>>()?;
-    if [4, 7, 10, 13].contains(&ids.len()) { Ok((owner(address)?, ids)) } else { Err(form()) }
+    if COMMITTEE_SIZES.contains(&ids.len()) { Ok((owner(address)?, ids)) } else { Err(form()) }
 }

@@ -18,7 +18,7 @@ use std::sync::Arc;
 
 use sha2::{Digest as _, Sha256};
 use ssz::{Decode, Encode};
-use types::{Address, Root};
+use types::{Address, COMMITTEE_SIZES, Root};
 
 use super::{RegistryName, Snapshot, SnapshotError};
 use crate::rows::{OperatorRow, OwnerRow, ValidatorRow};
@@ -198,7 +198,7 @@ impl<R: Read> Source<R> {
             |row: &ValidatorRow| row.key,
             |row| {
                 let operators: BTreeSet<_> = row.operators().into_iter().collect();
-                if !matches!(row.committee.len(), 4 | 7 | 10 | 13) || operators.len() != row.committee.len() {
+                if !COMMITTEE_SIZES.contains(&row.committee.len()) || operators.len() != row.committee.len() {
                     return Err(SnapshotError::File("a validator has a committee that cannot be"));
                 }
                 state.absorb(&Change::Validator(Changed::added(row.key, Arc::new(row))));

@@ -52,7 +52,7 @@ impl Committee<'_> {
     /// [`SplitError`]
     pub fn split(&self, key: &SecretKey, nonce: u64, rng: &mut dyn CryptoRng) -> Result<Item, SplitError> {
         let ids: Vec<_> = self.operators.iter().map(|operator| operator.id).collect();
-        let threshold = usize::try_from(Thresholds::of_size(ids.len()).quorum()).unwrap_or(usize::MAX);
+        let threshold = Thresholds::of_size(ids.len()).quorum_len();
         let shares = shamir::split(key, &ids, threshold, rng)?;
         let share_keys: Vec<_> = shares.iter().map(|share| share.secret.public_key().to_bytes()).collect();
         let encrypted: Vec<_> = shares

@@ -6,7 +6,7 @@ use crypto::owner_nonce;
 use crypto::rsa::OperatorPublicKey;
 use crypto::shamir::{ShamirError, shares_match_validator};
 use types::committee::Thresholds;
-use types::{OperatorId, PublicKeyBytes};
+use types::{COMMITTEE_SIZES, OperatorId, PublicKeyBytes};
 
 use super::file::{Data, Item};
 use super::layout;
@@ -90,7 +90,7 @@ fn check_operators(data: &Data, ids: &[OperatorId]) -> Result<(), VerifyError> {
     if ids.first().is_some_and(|first| first.get() == 0) || ids.windows(2).any(|pair| pair[0] >= pair[1]) {
         return Err(VerifyError::NotAscending);
     }
-    if !matches!(ids.len(), 4 | 7 | 10 | 13) {
+    if !COMMITTEE_SIZES.contains(&ids.len()) {
         return Err(VerifyError::Size(ids.len()));
     }
     let mut keys: Vec<(OperatorId, OperatorPublicKey)> = Vec::with_capacity(ids.len());
@@ -114,7 +114,7 @@ fn check_shares(
     for (id, key) in ids.iter().zip(keys) {
         shares.push((*id, PublicKey::from_bytes(key).map_err(|_| VerifyError::ShareKey(*id))?));
     }
-    let threshold = usize::try_from(Thresholds::of_size(ids.len()).quorum()).unwrap_or(usize::MAX);
+    let threshold = Thresholds::of_size(ids.len()).quorum_len();
     match shares_match_validator(validator, &shares, threshold) {
         Ok(true) => Ok(()),
         Ok(false)
