@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use journal::{DutyRecord, DutyRole, Outcome};
 use prometheus_client::registry::Registry;
 use types::Epoch;
+use types::text::printable;
 
 use crate::go_node::{Problems, role_name};
 use crate::peers::Peers;
@@ -32,8 +33,7 @@ fn register_peers(registry: &mut Registry, peers: &Peers) {
         by("ssv_p2p_connection_direction", [("inbound", count(inbound)), ("outbound", count(outbound))]);
     gauges(registry, "ssv_p2p_connections_active", "Connections, by who opened them", rows);
     // A stranger wrote it.
-    let label =
-        |version: &str| version.chars().filter(|c| !c.is_control()).take(VERSION_LENGTH).collect::<String>();
+    let label = |version: &str| printable(version, "", VERSION_LENGTH);
     let versions = connected().map(|peer| (label(peer.node_version.as_deref().unwrap_or("unknown")), 1));
     let help = "Connected peers, by the version they state";
     gauges(registry, "ssv_p2p_peers_per_version", help, by("ssv_node_version", versions));

@@ -26,6 +26,7 @@ use std::time::{Duration, UNIX_EPOCH};
 use tokio::sync::Semaphore;
 use tokio::time::{Instant, timeout_at};
 use types::BeaconFork;
+use types::text::printable;
 use url::Url;
 
 /// Requests under way at one node; an operator with 500 committees posts that many batches within a few milliseconds.
@@ -358,7 +359,7 @@ fn read_refusal(body: &[u8]) -> (String, Vec<ItemFailure>) {
 
 /// One line of at most [`MAX_MESSAGE`] bytes: answers go into logs.
 fn shorten(text: &str) -> String {
-    let line: String = text.chars().map(|c| if c.is_control() { ' ' } else { c }).collect();
+    let line = printable(text, " ", usize::MAX);
     let line = line.trim();
     let mut end = line.len().min(MAX_MESSAGE);
     while !line.is_char_boundary(end) {

@@ -61,9 +61,9 @@ pub fn decode<T: Decode>(bytes: &[u8], limit: usize) -> Result<T, Malformed> {
     T::from_ssz_bytes(bytes).map_err(|error| Malformed::Ssz(format!("{error:?}")))
 }
 
-/// Text of the other side without control characters, with which it could forge log lines or drive a terminal.
+/// Bytes of the other side as text, without control characters.
 pub(crate) fn printable(text: &[u8]) -> String {
-    String::from_utf8_lossy(text).replace(char::is_control, "")
+    types::text::printable(&String::from_utf8_lossy(text), "", usize::MAX)
 }
 
 /// Why bytes do not decode.

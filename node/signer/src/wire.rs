@@ -9,6 +9,7 @@ use std::io::{self, Read};
 
 use ssz::Encode as _;
 use ssz_derive::{Decode, Encode};
+use types::text::printable;
 use types::{
     ByteList, DomainType, Epoch, List, PublicKeyBytes, Root, RsaSignature, SignatureBytes, Slot, SsvMessage,
 };
@@ -120,7 +121,7 @@ impl Text {
 
     /// Without control characters, which would let the other side forge log lines.
     pub(crate) fn read(&self) -> String {
-        String::from_utf8_lossy(&self.0).replace(char::is_control, " ")
+        printable(&String::from_utf8_lossy(&self.0), " ", MAX_TEXT)
     }
 }
 

@@ -204,11 +204,7 @@ impl Etcd {
         }
         let answer = response.status().is_success().then(|| serde_json::from_slice(&body).ok());
         answer.flatten().ok_or_else(|| {
-            let text: String = String::from_utf8_lossy(&body)
-                .chars()
-                .filter(|letter| !letter.is_control())
-                .take(MAX_REFUSAL)
-                .collect();
+            let text = types::text::printable(&String::from_utf8_lossy(&body), "", MAX_REFUSAL);
             format!("status {}, {text}", response.status().as_u16())
         })
     }

@@ -11,7 +11,7 @@
 //! * [`rules`]: one network with its forks, times and limits;
 //! * [`refusal`]: the one numbered list of reasons to refuse;
 //! * [`mod@leader`]: who proposes in a round;
-//! * [`timings`]: a histogram of durations;
+//! * [`timings`]: a histogram of durations; [`text`]: makes the text of strangers safe to print;
 //! * [`list`]: SSZ lists that cannot hold more than their limit; [`progressive`]: those that have none.
 
 #![cfg_attr(not(test), deny(clippy::arithmetic_side_effects))]
@@ -35,6 +35,7 @@ pub mod role;
 pub mod rules;
 pub mod share;
 pub mod signing;
+pub mod text;
 pub mod timings;
 pub mod vote;
 

@@ -7,6 +7,7 @@ use crate::http::{Reply, Request};
 use crate::node::health::SyncState;
 use serde::Deserialize;
 use types::Slot;
+use types::text::printable;
 
 pub(crate) fn version_request() -> Request {
     Request::get("/eth/v1/node/version".into())
@@ -20,7 +21,7 @@ struct VersionJson {
 /// The version that the node reports, at most 100 characters of it.
 pub(crate) fn read_version(reply: &Reply) -> Result<String, CallError> {
     let answer: Data<VersionJson> = read_json(reply)?;
-    Ok(answer.data.version.chars().filter(|c| !c.is_control()).take(100).collect())
+    Ok(printable(&answer.data.version, "", 100))
 }
 
 pub(crate) fn syncing_request() -> Request {

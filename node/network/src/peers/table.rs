@@ -166,7 +166,7 @@ impl Peer {
 }
 
 /// The first 128 characters: what a peer says of itself must not fill our memory or logs.
-fn short(text: &str) -> String {
+pub(crate) fn short(text: &str) -> String {
     text.chars().take(128).collect()
 }
 

@@ -11,7 +11,7 @@ use crate::drops::DropReason;
 use crate::event::NetworkEvent;
 use crate::handshake::envelope;
 use crate::handshake::info::{Metadata, NodeInfo, network_id};
-use crate::peers::table::{Direction, DisconnectReason};
+use crate::peers::table::{Direction, DisconnectReason, short};
 use crate::traffic::count;
 
 /// A peer of another network is left alone this long.
@@ -140,7 +140,8 @@ impl Service {
                 // It was of our network a moment ago; one of us changes its fork while a second connection opens.
                 return None;
             }
-            info!(%peer, theirs = %info.network_id.escape_debug(), %ours, "a peer of another network or fork");
+            let theirs = short(&info.network_id);
+            info!(%peer, theirs = %theirs.escape_debug(), %ours, "a peer of another network or fork");
             let rest = if is_other_fork { OTHER_FORK_BACKOFF } else { OTHER_NETWORK_BACKOFF };
             self.candidates.rest(&peer, Instant::now() + rest);
             return Some(DisconnectReason::OtherNetwork);

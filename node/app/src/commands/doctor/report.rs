@@ -4,6 +4,7 @@ use std::fmt::{self, Display};
 use std::time::Duration;
 
 use serde::Serialize;
+use types::text::printable;
 
 /// From best to worst.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize)]
@@ -85,7 +86,7 @@ impl Display for Report {
                 Grade::Failed => "FAILED",
             };
             // Peers and servers choose parts of this text, and must not steer the terminal.
-            writeln!(f, "{mark:8} {what:19} {}", detail.replace(char::is_control, " "))?;
+            writeln!(f, "{mark:8} {what:19} {}", printable(detail, " ", usize::MAX))?;
             advice.iter().try_for_each(|advice| writeln!(f, "{:28} -> {advice}", ""))?;
         }
         Ok(())

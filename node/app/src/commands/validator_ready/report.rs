@@ -5,6 +5,7 @@ use std::fmt;
 
 use alloy_primitives::Address;
 use serde::Serialize;
+use types::text::printable;
 use types::{OperatorId, PublicKeyBytes};
 
 use crate::chain::nodes::Answer;
@@ -63,7 +64,7 @@ impl Candidate {
     }
 
     pub fn record(&mut self, check: &'static str, (answer, because): Verdict) {
-        let because = because.chars().filter(|letter| !letter.is_control()).take(MAX_REASON).collect();
+        let because = printable(&because, "", MAX_REASON);
         self.ready = self.ready.max(answer);
         self.causes.push(Finding { answer, check, because });
     }
