@@ -12,6 +12,7 @@ pub mod cli;
 pub mod commands;
 pub mod config;
 mod control;
+mod databases;
 pub mod dkg;
 mod events;
 mod examples;

@@ -86,6 +86,12 @@ impl DutyLog {
         Ok(Self::new(Arc::new(JournalDb::open_existing(folder)?)))
     }
 
+    /// Whether opening took the journal to a newer schema, which older versions cannot open.
+    #[must_use]
+    pub fn was_migrated(&self) -> bool {
+        self.journal.was_migrated()
+    }
+
     /// Writes records, replacing older ones of the same duties, and removes what is too old. Durable when it returns.
     ///
     /// # Errors

@@ -1,4 +1,4 @@
-//! The errors of a migration. Each engine applies the steps itself, one commit per step.
+//! What both engines share of a migration. Each engine applies the steps itself, one commit per step.
 
 use migrations::{DatabaseFile, Lineage, Step, StepError};
 
@@ -10,6 +10,11 @@ pub(crate) fn refuse_newer(lineage: &Lineage, schema: u32) -> Result<(), StoreEr
         return Err(StoreError::NewerSchema { file: lineage.file, found: schema, known: lineage.newest() });
     }
     Ok(())
+}
+
+/// Whether a file that was found at the schema `found` is migrated when it is opened. A new file is found at 0, and only created.
+pub(crate) fn is_outdated(lineage: &Lineage, found: u32) -> bool {
+    (1..lineage.newest()).contains(&found)
 }
 
 /// Adds file and step to the error of a step.

@@ -25,7 +25,7 @@ use crate::batch::{Batch, Changes};
 use crate::contain::contained;
 use crate::head::{FileId, Generation, HEAD_KEY, HEAD_TABLE, Head, Tally};
 use crate::lock::{FileLock, Witness, create_folder, sync_folder};
-use crate::migrate::{refuse_newer, step_failed};
+use crate::migrate::{is_outdated, refuse_newer, step_failed};
 use crate::{StoreError, frame};
 
 /// Page cache of one file, bytes. What is read while a node runs are rows of the last slots; the registry is in memory as a whole.
@@ -40,6 +40,7 @@ pub struct SledFile<T> {
     writer: Mutex<Writer>,
     lock: FileLock,
     rolled_back_from: Option<Generation>,
+    was_migrated: bool,
     tables: PhantomData<fn() -> T>,
 }
 
@@ -85,7 +86,8 @@ impl<T: Table + Ord> SledFile<T> {
         }
         lock.write_witness(Witness::of(&head));
         let writer = Mutex::new(Writer { head, stopped: false });
-        Ok(Self { engine, writer, lock, rolled_back_from, tables: PhantomData })
+        let was_migrated = is_outdated(lineage, found.schema);
+        Ok(Self { engine, writer, lock, rolled_back_from, was_migrated, tables: PhantomData })
     }
 
     /// The commit that this file had reached before, when it was found at an earlier one at open. Rows and head are of one
@@ -93,6 +95,12 @@ impl<T: Table + Ord> SledFile<T> {
     #[must_use]
     pub fn rolled_back_from(&self) -> Option<Generation> {
         self.rolled_back_from
+    }
+
+    /// Whether opening took an existing file to a newer schema, which older versions cannot open.
+    #[must_use]
+    pub fn was_migrated(&self) -> bool {
+        self.was_migrated
     }
 
     /// Makes a batch durable, as one: after a crash all of it is there or none. Returns the generation of the commit; an

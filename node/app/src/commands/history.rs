@@ -17,10 +17,11 @@ use types::ChainRules;
 use vault::Vault;
 use vault::interchange::{self, Interchange, ShareAccount};
 
+use super::CLIENT_TIMEOUT;
 use super::node_args::NodeArgs;
-use super::{CLIENT_TIMEOUT, migration};
 use crate::chain::words::{by_count, plural};
 use crate::config::Loaded;
+use crate::databases::note_migration;
 use crate::exit::{decide, usage};
 use crate::files::{create_folder, write_new_secret};
 use crate::output::Output;
@@ -108,7 +109,8 @@ pub async fn run(command: HistoryCommand, out: Output) -> anyhow::Result<()> {
 
 /// The history of a stopped node.
 pub(super) fn open(folder: &Path, out: Output) -> anyhow::Result<HistoryDb> {
-    migration::announced(DatabaseFile::History, folder, out, || HistoryDb::open_existing(folder))
+    HistoryDb::open_existing(folder)
+        .inspect(|db| note_migration(db.was_migrated(), DatabaseFile::History, folder, out))
         .map_err(|error| not_usable(error, folder))
 }
 
@@ -128,7 +130,8 @@ fn not_usable(error: StoreError, folder: &Path) -> anyhow::Error {
 /// The history to import into, created if the node has not run yet. With a configuration, a new one is bound to the beacon nodes' chain.
 async fn open_or_create(folder: &Path, config: Option<Loaded>, out: Output) -> anyhow::Result<HistoryDb> {
     create_folder(folder)?;
-    let db = migration::announced(DatabaseFile::History, folder, out, || HistoryDb::open(folder))
+    let db = HistoryDb::open(folder)
+        .inspect(|db| note_migration(db.was_migrated(), DatabaseFile::History, folder, out))
         .map_err(|error| not_usable(error, folder))?;
     if interchange::chain(&db)?.is_some() {
         return Ok(db);

@@ -1,7 +1,7 @@
 //! The commands, one module each.
 //!
 //! Every module has its arguments (`clap`) and `run(args, out)`, which does the work and prints through
-//! [`crate::output::Output`]. `crate::cli` holds the tree. `migration`, `node_args` and `staking_help` are shared by several commands.
+//! [`crate::output::Output`]. `crate::cli` holds the tree. `node_args` and `staking_help` are shared by several commands.
 
 pub mod account;
 pub mod backup;
@@ -14,7 +14,6 @@ pub mod duty;
 pub mod events;
 pub mod history;
 pub mod import;
-pub(crate) mod migration;
 pub mod network_key;
 pub mod node_args;
 pub mod operator_key;

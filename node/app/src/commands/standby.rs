@@ -6,10 +6,10 @@ use standby::Group;
 use store::{DatabaseFile, HistoryDb, StoreError};
 
 use super::history::unopened;
-use super::migration;
 use super::node_args::NodeArgs;
 use crate::chain::words::plural;
 use crate::config::Loaded;
+use crate::databases::note_migration;
 use crate::exit::{decide, usage};
 use crate::output::Output;
 use crate::setup::{operator_public_key, rules};
@@ -56,8 +56,11 @@ fn open(node: &NodeArgs, out: Output) -> anyhow::Result<(Group, HistoryDb)> {
         return Err(usage("standby.etcd_urls is not set: add [standby] to the node's configuration"));
     };
     let group = group(&config.standby, &rules(&config)?, &key)?;
-    match migration::announced(DatabaseFile::History, &folder, out, || HistoryDb::open_existing(&folder)) {
-        Ok(history) => Ok((group, history)),
+    match HistoryDb::open_existing(&folder) {
+        Ok(history) => {
+            note_migration(history.was_migrated(), DatabaseFile::History, &folder, out);
+            Ok((group, history))
+        }
         Err(StoreError::InUse { .. }) => {
             Err(decide(format!("a node is running on {}: stop it first", folder.display())))
         }

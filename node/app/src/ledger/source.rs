@@ -12,8 +12,8 @@ use serde::de::DeserializeOwned;
 use store::{DatabaseFile, StoreError};
 use types::Slot;
 
-use crate::commands::migration;
 use crate::config::{Layers, NodeConfig, load};
+use crate::databases::note_migration;
 use crate::exit::{decide, usage};
 use crate::output::Output;
 
@@ -131,8 +131,11 @@ impl Source {
 
     fn journal(folder: &Path, out: Output) -> anyhow::Result<Self> {
         let shown = folder.display();
-        match migration::announced(DatabaseFile::Journal, folder, out, || DutyLog::open_existing(folder)) {
-            Ok(log) => Ok(Self::Journal { log, folder: folder.to_owned() }),
+        match DutyLog::open_existing(folder) {
+            Ok(log) => {
+                note_migration(log.was_migrated(), DatabaseFile::Journal, folder, out);
+                Ok(Self::Journal { log, folder: folder.to_owned() })
+            }
             Err(LogError::Store(error @ StoreError::Missing { .. })) => {
                 Err(usage(format!("there is no duty journal in {shown}: {error}")))
             }

@@ -33,11 +33,12 @@ pub(super) struct Written<R, E> {
 
 impl Engine {
     /// Verifies the rows, and by the witness that no commit is missing, and brings the file to the newest schema; an empty file gets its first head.
+    /// Returns the head as it is now, and as it was found.
     pub(super) fn adopt<T: Table>(
         &self,
         lineage: &'static Lineage,
         witness: Option<Witness>,
-    ) -> Result<Head, StoreError> {
+    ) -> Result<(Head, Head), StoreError> {
         let (head, tally) = self.tally()?;
         let mut head = match head {
             Some(head) => head,
@@ -53,6 +54,7 @@ impl Engine {
             );
             return Err(StoreError::damaged(self.file, detail));
         }
+        let found = head;
         for step in lineage.after(head.schema) {
             let written = self.write(head, |transaction: &mut Transaction<'_, T>| {
                 (step.apply)(transaction).map_err(|source| step_failed(self.file, step, source))?;
@@ -64,7 +66,7 @@ impl Engine {
             head = written.head;
             tracing::info!(file = %self.file, schema = step.number, step = step.name, "schema step applied");
         }
-        Ok(head)
+        Ok((head, found))
     }
 
     /// Reads the head and every row once.

@@ -22,12 +22,14 @@ use crate::StoreError;
 use crate::contain::contained;
 use crate::head::{FileId, Generation, Head};
 use crate::lock::{FileLock, Witness, create_folder, sync_folder};
+use crate::migrate::is_outdated;
 
 /// An open redb file whose tables are `T`. Transactions are made one at a time, reads from any thread.
 pub struct RedbFile<T> {
     engine: Engine,
     writer: Mutex<Writer>,
     lock: Option<FileLock>,
+    was_migrated: bool,
     tables: PhantomData<fn() -> T>,
 }
 
@@ -90,11 +92,18 @@ impl<T: Table> RedbFile<T> {
         contained(file, || check_integrity(&mut database, file))?;
         let engine = Engine { database, file };
         let witness = lock.as_ref().and_then(FileLock::witness);
-        let head = contained(file, || engine.adopt::<T>(lineage, witness))?;
+        let (head, found) = contained(file, || engine.adopt::<T>(lineage, witness))?;
         let writer = Mutex::new(Writer { head, stopped: false });
-        let opened = Self { engine, writer, lock, tables: PhantomData };
+        let was_migrated = is_outdated(lineage, found.schema);
+        let opened = Self { engine, writer, lock, was_migrated, tables: PhantomData };
         opened.write_witness(&head);
         Ok(opened)
+    }
+
+    /// Whether opening took an existing file to a newer schema, which older versions cannot open.
+    #[must_use]
+    pub fn was_migrated(&self) -> bool {
+        self.was_migrated
     }
 
     /// Notes the last commit in the lock file, for whoever opens the file next.
