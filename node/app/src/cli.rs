@@ -13,6 +13,7 @@ use crate::commands::dkg::{self, DkgCommand};
 use crate::commands::doctor::{self, DoctorArgs};
 use crate::commands::duty::{self, DutiesArgs, DutyArgs};
 use crate::commands::events::{self, EventsArgs};
+use crate::commands::examples;
 use crate::commands::history::{self, HistoryCommand};
 use crate::commands::import::{self, ImportCommand};
 use crate::commands::network_key::{self, NetworkKeyCommand};
@@ -32,7 +33,6 @@ use crate::commands::validator_register::{self, ValidatorRegisterArgs};
 use crate::commands::validator_remove::{self, ValidatorRemoveArgs};
 use crate::commands::validator_split::{self, ValidatorSplitArgs};
 use crate::commands::validators::{self, ValidatorsArgs};
-use crate::examples;
 use crate::output::Output;
 
 /// An SSV operator node: many hands on many bars turn one validator.

@@ -2,8 +2,9 @@
 
 use std::path::Path;
 
-use store::DatabaseFile;
+use store::{DatabaseFile, StoreError};
 
+use crate::exit::decide;
 use crate::output::Output;
 
 /// Says on standard error if opening migrated the database `file` in `folder`. Commands do not print the store's log.
@@ -15,4 +16,16 @@ pub(crate) fn note_migration(was_migrated: bool, file: DatabaseFile, folder: &Pa
             folder.display()
         ));
     }
+}
+
+/// What to say of a history that cannot be opened. An engine that fails while opening cannot tell a bad disk from a file that is
+/// none of its own any more; the file is irreplaceable, so an operator must look.
+pub(crate) fn unopened(error: StoreError) -> anyhow::Error {
+    if !matches!(error, StoreError::Engine { .. }) {
+        return error.into();
+    }
+    decide(format!(
+        "{error}. If these are in order, the file is damaged: {}",
+        store::remedy(DatabaseFile::History)
+    ))
 }

@@ -15,7 +15,6 @@ mod control;
 mod databases;
 pub mod dkg;
 mod events;
-mod examples;
 pub mod exit;
 pub mod files;
 mod hex_key;
@@ -24,8 +23,10 @@ pub mod ledger;
 pub mod lifecycle;
 mod lock_wait;
 pub mod logging;
+mod network_key;
 pub mod networks;
 mod observer_task;
+mod operator_key;
 mod operator_task;
 pub mod output;
 pub mod password;
@@ -40,6 +41,7 @@ mod takeover;
 pub mod text;
 pub mod view;
 pub mod wire;
+mod words;
 
 use std::process::ExitCode;
 

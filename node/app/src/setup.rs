@@ -10,12 +10,11 @@ use tokio_util::sync::CancellationToken;
 use types::{NetworkRules, Root, SsvFork};
 use url::Url;
 
-use crate::commands::{network_key, operator_key};
 use crate::config::{MAX_GRAFFITI, NodeConfig, SafetySection};
 use crate::exit::usage;
-use crate::files;
 use crate::networks::{by_name_or_file, from_file};
 use crate::output::Output;
+use crate::{files, network_key, operator_key};
 
 /// Everything `crate::wire` needs.
 pub struct Setup {

@@ -24,9 +24,9 @@ use url::Url;
 use vault::{HistoryBackup, Vault, interchange};
 
 use crate::accounting::Accounting;
-use crate::commands::history;
 use crate::control::reload::Reloader;
 use crate::control::server::{Controlled, Socket};
+use crate::databases;
 use crate::dkg::endpoint;
 use crate::events::{self, EventSettings};
 use crate::files;
@@ -267,8 +267,10 @@ impl Databases {
         let open = move || {
             files::create_folder(&folder)?;
             // First the irreplaceable one: what is wrong with it is what an operator must hear.
-            let history =
-                signs.then(|| when_free(&folder, HistoryDb::open)).transpose().map_err(history::unopened)?;
+            let history = signs
+                .then(|| when_free(&folder, HistoryDb::open))
+                .transpose()
+                .map_err(databases::unopened)?;
             let chain = history.as_ref().map(interchange::chain).transpose()?.flatten();
             let history_at_start = history.as_ref().map(HistoryBackup::of).transpose()?;
             let is_in_group = history.as_ref().map(vault::group::position).transpose()?.flatten().is_some();

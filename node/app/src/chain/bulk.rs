@@ -13,7 +13,7 @@ use super::error::ChainError;
 use super::history::History;
 use super::outcome::Outcome;
 use super::registry::Registry;
-use super::words::{by_count, listed, plural};
+use crate::words::{by_count, listed, plural};
 
 /// The most gas that one transaction may use (EIP-7825).
 const TRANSACTION_GAS_CAP: u64 = 1 << 24;

@@ -11,7 +11,6 @@ use types::OperatorId;
 use super::caller::Caller;
 use super::error::ChainError;
 use super::history::History;
-use super::keyshares::time;
 use super::logs;
 use super::registry::{Proof, Registry};
 use crate::output::Output;
@@ -72,7 +71,7 @@ impl Registry {
 
     /// A client that lags in all its answers shows only by the clock. It is no error, since test chains stand still.
     pub(super) async fn warn_of_old_head(&self, out: Output) -> Result<(), ChainError> {
-        let minutes = (time::now_millis() / 1000).saturating_sub(self.rpc.head_time().await?) / 60;
+        let minutes = (operator::unix_millis() / 1000).saturating_sub(self.rpc.head_time().await?) / 60;
         if minutes >= OLD_HEAD_MINUTES {
             out.note(format_args!(
                 "warning: the execution client's latest block is {minutes} minutes old. If the client is not in sync, do not use this result"

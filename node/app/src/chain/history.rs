@@ -13,8 +13,8 @@ use super::eth::Log;
 use super::keyshares::Item;
 use super::nonce;
 use super::registry::{Found, Proof, Registry};
-use super::words::plural;
 use crate::output::Output;
+use crate::words::plural;
 
 /// How long blocks are checked for omitted registrations before shares are made. Nothing is paid for yet.
 const CHECK_BEFORE_SHARES: Duration = Duration::from_secs(60);

@@ -36,7 +36,6 @@ mod sender;
 pub(crate) mod signer_key;
 mod token;
 mod wallet;
-pub(crate) mod words;
 
 pub use amount::{Amount, Money};
 pub use caller::{Action, Caller};

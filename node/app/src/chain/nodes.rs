@@ -14,7 +14,7 @@ use serde::{Deserialize, Serialize};
 use types::{OperatorId, PublicKeyBytes};
 
 use super::registry::Registry;
-use super::words::{by_count, listed};
+use crate::words::{by_count, listed};
 
 const TIMEOUT: Duration = Duration::from_secs(10);
 const MAX_ANSWER_BYTES: usize = 4 * 1024 * 1024;

@@ -11,7 +11,7 @@ use super::amount::Money;
 use super::error::ChainError;
 use super::funds::Funds;
 use super::registry::Registry;
-use super::words::plural;
+use crate::words::plural;
 
 /// Why v2 takes no payment for a cluster from before the upgrade.
 pub const NOT_MIGRATED: &str =

@@ -15,8 +15,8 @@ use super::error::ChainError;
 use super::eth::{Log, Topics};
 use super::logs;
 use super::rpc::{REQUEST_TIMEOUT, Rpc};
-use super::words::plural;
 use crate::output::Output;
+use crate::words::plural;
 
 /// Views that are under way at the same time.
 pub(super) const VIEWS_AT_ONCE: usize = 8;

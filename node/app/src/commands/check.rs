@@ -15,7 +15,7 @@ use serde::Serialize;
 use tokio::time::timeout;
 use types::NetworkRules;
 
-use super::{CLIENT_TIMEOUT, network_key};
+use super::CLIENT_TIMEOUT;
 use crate::chain::Registry;
 use crate::config::{Loaded, NodeConfig, Row};
 use crate::dkg::endpoint::certificate;
@@ -24,7 +24,7 @@ use crate::exit::{Exit, told, usage};
 use crate::output::Output;
 use crate::remote_signer::ConfiguredSigner;
 use crate::setup::{beacon_settings, check_registry_max_age, operator_public_key, rules};
-use crate::standby_group;
+use crate::{network_key, standby_group};
 
 /// One thing that was looked at.
 #[derive(Debug, Serialize)]

@@ -3,11 +3,11 @@
 use clap::{Args, value_parser};
 
 use super::node_args::NodeArgs;
-use crate::chain::words::plural;
 use crate::control::client::Control;
 use crate::control::reload::Reloaded;
 use crate::control::{Drained, Request};
 use crate::output::Output;
+use crate::words::plural;
 
 /// `capstan reload`
 #[derive(Debug, Args)]

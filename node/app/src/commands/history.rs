@@ -19,13 +19,13 @@ use vault::interchange::{self, Interchange, ShareAccount};
 
 use super::CLIENT_TIMEOUT;
 use super::node_args::NodeArgs;
-use crate::chain::words::{by_count, plural};
 use crate::config::Loaded;
-use crate::databases::note_migration;
-use crate::exit::{decide, usage};
+use crate::databases::{note_migration, unopened};
+use crate::exit::usage;
 use crate::files::{create_folder, write_new_secret};
 use crate::output::Output;
 use crate::setup::{beacon_settings, rules};
+use crate::words::{by_count, plural};
 use crate::{spoiled, text};
 
 /// No document is longer: the whole history of some ten thousand keys fits.
@@ -150,18 +150,6 @@ async fn open_or_create(folder: &Path, config: Option<Loaded>, out: Output) -> a
         spec.context("no beacon node answers: start one, or import unchecked with --data-dir alone")??;
     drop(Vault::open(db, Arc::new(ChainRules::new(rules, spec)?))?);
     open(folder, out)
-}
-
-/// What to say of a history that cannot be opened. An engine that fails while opening cannot tell a bad disk from a file that is
-/// none of its own any more; the file is irreplaceable, so an operator must look.
-pub(crate) fn unopened(error: StoreError) -> anyhow::Error {
-    if !matches!(error, StoreError::Engine { .. }) {
-        return error.into();
-    }
-    decide(format!(
-        "{error}. If these are in order, the file is damaged: {}",
-        store::remedy(DatabaseFile::History)
-    ))
 }
 
 fn show(args: &ShowArgs, out: Output) -> anyhow::Result<()> {

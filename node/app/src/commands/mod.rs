@@ -1,7 +1,7 @@
 //! The commands, one module each.
 //!
 //! Every module has its arguments (`clap`) and `run(args, out)`, which does the work and prints through
-//! [`crate::output::Output`]. `crate::cli` holds the tree. `node_args` and `staking_help` are shared by several commands.
+//! [`crate::output::Output`]. `crate::cli` holds the tree. `examples`, `node_args` and `staking_help` are shared by several commands.
 
 pub mod account;
 pub mod backup;
@@ -12,6 +12,7 @@ pub mod dkg;
 pub mod doctor;
 pub mod duty;
 pub mod events;
+pub(crate) mod examples;
 pub mod history;
 pub mod import;
 pub mod network_key;

@@ -3,16 +3,12 @@
 use std::net::IpAddr;
 use std::path::{Path, PathBuf};
 
-use anyhow::Context;
 use clap::{Args, Subcommand};
-use network::{NetworkKey, RecordContent, SubnetBits};
+use network::{RecordContent, SubnetBits};
 use serde::Serialize;
 use types::Epoch;
-use zeroize::Zeroizing;
 
-use crate::exit::usage;
-use crate::files::{read_secret, write_new_secret};
-use crate::hex_key;
+use crate::network_key::{create, read};
 use crate::networks::by_name_or_file;
 use crate::output::Output;
 
@@ -106,36 +102,4 @@ fn show(args: &ShowArgs, out: Output) -> anyhow::Result<()> {
     };
     let shown = Shown { peer_id: key.peer_id()?.to_base58(), enr: content.sign(&key)? };
     out.result(&shown, format_args!("peer id  {}\nrecord   {}", shown.peer_id, shown.enr))
-}
-
-/// Makes a key and writes it to a new file.
-///
-/// # Errors
-/// The name is taken, or the file cannot be written.
-pub fn create(path: &Path) -> anyhow::Result<NetworkKey> {
-    let key = NetworkKey::generate();
-    let text = Zeroizing::new(format!("{}\n", hex::encode(key.to_bytes().as_slice())));
-    write_new_secret(path, text.as_bytes())?;
-    Ok(key)
-}
-
-/// Reads a key file.
-///
-/// # Errors
-/// It cannot be read, is readable by others, or holds no key.
-pub fn read(path: &Path) -> anyhow::Result<NetworkKey> {
-    let file = read_secret(path)?;
-    if file.is_exposed() {
-        let (path, mode) = (path.display(), file.mode);
-        return Err(usage(format!(
-            "network key file {path} can be used by others (mode {mode:o}): chmod 600 {path}"
-        )));
-    }
-    let bytes = hex_key::parse(&file.text).map_err(|why| {
-        anyhow::anyhow!(
-            "network key file {}: {why}. Without the file, the next start makes a new key",
-            path.display()
-        )
-    })?;
-    NetworkKey::from_bytes(*bytes).with_context(|| format!("network key file {}", path.display()))
 }

@@ -4,12 +4,12 @@ use std::path::{Path, PathBuf};
 
 use anyhow::Context;
 use clap::{Args, Subcommand};
-use crypto::keystore::{OperatorKeyFile, Password, encrypt_operator_key};
+use crypto::keystore::encrypt_operator_key;
 use crypto::rsa::{OperatorPrivateKey, OperatorPublicKey};
 use serde::Serialize;
 
-use crate::files::{read_secret, write_new_secret};
-use crate::keystores::unreadable;
+use crate::files::write_new_secret;
+use crate::operator_key::parse;
 use crate::output::Output;
 use crate::password;
 
@@ -100,68 +100,6 @@ fn show(args: &ShowArgs, out: Output) -> anyhow::Result<()> {
     let password = password::existing(args.password_file.as_deref(), &what, "--password-file", out)?;
     let key = file.open(Some(&password)).with_context(|| format!("operator key file {what}"))?;
     print_public_key(&args.key, key.public_key(), true, out)
-}
-
-/// Opens an operator key file with the password from its file, if one is configured.
-///
-/// # Errors
-/// The file cannot be read or opened; the message names it.
-pub fn open(path: &Path, password_file: Option<&Path>, out: Output) -> anyhow::Result<OperatorPrivateKey> {
-    let file = parse(path)?;
-    let password = password_file.map(|path| password::from_file(path, out)).transpose()?;
-    file.open(password.as_ref()).with_context(|| match password_file {
-        Some(password_file) => format!(
-            "operator key file {} does not open with the password in {}",
-            path.display(),
-            password_file.display()
-        ),
-        None => format!("operator key file {} does not open", path.display()),
-    })
-}
-
-/// As [`open`], but without a password file it asks at the terminal. `setting` names where such a file would be given.
-///
-/// # Errors
-/// As [`open`].
-pub fn open_or_ask(
-    path: &Path,
-    password_file: Option<&Path>,
-    setting: &str,
-    out: Output,
-) -> anyhow::Result<OperatorPrivateKey> {
-    if password_file.is_none() && is_encrypted(path)? {
-        return open_with(path, &password::existing(None, &path.display().to_string(), setting, out)?);
-    }
-    open(path, password_file, out)
-}
-
-/// Whether the file needs a password.
-///
-/// # Errors
-/// It cannot be read, or is no operator key file.
-pub fn is_encrypted(path: &Path) -> anyhow::Result<bool> {
-    Ok(match parse(path)? {
-        OperatorKeyFile::Encrypted(_) => true,
-        OperatorKeyFile::Plain(_) => false,
-    })
-}
-
-/// Opens an operator key file with a password.
-///
-/// # Errors
-/// The file cannot be read or opened; the message names it.
-pub fn open_with(path: &Path, password: &Password) -> anyhow::Result<OperatorPrivateKey> {
-    parse(path)?.open(Some(password)).with_context(|| format!("operator key file {}", path.display()))
-}
-
-/// Reads an operator key file without opening it.
-///
-/// # Errors
-/// It cannot be read, or is no operator key file.
-pub fn parse(path: &Path) -> anyhow::Result<OperatorKeyFile> {
-    let text = read_secret(path)?.text;
-    let file = OperatorKeyFile::parse(&text).map_err(|error| unreadable(&text, error));
-    file.with_context(|| format!("{} is not an operator key file, or is damaged", path.display()))
 }
 
 fn print_public_key(

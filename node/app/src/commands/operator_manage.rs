@@ -10,10 +10,10 @@ use types::OperatorId;
 use super::staking_help as help;
 use crate::address;
 use crate::chain::args::CallArgs;
-use crate::chain::words::{listed, plural};
 use crate::chain::{Action, Amount, Asset, Caller, Registry};
 use crate::exit::usage;
 use crate::output::Output;
+use crate::words::{listed, plural};
 
 /// The calls of `capstan operator ...`
 #[derive(Debug, Subcommand)]

@@ -11,12 +11,11 @@ use crypto::keystore::OperatorKeyFile;
 use crypto::rsa::OperatorPublicKey;
 use serde::Serialize;
 
-use super::operator_key;
 use crate::chain::args::{ChainArgs, SendArgs};
 use crate::chain::{Action, Amount, Caller, Outcome, ShownCall};
 use crate::exit::usage;
 use crate::output::Output;
-use crate::password;
+use crate::{operator_key, password};
 
 /// Register the operator on chain
 #[derive(Debug, Args)]

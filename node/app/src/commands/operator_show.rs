@@ -10,9 +10,9 @@ use types::OperatorId;
 
 use crate::chain::args::ChainArgs;
 use crate::chain::keyshares::time::iso8601;
-use crate::chain::words::by_count;
 use crate::chain::{Asset, Money};
 use crate::output::Output;
+use crate::words::by_count;
 
 /// `capstan operator show`
 #[derive(Debug, Args)]

@@ -10,12 +10,11 @@ use signer::{Listener, Service};
 use store::HistoryDb;
 use vault::{MAX_SERVED_SHARES, ServedVault};
 
-use super::{history, operator_key};
 use crate::config::{LogFormat, LogSection};
 use crate::exit::usage;
 use crate::lifecycle::stop_on_signals;
 use crate::output::Output;
-use crate::{files, logging, networks, remote_signer};
+use crate::{databases, files, logging, networks, operator_key, remote_signer};
 
 /// `capstan signer`
 #[derive(Debug, Args)]
@@ -105,7 +104,7 @@ pub async fn run(args: &SignerArgs, out: Output) -> anyhow::Result<()> {
     let key = operator_key::open_or_ask(&args.key, args.password_file.as_deref(), "--password-file", out)?;
     files::create_folder(&args.data_dir)?;
     let vault =
-        ServedVault::open(HistoryDb::open(&args.data_dir).map_err(history::unopened)?, MAX_SERVED_SHARES)?;
+        ServedVault::open(HistoryDb::open(&args.data_dir).map_err(databases::unopened)?, MAX_SERVED_SHARES)?;
     let (listener, stop) = (args.listener().await?, stop_on_signals()?);
     let operator = types::Root::from(key.public_key().fingerprint());
     tracing::info!(address = listener.address(), network = network.name, %operator, "ready to sign");

@@ -5,15 +5,14 @@ use serde_json::json;
 use standby::Group;
 use store::{DatabaseFile, HistoryDb, StoreError};
 
-use super::history::unopened;
 use super::node_args::NodeArgs;
-use crate::chain::words::plural;
 use crate::config::Loaded;
-use crate::databases::note_migration;
+use crate::databases::{note_migration, unopened};
 use crate::exit::{decide, usage};
 use crate::output::Output;
 use crate::setup::{operator_public_key, rules};
 use crate::standby_group::{group, with_exit_code};
+use crate::words::plural;
 
 /// `capstan standby ...`
 #[derive(Debug, Subcommand)]

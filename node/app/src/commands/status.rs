@@ -5,10 +5,10 @@ use std::fmt;
 use api::{Cluster, Clusters, Completeness, LOW_RUNWAY_DAYS, RegistryStatus, Status};
 use clap::Args;
 
-use crate::chain::words::{by_count, listed, plural};
 use crate::exit::{Exit, told};
 use crate::ledger::source::{PlaceArgs, Source};
 use crate::output::Output;
+use crate::words::{by_count, listed, plural};
 
 /// `capstan status`
 #[derive(Debug, Args)]

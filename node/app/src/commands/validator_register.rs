@@ -18,9 +18,9 @@ use crate::chain::bulk::{Batch, Bulk, Work};
 use crate::chain::history::History;
 use crate::chain::keyshares::batches::batches;
 use crate::chain::keyshares::{Item, Keyshares};
-use crate::chain::words::{by_count, listed, plural};
 use crate::chain::{Action, Caller, ChainError, Proof, Quote, Registry, nonce};
 use crate::output::Output;
+use crate::words::{by_count, listed, plural};
 
 /// A balance covers a registration only if it also lasts while the transaction waits for its block.
 const RESERVE_BLOCKS: u64 = 32;

@@ -15,9 +15,9 @@ use crate::chain::args::{ChainArgs, SendArgs, committee};
 use crate::chain::bulk::{Batch, Bulk, Work};
 use crate::chain::history::History;
 use crate::chain::selection::{Selected, SelectionArgs};
-use crate::chain::words::{listed, plural};
 use crate::chain::{Action, Caller, ChainError, Outcome, Proof, Registry};
 use crate::output::Output;
+use crate::words::{listed, plural};
 
 /// Validators in one transaction, as the public tools limit it.
 const MAX_VALIDATORS: usize = 500;

@@ -15,17 +15,17 @@ use types::{OperatorId, PublicKeyBytes};
 use crate::address;
 use crate::chain::args::{ChainArgs, committee};
 use crate::chain::history::History;
+use crate::chain::keyshares::Item;
 use crate::chain::keyshares::batches::{self, BatchFile};
 use crate::chain::keyshares::file::VERSION;
 use crate::chain::keyshares::split::Committee;
-use crate::chain::keyshares::{Item, time};
-use crate::chain::words::{by_count, plural};
 use crate::chain::{Registry, nonce};
 use crate::exit::usage;
 use crate::files::read_secret;
 use crate::keystores::{keystore_files, unreadable};
 use crate::output::{Output, Progress};
 use crate::password;
+use crate::words::{by_count, plural};
 
 /// Split validator keys among operators
 #[derive(Debug, Args)]
@@ -179,7 +179,7 @@ pub async fn split(args: &ValidatorSplitArgs, out: Output) -> anyhow::Result<Val
         operators: item.payload.operator_ids.clone(),
     });
     let validators = validators.collect();
-    let batches = batches::write(items, &args.file_version, time::now_millis(), &args.out, &parts)?;
+    let batches = batches::write(items, &args.file_version, operator::unix_millis(), &args.out, &parts)?;
     let file = args.out.clone();
     Ok(ValidatorsSplit {
         file,

@@ -6,9 +6,9 @@ use api::VALIDATOR_STATES;
 use clap::Args;
 use clap::builder::PossibleValuesParser;
 
-use crate::chain::words::{listed, plural};
 use crate::ledger::source::{PlaceArgs, Source};
 use crate::output::Output;
+use crate::words::{listed, plural};
 
 /// `capstan validators`
 #[derive(Debug, Args)]

@@ -10,7 +10,8 @@ use serde::Serialize;
 use types::{OperatorId, Slot};
 
 use super::account::{Account, Late, Missing, Step};
-use super::words::{duties, duty, list, named, operators, seconds};
+use super::words::{duties, duty, operators, seconds};
+use crate::words::{list, named};
 
 /// A slot's duties.
 #[derive(Debug, Serialize)]

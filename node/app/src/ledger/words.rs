@@ -1,7 +1,9 @@
-//! Formatting of times, lists and the names of duties.
+//! Formatting of times, and the names of operators and of duties.
 
 use journal::DutyRole;
 use types::OperatorId;
+
+use crate::words::{by_count, named};
 
 /// A moment or a length, in seconds.
 pub(super) fn seconds(micros: u64) -> String {
@@ -9,31 +11,14 @@ pub(super) fn seconds(micros: u64) -> String {
     format!("{}.{:03} s", millis / 1_000, millis % 1_000)
 }
 
-/// `1`, `1 and 2`, `1, 2 and 3`.
-pub(super) fn list<T: ToString>(items: impl IntoIterator<Item = T>) -> String {
-    let mut words: Vec<String> = items.into_iter().map(|item| item.to_string()).collect();
-    match words.pop() {
-        None => String::new(),
-        Some(last) if words.is_empty() => last,
-        Some(last) => format!("{} and {last}", words.join(", ")),
-    }
-}
-
 /// `operator 3`, `operators 1, 2 and 3`.
 pub(super) fn operators<'a>(ids: impl IntoIterator<Item = &'a OperatorId>) -> String {
     named("operator", ids)
 }
 
-/// `validator 3`, `validators 1, 2 and 3`.
-pub(super) fn named<T: ToString>(noun: &str, items: impl IntoIterator<Item = T>) -> String {
-    let items: Vec<T> = items.into_iter().collect();
-    let plural = if items.len() == 1 { "" } else { "s" };
-    format!("{noun}{plural} {}", list(items))
-}
-
 /// `1 duty`, `2 duties`.
 pub(super) fn duties(count: usize) -> String {
-    if count == 1 { "1 duty".to_owned() } else { format!("{count} duties") }
+    format!("{count} {}", by_count(count, "duty", "duties"))
 }
 
 /// What a duty of this role is called.
@@ -54,6 +39,7 @@ pub(super) const fn duty(role: DutyRole) -> &'static str {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::words::list;
 
     #[test]
     fn numbers_and_lists_read_as_people_write_them() {

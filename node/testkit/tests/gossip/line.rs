@@ -165,7 +165,7 @@ impl Validator {
         let rules = &self.committee.rules;
         let inbound = Inbound {
             data: &message.data,
-            topic: validation::Topic { fork: message.topic.fork, subnet: message.topic.subnet },
+            topic: message.topic,
             forwarder: &PeerKey::new(&message.from.to_bytes()),
             received_at_millis,
         };

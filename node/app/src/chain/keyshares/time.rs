@@ -1,15 +1,7 @@
 //! A moment as the file wants it: ISO 8601 in UTC with milliseconds.
 
-use std::time::{SystemTime, UNIX_EPOCH};
-
 /// Seconds of a day.
 const DAY: u64 = 86_400;
-
-/// The Unix time in milliseconds.
-pub fn now_millis() -> u64 {
-    u64::try_from(SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default().as_millis())
-        .unwrap_or(u64::MAX)
-}
 
 /// Formats a Unix time, such as `2023-12-10T09:46:49.972Z`.
 pub fn iso8601(unix_millis: u64) -> String {

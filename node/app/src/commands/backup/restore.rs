@@ -13,13 +13,12 @@ use vault::HistoryBackup;
 
 use super::archive::Archive;
 use super::{CONFIG, HISTORY, JOURNAL, OPERATOR_KEY, REGISTRY, saved_files, unsaved_files, work_folder};
-use crate::chain::words::{by_count, plural};
 use crate::commands::node_args::NodeArgs;
-use crate::commands::{history, operator_key};
 use crate::config::Loaded;
 use crate::exit::{decide, usage};
 use crate::output::Output;
-use crate::{files, text};
+use crate::words::{by_count, plural};
+use crate::{databases, files, operator_key, text};
 
 /// `capstan restore`
 #[derive(Debug, Args)]
@@ -176,7 +175,7 @@ impl Restored {
             }
             None => return Ok(None),
         };
-        let db = HistoryDb::open(folder).map_err(history::unopened)?;
+        let db = HistoryDb::open(folder).map_err(databases::unopened)?;
         let ahead = saved.shares_ahead(&db)?;
         if ahead > 0 {
             return Err(decide(format!(

@@ -14,14 +14,14 @@ use vault::HistoryBackup;
 
 use super::archive::{Archive, Writer};
 use super::{CONFIG, HISTORY, JOURNAL, OPERATOR_KEY, saved_files, unsaved_files, work_folder};
-use crate::chain::words::plural;
+use crate::commands::history;
 use crate::commands::node_args::NodeArgs;
-use crate::commands::{history, operator_key};
 use crate::control::Request;
 use crate::control::client::Control;
 use crate::exit::{decide, usage};
-use crate::files;
 use crate::output::Output;
+use crate::words::plural;
+use crate::{files, operator_key};
 
 /// `capstan backup`
 #[derive(Debug, Args)]

@@ -12,9 +12,9 @@ use super::help;
 use crate::address;
 use crate::chain::args::{CallArgs, FundingArgs, committee};
 use crate::chain::history::History;
-use crate::chain::words::{by_count, listed, plural};
 use crate::chain::{Action, Amount, Caller, Funds, Money, Proof, Registry};
 use crate::output::Output;
+use crate::words::{by_count, listed, plural};
 
 #[derive(Debug, Subcommand)]
 pub enum CallCommand {

@@ -11,11 +11,11 @@ use crate::address;
 use crate::chain::args::{ChainArgs, committee};
 use crate::chain::history::History;
 use crate::chain::nodes::{Answer, ListenerArgs};
-use crate::chain::words::{by_count, listed, plural};
 use crate::chain::{Money, Proof, Quote};
 use crate::commands::operators::OperatorList;
 use crate::exit::{Exit, told};
 use crate::output::Output;
+use crate::words::{by_count, listed, plural};
 
 #[derive(Debug, Args)]
 pub struct CheckArgs {

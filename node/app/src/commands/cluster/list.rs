@@ -8,9 +8,9 @@ use serde::Serialize;
 
 use crate::address;
 use crate::chain::args::ChainArgs;
-use crate::chain::words::{listed, plural};
 use crate::chain::{Asset, Money};
 use crate::output::Output;
+use crate::words::{listed, plural};
 
 #[derive(Debug, Args)]
 pub struct ListArgs {

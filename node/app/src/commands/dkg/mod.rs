@@ -14,11 +14,11 @@ use clap::Subcommand;
 use serde::Serialize;
 use types::{OperatorId, PublicKeyBytes};
 
-use crate::chain::words::{by_count, plural};
+use crate::commands::examples;
 use crate::dkg::asking::{Asking, Results};
 use crate::dkg::files::{self, KEYSHARES, Made};
-use crate::examples;
 use crate::output::Output;
+use crate::words::{by_count, plural};
 
 /// `capstan dkg ...`
 #[derive(Debug, Subcommand)]

@@ -11,14 +11,13 @@ use clap::Args;
 use types::OperatorId;
 
 use crate::chain::accounts::Accounts;
-use crate::commands::operator_key;
 use crate::config::{LogFormat, LogSection};
 use crate::dkg::desk::Desk;
 use crate::dkg::server::{Server, tls};
 use crate::dkg::{VERSION, version};
 use crate::lifecycle::stop_on_signals;
 use crate::output::Output;
-use crate::{logging, networks};
+use crate::{logging, networks, operator_key};
 
 /// `capstan dkg operator`
 #[derive(Debug, Args)]

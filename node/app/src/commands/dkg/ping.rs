@@ -11,10 +11,10 @@ use futures::future::join_all;
 use serde::Serialize;
 use types::OperatorId;
 
-use crate::chain::words::by_count;
 use crate::dkg::client::{self, Operators, Trust};
 use crate::exit::{Exit, told};
 use crate::output::Output;
+use crate::words::by_count;
 
 /// `capstan dkg ping`
 #[derive(Debug, Args)]

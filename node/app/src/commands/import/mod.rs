@@ -16,11 +16,10 @@ use zeroize::Zeroizing;
 
 use self::source::GoSettings;
 use self::translate::set;
-use super::operator_key;
 use crate::config::{Layers, load};
 use crate::exit::usage;
 use crate::output::Output;
-use crate::{files, hex_key, networks, text};
+use crate::{files, hex_key, networks, operator_key, text};
 
 const MAX_FILE: u64 = 64 * 1024;
 

@@ -11,10 +11,10 @@ use clap::{Args, Subcommand};
 use registry::Snapshot;
 use serde::Serialize;
 
-use crate::chain::words::plural;
 use crate::commands::node_args::load_config;
 use crate::exit::usage;
 use crate::output::Output;
+use crate::words::plural;
 
 /// `capstan registry ...`
 #[derive(Debug, Subcommand)]

@@ -13,12 +13,12 @@ use types::NetworkRules;
 use url::Url;
 
 use super::Place;
-use crate::chain::words::{by_count, plural};
 use crate::commands::node_args::load_config;
 use crate::exit::{Exit, told, usage};
 use crate::networks;
 use crate::output::Output;
 use crate::setup;
+use crate::words::{by_count, plural};
 
 /// `capstan registry verify`
 #[derive(Debug, Args)]

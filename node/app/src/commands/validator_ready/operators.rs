@@ -10,7 +10,7 @@ use super::ValidatorReadyArgs;
 use super::report::{Candidate, Verdict};
 use crate::chain::Registry;
 use crate::chain::nodes::{Activity, Answer, Node, NodeStatus, NodeValidator};
-use crate::chain::words::plural;
+use crate::words::plural;
 
 /// Blocks that a node may lag beyond the follow distance: it polls, and its execution client is not ours.
 const LAG_BLOCKS: u64 = 8;

@@ -13,9 +13,9 @@ use crate::chain::keyshares::split::Committee;
 use crate::chain::keyshares::verify::VerifyError;
 use crate::chain::nodes::Answer;
 use crate::chain::selection::Selected;
-use crate::chain::words::{listed, plural};
 use crate::chain::{ChainError, Funds, Proof, Registry};
 use crate::output::Output;
+use crate::words::{listed, plural};
 
 /// Examines validators of one owner.
 pub async fn check(

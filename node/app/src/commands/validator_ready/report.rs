@@ -9,7 +9,7 @@ use types::text::printable;
 use types::{OperatorId, PublicKeyBytes};
 
 use crate::chain::nodes::Answer;
-use crate::chain::words::by_count;
+use crate::words::by_count;
 
 /// Validators that the text names under one fault. JSON has all.
 const NAMED: usize = 3;

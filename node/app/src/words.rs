@@ -17,6 +17,23 @@ pub(crate) fn listed(items: &[impl ToString]) -> String {
     items.iter().map(ToString::to_string).collect::<Vec<_>>().join(",")
 }
 
+/// `1`, `1 and 2`, `1, 2 and 3`.
+pub(crate) fn list<T: ToString>(items: impl IntoIterator<Item = T>) -> String {
+    let mut words: Vec<String> = items.into_iter().map(|item| item.to_string()).collect();
+    match words.pop() {
+        None => String::new(),
+        Some(last) if words.is_empty() => last,
+        Some(last) => format!("{} and {last}", words.join(", ")),
+    }
+}
+
+/// `validator 3`, `validators 1, 2 and 3`.
+pub(crate) fn named<T: ToString>(noun: &str, items: impl IntoIterator<Item = T>) -> String {
+    let items: Vec<T> = items.into_iter().collect();
+    let ending = by_count(items.len(), "", "s");
+    format!("{noun}{ending} {}", list(items))
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
