@@ -13,6 +13,7 @@ use super::report::Candidate;
 use crate::chain::Asset;
 use crate::chain::nodes::Answer;
 use crate::exit::usage;
+use crate::output::Output;
 use crate::{address, text};
 
 /// The largest file that is read: some 80,000 deposits.
@@ -40,11 +41,9 @@ pub struct Deposits {
 
 impl DepositArgs {
     /// Reads the files, if there are any.
-    pub fn read(&self, network: &str) -> anyhow::Result<Option<Deposits>> {
+    pub fn read(&self, network: &str, out: Output) -> anyhow::Result<Option<Deposits>> {
         let Some(withdrawal) = self.withdrawal else { return Ok(None) };
-        let fork = chain_of(network).or(self.fork_version);
-        let fork =
-            fork.ok_or_else(|| usage(format!("--fork-version is needed: {network} is no public chain")))?;
+        let fork = fork_version(network, self.fork_version, |warning| out.note(warning))?;
         let mut by_key = BTreeMap::<_, Vec<_>>::new();
         for path in &self.deposit_data {
             let wrong = |why: String| {
@@ -70,6 +69,23 @@ impl DepositArgs {
         }
         Ok(Some(Deposits { by_key, fork, withdrawal }))
     }
+}
+
+/// The fork version that deposits must be signed for. That of a public chain wins over the given one, with a warning if they differ.
+fn fork_version(
+    network: &str,
+    given: Option<ForkVersion>,
+    warn: impl FnOnce(String),
+) -> anyhow::Result<ForkVersion> {
+    let Some(public) = chain_of(network) else {
+        return given.ok_or_else(|| usage(format!("--fork-version is needed: {network} is no public chain")));
+    };
+    if let Some(given) = given.filter(|given| *given != public) {
+        warn(format!(
+            "warning: --fork-version {given} is ignored: deposits are checked against {public}, the genesis fork version of {network}"
+        ));
+    }
+    Ok(public)
 }
 
 impl Deposits {
@@ -117,5 +133,28 @@ impl Deposits {
             "{} each, withdrawing to {withdrawal}",
             Asset::Eth.money(U256::from(terms.amount) * U256::from(WEI_PER_GWEI))
         ))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_fork_version_that_contradicts_a_public_chain_is_ignored_with_a_warning() {
+        let (mainnet, other) = (ForkVersion([0; 4]), ForkVersion([0, 0, 0, 1]));
+        let choose = |network, given| {
+            let mut warning = None;
+            let fork = fork_version(network, given, |text| warning = Some(text)).ok();
+            (fork, warning)
+        };
+        let (fork, warning) = choose("mainnet", Some(other));
+        assert_eq!(fork, Some(mainnet));
+        let expected = format!("{other} is ignored: deposits are checked against {mainnet}");
+        assert!(warning.unwrap().contains(&expected));
+        assert_eq!(choose("mainnet", Some(mainnet)), (Some(mainnet), None));
+        assert_eq!(choose("mainnet", None), (Some(mainnet), None));
+        assert_eq!(choose("local", Some(other)), (Some(other), None));
+        assert_eq!(choose("local", None), (None, None));
     }
 }

@@ -64,7 +64,7 @@ pub async fn run(args: &ValidatorReadyArgs, out: Output) -> anyhow::Result<()> {
         by_owner.entry(owner).or_default().push(one);
     }
     let registry = args.chain.open().await?;
-    let deposits = args.deposits.read(&registry.rules.name)?;
+    let deposits = args.deposits.read(&registry.rules.name, out)?;
     let proof = if args.trust_logs { Proof::None } else { Proof::Whole };
     let mut validators = Vec::new();
     for (owner, named) in &by_owner {
