@@ -64,7 +64,7 @@ pub(crate) enum CommitteeEvent {
     Prepare { slot: Slot, duties: Vec<Assignment> },
     /// Duties may start.
     Begin(Vec<RunId>, Start),
-    /// A believed message.
+    /// An accepted message.
     Message { id: RunId, message: SignedSsvMessage },
     /// A round timer ran out.
     Timeout { id: RunId, round: Round },

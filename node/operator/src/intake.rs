@@ -1,5 +1,5 @@
 //! From the network to a committee's mailbox: every message is judged, its signatures are verified, and only then is it relayed
-//! and believed.
+//! and accepted.
 //!
 //! ```text
 //! network ─> gate: own duties apart, peers and duties in turns ─> crypto pool: judge, RSA, commit what was seen ─> verdict ─> mailbox of the committee
@@ -8,15 +8,15 @@
 //! **Bound**: what waits at the gate ([`queue::BOUNDS`]); what finds no place is ignored, and counted by reason. As many messages are being judged as the
 //! pool has threads.
 
-pub(crate) mod call;
 pub(crate) mod newcomer;
+pub(crate) mod probe;
 pub(crate) mod verdicts;
 
-mod believe;
 mod gate;
 mod queue;
 #[cfg(test)]
 mod tests;
+mod validate;
 
 use std::sync::{Arc, Mutex};
 use std::time::UNIX_EPOCH;
@@ -28,15 +28,15 @@ use tokio::sync::mpsc;
 use types::{CommitteeId, MessageId, OperatorId, RunnerRole, Thresholds};
 use validation::{Candidate, Inbound, PeerKey, Refusal, SeenState};
 
-pub use self::believe::{SignerKeys, believe};
 pub use self::gate::{Gate, MessageHandler};
 pub use self::queue::ReachedBound;
+pub use self::validate::{SignerKeys, validate_signed};
 use crate::clock::SlotClock;
 use crate::committee::context::Context;
 use crate::committee::routes::Routes;
 use crate::committee::run::RunId;
 use crate::drops::DropReason;
-use crate::intake::call::{Call, Kind};
+use crate::intake::probe::{Kind, Probe};
 use crate::intake::verdicts::Verdicts;
 use crate::pool::CryptoPool;
 use crate::safety::second_copy::{Presence, said_from};
@@ -59,7 +59,7 @@ impl Intake {
     /// Runs until the network stops.
     pub(crate) async fn run(self, events: mpsc::Receiver<NetworkEvent>) {
         let pool = self.context.pool.clone();
-        take_in_all(self, pool, events).await;
+        handle_all(self, pool, events).await;
     }
 
     /// The same rules for what comes in by another way, with a memory of its own.
@@ -75,7 +75,7 @@ impl Intake {
         }
     }
 
-    pub(crate) fn believe(&self, message: &InboundMessage) -> Result<Candidate, Refusal> {
+    pub(crate) fn validate_signed(&self, message: &InboundMessage) -> Result<Candidate, Refusal> {
         let (clock, exits) = (&self.context.clock, Some(&*self.context.exits));
         let duties = DutyCacheView { duty_cache: &self.duty_cache, exits, rules: &clock.rules().network };
         validate(
@@ -87,14 +87,14 @@ impl Intake {
         )
     }
 
-    /// Whether a believed message is ours and made by somebody else. A newcomer's question is answered instead, by whoever is at work.
+    /// Whether an accepted message is ours and made by somebody else. A newcomer's question is answered instead, by whoever is at work.
     pub(crate) fn is_second_copy(&self, candidate: &Candidate, from: &network::PeerId) -> bool {
         let (identity, message) = (&self.context.identity, &candidate.message);
         if message.operator_ids.as_slice() != [identity.id] {
             return false;
         }
         let (slot, role, voice) = (candidate.slot(), message.ssv_message.msg_id.role(), identity.voice());
-        let question = Call::of(&message.ssv_message).filter(|call| call.kind == Kind::Question);
+        let question = Probe::of(&message.ssv_message).filter(|probe| probe.kind == Kind::Question);
         if let Some(own) = identity.own_slots().filter(|own| !own.is_exclusive(role, slot)) {
             if question.is_some() {
                 own.heard_question(slot);
@@ -119,7 +119,7 @@ impl Intake {
     }
 
     /// Tells a newcomer that this operator is at work. Nobody but a copy can ask, and in a slot not more often than there are rounds.
-    fn answer(&self, question: Call, committee: CommitteeId, from: &network::PeerId) {
+    fn answer(&self, question: Probe, committee: CommitteeId, from: &network::PeerId) {
         tracing::warn!(slot = %question.slot, %from, "another copy of this operator has started; it is told that this one is at work, and ends");
         let context = Arc::clone(&self.context);
         self.context.runtime.spawn(async move {
@@ -164,25 +164,26 @@ impl Intake {
 }
 
 impl MessageHandler for Intake {
-    type Parcel = InboundMessage;
+    type Message = InboundMessage;
 
     fn is_own(&self, about: &MessageId) -> bool {
         self.context.directory.load().has_duty_of(about)
     }
 
-    fn take_in(&self, message: InboundMessage) {
+    fn handle(&self, message: InboundMessage) {
         let context = &self.context;
-        let accepted =
-            self.verdicts.give(&context.network, &context.clock, message, |message| self.believe(message));
+        let accepted = self
+            .verdicts
+            .give(&context.network, &context.clock, message, |message| self.validate_signed(message));
         if let Some((candidate, from)) = accepted
             && !self.is_second_copy(&candidate, &from)
-            && Call::of(&candidate.message.ssv_message).is_none()
+            && Probe::of(&candidate.message.ssv_message).is_none()
         {
             self.deliver(candidate);
         }
     }
 
-    fn turn_away(&self, message: InboundMessage, bound: ReachedBound) {
+    fn dropped(&self, message: InboundMessage, bound: ReachedBound) {
         self.context.drops.count(bound.into(), 1);
         self.context.network.verdict(message.receipt, Verdict::Ignore);
     }
@@ -198,8 +199,8 @@ impl From<ReachedBound> for DropReason {
 }
 
 /// Gives every message to `handler`, through a gate, until the network stops.
-pub(crate) async fn take_in_all(
-    handler: impl MessageHandler<Parcel = InboundMessage>,
+pub(crate) async fn handle_all(
+    handler: impl MessageHandler<Message = InboundMessage>,
     pool: CryptoPool,
     mut events: mpsc::Receiver<NetworkEvent>,
 ) {
@@ -237,7 +238,7 @@ pub(crate) fn validate(
         received_at_millis: u64::try_from(since.as_millis()).unwrap_or(u64::MAX),
     };
     let rules = validation::Context { rules: clock.rules(), registry, duties };
-    believe(&rules, seen, directory, &inbound, clock.slot())
+    validate_signed(&rules, seen, directory, &inbound, clock.slot())
 }
 
 impl SignerKeys for Directory {

@@ -34,7 +34,7 @@ pub use clock::{SlotClock, unix_micros, unix_millis};
 pub use committee::proposals::Proposals;
 pub use conductor::{Conductor, Parts, Safety, StartError};
 pub use intake::verdicts::GossipCounts;
-pub use intake::{Gate, MessageHandler, ReachedBound, SignerKeys, believe};
+pub use intake::{Gate, MessageHandler, ReachedBound, SignerKeys, validate_signed};
 pub use ledger::{Balance, Ledger};
 pub use observer::{Observer, ObserverParts};
 pub use overview::{Overview, Status};

@@ -23,7 +23,7 @@ use self::pending::Pending;
 use crate::clock::SlotClock;
 use crate::conductor::StartError;
 use crate::drops::Drops;
-use crate::intake::take_in_all;
+use crate::intake::handle_all;
 use crate::intake::verdicts::Verdicts;
 use crate::ledger::inclusion_tracker::InclusionTracker;
 use crate::ledger::journal_writer::JournalWriter;
@@ -130,7 +130,7 @@ impl Observer {
         tasks.start("registry follower", follow(Arc::clone(&node), network, bell, directories));
         tasks.start("duty fetcher", duties.run());
         tasks.start("beacon listener", head_events.run(beacon.subscribe()));
-        tasks.start("gossip intake", take_in_all(listener, pool, events));
+        tasks.start("gossip intake", handle_all(listener, pool, events));
         tasks.start("schedule", pending.run(beacon));
         tasks.start("inclusion tracker", tracker.run(seen_heads, node.journal.clone()));
         tasks.start("monitors", monitors.run());

@@ -50,7 +50,7 @@ pub struct Status {
     pub journal_writes_left_out: u64,
     /// Gossip messages refused, by rule.
     pub refusals: Vec<(&'static str, u64)>,
-    /// Believed messages dropped at a bound, by reason.
+    /// Accepted messages dropped at a bound, by reason.
     pub drops: Vec<(&'static str, u64)>,
     /// Validators under observation; `None` without doppelganger protection.
     pub observation: Option<Observation>,

@@ -18,7 +18,7 @@ use network::{
     DropReason, InboundMessage, Network, NetworkConfig, NetworkEvent, NetworkHandle, Topic, Verdict,
     message_id,
 };
-use operator::{CryptoPool, Gate, MessageHandler, ReachedBound, believe};
+use operator::{CryptoPool, Gate, MessageHandler, ReachedBound, validate_signed};
 use tokio::sync::{Notify, mpsc};
 use types::rules::{NetworkRules, PeerLimits};
 use types::{MessageId, Slot, SsvFork};
@@ -157,32 +157,32 @@ impl Judge {
         self.tally.another.notify_one();
     }
 
-    fn believe(&self, message: &InboundMessage) -> Result<&'static str> {
+    fn validate_signed(&self, message: &InboundMessage) -> Result<&'static str> {
         let (committee, slot) = *self.times.get(&message_id(&message.data)).context("not of the corpus")?;
         let forwarder = PeerKey::new(&message.from.to_bytes());
         let inbound = self.gossip.inbound((committee, slot), &message.data, &forwarder)?;
         let context = Context { rules: &self.gossip.rules, registry: &*self.loaded, duties: &*self.loaded };
-        let believed = believe(&context, &self.seen, &*self.loaded, &inbound, slot).map(drop);
-        Ok(believed.err().map_or("believed", validation::Refusal::name))
+        let accepted = validate_signed(&context, &self.seen, &*self.loaded, &inbound, slot).map(drop);
+        Ok(accepted.err().map_or("accepted", validation::Refusal::name))
     }
 }
 
 impl MessageHandler for Judge {
-    type Parcel = InboundMessage;
+    type Message = InboundMessage;
 
     /// It relays for everybody.
     fn is_own(&self, _: &MessageId) -> bool {
         false
     }
 
-    fn take_in(&self, message: InboundMessage) {
-        let outcome = self.believe(&message).unwrap_or("not of the corpus");
-        let verdict = if outcome == "believed" { Verdict::Accept } else { Verdict::Ignore };
+    fn handle(&self, message: InboundMessage) {
+        let outcome = self.validate_signed(&message).unwrap_or("not of the corpus");
+        let verdict = if outcome == "accepted" { Verdict::Accept } else { Verdict::Ignore };
         self.network.verdict(message.receipt, verdict);
         self.note(outcome);
     }
 
-    fn turn_away(&self, message: InboundMessage, _: ReachedBound) {
+    fn dropped(&self, message: InboundMessage, _: ReachedBound) {
         self.network.verdict(message.receipt, Verdict::Ignore);
         self.note("dropped: no place at the gate");
     }

@@ -62,7 +62,7 @@ pub fn run(out: &mut impl Write) -> Result<()> {
         if place == 0 {
             seen = Mutex::new(load.nothing_seen());
         }
-        load.believe(pieces.get(place).copied().unwrap_or_default(), &seen)
+        load.validate_signed(pieces.get(place).copied().unwrap_or_default(), &seen)
     };
     let other = || verify(raw_turns.next().map_or(&[][..], Vec::as_slice));
     let count = u32::try_from(pieces.len())?;
@@ -132,15 +132,15 @@ impl Load<'_> {
         SeenState::new(self.gossip.rules.network.slots_per_epoch())
     }
 
-    /// Messages from bytes to verdict; all must be believed.
-    fn believe(&self, messages: &[Message], seen: &Mutex<SeenState>) -> Result<()> {
+    /// Messages from bytes to verdict; all must be accepted.
+    fn validate_signed(&self, messages: &[Message], seen: &Mutex<SeenState>) -> Result<()> {
         let context = self.context();
         for (number, message) in messages.iter().enumerate() {
             let forwarder = PeerKey::new(self.gossip.forwarder(message.committee, number)?);
             let inbound =
                 self.gossip.inbound((message.committee, message.slot), &message.data, &forwarder)?;
-            let believed = believe(&context, seen, self.loaded, &inbound, message.slot);
-            believed
+            let accepted = validate_signed(&context, seen, self.loaded, &inbound, message.slot);
+            accepted
                 .map(drop)
                 .with_context(|| format!("a message of the mix is refused: {:?}", message.kind))?;
         }

@@ -19,16 +19,16 @@ const BATCH: usize = 32;
 /// What becomes of the messages.
 pub trait MessageHandler: Send + Sync + 'static {
     /// A message with its circumstances.
-    type Parcel: Send;
+    type Message: Send;
 
     /// Whether a message with this id is about a duty of this node's operator. Asked for every message, so it must be cheap.
     fn is_own(&self, about: &MessageId) -> bool;
 
-    /// Takes one in; runs on the crypto pool.
-    fn take_in(&self, parcel: Self::Parcel);
+    /// Handles a message; runs on the crypto pool.
+    fn handle(&self, message: Self::Message);
 
-    /// Turns one away that found no place; must not block.
-    fn turn_away(&self, parcel: Self::Parcel, bound: ReachedBound);
+    /// Reports a message that was dropped at a bound of the queue; must not block.
+    fn dropped(&self, message: Self::Message, bound: ReachedBound);
 }
 
 /// Sorts messages into their lanes.
@@ -54,13 +54,13 @@ impl<P: MessageHandler> Gate<P> {
     }
 
     /// Takes over a message that `peer` (its id) forwarded. Never waits.
-    pub fn admit(&self, peer: &[u8], data: &[u8], parcel: P::Parcel) {
+    pub fn admit(&self, peer: &[u8], data: &[u8], message: P::Message) {
         let about = claimed_id(data);
         let is_own = about.as_ref().is_some_and(|about| self.handler.is_own(about));
         let lane = if is_own { &self.own } else { &self.relayed };
-        let dropped = lane.backlog().queue.push(&peer.to_vec(), &about, data.len(), parcel);
-        for (parcel, bound) in dropped {
-            self.handler.turn_away(parcel, bound);
+        let dropped = lane.backlog().queue.push(&peer.to_vec(), &about, data.len(), message);
+        for (message, bound) in dropped {
+            self.handler.dropped(message, bound);
         }
         lane.start_job();
     }
@@ -70,7 +70,7 @@ struct Lane<P: MessageHandler> {
     handler: Arc<P>,
     threads: Arc<Threads>,
     runtime: tokio::runtime::Handle,
-    backlog: Mutex<Backlog<P::Parcel>>,
+    backlog: Mutex<Backlog<P::Message>>,
 }
 
 struct Backlog<T> {
@@ -93,7 +93,7 @@ impl<P: MessageHandler> Lane<P> {
         self.threads.spawn(move || job.run());
     }
 
-    fn backlog(&self) -> MutexGuard<'_, Backlog<P::Parcel>> {
+    fn backlog(&self) -> MutexGuard<'_, Backlog<P::Message>> {
         self.backlog.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
@@ -106,8 +106,8 @@ impl<P: MessageHandler> Job<P> {
         // The handler may start tasks.
         let _within = self.0.runtime.enter();
         for _ in 0..BATCH {
-            let Some(parcel) = self.0.backlog().queue.pop() else { return };
-            self.0.handler.take_in(parcel);
+            let Some(message) = self.0.backlog().queue.pop() else { return };
+            self.0.handler.handle(message);
         }
     }
 }

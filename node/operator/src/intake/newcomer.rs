@@ -2,7 +2,7 @@
 //!
 //! Gossip brings nobody what he has said himself, and knows him by his network key. Copies of one data folder have the same key, so they would
 //! never hear each other; two with one name also push each other out of their peers' connections. So a node that starts goes among the others as a
-//! stranger, under a name made for this search alone. For a whole slot it listens on the topics of its committees, and it asks ([`crate::intake::call`]). A copy
+//! stranger, under a name made for this search alone. For a whole slot it listens on the topics of its committees, and it asks ([`crate::intake::probe`]). A copy
 //! that is at work does its duties, and answers; one that has just started asks, too. If nothing is heard in the operator's name, the node takes its own
 //! name, and does the duties of the next slot.
 //!
@@ -18,7 +18,7 @@ use types::{CommitteeId, Round, SignedSsvMessage, Slot, Wire};
 
 use crate::committee::context::Context;
 use crate::intake::Intake;
-use crate::intake::call::{Call, Kind};
+use crate::intake::probe::{Kind, Probe};
 use crate::safety::second_copy::Presence;
 use crate::safety::used_slots::UsedSlots;
 use crate::state::subscriptions::Subscriptions;
@@ -109,14 +109,14 @@ impl Newcomer {
         let (clock, own) = (&self.context.clock, self.context.identity.id);
         let sizes = clock.rules().forks_at(clock.slot()).sizes();
         let Ok(signed) = SignedSsvMessage::from_wire(&message.data, sizes) else { return Verdict::Ignore };
-        let is_call = Call::of(&signed.ssv_message).is_some();
-        if !is_call && signed.operator_ids.as_slice() != [own] {
+        let is_probe = Probe::of(&signed.ssv_message).is_some();
+        if !is_probe && signed.operator_ids.as_slice() != [own] {
             return Verdict::Ignore;
         }
-        match self.intake.believe(message) {
+        match self.intake.validate_signed(message) {
             Ok(candidate) => {
                 self.intake.is_second_copy(&candidate, &message.from);
-                if is_call { Verdict::Accept } else { Verdict::Ignore }
+                if is_probe { Verdict::Accept } else { Verdict::Ignore }
             }
             Err(_) => Verdict::Ignore,
         }
@@ -205,7 +205,7 @@ impl Search<'_> {
             if !self.wait_until(slot, from, delay).await {
                 return false;
             }
-            let question = Call { kind: Kind::Question, slot, round };
+            let question = Probe { kind: Kind::Question, slot, round };
             is_out |= question.say(&newcomer.context, &self.network, committee).await;
         }
         is_out

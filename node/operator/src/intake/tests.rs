@@ -1,7 +1,7 @@
-//! Who is believed, and how the gate keeps its turns and bounds.
+//! Whose messages are accepted, and how the gate keeps its turns and bounds.
 
-mod belief;
 mod lanes;
+mod validate;
 
 use super::*;
 use crate::pool::CryptoPool;
@@ -48,23 +48,23 @@ fn own_duties_are_known_by_the_name_of_their_messages() {
     assert!(!directory.has_duty_of(&proposal));
 }
 
-/// Starts a task for each parcel, as the first message of a committee does.
+/// Starts a task for each message, as the first message of a committee does.
 struct Starter(tokio::sync::mpsc::Sender<u32>);
 
 impl MessageHandler for Starter {
-    type Parcel = u32;
+    type Message = u32;
 
     fn is_own(&self, _: &MessageId) -> bool {
         false
     }
 
-    fn take_in(&self, parcel: u32) {
+    fn handle(&self, message: u32) {
         let told = self.0.clone();
-        tokio::spawn(async move { told.send(parcel).await.unwrap() });
+        tokio::spawn(async move { told.send(message).await.unwrap() });
     }
 
-    fn turn_away(&self, parcel: u32, _: ReachedBound) {
-        panic!("{parcel} finds a place");
+    fn dropped(&self, message: u32, _: ReachedBound) {
+        panic!("{message} finds a place");
     }
 }
 
@@ -76,25 +76,25 @@ async fn what_takes_messages_in_may_start_tasks() {
     assert_eq!(started.recv().await, Some(7));
 }
 
-/// Notes what it is given. A parcel that is `None` fails by a defect.
+/// Notes what it is given. A message that is `None` fails by a defect.
 struct Notes {
     taken: tokio::sync::mpsc::Sender<u32>,
 }
 
 impl MessageHandler for Notes {
-    type Parcel = Option<u32>;
+    type Message = Option<u32>;
 
     fn is_own(&self, _: &MessageId) -> bool {
         false
     }
 
-    fn take_in(&self, parcel: Option<u32>) {
-        let number = parcel.expect("a defect");
+    fn handle(&self, message: Option<u32>) {
+        let number = message.expect("a defect");
         self.taken.blocking_send(number).unwrap();
     }
 
-    fn turn_away(&self, parcel: Option<u32>, _: ReachedBound) {
-        panic!("{parcel:?} finds a place");
+    fn dropped(&self, message: Option<u32>, _: ReachedBound) {
+        panic!("{message:?} finds a place");
     }
 }
 

@@ -9,7 +9,7 @@ use validation::SeenState;
 
 use super::pending::Pending;
 use crate::clock::unix_micros;
-use crate::intake::call::Call;
+use crate::intake::probe::Probe;
 use crate::intake::{MessageHandler, ReachedBound, validate};
 use crate::overview::Overview;
 use crate::state::duty_view::DutyCacheView;
@@ -24,13 +24,13 @@ pub(super) struct Listener {
 }
 
 impl MessageHandler for Listener {
-    type Parcel = InboundMessage;
+    type Message = InboundMessage;
 
     fn is_own(&self, about: &MessageId) -> bool {
         self.node.directory.load().has_duty_of(about)
     }
 
-    fn take_in(&self, message: InboundMessage) {
+    fn handle(&self, message: InboundMessage) {
         let Overview { clock, directory, duty_cache, verdicts, guards, ledger, .. } = &*self.node;
         let duties = DutyCacheView { duty_cache, exits: None, rules: &clock.rules().network };
         let accepted = verdicts.give(&self.network, clock, message, |message| {
@@ -39,7 +39,7 @@ impl MessageHandler for Listener {
         let Some((candidate, _)) = accepted else { return };
         let (slot, message) = (candidate.slot(), &candidate.message);
         let id = &message.ssv_message.msg_id;
-        if !self.is_own(id) || Call::of(&message.ssv_message).is_some() {
+        if !self.is_own(id) || Probe::of(&message.ssv_message).is_some() {
             return;
         }
         guards.quorums.hear(candidate.committee, &message.operator_ids, slot);
@@ -49,7 +49,7 @@ impl MessageHandler for Listener {
         }
     }
 
-    fn turn_away(&self, message: InboundMessage, bound: ReachedBound) {
+    fn dropped(&self, message: InboundMessage, bound: ReachedBound) {
         self.node.drops.count(bound.into(), 1);
         self.network.verdict(message.receipt, Verdict::Ignore);
     }

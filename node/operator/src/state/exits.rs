@@ -12,7 +12,7 @@
 //! * A request is done when a beacon node took the exit, or when the chain knows of it by whatever way ([`crate::schedule::exits`]): the others may have
 //!   completed it without this node, which then waits for partial signatures that nobody sends again.
 //! * With the registration of its validator a request ends too: the history strikes it out at the removal, and what is pending here follows.
-//! * Of foreign validators the requests are counted for [`KEPT_SLOTS`] slots: validation believes messages of announced exits only.
+//! * Of foreign validators the requests are counted for [`KEPT_SLOTS`] slots: validation accepts messages of announced exits only.
 //!
 //! **Bounds**: requests of our validators are bounded by the history ([`vault::MAX_PENDING`]), announcements by [`ANNOUNCED`]; beyond
 //! it the oldest leaves.

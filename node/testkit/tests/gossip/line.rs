@@ -142,7 +142,7 @@ impl Validator {
     async fn run(mut self, mut node: Node, report: mpsc::Sender<(Vec<u8>, Outcome)>) {
         while let Some(event) = node.events.recv().await {
             let NetworkEvent::Message(message) = event else { continue };
-            let outcome = self.believe(&message);
+            let outcome = self.validate_signed(&message);
             let role = validation::claimed_id(&message.data).map_or(RunnerRole::UNKNOWN, |id| id.role());
             let verdict = match outcome.err() {
                 None => network::Verdict::Accept,
@@ -159,7 +159,7 @@ impl Validator {
         }
     }
 
-    fn believe(&mut self, message: &InboundMessage) -> Outcome {
+    fn validate_signed(&mut self, message: &InboundMessage) -> Outcome {
         let since_epoch = message.received_at.duration_since(UNIX_EPOCH).unwrap();
         let received_at_millis = u64::try_from(since_epoch.as_millis()).unwrap();
         let rules = &self.committee.rules;

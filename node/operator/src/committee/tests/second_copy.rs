@@ -9,9 +9,9 @@ use validation::SeenState;
 
 use super::*;
 use crate::committee::routes::Routes;
-use crate::intake::call::tests::question;
-use crate::intake::call::{Call, Kind};
 use crate::intake::newcomer::{Found, Newcomer};
+use crate::intake::probe::tests::question;
+use crate::intake::probe::{Kind, Probe};
 use crate::intake::verdicts::Verdicts;
 use crate::intake::{Intake, MessageHandler};
 use crate::safety::identity::SignError;
@@ -93,7 +93,7 @@ async fn bring(world: &mut World, other: &Witness, intake: &Intake, message: &Si
     other.handle.publish(topic(), message.to_wire(sizes).unwrap()).await.unwrap();
     loop {
         if let NetworkEvent::Message(message) = world.events.recv().await.unwrap() {
-            return intake.take_in(message);
+            return intake.handle(message);
         }
     }
 }
@@ -204,13 +204,13 @@ async fn preferences_are_a_second_copys_if_they_cannot_be_from_before_the_start(
 }
 
 /// The next question or answer that reaches a node, and that it passes on.
-async fn next_call(node: &mut Witness) -> Call {
+async fn next_probe(node: &mut Witness) -> Probe {
     loop {
         if let NetworkEvent::Message(message) = node.events.recv().await.unwrap() {
             node.handle.verdict(message.receipt, network::Verdict::Accept);
             let signed = SignedSsvMessage::from_wire(&message.data, SsvFork::Alan).unwrap();
-            if let Some(call) = Call::of(&signed.ssv_message) {
-                return call;
+            if let Some(probe) = Probe::of(&signed.ssv_message) {
+                return probe;
             }
         }
     }
@@ -227,8 +227,8 @@ async fn who_is_at_work_answers_a_newcomer_and_goes_on() {
     let asked = made_elsewhere(&world, asked);
     bring(&mut world, &other, &intake, &asked).await;
     assert_eq!(intake.verdicts.refusals(), []);
-    let answer = next_call(&mut other).await;
-    assert_eq!(answer, Call { kind: Kind::Answer, slot: world.slot, round: Round(2) });
+    let answer = next_probe(&mut other).await;
+    assert_eq!(answer, Probe { kind: Kind::Answer, slot: world.slot, round: Round(2) });
     assert!(!voice.is_doubled() && delivered(&mut world).is_empty());
 
     // Of two that are at work neither may go on.
@@ -266,7 +266,7 @@ async fn a_newcomer_asks_and_takes_silence_for_an_answer() {
     let mut world = World::new().await;
     let (newcomer, mut other) = newcomer(&mut world).await;
     let mut search = newcomer.search().await;
-    let asked = tokio::spawn(async move { [next_call(&mut other).await, next_call(&mut other).await] });
+    let asked = tokio::spawn(async move { [next_probe(&mut other).await, next_probe(&mut other).await] });
     let (slot, found) = loop {
         let (slot, found) = search.through_a_slot().await;
         if found != Found::Nothing {
@@ -274,7 +274,7 @@ async fn a_newcomer_asks_and_takes_silence_for_an_answer() {
         }
     };
     assert_eq!(found, Found::Silence);
-    let questions = [1, 3].map(|round| Call { kind: Kind::Question, slot, round: Round(round) });
+    let questions = [1, 3].map(|round| Probe { kind: Kind::Question, slot, round: Round(round) });
     assert_eq!(asked.await.unwrap(), questions);
     assert_eq!(*world.context.identity.voice().presence().borrow(), Presence::AtWork);
     assert!(!world.context.identity.voice().is_doubled(), "its own words are no other copy's");
@@ -294,7 +294,7 @@ async fn without_a_bootnode_those_are_asked_that_the_node_has_met() {
         let mut search = newcomer.search().await;
         while search.through_a_slot().await.1 == Found::Nothing {}
     });
-    let asked = tokio::time::timeout(Duration::from_secs(60), next_call(&mut other)).await.unwrap();
+    let asked = tokio::time::timeout(Duration::from_secs(60), next_probe(&mut other)).await.unwrap();
     assert_eq!(asked.kind, Kind::Question);
     searching.abort();
 }
@@ -307,7 +307,7 @@ async fn a_newcomer_ends_at_an_answer() {
         let mut search = newcomer.search().await;
         while search.through_a_slot().await.1 == Found::Nothing {}
     });
-    let answer = next_call(&mut other).await.answer().again(world.id().message_id);
+    let answer = next_probe(&mut other).await.answer().again(world.id().message_id);
     let answer = made_elsewhere(&world, answer).to_wire(SsvFork::Alan).unwrap();
     other.handle.publish(topic(), answer).await.unwrap();
     let voice = world.context.identity.voice();

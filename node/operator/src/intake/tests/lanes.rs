@@ -47,13 +47,13 @@ struct Stalling {
 }
 
 impl MessageHandler for Stalling {
-    type Parcel = bool;
+    type Message = bool;
 
     fn is_own(&self, about: &MessageId) -> bool {
         *about == id(true)
     }
 
-    fn take_in(&self, is_own: bool) {
+    fn handle(&self, is_own: bool) {
         if is_own == self.stalls_own {
             let _ = self.until.lock().unwrap().recv();
         } else {
@@ -61,7 +61,7 @@ impl MessageHandler for Stalling {
         }
     }
 
-    fn turn_away(&self, is_own: bool, _: ReachedBound) {
+    fn dropped(&self, is_own: bool, _: ReachedBound) {
         self.outcomes.try_send(Outcome::Dropped { is_own }).unwrap();
     }
 }

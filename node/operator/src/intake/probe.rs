@@ -1,4 +1,4 @@
-//! The words by which copies of one operator find each other: a newcomer asks whether anybody else speaks for its operator, and whoever does says so.
+//! The probes by which copies of one operator find each other: a newcomer asks whether anybody else speaks for its operator, and whoever does says so.
 //!
 //! Both are round changes of an operator that has prepared nothing. Nobody looks at the root of such a message: not the rules of gossip, not consensus, not the
 //! proposal that carries it. So there is place for a tag, and for a random number that no other process draws: copies that start at once
@@ -26,15 +26,15 @@ pub(crate) enum Kind {
     Answer,
 }
 
-/// One such word.
+/// A question or an answer.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) struct Call {
+pub(crate) struct Probe {
     pub kind: Kind,
     pub slot: Slot,
     pub round: Round,
 }
 
-impl Call {
+impl Probe {
     /// `None` for everything else that operators say.
     pub(crate) fn of(message: &SsvMessage) -> Option<Self> {
         if message.msg_type != MsgType::Consensus {
@@ -55,7 +55,7 @@ impl Call {
         Self { kind: Kind::Answer, round: self.round.next(), ..self }
     }
 
-    /// The word under a committee's name; `None` cannot be, since everything in it has its size.
+    /// The probe with a committee's message id; `None` cannot be, since everything in it has its size.
     fn message(self, id: MessageId) -> Option<Unsigned> {
         let mut root = Root::from(rand::random::<[u8; 32]>());
         let tag = match self.kind {
@@ -117,10 +117,10 @@ pub(crate) mod tests {
 
     /// What a process of the operator asks under this name.
     pub(crate) fn question(id: MessageId, slot: Slot, round: Round) -> Unsigned {
-        Call { kind: Kind::Question, slot, round }.message(id).unwrap()
+        Probe { kind: Kind::Question, slot, round }.message(id).unwrap()
     }
 
-    impl Call {
+    impl Probe {
         /// The same in other words, as another process would say it.
         pub(crate) fn again(self, id: MessageId) -> Unsigned {
             self.message(id).unwrap()
@@ -131,10 +131,10 @@ pub(crate) mod tests {
     fn no_two_processes_ask_in_the_same_words() {
         let [one, other] = [(); 2].map(|()| question(id(), Slot(9), Round(1)).message);
         assert_ne!(one, other);
-        assert_eq!(Call::of(&one), Call::of(&other));
-        let answer = Call::of(&one).unwrap().answer();
-        assert_eq!(answer, Call { kind: Kind::Answer, slot: Slot(9), round: Round(2) });
-        assert_eq!(Call::of(&answer.message(id()).unwrap().message), Some(answer));
+        assert_eq!(Probe::of(&one), Probe::of(&other));
+        let answer = Probe::of(&one).unwrap().answer();
+        assert_eq!(answer, Probe { kind: Kind::Answer, slot: Slot(9), round: Round(2) });
+        assert_eq!(Probe::of(&answer.message(id()).unwrap().message), Some(answer));
     }
 
     #[test]
@@ -146,9 +146,9 @@ pub(crate) mod tests {
             message.data = ByteList::new(inner.as_ssz_bytes()).unwrap();
             message
         };
-        assert!(Call::of(&change(|_| ())).is_some());
-        assert_eq!(Call::of(&change(|inner| inner.root = Root::ZERO)), None);
-        assert_eq!(Call::of(&change(|inner| inner.data_round = Round(1))), None);
-        assert_eq!(Call::of(&change(|inner| inner.msg_type = QbftMessageType::Prepare)), None);
+        assert!(Probe::of(&change(|_| ())).is_some());
+        assert_eq!(Probe::of(&change(|inner| inner.root = Root::ZERO)), None);
+        assert_eq!(Probe::of(&change(|inner| inner.data_round = Round(1))), None);
+        assert_eq!(Probe::of(&change(|inner| inner.msg_type = QbftMessageType::Prepare)), None);
     }
 }

@@ -1,5 +1,4 @@
-//! From bytes to belief: the rules, the signatures, and the memory of what was seen. The one way a message takes in the node and in its
-//! benchmark.
+//! Validates a gossip message: the rules, the signatures, and the memory of what was seen. The node and its benchmark both use this.
 
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
@@ -17,13 +16,13 @@ pub trait SignerKeys {
     fn keys_of(&self, committee: CommitteeId, signers: &[OperatorId]) -> Result<Arc<CommitteeKeys>, Refusal>;
 }
 
-/// Decides whether a message is believed, and remembers it if so. Blocks for as long as its RSA signatures take (12 microseconds each):
+/// Decides whether a message is accepted, and remembers it if so. Blocks for as long as its RSA signatures take (12 microseconds each):
 /// for the crypto pool. The memory is locked twice for a moment, never while bytes are decoded, hashed or verified. `now` is the slot
 /// of the wall clock.
 ///
 /// # Errors
 /// The first rule that it breaks; it has left no trace then. A duplicate is refused before any signature is looked at.
-pub fn believe(
+pub fn validate_signed(
     context: &Context<'_>,
     seen: &Mutex<SeenState>,
     keys: &impl SignerKeys,

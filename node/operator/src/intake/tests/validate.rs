@@ -1,4 +1,4 @@
-//! Bytes to belief, with real signatures: rules 56 and 76, and that a duplicate costs no verification.
+//! Validation with real signatures: rules 56 and 76, and that a duplicate costs no verification.
 
 use std::cell::Cell;
 
@@ -95,7 +95,7 @@ impl World {
         (MsgType::Consensus, message.as_ssz_bytes())
     }
 
-    fn believe(&self, data: &[u8]) -> Result<(), Refusal> {
+    fn validate_signed(&self, data: &[u8]) -> Result<(), Refusal> {
         let context =
             validation::Context { rules: &self.rules, registry: self, duties: &validation::NoDuties };
         let inbound = Inbound {
@@ -107,7 +107,7 @@ impl World {
             forwarder: &PeerKey::new(b"peer"),
             received_at_millis: self.rules.slot_start_millis(SLOT) + 1_000,
         };
-        believe(&context, &self.seen, self, &inbound, SLOT).map(drop)
+        validate_signed(&context, &self.seen, self, &inbound, SLOT).map(drop)
     }
 }
 
@@ -143,10 +143,10 @@ fn a_signature_that_does_not_hold_is_rejected_and_leaves_no_trace() {
     let (one, two) = ([1], [1, 2, 4]);
     // Rule 56: of one signer, and the last of three.
     for (signers, wrong, right) in [(&one[..], vec![1], vec![0]), (&two, vec![0, 1, 2], vec![0, 1, 3])] {
-        let refused = world.believe(&world.message(commit(), signers, &wrong));
+        let refused = world.validate_signed(&world.message(commit(), signers, &wrong));
         assert_eq!(refused, Err(Refusal::SignatureVerification));
         assert!(world.seen.lock().unwrap().is_empty());
-        assert_eq!(world.believe(&world.message(commit(), signers, &right)), Ok(()));
+        assert_eq!(world.validate_signed(&world.message(commit(), signers, &right)), Ok(()));
         *world.seen.lock().unwrap() = SeenState::new(32);
     }
     assert_eq!(
@@ -164,9 +164,9 @@ fn a_signature_that_does_not_hold_is_rejected_and_leaves_no_trace() {
     let bundle =
         PartialSignatureMessages { msg_type: PartialSignatureType::PostConsensus, slot: SLOT, messages };
     let bundle = || (MsgType::PartialSignature, bundle.as_ssz_bytes());
-    let refused = world.believe(&world.message(bundle(), &[2], &[0]));
+    let refused = world.validate_signed(&world.message(bundle(), &[2], &[0]));
     assert_eq!(refused, Err(Refusal::SignatureVerification));
-    assert_eq!(world.believe(&world.message(bundle(), &[2], &[1])), Ok(()));
+    assert_eq!(world.validate_signed(&world.message(bundle(), &[2], &[1])), Ok(()));
 }
 
 #[test]
@@ -177,13 +177,13 @@ fn a_duplicate_is_answered_before_any_signature_is_looked_at() {
     for (message, refusal) in
         [(&prepare, Refusal::DuplicatedMessage), (&decided, Refusal::DecidedWithSameSigners)]
     {
-        assert_eq!(world.believe(message), Ok(()));
+        assert_eq!(world.validate_signed(message), Ok(()));
         let asked = world.asked.get();
-        assert_eq!(world.believe(message), Err(refusal));
+        assert_eq!(world.validate_signed(message), Err(refusal));
         // Nor are the keys asked for when the copy's signature is another one.
         let mut copy = message.clone();
         copy[16 + 4 + 100] ^= 1;
-        assert_eq!(world.believe(&copy), Err(refusal));
+        assert_eq!(world.validate_signed(&copy), Err(refusal));
         assert_eq!(world.asked.get(), asked);
     }
 }
