@@ -83,13 +83,13 @@ pub(crate) enum CommitteeEvent {
 pub(crate) struct Start {
     pub cause: StartCause,
     pub head_event_unix_micros: Option<u64>,
-    pub teller: Option<beacon::NodeId>,
+    pub head_source: Option<beacon::NodeId>,
 }
 
 impl Start {
     /// By the clock.
     pub(crate) const CLOCK: Self =
-        Self { cause: StartCause::Clock, head_event_unix_micros: None, teller: None };
+        Self { cause: StartCause::Clock, head_event_unix_micros: None, head_source: None };
 }
 
 /// The way to a committee's task. The task ends when the last of these is gone.
@@ -263,7 +263,7 @@ impl Committee {
 
     async fn begin(&mut self, id: RunId, start: Start) {
         if let Some(run) = self.runs.get_mut(&id) {
-            run.teller = start.teller;
+            run.head_source = start.head_source;
             let (ledger, clock) = (&self.context.ledger, &self.context.clock);
             run::note_start(ledger, clock, run.scope, start.cause, start.head_event_unix_micros);
             if self.context.guards.clock().is_off {
@@ -323,7 +323,7 @@ impl Committee {
             for effect in step.effects {
                 run::note_effect(&self.context.ledger, &self.context.clock, run.scope, &effect);
                 log_outcome(id.slot, self.id, &effect);
-                has_news |= run.is_alone() && matches!(effect, Effect::Ended(_));
+                has_news |= run.is_sign_only() && matches!(effect, Effect::Ended(_));
                 if id.role() == RunnerRole::VoluntaryExit
                     && let Effect::Broadcast(message) = &effect
                 {

@@ -10,7 +10,7 @@
 //! committee: one task, one bounded mailbox, one machine a duty
 //!          |  effects
 //!          v
-//! committee/interpret: durable -> sign -> publish -> timers -> submit
+//! committee/interpret: stores, signs, publishes, sets timers and submits, in the order that the machine gave
 //! ```
 //!
 //! [`Conductor::start`] starts all of it; its [`Overview`] tells how it goes. An [`Observer`] keeps the same state and ledger without a key.

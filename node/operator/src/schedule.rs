@@ -25,7 +25,7 @@ use crate::committee::deadlines;
 use crate::committee::portions;
 use crate::committee::routes::Routes;
 use crate::committee::run::RunId;
-use crate::committee::signer::Standing;
+use crate::committee::signer::ShareMarks;
 use crate::committee::{CommitteeEvent, Mailbox, Start};
 use crate::intake::newcomer::{Found, Newcomer, PATIENCE};
 use crate::safety::used_slots::UsedSlots;
@@ -47,7 +47,7 @@ pub(crate) struct Schedule {
     pub changes: FeeRecipientChanges,
     /// The preferences for proposals to come that were begun.
     pub preferences: BegunPreferences,
-    /// How another copy of this operator is searched for; `None` if that is not wished.
+    /// How another copy of this operator is searched for; `None` if the search is turned off.
     pub newcomer: Option<Arc<Newcomer>>,
     pub used: UsedSlots,
 }
@@ -89,7 +89,7 @@ enum Turn {
     Run { missed: Slot, slot: Slot },
 }
 
-/// Duties of slots further back than `kept` are not in the book any more, so there is nothing to record of them, however far the clock
+/// Duties of slots further back than `kept` are not in the duty cache any more, so there is nothing to record of them, however far the clock
 /// has jumped.
 fn turn(next: Slot, now: Option<Slot>, kept: u64) -> Turn {
     match now {
@@ -184,8 +184,8 @@ impl Schedule {
     /// A slot whose duties are not taken on, because the node slept through it or for what `why` says: they are scheduled, and have failed.
     async fn miss(&self, slot: Slot, why: Option<&str>) {
         let snapshot = self.snapshot();
-        let standing = self.standing(slot, &snapshot).await;
-        for (committee, plan) in self.plan(slot, &snapshot, &standing) {
+        let share_marks = self.share_marks(slot, &snapshot).await;
+        for (committee, plan) in self.plan(slot, &snapshot, &share_marks) {
             let ledger = &self.context.ledger;
             let duties: Vec<_> = plan.duties().cloned().collect();
             ledger.schedule(self.epoch_of(slot), committee, &duties);
@@ -202,7 +202,7 @@ impl Schedule {
     }
 
     /// Gives every committee its duties, and the word to start to those that begin with the slot; returns the votes, which wait.
-    /// In a fork that this node cannot follow nobody gets any: what it would sign is worth nothing at best.
+    /// In a fork that this node cannot follow nobody gets any: what it signed would be invalid, or worse.
     pub(crate) async fn prepare(&mut self, slot: Slot) -> Vec<(Mailbox, RunId)> {
         let (mut votes, epoch) = (Vec::new(), self.epoch_of(slot));
         let forks = self.context.beacon.fork_notices();
@@ -211,8 +211,8 @@ impl Schedule {
             return votes;
         }
         let snapshot = self.snapshot();
-        let standing = self.standing(slot, &snapshot).await;
-        let mut plans = self.plan(slot, &snapshot, &standing);
+        let share_marks = self.share_marks(slot, &snapshot).await;
+        let mut plans = self.plan(slot, &snapshot, &share_marks);
         let changes = self.plan_changes(slot, &snapshot);
         for (committee, plan) in changes.into_iter().chain(self.plan_preferences(slot, &snapshot)) {
             plans.entry(committee).or_default().add(plan);
@@ -223,7 +223,7 @@ impl Schedule {
             self.context.record_slot(slot, &self.used).await;
         }
         for (id, plan) in plans {
-            let Assigned { at_once, vote, refused } = self.assign(slot, (id, &plan), &snapshot, &standing);
+            let Assigned { at_once, vote, refused } = self.assign(slot, (id, &plan), &snapshot, &share_marks);
             for (duty, refusal) in refused {
                 tracing::error!(%slot, committee = %id, validator = %duty.validator_index, role = ?duty.role, %refusal, "duty refused");
             }
@@ -235,7 +235,7 @@ impl Schedule {
             if duties.is_empty() {
                 continue;
             }
-            self.write_down(id, &entries);
+            self.open_records(id, &entries);
             let mailbox = self.routes.mailbox(id, &self.context);
             mailbox.send(CommitteeEvent::Prepare { slot, duties }).await;
             if !begin.is_empty() {
@@ -247,7 +247,7 @@ impl Schedule {
     }
 
     /// Opens the records of duties; those that follow from an event of the contract may be of an earlier slot.
-    fn write_down(&self, committee: CommitteeId, duties: &[ValidatorDuty]) {
+    fn open_records(&self, committee: CommitteeId, duties: &[ValidatorDuty]) {
         let slots: BTreeSet<_> = duties.iter().map(|duty| duty.slot).collect();
         for slot in slots {
             let of_slot: Vec<_> = duties.iter().filter(|duty| duty.slot == slot).cloned().collect();
@@ -303,17 +303,17 @@ impl Schedule {
         slot: Slot,
         (id, plan): (CommitteeId, &Plan),
         snapshot: &Snapshot,
-        standing: &Standing,
+        share_marks: &ShareMarks,
     ) -> Assigned {
         let Some(committee) = snapshot.directory.committee(id) else { return Assigned::default() };
-        let office = RunnerFactory {
+        let factory = RunnerFactory {
             rules: self.context.clock.rules(),
             own: self.context.identity.id,
             committee,
             slot,
-            highest_block: &|share| standing.highest_block(share),
+            highest_block: &|share| share_marks.highest_block(share),
         };
-        office.assign(plan)
+        factory.assign(plan)
     }
 
     /// Builders forget: the registrations whose turn it is go out again, off the path of duties. From Gloas on nobody reads them.
@@ -353,7 +353,7 @@ impl Schedule {
         let start = head.map_or(Start::CLOCK, |head| Start {
             cause: StartCause::HeadEvent,
             head_event_unix_micros: Some(head.first_byte_unix_micros),
-            teller: head.teller,
+            head_source: head.head_source,
         });
         for (mailbox, vote) in votes {
             mailbox.send(CommitteeEvent::Begin(vec![vote], start)).await;
@@ -373,17 +373,17 @@ impl Schedule {
     }
 
     /// What those have signed that vote or propose in a slot.
-    async fn standing(&self, slot: Slot, snapshot: &Snapshot) -> Standing {
+    async fn share_marks(&self, slot: Slot, snapshot: &Snapshot) -> ShareMarks {
         let epoch = self.epoch_of(slot);
         let shares = plan::signing_shares(&snapshot.directory, &self.duty_cache, epoch, slot);
-        self.context.signer.standing(shares).await
+        self.context.signer.share_marks(shares).await
     }
 
     /// Who has what to do in a slot, by committee.
-    fn plan(&self, slot: Slot, snapshot: &Snapshot, standing: &Standing) -> BTreeMap<CommitteeId, Plan> {
+    fn plan(&self, slot: Slot, snapshot: &Snapshot, share_marks: &ShareMarks) -> BTreeMap<CommitteeId, Plan> {
         let known = Known {
-            may_vote: &|share, epoch| standing.may_vote(share, epoch),
-            may_propose: &|share, slot| standing.highest_block(share) < slot,
+            may_vote: &|share, epoch| share_marks.may_vote(share, epoch),
+            may_propose: &|share, slot| share_marks.highest_block(share) < slot,
             ..self.known(snapshot)
         };
         plan::plan(&known, slot)

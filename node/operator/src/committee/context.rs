@@ -18,7 +18,7 @@ use crate::clock::SlotClock;
 use crate::committee::consensus_starts::ConsensusStarts;
 use crate::committee::proposals::Proposals;
 use crate::committee::recombiner::Recombiner;
-use crate::committee::signer::{Answer, Signer, Wish};
+use crate::committee::signer::{Answer, SignJob, Signer};
 use crate::committee::views::Views;
 use crate::drops::Drops;
 use crate::ledger::Ledger;
@@ -42,7 +42,7 @@ pub(crate) struct Context {
     pub beacon: BeaconNodes,
     pub signer: Signer,
     /// Signs in batches, for duties that can wait a moment.
-    pub signing: Gathered<Wish, Vec<Answer>>,
+    pub signing: Gathered<SignJob, Vec<Answer>>,
     pub views: Views,
     pub ledger: Arc<Ledger>,
     pub journal: JournalWriter,
@@ -78,11 +78,11 @@ impl Context {
     }
 
     /// Partial signatures for one duty, in the order of its tasks.
-    pub(crate) async fn sign(&self, wish: Wish, can_wait: bool) -> Vec<Answer> {
+    pub(crate) async fn sign(&self, job: SignJob, can_wait: bool) -> Vec<Answer> {
         if can_wait {
-            self.signing.ask(wish).await.unwrap_or_default()
+            self.signing.ask(job).await.unwrap_or_default()
         } else {
-            self.signer.sign_objects(wish).await
+            self.signer.sign_objects(job).await
         }
     }
 
@@ -137,7 +137,7 @@ pub(crate) fn together(
 }
 
 /// Starts the task that signs selection proofs and registrations in batches.
-pub(crate) fn sign_together(signer: &Signer, pause: Duration) -> Gathered<Wish, Vec<Answer>> {
+pub(crate) fn sign_together(signer: &Signer, pause: Duration) -> Gathered<SignJob, Vec<Answer>> {
     let signer = signer.clone();
     Gathered::start(pause, move |requests| {
         let signer = signer.clone();

@@ -1,4 +1,4 @@
-//! Effects, carried out in their order: durable, then sign, then publish, then timers, then submit.
+//! Carries out the effects of a duty's machine, in the order in which the machine gave them.
 //!
 //! What is short and must keep its order (signing with the operator's key and publishing) is awaited in place. What takes time or
 //! waits for others runs as a task of its own and answers through the mailbox, so that a committee hears its messages while its
@@ -128,11 +128,11 @@ impl Interpreter {
     /// Asks until an answer comes, or the duty has expired. When that takes long, what the node said earlier in the epoch is
     /// answered first.
     fn fetch_view(&self, run: &Run) {
-        let (context, id, teller, shares) =
-            (Arc::clone(&self.context), run.id, run.teller, run.attesting_shares());
+        let (context, id, head_source, shares) =
+            (Arc::clone(&self.context), run.id, run.head_source, run.attesting_shares());
         let mailbox = self.mailbox.clone();
         tokio::spawn(async move {
-            let mut asking = std::pin::pin!(context.views.vote(id.slot, teller));
+            let mut asking = std::pin::pin!(context.views.vote(id.slot, head_source));
             let patience = context.clock.rules().network.slot_millis() / VIEW_PATIENCE;
             let answered = timeout(Duration::from_millis(patience), &mut asking).await;
             if answered.is_err()
@@ -289,12 +289,12 @@ impl Interpreter {
 
     fn sign(&self, run: &Run, request: ShareRequest) {
         let (context, signers, slot) = (Arc::clone(&self.context), Arc::clone(&run.signers), run.id.slot);
-        let (is_alone, can_wait) = (run.is_alone(), can_wait(run.id.role(), request.stage));
+        let (is_sign_only, can_wait) = (run.is_sign_only(), can_wait(run.id.role(), request.stage));
         self.answer_later(run.id, async move {
             let stage = request.stage;
             let duties: Vec<_> =
                 request.tasks.iter().map(|task| (task.validator, guarded(&task.object))).collect();
-            let objects = if is_alone {
+            let objects = if is_sign_only {
                 request.tasks.iter().map(|task| task.object.clone()).collect()
             } else {
                 Vec::new()
@@ -305,7 +305,7 @@ impl Interpreter {
                     context.ledger.note_one(slot, (validator, role), |record| warn(record, warning));
                 }
             }
-            Some(if is_alone {
+            Some(if is_sign_only {
                 Input::ObjectsSigned(objects.into_iter().zip(signatures).collect())
             } else {
                 Input::Signed { stage, signatures }

@@ -57,7 +57,7 @@ pub(crate) struct Run {
     /// The shares that sign for them.
     pub signers: Arc<HashMap<ValidatorIndex, vault::Signer>>,
     /// The beacon node that told of the head of the slot: it has that head, so it is asked first.
-    pub teller: Option<NodeId>,
+    pub head_source: Option<NodeId>,
     machine: Machine,
     timer: Option<AbortHandle>,
 }
@@ -70,7 +70,7 @@ impl Run {
         let one = machine.entries().first().filter(|_| !role.is_committee_role());
         let validator = one.map(|duty| duty.validator_index);
         let scope = Scope { slot: id.slot, committee, role, validator };
-        Self { id, scope, keys, signers, teller: None, machine, timer: None }
+        Self { id, scope, keys, signers, head_source: None, machine, timer: None }
     }
 
     /// Who speaks in the consensus of this duty.
@@ -94,7 +94,7 @@ impl Run {
     }
 
     /// Whether its validator only signs.
-    pub(crate) const fn is_alone(&self) -> bool {
+    pub(crate) const fn is_sign_only(&self) -> bool {
         matches!(self.machine, Machine::SignOnly(_))
     }
 

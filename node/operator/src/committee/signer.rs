@@ -18,9 +18,9 @@ use crate::safety::freshness::Freshness;
 
 /// What shares had signed at one moment; nothing is permitted to a share that is not in it.
 #[derive(Debug, Default)]
-pub(crate) struct Standing(HashMap<PublicKeyBytes, Marks>);
+pub(crate) struct ShareMarks(HashMap<PublicKeyBytes, Marks>);
 
-impl Standing {
+impl ShareMarks {
     /// Whether a share may sign a vote with this target.
     pub(crate) fn may_vote(&self, share: PublicKeyBytes, target: Epoch) -> bool {
         self.0.get(&share).is_some_and(|marks| marks.target < target)
@@ -33,7 +33,7 @@ impl Standing {
 }
 
 /// What a duty wants signed, with the shares it may use.
-pub(crate) type Wish = (Arc<HashMap<ValidatorIndex, vault::Signer>>, ShareRequest);
+pub(crate) type SignJob = (Arc<HashMap<ValidatorIndex, vault::Signer>>, ShareRequest);
 /// A partial signature, or why there is none.
 pub(crate) type Answer = Result<SignatureBytes, Withheld>;
 
@@ -112,30 +112,30 @@ impl Signer {
     }
 
     /// What these shares have signed so far.
-    pub(crate) async fn standing(&self, shares: Vec<PublicKeyBytes>) -> Standing {
+    pub(crate) async fn share_marks(&self, shares: Vec<PublicKeyBytes>) -> ShareMarks {
         let vault = Arc::clone(&self.vault);
         let read = tokio::task::spawn_blocking(move || {
             let marks = vault.marks(&shares)?;
             let known = shares.into_iter().zip(marks).filter_map(|(share, marks)| Some((share, marks?)));
-            Ok::<_, vault::HistoryError>(Standing(known.collect()))
+            Ok::<_, vault::HistoryError>(ShareMarks(known.collect()))
         });
         match read.await {
-            Ok(Ok(standing)) => standing,
+            Ok(Ok(share_marks)) => share_marks,
             Ok(Err(error)) => {
                 tracing::error!(%error, "the signing history cannot be read");
-                Standing::default()
+                ShareMarks::default()
             }
             // A lost thread: the node stops.
-            Err(_) => Standing::default(),
+            Err(_) => ShareMarks::default(),
         }
     }
 
     /// What these shares have signed so far, in their order. A share without a record gets a mark that refuses everything.
     pub(crate) async fn watermarks(&self, shares: &[PublicKeyBytes]) -> Vec<Watermark> {
         const CLOSED: Watermark = Watermark { source: Epoch(u64::MAX), target: Epoch(u64::MAX) };
-        let standing = self.standing(shares.to_vec()).await;
+        let share_marks = self.share_marks(shares.to_vec()).await;
         let mark = |share| {
-            let marks = standing.0.get(share)?;
+            let marks = share_marks.0.get(share)?;
             Some(Watermark { source: marks.source, target: marks.target })
         };
         shares.iter().map(|share| mark(share).unwrap_or(CLOSED)).collect()
@@ -190,12 +190,12 @@ impl Signer {
     }
 
     /// Makes the partial signatures of any other duty, in the order of the request: blocks by permit, everything else as it is.
-    pub(crate) async fn sign_objects(&self, wish: Wish) -> Vec<Answer> {
-        self.sign_all(vec![wish]).await.pop().unwrap_or_default()
+    pub(crate) async fn sign_objects(&self, job: SignJob) -> Vec<Answer> {
+        self.sign_all(vec![job]).await.pop().unwrap_or_default()
     }
 
     /// As [`Self::sign_objects`], for many duties at once: those of one root share its hash to the curve.
-    pub(crate) async fn sign_all(&self, preferences: Vec<Wish>) -> Vec<Vec<Answer>> {
+    pub(crate) async fn sign_all(&self, requests: Vec<SignJob>) -> Vec<Vec<Answer>> {
         let (vault, now) = (Arc::clone(&self.vault), self.horizon().blocks);
         let (watch, freshness) = (self.watch.clone(), self.freshness.clone());
         let withheld = move |task: &ShareTask, duty: Slot| {
@@ -208,7 +208,7 @@ impl Signer {
             let is_held_back = guarded(&task.object).is_some() && !watch.is_safe(task.validator);
             is_held_back.then_some(Withheld::Doppelganger)
         };
-        let work = move || sign_objects(&vault, withheld, now, &preferences);
+        let work = move || sign_objects(&vault, withheld, now, &requests);
         tokio::task::spawn_blocking(work).await.unwrap_or_default()
     }
 }
@@ -278,25 +278,25 @@ fn attestations(
     signed
 }
 
-/// An answer for each task of each wish, in their order.
+/// An answer for each task of each job, in their order.
 fn sign_objects(
     vault: &Vault,
     withheld: impl Fn(&ShareTask, Slot) -> Option<Withheld>,
     now: Slot,
-    preferences: &[Wish],
+    requests: &[SignJob],
 ) -> Vec<Vec<Answer>> {
-    let none = |(_, request): &Wish| vec![Err(Withheld::Refused); request.tasks.len()];
-    let mut answers: Vec<Vec<Answer>> = preferences.iter().map(none).collect();
-    let mut answer = |(wish, task): (usize, usize), answer| {
-        if let Some(place) = answers.get_mut(wish).and_then(|answers| answers.get_mut(task)) {
+    let none = |(_, request): &SignJob| vec![Err(Withheld::Refused); request.tasks.len()];
+    let mut answers: Vec<Vec<Answer>> = requests.iter().map(none).collect();
+    let mut answer = |(job, task): (usize, usize), answer| {
+        if let Some(place) = answers.get_mut(job).and_then(|answers| answers.get_mut(task)) {
             *place = answer;
         }
     };
     let (mut places, mut objects, mut block_places, mut blocks) =
         (Vec::new(), Vec::new(), Vec::new(), Vec::new());
-    let tasks = preferences.iter().enumerate().flat_map(|(wish, (signers, request))| {
+    let tasks = requests.iter().enumerate().flat_map(|(job, (signers, request))| {
         let tasks = request.tasks.iter().enumerate();
-        tasks.map(move |(place, task)| ((wish, place), signers, request.slot, task))
+        tasks.map(move |(place, task)| ((job, place), signers, request.slot, task))
     });
     for (place, signers, slot, task) in tasks {
         let Some(signer) = signers.get(&task.validator).copied() else { continue };
@@ -313,7 +313,7 @@ fn sign_objects(
     let signed = vault.sign_objects(&objects).into_iter().chain(sign_blocks(vault, now, &blocks));
     for (place, signed) in places.into_iter().chain(block_places).zip(signed) {
         if let Err(refused) = &signed {
-            let request = preferences.get(place.0).map(|(_, request)| (request.slot, request.stage));
+            let request = requests.get(place.0).map(|(_, request)| (request.slot, request.stage));
             tracing::warn!(?request, %refused, "the vault did not sign");
         }
         answer(place, signed.map(|signed| signed.signature).map_err(|_| Withheld::Refused));
@@ -362,10 +362,10 @@ mod tests {
     fn a_share_votes_above_its_mark_and_one_without_a_mark_never() {
         let (known, other) = (PublicKeyBytes([1; 48]), PublicKeyBytes([2; 48]));
         let marks = Marks { source: Epoch(8), target: Epoch(9), slot: Slot(300) };
-        let standing = Standing(HashMap::from([(known, marks)]));
-        assert_eq!([9, 10].map(|target| standing.may_vote(known, Epoch(target))), [false, true]);
-        assert_eq!(standing.highest_block(known), Slot(300));
-        assert!(!standing.may_vote(other, Epoch(u64::MAX)));
-        assert_eq!(standing.highest_block(other), Slot(u64::MAX));
+        let share_marks = ShareMarks(HashMap::from([(known, marks)]));
+        assert_eq!([9, 10].map(|target| share_marks.may_vote(known, Epoch(target))), [false, true]);
+        assert_eq!(share_marks.highest_block(known), Slot(300));
+        assert!(!share_marks.may_vote(other, Epoch(u64::MAX)));
+        assert_eq!(share_marks.highest_block(other), Slot(u64::MAX));
     }
 }

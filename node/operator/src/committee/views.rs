@@ -40,8 +40,8 @@ impl Views {
     }
 
     /// The vote of this slot. `None` if no beacon node gave one before the duty expired.
-    pub(crate) async fn vote(&self, slot: Slot, teller: Option<NodeId>) -> Option<Vote> {
-        self.data(slot, teller).await.as_ref().map(|data| self.vote_of(data, slot))
+    pub(crate) async fn vote(&self, slot: Slot, head_source: Option<NodeId>) -> Option<Vote> {
+        self.data(slot, head_source).await.as_ref().map(|data| self.vote_of(data, slot))
     }
 
     /// The vote of a slot that such data make: from Gloas on with the index that the beacon node gave.
@@ -55,12 +55,12 @@ impl Views {
     /// The attestation data of this slot, the same for all who ask.
     ///
     /// The committee index is asked for as 0 in every fork: what is voted for does not depend on it.
-    pub(crate) async fn data(&self, slot: Slot, teller: Option<NodeId>) -> Option<AttestationData> {
+    pub(crate) async fn data(&self, slot: Slot, head_source: Option<NodeId>) -> Option<AttestationData> {
         let rules = self.clock.rules();
         let last = slot.saturating_add(rules.network.slots_per_epoch());
         let mut pause = RETRY_AT_FIRST;
         while unix_millis() < self.clock.start_of(last) {
-            match self.beacon.attestation_data(slot, CommitteeIndex(0), teller).await {
+            match self.beacon.attestation_data(slot, CommitteeIndex(0), head_source).await {
                 Ok(answer) => {
                     self.keep(answer.data);
                     return Some(answer.data);

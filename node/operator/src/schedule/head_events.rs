@@ -37,7 +37,7 @@ impl HeadEvents {
                         slot: head.slot,
                         block: head.block,
                         first_byte_unix_micros: event.first_byte_unix_micros,
-                        teller: Some(event.node),
+                        head_source: Some(event.node),
                     };
                     // The first head of a slot starts its duties; a second one does not start them again.
                     self.heads.send_if_modified(|newest| {

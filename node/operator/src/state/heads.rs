@@ -9,5 +9,5 @@ pub(crate) struct SeenHead {
     pub slot: Slot,
     pub block: Root,
     pub first_byte_unix_micros: u64,
-    pub teller: Option<NodeId>,
+    pub head_source: Option<NodeId>,
 }

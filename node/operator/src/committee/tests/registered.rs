@@ -46,14 +46,14 @@ pub(super) async fn begin_signing(
     let own = HashMap::from([(VALIDATOR, Arc::new(own_validator(world)))]);
     let plan = Plan { own, ..plan(duty) };
     let committee = listed(&world.rsa);
-    let office = RunnerFactory {
+    let factory = RunnerFactory {
         rules: &rules,
         own: world.own,
         committee: &committee,
         slot: world.slot,
         highest_block: &|_| Slot(0),
     };
-    let duties = office.assign(&plan).at_once;
+    let duties = factory.assign(&plan).at_once;
     let run = duties[0].id();
     world.committee.open(CommitteeEvent::Prepare { slot: world.slot, duties }).await;
     world.committee.open(CommitteeEvent::Begin(vec![run], Start::CLOCK)).await;

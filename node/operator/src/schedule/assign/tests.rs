@@ -176,15 +176,15 @@ impl World {
             let operator = &self.operators[place];
             let plan = Plan { own: operator.own.clone(), ..plan() };
             let shares = operator.own.values().map(|own| own.share).collect();
-            let standing = operator.signer.standing(shares).await;
-            let office = RunnerFactory {
+            let share_marks = operator.signer.share_marks(shares).await;
+            let factory = RunnerFactory {
                 rules: &self.rules,
                 own: operator.identity.id,
                 committee: &self.committee,
                 slot: SLOT,
-                highest_block: &|share| standing.highest_block(share),
+                highest_block: &|share| share_marks.highest_block(share),
             };
-            let assigned = office.assign(&plan);
+            let assigned = factory.assign(&plan);
             assert!(assigned.refused.is_empty(), "{:?}", assigned.refused);
             let duties: BTreeMap<_, _> = assigned.at_once.into_iter().map(|duty| (duty.id(), duty)).collect();
             self.wire.extend(duties.keys().map(|id| (place, *id, Input::Begin)));
@@ -339,8 +339,8 @@ async fn a_block_is_proposed_by_all_and_in_full_by_its_leader() {
         assert_eq!((proposal.block_root(), slot.root), (header.tree_hash_root(), root));
         world.assert_signed(slot.validator, root, &signature_of(proposal));
         let share = operator.own[&slot.validator].share;
-        let standing = operator.signer.standing(vec![share]).await;
-        assert_eq!(standing.highest_block(share), SLOT, "the signing history knows of the block");
+        let share_marks = operator.signer.share_marks(vec![share]).await;
+        assert_eq!(share_marks.highest_block(share), SLOT, "the signing history knows of the block");
     }
 }
 
