@@ -3,7 +3,7 @@
 //! What the reference exports too has its name, labels and buckets there (`ssv_runner_*`, `ssv_validator_stage_*`), so that dashboards
 //! serve both. What is Capstan's own begins with `capstan_`. Every label comes from a closed set.
 
-use journal::figures::{Station, Stretch};
+use journal::figures::{Interval, Station};
 use journal::{DutyRole, Figures};
 use prometheus_client::registry::Registry;
 use types::RunnerRole;
@@ -14,24 +14,24 @@ use crate::series::{by, counters, histograms};
 type Label = (&'static str, String);
 
 /// Parts of duties with a metric of their own.
-const RUNNER: &[(&str, &str, Stretch)] = &[
+const RUNNER: &[(&str, &str, Interval)] = &[
     (
         "ssv_runner_pre_consensus_duration",
         "From the start of a duty to a quorum of partial signatures before consensus",
-        Stretch::PreConsensus,
+        Interval::PreConsensus,
     ),
-    ("ssv_runner_consensus_duration", "From the start of consensus to the decision", Stretch::Consensus),
+    ("ssv_runner_consensus_duration", "From the start of consensus to the decision", Interval::Consensus),
     (
         "ssv_runner_post_consensus_duration",
         "From the decision to a quorum of partial signatures",
-        Stretch::PostConsensus,
+        Interval::PostConsensus,
     ),
-    ("ssv_runner_duty_duration", "From the start of a duty to its submission", Stretch::Duty),
+    ("ssv_runner_duty_duration", "From the start of a duty to its submission", Interval::Duty),
 ];
 
 /// Parts of consensus that share a metric.
-const STAGES: [(&str, Stretch); 3] =
-    [("proposal", Stretch::Proposal), ("prepare", Stretch::Prepare), ("commit", Stretch::Commit)];
+const STAGES: [(&str, Interval); 3] =
+    [("proposal", Interval::Proposal), ("prepare", Interval::Prepare), ("commit", Interval::Commit)];
 
 pub(crate) fn register(registry: &mut Registry, figures: &Figures) {
     register_outcomes(registry, figures);
@@ -78,15 +78,15 @@ fn register_times(registry: &mut Registry, figures: &Figures) {
     let rows = rows.map(|((_, runner), times)| (vec![role(*runner)], times));
     let help = "From the start of a slot until a duty of it was scheduled";
     histograms(registry, "ssv_duty_scheduler_slot_ticker_delay_duration", help, rows);
-    let of = |wanted: Stretch| {
-        let rows = figures.stretches.iter().filter(move |((stretch, ..), _)| *stretch == wanted);
+    let of = |wanted: Interval| {
+        let rows = figures.intervals.iter().filter(move |((interval, ..), _)| *interval == wanted);
         rows.map(|((_, runner, round), times)| (vec![role(*runner), in_round(*round)], times))
     };
-    for (name, help, stretch) in RUNNER {
-        histograms(registry, name, help, of(*stretch));
+    for (name, help, interval) in RUNNER {
+        histograms(registry, name, help, of(*interval));
     }
-    let rows = STAGES.into_iter().flat_map(|(name, stretch)| {
-        of(stretch).map(move |(labels, times)| {
+    let rows = STAGES.into_iter().flat_map(|(name, interval)| {
+        of(interval).map(move |(labels, times)| {
             ([vec![("ssv_validator_stage", name.to_owned())], labels].concat(), times)
         })
     });

@@ -356,7 +356,7 @@ impl Asked {
 fn open(answer: Answer, from: &Member, id: CeremonyId, kinds: &[Kind]) -> Result<SignedTransport, Fault> {
     let body = match answer {
         Answer::Body(body) => body,
-        Answer::Refused(body) => return Err(Fault::Refused(words(&body))),
+        Answer::Refused(body) => return Err(Fault::Refused(error_text(&body))),
         Answer::Silent(why) => return Err(Fault::Silent(why)),
     };
     let signed = decode::<SignedTransport>(&body, limits::ANSWER);
@@ -381,7 +381,7 @@ fn open(answer: Answer, from: &Member, id: CeremonyId, kinds: &[Kind]) -> Result
 
 /// The text of an error: the protocol's, or the plain text of a proxy. Control characters are left out.
 #[must_use]
-pub fn words(body: &[u8]) -> String {
+pub fn error_text(body: &[u8]) -> String {
     let error = decode::<ErrorText>(body, limits::ERROR).map(|error| error.error.to_vec());
     let text = error.unwrap_or_else(|_| body.get(..512).unwrap_or(body).to_vec());
     printable(&text)
@@ -550,7 +550,7 @@ impl Resigned {
     /// # Errors
     /// [`Failure`]: who did what.
     pub fn outputs(self, answers: Answers, rng: &mut dyn CryptoRng) -> Result<Vec<Validator>, Failure> {
-        let answers = each(answers, self.ceremonies.len());
+        let answers = split_answers(answers, self.ceremonies.len());
         self.ceremonies.into_iter().zip(answers).map(|(asked, answers)| asked.outputs(answers, rng)).collect()
     }
 }
@@ -582,7 +582,7 @@ pub fn reshare(
 
 /// Splits answers about many validators into one set of answers for each validator.
 #[must_use]
-pub fn each(answers: Answers, validators: usize) -> Vec<Answers> {
+pub fn split_answers(answers: Answers, validators: usize) -> Vec<Answers> {
     let mut parts: Vec<Answers> = (0..validators).map(|_| Answers::new()).collect();
     for (operator, answer) in answers {
         let bodies = match &answer {

@@ -15,7 +15,7 @@ const LAST_ROUND: u64 = 16;
 
 /// A part of a duty whose length is measured.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub enum Stretch {
+pub enum Interval {
     /// From the start to a quorum of partial signatures before consensus.
     PreConsensus,
     /// From there (or from the start) to the decision.
@@ -32,7 +32,7 @@ pub enum Stretch {
     Commit,
 }
 
-impl Stretch {
+impl Interval {
     /// Every one of them.
     pub const ALL: [Self; 7] = [
         Self::PreConsensus,
@@ -144,7 +144,7 @@ pub struct Figures {
     /// Warnings, by their names.
     pub warned: BTreeMap<(DutyRole, String), u64>,
     /// How long parts of duties took, once for each runner: by part, runner and the round that decided.
-    pub stretches: BTreeMap<(Stretch, RunnerRole, u64), Timings>,
+    pub intervals: BTreeMap<(Interval, RunnerRole, u64), Timings>,
     /// When in the slot stations were passed, once for each runner.
     pub stations: BTreeMap<(Station, RunnerRole), Timings>,
 }
@@ -171,10 +171,10 @@ impl Figures {
     /// Measures what the records of one runner have in common.
     pub fn measure(&mut self, runner: RunnerRole, record: &DutyRecord) {
         let round = record.round.map_or(1, Round::get).min(LAST_ROUND);
-        for stretch in Stretch::ALL {
-            if let Some(micros) = stretch.of(record) {
-                self.stretches
-                    .entry((stretch, runner, round))
+        for interval in Interval::ALL {
+            if let Some(micros) = interval.of(record) {
+                self.intervals
+                    .entry((interval, runner, round))
                     .or_default()
                     .observe(Duration::from_micros(micros));
             }
@@ -232,17 +232,17 @@ mod tests {
         };
         record.heard.prepares =
             [(OperatorId(1), 1_011_000), (OperatorId(2), 1_015_000), (OperatorId(3), 1_020_000)].into();
-        let micros = |stretch: Stretch| stretch.of(&record);
-        assert_eq!(micros(Stretch::PreConsensus), None);
-        assert_eq!(micros(Stretch::Consensus), Some(50_000));
-        assert_eq!(micros(Stretch::PostConsensus), Some(20_000));
-        assert_eq!(micros(Stretch::Duty), Some(100_000));
-        assert_eq!(micros(Stretch::Proposal), Some(10_000));
-        assert_eq!(micros(Stretch::Prepare), Some(10_000));
-        assert_eq!(micros(Stretch::Commit), Some(30_000));
+        let micros = |interval: Interval| interval.of(&record);
+        assert_eq!(micros(Interval::PreConsensus), None);
+        assert_eq!(micros(Interval::Consensus), Some(50_000));
+        assert_eq!(micros(Interval::PostConsensus), Some(20_000));
+        assert_eq!(micros(Interval::Duty), Some(100_000));
+        assert_eq!(micros(Interval::Proposal), Some(10_000));
+        assert_eq!(micros(Interval::Prepare), Some(10_000));
+        assert_eq!(micros(Interval::Commit), Some(30_000));
         let mut figures = Figures::default();
         figures.measure(RunnerRole::Committee, &record);
-        let duty = &figures.stretches[&(Stretch::Duty, RunnerRole::Committee, 2)];
+        let duty = &figures.intervals[&(Interval::Duty, RunnerRole::Committee, 2)];
         assert_eq!(
             (duty.count(), duty.sum_micros, duty.counts[7]),
             (1, 100_000, 1),
@@ -251,7 +251,7 @@ mod tests {
         assert_eq!(figures.stations[&(Station::Start, RunnerRole::Committee)].counts[11], 1);
         record.round = Some(Round(u64::MAX));
         figures.measure(RunnerRole::Committee, &record);
-        assert_eq!(figures.stretches[&(Stretch::Duty, RunnerRole::Committee, LAST_ROUND)].count(), 1);
+        assert_eq!(figures.intervals[&(Interval::Duty, RunnerRole::Committee, LAST_ROUND)].count(), 1);
     }
 
     #[test]

@@ -223,7 +223,7 @@ impl Follower {
         };
         // A second reading may end before the next block comes.
         let is_proven = self.keeper.as_ref().is_some_and(Keeper::is_proven);
-        let pause = if is_proven { self.timing.poll_beside_bell } else { self.timing.poll };
+        let pause = if is_proven { self.timing.poll_with_subscription } else { self.timing.poll };
         tokio::select! {
             head = heads.next() => head,
             () = tokio::time::sleep(pause) => Some(()),

@@ -31,7 +31,7 @@ impl Armer for Nobody {
         Ok(())
     }
 
-    fn strike_out_exits(&self, _validators: &[PublicKeyBytes]) -> Result<(), ArmFailed> {
+    fn remove_exits(&self, _validators: &[PublicKeyBytes]) -> Result<(), ArmFailed> {
         Ok(())
     }
 

@@ -131,7 +131,7 @@ pub trait Armer: Send + Sync {
     ///
     /// # Errors
     /// They may still stand; the blocks are not applied, and tried again.
-    fn strike_out_exits(&self, validators: &[PublicKeyBytes]) -> Result<(), ArmFailed>;
+    fn remove_exits(&self, validators: &[PublicKeyBytes]) -> Result<(), ArmFailed>;
 
     /// Writes down exits that owners of validators of ours ask for, durably and idempotently. Called before the cursor goes past their
     /// blocks: the event is read once.

@@ -44,7 +44,7 @@ pub struct Timing {
     /// Between two polls of the head, without a subscription to new heads.
     pub poll: Duration,
     /// Between two polls of the head with a subscription, in case that is silent.
-    pub poll_beside_bell: Duration,
+    pub poll_with_subscription: Duration,
     /// For one call.
     pub request: Duration,
     /// After the first failure; doubled with each further one.
@@ -68,7 +68,7 @@ impl Timing {
         let slot = Duration::from_millis(rules.slot_millis());
         Self {
             poll: (slot / 6).clamp(Duration::from_millis(200), Duration::from_secs(2)),
-            poll_beside_bell: slot,
+            poll_with_subscription: slot,
             request: Duration::from_secs(10),
             backoff_least: Duration::from_millis(500),
             backoff_most: Duration::from_secs(10),

@@ -78,7 +78,7 @@ impl Armer for DeferredArmer {
         Ok(())
     }
 
-    fn strike_out_exits(&self, _validators: &[PublicKeyBytes]) -> Result<(), ArmFailed> {
+    fn remove_exits(&self, _validators: &[PublicKeyBytes]) -> Result<(), ArmFailed> {
         Ok(())
     }
 

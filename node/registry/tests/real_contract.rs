@@ -59,7 +59,7 @@ impl Armer for Willing {
         Ok(Vec::new())
     }
 
-    fn strike_out_exits(&self, _validators: &[PublicKeyBytes]) -> Result<(), ArmFailed> {
+    fn remove_exits(&self, _validators: &[PublicKeyBytes]) -> Result<(), ArmFailed> {
         Ok(())
     }
 

@@ -101,7 +101,7 @@ impl Vault {
     ///
     /// # Errors
     /// A failure of the history. The requests are still held then.
-    pub fn strike_out_exits(&self, validators: &[PublicKeyBytes]) -> Result<(), HistoryError> {
+    pub fn remove_exits(&self, validators: &[PublicKeyBytes]) -> Result<(), HistoryError> {
         self.history().transact(|transaction| {
             let mut tables = Tables(transaction);
             for validator in validators {

@@ -25,7 +25,7 @@ pub enum Consensus {
     /// Yes, and it is recorded.
     Started,
     /// No: this node has already begun consensus for that slot, or for a later one.
-    AlreadySpoken {
+    AlreadyStarted {
         /// The last slot for which it began consensus.
         last: Slot,
     },
@@ -192,7 +192,7 @@ impl Vault {
     }
 
     /// Records that this node begins consensus of committees at `slot`, in one transaction, before it says anything. Answers
-    /// in the order of the committees. On [`Consensus::AlreadySpoken`] the node follows and does not speak.
+    /// in the order of the committees. On [`Consensus::AlreadyStarted`] the node follows and does not speak.
     ///
     /// # Errors
     /// A failure of the history: the node must not speak.
@@ -205,7 +205,7 @@ impl Vault {
             let mut tables = Tables(transaction);
             let mut begin = |(committee, role): &(CommitteeId, RunnerRole)| {
                 let last = tables.start(committee, *role, slot)?;
-                Ok(last.map_or(Consensus::Started, |last| Consensus::AlreadySpoken { last }))
+                Ok(last.map_or(Consensus::Started, |last| Consensus::AlreadyStarted { last }))
             };
             let answers = committees.iter().map(&mut begin).collect::<Result<Vec<_>, HistoryError>>()?;
             if let Some(fence) = &self.fence {

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use ::dkg::committee::Committee;
 use ::dkg::envelope::Signer;
 use ::dkg::fault::{Failure, Fault};
-use ::dkg::initiator::{self, Answer, Answers, Asked, Resigned, each};
+use ::dkg::initiator::{self, Answer, Answers, Asked, Resigned, split_answers};
 use ::dkg::message::{CeremonyId, ReshareMessage, ResignMessage, limits};
 use ::dkg::output::Validator;
 use ::dkg::terms::Terms;
@@ -117,7 +117,7 @@ impl Asking<'_> {
         let mut answers = self.operators.post(participants, "reshare", &body, limits::ANSWERS).await;
         answers.extend(without.iter().map(|id| (*id, Answer::Silent("it was not asked".to_owned()))));
         let total = ceremonies.len();
-        let ceremonies = ceremonies.into_iter().zip(each(answers, total));
+        let ceremonies = ceremonies.into_iter().zip(split_answers(answers, total));
         let ceremonies = ceremonies.map(|(asked, answers)| self.go_on(asked, answers));
         self.all(ceremonies, u64::try_from(total)?).await
     }
@@ -174,7 +174,7 @@ impl Asking<'_> {
         for (id, answer) in answers {
             let fault = match answer {
                 Answer::Body(_) => continue,
-                Answer::Refused(body) => Fault::Refused(initiator::words(&body)),
+                Answer::Refused(body) => Fault::Refused(initiator::error_text(&body)),
                 Answer::Silent(why) => Fault::Silent(why),
             };
             let failure = Failure { faults: vec![(id, fault)], other: None };

@@ -100,7 +100,7 @@ impl Armer for Hand {
         Ok(Vec::new())
     }
 
-    fn strike_out_exits(&self, validators: &[PublicKeyBytes]) -> Result<(), ArmFailed> {
+    fn remove_exits(&self, validators: &[PublicKeyBytes]) -> Result<(), ArmFailed> {
         assert!(validators.is_empty());
         Ok(())
     }

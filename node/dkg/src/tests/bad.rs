@@ -299,7 +299,7 @@ fn a_repeated_request_for_new_shares_does_not_get_at_an_old_one() {
     let all: Vec<_> = asked.participants().collect();
     let answers = world.post(all.clone(), Path::Reshare, &body, &honest);
     assert_eq!(world.ask(all[0], Path::Reshare, &body), Err(Refusal::Known));
-    let exchanges = asked.exchanges(&world.initiator, each(answers, 1).remove(0)).unwrap();
+    let exchanges = asked.exchanges(&world.initiator, split_answers(answers, 1).remove(0)).unwrap();
     assert!(world.ask(all[0], Path::Exchanges, &exchanges).is_ok());
     assert_eq!(world.ask(all[0], Path::Exchanges, &exchanges), Err(Refusal::Order));
     world.now = Duration::from_secs(3601);

@@ -21,7 +21,9 @@ use types::{Address, ForkVersion, OperatorId};
 use crate::committee::{Committee, Member};
 use crate::envelope::Signer;
 use crate::fault::Failure;
-use crate::initiator::{Answer, Answers, Asked, Resigned, each, reshare, reshare_message, resign_message};
+use crate::initiator::{
+    Answer, Answers, Asked, Resigned, reshare, reshare_message, resign_message, split_answers,
+};
 use crate::message::{CeremonyId, Version};
 use crate::operator::Operator;
 use crate::output::Validator;
@@ -183,7 +185,7 @@ impl World {
         let seed = self.seed();
         let (asked, body) = reshare(&self.initiator, messages.collect(), b"signature", seed).unwrap();
         let participants: Vec<_> = asked[0].participants().collect();
-        let answers = each(self.post(participants, Path::Reshare, &body, change), asked.len());
+        let answers = split_answers(self.post(participants, Path::Reshare, &body, change), asked.len());
         asked.into_iter().zip(answers).map(|(asked, answers)| self.go_on(asked, answers, change)).collect()
     }
 }

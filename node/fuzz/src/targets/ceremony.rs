@@ -23,7 +23,7 @@ const COMPLAINT: &str = include_str!("../../../dkg/src/tests/fixtures/complaint.
 pub fn message(bytes: &[u8]) {
     let _ = split_replies(bytes).map(|parts| parts.into_iter().for_each(message));
     canonical::<ErrorText>(bytes);
-    let _ = dkg::initiator::words(bytes);
+    let _ = dkg::initiator::error_text(bytes);
     let Some(signed) = canonical::<SignedTransport>(bytes) else { return };
     let data = &signed.message.data;
     canonical::<Exchange>(data);

@@ -75,7 +75,7 @@ async fn write(signer: Signer, mut requests: mpsc::Receiver<Request>) {
             let answers = signer.begin_consensus(speakers, slot).await;
             for (place, (speaker, answer)) in requests.into_iter().enumerate() {
                 let begun = answers.get(place).copied();
-                if let Some(Consensus::AlreadySpoken { last }) = begun {
+                if let Some(Consensus::AlreadyStarted { last }) = begun {
                     tracing::info!(%slot, role = ?speaker.role, %last, "this node may have sent consensus messages in this slot before it restarted: it listens and sends none");
                 }
                 // The duty may be over.

@@ -165,8 +165,8 @@ impl Armer for Armory {
         Ok(())
     }
 
-    fn strike_out_exits(&self, validators: &[PublicKeyBytes]) -> Result<(), ArmFailed> {
-        Ok(self.vault.strike_out_exits(validators)?)
+    fn remove_exits(&self, validators: &[PublicKeyBytes]) -> Result<(), ArmFailed> {
+        Ok(self.vault.remove_exits(validators)?)
     }
 
     fn keep_exits(&self, requests: &[ExitRequest]) -> Result<(), ArmFailed> {

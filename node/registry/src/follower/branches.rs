@@ -81,7 +81,7 @@ impl Follower {
         // What the contract says on this branch is not known.
         self.senders.status.send_modify(|status| status.block_time = None);
         self.report(Problem::Syncing);
-        match self.second_reading(self.timing.poll_beside_bell).await {
+        match self.second_reading(self.timing.poll_with_subscription).await {
             Some(second) => self.change_over(second, client, None).await,
             // Another client may have our blocks by now.
             None => Err(Trouble::Elsewhere),

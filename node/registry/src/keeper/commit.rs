@@ -71,7 +71,7 @@ impl Keeper {
     ) -> Result<(), KeeperError> {
         if work.report.changed || !work.again.is_empty() {
             self.arm(ours, work)?;
-            self.strike_out_exits(&work.changes)?;
+            self.remove_exits(&work.changes)?;
         }
         self.keep_exits(&work.report.exits)?;
         if self.setup.milestone == Some(end.number) {
@@ -104,12 +104,12 @@ impl Keeper {
 
     /// An exit is asked for under one registration, and not meant for the next. A chain that is read for the first time tells of removals of long
     /// ago, so they strike out nothing.
-    fn strike_out_exits(&self, changes: &[Change]) -> Result<(), KeeperError> {
+    fn remove_exits(&self, changes: &[Change]) -> Result<(), KeeperError> {
         let removed: Vec<PublicKeyBytes> = changes.iter().filter_map(lost_share).collect();
         if removed.is_empty() || self.first_reading {
             return Ok(());
         }
-        self.setup.armer.strike_out_exits(&removed).map_err(KeeperError::Exits)
+        self.setup.armer.remove_exits(&removed).map_err(KeeperError::Exits)
     }
 
     fn keep_exits(&self, exits: &[ExitRequest]) -> Result<(), KeeperError> {

@@ -23,7 +23,7 @@ use crate::status::RegistryStatus;
 pub(super) fn timing() -> Timing {
     Timing {
         poll: Duration::from_millis(5),
-        poll_beside_bell: Duration::from_secs(600),
+        poll_with_subscription: Duration::from_secs(600),
         request: Duration::from_secs(20),
         backoff_least: Duration::from_millis(5),
         backoff_most: Duration::from_millis(50),

@@ -177,7 +177,7 @@ impl Armer for Spy {
         self.answer(Asked::Disarm(places.to_vec()))
     }
 
-    fn strike_out_exits(&self, validators: &[PublicKeyBytes]) -> Result<(), ArmFailed> {
+    fn remove_exits(&self, validators: &[PublicKeyBytes]) -> Result<(), ArmFailed> {
         self.answer(Asked::StrikeOutExits(validators.to_vec()))
     }
 

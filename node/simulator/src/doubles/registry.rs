@@ -22,7 +22,7 @@ pub trait Armer {
     fn claim(&self, given: &[SharePlace]) -> Result<Vec<SharePlace>, ArmFailed>;
     fn arm(&self, shares: Vec<ShareToArm>, arming: Arming) -> Result<(), ArmFailed>;
     fn disarm(&self, places: &[SharePlace]) -> Result<(), ArmFailed>;
-    fn strike_out_exits(&self, validators: &[PublicKeyBytes]) -> Result<(), ArmFailed>;
+    fn remove_exits(&self, validators: &[PublicKeyBytes]) -> Result<(), ArmFailed>;
     fn keep_exits(&self, requests: &[ExitRequest]) -> Result<(), ArmFailed>;
     #[allow(dead_code, reason = "the product implements it")]
     fn mark(&self) -> HistoryMark;

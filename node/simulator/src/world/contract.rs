@@ -100,7 +100,7 @@ impl Follower {
             }
             if let Some(ShareToArm { place, .. }) = self.share(validator, self.applied) {
                 self.armory.disarm(&[place])?;
-                self.armory.strike_out_exits(&[place.validator])?;
+                self.armory.remove_exits(&[place.validator])?;
             }
             if let Some(share) = self.share(validator, slot) {
                 // No block gives the share that a reorganisation brings back.

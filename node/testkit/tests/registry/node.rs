@@ -58,7 +58,7 @@ impl Armer for Vault {
         Ok(())
     }
 
-    fn strike_out_exits(&self, _validators: &[PublicKeyBytes]) -> Result<(), ArmFailed> {
+    fn remove_exits(&self, _validators: &[PublicKeyBytes]) -> Result<(), ArmFailed> {
         Ok(())
     }
 
@@ -80,7 +80,7 @@ fn rules() -> Arc<NetworkRules> {
 fn timing(proven_first: u64) -> Timing {
     Timing {
         poll: Duration::from_millis(3),
-        poll_beside_bell: Duration::from_millis(50),
+        poll_with_subscription: Duration::from_millis(50),
         request: Duration::from_secs(10),
         backoff_least: Duration::from_millis(2),
         backoff_most: Duration::from_millis(20),

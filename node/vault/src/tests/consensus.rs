@@ -19,7 +19,7 @@ fn a_slot_begins_once_per_committee_and_role() {
         [Consensus::Started, Consensus::Started]
     );
     assert_eq!(vault.history_mark().generation.0, before.0 + 1, "one commit for all committees of a slot");
-    let spoken = Consensus::AlreadySpoken { last: Slot(5) };
+    let spoken = Consensus::AlreadyStarted { last: Slot(5) };
     assert_eq!(vault.begin_consensus(&[ONE], Slot(5)).unwrap(), [spoken]);
     assert_eq!(vault.begin_consensus(&[OTHER_ROLE, ONE], Slot(4)).unwrap(), [Consensus::Started, spoken]);
     assert_eq!(vault.begin_consensus(&[ONE], Slot(6)).unwrap(), [Consensus::Started]);
@@ -47,7 +47,10 @@ fn a_restarted_node_does_not_speak_for_the_slot_it_died_in() {
     vault.begin_consensus(&[ONE], Slot(5)).unwrap();
     drop(vault);
     let vault = open(folder.path());
-    assert_eq!(vault.begin_consensus(&[ONE], Slot(5)).unwrap(), [Consensus::AlreadySpoken { last: Slot(5) }]);
+    assert_eq!(
+        vault.begin_consensus(&[ONE], Slot(5)).unwrap(),
+        [Consensus::AlreadyStarted { last: Slot(5) }]
+    );
     assert_eq!(vault.begin_consensus(&[ONE], Slot(6)).unwrap(), [Consensus::Started]);
 }
 

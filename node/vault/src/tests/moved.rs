@@ -57,7 +57,7 @@ fn an_exit_is_not_signed_under_the_next_registration() {
     for number in [1, 2] {
         vault.put_exit(PendingExit { slot, validator: signer(number).validator }).unwrap();
     }
-    vault.strike_out_exits(&[signer(1).validator]).unwrap();
+    vault.remove_exits(&[signer(1).validator]).unwrap();
     vault.disarm(&[signer(1)]).unwrap();
     drop(vault);
     let vault = open(folder.path());

@@ -109,7 +109,7 @@ async fn an_exit_ends_with_the_registration_of_its_validator() {
         door(&vault, &clock).keep_exits(&[asked]).unwrap();
         exits.ask(asked).await;
     }
-    door(&vault, &clock).strike_out_exits(&[exit(504, 1).validator]).unwrap();
+    door(&vault, &clock).remove_exits(&[exit(504, 1).validator]).unwrap();
     exits.follow_history().await;
     assert_eq!(exits.due(Slot(504)), [exit(504, 2)], "no duty begins for the other");
 }
