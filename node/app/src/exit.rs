@@ -225,8 +225,8 @@ impl ExitClass for crypto::keystore::KeystoreError {
 struct ExitError {
     exit: Exit,
     message: String,
-    /// The result on standard output has told it already.
-    told: bool,
+    /// The result on standard output has reported it already.
+    reported: bool,
 }
 
 impl fmt::Display for ExitError {
@@ -246,25 +246,25 @@ impl ExitClass for ExitError {
 /// An error of the command line or the configuration: exit code 2.
 #[must_use]
 pub fn usage(message: impl Into<String>) -> anyhow::Error {
-    anyhow::Error::new(ExitError { exit: Exit::Usage, message: message.into(), told: false })
+    anyhow::Error::new(ExitError { exit: Exit::Usage, message: message.into(), reported: false })
 }
 
 /// An error that an operator must decide about: exit code 3.
 #[must_use]
 pub fn decide(message: impl Into<String>) -> anyhow::Error {
-    anyhow::Error::new(ExitError { exit: Exit::Decide, message: message.into(), told: false })
+    anyhow::Error::new(ExitError { exit: Exit::Decide, message: message.into(), reported: false })
 }
 
 /// An error whose details stand in the command's result: no second document follows it.
 #[must_use]
-pub fn told(exit: Exit, message: impl Into<String>) -> anyhow::Error {
-    anyhow::Error::new(ExitError { exit, message: message.into(), told: true })
+pub fn reported(exit: Exit, message: impl Into<String>) -> anyhow::Error {
+    anyhow::Error::new(ExitError { exit, message: message.into(), reported: true })
 }
 
-/// Whether the result has told this error already.
+/// Whether the result has reported this error already.
 #[must_use]
-pub fn is_told(error: &anyhow::Error) -> bool {
-    error.downcast_ref::<ExitError>().is_some_and(|error| error.told)
+pub fn is_reported(error: &anyhow::Error) -> bool {
+    error.downcast_ref::<ExitError>().is_some_and(|error| error.reported)
 }
 
 #[cfg(test)]

@@ -10,7 +10,7 @@ use serde::de::IgnoredAny;
 
 use crate::exit::usage;
 use crate::output::Output;
-use crate::{spoiled, text};
+use crate::{parse_errors, text};
 
 /// Keystores in one run: what a keyshares file and a patient person can bear.
 const MAX_KEYSTORES: usize = 10_000;
@@ -43,10 +43,10 @@ pub fn keystore_files(named: &[PathBuf], out: Output) -> anyhow::Result<Vec<Path
 #[must_use]
 pub fn unreadable(text: &str, error: KeystoreError) -> anyhow::Error {
     if let KeystoreError::Json(error) = &error {
-        return usage(format!("not a keystore: {}", spoiled::json(text, error)));
+        return usage(format!("not a keystore: {}", parse_errors::json(text, error)));
     }
     if matches!(error, KeystoreError::OperatorKey(RsaError::Pem | RsaError::Base64)) {
-        return usage(spoiled::key(text));
+        return usage(parse_errors::key(text));
     }
     error.into()
 }

@@ -5,7 +5,7 @@ use std::path::Path;
 use types::{NetworkRules, RulesError};
 
 use crate::exit::usage;
-use crate::{spoiled, text};
+use crate::{parse_errors, text};
 
 /// No network file is longer, in bytes.
 const MAX_NETWORK_FILE: u64 = 1024 * 1024;
@@ -45,7 +45,7 @@ pub fn from_file(path: &Path) -> anyhow::Result<NetworkRules> {
     NetworkRules::from_toml(&text).map_err(|error| {
         let shown = path.display();
         if let RulesError::File(why) = &error {
-            return usage(format!("network file {shown} cannot be read: {}", spoiled::toml(&text, why)));
+            return usage(format!("network file {shown} cannot be read: {}", parse_errors::toml(&text, why)));
         }
         anyhow::Error::new(error).context(format!("network file {shown}"))
     })

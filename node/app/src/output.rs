@@ -9,7 +9,7 @@ use std::fmt::Display;
 use std::io::{self, BufRead, IsTerminal, Read, Write};
 use std::time::Duration;
 
-use crate::exit::{Exit, is_told};
+use crate::exit::{Exit, is_reported};
 
 /// The longest answer to a question that is read, in bytes.
 const MAX_ANSWER: u64 = 64;
@@ -70,7 +70,7 @@ impl Output {
     pub fn failure(&self, error: &anyhow::Error) -> Exit {
         let exit = Exit::of(error);
         let causes: Vec<String> = distinct_causes(error);
-        if self.json && is_told(error) {
+        if self.json && is_reported(error) {
             return exit;
         }
         if self.json {

@@ -20,7 +20,7 @@ use crate::chain::Registry;
 use crate::config::{Loaded, NodeConfig, Row};
 use crate::dkg::endpoint::certificate;
 use crate::events::EventSettings;
-use crate::exit::{Exit, told, usage};
+use crate::exit::{Exit, reported, usage};
 use crate::output::Output;
 use crate::remote_signer::ConfiguredSigner;
 use crate::setup::{beacon_settings, check_registry_max_age, operator_public_key, rules};
@@ -109,7 +109,7 @@ pub async fn run(loaded: Loaded, out: Output) -> anyhow::Result<()> {
     if worst == Exit::Ok {
         return Ok(());
     }
-    Err(told(worst, "the check found problems, see above"))
+    Err(reported(worst, "the check found problems, see above"))
 }
 
 /// Nothing is said of a limit that is as it should be.

@@ -26,7 +26,7 @@ use crate::files::{create_folder, write_new_secret};
 use crate::output::Output;
 use crate::setup::{beacon_settings, rules};
 use crate::words::{by_count, plural};
-use crate::{spoiled, text};
+use crate::{parse_errors, text};
 
 /// No document is longer: the whole history of some ten thousand keys fits.
 const MAX_DOCUMENT: u64 = 1024 * 1024 * 1024;
@@ -197,7 +197,7 @@ fn read(path: &Path) -> anyhow::Result<Interchange> {
     let text = text::read(path, MAX_DOCUMENT)
         .map_err(|error| usage(format!("cannot read {}: {error}", path.display())))?;
     serde_json::from_str(&text).map_err(|error| {
-        let (shown, why) = (path.display(), spoiled::json(&text, &error));
+        let (shown, why) = (path.display(), parse_errors::json(&text, &error));
         usage(format!("{shown} is no interchange document (EIP-3076): {why}"))
     })
 }

@@ -5,7 +5,7 @@ use std::fmt;
 use api::{Cluster, Clusters, Completeness, LOW_RUNWAY_DAYS, RegistryStatus, Status};
 use clap::Args;
 
-use crate::exit::{Exit, told};
+use crate::exit::{Exit, reported};
 use crate::ledger::source::{PlaceArgs, Source};
 use crate::output::Output;
 use crate::words::{by_count, listed, plural};
@@ -41,7 +41,7 @@ pub async fn run(args: &StatusArgs, out: Output) -> anyhow::Result<()> {
     // A node of an older version has no such route.
     let clusters = source.ask::<Clusters>("/v1/clusters").await.unwrap_or_default();
     out.result(&status, format!("{}{}", StatusText(&status), ClustersText(&clusters.clusters)))?;
-    if args.ready && !status.ready { Err(told(Exit::Failed, "the node is not ready")) } else { Ok(()) }
+    if args.ready && !status.ready { Err(reported(Exit::Failed, "the node is not ready")) } else { Ok(()) }
 }
 
 /// How many clusters are listed; `/v1/clusters` has all.

@@ -11,7 +11,7 @@ use super::keys::{KEYS, Key, PREFIX};
 use super::problem::Problem;
 use super::relations;
 use crate::exit::usage;
-use crate::{redact, spoiled, text};
+use crate::{parse_errors, redact, text};
 
 /// No configuration file is longer, in bytes.
 const MAX_FILE: u64 = 1024 * 1024;
@@ -113,7 +113,7 @@ impl Given {
             .map_err(|error| usage(format!("configuration file {shown}: {error}")))?;
         let values = FileFormat::Toml
             .parse(Some(&shown), &text)
-            .map_err(|error| spoiled::toml(&text, &redact::toml_error(&error.to_string())))
+            .map_err(|error| parse_errors::toml(&text, &redact::toml_error(&error.to_string())))
             .map_err(|why| usage(format!("configuration file {shown} cannot be read: {why}")))?;
         Ok(Self(values.into_iter().collect()))
     }

@@ -11,7 +11,7 @@ use rustls::ServerConfig;
 use tokio_util::sync::CancellationToken;
 use types::ChainRules;
 
-use super::desk::Desk;
+use super::handler::Handler;
 use super::server::{Server, tls};
 use super::version;
 use crate::chain::accounts::Accounts;
@@ -66,7 +66,7 @@ pub async fn run(
     let operator = Operator::new(id, signer, Some(chain.beacon.genesis.genesis_fork_version));
     let accounts = Accounts::new(config.execution.urls, Some(chain.network.chain_id));
     tracing::info!(address = %server.address(), operator = %id, "ready for key ceremonies");
-    let desk = Arc::new(Desk::new(operator, accounts, section.results_dir, CORES));
-    server.serve(desk, stop.cancelled_owned()).await;
+    let handler = Arc::new(Handler::new(operator, accounts, section.results_dir, CORES));
+    server.serve(handler, stop.cancelled_owned()).await;
     Ok(())
 }

@@ -29,7 +29,7 @@ pub const PROOFS: &str = "proofs.json";
 
 /// One validator's files.
 #[derive(Debug, Clone)]
-pub struct Made {
+pub struct ValidatorFiles {
     /// For the deposit contract.
     pub deposit: Deposit,
     /// For the registry.
@@ -61,7 +61,7 @@ pub enum MadeError {
     OtherShares,
 }
 
-impl Made {
+impl ValidatorFiles {
     /// The files of a finished ceremony.
     #[must_use]
     pub fn of(validator: &Validator, network: &str) -> Self {
@@ -129,7 +129,7 @@ fn encrypted(proof: &SignedProof) -> [u8; RSA_LEN] {
 
 /// One validator's key shares as a file of their own.
 #[must_use]
-pub fn keyshares(made: &Made) -> Keyshares {
+pub fn keyshares(made: &ValidatorFiles) -> Keyshares {
     Keyshares::new(vec![made.shares.clone()], unix_millis())
 }
 
@@ -150,7 +150,7 @@ pub fn can_write(parent: &Path) -> anyhow::Result<()> {
 ///
 /// # Errors
 /// The file system refuses; then nothing is left.
-pub fn write(parent: &Path, made: &[Made], suffix: &str) -> anyhow::Result<PathBuf> {
+pub fn write(parent: &Path, made: &[ValidatorFiles], suffix: &str) -> anyhow::Result<PathBuf> {
     create_folder(parent)?;
     // 2024-10-21T09:56:54.375Z
     let moment = time::iso8601(unix_millis()).trim_end_matches('Z').replace('T', "--").replace(':', "-");
@@ -169,7 +169,7 @@ pub fn write(parent: &Path, made: &[Made], suffix: &str) -> anyhow::Result<PathB
     Ok(folder)
 }
 
-fn write_all(folder: &Path, made: &[Made]) -> anyhow::Result<()> {
+fn write_all(folder: &Path, made: &[ValidatorFiles]) -> anyhow::Result<()> {
     create_folder(folder)?;
     for one in made {
         let Data { owner_nonce, public_key, .. } = &one.shares.data;

@@ -1,11 +1,11 @@
 //! The I/O of key ceremonies, whose rules are in [`::dkg`]: the operator's HTTPS server, the initiator's client, and the files of both.
 
-pub mod asking;
 pub mod client;
 mod concurrency;
-pub mod desk;
 pub mod endpoint;
 pub mod files;
+pub mod handler;
+pub mod initiator;
 mod rate_limit;
 mod replay_cache;
 pub mod server;

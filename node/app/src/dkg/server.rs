@@ -23,7 +23,7 @@ use tokio_rustls::TlsAcceptor;
 use tokio_util::task::TaskTracker;
 
 use super::concurrency::ConcurrencyLimit;
-use super::desk::Desk;
+use super::handler::Handler;
 use crate::exit::usage;
 use crate::text;
 
@@ -98,7 +98,7 @@ impl Server {
     }
 
     /// Answers until `stop` is done; requests under way are answered first.
-    pub async fn serve(self, desk: Arc<Desk>, stop: impl Future<Output = ()> + Send) {
+    pub async fn serve(self, handler: Arc<Handler>, stop: impl Future<Output = ()> + Send) {
         let limit = ConcurrencyLimit::new(CONNECTIONS_PER_ADDRESS, CONNECTIONS_TOTAL);
         let (connections, mut stop) = (TaskTracker::new(), std::pin::pin!(stop));
         let mut cleanup = tokio::time::interval(CLEANUP_INTERVAL);
@@ -106,7 +106,7 @@ impl Server {
             let accepted = tokio::select! {
                 () = &mut stop => break,
                 _ = cleanup.tick() => {
-                    desk.forget_old();
+                    handler.forget_old();
                     continue;
                 }
                 accepted = self.listener.accept() => accepted,
@@ -121,9 +121,9 @@ impl Server {
                 }
             };
             let Some(permit) = limit.take(from.ip()) else { continue };
-            let (tls, desk) = (self.tls.clone(), Arc::clone(&desk));
+            let (tls, handler) = (self.tls.clone(), Arc::clone(&handler));
             connections.spawn(async move {
-                serve_connection(tls, stream, from, desk).await;
+                serve_connection(tls, stream, from, handler).await;
                 drop(permit);
             });
         }
@@ -133,14 +133,14 @@ impl Server {
 }
 
 /// One connection. Whatever goes wrong with it is the other side's to notice.
-async fn serve_connection(tls: TlsAcceptor, stream: TcpStream, from: SocketAddr, desk: Arc<Desk>) {
+async fn serve_connection(tls: TlsAcceptor, stream: TcpStream, from: SocketAddr, handler: Arc<Handler>) {
     let stream = match timeout(IDLE_TIMEOUT, tls.accept(stream)).await {
         Ok(Ok(stream)) => stream,
         Ok(Err(error)) => return tracing::debug!(%from, "no handshake: {error}"),
         Err(_) => return tracing::debug!(%from, "no handshake in time"),
     };
     let service = service_fn(move |request: Request<Incoming>| {
-        let answer = Arc::clone(&desk).answer(from.ip(), request.map(Body::new));
+        let answer = Arc::clone(&handler).answer(from.ip(), request.map(Body::new));
         async move { Ok::<_, Infallible>(answer.await) }
     });
     let connection = http1::Builder::new()

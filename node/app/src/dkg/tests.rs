@@ -27,8 +27,8 @@ use tokio_util::sync::{CancellationToken, DropGuard};
 use types::{Decode, OperatorId};
 
 use self::bad::Conduct;
-use super::desk::Desk;
-use super::files::Made;
+use super::files::ValidatorFiles;
+use super::handler::Handler;
 use super::server::{Server, tls};
 use super::{VERSION, version};
 use crate::chain::accounts::Accounts;
@@ -50,22 +50,22 @@ fn certificate(name: &str) -> PathBuf {
 }
 
 /// An operator that asks this execution client, before it is served.
-pub(super) fn desk(
+pub(super) fn handler(
     id: u64,
     key: impl Into<Arc<OperatorPrivateKey>>,
     execution: &str,
     results: PathBuf,
-) -> Arc<Desk> {
+) -> Arc<Handler> {
     let operator = Operator::new(OperatorId(id), Signer::new(key, version(VERSION).unwrap()), None);
-    Arc::new(Desk::new(operator, Accounts::new(vec![execution.to_owned()], None), results, 2))
+    Arc::new(Handler::new(operator, Accounts::new(vec![execution.to_owned()], None), results, 2))
 }
 
 /// Serves an operator with this certificate until `stop`; returns its address.
-async fn serve(desk: Arc<Desk>, name: &str, stop: &CancellationToken) -> String {
+async fn serve(handler: Arc<Handler>, name: &str, stop: &CancellationToken) -> String {
     let tls = tls_of(name);
     let server = Server::bind((Ipv4Addr::LOCALHOST, 0).into(), tls).await.unwrap();
     let address = format!("https://{}", server.address());
-    tokio::spawn(server.serve(desk, stop.clone().cancelled_owned()));
+    tokio::spawn(server.serve(handler, stop.clone().cancelled_owned()));
     address
 }
 
@@ -85,7 +85,7 @@ pub(crate) async fn operator(
     stop: &CancellationToken,
 ) -> String {
     let key = OperatorPrivateKey::from_pem(pem).unwrap();
-    serve(desk(id, key, execution, results), "server", stop).await
+    serve(handler(id, key, execution, results), "server", stop).await
 }
 
 /// Who signed the certificates of these operators.
@@ -139,15 +139,15 @@ impl World {
         for (id, pem) in (1..).zip(KEYS.iter()) {
             let key = Arc::new(OperatorPrivateKey::from_pem(pem).unwrap());
             let text = key.public_key().to_base64();
-            let desk = desk(id, Arc::clone(&key), &url, dir.path().join(format!("operator-{id}")));
+            let handler = handler(id, Arc::clone(&key), &url, dir.path().join(format!("operator-{id}")));
             let address = match bad {
                 Some((it, conduct)) if it == id => {
                     let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).await.unwrap();
                     let address = format!("https://{}", listener.local_addr().unwrap());
-                    tokio::spawn(bad::serve(listener, desk, key, conduct));
+                    tokio::spawn(bad::serve(listener, handler, key, conduct));
                     address
                 }
-                Some(_) | None => serve(desk, name, &stop).await,
+                Some(_) | None => serve(handler, name, &stop).await,
             };
             listed.push(serde_json::json!({ "id": id, "public_key": text, "ip": address }));
             addresses.insert(id, address);
@@ -191,11 +191,11 @@ fn read<T: serde::de::DeserializeOwned>(path: &Path) -> T {
 }
 
 /// What is in a folder of one validator.
-fn made(folder: &Path) -> Made {
+fn made(folder: &Path) -> ValidatorFiles {
     let mut deposits: Vec<Deposit> = read(&folder.join("deposit_data.json"));
     let mut shares = Keyshares::read(&folder.join("keyshares.json")).unwrap().shares;
     let proofs: Vec<SignedProof> = read(&folder.join("proofs.json"));
-    let made = Made { deposit: deposits.remove(0), shares: shares.remove(0), proofs };
+    let made = ValidatorFiles { deposit: deposits.remove(0), shares: shares.remove(0), proofs };
     assert!(deposits.is_empty() && shares.is_empty());
     made.verify().unwrap();
     made

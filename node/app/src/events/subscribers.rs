@@ -12,7 +12,7 @@ use url::Url;
 
 use super::secret;
 use crate::exit::usage;
-use crate::{spoiled, text};
+use crate::{parse_errors, text};
 
 const MAX_FILE: u64 = 1024 * 1024;
 const MAX_SUBSCRIBERS: usize = 16;
@@ -58,7 +58,7 @@ pub(super) fn read(path: &Path) -> anyhow::Result<Vec<Subscriber>> {
         // The parser's own report quotes the line, which may hold a token.
         let line =
             error.span().and_then(|span| text.get(..span.start)).unwrap_or_default().split('\n').count();
-        refused(spoiled::toml(&text, &format!("at line {line}: {}", error.message())))
+        refused(parse_errors::toml(&text, &format!("at line {line}: {}", error.message())))
     })?;
     if file.webhook.iter().chain(&file.nats).count() > MAX_SUBSCRIBERS {
         return Err(refused(format!("there may be {MAX_SUBSCRIBERS} subscribers at most")));

@@ -9,7 +9,7 @@ use types::{OperatorId, PublicKeyBytes};
 
 use super::time;
 use crate::files::write_new_secret;
-use crate::{spoiled, text};
+use crate::{parse_errors, text};
 
 /// The version that is written unless another is asked for.
 pub const VERSION: &str = "v1.2.0";
@@ -138,7 +138,7 @@ impl Keyshares {
             return Err(FileError::TooLarge { path: path.to_owned() });
         }
         let text = text::read(path, MAX_FILE_BYTES).map_err(io)?;
-        let json = |error| FileError::Json { path: path.to_owned(), why: spoiled::json(&text, &error) };
+        let json = |error| FileError::Json { path: path.to_owned(), why: parse_errors::json(&text, &error) };
         // Other versions have another layout, which would be told as a missing field.
         let Versioned { version } = serde_json::from_str(&text).map_err(json)?;
         if !READ.iter().any(|known| version.starts_with(known)) {

@@ -13,7 +13,7 @@ use crate::chain::history::History;
 use crate::chain::nodes::{Answer, ListenerArgs};
 use crate::chain::{Money, Proof, Quote};
 use crate::commands::operators::OperatorList;
-use crate::exit::{Exit, told};
+use crate::exit::{Exit, reported};
 use crate::output::Output;
 use crate::words::{by_count, listed, plural};
 
@@ -116,5 +116,5 @@ pub async fn run(args: &CheckArgs, out: Output) -> anyhow::Result<()> {
         list,
     };
     out.result(&checked, &checked)?;
-    if checked.usable { Ok(()) } else { Err(told(Exit::Failed, "this owner cannot use these operators")) }
+    if checked.usable { Ok(()) } else { Err(reported(Exit::Failed, "this owner cannot use these operators")) }
 }

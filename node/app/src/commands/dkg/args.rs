@@ -13,9 +13,9 @@ use types::{ForkVersion, NetworkRules, OperatorId};
 use crate::address;
 use crate::chain::Registry;
 use crate::chain::history::History;
-use crate::dkg::asking::Asking;
 use crate::dkg::client::{self, Entry, Operators, Trust};
 use crate::dkg::files;
+use crate::dkg::initiator::Initiator;
 use crate::dkg::{VERSION, version};
 use crate::exit::usage;
 use crate::networks;
@@ -202,13 +202,13 @@ impl ReachArgs {
     ///
     /// # Errors
     /// No key can be made.
-    pub fn asking<'o>(
+    pub fn initiator<'o>(
         &self,
         operators: &'o Operators,
         network: String,
         out: Output,
-    ) -> anyhow::Result<Asking<'o>> {
+    ) -> anyhow::Result<Initiator<'o>> {
         let key = OperatorPrivateKey::generate().context("no key for this ceremony can be made")?;
-        Ok(Asking { operators, signer: Signer::new(key, version(&self.protocol_version)?), network, out })
+        Ok(Initiator { operators, signer: Signer::new(key, version(&self.protocol_version)?), network, out })
     }
 }

@@ -172,9 +172,9 @@ pub async fn resign(args: &ResignArgs, out: Output) -> anyhow::Result<()> {
     let Some(signature) = signature(owned, reach, &first, &messages, out).await? else {
         return Ok(());
     };
-    let asking = reach.asking(&operators, network, out)?;
-    let results = asking.resign(&committee, messages, &signature).await?;
-    super::finish(&asking, &terms.out, results, first.owner).await
+    let initiator = reach.initiator(&operators, network, out)?;
+    let results = initiator.resign(&committee, messages, &signature).await?;
+    super::finish(&initiator, &terms.out, results, first.owner).await
 }
 
 /// Runs `capstan dkg reshare`.
@@ -194,7 +194,7 @@ pub async fn reshare(args: &ReshareArgs, out: Output) -> anyhow::Result<()> {
     let Some(signature) = signature(owned, reach, &first, &messages, out).await? else {
         return Ok(());
     };
-    let asking = reach.asking(&operators, network, out)?;
-    let results = asking.reshare(messages, &signature).await?;
-    super::finish(&asking, &terms.out, results, first.owner).await
+    let initiator = reach.initiator(&operators, network, out)?;
+    let results = initiator.reshare(messages, &signature).await?;
+    super::finish(&initiator, &terms.out, results, first.owner).await
 }

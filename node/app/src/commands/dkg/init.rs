@@ -37,7 +37,7 @@ pub async fn run(args: &InitArgs, out: Output) -> anyhow::Result<()> {
         let nonce = nonce::later(first.nonce, more);
         ::dkg::terms::Terms { nonce, ..first }
     });
-    let asking = args.reach.asking(&operators, network, out)?;
-    let results = asking.init(&committee, terms.collect()).await?;
-    super::finish(&asking, &args.terms.out, results, first.owner).await
+    let initiator = args.reach.initiator(&operators, network, out)?;
+    let results = initiator.init(&committee, terms.collect()).await?;
+    super::finish(&initiator, &args.terms.out, results, first.owner).await
 }

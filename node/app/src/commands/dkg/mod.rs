@@ -15,8 +15,8 @@ use serde::Serialize;
 use types::{OperatorId, PublicKeyBytes};
 
 use crate::commands::examples;
-use crate::dkg::asking::{Asking, Results};
-use crate::dkg::files::{self, KEYSHARES, Made};
+use crate::dkg::files::{self, KEYSHARES, ValidatorFiles};
+use crate::dkg::initiator::{Initiator, Results};
 use crate::output::Output;
 use crate::words::{by_count, plural};
 
@@ -79,11 +79,16 @@ pub struct MadeValidator {
 }
 
 /// Writes the files of a ceremony, gives the operators theirs, and tells of them.
-async fn finish(asking: &Asking<'_>, parent: &Path, results: Results, owner: Address) -> anyhow::Result<()> {
-    let (made, out) = (results.made.as_slice(), asking.out);
+async fn finish(
+    initiator: &Initiator<'_>,
+    parent: &Path,
+    results: Results,
+    owner: Address,
+) -> anyhow::Result<()> {
+    let (made, out) = (results.made.as_slice(), initiator.out);
     let folder = files::write(parent, made, "")?;
-    asking.hand_over(&results).await?;
-    let item = |one: &Made| MadeValidator {
+    initiator.hand_over(&results).await?;
+    let item = |one: &ValidatorFiles| MadeValidator {
         public_key: one.shares.data.public_key,
         owner_nonce: one.shares.data.owner_nonce,
     };

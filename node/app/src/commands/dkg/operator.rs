@@ -12,7 +12,7 @@ use types::OperatorId;
 
 use crate::chain::accounts::Accounts;
 use crate::config::{LogFormat, LogSection};
-use crate::dkg::desk::Desk;
+use crate::dkg::handler::Handler;
 use crate::dkg::server::{Server, tls};
 use crate::dkg::{VERSION, version};
 use crate::lifecycle::stop_on_signals;
@@ -75,10 +75,10 @@ pub async fn run(args: &OperatorArgs, out: Output) -> anyhow::Result<()> {
     let operator = Operator::new(args.id, Signer::new(key, version(&args.protocol_version)?), chain);
     let accounts = Accounts::new(args.execution_url.clone(), chain_id);
     let cores = std::thread::available_parallelism().map_or(1, usize::from);
-    let desk = Arc::new(Desk::new(operator, accounts, args.out.clone(), cores));
+    let handler = Arc::new(Handler::new(operator, accounts, args.out.clone(), cores));
     let stop = stop_on_signals()?;
     let server = Server::bind(SocketAddr::new(args.listen, args.port), tls).await?;
     tracing::info!(address = %server.address(), operator = %args.id, "ready for key ceremonies");
-    server.serve(desk, stop.cancelled_owned()).await;
+    server.serve(handler, stop.cancelled_owned()).await;
     Ok(())
 }

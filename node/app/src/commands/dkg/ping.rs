@@ -12,7 +12,7 @@ use serde::Serialize;
 use types::OperatorId;
 
 use crate::dkg::client::{self, Operators, Trust};
-use crate::exit::{Exit, told};
+use crate::exit::{Exit, reported};
 use crate::output::Output;
 use crate::words::by_count;
 
@@ -80,7 +80,7 @@ pub async fn run(args: &PingArgs, out: Output) -> anyhow::Result<()> {
     out.result(&pinged, &pinged)?;
     let silent = pinged.operators.iter().filter(|pong| pong.problem.is_some()).count();
     if silent > 0 {
-        return Err(told(
+        return Err(reported(
             Exit::Failed,
             format!("{silent} {} not ready for a ceremony", by_count(silent, "operator is", "operators are")),
         ));

@@ -22,7 +22,7 @@ use crate::control::Request;
 use crate::control::client::Control;
 use crate::dkg::endpoint;
 use crate::events::EventSettings;
-use crate::exit::{Exit, told};
+use crate::exit::{Exit, reported};
 use crate::ledger::source::Source;
 use crate::output::Output;
 use crate::setup::{execution_urls, operator_public_key, rules};
@@ -112,7 +112,11 @@ pub async fn run(args: &DoctorArgs, out: Output) -> anyhow::Result<()> {
     let report =
         Report { grade: checks.iter().map(|finding| finding.grade).max().unwrap_or(Grade::Ok), checks };
     out.result(&report, &report)?;
-    if report.grade == Grade::Failed { Err(told(Exit::Failed, "checks failed, see above")) } else { Ok(()) }
+    if report.grade == Grade::Failed {
+        Err(reported(Exit::Failed, "checks failed, see above"))
+    } else {
+        Ok(())
+    }
 }
 
 fn without_api(config: &NodeConfig) -> Vec<Finding> {

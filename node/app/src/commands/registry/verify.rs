@@ -14,7 +14,7 @@ use url::Url;
 
 use super::Place;
 use crate::commands::node_args::load_config;
-use crate::exit::{Exit, told, usage};
+use crate::exit::{Exit, reported, usage};
 use crate::networks;
 use crate::output::Output;
 use crate::setup;
@@ -85,7 +85,7 @@ pub(super) async fn run(args: &VerifyArgs, out: Output) -> anyhow::Result<()> {
     if verified.same {
         return Ok(());
     }
-    Err(told(Exit::Decide, "the registry is not what this execution client tells, see above"))
+    Err(reported(Exit::Decide, "the registry is not what this execution client tells, see above"))
 }
 
 fn rules(args: &VerifyArgs, ours: &Snapshot) -> anyhow::Result<NetworkRules> {

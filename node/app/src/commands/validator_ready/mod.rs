@@ -20,7 +20,7 @@ use crate::chain::Proof;
 use crate::chain::args::ChainArgs;
 use crate::chain::nodes::{Answer, ListenerArgs, parse_url};
 use crate::chain::selection::SelectionArgs;
-use crate::exit::{Exit, told, usage};
+use crate::exit::{Exit, reported, usage};
 use crate::output::Output;
 
 /// `capstan validator ready`
@@ -78,7 +78,9 @@ pub async fn run(args: &ValidatorReadyArgs, out: Output) -> anyhow::Result<()> {
     out.result(&report, &report)?;
     match report.ready {
         Answer::Yes => Ok(()),
-        Answer::Unknown => Err(told(Exit::Decide, "no fault was found, but not everything could be checked")),
-        Answer::No => Err(told(Exit::Failed, "not all validators are ready: do not deposit yet")),
+        Answer::Unknown => {
+            Err(reported(Exit::Decide, "no fault was found, but not everything could be checked"))
+        }
+        Answer::No => Err(reported(Exit::Failed, "not all validators are ready: do not deposit yet")),
     }
 }

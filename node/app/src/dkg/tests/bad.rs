@@ -33,22 +33,27 @@ pub enum Conduct {
 }
 
 /// As [`Server::serve`], for an operator of which others hear something else than it says.
-pub async fn serve(listener: TcpListener, desk: Arc<Desk>, key: Arc<OperatorPrivateKey>, conduct: Conduct) {
+pub async fn serve(
+    listener: TcpListener,
+    handler: Arc<Handler>,
+    key: Arc<OperatorPrivateKey>,
+    conduct: Conduct,
+) {
     let tls = TlsAcceptor::from(tls_of("server"));
     while let Ok((stream, from)) = listener.accept().await {
-        let (tls, desk, key) = (tls.clone(), Arc::clone(&desk), Arc::clone(&key));
+        let (tls, handler, key) = (tls.clone(), Arc::clone(&handler), Arc::clone(&key));
         tokio::spawn(async move {
             let Ok(stream) = tls.accept(stream).await else { return };
             if matches!(conduct, Conduct::Silent) {
                 return;
             }
             let service = service_fn(|request: Request<Incoming>| {
-                let (desk, key) = (Arc::clone(&desk), Arc::clone(&key));
+                let (handler, key) = (Arc::clone(&handler), Arc::clone(&key));
                 async move {
                     if matches!(conduct, Conduct::Leaves) && request.uri().path() == "/dkg" {
                         return Ok(Response::builder().status(400).body(Body::from("no")).unwrap());
                     }
-                    let (parts, body) = desk.answer(from.ip(), request.map(Body::new)).await.into_parts();
+                    let (parts, body) = handler.answer(from.ip(), request.map(Body::new)).await.into_parts();
                     let body = to_bytes(body, limits::ANSWER).await.unwrap();
                     let body = conduct.change(&key, body.to_vec()).await;
                     Ok::<_, Infallible>(Response::from_parts(parts, Body::from(body)))

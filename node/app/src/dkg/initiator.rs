@@ -15,14 +15,14 @@ use rand::RngCore;
 use types::OperatorId;
 
 use super::client::Operators;
-use super::files::{self, Made};
+use super::files::{self, ValidatorFiles};
 use crate::output::{Output, Progress};
 
 /// Ceremonies at once. Operators of the reference need twenty seconds for each and let 200 begin in a minute.
 const AT_ONCE: usize = 50;
 
 /// The initiator.
-pub struct Asking<'o> {
+pub struct Initiator<'o> {
     /// The operators that take part.
     pub operators: &'o Operators,
     /// Signs its requests, with a key that was made for this run.
@@ -36,7 +36,7 @@ pub struct Asking<'o> {
 /// What ceremonies made. The operators do not have the files yet.
 pub struct Results {
     /// The files, validator by validator.
-    pub made: Vec<Made>,
+    pub made: Vec<ValidatorFiles>,
     validators: Vec<Validator>,
 }
 
@@ -46,7 +46,7 @@ fn seed() -> CeremonyId {
     CeremonyId(seed)
 }
 
-impl Asking<'_> {
+impl Initiator<'_> {
     /// Makes a new validator key for each of the terms. All succeed, or none does.
     ///
     /// # Errors
@@ -147,7 +147,8 @@ impl Asking<'_> {
 
     /// The files of all validators, checked.
     fn results(&self, validators: Vec<Validator>) -> anyhow::Result<Results> {
-        let made: Vec<Made> = validators.iter().map(|validator| Made::of(validator, &self.network)).collect();
+        let made: Vec<ValidatorFiles> =
+            validators.iter().map(|validator| ValidatorFiles::of(validator, &self.network)).collect();
         for one in &made {
             one.verify().context("the finished files do not pass their own check")?;
         }
@@ -165,7 +166,7 @@ impl Asking<'_> {
     }
 
     /// An operator that does not keep the files has its share all the same: it is in the proofs.
-    async fn hand_over_one(&self, validator: &Validator, made: &Made) -> anyhow::Result<()> {
+    async fn hand_over_one(&self, validator: &Validator, made: &ValidatorFiles) -> anyhow::Result<()> {
         let deposit = serde_json::to_vec(&made.deposit)?;
         let shares = serde_json::to_vec(&files::keyshares(made))?;
         let proofs = serde_json::to_vec(&made.proofs)?;

@@ -24,7 +24,7 @@ use tokio::task::spawn_blocking;
 use tokio::time::timeout;
 
 use super::concurrency::ConcurrencyLimit;
-use super::files::{self, Made};
+use super::files::{self, ValidatorFiles};
 use super::rate_limit::{RateLimit, Route};
 use super::replay_cache::ReplayCache;
 use crate::chain::accounts::Accounts;
@@ -43,7 +43,7 @@ const MAX_CHAIN_CALLS: usize = 2;
 const CHAIN_CHECK_TTL: Duration = Duration::from_secs(10);
 
 /// The request handler of an operator: limits, owner checks, and the files of finished ceremonies.
-pub struct Desk {
+pub struct Handler {
     operator: Operator,
     accounts: Accounts,
     results: PathBuf,
@@ -76,7 +76,7 @@ impl From<Refusal> for Problem {
     }
 }
 
-impl Desk {
+impl Handler {
     /// Requests may keep `cores` threads busy. Finished ceremonies go to the folder `results`.
     #[must_use]
     pub fn new(operator: Operator, accounts: Accounts, results: PathBuf, cores: usize) -> Self {
@@ -122,9 +122,9 @@ impl Desk {
             Err(problem) => return problem.answer(from, route, &path),
         };
         // A task of its own: a client that hangs up must not free its permit while the work goes on.
-        let (desk, asked) = (Arc::clone(&self), path.clone());
+        let (handler, asked) = (Arc::clone(&self), path.clone());
         let answered = tokio::spawn(async move {
-            let answered = desk.work_once(from, route, &asked, body).await;
+            let answered = handler.work_once(from, route, &asked, body).await;
             drop(permit);
             answered
         });
@@ -162,30 +162,33 @@ impl Desk {
         match route {
             Route::HealthCheck => {
                 let is_connected = self.is_chain_connected().await;
-                self.compute(move |desk| Ok(desk.operator.pong(is_connected)?)).await
+                self.compute(move |handler| Ok(handler.operator.pong(is_connected)?)).await
             }
             Route::Init => {
-                self.compute(move |desk| Ok(desk.operator.init(&body, desk.began.elapsed(), &mut rng())?))
+                self.compute(move |handler| {
+                    Ok(handler.operator.init(&body, handler.began.elapsed(), &mut rng())?)
+                })
+                .await
+            }
+            Route::Dkg => self.compute(move |handler| handler.round(&body)).await,
+            Route::Results => self.compute(move |handler| handler.store_results(&body)).await,
+            Route::Resign => {
+                let read = move |handler: &Self| Ok(handler.operator.read_resign(&body)?);
+                let request = Arc::clone(&self).compute(read).await?;
+                self.admit_validators(from, route, request.validators())?;
+                self.check_owner(&request).await?;
+                let approved = request.approve();
+                self.compute(move |handler| Ok(handler.operator.resign(approved, handler.began.elapsed())?))
                     .await
             }
-            Route::Dkg => self.compute(move |desk| desk.round(&body)).await,
-            Route::Results => self.compute(move |desk| desk.store_results(&body)).await,
-            Route::Resign => {
-                let read = move |desk: &Self| Ok(desk.operator.read_resign(&body)?);
-                let request = Arc::clone(&self).compute(read).await?;
-                self.admit_validators(from, route, request.validators())?;
-                self.check_owner(&request).await?;
-                let approved = request.approve();
-                self.compute(move |desk| Ok(desk.operator.resign(approved, desk.began.elapsed())?)).await
-            }
             Route::Reshare => {
-                let read = move |desk: &Self| Ok(desk.operator.read_reshare(&body)?);
+                let read = move |handler: &Self| Ok(handler.operator.read_reshare(&body)?);
                 let request = Arc::clone(&self).compute(read).await?;
                 self.admit_validators(from, route, request.validators())?;
                 self.check_owner(&request).await?;
                 let approved = request.approve();
-                let join = move |desk: &Self| {
-                    Ok(desk.operator.reshare(approved, desk.began.elapsed(), &mut rng())?)
+                let join = move |handler: &Self| {
+                    Ok(handler.operator.reshare(approved, handler.began.elapsed(), &mut rng())?)
                 };
                 self.compute(join).await
             }
@@ -275,14 +278,14 @@ impl Desk {
 }
 
 /// Reads and checks the files that an initiator made.
-fn read(results: &ResultData) -> anyhow::Result<Made> {
+fn read(results: &ResultData) -> anyhow::Result<ValidatorFiles> {
     let deposit: Deposit = serde_json::from_slice(&results.deposit_data).context(files::DEPOSITS)?;
     let shares: Keyshares = serde_json::from_slice(&results.keyshares).context(files::KEYSHARES)?;
     let proofs: Vec<SignedProof> = serde_json::from_slice(&results.proofs).context(files::PROOFS)?;
     let mut shares = shares.shares;
     let Some(item) = shares.pop() else { bail!("no validator in {}", files::KEYSHARES) };
     ensure!(shares.is_empty(), "several validators in {}", files::KEYSHARES);
-    let made = Made { deposit, shares: item, proofs };
+    let made = ValidatorFiles { deposit, shares: item, proofs };
     made.verify()?;
     Ok(made)
 }
@@ -335,19 +338,19 @@ mod tests {
     #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
     async fn work_keeps_its_core_when_nobody_waits_for_it() {
         let key = OperatorPrivateKey::generate().unwrap();
-        let desk = super::super::tests::desk(1, key, "http://127.0.0.1:1", PathBuf::from("none"));
-        let all = desk.cores.available_permits();
+        let handler = super::super::tests::handler(1, key, "http://127.0.0.1:1", PathBuf::from("none"));
+        let all = handler.cores.available_permits();
         let ((begin, begun), (end, ended)) = (mpsc::sync_channel(1), mpsc::sync_channel::<()>(1));
-        let work = Arc::clone(&desk).compute(move |_| {
+        let work = Arc::clone(&handler).compute(move |_| {
             begin.send(()).unwrap();
             ended.recv().unwrap();
             Ok(())
         });
         assert!(timeout(Duration::from_millis(100), work).await.is_err(), "who asked has hung up");
         begun.recv().unwrap();
-        assert_eq!(desk.cores.available_permits(), all - 1);
+        assert_eq!(handler.cores.available_permits(), all - 1);
         end.send(()).unwrap();
-        while desk.cores.available_permits() < all {
+        while handler.cores.available_permits() < all {
             tokio::time::sleep(Duration::from_millis(1)).await;
         }
     }
