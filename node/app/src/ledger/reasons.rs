@@ -19,9 +19,9 @@ Every duty that this node scheduled ends once: submitted, failed with a reason, 
 stand in `/v1/duties` (`reason`, `room`, `warnings`), in `/metrics` (`capstan_duties_ended_total`, `capstan_duty_warnings_total`), in the log, and
 here. `capstan duty SLOT` tells what happened to the duties of one slot, with the operators' names.
 
-## The rooms, in the order of the walk
+## The phases of a duty, in their order
 
-| Room | What happens there |
+| Phase (`room` in the API) | What happens there |
 |---|---|
 "
     );
@@ -32,14 +32,14 @@ here. `capstan duty SLOT` tells what happened to the duties of one slot, with th
     page += "
 ## Reasons
 
-| Reason | Room | What happened | What to do |
+| Reason | Phase | What happened | What to do |
 |---|---|---|---|
 ";
     let mut reasons = FailureReason::ALL;
     reasons.sort_by_key(|reason| reason.phase());
     for reason in reasons {
-        let (name, room) = (reason.name(), reason.phase().name());
-        let _ = writeln!(page, "| `{name}` | {room} | {} | {} |", reason.meaning(), reason.advice());
+        let (name, phase) = (reason.name(), reason.phase().name());
+        let _ = writeln!(page, "| `{name}` | {phase} | {} | {} |", reason.meaning(), reason.advice());
     }
     page += "
 ## Warnings
