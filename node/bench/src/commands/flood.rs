@@ -1,10 +1,9 @@
-//! `scripts/bench flood`: what a flood does to a duty's messages on their way from the network to their committee.
+//! `scripts/bench flood`: how much a flood delays a duty's messages between the network and their committee.
 //!
-//! Ten times the main network's messages, half of them invalid, forwarded by 50 identities, come in beside the messages of the
-//! committees of one operator; quiet runs with the latter alone take turns with them. Messages are handed in below the transport, where the
-//! network hands up bytes, through a queue of the same length; from there on everything is the node's own: the gate
-//! ([`operator::Gate`]), the crypto pool, the rules, the signatures, the memory. A duty message's way through ends when it is believed
-//! and would be in its committee's mailbox.
+//! Ten times the main network's messages, half of them invalid, forwarded by 50 identities, arrive beside the messages of one operator's
+//! committees. Quiet runs with only the latter take turns with them. Messages are injected where the transport delivers its bytes, through
+//! a queue of the same length. From there on everything is the node's own: the gate ([`operator::Gate`]), the crypto pool and validation.
+//! A message's latency ends when it is accepted and would go to its committee's mailbox.
 
 use std::collections::{BTreeMap, HashSet};
 use std::io::Write;
@@ -17,7 +16,7 @@ use anyhow::{Context as _, Result, ensure};
 use bench::main_network::{Corpus, Gossip, Loaded, MESSAGES_PER_SECOND, MainNetwork, Message, peer_id};
 use bench::measure::Figure;
 use network::EVENT_QUEUE;
-use operator::{CryptoPool, Gate, MessageHandler, ReachedBound, believe};
+use operator::{CryptoPool, Gate, MessageHandler, ReachedBound, validate_signed};
 use tokio::sync::{Notify, mpsc};
 use types::{CommitteeId, MessageId, Slot, SubnetId};
 use validation::{Context, Inbound, PeerKey, Refusal, SeenState, Topic};
@@ -32,9 +31,9 @@ const RUN: Duration = Duration::from_secs(4);
 const GROUP: usize = 5;
 /// Groups, whose ratios tell how far to trust the ratio of all.
 const GROUPS: usize = 4;
-/// Every so manieth committee is the operator's.
+/// One in so many committees is the operator's.
 const OWN_COMMITTEES: usize = 35;
-/// How often waiting messages are handed in.
+/// How often waiting messages are injected.
 const TICK: Duration = Duration::from_micros(500);
 
 pub fn run(out: &mut impl Write) -> Result<()> {
@@ -51,7 +50,7 @@ pub fn run(out: &mut impl Write) -> Result<()> {
     writeln!(
         out,
         "{} duty messages and, in flood, {} others of {IDENTITIES} identities ({}/s, half invalid) in {} s, {GROUP} times in a row of the table\n\n\
-         microseconds from hand-in to belief of a duty message\n{:<8}{:>10}{:>10}{:>10}   {:>10}{:>10}",
+         microseconds from injection to acceptance of a duty message\n{:<8}{:>10}{:>10}{:>10}   {:>10}{:>10}",
         duty.len(),
         flood.len(),
         TIMES * MESSAGES_PER_SECOND,
@@ -66,10 +65,10 @@ pub fn run(out: &mut impl Write) -> Result<()> {
     // These warm up.
     runtime.block_on(bench.go(&duty, &[]))?;
     runtime.block_on(bench.go(&duty, &flood))?;
-    let (mut all_quiet, mut all_loud) = (Told::default(), Told::default());
+    let (mut all_quiet, mut all_loud) = (Results::default(), Results::default());
     let mut ratios = Vec::new();
     for _ in 0..GROUPS {
-        let (mut quiet, mut loud) = (Told::default(), Told::default());
+        let (mut quiet, mut loud) = (Results::default(), Results::default());
         for run in 0..GROUP {
             // Neither kind always comes first, so that a drift of the machine harms both.
             for is_quiet in if run % 2 == 0 { [true, false] } else { [false, true] } {
@@ -92,7 +91,7 @@ pub fn run(out: &mut impl Write) -> Result<()> {
         out,
         "\np99 of {} duty messages quiet {quiet:.0} us, in flood {loud:.0} us\n\
          ratio {:.2} ({:.2}..{:.2}) of a duty message's p99 in flood to the quiet one",
-        all_loud.ways.len(),
+        all_loud.latencies.len(),
         loud / quiet,
         spread.least,
         spread.greatest,
@@ -100,19 +99,19 @@ pub fn run(out: &mut impl Write) -> Result<()> {
     Ok(())
 }
 
-/// A message with the circumstances of its coming.
+/// A message, with when and from whom it came.
 #[derive(Clone)]
-struct Parcel {
+struct Delivery {
     data: Arc<[u8]>,
     peer: Arc<[u8]>,
     topic: Topic,
     slot: Slot,
     received_at_millis: u64,
-    /// When it was handed in, if its way is measured.
+    /// When it was injected, if its latency is measured.
     measured: Option<Instant>,
 }
 
-impl Parcel {
+impl Delivery {
     fn new(message: &Message, gossip: &Gossip, peer: &[u8]) -> Result<Self> {
         let forwarder = PeerKey::new(peer);
         let inbound = gossip.inbound((message.committee, message.slot), &message.data, &forwarder)?;
@@ -128,32 +127,32 @@ impl Parcel {
 }
 
 /// The messages of the operator's committees, by honest peers.
-fn duty_messages(messages: &[Message], gossip: &Gossip) -> Result<Vec<Parcel>> {
+fn duty_messages(messages: &[Message], gossip: &Gossip) -> Result<Vec<Delivery>> {
     let own = messages.iter().filter(|message| message.committee % OWN_COMMITTEES == 0);
     own.enumerate()
-        .map(|(number, message)| Parcel::new(message, gossip, gossip.forwarder(message.committee, number)?))
+        .map(|(number, message)| Delivery::new(message, gossip, gossip.forwarder(message.committee, number)?))
         .collect()
 }
 
-/// Other committees' messages, every other one spoilt, by the flooding identities.
-fn flood_messages(messages: &[Message], gossip: &Gossip) -> Result<Vec<Parcel>> {
+/// Other committees' messages, every other one invalid, by the flooding identities.
+fn flood_messages(messages: &[Message], gossip: &Gossip) -> Result<Vec<Delivery>> {
     let count = usize::try_from(u64::from(TIMES * MESSAGES_PER_SECOND) * RUN.as_secs())?;
     let identities: Vec<_> = (0..IDENTITIES).map(|number| peer_id(u8::MAX - number)).collect();
     let others: Vec<_> = messages.iter().filter(|message| message.committee % OWN_COMMITTEES != 0).collect();
     let valid = others.iter().cycle();
     ensure!(others.len() * 2 >= count, "the corpus is too small for so long a flood");
-    let mut parcels = Vec::with_capacity(count);
+    let mut deliveries = Vec::with_capacity(count);
     for ((number, identity), message) in (0..count / 2).zip(identities.iter().cycle()).zip(valid) {
-        let parcel = Parcel::new(message, gossip, identity)?;
-        parcels.push(spoilt(parcel.clone(), number));
-        parcels.push(parcel);
+        let delivery = Delivery::new(message, gossip, identity)?;
+        deliveries.push(invalid(delivery.clone(), number));
+        deliveries.push(delivery);
     }
-    Ok(parcels)
+    Ok(deliveries)
 }
 
-/// Makes a message invalid, in one of five ways in turns.
-fn spoilt(mut parcel: Parcel, number: usize) -> Parcel {
-    let mut data = parcel.data.to_vec();
+/// Makes a message invalid, in one of five latencies in turns.
+fn invalid(mut delivery: Delivery, number: usize) -> Delivery {
+    let mut data = delivery.data.to_vec();
     let last = data.len().saturating_sub(1);
     match number % 5 {
         // A bit of the first signature, which begins after four offsets and its own: RSA refuses it.
@@ -161,14 +160,14 @@ fn spoilt(mut parcel: Parcel, number: usize) -> Parcel {
         // An offset that points nowhere.
         1 => flip(&mut data, 3),
         // Another topic.
-        2 => parcel.topic.subnet = next(parcel.topic.subnet),
+        2 => delivery.topic.subnet = next(delivery.topic.subnet),
         // Cut short.
         3 => data.truncate(last),
         // Long after its slot; registrations are never late, there the twin is a duplicate.
-        _ => parcel.received_at_millis += 3_600_000,
+        _ => delivery.received_at_millis += 3_600_000,
     }
-    parcel.data = data.into();
-    parcel
+    delivery.data = data.into();
+    delivery
 }
 
 fn next(subnet: SubnetId) -> SubnetId {
@@ -190,8 +189,8 @@ struct Flood {
 }
 
 impl Flood {
-    /// One run: hands in the duty messages evenly over the time, and the flood too.
-    async fn go(&self, duty: &[Parcel], flood: &[Parcel]) -> Result<Told> {
+    /// One run: injects the duty messages evenly over the time, and the flood too.
+    async fn go(&self, duty: &[Delivery], flood: &[Delivery]) -> Result<Results> {
         let tally = Arc::new(Tally::default());
         let handler = Judge {
             gossip: Arc::clone(&self.gossip),
@@ -201,16 +200,16 @@ impl Flood {
             tally: Arc::clone(&tally),
         };
         let gate = Gate::new(handler, self.pool.clone());
-        let (sender, mut events) = mpsc::channel::<Parcel>(EVENT_QUEUE);
+        let (sender, mut events) = mpsc::channel::<Delivery>(EVENT_QUEUE);
         let sources = [(duty.to_vec(), true), (flood.to_vec(), false)]
-            .map(|(parcels, measured)| (parcels, measured, sender.clone(), Arc::clone(&tally)))
-            .map(|(parcels, measured, sender, tally)| {
-                thread::spawn(move || hand_in(&parcels, measured, &sender, &tally))
+            .map(|(deliveries, measured)| (deliveries, measured, sender.clone(), Arc::clone(&tally)))
+            .map(|(deliveries, measured, sender, tally)| {
+                thread::spawn(move || inject(&deliveries, measured, &sender, &tally))
             });
         drop(sender);
-        while let Some(parcel) = events.recv().await {
-            let (peer, data) = (Arc::clone(&parcel.peer), Arc::clone(&parcel.data));
-            gate.admit(&peer, &data, parcel);
+        while let Some(delivery) = events.recv().await {
+            let (peer, data) = (Arc::clone(&delivery.peer), Arc::clone(&delivery.data));
+            gate.admit(&peer, &data, delivery);
         }
         for source in sources {
             source.join().map_err(|_| anyhow::anyhow!("a source of messages failed"))?;
@@ -219,30 +218,30 @@ impl Flood {
         while tally.ended.load(Ordering::Acquire) < total {
             tally.another.notified().await;
         }
-        let told = Told::of(&tally);
+        let results = Results::of(&tally);
         ensure!(
-            told.ways.len() == duty.len(),
-            "{} duty messages were not believed",
-            duty.len() - told.ways.len()
+            results.latencies.len() == duty.len(),
+            "{} duty messages were not accepted",
+            duty.len() - results.latencies.len()
         );
-        Ok(told)
+        Ok(results)
     }
 }
 
-/// Hands messages in, evenly over the run.
-fn hand_in(parcels: &[Parcel], measured: bool, sender: &mpsc::Sender<Parcel>, tally: &Tally) {
+/// Injects messages, evenly over the run.
+fn inject(deliveries: &[Delivery], measured: bool, sender: &mpsc::Sender<Delivery>, tally: &Tally) {
     let start = Instant::now();
-    let mut handed_in = 0;
-    while handed_in < parcels.len() {
-        let due = scaled(parcels.len(), start.elapsed().min(RUN).as_micros(), RUN.as_micros());
-        for parcel in parcels.get(handed_in..due).unwrap_or_default() {
+    let mut injected = 0;
+    while injected < deliveries.len() {
+        let due = scaled(deliveries.len(), start.elapsed().min(RUN).as_micros(), RUN.as_micros());
+        for delivery in deliveries.get(injected..due).unwrap_or_default() {
             let measured = measured.then(Instant::now);
             // As the network does: what finds the queue full is dropped.
-            if sender.try_send(Parcel { measured, ..parcel.clone() }).is_err() {
+            if sender.try_send(Delivery { measured, ..delivery.clone() }).is_err() {
                 tally.note("dropped: the queue from the network is full");
             }
         }
-        handed_in = handed_in.max(due);
+        injected = injected.max(due);
         thread::sleep(TICK);
     }
 }
@@ -255,10 +254,10 @@ fn scaled(count: usize, part: u128, whole: u128) -> usize {
 
 #[derive(Default)]
 struct Tally {
-    /// Messages whose way has ended, and the bell for who waits for the last.
+    /// Messages that have an outcome, and a notification for each.
     ended: AtomicU64,
     another: Notify,
-    ways: Mutex<Vec<f64>>,
+    latencies: Mutex<Vec<f64>>,
     outcomes: Mutex<BTreeMap<String, u64>>,
 }
 
@@ -285,30 +284,31 @@ struct Judge {
 }
 
 impl MessageHandler for Judge {
-    type Parcel = Parcel;
+    type Message = Delivery;
 
     fn is_own(&self, about: &MessageId) -> bool {
         self.loaded.is_about(&self.own, about)
     }
 
-    fn take_in(&self, parcel: Parcel) {
+    fn handle(&self, delivery: Delivery) {
         let context = Context { rules: &self.gossip.rules, registry: &*self.loaded, duties: &*self.loaded };
-        let forwarder = PeerKey::new(&parcel.peer);
+        let forwarder = PeerKey::new(&delivery.peer);
         let inbound = Inbound {
-            data: &parcel.data,
-            topic: parcel.topic,
+            data: &delivery.data,
+            topic: delivery.topic,
             forwarder: &forwarder,
-            received_at_millis: parcel.received_at_millis,
+            received_at_millis: delivery.received_at_millis,
         };
-        let believed = believe(&context, &self.seen, &*self.loaded, &inbound, parcel.slot).map(drop);
-        if let (Ok(()), Some(since)) = (&believed, parcel.measured) {
-            let way = since.elapsed().as_secs_f64() * 1e6;
-            self.tally.ways.lock().unwrap_or_else(PoisonError::into_inner).push(way);
+        let accepted =
+            validate_signed(&context, &self.seen, &*self.loaded, &inbound, delivery.slot).map(drop);
+        if let (Ok(()), Some(since)) = (&accepted, delivery.measured) {
+            let latency = since.elapsed().as_secs_f64() * 1e6;
+            self.tally.latencies.lock().unwrap_or_else(PoisonError::into_inner).push(latency);
         }
-        self.tally.note(believed.err().map_or("believed", Refusal::name));
+        self.tally.note(accepted.err().map_or("accepted", Refusal::name));
     }
 
-    fn turn_away(&self, _: Parcel, bound: ReachedBound) {
+    fn dropped(&self, _: Delivery, bound: ReachedBound) {
         self.tally.note(match bound {
             ReachedBound::Peer => "dropped: the peer's share is full",
             ReachedBound::All => "dropped: the intake is full",
@@ -318,32 +318,32 @@ impl MessageHandler for Judge {
 
 /// What came of one run or several.
 #[derive(Default)]
-struct Told {
+struct Results {
     /// Ascending.
-    ways: Vec<f64>,
+    latencies: Vec<f64>,
     outcomes: BTreeMap<String, u64>,
 }
 
-impl Told {
+impl Results {
     fn of(tally: &Tally) -> Self {
-        let mut ways = tally.ways.lock().unwrap_or_else(PoisonError::into_inner).clone();
-        ways.sort_by(f64::total_cmp);
+        let mut latencies = tally.latencies.lock().unwrap_or_else(PoisonError::into_inner).clone();
+        latencies.sort_by(f64::total_cmp);
         let outcomes = tally.outcomes.lock().unwrap_or_else(PoisonError::into_inner).clone();
-        Self { ways, outcomes }
+        Self { latencies, outcomes }
     }
 
     fn add(&mut self, other: &Self) {
-        self.ways.extend_from_slice(&other.ways);
-        self.ways.sort_by(f64::total_cmp);
+        self.latencies.extend_from_slice(&other.latencies);
+        self.latencies.sort_by(f64::total_cmp);
         for (outcome, count) in &other.outcomes {
             *self.outcomes.entry(outcome.clone()).or_default() += count;
         }
     }
 
-    /// The way that so many of a hundred messages did not exceed.
+    /// This percentile of the latencies.
     fn at(&self, percent: u128) -> f64 {
-        let place = scaled(self.ways.len(), percent, 100).min(self.ways.len().saturating_sub(1));
-        self.ways.get(place).copied().unwrap_or(f64::NAN)
+        let place = scaled(self.latencies.len(), percent, 100).min(self.latencies.len().saturating_sub(1));
+        self.latencies.get(place).copied().unwrap_or(f64::NAN)
     }
 
     fn row(&self, out: &mut impl Write, name: &str) -> Result<()> {
@@ -354,7 +354,7 @@ impl Told {
             .map(|(_, count)| count)
             .sum();
         let all: u64 = self.outcomes.values().sum();
-        let most = self.ways.last().context("no duty message")?;
+        let most = self.latencies.last().context("no duty message")?;
         writeln!(
             out,
             "{name:<8}{:>10.0}{:>10.0}{most:>10.0}   {:>10}{dropped:>10}",
