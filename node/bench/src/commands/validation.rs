@@ -16,7 +16,7 @@ use bench::main_network::{
 use bench::measure::{Comparison, compare};
 use bench::memory::resident_kib;
 use crypto::rsa::OperatorPublicKey;
-use operator::believe;
+use operator::validate_signed;
 use types::{Decode, SignedSsvMessage, Slot};
 use validation::{Context, PeerKey, SeenState};
 
