@@ -1,4 +1,4 @@
-//! Whole committees that only sign: votes on payloads, and wishes to builders. Keys, signatures and recombination are real.
+//! Whole committees that only sign: votes on payloads, and proposer preferences. Keys, signatures and recombination are real.
 
 #![allow(clippy::unwrap_used, clippy::panic)]
 

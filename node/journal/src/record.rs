@@ -31,7 +31,7 @@ pub enum DutyRole {
     VoluntaryExit,
     /// A vote on the payload of a slot.
     PayloadAttester,
-    /// A proposer's wishes to builders; of the slot of the proposal.
+    /// A proposer's preferences for builders; of the slot of the proposal.
     ProposerPreferences,
 }
 

@@ -1,5 +1,5 @@
 //! From the network to a committee's mailbox: every message is judged, its signatures are verified, and only then is it relayed
-//! and accepted.
+//! and acted on.
 //!
 //! ```text
 //! network ─> gate: own duties apart, peers and duties in turns ─> crypto pool: judge, RSA, commit what was seen ─> verdict ─> mailbox of the committee
