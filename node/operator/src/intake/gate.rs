@@ -1,5 +1,5 @@
 //! The gate between the network and the crypto pool. Messages about this operator's duties and those that it only relays have separate
-//! lanes, each with a [`FairQueue`] and threads of its own, so neither kind waits for the other.
+//! lanes, each with a [`FairQueue`] and threads of its own, so a flood of one kind never stops the other.
 //!
 //! The lane is chosen from unverified bytes. A peer that lies about them gets its one turn among the peers in that lane.
 //!
@@ -13,7 +13,7 @@ use validation::claimed_id;
 use super::queue::{BOUNDS, FairQueue, ReachedBound};
 use crate::pool::{CryptoPool, Threads};
 
-/// Messages that one job handles before it goes to the end of the pool's queue: about a millisecond.
+/// Messages about own duties that one job handles before it goes to the end of the pool's queue: about a millisecond.
 const BATCH: usize = 32;
 
 /// What becomes of the messages.
@@ -42,15 +42,17 @@ impl<P: MessageHandler> Gate<P> {
     /// A gate on this pool. To be called within the runtime.
     pub fn new(handler: P, pool: CryptoPool) -> Self {
         let handler = Arc::new(handler);
-        let lane = |threads| {
+        let lane = |threads, helps| {
             Arc::new(Lane {
                 handler: Arc::clone(&handler),
                 threads,
+                helps,
                 runtime: tokio::runtime::Handle::current(),
                 backlog: Mutex::new(Backlog { queue: FairQueue::new(BOUNDS), jobs: 0 }),
             })
         };
-        Self { own: lane(pool.duties), relayed: lane(pool.relay), handler }
+        let own = lane(pool.duties, None);
+        Self { relayed: lane(pool.relay, Some(Arc::clone(&own))), own, handler }
     }
 
     /// Takes over a message that `peer` (its id) forwarded. Never waits.
@@ -69,6 +71,8 @@ impl<P: MessageHandler> Gate<P> {
 struct Lane<P: MessageHandler> {
     handler: Arc<P>,
     threads: Arc<Threads>,
+    /// The lane of own duties, if this is the other one: a running thread reaches a message sooner than a sleeping one.
+    helps: Option<Arc<Self>>,
     runtime: tokio::runtime::Handle,
     backlog: Mutex<Backlog<P::Message>>,
 }
@@ -93,21 +97,38 @@ impl<P: MessageHandler> Lane<P> {
         self.threads.spawn(move || job.run());
     }
 
+    /// Handles the message whose turn it is; false if none waits.
+    fn handle_next(&self) -> bool {
+        let Some(message) = self.backlog().queue.pop() else { return false };
+        self.handler.handle(message);
+        true
+    }
+
     fn backlog(&self) -> MutexGuard<'_, Backlog<P::Message>> {
         self.backlog.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
-/// Handles one batch. However it ends, by a panic too, the next job can start.
+/// Handles waiting messages. However it ends, by a panic too, the next job can start.
 struct Job<P: MessageHandler>(Arc<Lane<P>>);
 
 impl<P: MessageHandler> Job<P> {
     fn run(self) {
+        let lane = &self.0;
         // The handler may start tasks.
-        let _within = self.0.runtime.enter();
-        for _ in 0..BATCH {
-            let Some(message) = self.0.backlog().queue.pop() else { return };
-            self.0.handler.handle(message);
+        let _within = lane.runtime.enter();
+        if let Some(own) = &lane.helps {
+            // Nothing else waits for a relay thread, so it works until its queue is empty.
+            own.handle_next();
+            while lane.handle_next() {
+                own.handle_next();
+            }
+        } else {
+            for _ in 0..BATCH {
+                if !lane.handle_next() {
+                    return;
+                }
+            }
         }
     }
 }

@@ -39,7 +39,7 @@ enum Outcome {
     Dropped { is_own: bool },
 }
 
-/// Every message of one kind holds its thread until the test ends.
+/// Every thread of one lane stalls at its first message, until the test ends.
 struct Stalling {
     stalls_own: bool,
     until: Mutex<std::sync::mpsc::Receiver<()>>,
@@ -54,7 +54,9 @@ impl MessageHandler for Stalling {
     }
 
     fn handle(&self, is_own: bool) {
-        if is_own == self.stalls_own {
+        let is_duty_thread = std::thread::current().name() == Some("crypto");
+        let stalls = if self.stalls_own { is_duty_thread } else { !is_own };
+        if stalls {
             let _ = self.until.lock().unwrap().recv();
         } else {
             self.outcomes.try_send(Outcome::Handled { is_own }).unwrap();
@@ -112,6 +114,7 @@ async fn a_flood_about_others_takes_no_thread_from_signing() {
 async fn many_about_own_duties_do_not_end_the_passing_on() {
     let mut flooded = Flooded::by(true);
     flooded.admit(false, 0);
+    assert_eq!(flooded.next().await, Outcome::Handled { is_own: true }, "the relay thread helps");
     assert_eq!(flooded.next().await, Outcome::Handled { is_own: false });
 }
 
