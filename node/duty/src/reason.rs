@@ -83,7 +83,7 @@ pub enum FailureReason {
     PreSignaturesDisagree,
     /// A quorum of them arrived, but too many of them are bad.
     PreSignaturesInvalid,
-    /// No beacon node answered with attestation data in time.
+    /// No beacon node answered in time with the data of an attestation or a payload attestation.
     NoAttestationData,
     /// No beacon node answered with a block, an aggregate or a contribution in time.
     NoOwnValue,
@@ -203,7 +203,9 @@ impl FailureReason {
             Self::PreSignaturesInvalid => {
                 "Enough operators sent a partial signature of the selection or the randomness, but too many of them do not verify."
             }
-            Self::NoAttestationData => "No beacon node of this node answered with attestation data in time.",
+            Self::NoAttestationData => {
+                "No beacon node of this node answered in time with the data of an attestation or a payload attestation."
+            }
             Self::NoOwnValue => {
                 "No beacon node of this node answered with a block, an aggregate or a contribution in time."
             }
