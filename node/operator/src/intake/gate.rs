@@ -7,7 +7,7 @@
 
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
-use types::MessageId;
+use types::{MessageId, RunnerRole};
 use validation::claimed_id;
 
 use super::queue::{BOUNDS, FairQueue, ReachedBound};
@@ -60,11 +60,26 @@ impl<P: MessageHandler> Gate<P> {
         let about = claimed_id(data);
         let is_own = about.as_ref().is_some_and(|about| self.handler.is_own(about));
         let lane = if is_own { &self.own } else { &self.relayed };
-        let dropped = lane.backlog().queue.push(&peer.to_vec(), &about, data.len(), message);
+        let dropped = lane.backlog().queue.push(&peer.to_vec(), &about.map(Turn::of), data.len(), message);
         for (message, bound) in dropped {
             self.handler.dropped(message, bound);
         }
         lane.start_job();
+    }
+}
+
+/// The messages of a peer that share one turn, and that a full queue drops from if they are the most.
+#[derive(Clone, PartialEq, Eq, Hash)]
+enum Turn {
+    Duty(MessageId),
+    /// Registrations or exits come by the thousand. Counted singly they would look small, and a block or a vote would be dropped for them.
+    Bulk(RunnerRole),
+}
+
+impl Turn {
+    fn of(id: MessageId) -> Self {
+        let is_bulk = matches!(id.role(), RunnerRole::ValidatorRegistration | RunnerRole::VoluntaryExit);
+        if is_bulk { Self::Bulk(id.role()) } else { Self::Duty(id) }
     }
 }
 
@@ -78,8 +93,8 @@ struct Lane<P: MessageHandler> {
 }
 
 struct Backlog<T> {
-    /// By the peer's id, and by the id that the message claims.
-    queue: FairQueue<Vec<u8>, Option<MessageId>, T>,
+    /// By the peer's id, and by the duty that the message claims.
+    queue: FairQueue<Vec<u8>, Option<Turn>, T>,
     /// Jobs that are emptying the queue: at most one for each thread.
     jobs: usize,
 }

@@ -6,8 +6,8 @@ use std::time::Duration;
 use tokio::sync::mpsc;
 use tokio::time::timeout;
 use types::{
-    ByteList, CommitteeId, DomainType, Encode, List, MessageId, MsgType, OperatorId, RunnerRole,
-    SignedSsvMessage, SsvMessage,
+    ByteList, CommitteeId, DomainType, Encode, List, MessageId, MsgType, OperatorId, PublicKeyBytes,
+    RunnerRole, SignedSsvMessage, SsvMessage,
 };
 
 use crate::intake::{Gate, MessageHandler, ReachedBound};
@@ -22,12 +22,12 @@ fn id(is_own: bool) -> MessageId {
 }
 
 /// An unsigned message with so many bytes of data.
-fn message(is_own: bool, len: usize) -> Vec<u8> {
+fn message(msg_id: MessageId, len: usize) -> Vec<u8> {
     let data = ByteList::new(vec![0; len]).unwrap();
     SignedSsvMessage {
         signatures: List::empty(),
         operator_ids: List::empty(),
-        ssv_message: SsvMessage { msg_type: MsgType::Consensus, msg_id: id(is_own), data },
+        ssv_message: SsvMessage { msg_type: MsgType::Consensus, msg_id, data },
         full_data: ByteList::empty(),
     }
     .as_ssz_bytes()
@@ -89,7 +89,7 @@ impl Flooded {
     }
 
     fn admit(&self, is_own: bool, len: usize) {
-        self.gate.admit(b"peer", &message(is_own, len), is_own);
+        self.gate.admit(b"peer", &message(id(is_own), len), is_own);
     }
 
     async fn next(&mut self) -> Outcome {
@@ -129,4 +129,23 @@ async fn a_flood_about_others_takes_no_place_from_an_own_duty() {
     while flooded.outcomes.try_recv().is_ok() {}
     flooded.admit(true, LARGE);
     assert_eq!(flooded.next().await, Outcome::Handled { is_own: true });
+}
+
+#[tokio::test]
+async fn a_burst_of_registrations_pushes_no_block_out_of_the_queue() {
+    let mut flooded = Flooded::by(false);
+    // Both wait in the stalled lane; the flag only tells them apart when they are dropped.
+    let admit = |role, number: u16, len, is_block| {
+        let mut key = [0; 48];
+        key[..2].copy_from_slice(&number.to_be_bytes());
+        let id = MessageId::validator(DomainType([0; 4]), role, &PublicKeyBytes(key));
+        flooded.gate.admit(b"other peer", &message(id, len), is_block);
+    };
+    for number in 0..1_100 {
+        admit(RunnerRole::ValidatorRegistration, number, 0, false);
+    }
+    admit(RunnerRole::Proposer, 0, 100_000, true);
+    let dropped: Vec<_> = std::iter::from_fn(|| flooded.outcomes.try_recv().ok()).collect();
+    assert!(!dropped.is_empty(), "the peer's share is full");
+    assert!(!dropped.contains(&Outcome::Dropped { is_own: true }));
 }
