@@ -77,6 +77,8 @@ pub enum FailureReason {
     NodeStopped,
     /// The committee left the registry while the duty was running.
     CommitteeLeft,
+    /// The validator was removed, or its exit was requested again, while the duty to exit was running.
+    ExitCancelled,
     /// Fewer selection proofs or parts of the randomness than a quorum arrived.
     PreSignaturesMissing,
     /// Enough operators signed, but not all the same: for a registration the fee recipient, the gas limit or the time differ.
@@ -115,10 +117,11 @@ pub enum FailureReason {
 
 impl FailureReason {
     /// Every reason, for tables and tests.
-    pub const ALL: [Self; 20] = [
+    pub const ALL: [Self; 21] = [
         Self::NeverStarted,
         Self::NodeStopped,
         Self::CommitteeLeft,
+        Self::ExitCancelled,
         Self::PreSignaturesMissing,
         Self::PreSignaturesDisagree,
         Self::PreSignaturesInvalid,
@@ -142,7 +145,9 @@ impl FailureReason {
     #[must_use]
     pub const fn phase(self) -> DutyPhase {
         match self {
-            Self::NeverStarted | Self::NodeStopped | Self::CommitteeLeft => DutyPhase::Schedule,
+            Self::NeverStarted | Self::NodeStopped | Self::CommitteeLeft | Self::ExitCancelled => {
+                DutyPhase::Schedule
+            }
             Self::PreSignaturesMissing | Self::PreSignaturesDisagree | Self::PreSignaturesInvalid => {
                 DutyPhase::PreConsensus
             }
@@ -165,6 +170,7 @@ impl FailureReason {
             Self::NeverStarted => "never_started",
             Self::NodeStopped => "node_stopped",
             Self::CommitteeLeft => "committee_left",
+            Self::ExitCancelled => "exit_cancelled",
             Self::PreSignaturesMissing => "pre_signatures_missing",
             Self::PreSignaturesDisagree => "pre_signatures_disagree",
             Self::PreSignaturesInvalid => "pre_signatures_invalid",
@@ -193,6 +199,9 @@ impl FailureReason {
             Self::NodeStopped => "This node was stopped or killed while the duty was running.",
             Self::CommitteeLeft => {
                 "The last validator of this committee left the contract while the duty was running."
+            }
+            Self::ExitCancelled => {
+                "The owner removed the validator, or requested its exit again, before this exit was complete."
             }
             Self::PreSignaturesMissing => {
                 "Too few operators sent their partial signature of the selection or the randomness, so the duty could not begin."
@@ -259,6 +268,9 @@ impl FailureReason {
                 "Nothing, if you stopped it. Otherwise look in the log of that time for why it ended (out of memory, power)."
             }
             Self::CommitteeLeft => "Nothing: the owner has removed the validator, and the duty went with it.",
+            Self::ExitCancelled => {
+                "Nothing: a new request has a duty of its own. A validator that was removed has not exited."
+            }
             Self::PreSignaturesMissing | Self::PartialSignaturesMissing => {
                 "Contact the operators that are named as missing. If this node is among them, look at its peers in /v1/peers and at its beacon node."
             }

@@ -72,7 +72,7 @@ pub(crate) enum CommitteeEvent {
     Answer { id: RunId, input: Input },
     /// A new slot: expired duties end.
     Tick { slot: Slot },
-    /// The chain has what this duty was for: it ends, and its record has its outcome.
+    /// The chain has what this duty was for, or it was cancelled: it ends, and its record has its outcome.
     Done(RunId),
     /// The committee is gone: everything ends.
     Leave,

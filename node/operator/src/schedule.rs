@@ -35,6 +35,7 @@ use crate::schedule::fee_recipient_changes::FeeRecipientChanges;
 use crate::schedule::plan::{Known, Plan};
 use crate::state::directory::Directory;
 use crate::state::duty_cache::{self, DutyCache};
+use crate::state::exits::ExitDuty;
 use crate::state::heads::SeenHead;
 use crate::state::registrations::is_current;
 
@@ -217,7 +218,7 @@ impl Schedule {
         for (committee, plan) in changes.into_iter().chain(self.plan_preferences(slot, &snapshot)) {
             plans.entry(committee).or_default().add(plan);
         }
-        exits::strike_out(&self.context, &self.routes).await;
+        exits::end_finished(&self.context, &self.routes).await;
         self.add_exits(slot, &snapshot, &mut plans);
         if !plans.is_empty() {
             self.context.record_slot(slot, &self.used).await;
@@ -292,7 +293,14 @@ impl Schedule {
         let due = self.context.exits.due(slot);
         for (exit, planned) in plan::plan_exits(&self.known(snapshot), &due) {
             match planned {
-                Some((committee, plan)) => plans.entry(committee).or_default().add(plan),
+                Some((committee, plan)) => {
+                    for (duty, _) in &plan.exits {
+                        self.context
+                            .exits
+                            .begun(exit, ExitDuty { committee, validator: duty.validator_index });
+                    }
+                    plans.entry(committee).or_default().add(plan);
+                }
                 None => self.context.exits.not_begun(exit),
             }
         }

@@ -54,19 +54,49 @@ impl Vault {
         self.put_exit_within(exit, MAX_PENDING)
     }
 
+    /// As [`Self::put_exit`] for each, in one transaction. Answers in their order.
+    ///
+    /// # Errors
+    /// A failure of the history. None of the requests is held then.
+    pub fn put_exits(&self, exits: &[PendingExit]) -> Result<Vec<Result<bool, ExitError>>, HistoryError> {
+        self.put_exits_within(exits, MAX_PENDING)
+    }
+
     pub(crate) fn put_exit_within(&self, exit: PendingExit, bound: usize) -> Result<bool, ExitError> {
+        self.put_exits_within(&[exit], bound)?.pop().unwrap_or(Ok(false))
+    }
+
+    fn put_exits_within(
+        &self,
+        exits: &[PendingExit],
+        bound: usize,
+    ) -> Result<Vec<Result<bool, ExitError>>, HistoryError> {
         self.history().transact(|transaction| {
             let mut tables = Tables(transaction);
-            let held = tables.exit(&exit.validator)?;
-            if held.is_some_and(|slot| slot >= exit.slot) {
-                return Ok(false);
+            let mut count = tables.exits()?.len();
+            let mut answers = Vec::with_capacity(exits.len());
+            for exit in exits {
+                let held = tables.exit(&exit.validator)?;
+                answers.push(if held.is_some_and(|slot| slot >= exit.slot) {
+                    Ok(false)
+                } else if held.is_none() && count >= bound {
+                    Err(ExitError::TooMany)
+                } else {
+                    tables.set_exit(exit)?;
+                    count = count.saturating_add(usize::from(held.is_none()));
+                    Ok(true)
+                });
             }
-            if held.is_none() && tables.exits()?.len() >= bound {
-                return Err(ExitError::TooMany);
-            }
-            tables.set_exit(&exit)?;
-            Ok(true)
+            Ok(answers)
         })
+    }
+
+    /// Whether this very request is held.
+    ///
+    /// # Errors
+    /// A failure of the history.
+    pub fn holds_exit(&self, exit: PendingExit) -> Result<bool, HistoryError> {
+        Ok(stored_slot(self.history(), HistoryTable::Exits, &exit.validator.0)? == Some(exit.slot))
     }
 
     /// The exits that were requested and are not done, oldest slot first.
@@ -83,15 +113,17 @@ impl Vault {
         Ok(exits)
     }
 
-    /// Removes a request, because it is done or given up. A newer request of the same validator stays.
+    /// Removes requests that are done or given up, in one transaction. A newer request of the same validator stays.
     ///
     /// # Errors
-    /// A failure of the history. The request is still held then, and will be seen again.
-    pub fn end_exit(&self, exit: PendingExit) -> Result<(), HistoryError> {
+    /// A failure of the history. The requests are still held then, and will be seen again.
+    pub fn end_exits(&self, exits: &[PendingExit]) -> Result<(), HistoryError> {
         self.history().transact(|transaction| {
             let mut tables = Tables(transaction);
-            if tables.exit(&exit.validator)?.is_some_and(|slot| slot <= exit.slot) {
-                tables.remove_exit(&exit.validator)?;
+            for exit in exits {
+                if tables.exit(&exit.validator)?.is_some_and(|slot| slot <= exit.slot) {
+                    tables.remove_exit(&exit.validator)?;
+                }
             }
             Ok(())
         })

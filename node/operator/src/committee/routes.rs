@@ -25,6 +25,11 @@ impl Routes {
         mailbox
     }
 
+    /// The mailbox of a committee that has a task.
+    pub(crate) fn existing(&self, id: CommitteeId) -> Option<Mailbox> {
+        self.lock().get(&id).cloned()
+    }
+
     #[cfg(test)]
     pub(crate) fn put(&self, id: CommitteeId, mailbox: Mailbox) {
         self.lock().insert(id, mailbox);

@@ -170,8 +170,12 @@ impl Armer for Armory {
     }
 
     fn keep_exits(&self, requests: &[ExitRequest]) -> Result<(), ArmFailed> {
-        for exit in requests.iter().map(|request| exits::pending(&self.clock, request)) {
-            match self.vault.put_exit(exit) {
+        if requests.is_empty() {
+            return Ok(());
+        }
+        let exits: Vec<_> = requests.iter().map(|request| exits::pending(&self.clock, request)).collect();
+        for (exit, answer) in exits.iter().zip(self.vault.put_exits(&exits)?) {
+            match answer {
                 Ok(is_new) if is_new => {
                     tracing::info!(validator = %exit.validator, slot = %exit.slot, "the owner asks for a voluntary exit");
                 }

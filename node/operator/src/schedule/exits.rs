@@ -1,42 +1,44 @@
-//! Exits that reached the chain: their requests are done, and their duties end.
+//! Exits that reached the chain, or whose requests were cancelled: their duties end.
 
 use std::sync::Arc;
 
-use duty::End;
+use duty::{End, FailureReason};
 use tokio::task::JoinHandle;
-use types::{BeaconRole, Epoch, MessageId, RunnerRole, ValidatorIndex};
+use types::{BeaconRole, Epoch, MessageId, RunnerRole};
 use vault::PendingExit;
 
 use crate::committee::CommitteeEvent;
 use crate::committee::context::Context;
 use crate::committee::routes::Routes;
 use crate::committee::run::RunId;
+use crate::state::exits::ExitDuty;
 
-/// Strikes out the exits that the chain knows of, and ends their duties. Whoever wants to can wait until the history is written; the
-/// schedule does not.
-pub(crate) async fn strike_out(context: &Arc<Context>, routes: &Routes) -> Vec<JoinHandle<()>> {
-    let mut written = Vec::new();
-    context.exits.follow_history().await;
+/// Ends the duties of cancelled requests and of exits that the chain knows of. The latter's requests are removed from the history by the
+/// returned task, for which the schedule does not wait.
+pub(crate) async fn end_finished(context: &Arc<Context>, routes: &Routes) -> Option<JoinHandle<()>> {
+    for cancelled in context.exits.follow_history().await {
+        end_duty(context, routes, cancelled, End::Failed(FailureReason::ExitCancelled)).await;
+    }
+    let mut done = Vec::new();
     for exit in context.exits.pending() {
         let known = context.statuses.get(&exit.validator);
         let Some(validator) = known.filter(|known| known.exit_epoch != Epoch::FAR_FUTURE) else { continue };
         tracing::info!(validator = %exit.validator, epoch = %validator.exit_epoch, "the exit is on the chain");
-        if context.exits.forget(exit) {
-            end_duty(context, routes, exit, validator.index).await;
+        if let Some(duty) = context.exits.forget(exit) {
+            // The duty did not fail, whoever submitted the exit.
+            end_duty(context, routes, (exit, duty), End::Submitted).await;
         }
-        let exits = Arc::clone(&context.exits);
-        written.push(tokio::spawn(async move { exits.erase(exit).await }));
+        done.push(exit);
     }
-    written
+    let exits = Arc::clone(&context.exits);
+    (!done.is_empty()).then(|| tokio::spawn(async move { exits.erase(done).await }))
 }
 
-/// The exit reached the chain, so its duty did not fail, whoever handed it in.
-async fn end_duty(context: &Arc<Context>, routes: &Routes, exit: PendingExit, validator: ValidatorIndex) {
-    context.ledger.end(exit.slot, validator, BeaconRole::VoluntaryExit, End::Submitted);
-    let directory = context.directory.load_full();
-    let Some(own) = directory.own(&exit.validator) else { return };
+async fn end_duty(context: &Context, routes: &Routes, (exit, duty): (PendingExit, ExitDuty), end: End) {
+    context.ledger.end(exit.slot, duty.validator, BeaconRole::VoluntaryExit, end);
     let domain = context.clock.rules().network.domain_at(exit.slot);
     let message_id = MessageId::validator(domain, RunnerRole::VoluntaryExit, &exit.validator);
-    let duty = RunId { slot: exit.slot, message_id };
-    routes.mailbox(own.committee, context).send(CommitteeEvent::Done(duty)).await;
+    if let Some(mailbox) = routes.existing(duty.committee) {
+        mailbox.send(CommitteeEvent::Done(RunId { slot: exit.slot, message_id })).await;
+    }
 }

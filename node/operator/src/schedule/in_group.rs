@@ -125,6 +125,6 @@ impl Schedule {
             self.plan_changes(slot, &snapshot);
             self.plan_preferences(slot, &snapshot);
         }
-        exits::strike_out(&self.context, &self.routes).await;
+        exits::end_finished(&self.context, &self.routes).await;
     }
 }

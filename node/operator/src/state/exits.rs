@@ -11,7 +11,8 @@
 //!   restarts begins the duty anew under that slot.
 //! * A request is done when a beacon node took the exit, or when the chain knows of it by whatever way ([`crate::schedule::exits`]): the others may have
 //!   completed it without this node, which then waits for partial signatures that nobody sends again.
-//! * With the registration of its validator a request ends too: the history strikes it out at the removal, and what is pending here follows.
+//! * With the registration of its validator a request ends too: the history removes it, and what is pending here follows. So does one that a newer
+//!   request replaces.
 //! * Of foreign validators the requests are counted for [`KEPT_SLOTS`] slots: validation accepts messages of announced exits only.
 //!
 //! **Bounds**: requests of our validators are bounded by the history ([`vault::MAX_PENDING`]), announcements by [`ANNOUNCED`]; beyond
@@ -25,8 +26,8 @@ use registry::ExitRequest;
 use tokio::sync::Semaphore;
 use tokio::sync::broadcast::{self, error::RecvError};
 use tokio::time::Instant;
-use types::{PublicKeyBytes, Slot};
-use vault::{PendingExit, Vault};
+use types::{CommitteeId, PublicKeyBytes, Slot, ValidatorIndex};
+use vault::{HistoryError, PendingExit, Vault};
 
 use crate::clock::{SlotClock, slot_of_event};
 
@@ -47,6 +48,15 @@ pub(crate) struct Exits {
     requests: Mutex<Requests>,
     /// For requests to the beacon nodes: [`OFFERS`] at once.
     pub offers: Semaphore,
+    /// One erasure at a time: thousands of commits would hold up every signature that needs the history.
+    erasing: Semaphore,
+}
+
+/// The duty that was begun for a request. The directory no longer tells once the validator is removed.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct ExitDuty {
+    pub committee: CommitteeId,
+    pub validator: ValidatorIndex,
 }
 
 #[derive(Default)]
@@ -55,8 +65,10 @@ struct Requests {
     announced: BTreeMap<(Slot, PublicKeyBytes), u64>,
     /// Own requests, as in the history.
     pending: BTreeSet<PendingExit>,
-    /// Own requests whose duty was begun by this process.
-    begun: BTreeSet<PendingExit>,
+    /// Own requests that were due in this process, with their duties once these are planned.
+    begun: BTreeMap<PendingExit, Option<ExitDuty>>,
+    /// Requests that are done and wait for the next erasure.
+    to_erase: Vec<PendingExit>,
     last_repetition: Option<Instant>,
 }
 
@@ -65,14 +77,14 @@ impl Exits {
     ///
     /// # Errors
     /// A failure of the history.
-    pub(crate) fn open(vault: Arc<Vault>, clock: Arc<SlotClock>) -> Result<Self, vault::HistoryError> {
+    pub(crate) fn open(vault: Arc<Vault>, clock: Arc<SlotClock>) -> Result<Self, HistoryError> {
         let pending: BTreeSet<_> = vault.pending_exits()?.into_iter().collect();
         if !pending.is_empty() {
             tracing::info!(exits = pending.len(), "resuming exits from before the restart");
         }
         let announced = pending.iter().map(|exit| ((exit.slot, exit.validator), 1)).collect();
         let requests = Mutex::new(Requests { announced, pending, ..Requests::default() });
-        Ok(Self { vault, clock, requests, offers: Semaphore::new(OFFERS) })
+        Ok(Self { vault, clock, requests, offers: Semaphore::new(OFFERS), erasing: Semaphore::new(1) })
     }
 
     /// Takes requests on until the registry ends.
@@ -85,7 +97,7 @@ impl Exits {
                         lost,
                         "exit requests came faster than they could be counted: messages for foreign ones will not be believed"
                     );
-                    self.take_up(|_| true).await;
+                    self.take_up(Vault::pending_exits).await;
                 }
                 Err(RecvError::Closed) => return,
             }
@@ -96,15 +108,18 @@ impl Exits {
         let exit = pending(&self.clock, &request);
         self.requests().announce(exit);
         if request.own {
-            self.take_up(|kept| *kept == exit).await;
+            self.take_up(move |vault| Ok(Vec::from_iter(vault.holds_exit(exit)?.then_some(exit)))).await;
         }
     }
 
-    /// Takes on what the history holds of these: it may have refused a request, or hold a newer one of the same validator.
-    async fn take_up(self: &Arc<Self>, wanted: impl Fn(&PendingExit) -> bool) {
+    /// Takes on what `read` finds in the history, which may have refused a request, or hold a newer one of the same validator.
+    async fn take_up(
+        self: &Arc<Self>,
+        read: impl FnOnce(&Vault) -> Result<Vec<PendingExit>, HistoryError> + Send + 'static,
+    ) {
         let exits = Arc::clone(self);
-        match tokio::task::spawn_blocking(move || exits.vault.pending_exits()).await {
-            Ok(Ok(kept)) => self.requests().pending.extend(kept.into_iter().filter(wanted)),
+        match tokio::task::spawn_blocking(move || read(&exits.vault)).await {
+            Ok(Ok(held)) => self.requests().pending.extend(held),
             Ok(Err(error)) => {
                 tracing::error!(%error, "requested exits cannot be read: they are resumed at the next start");
             }
@@ -117,10 +132,17 @@ impl Exits {
     pub(crate) fn due(&self, now: Slot) -> Vec<PendingExit> {
         let mut requests = self.requests();
         let due = requests.pending.iter().take_while(|exit| exit.slot <= now);
-        let fresh: Vec<_> = due.filter(|exit| !requests.begun.contains(exit)).copied().collect();
-        requests.begun.extend(&fresh);
+        let fresh: Vec<_> = due.filter(|exit| !requests.begun.contains_key(exit)).copied().collect();
+        requests.begun.extend(fresh.iter().map(|exit| (*exit, None)));
         requests.forget(now);
         fresh
+    }
+
+    /// Notes the duty of a request that is due.
+    pub(crate) fn begun(&self, exit: PendingExit, duty: ExitDuty) {
+        if let Some(noted) = self.requests().begun.get_mut(&exit) {
+            *noted = Some(duty);
+        }
     }
 
     /// A duty that could not be made yet, because the chain does not know the validator, is due again.
@@ -147,41 +169,50 @@ impl Exits {
         is_time
     }
 
-    /// Forgets the requests that the history holds no more: their validators were removed.
-    pub(crate) async fn follow_history(self: &Arc<Self>) {
+    /// Forgets the requests that the history holds no more: their validators were removed, or newer requests took their place.
+    /// Returns those whose duties were begun.
+    pub(crate) async fn follow_history(self: &Arc<Self>) -> Vec<(PendingExit, ExitDuty)> {
         let known = self.pending();
         if known.is_empty() {
-            return;
+            return Vec::new();
         }
         let exits = Arc::clone(self);
         let Ok(Ok(held)) = tokio::task::spawn_blocking(move || exits.vault.pending_exits()).await else {
-            return;
+            return Vec::new();
         };
+        let mut begun = Vec::new();
         // Only of what was known before the history was read: a new request is there first.
-        for exit in known.into_iter().filter(|exit| !held.contains(exit)) {
+        for exit in known.into_iter().filter(|exit| held.binary_search(exit).is_err()) {
             tracing::info!(validator = %exit.validator, slot = %exit.slot, "exit request cancelled");
-            let _was_begun = self.forget(exit);
+            begun.extend(self.forget(exit).map(|duty| (exit, duty)));
         }
+        begun
     }
 
-    /// Strikes out what is done.
+    /// Removes a request whose duty has submitted the exit, and ends by itself.
     pub(crate) async fn done(self: &Arc<Self>, exit: PendingExit) {
-        let _was_begun = self.forget(exit);
-        self.erase(exit).await;
+        let _duty = self.forget(exit);
+        self.erase(vec![exit]).await;
     }
 
-    /// Takes a request off the list; true if its duty was begun.
-    pub(crate) fn forget(&self, exit: PendingExit) -> bool {
+    /// Takes a request off the list; returns its duty, if one was begun.
+    pub(crate) fn forget(&self, exit: PendingExit) -> Option<ExitDuty> {
         let mut requests = self.requests();
         requests.pending.remove(&exit);
-        requests.begun.remove(&exit)
+        requests.begun.remove(&exit).flatten()
     }
 
-    pub(crate) async fn erase(self: &Arc<Self>, exit: PendingExit) {
+    /// Removes requests from the history, together with all that come while another erasure runs.
+    pub(crate) async fn erase(self: &Arc<Self>, done: Vec<PendingExit>) {
+        self.requests().to_erase.extend(done);
+        let _turn = self.erasing.acquire().await;
+        let batch = std::mem::take(&mut self.requests().to_erase);
+        if batch.is_empty() {
+            return;
+        }
         let exits = Arc::clone(self);
-        let ended = tokio::task::spawn_blocking(move || exits.vault.end_exit(exit)).await;
-        if let Ok(Err(error)) = ended {
-            tracing::error!(validator = %exit.validator, %error, "a finished exit could not be removed from the history; it is removed at the next start");
+        if let Ok(Err(error)) = tokio::task::spawn_blocking(move || exits.vault.end_exits(&batch)).await {
+            tracing::error!(%error, "finished exits could not be removed from the history; they are removed at the next start");
         }
     }
 

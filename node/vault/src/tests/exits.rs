@@ -28,12 +28,12 @@ fn requests_survive_a_restart_until_they_are_done() {
     for request in [exit(2, 9), exit(1, 7), exit(3, 8)] {
         assert!(vault.put_exit(request).unwrap());
     }
-    vault.end_exit(exit(3, 8)).unwrap();
+    vault.end_exits(&[exit(3, 8)]).unwrap();
     drop(vault);
     let vault = open(folder.path());
     assert_eq!(vault.pending_exits().unwrap(), [exit(1, 7), exit(2, 9)]);
-    vault.end_exit(exit(1, 7)).unwrap();
-    vault.end_exit(exit(1, 7)).unwrap();
+    vault.end_exits(&[exit(1, 7)]).unwrap();
+    vault.end_exits(&[exit(1, 7)]).unwrap();
     assert_eq!(vault.pending_exits().unwrap(), [exit(2, 9)]);
 }
 
@@ -47,7 +47,7 @@ fn the_newest_request_of_a_validator_counts() {
     assert!(!vault.put_exit(exit(1, 6)).unwrap());
     assert_eq!(vault.history_mark().generation, generation, "nothing was written");
     assert!(vault.put_exit(exit(1, 9)).unwrap());
-    vault.end_exit(exit(1, 7)).unwrap();
+    vault.end_exits(&[exit(1, 7)]).unwrap();
     assert_eq!(vault.pending_exits().unwrap(), [exit(1, 9)], "the end of the old one leaves the new one");
 }
 
@@ -63,7 +63,7 @@ fn beyond_the_bound_a_request_is_refused_until_another_is_done() {
         vault.put_exit_within(exit(2, 9), 2).unwrap(),
         "a newer request takes the place of the older one"
     );
-    vault.end_exit(exit(1, 7)).unwrap();
+    vault.end_exits(&[exit(1, 7)]).unwrap();
     assert!(vault.put_exit_within(exit(3, 7), 2).unwrap());
 }
 
@@ -77,7 +77,7 @@ fn an_exit_is_signed_for_its_request_alone() {
     assert_eq!(sign(&vault, 1, 12), Err(Refused::NotRequested), "of another epoch");
     assert_eq!(sign(&vault, 2, 11), Err(Refused::NotRequested), "of another validator");
     assert_eq!(sign(&vault, 9, 11), Err(Refused::NotArmed));
-    vault.end_exit(exit(1, 11 * 32 + 5)).unwrap();
+    vault.end_exits(&[exit(1, 11 * 32 + 5)]).unwrap();
     assert_eq!(sign(&vault, 1, 11), Err(Refused::NotRequested), "nobody asks for it any more");
 }
 
@@ -88,7 +88,7 @@ fn a_request_that_is_not_on_disk_is_not_held() {
     vault.put_exit(exit(1, 7)).unwrap();
     broken.store(true, Ordering::SeqCst);
     assert!(matches!(vault.put_exit(exit(2, 7)), Err(ExitError::History(_))));
-    assert!(vault.end_exit(exit(1, 7)).is_err());
+    assert!(vault.end_exits(&[exit(1, 7)]).is_err());
     broken.store(false, Ordering::SeqCst);
     assert!(
         matches!(vault.put_exit(exit(2, 7)), Err(ExitError::History(_))),

@@ -80,9 +80,7 @@ async fn an_exit_that_the_chain_knows_of_is_done() {
     assert_eq!((world.committee.runs.len(), world.context.ledger.balance().running), (1, 1));
 
     says(&world, ValidatorStatus::ActiveExiting, Epoch(9_000));
-    for written in exits::strike_out(&world.context, &schedule.routes).await {
-        written.await.unwrap();
-    }
+    exits::end_finished(&world.context, &schedule.routes).await.unwrap().await.unwrap();
     open_all(&mut world).await;
     let balance = world.context.ledger.balance();
     assert_eq!((world.committee.runs.len(), balance.running, balance.submitted), (0, 0, 1));
@@ -118,4 +116,30 @@ async fn a_refused_exit_is_not_offered_again_after_its_request_was_cancelled() {
     // No beacon node answers here, so only the cancellation can end it.
     let (answers, ()) = tokio::join!(submit(&world.context, scope, Submission::Objects(vec![exit])), cancel);
     assert!(answers[0].1.is_err());
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_running_exit_ends_when_its_request_is_replaced_or_its_validator_removed() {
+    for is_removed in [false, true] {
+        let (mut world, mut schedule) = asked().await;
+        says(&world, ValidatorStatus::ActiveOngoing, Epoch::FAR_FUTURE);
+        schedule.prepare(world.slot).await;
+        open_all(&mut world).await;
+        assert_eq!(world.context.ledger.balance().running, 1);
+
+        if is_removed {
+            world.vault.remove_exits(&[public(50)]).unwrap();
+            let mut directory = Directory::clone(&world.context.directory.load());
+            directory.own.remove(&public(50));
+            world.context.directory.store(Arc::new(directory));
+        } else {
+            let newer = vault::PendingExit { slot: world.slot.saturating_add(9), validator: public(50) };
+            world.vault.put_exit(newer).unwrap();
+        }
+        exits::end_finished(&world.context, &schedule.routes).await;
+        open_all(&mut world).await;
+        assert_eq!((world.committee.runs.len(), world.context.ledger.balance().running), (0, 0));
+        let records = world.context.ledger.of_slot(world.slot).unwrap();
+        assert_eq!(records[0].reason.as_deref(), Some("exit_cancelled"));
+    }
 }

@@ -110,7 +110,7 @@ async fn an_exit_ends_with_the_registration_of_its_validator() {
         exits.ask(asked).await;
     }
     door(&vault, &clock).remove_exits(&[exit(504, 1).validator]).unwrap();
-    exits.follow_history().await;
+    assert!(exits.follow_history().await.is_empty(), "no duty was begun");
     assert_eq!(exits.due(Slot(504)), [exit(504, 2)], "no duty begins for the other");
 }
 
@@ -140,4 +140,24 @@ async fn the_signatures_for_an_own_exit_are_accepted_though_its_event_was_lost_i
     drop(registry);
     Arc::clone(&exits).run(requests).await;
     assert_eq!((exits.pending(), exits.announced(Slot(504), &own.validator)), (vec![exit(504, 1)], 1));
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_bulk_exit_takes_few_commits_of_the_history() {
+    let clock = clock();
+    let vault = sound(&clock);
+    let commits = || vault.history_mark().generation.0;
+    let requests: Vec<_> = (0..200).map(|number| request(&clock, Slot(500), number, true)).collect();
+    let before = commits();
+    door(&vault, &clock).keep_exits(&requests).unwrap();
+    assert_eq!(commits(), before + 1);
+
+    let exits = Arc::new(Exits::open(Arc::clone(&vault), Arc::clone(&clock)).unwrap());
+    // All finish while another erasure runs.
+    let running = exits.erasing.acquire().await.unwrap();
+    let mut all = futures::future::join_all(exits.pending().into_iter().map(|exit| exits.done(exit)));
+    assert!(futures::poll!(tokio::task::unconstrained(&mut all)).is_pending());
+    drop(running);
+    all.await;
+    assert_eq!((commits(), vault.pending_exits().unwrap()), (before + 2, Vec::new()));
 }
