@@ -8,13 +8,16 @@ fn may_hold_url(text: &str) -> bool {
     text.contains("://") || text.contains('@')
 }
 
-/// The TOML parser's report without the quoted lines (`2 | urls = [...`) that may hold a URL.
+/// The TOML parser's report without its quotation (`2 | urls = [...`): the line of a broken URL may hold nothing but its API key.
 pub(crate) fn toml_error(report: &str) -> String {
-    let hide = |line: &str| match line.split_once(" | ") {
-        Some((number, quoted)) if may_hold_url(quoted) => format!("{number} | {HIDDEN}"),
-        Some(_) | None => line.to_owned(),
-    };
-    report.lines().map(hide).collect::<Vec<_>>().join("\n")
+    let is_quoted =
+        |line: &str| line.trim_start_matches(|c: char| c == ' ' || c.is_ascii_digit()).starts_with('|');
+    report.lines().filter(|line| !is_quoted(line)).collect::<Vec<_>>().join("\n")
+}
+
+/// A rejected setting in quotes, unless it may be a URL.
+pub(crate) fn quoted(text: &str) -> String {
+    if may_hold_url(text) { HIDDEN.to_owned() } else { format!("{text:?}") }
 }
 
 /// Hides a rejected argument that may be a URL. It is malformed or misplaced, so no part of it is known to be harmless.

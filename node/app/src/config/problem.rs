@@ -1,6 +1,7 @@
 //! What can be wrong with a configuration. Every problem is told with its key, where the value is from, and what belongs there.
 
 use super::keys::Key;
+use crate::redact::quoted;
 
 /// One thing that is wrong.
 #[derive(Debug, Clone, thiserror::Error)]
@@ -28,16 +29,16 @@ pub(super) enum Fault {
     NotSingle,
     #[error("must be a list of texts")]
     NotAList,
-    #[error("is {text:?}; it can be {}", .words.join(" or "))]
+    #[error("is {}; it can be {}", quoted(.text), .words.join(" or "))]
     Word { text: String, words: &'static [&'static str] },
     #[error("is an empty path")]
     EmptyPath,
-    #[error("is {text:?}; it must be a number from {low} to {high}")]
+    #[error("is {}; it must be a number from {low} to {high}", quoted(.text))]
     Number { text: String, low: u64, high: u64 },
-    #[error("is {text:?}; it must be an IP address such as 127.0.0.1")]
+    #[error("is {}; it must be an IP address such as 127.0.0.1", quoted(.text))]
     Ip { text: String },
     #[error(
-        "is {text:?}; it must be an IP address. For a name, or an address that changes, leave it out: the node then learns its address from the others"
+        "is {}; it must be an IP address. For a name, or an address that changes, leave it out: the node then learns its address from the others", quoted(.text)
     )]
     ExternalName { text: String },
     /// The text itself is not repeated: it may hold a password.

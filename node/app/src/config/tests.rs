@@ -201,11 +201,19 @@ fn key_ceremonies_are_off_and_need_a_certificate_and_a_port() {
 #[test]
 fn a_syntax_error_does_not_quote_a_url() {
     let folder = tempfile::tempdir().unwrap();
-    let error = problems(&layers(folder.path(), &FILE.replace("/token\",", "/token\"")));
-    assert!(error.contains("at line 8") && error.contains("8 | (URL not shown)"), "{error}");
-    assert!(!error.contains("secret") && !error.contains("/token"), "{error}");
-    let error = problems(&layers(folder.path(), "data_dir = data"));
-    assert!(error.contains("1 | data_dir = data"), "other lines are quoted: {error}");
+    for (sound, broken, named) in [
+        ("/token\",", "/token\"", "at line 8"),
+        ("/token", "/\ntoken", "at line "),
+        ("\"http://user:secret@127.0.0.1:5052/token\"", "127.0.0.1:5052/token", "at line 8"),
+        ("14001", "\"http://127.0.0.1/token\"", "p2p.tcp_port"),
+    ] {
+        let error = problems(&layers(folder.path(), &FILE.replace(sound, broken)));
+        assert!(error.contains(named), "{error}");
+        assert!(
+            !error.contains("secret") && !error.contains("/token") && !error.contains("token\""),
+            "{error}"
+        );
+    }
 }
 
 #[test]
