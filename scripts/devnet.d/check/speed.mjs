@@ -76,7 +76,7 @@ export function checkSpeed(ctx, { minSlots, isTimed }) {
   const steps = summary(microsOf(ctx.yardstick.samples.filter(({ slot }) => counted.has(slot))));
   report.note(`from the first byte of the head event to the first byte of the publishing request: ${shown(total)}`);
   report.note(`the beacon node's answer in it, attestation data from request to the end: ${shown(answers)}`);
-  report.note(`the bare steps of a vote (signatures, disk writes, loopback) in the same slots: ${shown(steps)}`);
+  report.note(`the bare steps of a vote (signatures, disk writes, loopback), taken beside the operators at the same head events: ${shown(steps)}`);
   for (const part of /** @type {const} */ (["p50", "p99"])) {
     const [took, alone] = [total[part], (answers[part] ?? Number.NaN) + (steps[part] ?? Number.NaN)];
     const ratio = (took ?? Number.NaN) / alone;

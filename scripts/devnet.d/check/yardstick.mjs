@@ -4,18 +4,15 @@ import { spawn } from "node:child_process";
 import { once } from "node:events";
 import net from "node:net";
 import path from "node:path";
-import { setTimeout as sleep } from "node:timers/promises";
 import { OPERATORS, packageDir } from "../lib/layout.mjs";
 /** @import { Network } from "../judge/network.mjs" */
 
 export const STEPS = /** @type {const} */ (["proposal", "prepare", "commit", "signing", "verification"]);
-/**
- * When in a slot it measures. Then the votes are out and the aggregates not due, so the yardstick and the operators do not disturb each other.
- * The moment is random within a third of the slot: a fixed one can always miss periodic load that the votes always meet.
- */
-const randomFraction = () => 0.28 + Math.random() / 3;
 
-/** Measures once in every slot until it is stopped. */
+/**
+ * Measures once in every slot until it is stopped. It starts at the head event, as the operators do: the beacon node and other validator
+ * clients are busiest then, so a measurement at another moment would meet less load than the votes.
+ */
 export class Yardstick {
   /**
    * How long all steps took together.
@@ -24,6 +21,7 @@ export class Yardstick {
   samples = [];
   /** @type {net.Socket[]} */
   #standIns = [];
+  #isMeasuring = false;
   #stopped = new AbortController();
 
   /** @param {Network} network */
@@ -39,25 +37,29 @@ export class Yardstick {
       this.#standIns.push(socket.on("error", () => this.stop()));
     }
     server.close();
-    this.#measure(network).catch(() => this.stop());
+    network.beacon.followEvents(["head"], ({ data }) => this.#onHead(Number(JSON.parse(data).slot)), this.#stopped.signal).catch(() => this.stop());
   }
 
-  /** @param {Network} network */
-  async #measure(network) {
+  /** @param {number} slot */
+  #onHead(slot) {
+    if (this.#isMeasuring || slot <= (this.samples.at(-1)?.slot ?? -1)) return;
+    this.#measure(slot).catch(() => this.stop());
+  }
+
+  /** @param {number} slot */
+  async #measure(slot) {
     const { signal } = this.#stopped;
-    for (;;) {
-      const slot = network.slot + 1;
-      await sleep(network.slotStartMicros(slot + randomFraction()) / 1000 - Date.now(), null, { signal });
-      const begun = performance.now();
-      for (const step of STEPS.keys()) {
-        for (const socket of this.#standIns) socket.write(Buffer.of(step));
-        await Promise.all(this.#standIns.map((socket) => once(socket, "data", { signal })));
-      }
-      this.samples.push({ slot, micros: (performance.now() - begun) * 1000 });
+    this.#isMeasuring = true;
+    const begun = performance.now();
+    for (const step of STEPS.keys()) {
+      for (const socket of this.#standIns) socket.write(Buffer.of(step));
+      await Promise.all(this.#standIns.map((socket) => once(socket, "data", { signal })));
     }
+    this.samples.push({ slot, micros: (performance.now() - begun) * 1000 });
+    this.#isMeasuring = false;
   }
 
-  /** False once a stand-in has died: the samples then cover only a part of the check. */
+  /** False once a stand-in has died or the head events have ended: the samples then cover only a part of the check. */
   get isRunning() {
     return !this.#stopped.signal.aborted;
   }

@@ -1,4 +1,6 @@
 // The questions that status and checks ask the beacon node. Numbers come back as numbers.
+import { unixMicros } from "./clock.mjs";
+import { EventReader } from "./events.mjs";
 import { HttpError, request } from "./http.mjs";
 import { SLOTS_PER_EPOCH } from "./layout.mjs";
 /** @import { RequestOptions } from "./http.mjs" */
@@ -55,6 +57,20 @@ export class BeaconApi {
   async currentSlot() {
     const { genesisMillis, slotMillis } = await this.clock();
     return Math.floor((Date.now() - genesisMillis) / slotMillis);
+  }
+
+  /**
+   * Calls `onEvent` for each event of these topics. It ends only by throwing: when the stream ends or `signal` aborts it.
+   * @param {string[]} topics
+   * @param {ConstructorParameters<typeof EventReader>[0]} onEvent
+   * @param {AbortSignal} [signal]
+   */
+  async followEvents(topics, onEvent, signal) {
+    const response = await fetch(`${this.url}/eth/v1/events?topics=${topics.join(",")}`, { headers: { accept: "text/event-stream" }, signal });
+    if (!response.ok || !response.body) throw new Error(`events answered ${response.status}`);
+    const events = new EventReader(onEvent);
+    for await (const bytes of response.body) events.push(Buffer.from(bytes), unixMicros());
+    throw new Error("the event stream ended");
   }
 
   async headSlot() {

@@ -2,7 +2,7 @@
 import net from "node:net";
 import { unixMicros } from "../lib/clock.mjs";
 import { messageOf } from "../lib/errors.mjs";
-import { EventReader } from "./events.mjs";
+import { EventReader } from "../lib/events.mjs";
 import { HttpReader } from "./http.mjs";
 import { Link } from "./link.mjs";
 /** @import { ResponseHead } from "./http.mjs" */

@@ -9,7 +9,6 @@ import { messageOf } from "../lib/errors.mjs";
 import { exitOnSignal } from "../lib/exit.mjs";
 import { given } from "../lib/given.mjs";
 import { sleep } from "../lib/wait.mjs";
-import { EventReader } from "../proxy/events.mjs";
 import { Journal } from "../proxy/journal.mjs";
 
 const TOPICS = ["head", "single_attestation", "finalized_checkpoint", "chain_reorg"];
@@ -23,11 +22,7 @@ const indices = Array.from({ length: Number(args.validators) }, (_unused, index)
 async function followEvents() {
   for (;;) {
     try {
-      const response = await fetch(`${args.beacon}/eth/v1/events?topics=${TOPICS.join(",")}`, { headers: { accept: "text/event-stream" } });
-      if (!response.ok || !response.body) throw new Error(`events answered ${response.status}`);
-      const events = new EventReader(({ event, data, micros }) => journal.write({ type: "event", event, micros, data: JSON.parse(data) }));
-      for await (const bytes of response.body) events.push(Buffer.from(bytes), unixMicros());
-      throw new Error("the event stream ended");
+      await beacon.followEvents(TOPICS, ({ event, data, micros }) => journal.write({ type: "event", event, micros, data: JSON.parse(data) }));
     } catch (error) {
       journal.write({ type: "gap", micros: unixMicros(), reason: messageOf(error) });
       await sleep(RETRY_MILLIS);

@@ -4,7 +4,7 @@ import http from "node:http";
 import os from "node:os";
 import path from "node:path";
 import { test } from "node:test";
-import { EventReader } from "../proxy/events.mjs";
+import { EventReader } from "../lib/events.mjs";
 import { HttpReader } from "../proxy/http.mjs";
 import { Journal } from "../proxy/journal.mjs";
 import { Link } from "../proxy/link.mjs";

@@ -1,0 +1,38 @@
+import assert from "node:assert/strict";
+import { once } from "node:events";
+import { mkdtempSync, rmSync } from "node:fs";
+import http from "node:http";
+import os from "node:os";
+import path from "node:path";
+import { test } from "node:test";
+import { Yardstick } from "../check/yardstick.mjs";
+import { BeaconApi } from "../lib/beacon-api.mjs";
+import { waitFor } from "../lib/wait.mjs";
+
+const WAIT = { deadlineMillis: 60_000 };
+
+test("the yardstick measures at the first head event of each slot, and stops with the events", async (t) => {
+  const dir = mkdtempSync(path.join(os.tmpdir(), "yardstick-"));
+  const server = http.createServer().listen(0, "127.0.0.1");
+  const yardstick = new Yardstick();
+  t.after(() => {
+    yardstick.stop();
+    server.close();
+    rmSync(dir, { recursive: true });
+  });
+  await once(server, "listening");
+  const asked = once(server, "request", { signal: AbortSignal.timeout(WAIT.deadlineMillis) });
+  await yardstick.start({ layout: { dir }, beacon: new BeaconApi(`http://127.0.0.1:${server.address().port}`) });
+  const [, stream] = await asked;
+  const measuredAfter = async (slots, count) => {
+    stream.write(slots.map((slot) => `event: head\ndata: {"slot":"${slot}"}\n\n`).join(""));
+    await waitFor("a sample", () => yardstick.samples.length >= count, WAIT);
+    return yardstick.samples.map(({ slot }) => slot);
+  };
+
+  assert.deepEqual(await measuredAfter([7, 7], 1), [7]);
+  assert.deepEqual(await measuredAfter([7, 9], 2), [7, 9]);
+  assert.ok(yardstick.isRunning);
+  stream.end();
+  await waitFor("the end", () => !yardstick.isRunning, WAIT);
+});
