@@ -137,6 +137,13 @@ impl<P: MessageHandler> Job<P> {
             own.handle_next();
             while lane.handle_next() {
                 own.handle_next();
+                // A thread that brings a duty's message may be waiting for this core. A lower priority would serve it too, but would
+                // let a busy machine suspend this thread while it holds a lock. With a backlog, keeping up matters more.
+                let keeps_up = lane.backlog().queue.is_short();
+                if keeps_up {
+                    std::thread::yield_now();
+                    own.handle_next();
+                }
             }
         } else {
             for _ in 0..BATCH {

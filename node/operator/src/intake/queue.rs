@@ -15,6 +15,9 @@ use std::hash::Hash;
 /// What a message weighs beside its bytes.
 const BASE: usize = 16 * 1024;
 
+/// A queue that weighs less is short: some 16 usual messages.
+const SHORT: usize = 16 * BASE;
+
 /// How much may wait.
 #[derive(Debug, Clone, Copy)]
 pub struct Bounds {
@@ -175,6 +178,12 @@ impl<P: Eq + Hash + Clone, D: Eq + Hash + Clone, T> FairQueue<P, D, T> {
         self.weight == 0
     }
 
+    /// Whether little waits, far from any bound.
+    #[must_use]
+    pub fn is_short(&self) -> bool {
+        self.weight < SHORT
+    }
+
     fn give_up(&mut self, peer: &P) -> Option<T> {
         let lane = self.peers.lanes.get_mut(peer)?;
         let (item, weight) = lane.give_up()?;
@@ -276,6 +285,18 @@ mod tests {
             "among equals, whose turn is latest"
         );
         assert_eq!(drain(&mut queue).len(), 6);
+    }
+
+    #[test]
+    fn many_messages_or_a_large_one_are_no_short_queue() {
+        let mut queue = queue(100, 50);
+        (0..15).for_each(|n| drop(queue.push(&"peer", &n, 0, n)));
+        assert!(queue.is_short());
+        queue.push(&"other", &0, 0, 15);
+        assert!(!queue.is_short());
+        drain(&mut queue);
+        queue.push(&"peer", &0, SHORT, 0);
+        assert!(!queue.is_short());
     }
 
     #[test]

@@ -26,6 +26,8 @@ impl<K, V> Constructors for collections::HashMap<K, V> {}
 impl<T> Constructors for collections::HashSet<T> {}
 
 pub mod thread {
+    pub use ::std::thread::yield_now;
+
     use ::std::num::NonZeroUsize;
 
     pub fn available_parallelism() -> ::std::io::Result<NonZeroUsize> {
