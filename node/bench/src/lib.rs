@@ -9,3 +9,4 @@ pub mod load;
 pub mod main_network;
 pub mod measure;
 pub mod memory;
+pub mod steal;

@@ -4,8 +4,12 @@
 //! committees. Quiet runs with only the latter take turns with them. Messages are injected where the transport delivers its bytes, through
 //! a queue of the same length. From there on everything is the node's own: the gate ([`operator::Gate`]), the crypto pool and validation.
 //! A message's latency ends when it is accepted and would go to its committee's mailbox.
+//!
+//! A hypervisor that takes more than a hundredth of the time decides the slowest hundredth of the messages. So the last line is the ratio
+//! of the pairs of runs in which it took less; that of all runs is printed too.
 
 use std::collections::{BTreeMap, HashSet};
+use std::fmt;
 use std::io::Write;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
@@ -15,6 +19,7 @@ use std::time::{Duration, Instant};
 use anyhow::{Context as _, Result, ensure};
 use bench::main_network::{Corpus, Gossip, Loaded, MESSAGES_PER_SECOND, MainNetwork, Message, peer_id};
 use bench::measure::Figure;
+use bench::steal::MachineTime;
 use network::EVENT_QUEUE;
 use operator::{CryptoPool, Gate, MessageHandler, ReachedBound, validate_signed};
 use tokio::sync::{Notify, mpsc};
@@ -31,6 +36,8 @@ const RUN: Duration = Duration::from_secs(4);
 const GROUP: usize = 5;
 /// Groups, whose ratios tell how far to trust the ratio of all.
 const GROUPS: usize = 4;
+/// Groups are added up to this number, until there are as many undisturbed pairs of runs as in one group.
+const MOST_GROUPS: usize = 16;
 /// One in so many committees is the operator's.
 const OWN_COMMITTEES: usize = 35;
 /// How often waiting messages are injected.
@@ -65,38 +72,78 @@ pub fn run(out: &mut impl Write) -> Result<()> {
     // These warm up.
     runtime.block_on(bench.go(&duty, &[]))?;
     runtime.block_on(bench.go(&duty, &flood))?;
-    let (mut all_quiet, mut all_loud) = (Results::default(), Results::default());
+    let (mut all, mut undisturbed) = (Comparison::default(), Comparison::default());
     let mut ratios = Vec::new();
-    for _ in 0..GROUPS {
-        let (mut quiet, mut loud) = (Results::default(), Results::default());
+    let least = GROUP * duty.len();
+    while ratios.len() < GROUPS || (!undisturbed.has(least) && ratios.len() < MOST_GROUPS) {
+        let mut group = Comparison::default();
         for run in 0..GROUP {
+            let (mut pair, mut is_disturbed) = (Comparison::default(), false);
             // Neither kind always comes first, so that a drift of the machine harms both.
             for is_quiet in if run % 2 == 0 { [true, false] } else { [false, true] } {
-                let (kind, others) = if is_quiet { (&mut quiet, &[][..]) } else { (&mut loud, &flood[..]) };
-                kind.add(&runtime.block_on(bench.go(&duty, others))?);
+                let start = MachineTime::now();
+                let results = runtime.block_on(bench.go(&duty, if is_quiet { &[] } else { &flood }))?;
+                is_disturbed |= MachineTime::now().is_disturbed_since(start);
+                if is_quiet { &mut pair.quiet } else { &mut pair.flood }.add(&results);
             }
+            // Both or neither: a quiet run asks for less time, so it passes in moments in which a flood would not.
+            if !is_disturbed {
+                undisturbed.add(&pair);
+            }
+            group.add(&pair);
         }
-        quiet.row(out, "quiet")?;
-        loud.row(out, "flood")?;
-        ratios.push(loud.at(99) / quiet.at(99));
-        all_quiet.add(&quiet);
-        all_loud.add(&loud);
+        all.add(&group);
+        group.quiet.row(out, "quiet")?;
+        group.flood.row(out, "flood")?;
+        ratios.push(group.ratio());
     }
     writeln!(out, "\nof all floods:")?;
-    for (outcome, count) in &all_loud.outcomes {
+    for (outcome, count) in &all.flood.outcomes {
         writeln!(out, "{count:>8}  {outcome}")?;
     }
-    let (quiet, loud, spread) = (all_quiet.at(99), all_loud.at(99), Figure::of(ratios));
-    writeln!(
-        out,
-        "\np99 of {} duty messages quiet {quiet:.0} us, in flood {loud:.0} us\n\
-         ratio {:.2} ({:.2}..{:.2}) of a duty message's p99 in flood to the quiet one",
-        all_loud.latencies.len(),
-        loud / quiet,
-        spread.least,
-        spread.greatest,
-    )?;
+    let spread = Figure::of(ratios);
+    writeln!(out, "\nall runs: {all}, {:.2} to {:.2} by rows", spread.least, spread.greatest)?;
+    ensure!(
+        undisturbed.has(least),
+        "not measured: the hypervisor took more than 1 % of the time in nearly every run. Try again later, or on another machine"
+    );
+    writeln!(out, "runs with at most 1 % steal time: {undisturbed}")?;
+    let (relayed, dropped) = (percentile(&undisturbed.flood.relayed, 99), undisturbed.flood.dropped());
+    writeln!(out, "p99 of the messages that were only relayed in them: {relayed:.0} us")?;
+    ensure!(dropped == 0, "{dropped} messages of the flood were dropped instead of validated");
+    writeln!(out, "ratio {:.2} of a duty message's p99 in flood to the quiet one", undisturbed.ratio())?;
     Ok(())
+}
+
+/// Quiet runs and floods.
+#[derive(Default)]
+struct Comparison {
+    quiet: Results,
+    flood: Results,
+}
+
+impl Comparison {
+    fn add(&mut self, other: &Self) {
+        self.quiet.add(&other.quiet);
+        self.flood.add(&other.flood);
+    }
+
+    /// Whether each kind has so many duty messages.
+    fn has(&self, messages: usize) -> bool {
+        self.quiet.latencies.len().min(self.flood.latencies.len()) >= messages
+    }
+
+    fn ratio(&self) -> f64 {
+        self.flood.at(99) / self.quiet.at(99)
+    }
+}
+
+impl fmt::Display for Comparison {
+    fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let [quiet, flood] = [&self.quiet, &self.flood]
+            .map(|results| format!("{:.0} us of {} messages", results.at(99), results.latencies.len()));
+        write!(out, "p99 quiet {quiet}, in flood {flood}: {:.2} times", self.ratio())
+    }
 }
 
 /// A message, with when and from whom it came.
@@ -107,8 +154,9 @@ struct Delivery {
     topic: Topic,
     slot: Slot,
     received_at_millis: u64,
-    /// When it was injected, if its latency is measured.
-    measured: Option<Instant>,
+    is_duty: bool,
+    /// When it was to be injected.
+    due: Instant,
 }
 
 impl Delivery {
@@ -121,7 +169,8 @@ impl Delivery {
             topic: inbound.topic,
             slot: message.slot,
             received_at_millis: inbound.received_at_millis,
-            measured: None,
+            is_duty: false,
+            due: Instant::now(),
         })
     }
 }
@@ -150,7 +199,7 @@ fn flood_messages(messages: &[Message], gossip: &Gossip) -> Result<Vec<Delivery>
     Ok(deliveries)
 }
 
-/// Makes a message invalid, in one of five latencies in turns.
+/// Makes a message invalid, in one of five ways in turns.
 fn invalid(mut delivery: Delivery, number: usize) -> Delivery {
     let mut data = delivery.data.to_vec();
     let last = data.len().saturating_sub(1);
@@ -202,9 +251,9 @@ impl Flood {
         let gate = Gate::new(handler, self.pool.clone());
         let (sender, mut events) = mpsc::channel::<Delivery>(EVENT_QUEUE);
         let sources = [(duty.to_vec(), true), (flood.to_vec(), false)]
-            .map(|(deliveries, measured)| (deliveries, measured, sender.clone(), Arc::clone(&tally)))
-            .map(|(deliveries, measured, sender, tally)| {
-                thread::spawn(move || inject(&deliveries, measured, &sender, &tally))
+            .map(|(deliveries, is_duty)| (deliveries, is_duty, sender.clone(), Arc::clone(&tally)))
+            .map(|(deliveries, is_duty, sender, tally)| {
+                thread::spawn(move || inject(&deliveries, is_duty, &sender, &tally))
             });
         drop(sender);
         while let Some(delivery) = events.recv().await {
@@ -229,19 +278,20 @@ impl Flood {
 }
 
 /// Injects messages, evenly over the run.
-fn inject(deliveries: &[Delivery], measured: bool, sender: &mpsc::Sender<Delivery>, tally: &Tally) {
+fn inject(deliveries: &[Delivery], is_duty: bool, sender: &mpsc::Sender<Delivery>, tally: &Tally) {
     let start = Instant::now();
-    let mut injected = 0;
+    let (mut injected, mut due) = (0, start);
     while injected < deliveries.len() {
-        let due = scaled(deliveries.len(), start.elapsed().min(RUN).as_micros(), RUN.as_micros());
-        for delivery in deliveries.get(injected..due).unwrap_or_default() {
-            let measured = measured.then(Instant::now);
+        let end = scaled(deliveries.len(), start.elapsed().min(RUN).as_micros(), RUN.as_micros());
+        for delivery in deliveries.get(injected..end).unwrap_or_default() {
             // As the network does: what finds the queue full is dropped.
-            if sender.try_send(Delivery { measured, ..delivery.clone() }).is_err() {
+            if sender.try_send(Delivery { is_duty, due, ..delivery.clone() }).is_err() {
                 tally.note("dropped: the queue from the network is full");
             }
         }
-        injected = injected.max(due);
+        injected = injected.max(end);
+        // This thread stands for the transport, so its wait for a core counts too.
+        due = Instant::now() + TICK;
         thread::sleep(TICK);
     }
 }
@@ -252,12 +302,18 @@ fn scaled(count: usize, part: u128, whole: u128) -> usize {
     usize::try_from(count.saturating_mul(part) / whole.max(1)).unwrap_or(usize::MAX)
 }
 
+fn percentile(ascending: &[f64], percent: u128) -> f64 {
+    let place = scaled(ascending.len(), percent, 100).min(ascending.len().saturating_sub(1));
+    ascending.get(place).copied().unwrap_or(f64::NAN)
+}
+
 #[derive(Default)]
 struct Tally {
     /// Messages that have an outcome, and a notification for each.
     ended: AtomicU64,
     another: Notify,
     latencies: Mutex<Vec<f64>>,
+    relayed: Mutex<Vec<f64>>,
     outcomes: Mutex<BTreeMap<String, u64>>,
 }
 
@@ -301,9 +357,10 @@ impl MessageHandler for Judge {
         };
         let accepted =
             validate_signed(&context, &self.seen, &*self.loaded, &inbound, delivery.slot).map(drop);
-        if let (Ok(()), Some(since)) = (&accepted, delivery.measured) {
-            let latency = since.elapsed().as_secs_f64() * 1e6;
-            self.tally.latencies.lock().unwrap_or_else(PoisonError::into_inner).push(latency);
+        if accepted.is_ok() {
+            let latency = delivery.due.elapsed().as_secs_f64() * 1e6;
+            let latencies = if delivery.is_duty { &self.tally.latencies } else { &self.tally.relayed };
+            latencies.lock().unwrap_or_else(PoisonError::into_inner).push(latency);
         }
         self.tally.note(accepted.err().map_or("accepted", Refusal::name));
     }
@@ -319,22 +376,29 @@ impl MessageHandler for Judge {
 /// What came of one run or several.
 #[derive(Default)]
 struct Results {
-    /// Ascending.
+    /// Of duty messages, ascending.
     latencies: Vec<f64>,
+    /// Of the valid messages of a flood, ascending.
+    relayed: Vec<f64>,
     outcomes: BTreeMap<String, u64>,
 }
 
 impl Results {
     fn of(tally: &Tally) -> Self {
-        let mut latencies = tally.latencies.lock().unwrap_or_else(PoisonError::into_inner).clone();
-        latencies.sort_by(f64::total_cmp);
+        let [latencies, relayed] = [&tally.latencies, &tally.relayed].map(|latencies| {
+            let mut latencies = latencies.lock().unwrap_or_else(PoisonError::into_inner).clone();
+            latencies.sort_by(f64::total_cmp);
+            latencies
+        });
         let outcomes = tally.outcomes.lock().unwrap_or_else(PoisonError::into_inner).clone();
-        Self { latencies, outcomes }
+        Self { latencies, relayed, outcomes }
     }
 
     fn add(&mut self, other: &Self) {
-        self.latencies.extend_from_slice(&other.latencies);
-        self.latencies.sort_by(f64::total_cmp);
+        for (own, other) in [(&mut self.latencies, &other.latencies), (&mut self.relayed, &other.relayed)] {
+            own.extend_from_slice(other);
+            own.sort_by(f64::total_cmp);
+        }
         for (outcome, count) in &other.outcomes {
             *self.outcomes.entry(outcome.clone()).or_default() += count;
         }
@@ -342,17 +406,19 @@ impl Results {
 
     /// This percentile of the latencies.
     fn at(&self, percent: u128) -> f64 {
-        let place = scaled(self.latencies.len(), percent, 100).min(self.latencies.len().saturating_sub(1));
-        self.latencies.get(place).copied().unwrap_or(f64::NAN)
+        percentile(&self.latencies, percent)
     }
 
-    fn row(&self, out: &mut impl Write, name: &str) -> Result<()> {
-        let dropped: u64 = self
-            .outcomes
+    fn dropped(&self) -> u64 {
+        self.outcomes
             .iter()
             .filter(|(outcome, _)| outcome.starts_with("dropped"))
             .map(|(_, count)| count)
-            .sum();
+            .sum()
+    }
+
+    fn row(&self, out: &mut impl Write, name: &str) -> Result<()> {
+        let dropped = self.dropped();
         let all: u64 = self.outcomes.values().sum();
         let most = self.latencies.last().context("no duty message")?;
         writeln!(
