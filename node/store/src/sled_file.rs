@@ -7,7 +7,7 @@
 //!   handle of `<path>/db` afterwards; the periodic flush is off, nothing is written behind the caller's back;
 //! * damaged files panic at open or roll back silently to an earlier commit: see `contain`, the account in `head` and the
 //!   witness in `lock`; [`SledFile::rolled_back_from`] tells;
-//! * a crash during an open can leave a partial snapshot, which the next open takes for corruption: see `remove_partial_snapshots`;
+//! * a crash during an open can leave a partial snapshot or partial settings, which the next open takes for corruption: see `remove_partial_files`;
 //! * its file lock is released by a background thread some time after a close: opening waits for it, bounded, since our
 //!   own lock already proves that no other process has the file.
 
@@ -248,13 +248,16 @@ fn is_lock_error(error: &sled::Error) -> bool {
 
 /// At every open sled writes a snapshot of its page table to `snap.<position>.generating` and renames it. It does not skip that name when it
 /// looks for the newest snapshot. Nothing is lost with such a file: the snapshot before it is removed only after the rename, and the log has the rest.
-fn remove_partial_snapshots(path: &Path) -> io::Result<()> {
+///
+/// sled writes its settings (`conf`) in two steps, and before it makes the log (`db`). Without a log they may be partial, and describe nothing.
+fn remove_partial_files(path: &Path) -> io::Result<()> {
     if !path.is_dir() {
         return Ok(());
     }
     for entry in fs::read_dir(path)? {
         let entry = entry?.path();
-        if entry.extension().is_some_and(|extension| extension == "generating") {
+        let is_snapshot = entry.extension().is_some_and(|extension| extension == "generating");
+        if is_snapshot || (entry.ends_with("conf") && !path.join("db").try_exists()?) {
             fs::remove_file(entry)?;
         }
     }
@@ -263,7 +266,7 @@ fn remove_partial_snapshots(path: &Path) -> io::Result<()> {
 
 impl Engine {
     fn open(path: &Path, file: DatabaseFile) -> Result<Self, StoreError> {
-        remove_partial_snapshots(path).map_err(|source| StoreError::Io {
+        remove_partial_files(path).map_err(|source| StoreError::Io {
             file,
             action: "opening",
             path: path.to_owned(),

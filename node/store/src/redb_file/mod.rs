@@ -9,6 +9,7 @@
 mod engine;
 mod transaction;
 
+use std::fs;
 use std::marker::PhantomData;
 use std::path::Path;
 use std::sync::{Mutex, MutexGuard, PoisonError};
@@ -18,11 +19,11 @@ use redb::{Database, StorageBackend};
 
 use self::engine::{Engine, Written, builder, check_integrity, open_failed};
 pub use self::transaction::Transaction;
-use crate::StoreError;
 use crate::contain::contained;
 use crate::head::{FileId, Generation, Head};
 use crate::lock::{FileLock, Witness, create_folder, sync_folder};
 use crate::migrate::is_outdated;
+use crate::{DatabaseFile, StoreError};
 
 /// An open redb file whose tables are `T`. Transactions are made one at a time, reads from any thread.
 pub struct RedbFile<T> {
@@ -31,6 +32,17 @@ pub struct RedbFile<T> {
     lock: Option<FileLock>,
     was_migrated: bool,
     tables: PhantomData<fn() -> T>,
+}
+
+/// Makes an empty file. The engine writes its magic number last, and a file without it cannot be told from a damaged one. So the file
+/// gets its name only when it is whole.
+fn create(path: &Path, file: DatabaseFile) -> Result<(), StoreError> {
+    let draft = path.with_extension("redb.new");
+    let failed = |source| StoreError::Io { file, action: "creating", path: draft.clone(), source };
+    // Empties the draft of an earlier attempt.
+    fs::File::create(&draft).map_err(failed)?;
+    contained(file, || builder().create(&draft).map(drop).map_err(|error| open_failed(file, error)))?;
+    fs::rename(&draft, path).map_err(failed)
 }
 
 struct Writer {
@@ -77,6 +89,9 @@ impl<T: Table> RedbFile<T> {
         create_folder(folder, file)?;
         let lock = FileLock::take(folder, file)?;
         let path = folder.join(format!("{file}.redb"));
+        if path.symlink_metadata().is_err() {
+            create(&path, file)?;
+        }
         let database = contained(file, || builder().create(&path).map_err(|error| open_failed(file, error)))?;
         sync_folder(folder, file)?;
         // Closing a file that was found damaged may panic too.

@@ -38,6 +38,17 @@ fn a_sled_file_keeps_its_rows_generation_and_identity() {
 }
 
 #[test]
+fn a_sled_file_whose_settings_were_cut_short_at_its_creation_opens() {
+    let (whole, folder) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
+    drop(JournalDb::open(whole.path()).unwrap());
+    let settings = std::fs::read(whole.path().join("journal/conf")).unwrap();
+    std::fs::create_dir(folder.path().join("journal")).unwrap();
+    // The checksum is a write of its own.
+    std::fs::write(folder.path().join("journal/conf"), &settings[..settings.len() - 4]).unwrap();
+    JournalDb::open(folder.path()).unwrap();
+}
+
+#[test]
 fn the_last_change_of_a_row_in_a_batch_counts() {
     let folder = tempfile::tempdir().unwrap();
     let db = RegistryDb::open(folder.path()).unwrap();
