@@ -5,7 +5,7 @@ use std::path::Path;
 use types::{NetworkRules, RulesError};
 
 use crate::exit::usage;
-use crate::{parse_errors, text};
+use crate::{parse_errors, redact, text};
 
 /// No network file is longer, in bytes.
 const MAX_NETWORK_FILE: u64 = 1024 * 1024;
@@ -24,7 +24,8 @@ pub fn by_name_or_file(text: &str) -> anyhow::Result<NetworkRules> {
     }
     let known: Vec<&str> = NetworkRules::builtin_names().collect();
     Err(usage(format!(
-        "{text} is neither a network file nor one of the built-in networks: {}",
+        "{} is neither a network file nor one of the built-in networks: {}",
+        redact::plain(text),
         known.join(", ")
     )))
 }
@@ -45,7 +46,8 @@ pub fn from_file(path: &Path) -> anyhow::Result<NetworkRules> {
     NetworkRules::from_toml(&text).map_err(|error| {
         let shown = path.display();
         if let RulesError::File(why) = &error {
-            return usage(format!("network file {shown} cannot be read: {}", parse_errors::toml(&text, why)));
+            let why = parse_errors::toml(&text, &redact::toml_error(why));
+            return usage(format!("network file {shown} cannot be read: {why}"));
         }
         anyhow::Error::new(error).context(format!("network file {shown}"))
     })
@@ -55,6 +57,17 @@ pub fn from_file(path: &Path) -> anyhow::Result<NetworkRules> {
 mod tests {
     use super::*;
     use crate::exit::Exit;
+
+    #[test]
+    fn a_url_is_not_quoted() {
+        let file = tempfile::NamedTempFile::new().unwrap();
+        std::fs::write(file.path(), "urls = [\"http://me:hunter2@node\"]").unwrap();
+        for error in
+            [from_file(file.path()), by_name_or_file("http://me:hunter2@node")].map(Result::unwrap_err)
+        {
+            assert!(!format!("{error:#}").contains("hunter2"), "{error:#}");
+        }
+    }
 
     #[test]
     fn a_name_that_is_nothing_lists_what_there_is() {

@@ -77,8 +77,8 @@ fn odd_letter(text: &str, line: usize) -> Option<String> {
     Some(format!("line {line} has {what}, as text from web pages and word processors does"))
 }
 
-/// The words of the JSON parser without the texts of the file that it repeats.
-fn without_content(words: &str) -> String {
+/// The words of a parser without the texts of the file that it repeats.
+pub(crate) fn without_content(words: &str) -> String {
     let repeated = |(start, end, instead): (&str, &str, &str)| {
         let ((before, _), (_, after)) = words.split_once(start).zip(words.rsplit_once(end))?;
         Some(format!("{before}{instead}, expected{after}"))

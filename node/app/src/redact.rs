@@ -8,6 +8,11 @@ fn may_hold_url(text: &str) -> bool {
     text.contains("://") || text.contains('@')
 }
 
+/// A rejected name or path as it is, unless it may be a URL.
+pub(crate) fn plain(text: &str) -> &str {
+    if may_hold_url(text) { HIDDEN } else { text }
+}
+
 /// The TOML parser's report without its quotation (`2 | urls = [...`): the line of a broken URL may hold nothing but its API key.
 pub(crate) fn toml_error(report: &str) -> String {
     let is_quoted =
@@ -15,9 +20,11 @@ pub(crate) fn toml_error(report: &str) -> String {
     report.lines().filter(|line| !is_quoted(line)).collect::<Vec<_>>().join("\n")
 }
 
-/// A rejected setting in quotes, unless it may be a URL.
+/// A rejected setting that is no path, in quotes, unless it may be a URL, with or without a scheme.
 pub(crate) fn quoted(text: &str) -> String {
-    if may_hold_url(text) { HIDDEN.to_owned() } else { format!("{text:?}") }
+    // `10.0.0.1/24` is shown.
+    let has_path = text.split_once('/').is_some_and(|(_, path)| path.parse::<u8>().is_err());
+    if has_path || may_hold_url(text) { HIDDEN.to_owned() } else { format!("{text:?}") }
 }
 
 /// Hides a rejected argument that may be a URL. It is malformed or misplaced, so no part of it is known to be harmless.

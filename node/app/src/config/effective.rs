@@ -145,6 +145,11 @@ fn read(key: &Key, value: &Value, base: &Path) -> Result<(String, ValueKind), Fa
                 }
                 fault
             })?;
+            // These are printed in the table of settings and in errors.
+            let takes_no_url = key.kind == Kind::Path || matches!(key.path, "network.name" | "log.level");
+            if takes_no_url && text.contains("://") {
+                return Err(Fault::MisplacedUrl);
+            }
             Ok((text.clone(), ValueKind::String(text)))
         }
     }

@@ -1,12 +1,12 @@
 //! What can be wrong with a configuration. Every problem is told with its key, where the value is from, and what belongs there.
 
 use super::keys::Key;
-use crate::redact::quoted;
+use crate::redact::{plain, quoted};
 
 /// One thing that is wrong.
 #[derive(Debug, Clone, thiserror::Error)]
 pub(super) enum Problem {
-    #[error("{path} ({source_name}) is no key of the configuration{}", .nearest.map(|key| format!("; did you mean {key}?")).unwrap_or_default())]
+    #[error("{} ({source_name}) is no key of the configuration{}", plain(.path), .nearest.map(|key| format!("; did you mean {key}?")).unwrap_or_default())]
     UnknownKey { path: String, source_name: String, nearest: Option<&'static str> },
     #[error("{} is needed: set it in the configuration file, or with {}{}", .0.path, .0.variable(), .0.flag.map(|flag| format!(", --{flag}")).unwrap_or_default())]
     Missing(&'static Key),
@@ -33,6 +33,8 @@ pub(super) enum Fault {
     Word { text: String, words: &'static [&'static str] },
     #[error("is an empty path")]
     EmptyPath,
+    #[error("is a URL, which does not belong here")]
+    MisplacedUrl,
     #[error("is {}; it must be a number from {low} to {high}", quoted(.text))]
     Number { text: String, low: u64, high: u64 },
     #[error("is {}; it must be an IP address such as 127.0.0.1", quoted(.text))]
@@ -46,7 +48,7 @@ pub(super) enum Fault {
     Url { position: usize, schemes: &'static [&'static str] },
     #[error("[{position}] is no node record: it must start with enr:")]
     Record { position: usize },
-    #[error("has {text:?}: {why}")]
+    #[error("has {}: {why}", quoted(.text))]
     Entry { text: String, why: String },
     #[error(
         "is set, and so is [observer]: an observer has no operator. Keep one of the two, or run two nodes"

@@ -199,13 +199,19 @@ fn key_ceremonies_are_off_and_need_a_certificate_and_a_port() {
 }
 
 #[test]
-fn a_syntax_error_does_not_quote_a_url() {
+fn a_broken_or_misplaced_url_is_not_quoted() {
     let folder = tempfile::tempdir().unwrap();
     for (sound, broken, named) in [
         ("/token\",", "/token\"", "at line 8"),
         ("/token", "/\ntoken", "at line "),
         ("\"http://user:secret@127.0.0.1:5052/token\"", "127.0.0.1:5052/token", "at line 8"),
         ("14001", "\"http://127.0.0.1/token\"", "p2p.tcp_port"),
+        ("14001", "\"127.0.0.1:5052/v3/token\"", "p2p.tcp_port"),
+        ("14001", "14001\n\"http://localhost/token\" = 1", "is no key"),
+        ("14001", "14001\n[log]\nlevel = \"http://127.0.0.1/token\"", "log.level"),
+        ("14001", "14001\n[observer]\nowners = [\"http://127.0.0.1/token\"]", "observer.owners"),
+        ("mainnet", "http://127.0.0.1/token", "network.name"),
+        ("name = \"mainnet", "file = \"http://127.0.0.1/token", "network.file"),
     ] {
         let error = problems(&layers(folder.path(), &FILE.replace(sound, broken)));
         assert!(error.contains(named), "{error}");

@@ -58,7 +58,10 @@ pub(super) fn read(path: &Path) -> anyhow::Result<Vec<Subscriber>> {
         // The parser's own report quotes the line, which may hold a token.
         let line =
             error.span().and_then(|span| text.get(..span.start)).unwrap_or_default().split('\n').count();
-        refused(parse_errors::toml(&text, &format!("at line {line}: {}", error.message())))
+        refused(parse_errors::toml(
+            &text,
+            &format!("at line {line}: {}", parse_errors::without_content(error.message())),
+        ))
     })?;
     if file.webhook.iter().chain(&file.nats).count() > MAX_SUBSCRIBERS {
         return Err(refused(format!("there may be {MAX_SUBSCRIBERS} subscribers at most")));
@@ -219,6 +222,7 @@ mod tests {
             ("\"webhook.secret\"", "\"file\"", "openssl rand"),
             ("nats://", "nats://me:hunter2@", "secrets belong in files"),
             ("start", "types = [\"duties\"] #", "duty.missed"),
+            ("start", "types = \"nats://me:hunter2@bus\" #", "invalid type: text"),
             ("start", "retry_ms = 0 #", "from 10 to 60000"),
         ] {
             let error = changed(from, to).err().unwrap().to_string();
