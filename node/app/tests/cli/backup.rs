@@ -131,3 +131,21 @@ fn every_file_that_a_backup_leaves_out_is_named() {
     assert_eq!(saved["left_out"], expected);
     assert_eq!(new.json(&["restore", "saved.tar", "--config", "capstan.toml"])["missing"], expected);
 }
+
+#[test]
+fn a_restore_removes_what_a_killed_one_left_but_not_what_a_running_one_uses() {
+    let place = Place::new();
+    signed(&place.path("old"), 7, &[20]);
+    place.json(&["backup", "--data-dir", "old", "--out", "saved.tar"]);
+    let left = place.path("data/.capstan-Ab3dEf");
+    fs::create_dir_all(left.join("journal")).unwrap();
+    let restore = ["restore", "saved.tar", "--data-dir", "data"];
+
+    let running = fs::File::open(place.path("data")).unwrap();
+    running.lock().unwrap();
+    let refused = place.run(&restore);
+    assert!(refused.code == 3 && left.exists(), "{}", refused.stderr);
+    running.unlock().unwrap();
+    place.json(&restore);
+    assert!(!left.exists());
+}

@@ -26,3 +26,16 @@ fn a_command_that_migrates_a_database_says_so_once() {
         assert!(!second.stderr.contains("migrated"), "{command:?}: {}", second.stderr);
     }
 }
+
+#[test]
+fn a_restore_says_what_it_migrates() {
+    let place = Place::new();
+    for (database, folder) in [("history", "saved"), ("history", "data"), ("journal", "data")] {
+        fixture::unpack(&std::fs::read_to_string(fixture::path(database, 1)).unwrap(), &place.path(folder));
+    }
+    place.json(&["backup", "--data-dir", "saved", "--out", "backup.tar"]);
+    let said = place.run(&["restore", "backup.tar", "--data-dir", "data"]).stderr;
+    for database in ["history", "journal"] {
+        assert!(said.contains(&format!("the {database} in data was migrated")), "{said}");
+    }
+}

@@ -21,6 +21,9 @@ const OPERATOR_KEY: &str = "operator.key";
 const REGISTRY: &str = store::DatabaseFile::Registry.name();
 const JOURNAL: &str = store::DatabaseFile::Journal.name();
 
+/// How the name of a work folder begins.
+const WORK_PREFIX: &str = ".capstan-";
+
 /// The files of a configuration that a backup holds, by their names in it.
 fn saved_files(Loaded { config, .. }: &Loaded) -> impl Iterator<Item = (&'static str, &PathBuf)> {
     let files = [
@@ -45,7 +48,7 @@ fn unsaved_files(loaded: &Loaded) -> impl Iterator<Item = PathBuf> {
 /// A private folder on the same file system, removed on drop.
 fn work_folder(inside: &Path) -> anyhow::Result<TempDir> {
     let made = tempfile::Builder::new()
-        .prefix(".capstan-")
+        .prefix(WORK_PREFIX)
         .permissions(Permissions::from_mode(0o700))
         .tempdir_in(inside);
     made.with_context(|| {

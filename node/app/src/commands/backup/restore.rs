@@ -8,11 +8,13 @@ use anyhow::Context;
 use clap::Args;
 use crypto::keystore::OperatorKeyFile;
 use serde::Serialize;
-use store::{HistoryDb, JournalDb, StoreError};
+use store::{DatabaseFile, HistoryDb, JournalDb, StoreError};
 use vault::HistoryBackup;
 
 use super::archive::Archive;
-use super::{CONFIG, HISTORY, JOURNAL, OPERATOR_KEY, REGISTRY, saved_files, unsaved_files, work_folder};
+use super::{
+    CONFIG, HISTORY, JOURNAL, OPERATOR_KEY, REGISTRY, WORK_PREFIX, saved_files, unsaved_files, work_folder,
+};
 use crate::commands::node_args::NodeArgs;
 use crate::config::Loaded;
 use crate::exit::{decide, usage};
@@ -66,7 +68,7 @@ pub fn run(args: &RestoreArgs, out: Output) -> anyhow::Result<()> {
     }
     // Only the configuration says where the data belongs, so it is written first and taken back after a refusal.
     let new_config = done.written.first().cloned();
-    let config = done.data(&archive, &args.node).map_err(|error| match new_config {
+    let config = done.data(&archive, &args.node, out).map_err(|error| match new_config {
         Some(path) if fs::remove_file(&path).is_ok() => {
             error.context(format!("with the backup's configuration ({} is not written)", path.display()))
         }
@@ -92,6 +94,29 @@ fn refuse_other_operator(archive: &Archive, path: &Path) -> anyhow::Result<()> {
     Ok(())
 }
 
+/// Keeps another restore out of the folder while the handle lives. A file system without locks keeps nobody out.
+fn claim(folder: &Path) -> anyhow::Result<fs::File> {
+    let shown = folder.display();
+    let handle =
+        fs::File::open(folder).with_context(|| format!("cannot open {shown}: check its permissions"))?;
+    if matches!(handle.try_lock(), Err(fs::TryLockError::WouldBlock)) {
+        return Err(decide(format!("another restore is running on {shown}: wait until it has ended")));
+    }
+    Ok(handle)
+}
+
+/// Removes the work folders of restores that were killed: each may hold a whole journal.
+fn remove_old_work(folder: &Path, own: &Path) -> anyhow::Result<()> {
+    for entry in fs::read_dir(folder)? {
+        let (name, path) = entry.map(|entry| (entry.file_name(), entry.path()))?;
+        if name.to_string_lossy().starts_with(WORK_PREFIX) && own.file_name() != Some(&name) && path.is_dir()
+        {
+            fs::remove_dir_all(&path).with_context(|| format!("cannot remove {}", path.display()))?;
+        }
+    }
+    Ok(())
+}
+
 impl Restored {
     fn file(&mut self, archive: &Archive, name: &str, path: &Path) -> anyhow::Result<()> {
         let list = match archive.read(name)? {
@@ -108,19 +133,20 @@ impl Restored {
     }
 
     /// Restores the data folder if the backup fits the node, and returns the node's configuration.
-    fn data(&mut self, archive: &Archive, node: &NodeArgs) -> anyhow::Result<Option<Loaded>> {
+    fn data(&mut self, archive: &Archive, node: &NodeArgs, out: Output) -> anyhow::Result<Option<Loaded>> {
         let (folder, config) = node.resolve()?;
         if let Some(path) = config.as_ref().and_then(|loaded| loaded.config.operator.key_file.as_ref()) {
             refuse_other_operator(archive, path)?;
         }
-        self.databases(archive, &folder)?;
+        self.databases(archive, &folder, out)?;
         Ok(config)
     }
 
     /// Safe to interrupt: the history becomes provisional first, and only then is the unbound registry moved in.
-    fn databases(&mut self, archive: &Archive, folder: &Path) -> anyhow::Result<()> {
+    fn databases(&mut self, archive: &Archive, folder: &Path, out: Output) -> anyhow::Result<()> {
         let shown = folder.display();
         files::create_folder(folder)?;
+        let claimed = claim(folder)?;
         let work = work_folder(folder)?;
         let work = work.path();
         if fs::metadata(work)?.uid() == 0 && fs::metadata(folder)?.uid() != 0 {
@@ -136,6 +162,9 @@ impl Restored {
             }
             other => Some(other?),
         };
+        let was_migrated = journal.as_ref().is_some_and(JournalDb::was_migrated);
+        databases::note_migration(was_migrated, DatabaseFile::Journal, folder, out);
+        remove_old_work(folder, work)?;
         let mut unpacked = Vec::new();
         if archive.unpack(REGISTRY, work)? {
             registry::unbind_history(work).context("the backup's registry")?;
@@ -148,7 +177,7 @@ impl Restored {
             unpacked.push(JOURNAL);
         }
 
-        let _locked = self.history(archive, folder)?;
+        let _locked = self.history(archive, folder, out)?;
         // A newer registry would never tell the restored history of the shares and exits in between.
         if folder.join(REGISTRY).exists() {
             fs::rename(folder.join(REGISTRY), work.join("replaced"))?;
@@ -160,10 +189,15 @@ impl Restored {
             }
             self.written.push(folder.join(name));
         }
-        Ok(fs::File::open(folder)?.sync_all()?)
+        Ok(claimed.sync_all()?)
     }
 
-    fn history(&mut self, archive: &Archive, folder: &Path) -> anyhow::Result<Option<HistoryDb>> {
+    fn history(
+        &mut self,
+        archive: &Archive,
+        folder: &Path,
+        out: Output,
+    ) -> anyhow::Result<Option<HistoryDb>> {
         let path = folder.join("history.redb");
         let shown = path.display();
         let saved: HistoryBackup = match archive.read(HISTORY)? {
@@ -176,6 +210,7 @@ impl Restored {
             None => return Ok(None),
         };
         let db = HistoryDb::open(folder).map_err(databases::unopened)?;
+        databases::note_migration(db.was_migrated(), DatabaseFile::History, folder, out);
         let ahead = saved.shares_ahead(&db)?;
         if ahead > 0 {
             return Err(decide(format!(
