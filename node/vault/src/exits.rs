@@ -3,7 +3,7 @@
 //! An exit cannot be taken back, and the event that asks for it is seen once. So the request is durable before anything is done
 //! about it, it is still there after a restart, and [`crate::Vault::sign_objects`] signs no exit without one.
 //!
-//! **Bound**: one request for each validator, the newest, and at most [`MAX_PENDING`] of them; what comes beyond is refused with
+//! **Bound**: one request for each validator, the first of the newest epoch, and at most [`MAX_PENDING`] of them; what comes beyond is refused with
 //! [`ExitError::TooMany`].
 
 use store::{HistoryTable, StoreError};
@@ -45,8 +45,8 @@ impl From<StoreError> for ExitError {
 }
 
 impl Vault {
-    /// Records that an exit was requested; durable when this returns. True if it is new; an older request of the same validator
-    /// gives way, a newer one stays.
+    /// Records that an exit was requested; durable when this returns. True if it is new: a request of the same validator
+    /// gives way only to one of a later epoch. In the same epoch the signed message would be the same, and peers ignore a second duty.
     ///
     /// # Errors
     /// [`ExitError::TooMany`]; a failure of the history. The request is not held then.
@@ -71,13 +71,14 @@ impl Vault {
         exits: &[PendingExit],
         bound: usize,
     ) -> Result<Vec<Result<bool, ExitError>>, HistoryError> {
+        let epoch_of = |slot| self.chain().network.epoch_of(slot);
         self.history().transact(|transaction| {
             let mut tables = Tables(transaction);
             let mut count = tables.exits()?.len();
             let mut answers = Vec::with_capacity(exits.len());
             for exit in exits {
                 let held = tables.exit(&exit.validator)?;
-                answers.push(if held.is_some_and(|slot| slot >= exit.slot) {
+                answers.push(if held.is_some_and(|slot| epoch_of(slot) >= epoch_of(exit.slot)) {
                     Ok(false)
                 } else if held.is_none() && count >= bound {
                     Err(ExitError::TooMany)

@@ -38,17 +38,18 @@ fn requests_survive_a_restart_until_they_are_done() {
 }
 
 #[test]
-fn the_newest_request_of_a_validator_counts() {
+fn the_first_request_of_the_newest_epoch_counts() {
     let folder = tempfile::tempdir().unwrap();
     let vault = open(folder.path());
     assert!(vault.put_exit(exit(1, 7)).unwrap());
     let generation = vault.history_mark().generation;
     assert!(!vault.put_exit(exit(1, 7)).unwrap(), "the event was read again");
     assert!(!vault.put_exit(exit(1, 6)).unwrap());
+    assert!(!vault.put_exit(exit(1, 31)).unwrap(), "in the same epoch it is the same exit");
     assert_eq!(vault.history_mark().generation, generation, "nothing was written");
-    assert!(vault.put_exit(exit(1, 9)).unwrap());
+    assert!(vault.put_exit(exit(1, 32)).unwrap());
     vault.end_exits(&[exit(1, 7)]).unwrap();
-    assert_eq!(vault.pending_exits().unwrap(), [exit(1, 9)], "the end of the old one leaves the new one");
+    assert_eq!(vault.pending_exits().unwrap(), [exit(1, 32)], "the end of the old one leaves the new one");
 }
 
 #[test]
@@ -60,7 +61,7 @@ fn beyond_the_bound_a_request_is_refused_until_another_is_done() {
     }
     assert!(matches!(vault.put_exit_within(exit(3, 7), 2), Err(ExitError::TooMany)));
     assert!(
-        vault.put_exit_within(exit(2, 9), 2).unwrap(),
+        vault.put_exit_within(exit(2, 39), 2).unwrap(),
         "a newer request takes the place of the older one"
     );
     vault.end_exits(&[exit(1, 7)]).unwrap();
