@@ -201,7 +201,7 @@ impl FailureReason {
                 "The last validator of this committee left the contract while the duty was running."
             }
             Self::ExitCancelled => {
-                "The owner removed the validator, or requested its exit again, before this exit was complete."
+                "The owner removed the validator, or requested its exit again in a later epoch, before this exit was complete."
             }
             Self::PreSignaturesMissing => {
                 "Too few operators sent their partial signature of the selection or the randomness, so the duty could not begin."
@@ -269,7 +269,7 @@ impl FailureReason {
             }
             Self::CommitteeLeft => "Nothing: the owner has removed the validator, and the duty went with it.",
             Self::ExitCancelled => {
-                "Nothing: a new request has a duty of its own. A validator that was removed has not exited."
+                "A new request has a duty of its own. After a removal, look at the beacon chain: another operator may have submitted the exit. If a reorganisation undid the removal, request the exit again."
             }
             Self::PreSignaturesMissing | Self::PartialSignaturesMissing => {
                 "Contact the operators that are named as missing. If this node is among them, look at its peers in /v1/peers and at its beacon node."

@@ -162,7 +162,7 @@ impl Schedule {
 
     /// The first slot whose duties are taken on. A node that starts in the middle of a slot begins with the next one: this slot's
     /// consensus is under way. One that may not be the only copy of its operator first searches through a whole slot. Without any peer it searches on: it could
-    /// do nothing, and after a few slots its duties fail in its books.
+    /// do nothing, and after a few slots its duties fail in its ledger.
     async fn first_slot(&self) -> (Slot, Doubt) {
         let Some(start) = self.context.clock.now() else { return (Slot(0), Doubt::default()) };
         let Some(newcomer) = &self.newcomer else { return (start.next(), Doubt::default()) };

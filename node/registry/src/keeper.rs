@@ -3,7 +3,7 @@
 //! A range of blocks is applied in this order, so that whatever fails leaves something that can be tried again:
 //!
 //! 1. apply the events to the state in memory, keeping every change;
-//! 2. leave out shares that belong to another validator, arm those that became ours, strike out the exits of validators that were removed, and write down those that were asked for (durable in the
+//! 2. leave out shares that belong to another validator, arm those that became ours, cancel the exits of validators that were removed, and write down those that were asked for (durable in the
 //!    signing history, idempotent);
 //! 3. commit rows, cursor, undo rows and the state of the signing history, as one batch;
 //! 4. disarm the shares that are not ours any more.

@@ -1,4 +1,4 @@
-//! One duty while it runs: its name, its machine, its timer, and the books it keeps.
+//! One duty while it runs: its name, its machine, its timer, and its ledger entries.
 
 use std::collections::HashMap;
 use std::sync::Arc;

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU32, Ordering};
 use std::time::Duration;
 
-use beacon::{Attestations, BeaconError, CallError};
+use beacon::{Attestations, BeaconError, Call, CallError};
 use duty::collector::SignatureSlot;
 use duty::runner::{AggregateObject, ShareObject, SignedShareObject};
 use duty::{SignedObject, SigningObject, SubmitError};
@@ -215,13 +215,18 @@ async fn objects_of_one_kind(
 }
 
 /// Offers an exit in every slot until a beacon node takes it or the chain knows of it: it is asked for once, and it may come too early for a
-/// young validator. Then the request is struck out. A request that is cancelled meanwhile is not offered again.
+/// young validator. Then the request is removed. Once a request is cancelled, its exit is not offered: it could not be taken back.
 async fn submit_exit(context: &Context, slot: Slot, exit: &SignedVoluntaryExit) -> Result<(), BeaconError> {
-    let (validator, clock) = (exit.message.validator_index, &context.clock);
-    let mut of_slot = context.exits.pending().into_iter().filter(|pending| pending.slot == slot);
-    let request = of_slot.find(|pending| context.statuses.index_of(&pending.validator) == Some(validator));
+    let validator = exit.message.validator_index;
+    let request = context.exits.request_of(slot, validator);
     loop {
+        // Behind a beacon node that hangs, this wait lasts minutes.
         let turn = context.exits.offers.acquire().await;
+        let Some(request) = request.filter(|request| context.exits.is_pending(*request)) else {
+            let cancelled =
+                BeaconError::Unsendable { call: Call::SubmitExit, why: "its request was cancelled" };
+            return if context.statuses.leaves(validator) { Ok(()) } else { Err(cancelled) };
+        };
         let answer = context.beacon.submit_exit(exit).await;
         drop(turn);
         match answer {
@@ -232,16 +237,11 @@ async fn submit_exit(context: &Context, slot: Slot, exit: &SignedVoluntaryExit) 
             Err(error) => {
                 tracing::warn!(%validator, %error, "the exit was not accepted; submitting it again in the next slot");
                 // Blocks and votes come first in a slot.
-                clock.sleep_into_next_slot().await;
-                if request.is_some_and(|request| context.exits.is_pending(request)) {
-                    continue;
-                }
-                return if context.statuses.leaves(validator) { Ok(()) } else { Err(error) };
+                context.clock.sleep_into_next_slot().await;
+                continue;
             }
         }
-        if let Some(request) = request {
-            context.exits.done(request).await;
-        }
+        context.exits.done(request).await;
         return Ok(());
     }
 }

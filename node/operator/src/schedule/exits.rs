@@ -16,8 +16,10 @@ use crate::state::exits::ExitDuty;
 /// Ends the duties of cancelled requests and of exits that the chain knows of. The latter's requests are removed from the history by the
 /// returned task, for which the schedule does not wait.
 pub(crate) async fn end_finished(context: &Arc<Context>, routes: &Routes) -> Option<JoinHandle<()>> {
-    for cancelled in context.exits.follow_history().await {
-        end_duty(context, routes, cancelled, End::Failed(FailureReason::ExitCancelled)).await;
+    for (exit, duty) in context.exits.follow_history().await {
+        let is_on_chain = context.statuses.leaves(duty.validator);
+        let end = if is_on_chain { End::Submitted } else { End::Failed(FailureReason::ExitCancelled) };
+        end_duty(context, routes, (exit, duty), end).await;
     }
     let mut done = Vec::new();
     for exit in context.exits.pending() {

@@ -2,7 +2,7 @@
 //!
 //! ```text
 //! registry's event ─> signing history (durable) ─> at its slot: a duty ─> signed by the committee ─> beacon nodes, until one takes it
-//!                                                                                             ─> struck out of the history
+//!                                                                                             ─> removed from the history
 //! ```
 //!
 //! * The event is seen once, so the registry has a request written down before it goes past its block ([`crate::Armory`]). What is told here
@@ -11,8 +11,8 @@
 //!   restarts begins the duty anew under that slot.
 //! * A request is done when a beacon node took the exit, or when the chain knows of it by whatever way ([`crate::schedule::exits`]): the others may have
 //!   completed it without this node, which then waits for partial signatures that nobody sends again.
-//! * With the registration of its validator a request ends too: the history removes it, and what is pending here follows. So does one that a newer
-//!   request replaces.
+//! * With the registration of its validator a request ends too: the history removes it, and what is pending here follows. So does one that a request
+//!   of a later epoch replaces.
 //! * Of foreign validators the requests are counted for [`KEPT_SLOTS`] slots: validation accepts messages of announced exits only.
 //!
 //! **Bounds**: requests of our validators are bounded by the history ([`vault::MAX_PENDING`]), announcements by [`ANNOUNCED`]; beyond
@@ -95,7 +95,7 @@ impl Exits {
                 Err(RecvError::Lagged(lost)) => {
                     tracing::warn!(
                         lost,
-                        "exit requests came faster than they could be counted: messages for foreign ones will not be believed"
+                        "exit requests came faster than they could be counted: messages for foreign ones will not be accepted"
                     );
                     self.take_up(Vault::pending_exits).await;
                 }
@@ -153,6 +153,15 @@ impl Exits {
     /// Own requests that are not done.
     pub(crate) fn pending(&self) -> Vec<PendingExit> {
         self.requests().pending.iter().copied().collect()
+    }
+
+    /// The pending request for which this duty was begun.
+    pub(crate) fn request_of(&self, slot: Slot, validator: ValidatorIndex) -> Option<PendingExit> {
+        let requests = self.requests();
+        let mut begun = requests.begun.iter();
+        let found = begun
+            .find(|(exit, duty)| exit.slot == slot && duty.is_some_and(|duty| duty.validator == validator));
+        found.map(|(exit, _)| *exit)
     }
 
     pub(crate) fn is_pending(&self, exit: PendingExit) -> bool {

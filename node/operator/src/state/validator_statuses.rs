@@ -32,11 +32,6 @@ impl ValidatorStatuses {
         self.found.load().get(key).copied()
     }
 
-    /// The number of a validator.
-    pub(crate) fn index_of(&self, key: &PublicKeyBytes) -> Option<ValidatorIndex> {
-        self.get(key).map(|validator| validator.index)
-    }
-
     /// Whether the chain knows that a validator leaves or has left.
     pub(crate) fn leaves(&self, index: ValidatorIndex) -> bool {
         let known = self.found.load();

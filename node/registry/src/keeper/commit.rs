@@ -20,7 +20,7 @@ use crate::set::{BlockRef, ExitRequest};
 use crate::state::{Change, Changed};
 
 impl Keeper {
-    /// Arms, strikes out and keeps exits, commits, disarms.
+    /// Arms, cancels and keeps exits, commits, disarms.
     pub(super) fn commit(&mut self, work: &mut Work, end: BlockRef) -> Result<(), KeeperError> {
         self.leave_out_foreign(work)?;
         work.report.changed = !work.changes.is_empty();
@@ -103,7 +103,7 @@ impl Keeper {
     }
 
     /// An exit is asked for under one registration, and not meant for the next. A chain that is read for the first time tells of removals of long
-    /// ago, so they strike out nothing.
+    /// ago, so they cancel nothing.
     fn remove_exits(&self, changes: &[Change]) -> Result<(), KeeperError> {
         let removed: Vec<PublicKeyBytes> = changes.iter().filter_map(lost_share).collect();
         if removed.is_empty() || self.first_reading {

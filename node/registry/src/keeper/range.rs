@@ -57,7 +57,7 @@ pub(crate) enum KeeperError {
     Registry(#[from] RegistryError),
     #[error("shares could not be armed: {0}")]
     Arm(ArmFailed),
-    #[error("exits that owners ask for could not be written down or struck out: {0}")]
+    #[error("exits that owners ask for could not be written down or cancelled: {0}")]
     Exits(ArmFailed),
     #[error(
         "block {end} was to be applied after block {cursor}: this is a defect, please report it with the log"

@@ -46,7 +46,7 @@ fn what_was_missed_is_put_right_and_the_rest_goes_on() {
     assert_eq!((difference.operators, difference.shares, difference.owners), (1, 2, 1));
     let asked = [
         Asked::Arm(vec![place(51, 1)], Arming::Anew),
-        Asked::StrikeOutExits(vec![key(50)]),
+        Asked::RemoveExits(vec![key(50)]),
         Asked::Disarm(vec![place(50, 1)]),
     ];
     assert_eq!(spy.asked(), asked);

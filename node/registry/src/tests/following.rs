@@ -345,7 +345,7 @@ async fn an_exit_that_could_not_be_written_down_is_read_again_after_a_restart() 
     node.at_head(&backend).await;
     let kept = spy.asked().into_iter().find_map(|asked| match asked {
         Asked::KeepExits(requests) => Some(requests),
-        Asked::Arm(..) | Asked::Disarm(_) | Asked::StrikeOutExits(_) => None,
+        Asked::Arm(..) | Asked::Disarm(_) | Asked::RemoveExits(_) => None,
     });
     assert_eq!(kept.unwrap().iter().map(|request| request.validator).collect::<Vec<_>>(), [key(50)]);
 }

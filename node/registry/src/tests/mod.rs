@@ -98,7 +98,7 @@ impl ShareDecryptor for Opener {
 enum Asked {
     Arm(Vec<SharePlace>, Arming),
     Disarm(Vec<SharePlace>),
-    StrikeOutExits(Vec<PublicKeyBytes>),
+    RemoveExits(Vec<PublicKeyBytes>),
     KeepExits(Vec<ExitRequest>),
 }
 
@@ -178,7 +178,7 @@ impl Armer for Spy {
     }
 
     fn remove_exits(&self, validators: &[PublicKeyBytes]) -> Result<(), ArmFailed> {
-        self.answer(Asked::StrikeOutExits(validators.to_vec()))
+        self.answer(Asked::RemoveExits(validators.to_vec()))
     }
 
     fn keep_exits(&self, requests: &[ExitRequest]) -> Result<(), ArmFailed> {

@@ -97,8 +97,8 @@ fn of_two_shares_of_a_validator_the_old_one_is_let_go_last() {
     spy.since();
     let (registered, new) = split_anew(1);
     keeper.apply(&events(3, vec![removal(owner(1), &FOUR, 50), registered])).unwrap();
-    let struck_out = Asked::StrikeOutExits(vec![key(50)]);
-    assert_eq!(spy.asked(), [Asked::Arm(vec![new], Arming::Anew), struck_out, Asked::Disarm(ours())]);
+    let cancelled = Asked::RemoveExits(vec![key(50)]);
+    assert_eq!(spy.asked(), [Asked::Arm(vec![new], Arming::Anew), cancelled, Asked::Disarm(ours())]);
     assert_eq!(spy.since(), [Some(BLOCK_TIME)], "it waits as in any other committee");
 }
 
@@ -109,7 +109,7 @@ fn an_exit_ends_with_the_registration_it_was_asked_for_under() {
     let mut keeper = with_one_validator(folder.path(), &spy);
     keeper.arrive().unwrap();
     spy.asked();
-    let void = Asked::StrikeOutExits(vec![key(50)]);
+    let void = Asked::RemoveExits(vec![key(50)]);
     // Asked for, and void in the same block.
     let gone = vec![exit(owner(1), &FOUR, 50), removal(owner(1), &FOUR, 50)];
     keeper.apply(&events(3, gone)).unwrap();
@@ -131,7 +131,7 @@ fn an_exit_ends_with_the_registration_it_was_asked_for_under() {
 
 /// A chain that is read for the first time, beside a history that is not new, tells of removals that happened before the exit was asked for.
 #[test]
-fn removals_of_long_ago_strike_out_nothing() {
+fn removals_of_long_ago_cancel_no_exit() {
     let folder = tempfile::tempdir().unwrap();
     let spy = Spy::new();
     let mut keeper = with_one_validator(folder.path(), &spy);

@@ -16,10 +16,14 @@ use crate::schedule::begun_preferences::BegunPreferences;
 use crate::schedule::exits;
 use crate::schedule::fee_recipient_changes::FeeRecipientChanges;
 use crate::state::duty_cache::DutyCache;
+use crate::state::duty_fetcher::tests::FakeNode;
 
 /// A world whose validator's owner has asked for its exit, and its schedule.
 async fn asked() -> (World, Schedule) {
-    let world = World::new().await;
+    asked_in(World::new().await).await
+}
+
+async fn asked_in(world: World) -> (World, Schedule) {
     let context = &world.context;
     let mut directory = Directory::clone(&context.directory.load());
     directory.own.insert(public(50), Arc::new(own_validator(&world)));
@@ -97,10 +101,8 @@ async fn a_validator_that_leaves_already_is_not_asked_to_leave_once_more() {
     assert_eq!(world.context.ledger.balance().scheduled, 0);
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn a_refused_exit_is_not_offered_again_after_its_request_was_cancelled() {
-    let (world, _schedule) = asked().await;
-    says(&world, ValidatorStatus::ActiveOngoing, Epoch::FAR_FUTURE);
+/// Submits the signed exit while `meanwhile` runs; whether a beacon node took it.
+async fn is_taken(world: &World, meanwhile: impl Future<Output = ()>) -> bool {
     let scope = Scope {
         slot: world.slot,
         committee: id(),
@@ -112,10 +114,50 @@ async fn a_refused_exit_is_not_offered_again_after_its_request_was_cancelled() {
         object: ShareObject::Exit(VoluntaryExit { epoch: Epoch(1), validator_index: VALIDATOR }),
         signature: types::SignatureBytes([1; 96]),
     };
+    let (answers, ()) =
+        tokio::join!(biased; submit(&world.context, scope, Submission::Objects(vec![exit])), meanwhile);
+    answers[0].1.is_ok()
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_refused_exit_is_not_offered_again_after_its_request_was_cancelled() {
+    let (world, mut schedule) = asked().await;
+    says(&world, ValidatorStatus::ActiveOngoing, Epoch::FAR_FUTURE);
+    schedule.prepare(world.slot).await;
     let cancel = async { world.context.exits.done(world.context.exits.pending()[0]).await };
     // No beacon node answers here, so only the cancellation can end it.
-    let (answers, ()) = tokio::join!(submit(&world.context, scope, Submission::Objects(vec![exit])), cancel);
-    assert!(answers[0].1.is_err());
+    assert!(!is_taken(&world, cancel).await);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn an_exit_that_is_cancelled_while_it_waits_for_its_turn_is_not_offered() {
+    let node = FakeNode::start(public(50)).await;
+    for is_cancelled in [false, true] {
+        let (world, mut schedule) = asked_in(World::beside(&node.url, Watch::default()).await).await;
+        world.context.beacon.chain().await.unwrap();
+        says(&world, ValidatorStatus::ActiveOngoing, Epoch::FAR_FUTURE);
+        schedule.prepare(world.slot).await;
+        let exits = &world.context.exits;
+        let turns: Vec<_> = std::iter::from_fn(|| exits.offers.try_acquire().ok()).collect();
+        let meanwhile = async {
+            if is_cancelled {
+                exits.done(exits.pending()[0]).await;
+            }
+            drop(turns);
+        };
+        assert_eq!(is_taken(&world, meanwhile).await, !is_cancelled);
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn an_exit_that_reached_the_chain_before_its_request_was_cancelled_is_submitted() {
+    let (world, mut schedule) = asked().await;
+    says(&world, ValidatorStatus::ActiveOngoing, Epoch::FAR_FUTURE);
+    schedule.prepare(world.slot).await;
+    says(&world, ValidatorStatus::ActiveExiting, Epoch(9_000));
+    world.vault.remove_exits(&[public(50)]).unwrap();
+    exits::end_finished(&world.context, &schedule.routes).await;
+    assert_eq!(world.context.ledger.balance().submitted, 1);
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -133,7 +175,7 @@ async fn a_running_exit_ends_when_its_request_is_replaced_or_its_validator_remov
             directory.own.remove(&public(50));
             world.context.directory.store(Arc::new(directory));
         } else {
-            let newer = vault::PendingExit { slot: world.slot.saturating_add(9), validator: public(50) };
+            let newer = vault::PendingExit { slot: world.slot.saturating_add(32), validator: public(50) };
             world.vault.put_exit(newer).unwrap();
         }
         exits::end_finished(&world.context, &schedule.routes).await;
