@@ -5,8 +5,8 @@
 //! a queue of the same length. From there on everything is the node's own: the gate ([`operator::Gate`]), the crypto pool and validation.
 //! A message's latency ends when it is accepted and would go to its committee's mailbox.
 //!
-//! A hypervisor that takes more than a hundredth of the time decides the slowest hundredth of the messages. So the last line is the ratio
-//! of the pairs of runs in which it took less; that of all runs is printed too.
+//! A message needs several cores in turn, so even half a percent of steal time decides the slowest hundredth. The last line is therefore
+//! the ratio of the pairs of runs in which the kernel counted none; that of all runs is printed too.
 
 use std::collections::{BTreeMap, HashSet};
 use std::fmt;
@@ -19,7 +19,7 @@ use std::time::{Duration, Instant};
 use anyhow::{Context as _, Result, ensure};
 use bench::main_network::{Corpus, Gossip, Loaded, MESSAGES_PER_SECOND, MainNetwork, Message, peer_id};
 use bench::measure::Figure;
-use bench::steal::MachineTime;
+use bench::steal::steal_ticks;
 use network::EVENT_QUEUE;
 use operator::{CryptoPool, Gate, MessageHandler, ReachedBound, validate_signed};
 use tokio::sync::{Notify, mpsc};
@@ -30,10 +30,12 @@ use validation::{Context, Inbound, PeerKey, Refusal, SeenState, Topic};
 const TIMES: u32 = 10;
 /// Identities that forward the flood.
 const IDENTITIES: u8 = 50;
-/// How long a run lasts.
-const RUN: Duration = Duration::from_secs(4);
-/// Quiet runs and floods that are looked at together: the slowest hundredth of one run are seventeen messages, which say nothing.
-const GROUP: usize = 5;
+/// How long a run lasts. The shorter it is, the likelier it has no steal time.
+const RUN: Duration = Duration::from_secs(1);
+/// Duty messages in a run.
+const DUTY_MESSAGES: usize = 416;
+/// Quiet runs and floods that are looked at together: the slowest hundredth of one run are four messages, which say nothing.
+const GROUP: usize = 20;
 /// Groups, whose ratios tell how far to trust the ratio of all.
 const GROUPS: usize = 4;
 /// Groups are added up to this number, until there are as many undisturbed pairs of runs as in one group.
@@ -78,16 +80,14 @@ pub fn run(out: &mut impl Write) -> Result<()> {
     while ratios.len() < GROUPS || (!undisturbed.has(least) && ratios.len() < MOST_GROUPS) {
         let mut group = Comparison::default();
         for run in 0..GROUP {
-            let (mut pair, mut is_disturbed) = (Comparison::default(), false);
+            let (mut pair, stolen) = (Comparison::default(), steal_ticks());
             // Neither kind always comes first, so that a drift of the machine harms both.
             for is_quiet in if run % 2 == 0 { [true, false] } else { [false, true] } {
-                let start = MachineTime::now();
                 let results = runtime.block_on(bench.go(&duty, if is_quiet { &[] } else { &flood }))?;
-                is_disturbed |= MachineTime::now().is_disturbed_since(start);
                 if is_quiet { &mut pair.quiet } else { &mut pair.flood }.add(&results);
             }
             // Both or neither: a quiet run asks for less time, so it passes in moments in which a flood would not.
-            if !is_disturbed {
+            if steal_ticks() == stolen {
                 undisturbed.add(&pair);
             }
             group.add(&pair);
@@ -105,9 +105,9 @@ pub fn run(out: &mut impl Write) -> Result<()> {
     writeln!(out, "\nall runs: {all}, {:.2} to {:.2} by rows", spread.least, spread.greatest)?;
     ensure!(
         undisturbed.has(least),
-        "not measured: the hypervisor took more than 1 % of the time in nearly every run. Try again later, or on another machine"
+        "not measured: nearly every run had steal time. Try again later, or on another machine"
     );
-    writeln!(out, "runs with at most 1 % steal time: {undisturbed}")?;
+    writeln!(out, "runs without steal time: {undisturbed}")?;
     let (relayed, dropped) = (percentile(&undisturbed.flood.relayed, 99), undisturbed.flood.dropped());
     writeln!(out, "p99 of the messages that were only relayed in them: {relayed:.0} us")?;
     ensure!(dropped == 0, "{dropped} messages of the flood were dropped instead of validated");
@@ -178,7 +178,8 @@ impl Delivery {
 /// The messages of the operator's committees, by honest peers.
 fn duty_messages(messages: &[Message], gossip: &Gossip) -> Result<Vec<Delivery>> {
     let own = messages.iter().filter(|message| message.committee % OWN_COMMITTEES == 0);
-    own.enumerate()
+    own.take(DUTY_MESSAGES)
+        .enumerate()
         .map(|(number, message)| Delivery::new(message, gossip, gossip.forwarder(message.committee, number)?))
         .collect()
 }
