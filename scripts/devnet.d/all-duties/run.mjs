@@ -60,13 +60,16 @@ const settled = (name, forks) => ({ ...ALL_DUTIES, name, forks, doppelganger: []
  * @property {(net: Network, secondsPerSlot: number) => Promise<unknown>} [before]
  * @property {(layout: Layout) => BeaconOptions} [beaconOptions]
  * @property {number} [secondsPerSlot]
+ * @property {number} [minSecondsPerSlot] the command line may ask for more
  * @property {boolean} [isOnRequest] it runs only when it is named
  * @property {boolean} [isOpenEnded] its length is configurable, so a run with it has no deadline
  */
 
 /** @type {Record<string, Part>} */
 export const PARTS = {
-  chain: { plan: ALL_DUTIES, run: runChain, tools: ["listener"] },
+  // Before Boole each of some 40 aggregates and contributions is a consensus of its own. With the beacon nodes' verification, two processors
+  // need 1.5 s for them, and they must be done within the last third of the slot.
+  chain: { plan: ALL_DUTIES, run: runChain, tools: ["listener"], minSecondsPerSlot: 5 },
   blinded: { plan: settled("blinded", { fulu: 3, boole: 1 }), run: runBlinded, beaconOptions: () => ({ isBlinded: true }) },
   relay: { plan: { ...settled("relay", { fulu: 0, boole: 1 }), asksBuilder: true }, run: runRelay, before: beforeRelay, beaconOptions: (layout) => ({ builder: layout.relayUrl }) },
   faults: { plan: settled("faults", { fulu: 0, boole: 1 }), needs: faketimeLibrary, run: runFaults, tools: ["traitor"] },
@@ -99,7 +102,7 @@ const SLOW = { plan: { ...settled("slow", { fulu: 0, boole: 1 }), timeouts: PUBL
  */
 async function runPart(name, { part, options, program, report, step }) {
   const { dir, basePort, binary } = options;
-  const { secondsPerSlot = options.secondsPerSlot, tools = [] } = part;
+  const { minSecondsPerSlot = 0, secondsPerSlot = Math.max(options.secondsPerSlot, minSecondsPerSlot), tools = [] } = part;
   const layout = new Layout({ dir, basePort, plan: part.plan });
   const net = new Network({ layout, program, report });
   try {
