@@ -36,7 +36,7 @@ Example:
 
 Exit codes:
   0 restored   1 failed   2 command line, configuration or a damaged backup
-  3 a node runs here, or the folder has a newer history, another operator or another chain")]
+  3 the folder is in use, or has a newer history, another operator or another chain")]
 pub struct RestoreArgs {
     /// A file of `capstan backup`
     #[arg(value_name = "FILE")]
