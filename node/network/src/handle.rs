@@ -125,7 +125,7 @@ impl NetworkHandle {
             }
             mpsc::error::TrySendError::Closed(_) => PublishError::Stopped,
         })?;
-        answer.await.map_err(|_| PublishError::Stopped)?
+        answer_or_stop(answer, &self.publications).await.ok_or(PublishError::Stopped)?
     }
 
     /// Passes the verdict on a message. Never waits.
@@ -258,10 +258,59 @@ impl NetworkHandle {
     async fn ask<T>(&self, command: impl FnOnce(oneshot::Sender<T>) -> Command) -> Result<T, CommandError> {
         let (reply, answer) = oneshot::channel();
         self.send(command(reply)).await?;
-        answer.await.map_err(|_| CommandError::Stopped)
+        answer_or_stop(answer, &self.commands).await.ok_or(CommandError::Stopped)
     }
 
     async fn send(&self, command: Command) -> Result<(), CommandError> {
         self.commands.send(command).await.map_err(|_| CommandError::Stopped)
+    }
+}
+
+/// Waits for the answer to a request in `queue`; `None` if the network task ends first.
+///
+/// Waiting for `answer` alone could last for ever: a request that arrives while the task drops its receiver stays in the queue, with
+/// its reply channel open, for as long as a handle exists.
+async fn answer_or_stop<T, R>(mut answer: oneshot::Receiver<T>, queue: &mpsc::Sender<R>) -> Option<T> {
+    tokio::select! {
+        biased;
+        answered = &mut answer => answered.ok(),
+        // The task may have answered just before it ended.
+        () = queue.closed() => answer.try_recv().ok(),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::pin::pin;
+    use std::task::Poll;
+
+    use futures::poll;
+    use types::SubnetId;
+
+    use super::*;
+
+    #[tokio::test]
+    async fn a_request_left_in_the_queue_of_a_stopped_network_fails() {
+        let (publications, mut published) = mpsc::channel(1);
+        let (commands, mut commanded) = mpsc::channel(1);
+        let handle = NetworkHandle {
+            peer_id: PeerId::random(),
+            address: Multiaddr::empty(),
+            publications,
+            commands,
+            record: watch::channel(String::new()).1,
+            connected: watch::channel(0).1,
+            drops: Arc::default(),
+        };
+        let topic = Topic { fork: SsvFork::Alan, subnet: SubnetId::new(114).unwrap() };
+        let (mut publish, mut peers) = (pin!(handle.publish(topic, &b"late"[..])), pin!(handle.peers()));
+        assert!(poll!(&mut publish).is_pending() && poll!(&mut peers).is_pending());
+
+        // Closed but not emptied: how a queue is left when a request arrives while its receiver is dropped.
+        published.close();
+        commanded.close();
+
+        assert_eq!(poll!(publish), Poll::Ready(Err(PublishError::Stopped)));
+        assert!(matches!(poll!(peers), Poll::Ready(Err(CommandError::Stopped))));
     }
 }

@@ -283,8 +283,8 @@ async fn a_taken_port_is_named() {
 async fn nothing_works_after_the_end_and_nothing_hangs() {
     let (first, mut second) = pair().await;
     within(first.handle.shutdown()).await;
-    assert_eq!(first.handle.publish(topic(114), &b"late"[..]).await, Err(PublishError::Stopped));
-    assert!(first.handle.peers().await.is_err());
+    assert_eq!(within(first.handle.publish(topic(114), &b"late"[..])).await, Err(PublishError::Stopped));
+    assert!(within(first.handle.peers()).await.is_err());
     within(first.handle.shutdown()).await;
     second.until(|event| matches!(event, NetworkEvent::PeerDisconnected { .. }).then_some(())).await;
 }
