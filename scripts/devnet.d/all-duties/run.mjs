@@ -34,7 +34,7 @@ import { UPKEEP, countOfChanges, runUpkeep } from "./upkeep.mjs";
 /** @import { BeaconOptions } from "../setup/consensus.mjs" */
 /** @import { Fault } from "./faults.mjs" */
 
-/** All parts together, builds included where nothing has changed. */
+/** All parts together, without the builds before them. */
 const DEADLINE_SECONDS = 4_200;
 
 /**
@@ -98,16 +98,15 @@ const SLOW = { plan: { ...settled("slow", { fulu: 0, boole: 1 }), timeouts: PUBL
 
 /**
  * @param {string} name
- * @param {{ part: Part, options: Options, program: string, report: Report, step: (text: string) => void }} run
+ * @param {{ part: Part, options: Options, program: string, tools: Record<string, string>, report: Report, step: (text: string) => void }} run
  */
-async function runPart(name, { part, options, program, report, step }) {
-  const { dir, basePort, binary } = options;
-  const { minSecondsPerSlot = 0, secondsPerSlot = Math.max(options.secondsPerSlot, minSecondsPerSlot), tools = [] } = part;
+async function runPart(name, { part, options, program, tools, report, step }) {
+  const { dir, basePort } = options;
+  const { minSecondsPerSlot = 0, secondsPerSlot = Math.max(options.secondsPerSlot, minSecondsPerSlot) } = part;
   const layout = new Layout({ dir, basePort, plan: part.plan });
-  const net = new Network({ layout, program, report });
+  const net = new Network({ layout, program, report, tools });
   try {
     clearFolder(layout, net.processes);
-    for (const tool of tools) net.tools[tool] = await buildTool(tool, binary);
     await part.before?.(net, secondsPerSlot);
     await net.start({ secondsPerSlot, step, beaconOptions: part.beaconOptions?.(layout) });
     await part.run(net, options);
@@ -123,7 +122,6 @@ async function runPart(name, { part, options, program, report, step }) {
  * @param {Options & { parts: string[], isSlow: boolean }} options
  */
 export async function runAllDuties({ parts, isSlow, ...options }) {
-  const started = Date.now();
   const report = new Report();
   const step = stepPrinter();
   /** @type {[string, Part][]} */
@@ -132,9 +130,13 @@ export async function runAllDuties({ parts, isSlow, ...options }) {
   if (running.length > 0) throw new Error(`a network is running in this folder (${running.join(", ")}): scripts/devnet down ends it`);
   for (const [, part] of chosen) part.needs?.();
   const program = await buildProgram("capstan", { given: options.binary, step });
+  /** @type {Record<string, string>} */
+  const tools = {};
+  for (const tool of chosen.flatMap(([, part]) => part.tools ?? [])) tools[tool] ??= await buildTool(tool, options.binary);
+  const started = Date.now();
   for (const [name, part] of chosen) {
     const before = Date.now();
-    await runPart(name, { part, options, program, report, step });
+    await runPart(name, { part, options, program, tools, report, step });
     report.note(`the part ${name} took ${Math.round((Date.now() - before) / 1000)} s`);
   }
   const seconds = Math.round((Date.now() - started) / 1000);
