@@ -8,7 +8,7 @@ use std::{fs, io, thread};
 
 use migrations::Table;
 
-use crate::{SledFile, StoreError};
+use crate::{SledFile, StoreError, presence};
 
 /// Copies that are taken before the file counts as damaged, and the pause between them.
 const ATTEMPTS: u32 = 8;
@@ -22,7 +22,7 @@ impl<T: Table + Ord> SledFile<T> {
     pub fn open_copy(from: &Path, to: &Path) -> Result<Self, StoreError> {
         let file = T::LINEAGE.file;
         let (original, copy) = (from.join(file.name()), to.join(file.name()));
-        if !original.join("db").is_file() {
+        if !presence::is_file(&original.join("db"), file)? {
             return Err(StoreError::Missing { file, path: original });
         }
         let failed = |source| StoreError::Io { file, action: "copying", path: copy.clone(), source };

@@ -36,6 +36,7 @@ mod frame;
 mod head;
 mod lock;
 mod migrate;
+mod presence;
 mod redb_file;
 mod sled_file;
 

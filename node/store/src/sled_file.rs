@@ -26,7 +26,7 @@ use crate::contain::contained;
 use crate::head::{FileId, Generation, HEAD_KEY, HEAD_TABLE, Head, Tally};
 use crate::lock::{FileLock, Witness, create_folder, sync_folder};
 use crate::migrate::{is_outdated, refuse_newer, step_failed};
-use crate::{StoreError, frame};
+use crate::{StoreError, frame, presence};
 
 /// Page cache of one file, bytes. What is read while a node runs are rows of the last slots; the registry is in memory as a whole.
 const CACHE_BYTES: u64 = 16 * 1024 * 1024;
@@ -64,7 +64,7 @@ impl<T: Table + Ord> SledFile<T> {
     /// Every variant of [`StoreError`].
     pub fn open_existing(folder: &Path) -> Result<Self, StoreError> {
         let path = folder.join(T::LINEAGE.file.name());
-        if !path.join("db").is_file() {
+        if !presence::is_file(&path.join("db"), T::LINEAGE.file)? {
             return Err(StoreError::Missing { file: T::LINEAGE.file, path });
         }
         Self::open(folder)
@@ -74,7 +74,7 @@ impl<T: Table + Ord> SledFile<T> {
         create_folder(folder, lineage.file)?;
         let lock = FileLock::take(folder, lineage.file)?;
         let path = folder.join(lineage.file.name());
-        let witness = if path.join("db").is_file() { lock.witness() } else { None };
+        let witness = if presence::is_file(&path.join("db"), lineage.file)? { lock.witness() } else { None };
         let engine = contained(lineage.file, || Engine::open(&path, lineage.file))?;
         sync_folder(&path, lineage.file)?;
         sync_folder(folder, lineage.file)?;

@@ -23,7 +23,7 @@ use crate::contain::contained;
 use crate::head::{FileId, Generation, Head};
 use crate::lock::{FileLock, Witness, create_folder, sync_folder};
 use crate::migrate::is_outdated;
-use crate::{DatabaseFile, StoreError};
+use crate::{DatabaseFile, StoreError, presence};
 
 /// An open redb file whose tables are `T`. Transactions are made one at a time, reads from any thread.
 pub struct RedbFile<T> {
@@ -66,7 +66,7 @@ impl<T: Table> RedbFile<T> {
     /// Every variant of [`StoreError`].
     pub fn open_existing(folder: &Path) -> Result<Self, StoreError> {
         let path = folder.join(format!("{}.redb", T::LINEAGE.file));
-        if !path.is_file() {
+        if !presence::is_file(&path, T::LINEAGE.file)? {
             return Err(StoreError::Missing { file: T::LINEAGE.file, path });
         }
         Self::open(folder)
@@ -89,7 +89,7 @@ impl<T: Table> RedbFile<T> {
         create_folder(folder, file)?;
         let lock = FileLock::take(folder, file)?;
         let path = folder.join(format!("{file}.redb"));
-        if path.symlink_metadata().is_err() {
+        if !presence::is_taken(&path, file)? {
             create(&path, file)?;
         }
         let database = contained(file, || builder().create(&path).map_err(|error| open_failed(file, error)))?;

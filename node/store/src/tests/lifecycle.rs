@@ -49,6 +49,18 @@ fn a_sled_file_whose_settings_were_cut_short_at_its_creation_opens() {
 }
 
 #[test]
+fn a_database_that_cannot_be_looked_up_is_not_missing() {
+    let (folder, copy) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
+    // A link to itself makes the lookup fail, as a bad disk would.
+    for name in ["history.redb", "journal"] {
+        std::os::unix::fs::symlink(name, folder.path().join(name)).unwrap();
+    }
+    assert!(matches!(HistoryDb::open_existing(folder.path()), Err(StoreError::Io { .. })));
+    assert!(matches!(JournalDb::open_existing(folder.path()), Err(StoreError::Io { .. })));
+    assert!(matches!(JournalDb::open_copy(folder.path(), copy.path()), Err(StoreError::Io { .. })));
+}
+
+#[test]
 fn the_last_change_of_a_row_in_a_batch_counts() {
     let folder = tempfile::tempdir().unwrap();
     let db = RegistryDb::open(folder.path()).unwrap();
