@@ -113,12 +113,11 @@ fn write_synced(path: &Path, content: &[u8]) -> io::Result<()> {
 /// Gives the file its name, unless the name was taken meanwhile. A file system without hard links gets a rename.
 fn publish(beside: &Path, path: &Path) -> io::Result<()> {
     match fs::hard_link(beside, path) {
-        Err(error) if error.kind() != io::ErrorKind::AlreadyExists => {
-            if path.symlink_metadata().is_ok() {
-                return Err(io::ErrorKind::AlreadyExists.into());
-            }
-            fs::rename(beside, path)
-        }
+        Err(error) if error.kind() != io::ErrorKind::AlreadyExists => match path.symlink_metadata() {
+            Ok(_) => Err(io::ErrorKind::AlreadyExists.into()),
+            Err(error) if error.kind() == io::ErrorKind::NotFound => fs::rename(beside, path),
+            Err(error) => Err(error),
+        },
         other => other,
     }
 }

@@ -36,7 +36,7 @@ impl Snapshot {
         }
         let hash = self.block_hash.ok_or(SnapshotError::File("the hash of its block is not known"))?;
         let place = data.join(DatabaseFile::Registry.name());
-        if place.exists() {
+        if place.try_exists()? {
             return Err(SnapshotError::Present { path: place.display().to_string() });
         }
         // What an earlier registry left half-read does not know of this snapshot.

@@ -154,7 +154,7 @@ fn print(event: &Event, out: Output) -> io::Result<()> {
 
 fn load_cursor(file: &Path) -> anyhow::Result<Option<Start>> {
     let refused = |why: String| usage(format!("--cursor-file {}: {why}", file.display()));
-    if !file.exists() {
+    if !file.try_exists().map_err(|error| refused(error.to_string()))? {
         return Ok(None);
     }
     let text = text::read(file, MAX_CURSOR_FILE).map_err(|error| refused(error.to_string()))?;

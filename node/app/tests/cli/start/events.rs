@@ -41,6 +41,9 @@ fn readers_continue_after_a_crash_and_only_the_token_acts() {
     assert_eq!(events(&place, &["--type", "duties"]).code, 2);
     assert!(parsed(&events(&place, &["--json", "subscribers"]).stdout)["subscribers"].is_array());
     assert_eq!(events(&place, &["--follow", "subscribers"]).code, 2);
+    // A cursor file that cannot be looked up is not a first run.
+    std::os::unix::fs::symlink("loop", place.path("loop")).unwrap();
+    assert_eq!(events(&place, &["--cursor-file", "loop"]).code, 2);
     let unread = || parsed(&events(&place, &["--type", "log", "--cursor-file", "cursor", "--json"]).stdout);
     let (id, first) = (test_event(&place), unread());
     assert_eq!(first["id"], id);
