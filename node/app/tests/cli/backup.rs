@@ -137,8 +137,12 @@ fn a_restore_removes_what_a_killed_one_left_but_not_what_a_running_one_uses() {
     let place = Place::new();
     signed(&place.path("old"), 7, &[20]);
     place.json(&["backup", "--data-dir", "old", "--out", "saved.tar"]);
-    let left = place.path("data/.capstan-Ab3dEf");
+    let left = place.path("data/.capstan-restore-Ab3dEf");
     fs::create_dir_all(left.join("journal")).unwrap();
+    let foreign = [".capstan-old", ".capstan-backup-Ab3dEf"].map(|name| place.path("data").join(name));
+    for folder in &foreign {
+        fs::create_dir(folder).unwrap();
+    }
     let restore = ["restore", "saved.tar", "--data-dir", "data"];
 
     let running = fs::File::open(place.path("data")).unwrap();
@@ -148,4 +152,5 @@ fn a_restore_removes_what_a_killed_one_left_but_not_what_a_running_one_uses() {
     running.unlock().unwrap();
     place.json(&restore);
     assert!(!left.exists());
+    assert!(foreign.iter().all(|folder| folder.exists()));
 }

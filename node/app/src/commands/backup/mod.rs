@@ -21,9 +21,6 @@ const OPERATOR_KEY: &str = "operator.key";
 const REGISTRY: &str = store::DatabaseFile::Registry.name();
 const JOURNAL: &str = store::DatabaseFile::Journal.name();
 
-/// How the name of a work folder begins.
-const WORK_PREFIX: &str = ".capstan-";
-
 /// The files of a configuration that a backup holds, by their names in it.
 fn saved_files(Loaded { config, .. }: &Loaded) -> impl Iterator<Item = (&'static str, &PathBuf)> {
     let files = [
@@ -45,12 +42,15 @@ fn unsaved_files(loaded: &Loaded) -> impl Iterator<Item = PathBuf> {
         .filter(|path| saved_files(loaded).all(|(_, saved)| saved != path))
 }
 
+/// Whether there is such a file. A lookup that fails is an error, so that nothing is left out or left unchecked because of it.
+fn exists(path: &Path) -> anyhow::Result<bool> {
+    path.try_exists().with_context(|| format!("cannot read {}: check it and its permissions", path.display()))
+}
+
 /// A private folder on the same file system, removed on drop.
-fn work_folder(inside: &Path) -> anyhow::Result<TempDir> {
-    let made = tempfile::Builder::new()
-        .prefix(WORK_PREFIX)
-        .permissions(Permissions::from_mode(0o700))
-        .tempdir_in(inside);
+fn work_folder(inside: &Path, prefix: &str) -> anyhow::Result<TempDir> {
+    let made =
+        tempfile::Builder::new().prefix(prefix).permissions(Permissions::from_mode(0o700)).tempdir_in(inside);
     made.with_context(|| {
         format!("cannot write in {}: check the folder and its permissions", inside.display())
     })

@@ -13,7 +13,7 @@ use vault::HistoryBackup;
 
 use super::archive::Archive;
 use super::{
-    CONFIG, HISTORY, JOURNAL, OPERATOR_KEY, REGISTRY, WORK_PREFIX, saved_files, unsaved_files, work_folder,
+    CONFIG, HISTORY, JOURNAL, OPERATOR_KEY, REGISTRY, exists, saved_files, unsaved_files, work_folder,
 };
 use crate::commands::node_args::NodeArgs;
 use crate::config::Loaded;
@@ -21,6 +21,9 @@ use crate::exit::{decide, usage};
 use crate::output::Output;
 use crate::words::{by_count, plural};
 use crate::{databases, files, operator_key, text};
+
+/// How the name of a work folder begins. A restore deletes such folders, so nothing else may be named like this.
+const WORK_PREFIX: &str = ".capstan-restore-";
 
 /// `capstan restore`
 #[derive(Debug, Args)]
@@ -83,7 +86,10 @@ pub fn run(args: &RestoreArgs, out: Output) -> anyhow::Result<()> {
 
 /// Key files that do not state their public key pass; the registry refuses a wrong one at the start.
 fn refuse_other_operator(archive: &Archive, path: &Path) -> anyhow::Result<()> {
-    let Some(saved) = archive.read(OPERATOR_KEY)?.filter(|_| path.exists()) else { return Ok(()) };
+    let Some(saved) = archive.read(OPERATOR_KEY)? else { return Ok(()) };
+    if !exists(path)? {
+        return Ok(());
+    }
     let saved = OperatorKeyFile::parse(&text::decode(saved)?)?.public_key();
     if saved.zip(operator_key::parse(path)?.public_key()).is_some_and(|(saved, here)| saved != here) {
         return Err(decide(format!(
@@ -120,7 +126,7 @@ fn remove_old_work(folder: &Path, own: &Path) -> anyhow::Result<()> {
 impl Restored {
     fn file(&mut self, archive: &Archive, name: &str, path: &Path) -> anyhow::Result<()> {
         let list = match archive.read(name)? {
-            _ if path.exists() => &mut self.kept,
+            _ if exists(path)? => &mut self.kept,
             None => &mut self.missing,
             Some(content) => {
                 files::create_folder(&files::folder_of(path))?;
@@ -147,7 +153,7 @@ impl Restored {
         let shown = folder.display();
         files::create_folder(folder)?;
         let claimed = claim(folder)?;
-        let work = work_folder(folder)?;
+        let work = work_folder(folder, WORK_PREFIX)?;
         let work = work.path();
         if fs::metadata(work)?.uid() == 0 && fs::metadata(folder)?.uid() != 0 {
             return Err(usage(format!(
@@ -179,7 +185,7 @@ impl Restored {
 
         let _locked = self.history(archive, folder, out)?;
         // A newer registry would never tell the restored history of the shares and exits in between.
-        if folder.join(REGISTRY).exists() {
+        if exists(&folder.join(REGISTRY))? {
             fs::rename(folder.join(REGISTRY), work.join("replaced"))?;
         }
         for name in unpacked {
@@ -202,7 +208,7 @@ impl Restored {
         let shown = path.display();
         let saved: HistoryBackup = match archive.read(HISTORY)? {
             Some(bytes) => serde_json::from_slice(&bytes).context("the backup's signing history")?,
-            None if path.exists() => {
+            None if exists(&path)? => {
                 return Err(decide(format!(
                     "the backup has no signing history, and there is {shown}: check data_dir"
                 )));

@@ -13,7 +13,7 @@ use tempfile::NamedTempFile;
 use vault::HistoryBackup;
 
 use super::archive::{Archive, Writer};
-use super::{CONFIG, HISTORY, JOURNAL, OPERATOR_KEY, saved_files, unsaved_files, work_folder};
+use super::{CONFIG, HISTORY, JOURNAL, OPERATOR_KEY, exists, saved_files, unsaved_files, work_folder};
 use crate::commands::history;
 use crate::commands::node_args::NodeArgs;
 use crate::control::Request;
@@ -22,6 +22,9 @@ use crate::exit::{decide, usage};
 use crate::output::Output;
 use crate::words::plural;
 use crate::{files, operator_key};
+
+/// How the name of a work folder begins.
+const WORK_PREFIX: &str = ".capstan-backup-";
 
 /// `capstan backup`
 #[derive(Debug, Args)]
@@ -77,7 +80,7 @@ pub fn run(args: &BackupArgs, out: Output) -> anyhow::Result<()> {
         }
     }
     let beside = files::folder_of(&args.out);
-    let work = work_folder(&beside)?;
+    let work = work_folder(&beside, WORK_PREFIX)?;
     let mut writer = Writer::new(NamedTempFile::new_in(&work)?);
 
     // The history comes last: it must know every share and exit that the saved registry has read.
@@ -96,7 +99,7 @@ pub fn run(args: &BackupArgs, out: Output) -> anyhow::Result<()> {
     for (name, path) in
         args.node.config.iter().map(|path| (CONFIG, path)).chain(config.iter().flat_map(saved_files))
     {
-        if name != OPERATOR_KEY && !path.exists() {
+        if name != OPERATOR_KEY && !exists(path)? {
             out.note(format_args!("warning: there is no {}", path.display()));
             continue;
         }
