@@ -201,7 +201,7 @@ impl FailureReason {
                 "The last validator of this committee left the contract while the duty was running."
             }
             Self::ExitCancelled => {
-                "Before this exit was complete, the owner removed the validator or requested its exit again in a later epoch, or a reorganisation undid the request."
+                "The owner removed the validator, or requested its exit again in a later epoch, before this exit was complete."
             }
             Self::PreSignaturesMissing => {
                 "Too few operators sent their partial signature of the selection or the randomness, so the duty could not begin."

@@ -330,7 +330,6 @@ impl Keeper {
 
     /// Goes back to a block that is kept, taking back what was changed after it.
     pub(crate) fn roll_back(&mut self, ancestor: BlockRef) -> Result<Report, KeeperError> {
-        self.remove_orphaned_exits(ancestor)?;
         let mut work = Work::default();
         let later: Vec<u64> =
             self.undo.range(ancestor.number.saturating_add(1)..).map(|(at, _)| *at).collect();

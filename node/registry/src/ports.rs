@@ -126,7 +126,7 @@ pub trait Armer: Send + Sync {
     /// As [`Armer::arm`].
     fn disarm(&self, places: &[SharePlace]) -> Result<(), ArmFailed>;
 
-    /// Cancels the exits that were asked for of validators which are removed now, or in blocks that left the chain, durably and idempotently. Called before
+    /// Cancels the exits that were asked for of validators which are removed now, durably and idempotently. Called before
     /// [`Armer::keep_exits`].
     ///
     /// # Errors

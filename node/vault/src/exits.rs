@@ -130,7 +130,7 @@ impl Vault {
         })
     }
 
-    /// Removes the requests of these validators: a request must not carry over to a new registration, or to another branch of the chain.
+    /// Removes the requests of validators that were removed from the contract: a request must not carry over to a new registration.
     ///
     /// # Errors
     /// A failure of the history. The requests are still held then.

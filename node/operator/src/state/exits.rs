@@ -12,7 +12,7 @@
 //! * A request is done when a beacon node took the exit, or when the chain knows of it by whatever way ([`crate::schedule::exits`]): the others may have
 //!   completed it without this node, which then waits for partial signatures that nobody sends again.
 //! * With the registration of its validator a request ends too: the history removes it, and what is pending here follows. So does one that a request
-//!   of a later epoch replaces, or whose block leaves the chain.
+//!   of a later epoch replaces.
 //! * Of foreign validators the requests are counted for [`KEPT_SLOTS`] slots: validation accepts messages of announced exits only.
 //!
 //! **Bounds**: requests of our validators are bounded by the history ([`vault::MAX_PENDING`]), announcements by [`ANNOUNCED`]; beyond
@@ -178,7 +178,7 @@ impl Exits {
         is_time
     }
 
-    /// Forgets the requests that the history holds no more: their validators were removed, their blocks left the chain, or newer requests took their place.
+    /// Forgets the requests that the history holds no more: their validators were removed, or newer requests took their place.
     /// Returns those whose duties were begun.
     pub(crate) async fn follow_history(self: &Arc<Self>) -> Vec<(PendingExit, ExitDuty)> {
         let known = self.pending();

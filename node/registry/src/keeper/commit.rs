@@ -1,6 +1,6 @@
 //! Everything that must hold before blocks count as applied: shares armed, exits kept, rows and cursor as one.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use store::{Batch, RegistryTable};
@@ -8,7 +8,6 @@ use types::PublicKeyBytes;
 
 use super::work::{Work, lost_share, returned};
 use super::{Keeper, KeeperError, SKIPPED_KEPT, UNDO_BLOCKS};
-use crate::activity::Action;
 use crate::binding;
 use crate::db::{self, UndoBlock};
 use crate::digest::RowsDigest;
@@ -111,23 +110,6 @@ impl Keeper {
             return Ok(());
         }
         self.setup.armer.remove_exits(&removed).map_err(KeeperError::Exits)
-    }
-
-    /// Cancels the exits that were requested only in blocks after `ancestor`. The new branch may request them in another block, and so for
-    /// another slot: if the old request stayed, operators that never saw it would sign for one slot and this node for the other.
-    pub(super) fn remove_orphaned_exits(&self, ancestor: BlockRef) -> Result<(), KeeperError> {
-        let mut first_blocks = BTreeMap::new();
-        for (place, entry) in self.activity.entries.iter() {
-            if let Action::ValidatorExited { validator, .. } = entry.action {
-                first_blocks.entry(validator).or_insert(place.block);
-            }
-        }
-        first_blocks
-            .retain(|validator, block| *block > ancestor.number && self.state.shares.contains_key(validator));
-        if first_blocks.is_empty() || self.first_reading {
-            return Ok(());
-        }
-        self.setup.armer.remove_exits(&Vec::from_iter(first_blocks.into_keys())).map_err(KeeperError::Exits)
     }
 
     fn keep_exits(&self, exits: &[ExitRequest]) -> Result<(), KeeperError> {

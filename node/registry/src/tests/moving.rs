@@ -129,28 +129,6 @@ fn an_exit_ends_with_the_registration_it_was_asked_for_under() {
     assert_eq!(keeper.cursor(), Some(at(5)));
 }
 
-#[test]
-fn an_exit_ends_when_its_only_request_leaves_the_chain() {
-    let folder = tempfile::tempdir().unwrap();
-    let spy = Spy::new();
-    let mut keeper = with_one_validator(folder.path(), &spy);
-    keeper.arrive().unwrap();
-    for number in [3, 4] {
-        keeper.apply(&events(number, vec![exit(owner(1), &FOUR, 50)])).unwrap();
-    }
-    spy.asked();
-    keeper.roll_back(at(3)).unwrap();
-    assert_eq!(spy.asked(), [], "the first request is still in the chain");
-    // The reorganisation waits for the history.
-    spy.fail(true);
-    assert!(matches!(keeper.roll_back(at(2)), Err(KeeperError::Exits(_))));
-    assert_eq!(keeper.cursor(), Some(at(3)));
-    spy.fail(false);
-    spy.asked();
-    keeper.roll_back(at(2)).unwrap();
-    assert_eq!(spy.asked(), [Asked::RemoveExits(vec![key(50)])]);
-}
-
 /// A chain that is read for the first time, beside a history that is not new, tells of removals that happened before the exit was asked for.
 #[test]
 fn removals_of_long_ago_cancel_no_exit() {
