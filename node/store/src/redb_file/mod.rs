@@ -16,6 +16,8 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use migrations::{Lineage, Row, Table};
 use redb::{Database, StorageBackend};
+use rustix::fs::{CWD, RenameFlags, renameat_with};
+use rustix::io::Errno;
 
 use self::engine::{Engine, Written, builder, check_integrity, open_failed};
 pub use self::transaction::Transaction;
@@ -36,13 +38,27 @@ pub struct RedbFile<T> {
 
 /// Makes an empty file. The engine writes its magic number last, and a file without it cannot be told from a damaged one. So the file
 /// gets its name only when it is whole.
-fn create(path: &Path, file: DatabaseFile) -> Result<(), StoreError> {
+pub(crate) fn create(path: &Path, file: DatabaseFile) -> Result<(), StoreError> {
     let draft = path.with_extension("redb.new");
     let failed = |source| StoreError::Io { file, action: "creating", path: draft.clone(), source };
     // Empties the draft of an earlier attempt.
     fs::File::create(&draft).map_err(failed)?;
     contained(file, || builder().create(&draft).map(drop).map_err(|error| open_failed(file, error)))?;
-    fs::rename(&draft, path).map_err(failed)
+    // Should the lookup before this have been wrong, the file that is there stays.
+    match renameat_with(CWD, &draft, CWD, path, RenameFlags::NOREPLACE) {
+        // Some file systems do not know the flag.
+        Err(Errno::INVAL | Errno::NOSYS | Errno::NOTSUP) => fs::rename(&draft, path).map_err(failed),
+        renamed => renamed.map_err(|error| failed(error.into())),
+    }
+}
+
+/// Opens a file that [`create`] made. One that is empty, or a link that leads nowhere, has lost its content and is not begun anew.
+fn open_created(path: &Path, file: DatabaseFile) -> Result<Database, StoreError> {
+    let failed = |source| StoreError::Io { file, action: "opening", path: path.to_owned(), source };
+    if path.metadata().map_err(failed)?.len() == 0 {
+        return Err(StoreError::damaged(file, "the file is empty"));
+    }
+    contained(file, || builder().open(path).map_err(|error| open_failed(file, error)))
 }
 
 struct Writer {
@@ -92,7 +108,7 @@ impl<T: Table> RedbFile<T> {
         if !presence::is_taken(&path, file)? {
             create(&path, file)?;
         }
-        let database = contained(file, || builder().create(&path).map_err(|error| open_failed(file, error)))?;
+        let database = open_created(&path, file)?;
         sync_folder(folder, file)?;
         // Closing a file that was found damaged may panic too.
         contained(file, || Self::adopt(database, Some(lock), lineage))

@@ -169,6 +169,29 @@ fn a_file_that_is_no_database_is_explained() {
 }
 
 #[test]
+fn a_history_that_was_emptied_or_is_out_of_reach_is_not_begun_anew() {
+    let folder = tempfile::tempdir().unwrap();
+    let (path, target) = (folder.path().join("history.redb"), folder.path().join("on another volume"));
+    fs::write(&path, []).unwrap();
+    assert!(matches!(HistoryDb::open(folder.path()), Err(StoreError::Damaged { .. })));
+
+    fs::remove_file(&path).unwrap();
+    std::os::unix::fs::symlink(&target, &path).unwrap();
+    assert!(matches!(HistoryDb::open(folder.path()), Err(StoreError::Io { .. })));
+    assert!(!target.exists());
+}
+
+#[test]
+fn creating_a_history_never_replaces_one() {
+    let folder = tempfile::tempdir().unwrap();
+    write_history(folder.path());
+    let path = folder.path().join("history.redb");
+    let before = fs::read(&path).unwrap();
+    assert!(crate::redb_file::create(&path, DatabaseFile::History).is_err());
+    assert!(fs::read(&path).unwrap() == before);
+}
+
+#[test]
 fn the_message_says_what_to_do() {
     let damaged = |file| StoreError::Damaged { file, detail: "x".to_owned() }.to_string();
     assert!(damaged(DatabaseFile::Registry).contains("rebuilt from the chain"));
