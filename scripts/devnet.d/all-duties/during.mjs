@@ -13,6 +13,8 @@ import { claimSelected, dutiesSeen } from "./ledger-claims.mjs";
 /** Operators that no fault strikes: their ledgers are read, and of the one with the wrong clock. Operator 4 is in every cluster. */
 export const HEALTHY = [3, 4, 7];
 const EPOCHS_EACH = 2;
+/** The part of a slot by which its block is made. */
+const AFTER_THE_BLOCK = 0.5;
 /** @typedef {{ done: number, votes: number, blocks: number, sync: number, aggregates: number }} Limits */
 
 /**
@@ -42,7 +44,10 @@ export async function during(net, { begin, look, end }) {
   const window = windowOf(epoch + 1, epoch + EPOCHS_EACH);
   try {
     await net.reach(window.to);
-    return { window, seen: await look?.() };
+    const seen = await look?.();
+    // The last slot's aggregates may still be on their way into the next block; stopping and starting programs now would make them late.
+    await net.reach(window.to + 1, AFTER_THE_BLOCK);
+    return { window, seen };
   } finally {
     await end?.();
   }
