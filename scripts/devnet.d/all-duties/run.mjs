@@ -1,4 +1,5 @@
 // `check --all-duties`: each part brings its own network up from nothing and down again.
+import { cpSync, existsSync, rmSync } from "node:fs";
 import { runFinality } from "../events/finality.mjs";
 import { natsServer } from "../events/nats.mjs";
 import { INSTALL, beforeInstall, needsContainers, runInstall } from "../install/run.mjs";
@@ -105,8 +106,11 @@ async function runPart(name, { part, options, program, tools, report, step }) {
   const { minSecondsPerSlot = 0, secondsPerSlot = Math.max(options.secondsPerSlot, minSecondsPerSlot) } = part;
   const layout = new Layout({ dir, basePort, plan: part.plan });
   const net = new Network({ layout, program, report, tools });
+  const failedBefore = report.failed;
+  const kept = layout.path("failed", name);
   try {
     clearFolder(layout, net.processes);
+    rmSync(kept, { recursive: true, force: true });
     await part.before?.(net, secondsPerSlot);
     await net.start({ secondsPerSlot, step, beaconOptions: part.beaconOptions?.(layout) });
     await part.run(net, options);
@@ -114,6 +118,11 @@ async function runPart(name, { part, options, program, tools, report, step }) {
     report.broken(`the part ${name}`, error);
   } finally {
     await net.end();
+  }
+  // The next part clears the folder.
+  if (report.failed > failedBefore && existsSync(layout.logDir)) {
+    cpSync(layout.logDir, kept, { recursive: true });
+    report.note(`the logs of the part ${name} are kept in ${kept}`);
   }
 }
 

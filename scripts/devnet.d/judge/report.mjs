@@ -12,6 +12,11 @@ export class Report {
     this.#print = print;
   }
 
+  /** How many verdicts have failed so far. */
+  get failed() {
+    return this.#failed;
+  }
+
   /** @param {string} title */
   section(title) {
     this.#print(`\n== ${title}`);

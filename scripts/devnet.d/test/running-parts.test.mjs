@@ -1,0 +1,44 @@
+import assert from "node:assert/strict";
+import { mkdirSync, mkdtempSync, readFileSync, readdirSync, rmSync, writeFileSync } from "node:fs";
+import os from "node:os";
+import path from "node:path";
+import { test } from "node:test";
+import { PARTS, runAllDuties } from "../all-duties/run.mjs";
+
+const HOUR_MILLIS = 3_600_000;
+
+/** Runs parts that write a log and fail before their network starts. Each program takes two hours to build. */
+async function runFailing(t, parts) {
+  const dir = mkdtempSync(path.join(os.tmpdir(), "devnet-"));
+  t.after(() => rmSync(dir, { recursive: true }));
+  const [release, network] = [path.join(dir, "release"), path.join(dir, "network")];
+  mkdirSync(release);
+  // A cargo that makes the program named last.
+  const cargo = `#!/bin/sh\nfor name; do :; done\n[ "$name" = app ] && name=capstan\n: > "${release}/$name"\n`;
+  writeFileSync(path.join(dir, "cargo"), cargo, { mode: 0o755 });
+  Object.assign(process.env, { PATH: `${dir}:${process.env.PATH}`, CARGO_TARGET_DIR: dir });
+  t.mock.method(Date, "now", () => readdirSync(release).length * 2 * HOUR_MILLIS);
+  const log = t.mock.method(console, "log", () => {});
+  for (const name of parts) {
+    const before = async (net) => {
+      writeFileSync(net.layout.log("beacon"), name);
+      throw new Error("no network is needed");
+    };
+    PARTS[name] = { ...PARTS.chain, before };
+  }
+  await runAllDuties({ parts, isSlow: false, dir: network, basePort: 19_600, secondsPerSlot: 3 });
+  return { release, network, printed: log.mock.calls.map((call) => call.arguments[0]).join("\n") };
+}
+
+test("builds do not count towards the deadline of --all-duties", async (t) => {
+  const { release, printed } = await runFailing(t, ["first"]);
+  assert.deepEqual(readdirSync(release).sort(), ["capstan", "listener"]);
+  assert.match(printed, /PASS all of this in time: 0 s of/);
+});
+
+test("the logs of a failed part outlast the next part", async (t) => {
+  const { network, printed } = await runFailing(t, ["first", "second"]);
+  const kept = path.join(network, "failed", "first");
+  assert.equal(readFileSync(path.join(kept, "beacon.log"), "utf8"), "first");
+  assert.ok(printed.includes(kept), printed);
+});
