@@ -133,6 +133,17 @@ fn every_file_that_a_backup_leaves_out_is_named() {
 }
 
 #[test]
+fn a_key_that_cannot_be_looked_up_is_not_left_out_of_a_backup() {
+    let place = place(nowhere());
+    signed(&place.path("data"), 7, &[20]);
+    // A link to itself fails the lookup for root too.
+    std::os::unix::fs::symlink("network.key", place.path("network.key")).unwrap();
+    let refused = place.run(&["backup", "--config", "capstan.toml", "--out", "saved.tar"]);
+    assert!(refused.code == 1 && refused.stderr.contains("network.key"), "{}", refused.stderr);
+    assert!(!place.path("saved.tar").exists());
+}
+
+#[test]
 fn a_restore_removes_what_a_killed_one_left_but_not_what_a_running_one_uses() {
     let place = Place::new();
     signed(&place.path("old"), 7, &[20]);
