@@ -81,6 +81,17 @@ fn a_new_node_begins_from_a_snapshot_of_its_own_network() {
     assert!(refused.code == 3 && refused.stderr.contains("chain 31337"), "{}", refused.stderr);
     place.write("network.toml", NETWORK, 0o644);
 
+    // A link to itself fails the lookup for root too.
+    std::os::unix::fs::symlink("registry", place.path("data/registry")).unwrap();
+    let failed = place.run(&restore);
+    assert!(failed.code == 1 && failed.stderr.contains("data: check the folder"), "{}", failed.stderr);
+    assert!(
+        failed.stderr.contains("symbolic links"),
+        "the lookup failed, not a later step: {}",
+        failed.stderr
+    );
+    std::fs::remove_file(place.path("data/registry")).unwrap();
+
     let restored = place.json(&restore);
     let digest = place.json(&["registry", "digest", "--data-dir", "data"]);
     assert_eq!((&restored["digest"], &restored["block"]), (&digest["digest"], &HEAD.into()));

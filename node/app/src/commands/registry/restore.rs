@@ -3,6 +3,7 @@
 use std::path::PathBuf;
 
 use clap::Args;
+use registry::SnapshotError;
 use serde::Serialize;
 
 use super::Shown;
@@ -59,7 +60,12 @@ pub(super) fn run(args: &RestoreArgs, out: Output) -> anyhow::Result<()> {
     }
     let key = key_text(operator_public_key(&config, out)?.as_ref());
     create_folder(&config.data_dir)?;
-    snapshot.restore(&config.data_dir, &rules, &key)?;
+    snapshot.restore(&config.data_dir, &rules, &key).map_err(|error| {
+        let SnapshotError::Io(cause) = error else { return anyhow::Error::new(error) };
+        let shown = config.data_dir.display();
+        anyhow::Error::new(cause)
+            .context(format!("cannot write in {shown}: check the folder and its permissions"))
+    })?;
     let restored = Restored { data_dir: config.data_dir, state: Shown::of(&snapshot) };
     let text = format!(
         "{}\nbegun in    {}: duties follow when the node has read the contract's logs itself",
