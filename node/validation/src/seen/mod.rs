@@ -3,7 +3,7 @@
 //! Kept per forwarding peer and message id, as in the reference, and once more per message id alone: of two versions of a message the one that came
 //! first counts, and the other is not passed on. Peers that reject a second version would take us for its author.
 //!
-//! Bounds, of each of the two memories. A signer's history holds `SLOTS_PER_EPOCH + 2` slots; a slot pushes out the one that many slots before it. An entry
+//! Bounds, of each of the two memories. A signer's history holds `SLOTS_PER_EPOCH + 2` slots, and two more across forwarders; a slot pushes out the one that many slots before it. An entry
 //! (forwarder and message id) is dropped when nothing was committed to it for that many slots, and the longest unused
 //! entries are dropped while there are more than [`SeenState::MAX_SLOT_STATES`] slot states in all. Preferences are about the slots of two
 //! epochs, and an epoch more of them is kept. What is forgotten
@@ -165,8 +165,9 @@ impl SeenState {
     #[must_use]
     pub fn bounded(slots_per_epoch: u64, max_slot_states: usize) -> Self {
         Self {
-            forwarded: Memory::bounded(slots_per_epoch, max_slot_states),
-            by_id: Memory::bounded(slots_per_epoch, max_slot_states / 2),
+            forwarded: Memory::bounded(slots_per_epoch, 2, max_slot_states),
+            // A committee's message is taken from just before its slot until `SLOTS_PER_EPOCH + 2` slots after. With fewer here, a late one would push out the present slot.
+            by_id: Memory::bounded(slots_per_epoch, 4, max_slot_states / 2),
         }
     }
 
@@ -216,10 +217,10 @@ impl SeenState {
 }
 
 impl<K: Hash + Eq + Clone> Memory<K> {
-    fn bounded(slots_per_epoch: u64, max_slot_states: usize) -> Self {
+    fn bounded(slots_per_epoch: u64, extra_slots: u64, max_slot_states: usize) -> Self {
         Self {
-            slots_kept: slots_per_epoch.saturating_add(2),
-            slots_kept_ahead: slots_per_epoch.saturating_mul(2).saturating_add(2),
+            slots_kept: slots_per_epoch.saturating_add(extra_slots),
+            slots_kept_ahead: slots_per_epoch.saturating_mul(2).saturating_add(extra_slots),
             max_slot_states,
             entries: LruCache::unbounded(),
             slot_states: 0,

@@ -1,6 +1,6 @@
 //! The memory: nothing without a commit, a second look at the commit, and its bounds.
 
-use types::{QbftMessageType as Kind, Round, RunnerRole, Slot};
+use types::{QbftMessageType as Kind, Root, Round, RunnerRole, Slot};
 
 use super::world::*;
 use crate::{Refusal, SeenState};
@@ -36,13 +36,25 @@ fn a_slot_pushes_out_the_one_34_before_it() {
         world.accept(&world.prepare_at(slot)).unwrap();
         assert!(world.seen.slot_states() <= 34);
     }
-    // Still in its window, and forgotten: judged leniently.
+    // Still in its window, and forgotten for its forwarder; the memory across forwarders has it.
     let again = |slot| {
         let received_at = world.start(first.saturating_add(34));
         world.refusal(&world.prepare_at(slot).with(|d| d.received_at = received_at))
     };
-    assert_eq!(again(first), None);
+    assert_eq!(again(first), Some(Refusal::DuplicatedMessage));
     assert_eq!(again(first.next()), Some(Refusal::DuplicatedMessage));
+}
+
+#[test]
+fn a_late_message_does_not_make_room_for_a_second_version() {
+    let mut world = World::new();
+    world.committee = world.registry.add_committee(ids(1..=4), 100);
+    let (late, present) = (Slot(3_210), Slot(3_244));
+    let first = world.prepare_at(present).forwarded_by(b"a");
+    world.accept(&first).unwrap();
+    world.accept(&world.prepare_at(late).received_at(first.received_at).forwarded_by(b"b")).unwrap();
+    let second = world.prepare_at(present).qbft(|m| m.root = Root::repeat_byte(8)).forwarded_by(b"c");
+    assert_eq!(world.refusal(&second), Some(Refusal::DuplicatedMessage));
 }
 
 #[test]
