@@ -2,9 +2,10 @@
 
 use std::path::Path;
 
-use store::{DatabaseFile, StoreError};
+use store::{DatabaseFile, HistoryDb, StoreError};
 
 use crate::exit::decide;
+use crate::lock_wait::when_free;
 use crate::output::Output;
 
 /// Says on standard error if opening migrated the database `file` in `folder`. Commands do not print the store's log.
@@ -16,6 +17,14 @@ pub(crate) fn note_migration(was_migrated: bool, file: DatabaseFile, folder: &Pa
             folder.display()
         ));
     }
+}
+
+/// Refuses to begin a history where one was lost: an empty one would erase the witness of the last commit, and be saved by the next backup.
+pub(crate) fn refuse_lost_history(folder: &Path, remedy: &str) -> anyhow::Result<()> {
+    if when_free(folder, HistoryDb::is_lost)? {
+        return Err(decide(format!("the signing history is missing from {}: {remedy}", folder.display())));
+    }
+    Ok(())
 }
 
 /// What to say of a history that cannot be opened. An engine that fails while opening cannot tell a bad disk from a file that is

@@ -249,6 +249,10 @@ async fn start_tasks(
     Ok(())
 }
 
+const LOST_HISTORY_REMEDY: &str = "put the newest copy of `history.redb` there, or run `capstan restore`; only if there is neither copy \
+    nor backup, and no other copy of this operator is running, move `registry` and `history.lock` away: every share is then armed anew at \
+    the current epoch. A machine of a standby group begins with an empty data folder instead";
+
 /// The files that are open as long as the node runs. The registry opens its own.
 struct Databases {
     journal: JournalDb,
@@ -267,6 +271,11 @@ impl Databases {
         let open = move || {
             files::create_folder(&folder)?;
             // First the irreplaceable one: what is wrong with it is what an operator must hear.
+            // Moving the registry away too is how an operator decides for a new history.
+            let registry = folder.join(store::DatabaseFile::Registry.name()).symlink_metadata();
+            if signs && !registry.is_err_and(|error| error.kind() == std::io::ErrorKind::NotFound) {
+                databases::refuse_lost_history(&folder, LOST_HISTORY_REMEDY)?;
+            }
             let history = signs
                 .then(|| when_free(&folder, HistoryDb::open))
                 .transpose()

@@ -103,6 +103,10 @@ pub async fn run(args: &SignerArgs, out: Output) -> anyhow::Result<()> {
     }
     let key = operator_key::open_or_ask(&args.key, args.password_file.as_deref(), "--password-file", out)?;
     files::create_folder(&args.data_dir)?;
+    databases::refuse_lost_history(
+        &args.data_dir,
+        "make sure that no other signer of this operator runs, and begin with an empty data folder (see deploy/SIGNER.md)",
+    )?;
     let vault =
         ServedVault::open(HistoryDb::open(&args.data_dir).map_err(databases::unopened)?, MAX_SERVED_SHARES)?;
     let (listener, stop) = (args.listener().await?, stop_on_signals()?);

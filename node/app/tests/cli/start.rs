@@ -229,6 +229,24 @@ fn a_damaged_history_is_for_an_operator_to_decide() {
 }
 
 #[test]
+fn a_lost_history_is_begun_anew_only_when_the_registry_is_moved_away() {
+    let place = place(nowhere());
+    signed(&place.path("data"), 7, &[20]);
+    let (history, registry) = (place.path("data/history.redb"), place.path("data/registry"));
+    drop(store::RegistryDb::open(&place.path("data")).unwrap());
+    std::fs::remove_file(&history).unwrap();
+    let (code, said) = ended(&place);
+    assert!(code == 3 && said.contains("history is missing") && said.contains("capstan restore"), "{said}");
+    assert!(!history.exists(), "an empty one would be in the next backup");
+
+    std::fs::rename(registry, place.path("away")).unwrap();
+    let mut node = Node::start(&place);
+    node.until("answering");
+    node.stop();
+    assert!(history.exists());
+}
+
+#[test]
 fn two_nodes_never_share_a_folder() {
     let place = place(nowhere());
     let mut first = Node::start(&place);

@@ -88,6 +88,18 @@ impl<T: Table> RedbFile<T> {
         Self::open(folder)
     }
 
+    /// Whether the file is absent although the witness in its lock file shows that there was one. A creation that was killed leaves no witness.
+    ///
+    /// # Errors
+    /// The folder cannot be read, or another process has the lock.
+    pub fn is_lost(folder: &Path) -> Result<bool, StoreError> {
+        let file = T::LINEAGE.file;
+        if presence::is_taken(&folder.join(format!("{file}.redb")), file)? {
+            return Ok(false);
+        }
+        Ok(FileLock::take(folder, file)?.witness().is_some())
+    }
+
     /// A file on a given disk instead of a path, without a lock: for tests with a disk that fails.
     ///
     /// # Errors

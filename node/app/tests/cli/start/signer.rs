@@ -84,3 +84,14 @@ fn a_node_waits_for_its_signer_and_refuses_that_of_another_operator() {
     let (code, error) = ended(&place);
     assert!(code == 3 && error.contains("another operator key"), "{error}");
 }
+
+#[test]
+fn a_signer_does_not_begin_a_lost_history_anew() {
+    let place = place(nowhere());
+    let mut first = signer(&place, "--key operator.json --data-dir own");
+    first.until("ready to sign");
+    first.stop();
+    std::fs::remove_file(place.path("own/history.redb")).unwrap();
+    let (code, log) = signer(&place, "--key operator.json --data-dir own").end();
+    assert!(code == 3 && log.contains("history is missing") && log.contains("empty data folder"), "{log}");
+}
