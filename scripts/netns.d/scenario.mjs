@@ -4,6 +4,7 @@ import { SETTLING_SLOTS } from "../devnet.d/judge/inclusion.mjs";
 import { Report } from "../devnet.d/judge/report.mjs";
 import { given } from "../devnet.d/lib/given.mjs";
 import { endOnInterrupt } from "../devnet.d/lib/interrupt.mjs";
+import { sleep } from "../devnet.d/lib/wait.mjs";
 import { awaitGenesis, awaitOperators } from "../devnet.d/setup/chain.mjs";
 import { claimBlocks, claimConduct, claimConductAfterCut, claimDuties, claimEnd, claimMeshes } from "./claims.mjs";
 import { accountBlocks, describeBlocks, describeTally, firstWholeSlot, isIdle, tally } from "./duties.mjs";
@@ -16,6 +17,8 @@ import { runReturns } from "./returns.mjs";
 
 const MESH_SECONDS = 30;
 const HEAL_SECONDS = 60;
+/** A node ends a connection 20 s after the first packet that was not acknowledged, and sends one within a slot. */
+const CONNECTIONS_END_SECONDS = 25;
 /** In the first epoch everybody asks for duties at once. */
 const FIRST_MEASURED_SLOT = 8;
 /** What is measured begins so many slots after a change of the network. */
@@ -70,6 +73,8 @@ async function cut(net, title, { slots, healedSlots, isLong }) {
   const healedIn = net.slot;
   await net.change("heal");
   net.note(`the network was cut for ${Math.round((healed - since) / 1000)} s`);
+  // Just after a short cut the meshes still look whole, on connections that are about to end.
+  await sleep(since + CONNECTIONS_END_SECONDS * 1000 - Date.now());
   await claimMeshes(net, `the partition heals: all meshes are whole in under ${HEAL_SECONDS} s`, { since: healed, limitSeconds: HEAL_SECONDS });
   const after = await pass(net, healedSlots);
   await claimDuties(net, "then 95 % of the duties are submitted again", after);
