@@ -1,0 +1,92 @@
+// What "everything" is. Scenarios and benchmarks are read from where they are defined, so that a new one is not forgotten.
+import { spawnSync } from "node:child_process";
+import { existsSync } from "node:fs";
+import path from "node:path";
+import { Layout, repository } from "../devnet.d/lib/layout.mjs";
+import { Processes, endAll } from "../devnet.d/lib/processes.mjs";
+import { installPackages } from "../devnet.d/setup/packages.mjs";
+import { Namespaces } from "../netns.d/namespaces.mjs";
+import { usageOf } from "../vectors.d/usage.mjs";
+
+/**
+ * @typedef {object} Step
+ * @property {string} name
+ * @property {string[]} command run in the repository; it has passed if it ends with 0
+ * @property {string} [group] a name for several steps
+ * @property {string[]} [setup] a command that installs what it needs
+ * @property {() => unknown} [needs] throws where it cannot run
+ * @property {NodeJS.ProcessEnv} [env] `undefined` takes a variable away
+ * @property {RegExp} [closing] the line that sums it up, where that is not the last
+ * @property {(pid: number) => unknown} [cleanUp] removes what may be left of it once the processes that inherited its environment have ended
+ */
+
+/** Beside the ports of `scripts/devnet up` and of `scripts/test`. */
+const BASE_PORT = 20000;
+
+/** The results are those of the full counts, whatever the shell has from a shorter run. */
+const FULL_COUNTS = {
+  CAPSTAN_PROPERTY_INPUTS: undefined,
+  CAPSTAN_PROPERTY_HISTORIES: undefined,
+  CAPSTAN_REGISTRY_MIXES: undefined,
+  CAPSTAN_REGISTRY_CRASHES: undefined,
+  CAPSTAN_STANDBY_FAULTS: undefined,
+  UPKEEP_CHANGES: undefined,
+};
+
+/** Without them `scripts/test` passes all the same. */
+function needsVectors() {
+  const places = process.env.CAPSTAN_VECTORS ? [process.env.CAPSTAN_VECTORS] : [".vectors", "../shared/vectors"];
+  if (!places.some((place) => existsSync(path.resolve(repository, place)))) throw new Error(`there are no reference vectors in ${places[0]}: scripts/vectors fetches them`);
+}
+
+function needsNamespaces() {
+  if (!existsSync("/dev/net/tun") || process.getuid?.() !== 0) throw new Error("it takes root and /dev/net/tun: it makes network namespaces");
+  if (spawnSync("ip", ["-V"]).error) throw new Error("there is no program ip: scripts/setup installs it");
+}
+
+/** The benchmarks that the head of `scripts/bench` lists. */
+export const benchmarks = () => [...new Set([...usageOf("bench").matchAll(/^ +scripts\/bench ([a-z][a-z0-9-]*)/gm)].map(([, name]) => name))];
+
+/**
+ * @param {string} dir
+ * @returns {Promise<Step[]>}
+ */
+export async function allSteps(dir) {
+  // The parts import them.
+  await installPackages();
+  const parts = Object.entries((await import("../devnet.d/all-duties/run.mjs")).PARTS);
+  const standing = parts.filter(([, part]) => !part.isOnRequest);
+  const folderOf = (/** @type {string} */ name) => path.relative(repository, path.join(dir, name));
+  /**
+   * Each network has a folder of its own, so that its logs are still there at the end.
+   * @param {string} name
+   * @param {...string} options
+   */
+  const check = (name, ...options) => ({
+    name,
+    command: ["scripts/devnet", "check", ...options, "--dir", folderOf(name), "--base-port", String(BASE_PORT)],
+    cleanUp: () => endAll(new Processes(new Layout({ dir: path.join(dir, name) }))),
+  });
+
+  /** @type {Step[]} */
+  const steps = [
+    { name: "test", command: ["scripts/test", "--full"], needs: needsVectors },
+    check("check"),
+    check("check-long", "--long"),
+    // One step, as they have one deadline.
+    { ...check("all-duties", "--all-duties"), needs: () => Promise.all(standing.map(([, part]) => part.needs?.())) },
+    ...parts.filter(([, part]) => part.isOnRequest).map(([name, part]) => ({
+      ...check(`part-${name}`, "--all-duties", "--part", name),
+      group: "part",
+      setup: name === "geth" ? ["scripts/setup", "--geth"] : undefined,
+      needs: part.needs,
+    })),
+    check("slow", "--all-duties", "--slow"),
+    { name: "netns", command: ["scripts/netns", "--dir", folderOf("netns")], needs: needsNamespaces, cleanUp: (pid) => new Namespaces(pid).remove() },
+    { name: "properties", command: ["scripts/properties"] },
+    // The fixture of a seed that fails would otherwise be a change of the tree.
+    { name: "simulator", command: ["scripts/simulate", "--seeds", "0..100000", "--keep-going", "--fixtures", folderOf(".")], closing: /^\d+ violations$/ },
+    ...benchmarks().map((name) => ({ name: `bench-${name}`, group: "bench", command: ["scripts/bench", name] })),
+  ];
+  return steps.map((step) => ({ ...step, env: FULL_COUNTS }));
+}
