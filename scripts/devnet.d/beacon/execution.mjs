@@ -1,6 +1,6 @@
-// The execution engine that the beacon node builds and checks payloads with: Lodestar's mock. The registry contract lives
-// on anvil, which has no engine API.
-import { getExecutionEngineFromBackend } from "../node_modules/@lodestar/beacon-node/lib/execution/engine/index.js";
+// The execution engine that the beacon node builds and checks payloads with: Lodestar's mock beside anvil, which has the registry
+// contract but no engine API, or a real client.
+import { defaultExecutionEngineHttpOpts, getExecutionEngineFromBackend, getExecutionEngineHttp } from "../node_modules/@lodestar/beacon-node/lib/execution/engine/index.js";
 import { ExecutionEngineMockBackend } from "../node_modules/@lodestar/beacon-node/lib/execution/engine/mock.js";
 import { includesDeposits } from "./deposits.mjs";
 /** @import { ExecutionEngineModules } from "../node_modules/@lodestar/beacon-node/lib/execution/engine/http.js" */
@@ -50,3 +50,10 @@ export function mockExecution(options, modules) {
   includesDeposits(backend);
   return getExecutionEngineFromBackend(backend, modules);
 }
+
+/**
+ * Lodestar's own engine client, with its defaults.
+ * @param {{ url: string, jwtSecretHex: string }} engine
+ * @param {ExecutionEngineModules} modules
+ */
+export const realExecution = ({ url, jwtSecretHex }, modules) => getExecutionEngineHttp({ ...defaultExecutionEngineHttpOpts, urls: [url], jwtSecretHex }, modules);

@@ -4,6 +4,7 @@ import { routes } from "@lodestar/api";
 import { BeaconStateView } from "@lodestar/state-transition";
 import { ssz } from "@lodestar/types";
 import { prefixedHex } from "../lib/hex.mjs";
+import { builtBlobs, checkBlobs } from "./blobs.mjs";
 import { readBuilderConfig } from "./builder-config.mjs";
 import { BlockType } from "../node_modules/@lodestar/beacon-node/lib/chain/produceBlock/index.js";
 import { ApiError } from "../node_modules/@lodestar/beacon-node/lib/api/impl/errors.js";
@@ -80,7 +81,7 @@ export function adaptTypes(config) {
  * @param {{ config: BeaconConfig, chain: BeaconChain }} node
  */
 export function adaptApi(api, { config, chain }) {
-  adaptProduction(api);
+  adaptProduction(api, chain);
   adaptEnvelopes(api, { config, chain });
   adaptObservation(api, config);
   api.validator.submitProposerPreferences ??= old(api.beacon).submitSignedProposerPreferences;
@@ -92,8 +93,9 @@ export function adaptApi(api, { config, chain }) {
 /**
  * The handler answers the block alone; the payload belongs beside it.
  * @param {BeaconApiMethods} api
+ * @param {BeaconChain} chain
  */
-function adaptProduction(api) {
+function adaptProduction(api, chain) {
   const { produceBlockV4, getExecutionPayloadEnvelope } = old(api.validator);
   api.validator.produceBlockV4 = async ({ includePayload = true, ...request }) => {
     const { data: block, meta } = await produceBlockV4(request);
@@ -101,7 +103,7 @@ function adaptProduction(api) {
     if (!includePayload) return { data: block, meta: answer };
     const beaconBlockRoot = ssz.gloas.BeaconBlock.hashTreeRoot(block);
     const { data: executionPayloadEnvelope } = await getExecutionPayloadEnvelope({ slot: block.slot, beaconBlockRoot });
-    return { data: { block, executionPayloadEnvelope, kzgProofs: [], blobs: [] }, meta: answer };
+    return { data: { block, executionPayloadEnvelope, ...builtBlobs(chain, beaconBlockRoot) }, meta: answer };
   };
 }
 
@@ -118,8 +120,8 @@ function adaptEnvelopes(api, { config, chain }) {
     const signedExecutionPayloadEnvelope = "signedExecutionPayloadEnvelope" in given ? given.signedExecutionPayloadEnvelope : given;
     const { beaconBlockRoot, payload } = signedExecutionPayloadEnvelope.message;
     const root = prefixedHex(beaconBlockRoot);
+    if ("blobs" in given) checkBlobs(given, builtBlobs(chain, beaconBlockRoot));
     if ("blobs" in given && !chain.blockProductionCache.has(root)) {
-      if (given.blobs.length > 0) throw new ApiError(400, "this network has no blobs");
       // all that publishing asks of it where there are no blobs
       const built = /** @type {ProduceFullGloas} */ ({ type: BlockType.Full, fork: config.getForkName(payload.slotNumber) });
       chain.blockProductionCache.set(root, built);

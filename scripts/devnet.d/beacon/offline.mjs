@@ -1,7 +1,9 @@
-// Stand-ins for the beacon node's p2p network and range sync: no peers but those of ./gossip.mjs, always synced.
+// Stand-ins for the beacon node's p2p network and range sync: no peers but those of ./gossip.mjs, and nothing to catch up with.
 import { EventEmitter } from "node:events";
 import { ssz } from "@lodestar/types";
 import { SyncState } from "../node_modules/@lodestar/beacon-node/lib/sync/interface.js";
+import { RangeSyncStatus } from "../node_modules/@lodestar/beacon-node/lib/sync/range/range.js";
+import { BeaconSync } from "../node_modules/@lodestar/beacon-node/lib/sync/sync.js";
 /** @import { BeaconChain } from "../node_modules/@lodestar/beacon-node/lib/chain/index.js" */
 /** @import { INetwork } from "../node_modules/@lodestar/beacon-node/lib/network/index.js" */
 /** @import { IBeaconSync } from "../node_modules/@lodestar/beacon-node/lib/sync/index.js" */
@@ -59,3 +61,19 @@ export const alwaysSynced = (chain, clock) => ({
     return { headSlot, syncDistance: Math.max(0, clock.currentSlot - headSlot), isSyncing: false, isOptimistic: false, elOffline: false };
   },
 });
+
+/** Lodestar's default: a head that is more slots behind the clock is not synced. */
+const SLOT_IMPORT_TOLERANCE = 32;
+
+/**
+ * Lodestar's own report (behind, optimistic, execution client offline). Its constructor is left out, which would start a range sync.
+ * @param {BeaconChain} chain
+ * @returns {IBeaconSync}
+ */
+export const reportedSync = (chain) =>
+  Object.assign(Object.create(BeaconSync.prototype), {
+    chain,
+    opts: { isSingleNode: true },
+    slotImportTolerance: SLOT_IMPORT_TOLERANCE,
+    rangeSync: { state: { status: RangeSyncStatus.Head } },
+  });

@@ -14,7 +14,11 @@ export const OPERATORS = CLUSTER.operators;
 /** Blocks of the execution chain, in seconds. */
 export const EXECUTION_BLOCK_SECONDS = 2;
 export const CHAIN_ID = 31337;
-export const SLOTS_PER_EPOCH = 8;
+/** Of geth's blocks: its own default. */
+export const GAS_LIMIT = 60_000_000;
+/** Lodestar's libraries read the preset when they load, so it is one for a whole program and for those that it starts: see `all-duties/apart.mjs`. */
+export const PRESET = process.env.CAPSTAN_DEVNET_PRESET === "mainnet" ? "mainnet" : "minimal";
+export const SLOTS_PER_EPOCH = { minimal: 8, mainnet: 32 }[PRESET];
 
 /**
  * Interop validators by index. The cluster's keys are split and deleted; nobody signs for the joiner until it is
@@ -48,6 +52,7 @@ export class Layout {
     /** One per beacon node of the plan. The scripts ask the last one, because faults strike the first. */
     this.beacons = plan.beacons.map((name, at) => ({ name, port: this.beaconPort + at, url: `http://${HOST}:${this.beaconPort + at}` }));
     this.beaconUrl = this.beacons[this.beacons.length - 1].url;
+    this.enginePort = basePort + 7;
     this.relayPort = basePort + 8;
     this.relayUrl = `http://${HOST}:${this.relayPort}`;
     this.proxyControlPort = basePort + 9;

@@ -48,6 +48,9 @@
  * @property {{ ipColocation: number, inboundRate: number }} [limits]
  * @property {string} [logLevel]
  * @property {boolean} [asksBuilder]
+ * @property {"geth"} [execution] the execution client, where it is not anvil
+ * @property {"mainnet"} [preset] where it is not the minimal one
+ * @property {number} [followDistance] blocks; 0 where it is not named
  */
 
 /**
@@ -187,8 +190,9 @@
  * @typedef {object} BlockBody
  * @property {Attestation[]} attestations
  * @property {{ sync_committee_bits: string }} sync_aggregate
- * @property {{ fee_recipient: string }} [execution_payload] before Gloas
- * @property {{ message: { block_hash: string, parent_block_hash: string } }} [signed_execution_payload_bid] from Gloas on
+ * @property {{ fee_recipient: string, block_hash: string }} [execution_payload] before Gloas
+ * @property {string[]} [blob_kzg_commitments] before Gloas
+ * @property {{ message: { block_hash: string, parent_block_hash: string, blob_kzg_commitments: string[] } }} [signed_execution_payload_bid] from Gloas on
  * @property {{ data: { slot: string, payload_present: boolean }, aggregation_bits: string }[]} [payload_attestations] from Gloas on
  */
 

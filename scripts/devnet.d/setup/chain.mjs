@@ -9,7 +9,7 @@ import { operatorStatus } from "../lib/table.mjs";
 import { waitFor } from "../lib/wait.mjs";
 import { createCertificates, hasCeremonies, makeValidators } from "./ceremony.mjs";
 import { startBeacons, startHelper, startRecorder } from "./consensus.mjs";
-import { deployRegistry, startExecution, writeAccountKeys } from "./execution.mjs";
+import { anvil, writeAccountKeys } from "./execution.mjs";
 import { writeNetworkFile } from "./network-file.mjs";
 import { createKeys, operatorName, registerOnChain, writeConfigurations } from "./operators.mjs";
 /** @import { Layout } from "../lib/layout.mjs" */
@@ -34,9 +34,10 @@ export async function startChain({ layout, processes, program, secondsPerSlot, g
   const { plan } = layout;
   const capstan = new Capstan(program);
   step("starting the execution client, deploying the registry");
-  const accounts = await startExecution(layout, processes);
+  const execution = plan.execution === "geth" ? (await import("../geth/client.mjs")).geth : anvil;
+  const accounts = await execution.start(layout, processes);
   writeAccountKeys(layout, accounts);
-  const contract = await deployRegistry(layout);
+  const contract = await execution.deployRegistry(layout);
   writeNetworkFile(layout, { contract, secondsPerSlot });
 
   step(`creating operator keys, registering ${plan.operators.length} operators`);
@@ -66,7 +67,8 @@ export async function startChain({ layout, processes, program, secondsPerSlot, g
   const genesisTime = Math.floor(Date.now() / 1000) + genesisDelaySeconds;
   saveState(layout, { program, secondsPerSlot, genesisTime, contract, accounts: accounts.available_accounts, operators, clusters, changes: [] });
   step(`starting ${plan.beacons.length === 1 ? "the beacon node" : `${plan.beacons.length} beacon nodes`}, genesis in ${genesisDelaySeconds} s`);
-  await startBeacons(layout, processes, { genesisTime, secondsPerSlot, ...beaconOptions });
+  const clock = { genesisTime, secondsPerSlot };
+  await startBeacons(layout, processes, { ...clock, ...beaconOptions, ...(await execution.handOver?.(layout, processes, clock)) });
   startRecorder(layout, processes);
   if (plan.helper) startHelper(layout, processes, plan.helper);
   return genesisTime;

@@ -1,7 +1,7 @@
 // The beacon node, the helper client, the recorder and the proxies.
 import net from "node:net";
 import { BeaconApi } from "../lib/beacon-api.mjs";
-import { packageDir } from "../lib/layout.mjs";
+import { PRESET, packageDir } from "../lib/layout.mjs";
 import { waitFor } from "../lib/wait.mjs";
 /** @import { Layout } from "../lib/layout.mjs" */
 /** @import { Processes } from "../lib/processes.mjs" */
@@ -14,13 +14,14 @@ import { waitFor } from "../lib/wait.mjs";
  * @param {string[]} args its file, then its arguments
  */
 export function startScript(processes, name, args) {
-  processes.start(name, { command: process.execPath, args, cwd: packageDir, env: { LODESTAR_PRESET: "minimal", NODE_NO_WARNINGS: "1" } });
+  processes.start(name, { command: process.execPath, args, cwd: packageDir, env: { LODESTAR_PRESET: PRESET, NODE_NO_WARNINGS: "1" } });
 }
 
 /**
  * `builder` is the URL of a relay; `isBlinded` makes the nodes answer with blinded blocks of their own payloads; `deposits` is a file with the
- * deposits of the first validators.
- * @typedef {{ builder?: string, isBlinded?: boolean, deposits?: string }} BeaconOptions
+ * deposits of the first validators; `engine` is a real execution client in the place of the mock, with the block that the chain begins on;
+ * `emptySlots` are the places in every epoch whose blocks get lost.
+ * @typedef {{ builder?: string, isBlinded?: boolean, deposits?: string, engine?: { url: string, jwtFile: string, head: string }, emptySlots?: number[] }} BeaconOptions
  */
 
 /**
@@ -29,7 +30,7 @@ export function startScript(processes, name, args) {
  * @param {Processes} processes
  * @param {{ genesisTime: number, secondsPerSlot: number } & BeaconOptions} input
  */
-export async function startBeacons(layout, processes, { genesisTime, secondsPerSlot, builder, isBlinded = false, deposits }) {
+export async function startBeacons(layout, processes, { genesisTime, secondsPerSlot, builder, isBlinded = false, deposits, engine, emptySlots = [] }) {
   const { forks, shardCommitteePeriod, validators } = layout.plan;
   for (const { name, port } of layout.beacons) {
     const peers = layout.beacons.filter((other) => other.name !== name).flatMap(({ url }) => ["--peer", url]);
@@ -40,6 +41,8 @@ export async function startBeacons(layout, processes, { genesisTime, secondsPerS
       ...["--shard-committee-period", String(shardCommitteePeriod), ...peers],
       ...(builder ? ["--builder", builder] : []),
       ...(deposits ? ["--deposits", deposits] : []),
+      ...(engine ? ["--engine", engine.url, "--jwt-file", engine.jwtFile, "--execution-head", engine.head] : []),
+      ...emptySlots.flatMap((place) => ["--empty-slot", String(place)]),
       ...(isBlinded ? ["--blinded-local"] : []),
       ...(layout.plan.isTimed ? ["--verify-last"] : []),
     ]);

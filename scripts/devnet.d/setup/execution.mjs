@@ -7,6 +7,8 @@ import { CHAIN_ID, EXECUTION_BLOCK_SECONDS, packageDir } from "../lib/layout.mjs
 import { waitFor } from "../lib/wait.mjs";
 /** @import { Layout } from "../lib/layout.mjs" */
 /** @import { Processes } from "../lib/processes.mjs" */
+/** @import { Contract } from "../lib/types.mjs" */
+/** @import { BeaconOptions } from "./consensus.mjs" */
 
 /** The real program inside the package of this platform; the wrapper beside it would be one more process. */
 function anvilBinary() {
@@ -26,7 +28,7 @@ function anvilBinary() {
  * @param {Processes} processes
  * @returns {Promise<Accounts>}
  */
-export async function startExecution(layout, processes) {
+async function startAnvil(layout, processes) {
   mkdirSync(layout.path("execution"), { recursive: true });
   const accountsFile = layout.path("execution", "accounts.json");
   processes.start("execution", {
@@ -58,7 +60,13 @@ export function writeAccountKeys(layout, { private_keys: keys }) {
 }
 
 /**
- * `{ address, block, transaction_hash }` of the registry; account 0 deploys.
- * @param {Layout} layout
+ * What the set-up asks of an execution client.
+ * @typedef {object} ExecutionClient
+ * @property {(layout: Layout, processes: Processes) => Promise<Accounts>} start it makes blocks from then on
+ * @property {(layout: Layout) => Promise<Contract>} deployRegistry account 0 deploys
+ * @property {(layout: Layout, processes: Processes, clock: { genesisTime: number, secondsPerSlot: number }) => Promise<BeaconOptions>} [handOver] leaves
+ *   the making of blocks to the beacon node, and says what that must know
  */
-export const deployRegistry = (layout) => deploy({ url: layout.executionUrl });
+
+/** @type {ExecutionClient} */
+export const anvil = { start: startAnvil, deployRegistry: (layout) => deploy({ url: layout.executionUrl }) };

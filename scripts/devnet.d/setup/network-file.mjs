@@ -1,6 +1,6 @@
 // The network description that operators and stakers are given.
 import { writeFileSync } from "node:fs";
-import { CHAIN_ID } from "../lib/layout.mjs";
+import { CHAIN_ID, PRESET } from "../lib/layout.mjs";
 /** @import { Layout } from "../lib/layout.mjs" */
 /** @import { Contract } from "../lib/types.mjs" */
 
@@ -13,18 +13,18 @@ const NO_LIMITS = { ipColocation: 0, inboundRate: 0 };
  */
 export function writeNetworkFile(layout, { contract, secondsPerSlot }) {
   const slotMillis = secondsPerSlot * 1000;
-  const { forks, timeouts, limits } = layout.plan;
+  const { forks, timeouts, limits, followDistance = 0 } = layout.plan;
   const { boole } = forks;
   const { quick, slow } = timeouts ?? { quick: Math.round(slotMillis / 6), slow: 10 * slotMillis };
   const { ipColocation, inboundRate } = limits ?? NO_LIMITS;
   writeFileSync(
     layout.networkFile,
     `name = "local"
-preset = "minimal"
+preset = "${PRESET}"
 chain_id = ${CHAIN_ID}
 contract = "${contract.address}"
 deploy_block = ${contract.block}
-follow_distance = 0
+follow_distance = ${followDistance}
 seconds_per_slot = ${secondsPerSlot}
 total_ethereum_validators = 1000000
 discovery_protocol_id = "0x737376647635"
