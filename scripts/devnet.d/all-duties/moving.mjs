@@ -23,7 +23,7 @@ export const moving = (plan) => new Set(range(movingCluster(plan)));
  * @param {Network} net
  * @param {number} block
  */
-async function slotOfBlock(net, block) {
+export async function slotOfBlock(net, block) {
   /** @type {{ timestamp: string }} */
   const { timestamp } = await rpc(net.layout.executionUrl, "eth_getBlockByNumber", [`0x${block.toString(16)}`, false]);
   return net.slotAt(Number(timestamp) * 1000);

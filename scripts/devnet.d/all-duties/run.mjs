@@ -1,9 +1,11 @@
 // `check --all-duties`: each part brings its own network up from nothing and down again.
-import { cpSync, existsSync, rmSync } from "node:fs";
+import { EMPTY_SLOTS, emptyPlaces } from "../empty-slots/plan.mjs";
+import { runEmptySlots } from "../empty-slots/run.mjs";
 import { runFinality } from "../events/finality.mjs";
 import { natsServer } from "../events/nats.mjs";
+import { needsGeth } from "../geth/client.mjs";
+import { GETH, beforeGeth, runGeth } from "../geth/run.mjs";
 import { INSTALL, beforeInstall, needsContainers, runInstall } from "../install/run.mjs";
-import { Network } from "../judge/network.mjs";
 import { Report } from "../judge/report.mjs";
 import { faketimeLibrary } from "../lib/faketime.mjs";
 import { Layout } from "../lib/layout.mjs";
@@ -12,7 +14,7 @@ import { Processes } from "../lib/processes.mjs";
 import { buildProgram } from "../lib/programs.mjs";
 import { MONITORING, runMonitoring } from "../monitoring/run.mjs";
 import { buildTool } from "../setup/testkit.mjs";
-import { clearFolder, stepPrinter } from "../setup/up.mjs";
+import { stepPrinter } from "../setup/up.mjs";
 import { SIGNER, runSigner } from "../signer/run.mjs";
 import { startEtcd } from "../standby/etcd.mjs";
 import { STANDBY } from "../standby/plan.mjs";
@@ -26,16 +28,18 @@ import { runFaults } from "./faults.mjs";
 import { FORKS as GLOAS_FORKS, runGloas } from "./gloas.mjs";
 import { KILLS, runKills } from "./kills.mjs";
 import { runMoved } from "./moved.mjs";
+import { runPart, runPartApart } from "./part.mjs";
 import { runPool } from "./pool.mjs";
 import { beforeRelay, runRelay } from "./relay.mjs";
 import { runSlow } from "./slow.mjs";
 import { runStatuses } from "./statuses.mjs";
 import { UPKEEP, countOfChanges, runUpkeep } from "./upkeep.mjs";
+/** @import { Network } from "../judge/network.mjs" */
 /** @import { Forks, Plan } from "../lib/types.mjs" */
 /** @import { BeaconOptions } from "../setup/consensus.mjs" */
 /** @import { Fault } from "./faults.mjs" */
 
-/** All parts together, without the builds before them. */
+/** All parts together, without the builds before them and without those that have a budget of their own. */
 const DEADLINE_SECONDS = 4_200;
 
 /**
@@ -64,6 +68,7 @@ const settled = (name, forks) => ({ ...ALL_DUTIES, name, forks, doppelganger: []
  * @property {number} [minSecondsPerSlot] the command line may ask for more
  * @property {boolean} [isOnRequest] it runs only when it is named
  * @property {boolean} [isOpenEnded] its length is configurable, so a run with it has no deadline
+ * @property {number} [budgetSeconds] its own deadline, in the place of a share in that of all parts
  */
 
 /** @type {Record<string, Part>} */
@@ -80,6 +85,10 @@ export const PARTS = {
   copies: { plan: settled("copies", { fulu: 0, boole: 1 }), run: runCopies },
   statuses: { plan: STATUSES, run: runStatuses },
   ceremony: { plan: CEREMONY, run: runCeremony },
+  // An epoch has 32 slots here, so they are short.
+  "empty-slots": { plan: EMPTY_SLOTS, needs: emptyPlaces, beaconOptions: () => ({ emptySlots: emptyPlaces() }), run: runEmptySlots, secondsPerSlot: 2, budgetSeconds: 420 },
+  // Slots as in the part gloas.
+  geth: { plan: GETH, needs: needsGeth, before: beforeGeth, beaconOptions: (layout) => ({ builder: layout.relayUrl }), run: runGeth, secondsPerSlot: 6, isOnRequest: true },
   monitoring: { plan: MONITORING, needs: faketimeLibrary, run: runMonitoring, isOnRequest: true },
   events: { plan: EVENTS, needs: natsServer, run: runEvents, isOnRequest: true },
   finality: { plan: { ...EVENTS, name: "finality" }, run: runFinality, isOnRequest: true },
@@ -98,35 +107,6 @@ export const PARTS = {
 const SLOW = { plan: { ...settled("slow", { fulu: 0, boole: 1 }), timeouts: PUBLIC_TIMEOUTS }, run: runSlow, secondsPerSlot: 12 };
 
 /**
- * @param {string} name
- * @param {{ part: Part, options: Options, program: string, tools: Record<string, string>, report: Report, step: (text: string) => void }} run
- */
-async function runPart(name, { part, options, program, tools, report, step }) {
-  const { dir, basePort } = options;
-  const { minSecondsPerSlot = 0, secondsPerSlot = Math.max(options.secondsPerSlot, minSecondsPerSlot) } = part;
-  const layout = new Layout({ dir, basePort, plan: part.plan });
-  const net = new Network({ layout, program, report, tools });
-  const failedBefore = report.failed;
-  const kept = layout.path("failed", name);
-  try {
-    clearFolder(layout, net.processes);
-    rmSync(kept, { recursive: true, force: true });
-    await part.before?.(net, secondsPerSlot);
-    await net.start({ secondsPerSlot, step, beaconOptions: part.beaconOptions?.(layout) });
-    await part.run(net, options);
-  } catch (error) {
-    report.broken(`the part ${name}`, error);
-  } finally {
-    await net.end();
-  }
-  // The next part clears the folder.
-  if (report.failed > failedBefore && existsSync(layout.logDir)) {
-    cpSync(layout.logDir, kept, { recursive: true });
-    report.note(`the logs of the part ${name} are kept in ${kept}`);
-  }
-}
-
-/**
  * Returns the exit code: 0 when everything passed. `parts` are names; none are all. `isSlow` is the slow run alone.
  * @param {Options & { parts: string[], isSlow: boolean }} options
  */
@@ -142,13 +122,19 @@ export async function runAllDuties({ parts, isSlow, ...options }) {
   /** @type {Record<string, string>} */
   const tools = {};
   for (const tool of chosen.flatMap(([, part]) => part.tools ?? [])) tools[tool] ??= await buildTool(tool, options.binary);
-  const started = Date.now();
+  let sharedMillis = 0;
   for (const [name, part] of chosen) {
     const before = Date.now();
-    await runPart(name, { part, options, program, tools, report, step });
-    report.note(`the part ${name} took ${Math.round((Date.now() - before) / 1000)} s`);
+    await (part.plan.preset ? runPartApart : runPart)(name, { part, options, program, tools, report, step });
+    const millis = Date.now() - before;
+    const took = Math.round(millis / 1000);
+    if (part.budgetSeconds === undefined) {
+      sharedMillis += millis;
+      report.note(`the part ${name} took ${took} s`);
+    } else report.check(`the part ${name} in its own time`, took <= part.budgetSeconds, `${took} s of at most ${part.budgetSeconds} s`);
   }
-  const seconds = Math.round((Date.now() - started) / 1000);
-  if (!isSlow && !chosen.some(([, part]) => part.isOpenEnded)) report.check("all of this in time", seconds <= DEADLINE_SECONDS, `${seconds} s of at most ${DEADLINE_SECONDS} s`);
+  const seconds = Math.round(sharedMillis / 1000);
+  const isShared = chosen.some(([, part]) => part.budgetSeconds === undefined);
+  if (!isSlow && isShared && !chosen.some(([, part]) => part.isOpenEnded)) report.check("all of this in time", seconds <= DEADLINE_SECONDS, `${seconds} s of at most ${DEADLINE_SECONDS} s`);
   return report.finish();
 }

@@ -6,6 +6,7 @@ import { computeDomain, computeSigningRoot } from "@lodestar/state-transition";
 import { ArrayOf, ssz } from "@lodestar/types";
 import { bytesOf } from "../lib/hex.mjs";
 /** @import { bellatrix } from "@lodestar/types" */
+/** @import { ToldRegistration } from "../all-duties/relay-judge.mjs" */
 
 const NO_ROOT = new Uint8Array(32);
 const List = ArrayOf(ssz.bellatrix.SignedValidatorRegistrationV1);
@@ -28,14 +29,14 @@ function isSigned({ message, signature }, forkVersion) {
 }
 
 /** @param {SignedRegistration} signed */
-const told = ({ message }) => ssz.bellatrix.ValidatorRegistrationV1.toJson(message);
+const told = ({ message }) => /** @type {ToldRegistration} */ (ssz.bellatrix.ValidatorRegistrationV1.toJson(message));
 
 /**
  * The registrations of a request's body, by whether their signatures verify.
  * @param {Buffer} body
  * @param {string | undefined} contentType
  * @param {string} forkVersion
- * @returns {{ good: unknown[], bad: unknown[] }}
+ * @returns {{ good: ToldRegistration[], bad: ToldRegistration[] }}
  */
 export function readRegistrations(body, contentType, forkVersion) {
   const isSsz = contentType?.startsWith("application/octet-stream");
