@@ -102,7 +102,8 @@ async function claimProposals(net, when, window, bids) {
   const claimShare = (claim, share, due, good) => {
     const missing = due.filter((slot) => !good.includes(slot));
     const count = due.length - missing.length;
-    report.check(`${when}: ${share === 1 ? "all" : inPercent(share)} of ${claim}`, count >= AT_LEAST && ratio(count, due.length) >= share, `${span(window)}: ${count} of ${due.length}${examples(missing)}`);
+    const tooFew = count < AT_LEAST ? `, fewer than ${AT_LEAST}` : "";
+    report.check(`${when}: ${share === 1 ? "all" : inPercent(share)} of ${claim}`, count >= AT_LEAST && ratio(count, due.length) >= share, `${span(window)}: ${count} of ${due.length}${tooFew}${examples(missing)}`);
   };
   const isGloas = epochOf(window.from) >= GLOAS;
   claimShare("Capstan's proposals are in the beacon chain, with their payload in geth's", LIMITS.blocks, duties.map(({ slot }) => slot), landed);
