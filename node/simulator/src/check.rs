@@ -1,5 +1,7 @@
 //! The bounded set for CI: the tests of the simulator itself, the fixtures, and the first seeds.
 
+mod exemptions;
+
 use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
@@ -35,7 +37,7 @@ const COMBINATIONS: [(&[&str], &str, Invariant); 3] = [
 ];
 
 pub fn all(search: Search, fixtures: &Path) -> Result<()> {
-    let tests: [(&str, &dyn Fn() -> Result<()>); 9] = [
+    let tests: [(&str, &dyn Fn() -> Result<()>); 12] = [
         ("the same seed gives the same trace", &same_trace),
         ("ready tasks run in every order", &task_orders),
         ("seeds give valid scenarios, and mistakes in a file are refused", &|| validation(fixtures)),
@@ -43,8 +45,11 @@ pub fn all(search: Search, fixtures: &Path) -> Result<()> {
         ("the lower bound matches a case computed on paper", &lower_bound),
         ("a failing scenario shrinks, and fails again from its file", &|| shrinking(search)),
         ("the fixtures pass", &|| fixtures_pass(fixtures)),
+        ("an operator that lost its record counts as one of the f", &exemptions::transcripts),
+        ("a defect is found beside a lost record", &|| exemptions::defect_beside_a_lost_record(fixtures)),
+        ("too many exempt histories fail", &|| exemptions::ceiling_fails(fixtures)),
         ("every injected defect is found", &|| defects(search)),
-        ("the first seeds pass, with every kind of duty", &|| first_seeds(search)),
+        ("the first seeds pass, with every kind of duty and few exemptions", &|| first_seeds(search)),
     ];
     let mut failed = 0;
     for (name, test) in tests {
@@ -218,5 +223,5 @@ fn first_seeds(search: Search) -> Result<()> {
         bail!("{violation}; shrink it with: scripts/simulate --seeds {seed}");
     }
     ensure!(found.totals.submitted.len() == 9, "one of the nine kinds of duty never reached the chain");
-    Ok(())
+    found.totals.check_exemptions()
 }

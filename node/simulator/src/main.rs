@@ -117,7 +117,7 @@ fn run_seeds(search: Search, seeds: Range<u64>, fixtures: &Path, defects: &[&str
     found.violations.iter().for_each(|(seed, violation)| println!("seed {seed}: {violation}"));
     let Some((seed, violation)) = found.violations.first_key_value() else {
         found.totals.print_liveness();
-        return Ok(());
+        return found.totals.check_exemptions();
     };
     let path = fixture::write(fixtures, &format!("seed-{seed}"), &search.shrink(*seed, violation.invariant))?;
     let inject = defects.iter().flat_map(|name| [" --inject ", name]).collect::<String>();

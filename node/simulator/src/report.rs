@@ -5,6 +5,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
+use anyhow::Result;
+
+use crate::invariants::exemption::{self, Exemption};
 use crate::invariants::liveness;
 use crate::scenario::{Choice, Committee, Kind, SLOT_MS};
 use crate::theory;
@@ -17,10 +20,13 @@ pub struct Totals {
     pub trace: u64,
     /// Objects that reached the chain.
     pub submitted: BTreeMap<Kind, u64>,
+    /// Histories by the exemptions that they needed. One history may need several.
+    pub exemptions: BTreeMap<Exemption, u64>,
     events: u64,
     slots: u64,
     /// Duties that had to complete.
     required: u64,
+    /// Histories that needed any exemption.
     exempt: u64,
     real_cryptography: u64,
     real_database: u64,
@@ -66,7 +72,8 @@ impl Totals {
             slots: crate::world::now_ms().div_ceil(SLOT_MS),
             required: scenario.duties.iter().filter(|duty| liveness::must_complete(world, duty)).count()
                 as u64,
-            exempt: world.is_exempt.into(),
+            exempt: (!world.exemptions.is_empty()).into(),
+            exemptions: world.exemptions.iter().map(|exemption| (*exemption, 1)).collect(),
             real_cryptography: scenario.has(Choice::RealCryptography).into(),
             real_database: scenario.has(Choice::RealDatabase).into(),
             sizes: [(scenario.size, 1)].into(),
@@ -106,6 +113,7 @@ impl Totals {
         self.real_cryptography += other.real_cryptography;
         self.real_database += other.real_database;
         add_all(&mut self.submitted, other.submitted);
+        add_all(&mut self.exemptions, other.exemptions);
         add_all(&mut self.sizes, other.sizes);
         add_all(&mut self.by_latency, other.by_latency);
         add_all(&mut self.by_loss, other.by_loss);
@@ -122,7 +130,17 @@ impl Totals {
             self.sizes, self.real_cryptography, self.real_database
         );
         println!("{} duties had to complete; on the chain: {:?}", self.required, self.submitted);
-        println!("{} histories needed the exemption for lost records of future slots", self.exempt);
+        println!(
+            "{} histories needed an exemption for lost records of future slots, of at most {}: {:?}",
+            self.exempt,
+            exemption::ceiling(self.histories),
+            self.exemptions
+        );
+    }
+
+    /// Fails if more histories needed an exemption than the ceiling allows.
+    pub fn check_exemptions(&self) -> Result<()> {
+        exemption::check_share(self.exempt, self.histories)
     }
 
     pub fn print_liveness(&self) {

@@ -3,6 +3,8 @@
 //! They have their own rules for quorums, justification and slashing. Leaders, signing roots and the bounds of queues are the product's.
 
 pub mod consensus;
+pub mod exemption;
+pub mod instance;
 pub mod ledger;
 pub mod liveness;
 pub mod repetition;

@@ -2,6 +2,7 @@
 
 use types::Slot;
 
+use super::exemption::Exemption;
 use super::{Invariant, require};
 use crate::world::{World, now_slot};
 
@@ -45,7 +46,7 @@ impl World {
             Invariant::NoFalseBlame,
             "there is no second copy, yet: {copy:?}"
         );
-        self.is_exempt = true;
+        self.exemptions.insert(Exemption::SecondCopy);
         true
     }
 }

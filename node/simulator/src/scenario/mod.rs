@@ -216,9 +216,14 @@ impl Committee {
         self.from..self.from + self.size
     }
 
+    /// f: how many faulty operators it tolerates.
+    pub fn tolerated(self) -> usize {
+        self.operators().count() / 3
+    }
+
     /// 2f + 1, computed apart from the product.
     pub fn quorum(self) -> usize {
-        self.operators().count() / 3 * 2 + 1
+        self.tolerated() * 2 + 1
     }
 }
 
@@ -255,8 +260,12 @@ impl Scenario {
 
     /// How many honest members make a quorum if every traitor joins them.
     pub fn honest_in_quorum(&self, committee: Committee) -> usize {
-        committee.quorum()
-            - committee.operators().filter(|operator| self.conduct(*operator).is_some()).count()
+        committee.quorum() - self.traitors_in(committee)
+    }
+
+    /// How many of its members are traitors.
+    pub fn traitors_in(&self, committee: Committee) -> usize {
+        committee.operators().filter(|operator| self.conduct(*operator).is_some()).count()
     }
 
     /// The chain's number of a slot of the history.

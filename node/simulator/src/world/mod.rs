@@ -23,6 +23,7 @@ use types::{ChainRules, Slot};
 
 use crate::doubles::journal::DutyLog;
 use crate::executor::{draw, host, now};
+use crate::invariants::exemption::Exemption;
 use crate::invariants::{consensus, repetition, second_copy, slashing};
 use crate::scenario::{Conduct, Fault, Kind, SLOT_MS, Scenario};
 
@@ -46,8 +47,8 @@ pub struct World {
     pub on_chain: BTreeSet<(Kind, u64, Slot)>,
     pub consensus: consensus::Transcript,
     pub signatures: slashing::Signatures,
-    /// A node has erred about a future slot of which it had lost the record, and could not know better.
-    pub is_exempt: bool,
+    /// What was excused because a node had lost its record of a future slot.
+    pub exemptions: BTreeSet<Exemption>,
     /// Takes in every event, message and submission, but no bytes of signatures.
     pub trace: DefaultHasher,
 }
@@ -100,7 +101,7 @@ impl World {
             on_chain: BTreeSet::new(),
             consensus: consensus::Transcript::default(),
             signatures: slashing::Signatures::default(),
-            is_exempt: false,
+            exemptions: BTreeSet::new(),
             trace: DefaultHasher::new(),
         }
     }
