@@ -1,27 +1,40 @@
-//! `scripts/bench`: speeds as ratios. Each measurement prints its ratio as its last line.
+//! `scripts/bench`: runs one benchmark. Its last line gives figure, goal and verdict, and so does its exit code.
 
 mod commands;
 
 use anyhow::{Result, bail};
 use bench::main_network::{Corpus, MainNetwork};
-use std::io::stdout;
+use bench::verdict::{Verdict, conclude};
+use std::io::{Write, stderr, stdout};
+use std::process::ExitCode;
 
-fn main() -> Result<()> {
-    let mut out = stdout().lock();
-    match std::env::args().nth(1).as_deref() {
-        Some("api") => commands::committee::api::run(&mut out),
-        Some("bls") => commands::bls::run(&mut out),
-        Some("burst") => commands::committee::burst::run(&mut out),
-        Some("committee") => commands::committee::run(&mut out),
+fn main() -> ExitCode {
+    let (name, mut out) = (std::env::args().nth(1), stdout().lock());
+    let result = if name.as_deref() == Some("corpus") {
         // A process of its own, so that the memory it takes is not counted with the measurement's.
-        Some("corpus") => Corpus::open(&MainNetwork::new()?).map(drop),
-        Some("dkg") => commands::dkg::run(&mut out),
-        Some("first-start") => commands::registry::first_start::run(&mut out),
-        Some("flood") => commands::flood::run(&mut out),
-        Some("registry") => commands::registry::run(&mut out),
-        Some("signer") => commands::signer::run(&mut out),
-        Some("transport") => commands::transport::run(&mut out),
-        Some("validation") => commands::validation::run(&mut out),
+        match MainNetwork::new().and_then(|network| Corpus::open(&network)) {
+            Ok(_) => return ExitCode::SUCCESS,
+            Err(error) => Err(error),
+        }
+    } else {
+        run(name.as_deref(), &mut out)
+    };
+    conclude(result, &mut out, &mut stderr()).into()
+}
+
+fn run(name: Option<&str>, out: &mut impl Write) -> Result<Verdict> {
+    match name {
+        Some("api") => commands::committee::api::run(out),
+        Some("bls") => commands::bls::run(out),
+        Some("burst") => commands::committee::burst::run(out),
+        Some("committee") => commands::committee::run(out),
+        Some("dkg") => commands::dkg::run(out),
+        Some("first-start") => commands::registry::first_start::run(out),
+        Some("flood") => commands::flood::run(out),
+        Some("registry") => commands::registry::run(out),
+        Some("signer") => commands::signer::run(out),
+        Some("transport") => commands::transport::run(out),
+        Some("validation") => commands::validation::run(out),
         _ => bail!(
             "usage: scripts/bench bls | validation | flood | transport | registry | first-start | committee | burst | api | dkg | signer"
         ),

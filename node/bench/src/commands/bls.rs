@@ -6,8 +6,10 @@
 //! ones cannot reach them.
 
 use anyhow::{Result, ensure};
+use bench::goals;
 use bench::load::Load;
 use bench::measure::{Comparison, compare};
+use bench::verdict::Verdict;
 use std::hint::black_box;
 use std::io::Write;
 
@@ -38,15 +40,17 @@ const SUBSETS: [Subset; 4] = [
     Subset { ids: &[34, 512, 911], products: 2763.0 },
 ];
 
-pub fn run(out: &mut impl Write) -> Result<()> {
+pub fn run(out: &mut impl Write) -> Result<Verdict> {
     writeln!(out, "microseconds for each validator, median of five runs (least..greatest); one thread\n")?;
     writeln!(
         out,
         "{:<34}{:>5}  {:<24}{:<24}{:<18}{:>7} {:>9}",
         "work", "N", "ours", "one by one", "ratio", "bound", "to bound"
     )?;
+    // The goal is for the last size.
+    let mut signing_us = f64::NAN;
     for size in SIZES {
-        sign_and_verify(out, size)?;
+        signing_us = sign_and_verify(out, size)?;
     }
     for size in SIZES {
         find_liar(out, size)?;
@@ -65,19 +69,20 @@ pub fn run(out: &mut impl Write) -> Result<()> {
             comparison.ours.median / bound,
         )?;
     }
-    Ok(())
+    Ok(Verdict::of(goals::SIGNING.judge(signing_us), []))
 }
 
-fn sign_and_verify(out: &mut impl Write, size: u32) -> Result<()> {
+/// Returns the microseconds that signing takes for each share.
+fn sign_and_verify(out: &mut impl Write, size: u32) -> Result<f64> {
     let load = std::cell::RefCell::new(Load::new(&[1, 2, 3], size)?);
     let product = product_us(&load.borrow(), size)?;
     let work = |signatures: Vec<_>| {
         black_box(signatures);
         Ok(())
     };
-    let made =
+    let signed =
         compare(size, LEAST_ITEMS, || work(load.borrow().sign()), || work(load.borrow().sign_plainly()))?;
-    row(out, "sign_many", size, &made, SIGN * product)?;
+    row(out, "sign_many", size, &signed, SIGN * product)?;
     let valid = |valid| {
         ensure!(valid, "a signature does not verify");
         Ok(())
@@ -88,7 +93,8 @@ fn sign_and_verify(out: &mut impl Write, size: u32) -> Result<()> {
         || valid(load.borrow_mut().verify()),
         || valid(load.borrow().verify_plainly()),
     )?;
-    row(out, "verify_many", size, &made, VERIFY * product)
+    row(out, "verify_many", size, &made, VERIFY * product)?;
+    Ok(signed.ours.median)
 }
 
 /// One of three operators signs everything badly. The bound is that of verifying every part in a large batch.
@@ -122,7 +128,7 @@ fn product_us(load: &Load, size: u32) -> Result<f64> {
         ensure!(load.decompress(), "a part is no point");
         Ok(())
     };
-    Ok(compare(size, 500, read, read)?.ours.least / DECOMPRESS)
+    Ok(compare(size, 500, read, read)?.ours.median / DECOMPRESS)
 }
 
 fn row(out: &mut impl Write, work: &str, size: u32, made: &Comparison, bound: f64) -> Result<()> {

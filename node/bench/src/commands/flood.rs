@@ -5,8 +5,8 @@
 //! a queue of the same length. From there on everything is the node's own: the gate ([`operator::Gate`]), the crypto pool and validation.
 //! A message's latency ends when it is accepted and would go to its committee's mailbox.
 //!
-//! A message needs several cores in turn, so even half a percent of steal time decides the slowest hundredth. The last line is therefore
-//! the ratio of the pairs of runs in which the kernel counted none; that of all runs is printed too.
+//! The number of runs is fixed, all of them count, and the cores are kept awake in both kinds ([`Awake`]). A message needs several cores
+//! in turn, so even half a percent of steal time decides the slowest hundredth. It is printed, and excuses nothing.
 
 use std::collections::{BTreeMap, HashSet};
 use std::fmt;
@@ -17,9 +17,12 @@ use std::thread;
 use std::time::{Duration, Instant};
 
 use anyhow::{Context as _, Result, ensure};
+use bench::awake::Awake;
+use bench::goals;
 use bench::main_network::{Corpus, Gossip, Loaded, MESSAGES_PER_SECOND, MainNetwork, Message, peer_id};
 use bench::measure::Figure;
 use bench::steal::steal_ticks;
+use bench::verdict::Verdict;
 use network::EVENT_QUEUE;
 use operator::{CryptoPool, Gate, MessageHandler, ReachedBound, validate_signed};
 use tokio::sync::{Notify, mpsc};
@@ -30,7 +33,7 @@ use validation::{Context, Inbound, PeerKey, Refusal, SeenState, Topic};
 const TIMES: u32 = 10;
 /// Identities that forward the flood.
 const IDENTITIES: u8 = 50;
-/// How long a run lasts. The shorter it is, the likelier it has no steal time.
+/// How long a run lasts. Short runs in turns share the slow moments of the machine.
 const RUN: Duration = Duration::from_secs(1);
 /// Duty messages in a run.
 const DUTY_MESSAGES: usize = 416;
@@ -38,14 +41,12 @@ const DUTY_MESSAGES: usize = 416;
 const GROUP: usize = 20;
 /// Groups, whose ratios tell how far to trust the ratio of all.
 const GROUPS: usize = 4;
-/// Groups are added up to this number, until there are as many undisturbed pairs of runs as in one group.
-const MOST_GROUPS: usize = 16;
 /// One in so many committees is the operator's.
 const OWN_COMMITTEES: usize = 35;
 /// How often waiting messages are injected.
 const TICK: Duration = Duration::from_micros(500);
 
-pub fn run(out: &mut impl Write) -> Result<()> {
+pub fn run(out: &mut impl Write) -> Result<Verdict> {
     let network = MainNetwork::new()?;
     let corpus = Corpus::open(&network)?;
     let gossip = Arc::new(Gossip::new(&network));
@@ -71,26 +72,19 @@ pub fn run(out: &mut impl Write) -> Result<()> {
         "judged",
         "dropped"
     )?;
+    let _awake = Awake::start()?;
     // These warm up.
     runtime.block_on(bench.go(&duty, &[]))?;
     runtime.block_on(bench.go(&duty, &flood))?;
-    let (mut all, mut undisturbed) = (Comparison::default(), Comparison::default());
-    let mut ratios = Vec::new();
-    let least = GROUP * duty.len();
-    while ratios.len() < GROUPS || (!undisturbed.has(least) && ratios.len() < MOST_GROUPS) {
+    let (mut all, mut ratios, stolen) = (Comparison::default(), Vec::new(), steal_ticks());
+    for _ in 0..GROUPS {
         let mut group = Comparison::default();
         for run in 0..GROUP {
-            let (mut pair, stolen) = (Comparison::default(), steal_ticks());
             // Neither kind always comes first, so that a drift of the machine harms both.
             for is_quiet in if run % 2 == 0 { [true, false] } else { [false, true] } {
                 let results = runtime.block_on(bench.go(&duty, if is_quiet { &[] } else { &flood }))?;
-                if is_quiet { &mut pair.quiet } else { &mut pair.flood }.add(&results);
+                if is_quiet { &mut group.quiet } else { &mut group.flood }.add(&results);
             }
-            // Both or neither: a quiet run asks for less time, so it passes in moments in which a flood would not.
-            if steal_ticks() == stolen {
-                undisturbed.add(&pair);
-            }
-            group.add(&pair);
         }
         all.add(&group);
         group.quiet.row(out, "quiet")?;
@@ -103,16 +97,14 @@ pub fn run(out: &mut impl Write) -> Result<()> {
     }
     let spread = Figure::of(ratios);
     writeln!(out, "\nall runs: {all}, {:.2} to {:.2} by rows", spread.least, spread.greatest)?;
-    ensure!(
-        undisturbed.has(least),
-        "not measured: nearly every run had steal time. Try again later, or on another machine"
-    );
-    writeln!(out, "runs without steal time: {undisturbed}")?;
-    let (relayed, dropped) = (percentile(&undisturbed.flood.relayed, 99), undisturbed.flood.dropped());
-    writeln!(out, "p99 of the messages that were only relayed in them: {relayed:.0} us")?;
-    ensure!(dropped == 0, "{dropped} messages of the flood were dropped instead of validated");
-    writeln!(out, "ratio {:.2} of a duty message's p99 in flood to the quiet one", undisturbed.ratio())?;
-    Ok(())
+    writeln!(
+        out,
+        "p99 of the messages that were only relayed: {:.0} us",
+        percentile(&all.flood.relayed, 99)
+    )?;
+    writeln!(out, "steal time of the machine meanwhile: {} ms", steal_ticks().saturating_sub(stolen) * 10)?;
+    let dropped = goals::FLOOD_DROPPED.judge_count(all.flood.dropped());
+    Ok(Verdict::of(goals::FLOOD_DELAY.judge(all.ratio()), [dropped]))
 }
 
 /// Quiet runs and floods.
@@ -126,11 +118,6 @@ impl Comparison {
     fn add(&mut self, other: &Self) {
         self.quiet.add(&other.quiet);
         self.flood.add(&other.flood);
-    }
-
-    /// Whether each kind has so many duty messages.
-    fn has(&self, messages: usize) -> bool {
-        self.quiet.latencies.len().min(self.flood.latencies.len()) >= messages
     }
 
     fn ratio(&self) -> f64 {

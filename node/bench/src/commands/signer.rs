@@ -8,9 +8,11 @@ use std::path::Path;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use anyhow::{Context, Result, ensure};
+use anyhow::{Context, Result};
+use bench::goals;
 use bench::main_network::MainNetwork;
 use bench::measure::Figure;
+use bench::verdict::Verdict;
 use crypto::bls::SecretKey;
 use crypto::rsa::{OperatorPrivateKey, encrypt_share};
 use operator::OperatorKey;
@@ -32,7 +34,6 @@ use vault::{
 /// Validators of the committee, and their votes in one slot.
 const SIZES: [(u32, u8); 3] = [(100, 3), (1_000, 31), (3_000, 93)];
 const ROUNDS: u64 = 200;
-const LIMIT_MS: f64 = 2.0;
 /// The shares were armed long ago, so that each round can have an epoch of its own.
 const FLOOR: Floor = Floor { source: Epoch(0), target: Epoch(0), slot: Slot(0) };
 
@@ -168,7 +169,7 @@ impl Committee {
     }
 }
 
-pub fn run(out: &mut impl Write) -> Result<()> {
+pub fn run(out: &mut impl Write) -> Result<Verdict> {
     let (chain, key) = (Arc::new(MainNetwork::new()?.rules), Arc::new(OperatorPrivateKey::generate()?));
     writeln!(
         out,
@@ -200,11 +201,5 @@ pub fn run(out: &mut impl Write) -> Result<()> {
         )?;
         worst = worst.max(unix.max(tls) - local);
     }
-    writeln!(
-        out,
-        "at most {worst:.2} ms more a committee: {:.2} of the limit of {LIMIT_MS} ms",
-        worst / LIMIT_MS
-    )?;
-    ensure!(worst < LIMIT_MS, "the remote signer is too slow");
-    Ok(())
+    Ok(Verdict::of(goals::SIGNER_DELAY.judge(worst), []))
 }

@@ -13,6 +13,7 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Context as _, Result, bail, ensure};
 use bench::main_network::{Corpus, Gossip, Loaded, MESSAGES_PER_SECOND, MainNetwork, Message};
+use bench::verdict;
 use bytes::Bytes;
 use network::{
     DropReason, InboundMessage, Network, NetworkConfig, NetworkEvent, NetworkHandle, Topic, Verdict,
@@ -28,8 +29,10 @@ use validation::{Context, PeerKey, SeenState};
 const IN_FLIGHT: u64 = 256;
 /// A node that is silent for so long has nothing more to say.
 const SILENCE: Duration = Duration::from_secs(3);
+/// The outcome of a message that was never validated, and so does not count for the rate.
+const DROPPED: &str = "dropped: no place at the gate";
 
-pub fn run(out: &mut impl Write) -> Result<()> {
+pub fn run(out: &mut impl Write) -> Result<verdict::Verdict> {
     let network = MainNetwork::new()?;
     let corpus = Corpus::open(&network)?;
     let gossip = Arc::new(Gossip::new(&network));
@@ -184,7 +187,7 @@ impl MessageHandler for Judge {
 
     fn dropped(&self, message: InboundMessage, _: ReachedBound) {
         self.network.verdict(message.receipt, Verdict::Ignore);
-        self.note("dropped: no place at the gate");
+        self.note(DROPPED);
     }
 }
 
@@ -193,12 +196,13 @@ fn print_results(
     tally: &Tally,
     (publisher, subscriber): (&NetworkHandle, &NetworkHandle),
     (start, published): (Instant, usize),
-) -> Result<()> {
+) -> Result<verdict::Verdict> {
     let judged = tally.judged.load(Ordering::Acquire);
     ensure!(judged > 0, "nothing arrived");
     let took = tally.last.lock().unwrap_or_else(PoisonError::into_inner).duration_since(start).as_secs_f64();
     writeln!(out, "{published} messages published, {judged} judged in {took:.2} s")?;
-    for (outcome, count) in tally.outcomes.lock().unwrap_or_else(PoisonError::into_inner).iter() {
+    let outcomes = tally.outcomes.lock().unwrap_or_else(PoisonError::into_inner);
+    for (outcome, count) in outcomes.iter() {
         writeln!(out, "{count:>8}  {outcome}")?;
     }
     for (name, node) in [("publisher", publisher), ("subscriber", subscriber)] {
@@ -207,12 +211,11 @@ fn print_results(
             writeln!(out, "{:>8}  dropped by the {name}: {}", drops.get(reason), reason.label())?;
         }
     }
-    let rate = f64::from(u32::try_from(judged)?) / took;
-    writeln!(
-        out,
-        "\nratio {:.1} times the main network's {MESSAGES_PER_SECOND} messages/s: {rate:.0}/s through the transport, both ends on {} cores",
+    let validated = judged.saturating_sub(outcomes.get(DROPPED).copied().unwrap_or_default());
+    let rate = f64::from(u32::try_from(validated)?) / took;
+    Ok(verdict::Verdict::no_goal(format!(
+        "{rate:.0} messages/s through the transport, {:.1} times the main network's {MESSAGES_PER_SECOND}, both ends on {} cores",
         rate / f64::from(MESSAGES_PER_SECOND),
         std::thread::available_parallelism().map_or(1, usize::from),
-    )?;
-    Ok(())
+    )))
 }

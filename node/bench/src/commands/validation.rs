@@ -10,22 +10,22 @@ use std::io::Write;
 use std::sync::Mutex;
 
 use anyhow::{Context as _, Result, ensure};
+use bench::goals;
 use bench::main_network::{
     Corpus, FIRST_SLOT, Gossip, Kind, Loaded, MESSAGES_PER_SECOND, MainNetwork, Message, of_slot,
 };
 use bench::measure::{Comparison, compare};
 use bench::memory::resident_kib;
+use bench::verdict::Verdict;
 use crypto::rsa::OperatorPublicKey;
 use operator::validate_signed;
 use types::{Decode, SignedSsvMessage, Slot};
 use validation::{Context, PeerKey, SeenState};
 
-/// What the memory of the loaded set, and of what was seen, may be.
-const MOST_MEMORY_MB: u64 = 300;
 /// Messages of a piece.
 const PIECE: usize = 1_000;
 
-pub fn run(out: &mut impl Write) -> Result<()> {
+pub fn run(out: &mut impl Write) -> Result<Verdict> {
     let at_start = resident_kib(std::process::id())?;
     let network = MainNetwork::new()?;
     let loaded = Loaded::new(&network, Corpus::keys()?);
@@ -68,10 +68,9 @@ pub fn run(out: &mut impl Write) -> Result<()> {
     let count = u32::try_from(pieces.len())?;
     let made = compare(signatures / count, signatures / count * count, ours, other)?;
     times(out, &made, corpus.messages.len(), signatures)?;
-    let total_mb = (set_kb + seen_kb) / 1024;
-    ensure!(total_mb <= MOST_MEMORY_MB, "memory: {total_mb} MB, more than {MOST_MEMORY_MB}");
-    writeln!(out, "\nratio {:.3} of the raw RSA verification rate; {total_mb} MB", made.ratio)?;
-    Ok(())
+    writeln!(out, "\nratio {:.3} of the raw RSA verification rate", made.ratio)?;
+    let memory = goals::VALIDATION_MEMORY.judge_count((set_kb + seen_kb).div_ceil(1024));
+    Ok(Verdict::of(goals::VALIDATION_RATE.judge(made.ratio.median), [memory]))
 }
 
 fn times(out: &mut impl Write, made: &Comparison, messages: usize, signatures: u32) -> Result<()> {

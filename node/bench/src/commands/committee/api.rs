@@ -4,7 +4,9 @@ use std::io::Write;
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result};
+use bench::goals;
 use bench::measure::Figure;
+use bench::verdict::Verdict;
 use types::Slot;
 
 use super::cluster::Cluster;
@@ -14,7 +16,6 @@ use super::running::Running;
 const VALIDATORS: usize = 3_000;
 /// As many as one question may span.
 const SLOTS: u64 = 64;
-const LIMIT_MILLIS: f64 = 100.0;
 const REQUESTS: usize = 10_000;
 /// Each in a slot of its own, so that no sum of the one before is used again.
 const ROUNDS: u64 = 5;
@@ -56,7 +57,7 @@ const PAGE: [&str; 12] = [
     "/v1/peers",
 ];
 
-pub fn run(out: &mut impl Write) -> Result<()> {
+pub fn run(out: &mut impl Write) -> Result<Verdict> {
     let cluster = Cluster::new(VALIDATORS)?;
     tokio::runtime::Runtime::new()?.block_on(measure(cluster, out))
 }
@@ -87,7 +88,7 @@ async fn ask(client: &reqwest::Client, node: &Node, path: &str) -> Result<Answer
     Ok(Answer { took: if is_streamed { first_byte } else { began.elapsed() }, is_streamed, bytes })
 }
 
-async fn measure(cluster: Cluster, out: &mut impl Write) -> Result<()> {
+async fn measure(cluster: Cluster, out: &mut impl Write) -> Result<Verdict> {
     let running = Running::start(cluster).await?;
     let (client, last) = (reqwest::Client::new(), running.first.0 + SLOTS - 1);
     let [asked, idle, ..] = running.nodes.as_slice() else { anyhow::bail!("too few nodes") };
@@ -124,10 +125,7 @@ async fn measure(cluster: Cluster, out: &mut impl Write) -> Result<()> {
         }
         ask(&client, asked, path).await?;
     }
-    writeln!(
-        out,
-        "\nratio {:.2} of the slowest answer to the limit of {LIMIT_MILLIS} ms",
-        slowest / LIMIT_MILLIS
-    )?;
-    Ok(())
+    writeln!(out, "memory should stay flat; that goal has no number, and is not judged")?;
+    let page_kb = f64::from(u32::try_from(page)?) / 1e3;
+    Ok(Verdict::of(goals::API_ANSWER.judge(slowest), [goals::API_PAGE.judge(page_kb)]))
 }

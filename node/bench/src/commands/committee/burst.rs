@@ -7,7 +7,9 @@
 use std::collections::BTreeSet;
 use std::io::Write;
 
-use anyhow::{Result, ensure};
+use anyhow::{Context, Result};
+use bench::goals;
+use bench::verdict::Verdict;
 use types::{Address, Slot};
 
 use super::beacon_chain::SLOTS_PER_EPOCH;
@@ -27,13 +29,13 @@ const AFTERWARDS: u64 = 2;
 const SLOTS: u64 = SLOTS_PER_EPOCH + 16;
 
 /// A second argument is another number of validators.
-pub fn run(out: &mut impl Write) -> Result<()> {
+pub fn run(out: &mut impl Write) -> Result<Verdict> {
     let count = count_argument(VALIDATORS)?;
     let cluster = Cluster::new(count)?;
     tokio::runtime::Runtime::new()?.block_on(burst(cluster, out))
 }
 
-async fn burst(cluster: Cluster, out: &mut impl Write) -> Result<()> {
+async fn burst(cluster: Cluster, out: &mut impl Write) -> Result<Verdict> {
     let mut running = Running::start(cluster).await?;
     drop(running.nodes.pop());
     let world = &running.world;
@@ -64,7 +66,7 @@ async fn burst(cluster: Cluster, out: &mut impl Write) -> Result<()> {
     }
     let end = world.now()?.0;
     world.until(Slot(end.0 + AFTERWARDS)).await?;
-    let mut is_whole = true;
+    let (mut missing, mut failed, mut dropped) = (0, 0, 0);
     for (place, node) in running.nodes.iter().enumerate() {
         let (registered, exits) = done(place);
         let status = node.get("/v1/status").await?;
@@ -75,12 +77,15 @@ async fn burst(cluster: Cluster, out: &mut impl Write) -> Result<()> {
             status["duties"],
             status["dropped"],
         )?;
-        let dropped = status["dropped"].as_object().into_iter().flatten();
-        is_whole &= (registered, exits) == (keys.len(), leaving.len())
-            && status["duties"]["failed"] == 0
-            && dropped.filter(|(reason, _)| *reason != OF_OTHERS).count() == 0;
+        missing += keys.len().abs_diff(registered) + leaving.len().abs_diff(exits);
+        failed += status["duties"]["failed"].as_u64().context("a status without failed duties")?;
+        let drops = status["dropped"].as_object().context("a status without drops")?;
+        for (_, count) in drops.iter().filter(|(reason, _)| *reason != OF_OTHERS) {
+            dropped += count.as_u64().context("a drop without its count")?;
+        }
     }
-    ensure!(is_whole, "something was lost");
-    writeln!(out, "\nnothing was lost")?;
-    Ok(())
+    Ok(Verdict::of(
+        goals::BURST_MISSING.judge_count(missing),
+        [goals::BURST_FAILED.judge_count(failed), goals::BURST_DROPPED.judge_count(dropped)],
+    ))
 }

@@ -10,31 +10,32 @@ use crypto::rsa::OperatorPrivateKey;
 const OWN_OF_A_VOTE: u32 = 4;
 /// The other operators, each of whose messages is verified once.
 const OTHERS: u32 = 3;
-/// Repetitions, of which the fastest counts.
+/// Repetitions, of which the median counts.
 const RUNS: usize = 5;
 
-fn fastest(mut work: impl FnMut() -> Result<()>) -> Result<Duration> {
+fn median(mut work: impl FnMut() -> Result<()>) -> Result<Duration> {
     let mut times = Vec::new();
     for _ in 0..RUNS {
         let start = Instant::now();
         work()?;
         times.push(start.elapsed());
     }
-    Ok(times.into_iter().min().unwrap_or_default())
+    times.sort_unstable();
+    Ok(times.get(RUNS / 2).copied().unwrap_or_default())
 }
 
 /// Of a slot in which so many validators attest, each with a selection proof of its own to be signed, recombined and verified.
 pub fn of_a_slot(attesters: u32) -> Result<Duration> {
     let mut load = Load::new(&[1, 2, 3], attesters.max(1))?;
-    let signed = fastest(|| {
+    let signed = median(|| {
         ensure!(!load.sign().is_empty(), "nothing was signed");
         Ok(())
     })?;
-    let recombined = fastest(|| load.reconstruct())?;
+    let recombined = median(|| load.reconstruct())?;
     let key = OperatorPrivateKey::generate()?;
     let signature = key.sign(b"a message")?;
-    let rsa_sign = fastest(|| Ok(key.sign(b"a message").map(drop)?))?;
-    let rsa_verify = fastest(|| {
+    let rsa_sign = median(|| Ok(key.sign(b"a message").map(drop)?))?;
+    let rsa_verify = median(|| {
         ensure!(key.public_key().verify(b"a message", &signature), "a signature does not verify");
         Ok(())
     })?;

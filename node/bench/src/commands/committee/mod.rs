@@ -10,6 +10,7 @@ mod beacon_node;
 pub mod burst;
 mod cluster;
 mod cryptography;
+mod judge;
 mod node;
 mod running;
 
@@ -19,6 +20,7 @@ use std::time::Duration;
 
 use anyhow::{Context, Result, bail};
 use bench::measure::Figure;
+use bench::verdict::Verdict;
 use types::Slot;
 
 use self::beacon_chain::SLOTS_PER_EPOCH;
@@ -54,7 +56,7 @@ impl Options {
     }
 }
 
-pub fn run(out: &mut impl Write) -> Result<()> {
+pub fn run(out: &mut impl Write) -> Result<Verdict> {
     let options = Options::read(std::env::args().skip(2))?;
     writeln!(
         out,
@@ -71,7 +73,7 @@ pub fn run(out: &mut impl Write) -> Result<()> {
         "not voted"
     )?;
     let runtime = tokio::runtime::Runtime::new()?;
-    let mut ratios = Vec::new();
+    let (mut ratios, mut sizes) = (Vec::new(), Vec::new());
     for size in options.sizes {
         let cluster = Cluster::new(size)?;
         let measured = runtime.block_on(measure(cluster, options.slots))?;
@@ -88,13 +90,18 @@ pub fn run(out: &mut impl Write) -> Result<()> {
             measured.silent
         )?;
         ratios.push(format!("{:.2}", measured.processor.median / least));
+        sizes.push((size, measured));
     }
     writeln!(
         out,
         "\nratio {} of a node's processor time to the signatures that nobody can leave out",
         ratios.join(", ")
     )?;
-    Ok(())
+    let (verdict, not_judged) = judge::verdict(&sizes);
+    for goal in not_judged {
+        writeln!(out, "not judged, since its size did not run: {}", goal.what)?;
+    }
+    Ok(verdict)
 }
 
 /// What the nodes did in a slot.

@@ -9,6 +9,7 @@ mod processes;
 use self::processes::Operators;
 use anyhow::{Context, Result, anyhow, ensure};
 use bench::measure::{Figure, compare};
+use bench::verdict::Verdict;
 use crypto::bls::{
     HashedRoot, PublicKey, RootGroup, SecretKey, Signature, SignedBy, sign, verify_distinct, verify_many,
 };
@@ -35,7 +36,7 @@ const OTHERS: usize = OPERATORS - 1;
 /// Runs of the commands.
 const RUNS: usize = 5;
 
-pub fn run(out: &mut impl Write) -> Result<()> {
+pub fn run(out: &mut impl Write) -> Result<Verdict> {
     let mut ceremonies = Ceremonies::new()?;
     let mut arithmetic = Arithmetic::new()?;
     let made = compare(
@@ -59,8 +60,8 @@ pub fn run(out: &mut impl Write) -> Result<()> {
     writeln!(out, "\n`capstan dkg init` and operators over HTTPS, {cores} cores, seconds for all")?;
     writeln!(out, "  the arithmetic, on all cores               {least:.2}")?;
     writeln!(out, "  the commands                               {took}")?;
-    writeln!(out, "\nratio {} of the commands to the arithmetic in them", took.times(1.0 / least))?;
-    Ok(())
+    let ratio = took.times(1.0 / least);
+    Ok(Verdict::no_goal(format!("ratio {ratio} of the commands to the arithmetic in them")))
 }
 
 fn signer() -> Result<Signer> {

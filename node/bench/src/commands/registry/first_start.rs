@@ -7,6 +7,7 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, ensure};
+use bench::verdict::Verdict;
 
 use super::REGISTRATIONS;
 use super::chain::{Chain, Shape};
@@ -22,8 +23,8 @@ const PACE: Pace = Pace { request: Duration::from_millis(30), block: Duration::f
 /// For so long it is watched how quickly the rest is proven.
 const WATCHED: Duration = Duration::from_secs(60);
 
-/// Prints both times. A second argument is another number of registrations.
-pub fn run(out: &mut impl Write) -> Result<()> {
+/// Measures both times. A second argument is another number of registrations.
+pub fn run(out: &mut impl Write) -> Result<Verdict> {
     let count = count_argument(REGISTRATIONS)?;
     let registrations = corpus::open(count)?;
     let Shape { first, head, .. } = MAIN_NETWORK;
@@ -48,12 +49,10 @@ pub fn run(out: &mut impl Write) -> Result<()> {
         let left = u32::try_from(head.saturating_sub(proven) / done)?;
         let all = watch.elapsed().saturating_mul(left.saturating_add(1));
         writeln!(out, "{done} blocks were proven in {:.0} s", watch.elapsed().as_secs_f64())?;
-        writeln!(
-            out,
-            "\nduties begin after {:.1} minutes; everything is proven after {:.1} hours more",
+        Ok(Verdict::no_goal(format!(
+            "duties begin after {:.1} minutes; everything is proven after {:.1} hours more",
             ready.as_secs_f64() / 60.0,
             all.as_secs_f64() / 3600.0
-        )?;
-        Ok(())
+        )))
     })
 }

@@ -11,7 +11,9 @@ pub mod first_start;
 mod node;
 
 use anyhow::{Context, Result, ensure};
+use bench::goals;
 use bench::measure::compare;
+use bench::verdict::Verdict;
 use crypto::bls::{PublicKey, Signature, SignedBy, verify_distinct};
 use crypto::owner_nonce;
 use std::io::Write;
@@ -33,7 +35,7 @@ const IN_A_BLOCK: u64 = 5;
 const TOGETHER: usize = 5_000;
 
 /// A second argument is another number of registrations.
-pub fn run(out: &mut impl Write) -> Result<()> {
+pub fn run(out: &mut impl Write) -> Result<Verdict> {
     let count = count_argument(REGISTRATIONS)?;
     let registrations = corpus::open(count)?;
     let claims = registrations.iter().map(Claim::read).collect::<Result<Vec<_>>>()?;
@@ -53,7 +55,13 @@ pub fn run(out: &mut impl Write) -> Result<()> {
     )?;
     writeln!(out, "replayed {:.0}, verified alone {:.0}", made.ours, made.other)?;
     writeln!(out, "\nratio {} of verification alone to the whole replay", made.ratio)?;
-    Ok(())
+    if count != REGISTRATIONS {
+        let ratio = made.ratio.median;
+        return Ok(Verdict::no_goal(format!(
+            "ratio {ratio:.2} for {count} registrations; the goal is for {REGISTRATIONS}"
+        )));
+    }
+    Ok(Verdict::of(goals::REGISTRY_RATE.judge(made.ratio.median), []))
 }
 
 /// What a registration says, as points.

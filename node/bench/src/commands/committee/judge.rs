@@ -1,0 +1,82 @@
+//! Which goal of `scripts/bench committee` belongs to which number of validators.
+
+use bench::goals;
+use bench::verdict::{Goal, Verdict};
+
+use super::Measured;
+
+/// Judges every measurement, given with its number of validators. Also returns the goals whose sizes did not run.
+pub(super) fn verdict(sizes: &[(usize, Measured)]) -> (Verdict, Vec<Goal>) {
+    let of = |wanted: usize, figure: fn(&Measured) -> f64| -> Vec<f64> {
+        sizes.iter().filter(|(size, _)| *size == wanted).map(|(_, measured)| figure(measured)).collect()
+    };
+    let processor = |size| of(size, |it| it.processor.median);
+    let growth = processor(3_000).into_iter().zip(processor(1_000)).map(|(large, small)| large / small);
+    let figures = [
+        (goals::PROCESSOR_100, processor(100)),
+        (goals::PROCESSOR_1000, processor(1_000)),
+        (goals::MEMORY_1000, of(1_000, |it| it.memory.median)),
+        (goals::SENT_1000, of(1_000, |it| it.sent.median)),
+        (goals::VOTE_DELAY_1000, of(1_000, |it| it.delay.median)),
+        (goals::PROCESSOR_GROWTH, growth.collect()),
+    ];
+    let not_judged = figures.iter().filter(|(_, runs)| runs.is_empty()).map(|(goal, _)| *goal).collect();
+    let judged = figures.iter().flat_map(|(goal, runs)| runs.iter().map(|figure| goal.judge(*figure)));
+    let missing: usize = sizes.iter().map(|(_, measured)| measured.silent).sum();
+    (Verdict::of(goals::VOTES_MISSING.judge_count(missing), judged), not_judged)
+}
+
+#[cfg(test)]
+mod tests {
+    use bench::measure::Figure;
+
+    use super::*;
+
+    fn measured(figures: [f64; 4], silent: usize) -> Measured {
+        let [processor, memory, sent, delay] = figures.map(|figure| Figure::of(vec![figure]));
+        Measured { processor, memory, sent, delay, silent }
+    }
+
+    /// The missed goals with their figures, and the number of goals that were not judged.
+    fn missed(sizes: &[(usize, Measured)]) -> (Vec<String>, usize) {
+        let (verdict, not_judged) = verdict(sizes);
+        let line = verdict.to_string();
+        let missed = line.split("; ").filter_map(|part| part.strip_prefix("MISSED: ")?.split(" (").next());
+        (missed.map(str::to_owned).collect(), not_judged.len())
+    }
+
+    #[test]
+    fn figures_at_their_limits_pass() {
+        let sizes = [
+            (100, measured([60.0, 999.0, 999.0, 999.0], 0)),
+            (1_000, measured([145.0, 80.0, 266.0, 60.0], 0)),
+            (3_000, measured([434.0, 999.0, 999.0, 999.0], 0)),
+        ];
+        assert_eq!(missed(&sizes), (vec![], 0));
+    }
+
+    #[test]
+    fn each_figure_is_held_to_its_own_goal() {
+        let sizes = [
+            (100, measured([61.0, 0.0, 0.0, 0.0], 0)),
+            (1_000, measured([146.0, 81.0, 267.0, 62.0], 0)),
+            (3_000, measured([438.0, 0.0, 0.0, 0.0], 2)),
+        ];
+        let expected = [
+            "votes missing: 2",
+            "processor time a slot, 100 validators: 61 ms",
+            "processor time a slot, 1,000 validators: 146 ms",
+            "memory, 1,000 validators: 81 MiB",
+            "sent a slot, 1,000 validators: 267 KiB",
+            "head event to votes, 1,000 validators: 62 ms",
+            "processor time, 3,000 validators against 1,000: 3.00",
+        ];
+        assert_eq!(missed(&sizes).0, expected);
+    }
+
+    #[test]
+    fn a_repeated_size_counts_each_time_and_an_absent_one_is_named() {
+        let sizes = [50.0, 70.0, 55.0].map(|processor| (100, measured([processor, 0.0, 0.0, 0.0], 0)));
+        assert_eq!(missed(&sizes), (vec!["processor time a slot, 100 validators: 70 ms".to_owned()], 5));
+    }
+}
