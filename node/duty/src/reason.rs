@@ -290,7 +290,7 @@ impl FailureReason {
                 "Look at your beacon node: is it running, synced, reachable, and fast enough? A second one in beacon.urls takes over when the first fails."
             }
             Self::OwnValueRefused => {
-                "In the first epoch of a new chain this is normal. Otherwise look at your beacon node: it serves an old or wrong view of the chain, or is on another fork than before."
+                "Look at your beacon node: it serves an old or wrong view of the chain, or is on another fork than before."
             }
             Self::NoProposal => {
                 "Look at who led the rounds and who was heard at all. If nobody was heard, this node is cut off: check its peers and its ports. Otherwise contact the operators that are missing."

@@ -60,6 +60,5 @@ export async function up(layout, { secondsPerSlot, binary, untilFinalized }) {
     await endAll(processes);
     throw error;
   }
-  step("about 100 failed duties are normal: the sync messages of epoch 0 are agreed on together with its votes, which no operator signs");
   step(`everything runs; look with scripts/devnet status, end it with scripts/devnet down. Logs: ${layout.logDir}`);
 }

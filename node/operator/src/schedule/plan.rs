@@ -211,9 +211,13 @@ impl Known<'_> {
     }
 
     /// A message of the last slot before a period goes into the first block of it, so its members are those of the period. A validator that joins
-    /// begins with the next epoch, as on the other operators' nodes.
+    /// begins with the next epoch, as on the other operators' nodes. A chain's first epoch has none: they are agreed on together with a vote,
+    /// and the protocol refuses every vote whose source is not before its target.
     fn sync_messages(&self, slot: Slot, plans: &mut Plans) {
         let (network, epoch) = (&self.rules.network, self.epoch_of(slot));
+        if epoch == Epoch(0) {
+            return;
+        }
         let per_period = network.preset.epochs_per_sync_committee_period();
         for seats in self.duty_cache.sync_members(network.sync_period_of(self.epoch_of(slot.next()))) {
             if let Some(own) = self.takes_part(&seats.public_key, |v| v.syncs_in(epoch, per_period))

@@ -138,6 +138,16 @@ fn roles(duties: &[ValidatorDuty]) -> Vec<BeaconRole> {
 }
 
 #[test]
+fn no_sync_duty_is_planned_where_no_committee_can_agree_on_a_vote() {
+    let has_sync_duty = |slot| {
+        let plan = World::new(slot, &[7]).plan(slot);
+        let sync = [BeaconRole::SyncCommittee, BeaconRole::SyncCommitteeContribution];
+        plan.duties().any(|duty| sync.contains(&duty.role))
+    };
+    assert_eq!([0, 31, 32].map(Slot).map(has_sync_duty), [false, false, true]);
+}
+
+#[test]
 fn who_votes_may_be_selected_to_aggregate() {
     use BeaconRole::{Aggregator, Attester, Proposer, SyncCommittee, SyncCommitteeContribution};
     let slot = Slot(3_205);
