@@ -13,7 +13,7 @@ const SILENT_EPOCHS = 2;
 const LAST_MOMENT = 0.85;
 
 /**
- * Stops all operators at the end of an epoch, watches two whole epochs, starts them again.
+ * Stops all operators at the end of an epoch, watches two whole epochs and takes the yardstick in them, starts them again.
  * @param {Context} ctx
  */
 export async function checkNegative(ctx) {
@@ -22,6 +22,7 @@ export async function checkNegative(ctx) {
   const first = epochOf(ctx.slot) + 1;
   const last = first + SILENT_EPOCHS - 1;
   const { from, to } = windowOf(first, last);
+  await ctx.yardstick.start(ctx, { from, to });
   await ctx.reach(from - 1, LAST_MOMENT);
   await Promise.all(OPERATORS.map((operator) => ctx.stopOperator(operator)));
   report.note(`operators stopped in slot ${ctx.slot}; epochs ${first} and ${last} are slots ${from} to ${to}`);
@@ -29,6 +30,7 @@ export async function checkNegative(ctx) {
   await ctx.reach(from, 0);
   await checkRefusals(report, beacon);
   await ctx.reach(to);
+  ctx.yardstick.stop();
   const members = ctx.members(from, to);
   // votes of the slot before the silence make their validators live in its first epoch, when they enter a block
   const live = await beacon.live(last, [...members]);

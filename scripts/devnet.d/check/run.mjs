@@ -13,13 +13,19 @@ import { changeValidators, checkChange, checkRegistry } from "./registry.mjs";
 import { checkHistories, checkSlashable } from "./safety.mjs";
 import { checkSpeed, measuredSlots } from "./speed.mjs";
 import { runStageTests } from "./stages.mjs";
+/** @import { Percentile } from "./speed.mjs" */
 
 /**
  * How long each part lasts, in slots. After `deadline` slots the check ends with the samples that it has.
- * @typedef {{ main: number, one: number, second: number, speed: number, deadline: number, isTimed: boolean }} Lengths
+ * @typedef {{ main: number, one: number, second: number, speed: number, deadline: number, judged: Percentile[] }} Lengths
  */
-const FULL = { main: 32, one: 16, second: 8, speed: 200, deadline: 320, isTimed: true };
-const SHORT = { main: 24, one: 8, second: 4, speed: 40, deadline: 140, isTimed: false };
+/** @type {Lengths} */
+const FULL = { main: 32, one: 16, second: 8, speed: 200, deadline: 320, judged: ["p50", "p99"] };
+/**
+ * So few slots have no 99th percentile.
+ * @type {Lengths}
+ */
+const SHORT = { main: 24, one: 8, second: 4, speed: 40, deadline: 140, judged: ["p50"] };
 
 /** The slot in which operators are stopped is not measured; it is in progress when the others are counted. */
 const SPARE_SLOTS = 2;
@@ -91,7 +97,7 @@ async function fullCheck(ctx, plan) {
   checkChange(ctx, ctx.slot - SETTLING_SLOTS, lost);
   checkSlashable(ctx, main);
   await ctx.report.attempt("the signing histories", () => checkHistories(ctx));
-  checkSpeed(ctx, { minSlots: plan.speed, isTimed: plan.isTimed });
+  checkSpeed(ctx, { minSlots: plan.speed, judged: plan.judged });
   ctx.report.note(`checked slots ${start} to ${ctx.slot}, operators back since slot ${resumed}`);
 }
 
@@ -105,6 +111,7 @@ const liveStages = {
     await ctx.report.attempt("the change of validators", () => changeValidators(ctx));
   },
   4: async (ctx, plan) => {
+    await checkNegative(ctx);
     const main = await watchMainJob(ctx, plan);
     await settle(ctx, { ...plan, speed: SHORT.speed }, main.to);
     await keepLedgers(ctx, main.from);
@@ -112,7 +119,7 @@ const liveStages = {
     await ctx.report.attempt("the balance of the ledgers", () => claimBalances(ctx));
     await ctx.report.attempt("finality", () => checkFinality(ctx, 1));
     checkSlashable(ctx, main);
-    checkSpeed(ctx, { minSlots: SHORT.speed, isTimed: true });
+    checkSpeed(ctx, { minSlots: SHORT.speed, judged: SHORT.judged });
   },
   5: fullCheck,
 };
@@ -139,7 +146,6 @@ async function runLive({ dir, report, plan, work, startNetwork }) {
     const { layout, state } = loadState(dir);
     ctx = new Context({ layout, program: state.program, report });
     await ctx.open();
-    await ctx.yardstick.start(ctx);
     await work(ctx, plan);
     report.note(`it took ${Math.round(ctx.elapsedSeconds)} s`);
   } catch (error) {

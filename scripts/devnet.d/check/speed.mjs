@@ -4,30 +4,32 @@ import { millis } from "../judge/report.mjs";
 import { OPERATORS } from "../lib/layout.mjs";
 import { valueAt } from "../lib/maps.mjs";
 /** @import { Sample } from "../judge/latency.mjs" */
-/** @import { Traffic } from "../judge/traffic.mjs" */
 /** @import { Context } from "./context.mjs" */
 
-/** How much longer a node may take than its steps and the beacon node's answer by themselves: one that works on several things at once has to wait for itself. */
+/** @typedef {"p50" | "p99"} Percentile */
+
+/** How much longer a node may take than the yardstick: one that works on several things at once has to wait for itself. */
 const LIMIT = 3;
-const ATTESTATION_DATA = /^\/eth\/v1\/validator\/attestation_data\?(?:.*&)?slot=(\d+)/;
+/** The two epochs without operators have about ten blocks. */
+const LEAST_YARDSTICK_SAMPLES = 3;
 /** Two clocks in one interval differ by less than this part of it. */
 const AGREEMENT = 0.1;
 
 /**
- * Samples of one operator: slots with an early head event in which all operators ran and the yardstick measured. The machine may have been
- * busier in other slots, and nothing says by how much.
+ * Samples of one operator: slots with an early head event in which all operators ran. The machine may have been busier before the check began,
+ * so only slots after the yardstick count.
  * @param {Context} ctx
  * @param {number} operator
  */
 function samplesOf(ctx, operator, role = "attester") {
   const traffic = valueAt(ctx.evidence.traffic, operator);
-  const measured = new Set(ctx.yardstick.samples.map(({ slot }) => slot));
+  const measured = ctx.yardstick.samples.at(-1)?.slot ?? -1;
   return headToPublish({
     heads: traffic.heads,
     posts: traffic.requests.filter((request) => request.role === role),
     slotStart: (slot) => ctx.slotStartMicros(slot),
     slotMicros: ctx.slotMillis * 1000,
-    isCounted: (slot) => measured.has(slot) && ctx.isComplete(slot),
+    isCounted: (slot) => slot > measured && ctx.isComplete(slot),
   });
 }
 
@@ -37,55 +39,35 @@ function samplesOf(ctx, operator, role = "attester") {
  */
 export const measuredSlots = (ctx) => new Set(OPERATORS.flatMap((operator) => samplesOf(ctx, operator).map(({ slot }) => slot))).size;
 
-/**
- * How long the beacon node took for its answers with attestation data of the counted slots.
- * @param {Traffic} traffic
- * @param {Set<number>} counted
- */
-const answerTimes = ({ exchanges }, counted) =>
-  exchanges.flatMap(({ path, micros, answeredMicros, status }) => {
-    const slot = Number(ATTESTATION_DATA.exec(path)?.[1]);
-    return counted.has(slot) && status === 200 && answeredMicros !== null ? [answeredMicros - micros] : [];
-  });
-
 /** @param {ReturnType<typeof summary>} figures */
 const shown = ({ count, p50, p99, max }) => `p50 ${millis(p50)}, p99 ${millis(p99)}, max ${millis(max)} of ${count}`;
 /** @param {{ micros: number }[]} samples */
 const microsOf = (samples) => samples.map((sample) => sample.micros);
 
 /**
- * `isTimed`: whether the figures are judged. On a machine that does other work too they are only told.
  * @param {Context} ctx
- * @param {{ minSlots: number, isTimed: boolean }} input
+ * @param {{ minSlots: number, judged: Percentile[] }} input
  */
-export function checkSpeed(ctx, { minSlots, isTimed }) {
-  const { report, evidence } = ctx;
-  /**
-   * @param {string} claim
-   * @param {boolean} isTrue
-   * @param {string} measured
-   */
-  const judge = (claim, isTrue, measured) => (isTimed ? report.check(claim, isTrue, measured) : report.note(`not judged here: ${claim}: ${measured}`));
+export function checkSpeed(ctx, { minSlots, judged }) {
+  const { report } = ctx;
   report.section("head event to publication");
   const byOperator = new Map(OPERATORS.map((operator) => [operator, samplesOf(ctx, operator)]));
   const all = [...byOperator.values()].flat();
   const counted = new Set(all.map((sample) => sample.slot));
   const total = summary(microsOf(all));
-  judge(`measured over at least ${minSlots} slots`, counted.size >= minSlots, `${counted.size} slots from slot ${Math.min(...counted)} on, ${total.count} samples`);
-  const answers = summary([...evidence.traffic.values()].flatMap((traffic) => answerTimes(traffic, counted)));
-  const steps = summary(microsOf(ctx.yardstick.samples.filter(({ slot }) => counted.has(slot))));
+  const bare = summary(microsOf(ctx.yardstick.samples));
+  report.check(`measured over at least ${minSlots} slots`, counted.size >= minSlots, `${counted.size} slots from slot ${Math.min(...counted)} on, ${total.count} samples`);
   report.note(`from the first byte of the head event to the first byte of the publishing request: ${shown(total)}`);
-  report.note(`the beacon node's answer in it, attestation data from request to the end: ${shown(answers)}`);
-  report.note(`the bare steps of a vote (signatures, disk writes, loopback), taken beside the operators at the same head events: ${shown(steps)}`);
-  for (const part of /** @type {const} */ (["p50", "p99"])) {
-    const [took, alone] = [total[part], (answers[part] ?? Number.NaN) + (steps[part] ?? Number.NaN)];
-    const ratio = (took ?? Number.NaN) / alone;
-    judge(`${part} at most ${LIMIT} times the beacon node's answer and the bare steps`, ratio <= LIMIT && ctx.yardstick.isRunning, `${ratio.toFixed(2)} (${millis(took)} to ${millis(alone)})`);
+  report.note(`the yardstick (the beacon node's answer, signatures, disk writes, loopback), taken while no operator ran: ${shown(bare)}`);
+  for (const part of judged) {
+    const ratio = (total[part] ?? Number.NaN) / (bare[part] ?? Number.NaN);
+    const isMet = ratio <= LIMIT && bare.count >= LEAST_YARDSTICK_SAMPLES;
+    report.check(`${part} at most ${LIMIT} times the yardstick`, isMet, `${ratio.toFixed(2)} (${millis(total[part])} to ${millis(bare[part])} of ${bare.count} samples)`);
   }
   for (const [operator, samples] of byOperator) report.note(`operator ${operator}: ${shown(summary(microsOf(samples)))}`);
   report.note(`sync messages: ${shown(summary(OPERATORS.flatMap((operator) => microsOf(samplesOf(ctx, operator, "sync_committee")))))}`);
 
-  checkAgreement(ctx, byOperator, judge);
+  checkAgreement(ctx, byOperator, judged);
   const spreads = headDelays(ctx, counted);
   report.note(`head events after the start of their slot: ${shown(summary(spreads))}`);
 }
@@ -103,9 +85,9 @@ function headDelays(ctx, counted) {
  * The same interval in the operators' ledgers, sample by sample.
  * @param {Context} ctx
  * @param {Map<number, Sample[]>} byOperator
- * @param {(claim: string, isTrue: boolean, measured: string) => unknown} judge
+ * @param {Percentile[]} judged
  */
-function checkAgreement(ctx, byOperator, judge) {
+function checkAgreement(ctx, byOperator, judged) {
   /** @type {number[]} */
   const own = [];
   /** @type {number[]} */
@@ -126,9 +108,9 @@ function checkAgreement(ctx, byOperator, judge) {
    * @param {number | null} b
    */
   const isNear = (a, b) => a !== null && b !== null && Math.abs(a - b) <= AGREEMENT * b;
-  judge(
+  ctx.report.check(
     "the ledgers' own figures agree within a tenth",
-    isNear(mine.p50, theirs.p50) && isNear(mine.p99, theirs.p99),
+    judged.every((part) => isNear(mine[part], theirs[part])),
     `ledgers p50 ${millis(mine.p50)}, p99 ${millis(mine.p99)}; proxies p50 ${millis(theirs.p50)}, p99 ${millis(theirs.p99)}; ` +
       `median difference of ${pairs.length} pairs ${millis(percentile(pairs, 0.5))}`,
   );

@@ -11,28 +11,33 @@ import { waitFor } from "../lib/wait.mjs";
 
 const WAIT = { deadlineMillis: 60_000 };
 
-test("the yardstick measures at the first head event of each slot, and stops with the events", async (t) => {
+test("the yardstick measures at the first head event of each slot of its window, and at no other", async (t) => {
   const dir = mkdtempSync(path.join(os.tmpdir(), "yardstick-"));
   const server = http.createServer().listen(0, "127.0.0.1");
   const yardstick = new Yardstick();
   t.after(() => {
     yardstick.stop();
     server.close();
+    server.closeAllConnections();
     rmSync(dir, { recursive: true });
   });
   await once(server, "listening");
   const asked = once(server, "request", { signal: AbortSignal.timeout(WAIT.deadlineMillis) });
-  await yardstick.start({ layout: { dir }, beacon: new BeaconApi(`http://127.0.0.1:${server.address().port}`) });
+  const beaconUrl = `http://127.0.0.1:${server.address().port}`;
+  await yardstick.start({ layout: { dir, beaconUrl }, beacon: new BeaconApi(beaconUrl) }, { from: 7, to: 9 });
   const [, stream] = await asked;
+  const questions = [];
+  server.on("request", (request, response) => {
+    questions.push(new URL(request.url, beaconUrl).searchParams.get("slot"));
+    response.end("{}");
+  });
   const measuredAfter = async (slots, count) => {
     stream.write(slots.map((slot) => `event: head\ndata: {"slot":"${slot}"}\n\n`).join(""));
     await waitFor("a sample", () => yardstick.samples.length >= count, WAIT);
     return yardstick.samples.map(({ slot }) => slot);
   };
 
-  assert.deepEqual(await measuredAfter([7, 7], 1), [7]);
-  assert.deepEqual(await measuredAfter([7, 9], 2), [7, 9]);
-  assert.ok(yardstick.isRunning);
-  stream.end();
-  await waitFor("the end", () => !yardstick.isRunning, WAIT);
+  assert.deepEqual(await measuredAfter([6, 7, 7], 1), [7]);
+  assert.deepEqual(await measuredAfter([7, 10, 9], 2), [7, 9]);
+  assert.deepEqual(questions, ["7", "9"]);
 });
