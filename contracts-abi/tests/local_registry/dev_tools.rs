@@ -53,7 +53,7 @@ fn validator_added(operator_ids: &[u64], key_len: usize, shares_len: usize) -> V
 /// applies them must catch them; here they decode as they are.
 #[test]
 fn emits_events_that_the_checks_would_prevent() {
-    let Some(registry) = Registry::deploy() else { return };
+    let registry = Registry::deploy();
     let owner = account(1).address();
     let topics = [topic("ValidatorAdded").unwrap(), owner_topic(owner)];
     let cases: [(&[u64], usize, usize); 6] = [
@@ -82,7 +82,7 @@ fn emits_events_that_the_checks_would_prevent() {
 /// Scenario 11, second half: logs that do not decode, or are none of the registry's.
 #[test]
 fn emits_logs_that_do_not_decode() {
-    let Some(registry) = Registry::deploy() else { return };
+    let registry = Registry::deploy();
     let owner = owner_topic(account(1).address());
     let (added, operator_added) = (topic("ValidatorAdded").unwrap(), topic("OperatorAdded").unwrap());
     let data = validator_added(&FOUR, 48, 1312);
@@ -112,7 +112,7 @@ fn emits_logs_that_do_not_decode() {
 /// With accounting on, tuples carry indices and shrinking balances: whoever guesses a tuple fails.
 #[test]
 fn accounting_moves_the_tuple() {
-    let Some(registry) = Registry::deploy() else { return };
+    let registry = Registry::deploy();
     let staker = account(1);
     for i in 1..=4u64 {
         let call = operator::register(&format!("key {i}"), U256::from(20_000_000), false);
@@ -149,7 +149,7 @@ fn accounting_moves_the_tuple() {
 /// The runtime code alone, as a genesis allocation places it, is a whole registry.
 #[test]
 fn works_without_a_constructor() {
-    let Some(mut placed) = Registry::deploy() else { return };
+    let mut placed = Registry::deploy();
     let place: Address = "0x00000000000000000000000000000000000ca957".parse().unwrap();
     let code = hex::encode_prefixed(dev_registry::runtime_bytecode().unwrap());
     placed.rpc.call("anvil_setCode", &json!([place, code]));
@@ -162,7 +162,7 @@ fn works_without_a_constructor() {
 
 #[test]
 fn the_contract_takes_no_plain_ether() {
-    let Some(registry) = Registry::deploy() else { return };
+    let registry = Registry::deploy();
     let transfer = Call { calldata: vec![], value: U256::from(1) };
     assert_eq!(registry.refusal(&account(1), &transfer), Vec::<u8>::new());
 }
@@ -170,7 +170,7 @@ fn the_contract_takes_no_plain_ether() {
 /// Scenario 12: several transactions on one cluster in one block, each with the tuple of the one before.
 #[test]
 fn one_block_can_hold_a_chain_of_tuples() {
-    let Some(registry) = Registry::with_operators(4) else { return };
+    let registry = Registry::with_operators(4);
     let staker = account(1);
     let at = |validator_count| {
         let mut at = registry.cluster(staker.address(), &FOUR);

@@ -7,6 +7,7 @@ mod artifact;
 mod calls;
 mod dev_tools;
 mod operators;
+mod reference_vectors;
+mod signatures;
 mod support;
 mod validators;
-mod worked;

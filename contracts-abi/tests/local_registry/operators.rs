@@ -11,7 +11,7 @@ const V2: Generation = Generation::V2;
 
 #[test]
 fn operators_get_ids_in_order_and_keys_register_once() {
-    let Some(registry) = Registry::with_operators(2) else { return };
+    let registry = Registry::with_operators(2);
     let owner = account(0);
     let expected = |operator_id: u64| RegistryEvent::OperatorAdded {
         operator_id,
@@ -30,7 +30,7 @@ fn operators_get_ids_in_order_and_keys_register_once() {
 
 #[test]
 fn only_the_owner_changes_an_operator() {
-    let Some(registry) = Registry::with_operators(1) else { return };
+    let registry = Registry::with_operators(1);
     let (owner, stranger) = (account(0), account(1));
     let mut not_owner = keccak256("CallerNotOwnerWithData(address,address)")[..4].to_vec();
     not_owner.extend_from_slice(stranger.address().into_word().as_slice());
@@ -55,7 +55,7 @@ fn only_the_owner_changes_an_operator() {
 
 #[test]
 fn fees_are_declared_executed_and_reduced() {
-    let Some(registry) = Registry::deploy() else { return };
+    let registry = Registry::deploy();
     let owner = account(0);
     registry.send(&owner, operator::register(&key_text(1), U256::from(60), false));
     let fee = || view::read_operator(&registry.view(view::operator_call(1))).unwrap().fee;
@@ -79,7 +79,7 @@ fn fees_are_declared_executed_and_reduced() {
 /// What an operator that registers without a fee finds out too late.
 #[test]
 fn a_fee_of_zero_is_never_raised() {
-    let Some(registry) = Registry::deploy() else { return };
+    let registry = Registry::deploy();
     let owner = account(0);
     registry.send(&owner, operator::register(&key_text(1), U256::ZERO, false));
     registry.send(&owner, operator::register(&key_text(2), U256::from(50), false));
@@ -97,7 +97,7 @@ fn a_fee_of_zero_is_never_raised() {
 /// An operator of the token generation is registered, whatever the first view says.
 #[test]
 fn an_operator_from_before_v2_is_registered_before_ether_comes() {
-    let Some(registry) = Registry::with_operators(4) else { return };
+    let registry = Registry::with_operators(4);
     let views = |id| {
         let read = |call| view::read_operator(&registry.view(call)).unwrap();
         (read(view::operator_call(id)), read(view::legacy_operator_call(id)))
@@ -122,7 +122,7 @@ fn an_operator_from_before_v2_is_registered_before_ether_comes() {
 /// Scenario 7: a removed operator; its clusters live on, new registrations fail.
 #[test]
 fn a_removed_operator_leaves_its_clusters_usable() {
-    let Some(registry) = Registry::with_operators(4) else { return };
+    let registry = Registry::with_operators(4);
     let staker = account(1);
     let at = || registry.cluster(staker.address(), &FOUR);
     registry.send(&staker, validator::bulk_register(V2, vec![assignment(1), assignment(2)], at(), NOTHING));
@@ -143,7 +143,7 @@ fn a_removed_operator_leaves_its_clusters_usable() {
 /// Scenario 8: a private operator refuses, whitelists, admits.
 #[test]
 fn a_private_operator_admits_whitelisted_accounts_only() {
-    let Some(registry) = Registry::with_operators(4) else { return };
+    let registry = Registry::with_operators(4);
     let (owner, staker) = (account(0), account(1));
     let register =
         || validator::register(V2, assignment(1), registry.cluster(staker.address(), &FOUR), NOTHING);
@@ -160,7 +160,7 @@ fn a_private_operator_admits_whitelisted_accounts_only() {
 
 #[test]
 fn whitelists_are_checked_as_the_real_registry_does() {
-    let Some(registry) = Registry::with_operators(3) else { return };
+    let registry = Registry::with_operators(3);
     let (owner, someone) = (account(0), [account(1).address()]);
     let cases = [
         (operator::set_privacy(vec![], true), "InvalidOperatorIdsLength()"),
@@ -178,7 +178,7 @@ fn whitelists_are_checked_as_the_real_registry_does() {
 
 #[test]
 fn an_operator_takes_no_more_validators_than_the_limit() {
-    let Some(registry) = Registry::with_operators(4) else { return };
+    let registry = Registry::with_operators(4);
     let staker = account(1);
     registry.send(&staker, crate::dev_tools::set_validators_per_operator_limit(2));
     let bulk = |keys: &[u8]| {

@@ -15,7 +15,7 @@ const ETHER: u64 = 1_000_000_000_000_000_000;
 /// Scenario 1: register one and several; remove; register the same key again with the next nonce.
 #[test]
 fn registers_removes_and_registers_again() {
-    let Some(registry) = Registry::with_operators(4) else { return };
+    let registry = Registry::with_operators(4);
     let staker = account(1);
     let owner = staker.address();
     let at = || registry.cluster(owner, &FOUR);
@@ -47,7 +47,7 @@ fn registers_removes_and_registers_again() {
 /// Scenario 2: bulk calls; nonces follow the log order, and all events carry the final tuple.
 #[test]
 fn bulk_calls_emit_one_event_each_in_order() {
-    let Some(registry) = Registry::with_operators(4) else { return };
+    let registry = Registry::with_operators(4);
     let staker = account(1);
     let at = || registry.cluster(staker.address(), &FOUR);
     let keys = [3u8, 1, 2];
@@ -79,7 +79,7 @@ fn bulk_calls_emit_one_event_each_in_order() {
 /// Scenario 3: each refusal with its exact data, in the order of the checks.
 #[test]
 fn refuses_wrong_registrations_with_the_exact_error() {
-    let Some(registry) = Registry::with_operators(5) else { return };
+    let registry = Registry::with_operators(5);
     let staker = account(1);
     let new = |ids: &[u64]| ClusterRef { operator_ids: ids.to_vec(), cluster: Cluster::NEW };
     let at = || registry.cluster(staker.address(), &FOUR);
@@ -144,7 +144,7 @@ fn refuses_wrong_registrations_with_the_exact_error() {
 /// Scenario 4: what only nodes refuse, the chain accepts: shares of any length and content.
 #[test]
 fn accepts_any_shares() {
-    let Some(registry) = Registry::with_operators(4) else { return };
+    let registry = Registry::with_operators(4);
     let staker = account(1);
     for (i, len) in [(1, 0), (2, 1311), (3, 5000)] {
         let assignment = validator::Assignment { public_key: key(i), shares: vec![0xee; len] };
@@ -158,7 +158,7 @@ fn accepts_any_shares() {
 /// Scenario 5: the same key by two owners; the chain keeps both.
 #[test]
 fn two_owners_may_register_the_same_key() {
-    let Some(registry) = Registry::with_operators(4) else { return };
+    let registry = Registry::with_operators(4);
     for staker in [account(1), account(2)] {
         let at = registry.cluster(staker.address(), &FOUR);
         registry.send(&staker, validator::register(V2, assignment(1), at, NOTHING));
@@ -171,7 +171,7 @@ fn two_owners_may_register_the_same_key() {
 /// Scenario 6: liquidate, remove one while liquidated, reactivate, exit.
 #[test]
 fn a_liquidated_cluster_can_shrink_and_come_back() {
-    let Some(registry) = Registry::with_operators(4) else { return };
+    let registry = Registry::with_operators(4);
     let staker = account(1);
     let owner = staker.address();
     let at = || registry.cluster(owner, &FOUR);
@@ -208,7 +208,7 @@ fn a_liquidated_cluster_can_shrink_and_come_back() {
 /// Scenario 9: the fee recipient, before and after a registration.
 #[test]
 fn the_fee_recipient_is_told_at_any_time() {
-    let Some(registry) = Registry::with_operators(4) else { return };
+    let registry = Registry::with_operators(4);
     let staker = account(1);
     let owner = staker.address();
     let told = |recipient| {
@@ -224,7 +224,7 @@ fn the_fee_recipient_is_told_at_any_time() {
 /// Scenario 10: a stranger deposits, the owner withdraws to zero, and anyone liquidates once the collateral is raised.
 #[test]
 fn money_goes_in_and_out() {
-    let Some(registry) = Registry::with_operators(4) else { return };
+    let registry = Registry::with_operators(4);
     let (staker, stranger) = (account(1), account(2));
     let owner = staker.address();
     let at = || registry.cluster(owner, &FOUR);
@@ -265,7 +265,7 @@ fn money_goes_in_and_out() {
 /// The calls of v1.2.0 beside those of v2.0.0, on the same clusters: the amount is credited as if paid.
 #[test]
 fn both_generations_of_calls_are_accepted() {
-    let Some(registry) = Registry::with_operators(4) else { return };
+    let registry = Registry::with_operators(4);
     let staker = account(1);
     let owner = staker.address();
     let at = || registry.cluster(owner, &FOUR);

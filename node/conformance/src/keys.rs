@@ -39,8 +39,8 @@ pub struct TestKeys {
 /// The size of the committee of most tests.
 pub const DEFAULT_COMMITTEE: usize = 4;
 
-/// Where the shares of the validators lie that the vectors name without their keys: beside the folder of the vectors.
-pub const SHARE_KEYS: &str = "../protocol/testing_share_keys.json";
+/// The shares of the validators that the vectors name without their keys: among the vectors, or in `../protocol`.
+pub const SHARE_KEYS: &str = "testing_share_keys.json";
 
 #[derive(Deserialize)]
 struct WithKeys {
@@ -89,7 +89,8 @@ impl TestKeys {
                 keys.add(&set)?;
             }
         }
-        if let Ok(bytes) = fs::read(root.join(SHARE_KEYS)) {
+        let beside = |_| fs::read(root.join("../protocol").join(SHARE_KEYS));
+        if let Ok(bytes) = fs::read(root.join(SHARE_KEYS)).or_else(beside) {
             keys.has_validator_shares = true;
             let file: ShareKeys = serde_json::from_slice(&bytes).context(SHARE_KEYS)?;
             for (index, validator) in &file.validators {

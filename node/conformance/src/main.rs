@@ -1,6 +1,6 @@
 //! Runs every reference vector and prints what came of it. The last line is the sum.
 //!
-//! Exit code 0: nothing failed, and with `CI` set nothing was absent. Else 1.
+//! Exit code 0: nothing failed, and nothing was absent. 1: a vector failed. 2: none failed, but some were absent.
 
 use std::io::Write;
 use std::process::ExitCode;
@@ -10,7 +10,12 @@ use conformance::{run, vectors};
 fn main() -> anyhow::Result<ExitCode> {
     let report = run(&vectors::root())?;
     writeln!(std::io::stdout(), "{report}")?;
-    let ci = std::env::var_os("CI").is_some_and(|value| !value.is_empty());
-    let good = report.failed() == 0 && (report.is_complete() || !ci);
-    Ok(if good { ExitCode::SUCCESS } else { ExitCode::FAILURE })
+    if !report.is_complete() {
+        eprintln!("reference vectors missing: run scripts/vectors");
+    }
+    Ok(match (report.failed(), report.is_complete()) {
+        (0, true) => ExitCode::SUCCESS,
+        (0, false) => ExitCode::from(2),
+        _ => ExitCode::FAILURE,
+    })
 }

@@ -1,36 +1,40 @@
-//! Which folder holds the vectors. Tests of other crates that read single files of them include this one.
+//! Which directory holds the vectors. Tests of other crates that read single files of them include this one.
+//!
+//! A test that reads them has `reference_vectors` in its name or its module's: `scripts/test` leaves those out where there are none, and says so.
 
 use std::env;
 use std::path::{Path, PathBuf};
 
-/// The environment variable that names the folder.
+/// The environment variable that names the directory.
 pub const VARIABLE: &str = "CAPSTAN_VECTORS";
 
-/// The folder to look in: `CAPSTAN_VECTORS`, else `shared/vectors` beside the repository.
+/// The directory to look in: `CAPSTAN_VECTORS`, else `.vectors` in the repository, else `shared/vectors` beside it, if that exists.
 #[must_use]
 pub fn root() -> PathBuf {
-    env::var_os(VARIABLE).map_or_else(beside_the_repository, PathBuf::from)
+    if let Some(named) = env::var_os(VARIABLE).filter(|named| !named.is_empty()) {
+        return named.into();
+    }
+    let (fetched, beside) = (repository().join(".vectors"), repository().join("../shared/vectors"));
+    if !fetched.is_dir() && beside.is_dir() { beside } else { fetched }
 }
 
 /// The repository is where the lock file of the workspace is.
-fn beside_the_repository() -> PathBuf {
+fn repository() -> &'static Path {
     let here = Path::new(env!("CARGO_MANIFEST_DIR"));
-    let is_repository = |folder: &&Path| folder.join("Cargo.lock").is_file();
-    here.ancestors().find(is_repository).unwrap_or(here).join("../shared/vectors")
+    here.ancestors().find(|folder| folder.join("Cargo.lock").is_file()).unwrap_or(here)
 }
 
-/// A file or folder of the vectors; when it is absent `None`, and a word about it.
+/// A file or directory of the vectors, for a test.
 ///
 /// # Panics
-/// With `CI` set it must be there.
+/// It is absent, or the test's name does not say that it reads them.
 #[must_use]
-pub fn find(name: &str) -> Option<PathBuf> {
-    let path = root().join(name);
-    if path.exists() {
-        return Some(path);
+pub fn find(name: &str) -> PathBuf {
+    // Tests that run one at a time may all be on the main thread.
+    if let Some(test) = std::thread::current().name().filter(|name| *name != "main") {
+        assert!(test.contains("reference_vectors"), "{test} needs `reference_vectors` in its name");
     }
-    let shown = path.display();
-    assert!(env::var_os("CI").is_none(), "no reference vectors at {shown}: with CI they must be there");
-    eprintln!("not checked: no reference vectors at {shown}; {VARIABLE} names their folder");
-    None
+    let path = root().join(name);
+    assert!(path.exists(), "reference vectors missing at {}: run scripts/vectors", path.display());
+    path
 }

@@ -82,15 +82,15 @@ struct Chain {
 
 impl Chain {
     /// `None`, with a word about it, where no anvil can run.
-    async fn deploy() -> Option<Self> {
-        let anvil = Anvil::start(&["--no-mining"])?;
+    async fn deploy() -> Self {
+        let anvil = Anvil::start(&["--no-mining"]);
         let rpc = HttpClientBuilder::default().build(format!("http://127.0.0.1:{}", anvil.port)).unwrap();
         let account = Signer::from_key(&hex::decode(KEYS[0]).unwrap().try_into().unwrap()).unwrap();
         let chain = Self { anvil, rpc, account, contract: Address::ZERO };
         let code = Call { calldata: dev_registry::bytecode().unwrap(), value: U256::ZERO };
         let receipt = chain.send_to(None, code).await;
         let contract = serde_json::from_value(receipt["contractAddress"].clone()).unwrap();
-        Some(Self { contract, ..chain })
+        Self { contract, ..chain }
     }
 
     async fn ask(&self, method: &str, parameters: Value) -> Value {
@@ -242,7 +242,7 @@ impl Node {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn two_operators_follow_one_contract() {
-    let Some(chain) = Chain::deploy().await else { return };
+    let chain = Chain::deploy().await;
     let keys: Vec<_> = (0..4).map(|_| Arc::new(OperatorPrivateKey::generate().unwrap())).collect();
     for key in &keys {
         chain.send(operator::register(&key.public_key().to_base64(), U256::ZERO, false)).await;

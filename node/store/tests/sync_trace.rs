@@ -4,7 +4,12 @@
 //! commit; between two of these lines the trace must hold a finished, successful sync of the right file.
 //! A third child, which flushes sled without the remedy, proves that the trace can tell the difference.
 
-#![allow(clippy::unwrap_used, clippy::panic, reason = "a test stops at the first surprise")]
+#![allow(
+    clippy::unwrap_used,
+    clippy::expect_used,
+    clippy::panic,
+    reason = "a test stops at the first surprise"
+)]
 
 use std::collections::BTreeMap;
 use std::env;
@@ -96,7 +101,7 @@ fn events(trace: &str) -> Vec<Event> {
 }
 
 /// For each commit of the child: was `file` synced between the reply before it and its own reply?
-fn synced_before_reply(mode: &str, file: &str) -> Option<Vec<bool>> {
+fn synced_before_reply(mode: &str, file: &str) -> Vec<bool> {
     let folder = tempfile::tempdir().unwrap();
     let output = folder.path().join("trace");
     let started = Command::new("strace")
@@ -107,38 +112,31 @@ fn synced_before_reply(mode: &str, file: &str) -> Option<Vec<bool>> {
         .env(MODE, mode)
         .env(FOLDER, folder.path())
         .output();
-    let Ok(finished) = started else {
-        assert!(env::var_os("CI").is_none(), "strace is missing: install it, this check must run in CI");
-        eprintln!("strace is missing: the order of sync and reply was not checked");
-        return None;
-    };
+    let finished = started.expect("strace is missing: run scripts/setup");
     assert!(finished.status.success(), "{}", String::from_utf8_lossy(&finished.stderr));
     let events = events(&std::fs::read_to_string(output).unwrap());
     let replies = events.split(|event| *event == Event::Acknowledged);
     let wanted = folder.path().join(file).to_str().unwrap().to_owned();
     let synced: Vec<bool> = replies.map(|between| between.contains(&Event::Synced(wanted.clone()))).collect();
     // Before the first reply the file is created; after the last one it is closed.
-    Some(synced[1..synced.len() - 1].to_vec())
+    synced[1..synced.len() - 1].to_vec()
 }
 
 #[test]
 fn sled_commits_are_synced_before_the_reply() {
-    if let Some(synced) = synced_before_reply("sled", "journal/db") {
-        assert_eq!(synced, vec![true; usize::from(COMMITS)]);
-    }
+    let synced = synced_before_reply("sled", "journal/db");
+    assert_eq!(synced, vec![true; usize::from(COMMITS)]);
 }
 
 #[test]
 fn redb_commits_are_synced_before_the_reply() {
-    if let Some(synced) = synced_before_reply("redb", "history.redb") {
-        assert_eq!(synced, vec![true; usize::from(COMMITS)]);
-    }
+    let synced = synced_before_reply("redb", "history.redb");
+    assert_eq!(synced, vec![true; usize::from(COMMITS)]);
 }
 
 #[test]
 fn the_trace_notices_a_flush_without_the_remedy() {
-    if let Some(synced) = synced_before_reply("plain", "journal/db") {
-        assert_eq!(synced.len(), usize::from(COMMITS));
-        assert!(synced.contains(&false), "{synced:?}");
-    }
+    let synced = synced_before_reply("plain", "journal/db");
+    assert_eq!(synced.len(), usize::from(COMMITS));
+    assert!(synced.contains(&false), "{synced:?}");
 }

@@ -22,24 +22,16 @@ pub struct Anvil {
 }
 
 impl Anvil {
-    /// Starts one that mines each transaction at once, on chain 31337 unless the arguments say otherwise. `None`,
-    /// with a word about it, where that is not possible.
-    pub fn start(arguments: &[&str]) -> Option<Self> {
-        if !npm::installed() {
-            return None;
-        }
+    /// Starts one that mines each transaction at once, on chain 31337 unless the arguments say otherwise.
+    pub fn start(arguments: &[&str]) -> Self {
         let binary = npm::solidity().join("node_modules/@foundry-rs/anvil-linux-amd64/bin/anvil");
-        if !binary.is_file() {
-            npm::not_checked("anvil is published in the registry for Linux on x86-64 only");
-            return None;
-        }
         let mut process = Command::new(&binary)
             .args(["--host", "127.0.0.1", "--port", "0"])
             .args(arguments)
             .stdout(Stdio::piped())
             .stderr(Stdio::inherit())
             .spawn()
-            .expect("anvil starts");
+            .expect("anvil is missing: run scripts/setup, which installs it on x86-64 Linux");
         let mut lines = BufReader::new(process.stdout.take().unwrap()).lines();
         let port = lines
             .by_ref()
@@ -48,7 +40,7 @@ impl Anvil {
             .expect("anvil says where it listens");
         // What it says later is read and dropped, so that it never waits for a reader.
         std::thread::spawn(move || lines.for_each(drop));
-        Some(Self { process, port })
+        Self { process, port }
     }
 }
 

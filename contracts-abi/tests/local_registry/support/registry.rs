@@ -52,21 +52,21 @@ pub fn key_text(i: usize) -> String {
 
 impl Registry {
     /// Deploys the committed code with the first account. `None` where no anvil can run.
-    pub fn deploy() -> Option<Self> {
-        let anvil = Anvil::start(&["--no-mining"])?;
+    pub fn deploy() -> Self {
+        let anvil = Anvil::start(&["--no-mining"]);
         let registry = Self { rpc: Rpc::new(anvil.port), _anvil: anvil, address: Address::ZERO };
         let code = Call { calldata: dev_registry::bytecode().unwrap(), value: U256::ZERO };
         let address = registry.send_to(&account(0), None, code).contract.unwrap();
-        Some(Self { address, ..registry })
+        Self { address, ..registry }
     }
 
     /// With operators 1 to `count`, public, free of charge, owned by the first account.
-    pub fn with_operators(count: usize) -> Option<Self> {
-        let registry = Self::deploy()?;
+    pub fn with_operators(count: usize) -> Self {
+        let registry = Self::deploy();
         for i in 1..=count {
             registry.send(&account(0), call::operator::register(&key_text(i), U256::ZERO, false));
         }
-        Some(registry)
+        registry
     }
 
     /// Signs, sends and mines; it must succeed.

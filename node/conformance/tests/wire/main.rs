@@ -16,6 +16,7 @@ mod disk;
 mod files;
 mod generate;
 mod messages;
+mod reference_vectors;
 mod yesterday;
 
 use std::fmt::Write as _;

@@ -3,7 +3,7 @@
 mod bad;
 mod decoders;
 mod kyber;
-mod published;
+mod reference_vectors;
 mod repeated;
 mod whole;
 

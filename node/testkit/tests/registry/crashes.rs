@@ -201,11 +201,7 @@ fn lose_power(
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_disk_that_loses_power_holds_a_state_that_can_go_on() {
-    if Command::new("strace").arg("-V").output().is_err() {
-        assert!(std::env::var_os("CI").is_none(), "strace is missing: install it, this check must run in CI");
-        eprintln!("strace is missing: no power was cut");
-        return;
-    }
+    assert!(Command::new("strace").arg("-V").output().is_ok(), "strace is missing: run scripts/setup");
     let (count, seed) = (setting("CAPSTAN_REGISTRY_CRASHES", 10), setting("CAPSTAN_REGISTRY_SEED", 1));
     let (start, mut random) = (Instant::now(), ChaCha8Rng::seed_from_u64(seed));
     let world = World::new(seed).await;

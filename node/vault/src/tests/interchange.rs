@@ -102,8 +102,8 @@ fn run(vector: &Vector) {
 }
 
 #[test]
-fn the_conformance_suite() {
-    let Some(folder) = vectors::find("slashing-interchange") else { return };
+fn the_reference_vectors_pass() {
+    let folder = vectors::find("slashing-interchange");
     let mut ran = 0;
     for path in fs::read_dir(folder).unwrap().map(|entry| entry.unwrap().path()) {
         if path.extension().is_some_and(|extension| extension == "json") {

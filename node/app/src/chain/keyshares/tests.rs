@@ -1,7 +1,6 @@
-#[path = "../../../../conformance/src/vectors.rs"]
-mod vectors;
+mod reference_vectors;
 
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::sync::LazyLock;
 
 use alloy_primitives::{Address, address};
@@ -17,75 +16,6 @@ use super::*;
 use crate::chain::history::RegisteredOperator;
 
 const OWNER: Address = address!("0x81592c3DE184A3E2c0DCB5a261BC107Bfa91f494");
-
-/// A published example, when it is there.
-fn example(name: &str) -> Option<PathBuf> {
-    vectors::find(&format!("keyshares/{name}"))
-}
-
-fn item(name: &str) -> Option<Result<Item, serde_json::Error>> {
-    example(name).map(|path| serde_json::from_str(&std::fs::read_to_string(path).unwrap()))
-}
-
-#[test]
-fn files_of_the_existing_tools_are_read_and_pass() {
-    for (name, validators) in [
-        ("ssv-keys/multi-shares.json", 1),
-        ("ssv-dkg/ceremony-4/keyshares.json", 1),
-        ("ssv-dkg/ceremony-13/keyshares.json", 1),
-        ("ssv-dkg/ceremony-bulk-3/keyshares.json", 3),
-        ("ssv-dkg/validator-invalid/keyshares--valid.json", 1),
-    ] {
-        let Some(path) = example(name) else { continue };
-        let file = Keyshares::read(&path).unwrap();
-        assert_eq!(file.shares.len(), validators, "{name}");
-        for item in &file.shares {
-            item.verify().unwrap_or_else(|error| panic!("{name}: {error}"));
-        }
-    }
-}
-
-/// Same members, same order, same texts; the owner's address is written with its checksum.
-#[test]
-fn what_is_written_has_the_form_of_the_existing_tools() {
-    let Some(path) = example("ssv-keys/multi-shares.json") else { return };
-    let theirs = std::fs::read_to_string(&path).unwrap();
-    let ours = serde_json::to_string(&Keyshares::read(&path).unwrap()).unwrap();
-    let compact: String = theirs.split_whitespace().collect();
-    assert!(compact.contains("0x81592c3de184a3e2c0dcb5a261bc107bfa91f494"));
-    assert_eq!(ours, compact.replace("0x81592c3de184a3e2c0dcb5a261bc107bfa91f494", &OWNER.to_checksum(None)));
-}
-
-#[test]
-fn bad_examples_are_refused_for_their_reason() {
-    for name in ["ssv-keys/old-shares.json", "ssv-keys/multi-shares-invalid-struct.json"] {
-        let Some(path) = example(name) else { continue };
-        assert!(matches!(Keyshares::read(&path), Err(FileError::Json { .. })), "{name}");
-    }
-    for name in ["ssv-keys/item-empty.json", "ssv-keys/item-with-wrong-operator-id.json"] {
-        let Some(item) = item(name) else { continue };
-        assert!(item.is_err(), "{name}");
-    }
-    type Expected = fn(&VerifyError) -> bool;
-    let items: [(&str, Expected); 2] = [
-        ("ssv-keys/item-with-duplicated-operator-key.json", |e| {
-            matches!(e, VerifyError::SameOperatorKey(..))
-        }),
-        ("ssv-keys/item-with-missed-operator-key.json", |e| matches!(e, VerifyError::OperatorKey(_))),
-    ];
-    for (name, expected) in items {
-        let Some(item) = item(name) else { continue };
-        let error = item.unwrap().verify().unwrap_err();
-        assert!(expected(&error), "{name}: {error}");
-    }
-    for (name, expected) in [
-        ("ssv-dkg/validator-invalid/keyshares--duplicate-payload-operator.json", VerifyError::OtherOperators),
-        ("ssv-dkg/validator-invalid/keyshares--duplicate-data-operator.json", VerifyError::NotAscending),
-    ] {
-        let Some(path) = example(name) else { continue };
-        assert_eq!(Keyshares::read(&path).unwrap().shares[0].verify(), Err(expected), "{name}");
-    }
-}
 
 /// Four operators, made once: keys are slow to make.
 static OPERATORS: LazyLock<Vec<OperatorPrivateKey>> =

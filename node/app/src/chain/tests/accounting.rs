@@ -7,7 +7,7 @@ use crate::accounting::{Accounting, Membership};
 
 #[tokio::test(flavor = "multi_thread")]
 async fn funds_follow_a_cluster_that_changes_and_what_cannot_be_read_holds_nothing_up() {
-    let Some(mut world) = World::with_operators(4).await else { return };
+    let mut world = World::with_operators(4).await;
     let faulty = world.behind_a_faulty_client().await;
     let register = async |number: u8| {
         let (keystore, shares) = (format!("key-{number}"), format!("shares-{number}"));

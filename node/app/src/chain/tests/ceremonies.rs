@@ -32,7 +32,7 @@ async fn run(world: &World, words: &str, out: &str) -> anyhow::Result<PathBuf> {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn the_chain_knows_the_operators_and_takes_their_keys() {
-    let Some(world) = World::with_operators(5).await else { return };
+    let world = World::with_operators(5).await;
     let stop = CancellationToken::new();
     let _guard = stop.clone().drop_guard();
     let mut urls = Vec::new();

@@ -53,8 +53,8 @@ struct World {
 
 impl World {
     /// `None`, with a word about it, where no execution client can run.
-    async fn start(arguments: &[&str]) -> Option<Self> {
-        let anvil = Anvil::start(arguments)?;
+    async fn start(arguments: &[&str]) -> Self {
+        let anvil = Anvil::start(arguments);
         let url = format!("http://127.0.0.1:{}", anvil.port);
         let world = Self { _anvil: anvil, url, dir: tempfile::tempdir().unwrap() };
         world.place(&dev_registry::runtime_bytecode().unwrap()).await;
@@ -63,18 +63,18 @@ impl World {
         for (i, key) in KEYS.iter().enumerate() {
             world.write(&format!("signer-{i}"), key, 0o600);
         }
-        Some(world)
+        world
     }
 
     /// With the first `count` operators registered by account 0.
-    async fn with_operators(count: usize) -> Option<Self> {
-        let world = Self::start(&[]).await?;
+    async fn with_operators(count: usize) -> Self {
+        let world = Self::start(&[]).await;
         for i in 0..count {
             let registered = world.register_operator(i).await.unwrap();
             let id = u64::try_from(i).unwrap() + 1;
             assert!(matches!(registered, OperatorRegistered::Sent { operator_id, .. } if operator_id == id));
         }
-        Some(world)
+        world
     }
 
     async fn place(&self, code: &[u8]) {

@@ -18,7 +18,7 @@ fn expect<T>(result: anyhow::Result<T>, words: &str, exit: Exit) {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn the_wrong_chain_or_contract_is_for_a_person_to_decide() {
-    let Some(world) = World::start(&[]).await else { return };
+    let world = World::start(&[]).await;
     world.write("network.toml", &network_file(1), 0o644);
     expect(world.chain().open().await, "is on chain 31337, but network local is on chain 1", Exit::Decide);
     world.write("network.toml", &network_file(31337), 0o644);
@@ -33,7 +33,7 @@ async fn the_wrong_chain_or_contract_is_for_a_person_to_decide() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn an_execution_client_that_is_not_there_is_named_without_its_secrets() {
-    let Some(mut world) = World::start(&[]).await else { return };
+    let mut world = World::start(&[]).await;
     // Bound and never listened on: a connection is refused.
     let taken = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
     let port = taken.local_addr().unwrap().port();
@@ -53,7 +53,7 @@ async fn an_execution_client_that_is_not_there_is_named_without_its_secrets() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_websocket_serves_as_well() {
-    let Some(mut world) = World::with_operators(1).await else { return };
+    let mut world = World::with_operators(1).await;
     world.url = world.url.replace("http", "ws");
     let registered = world.register_operator(1).await.unwrap();
     assert!(matches!(registered, OperatorRegistered::Sent { operator_id: 2, .. }));
@@ -61,7 +61,7 @@ async fn a_websocket_serves_as_well() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn key_files_that_do_not_open_are_named() {
-    let Some(world) = World::start(&[]).await else { return };
+    let world = World::start(&[]).await;
     let right = Password::new("another password").unwrap();
     let file = crypto::keystore::encrypt_operator_key(&OPERATORS[0], &right, &mut rand::rng()).unwrap();
     let mut args = world.operator_args(0);
@@ -81,7 +81,7 @@ async fn key_files_that_do_not_open_are_named() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn the_contract_s_own_refusal_is_told_in_words_before_anything_is_sent() {
-    let Some(world) = World::with_operators(1).await else { return };
+    let world = World::with_operators(1).await;
     let before = world.rpc().await.block_number().await.unwrap();
     expect(
         world.register_operator(0).await,
@@ -93,7 +93,7 @@ async fn the_contract_s_own_refusal_is_told_in_words_before_anything_is_sent() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn keystores_and_operators_that_cannot_be_used_are_named() {
-    let Some(world) = World::with_operators(4).await else { return };
+    let world = World::with_operators(4).await;
     let four = [1, 2, 3, 4];
     world.keystore("1.json", 1);
     world.keystore("copy.json", 1);
@@ -120,7 +120,7 @@ async fn keystores_and_operators_that_cannot_be_used_are_named() {
 #[tokio::test(flavor = "multi_thread")]
 async fn operators_that_left_or_never_had_a_key_are_named() {
     use contracts_abi::call::operator;
-    let Some(world) = World::with_operators(4).await else { return };
+    let world = World::with_operators(4).await;
     let registry = world.registry().await;
     let wait = std::time::Duration::from_secs(60);
     let owner = world.sender(&registry, 0, wait);
@@ -138,7 +138,7 @@ async fn operators_that_left_or_never_had_a_key_are_named() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn shares_of_another_owner_or_nonce_are_not_registered() {
-    let Some(world) = World::with_operators(4).await else { return };
+    let world = World::with_operators(4).await;
     let four = [1, 2, 3, 4];
     world.keystore("1.json", 1);
     world.keystore("2.json", 2);
@@ -161,7 +161,7 @@ async fn shares_of_another_owner_or_nonce_are_not_registered() {
 /// Whoever signs elsewhere learns before it is paid for that the registry would refuse.
 #[tokio::test(flavor = "multi_thread")]
 async fn a_call_that_is_only_shown_was_tried() {
-    let Some(world) = World::with_operators(1).await else { return };
+    let world = World::with_operators(1).await;
     let mut args = world.operator_args(0);
     args.fee = Some(alloy_primitives::U256::ZERO.into());
     args.send = SendArgs { calldata: true, ..SendArgs::default() };
@@ -179,7 +179,7 @@ async fn a_call_that_is_only_shown_was_tried() {
 /// Its shares would be lost, and the registration paid for.
 #[tokio::test(flavor = "multi_thread")]
 async fn key_shares_for_another_key_than_an_operators_own_are_not_registered() {
-    let Some(world) = World::with_operators(4).await else { return };
+    let world = World::with_operators(4).await;
     world.keystore("1.json", 1);
     world.split(&["1.json"], &[1, 2, 3, 4], "keyshares.json").await.unwrap();
     let text = std::fs::read_to_string(world.path("keyshares.json")).unwrap();

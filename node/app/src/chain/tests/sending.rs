@@ -11,7 +11,7 @@ use crate::chain::ChainError;
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_transaction_that_is_not_mined_is_named() {
-    let Some(world) = World::start(&["--no-mining"]).await else { return };
+    let world = World::start(&["--no-mining"]).await;
     let registry = world.registry().await;
     let sender = world.sender(&registry, 0, Duration::ZERO);
     let error = sender.send(CONTRACT, operator::register("key", U256::ZERO, false)).await.unwrap_err();
@@ -24,7 +24,7 @@ async fn a_transaction_that_is_not_mined_is_named() {
 /// Geth answers so while it indexes, providers when they are asked too often. The transaction is out all the same.
 #[tokio::test(flavor = "multi_thread")]
 async fn bad_answers_do_not_end_the_wait_for_a_block() {
-    let Some(mut world) = World::start(&[]).await else { return };
+    let mut world = World::start(&[]).await;
     let faulty = world.behind_a_faulty_client().await;
     faulty.faults.receipts.store(2, Ordering::SeqCst);
     let registered = world.register_operator(0).await.unwrap();
@@ -38,7 +38,7 @@ async fn bad_answers_do_not_end_the_wait_for_a_block() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_client_that_only_answers_badly_is_named_with_the_transaction() {
-    let Some(mut world) = World::start(&[]).await else { return };
+    let mut world = World::start(&[]).await;
     let faulty = world.behind_a_faulty_client().await;
     faulty.faults.receipts.store(u32::MAX, Ordering::SeqCst);
     let mut args = world.operator_args(0);
@@ -54,7 +54,7 @@ async fn a_client_that_only_answers_badly_is_named_with_the_transaction() {
 /// the other transaction was handed over fails, and there would never be two.
 #[tokio::test(flavor = "multi_thread")]
 async fn a_revert_in_the_block_is_told_in_words() {
-    let Some(world) = World::start(&["--no-mining"]).await else { return };
+    let world = World::start(&["--no-mining"]).await;
     let registry = world.registry().await;
     // One block is mined after both are handed over, so the receipts are there at the first look.
     let sender = |i| world.sender(&registry, i, Duration::ZERO);
@@ -77,7 +77,7 @@ async fn a_revert_in_the_block_is_told_in_words() {
 /// The cause of the order above, and what an operator sees who registers what another one is about to register.
 #[tokio::test(flavor = "multi_thread")]
 async fn what_waits_in_the_pool_is_refused_before_it_is_sent() {
-    let Some(world) = World::start(&["--no-mining"]).await else { return };
+    let world = World::start(&["--no-mining"]).await;
     let registry = world.registry().await;
     let sender = |i| world.sender(&registry, i, Duration::ZERO);
     let (one, two) = (sender(0), sender(1));
@@ -91,7 +91,7 @@ async fn what_waits_in_the_pool_is_refused_before_it_is_sent() {
 /// Either could be a registration, after which the shares at hand would be signed for a used nonce.
 #[tokio::test(flavor = "multi_thread")]
 async fn nothing_is_sent_behind_a_transaction_that_the_command_has_not_seen() {
-    let Some(world) = World::start(&["--no-mining"]).await else { return };
+    let world = World::start(&["--no-mining"]).await;
     let registry = world.registry().await;
     let sender = || world.sender(&registry, 0, Duration::ZERO);
     let call = |key| operator::register(key, U256::ZERO, false);

@@ -36,7 +36,7 @@ async fn added(world: &World) -> Vec<(Vec<u8>, Vec<u8>)> {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn operators_can_sign_for_what_was_split_and_registered() {
-    let Some(world) = World::with_operators(4).await else { return };
+    let world = World::with_operators(4).await;
     std::fs::create_dir(world.path("keys")).unwrap();
     // By name: key 3 comes first.
     world.keystore("keys/a.json", 3);
@@ -72,7 +72,7 @@ async fn operators_can_sign_for_what_was_split_and_registered() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn nonces_go_on_after_removals_and_finished_work_is_passed_over() {
-    let Some(world) = World::with_operators(4).await else { return };
+    let world = World::with_operators(4).await;
     world.keystore("1.json", 1);
     world.keystore("2.json", 2);
     world.split(&["1.json"], &FOUR, "first.json").await.unwrap();
@@ -105,7 +105,7 @@ async fn nonces_go_on_after_removals_and_finished_work_is_passed_over() {
 /// into each cluster once.
 #[tokio::test(flavor = "multi_thread")]
 async fn clusters_may_alternate_in_one_file() {
-    let Some(world) = World::with_operators(5).await else { return };
+    let world = World::with_operators(5).await;
     let other = [1, 2, 3, 5];
     let registry = world.registry().await;
     let mut items = Vec::new();
@@ -145,7 +145,7 @@ async fn clusters_may_alternate_in_one_file() {
 /// Two files made before either is registered have nonces that follow each other, and are taken in that order only.
 #[tokio::test(flavor = "multi_thread")]
 async fn two_files_can_be_split_before_the_first_is_registered() {
-    let Some(world) = World::with_operators(4).await else { return };
+    let world = World::with_operators(4).await;
     for number in 1..=3 {
         world.keystore(&format!("{number}.json"), number);
     }
@@ -175,7 +175,7 @@ async fn two_files_can_be_split_before_the_first_is_registered() {
 /// A nonce that was counted too low makes nodes refuse validators that were paid for.
 #[tokio::test(flavor = "multi_thread")]
 async fn a_registration_that_the_client_leaves_out_is_counted() {
-    let Some(mut world) = World::with_operators(4).await else { return };
+    let mut world = World::with_operators(4).await;
     world.keystore("1.json", 1);
     world.keystore("2.json", 2);
     world.split(&["1.json"], &FOUR, "first.json").await.unwrap();
@@ -202,7 +202,7 @@ async fn a_registration_that_the_client_leaves_out_is_counted() {
 /// What `--calldata` shows is what would be sent: handed in by someone else, it does the same.
 #[tokio::test(flavor = "multi_thread")]
 async fn shown_calls_do_what_sent_calls_do() {
-    let Some(world) = World::with_operators(4).await else { return };
+    let world = World::with_operators(4).await;
     world.keystore("1.json", 1);
     world.split(&["1.json"], &FOUR, "keyshares.json").await.unwrap();
     let mut args = world.register_args("keyshares.json");
@@ -226,7 +226,7 @@ async fn shown_calls_do_what_sent_calls_do() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn an_operator_registers_from_an_encrypted_key_file() {
-    let Some(world) = World::start(&[]).await else { return };
+    let world = World::start(&[]).await;
     let password = Password::new(PASSWORD).unwrap();
     world.write(
         "encrypted.json",
@@ -252,7 +252,7 @@ async fn an_operator_registers_from_an_encrypted_key_file() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn validators_are_spread_over_committees_with_consecutive_nonces() {
-    let Some(world) = World::with_operators(5).await else { return };
+    let world = World::with_operators(5).await;
     (1..=3).for_each(|number| world.keystore(&number.to_string(), number));
     let mut args = world.split_args(&["1", "2", "3"], &FOUR, "all.json");
     args.spread = vec!["4,3,2,1".to_owned()];

@@ -21,7 +21,7 @@ fn assert_registered(chain: &Chain, count: u64) {
 /// Blocks are made by the test, so that every kill falls into unfinished work, with or without a transaction in the pool.
 #[test]
 fn a_registration_that_is_killed_twenty_times_ends_complete_and_pays_once() {
-    let Some(chain) = Chain::start(&SMALL_BLOCKS) else { return };
+    let chain = Chain::start(&SMALL_BLOCKS);
     chain.keyshares("keys", &[FOUR; 44]);
     let mine = || chain.rpc.call("evm_mine", &json!([]));
     chain.rpc.call("evm_setAutomine", &json!([false]));
@@ -58,7 +58,7 @@ fn a_registration_that_is_killed_twenty_times_ends_complete_and_pays_once() {
 
 #[test]
 fn calldata_for_a_partly_registered_file_pays_the_amount() {
-    let Some(chain) = Chain::start(&SMALL_BLOCKS) else { return };
+    let chain = Chain::start(&SMALL_BLOCKS);
     chain.keyshares("keys", &[FOUR; 3]);
     chain.ok("validator register --keyshares keys --amount 1eth --safe-batch first.json");
     assert!(chain.execute("first.json"));
@@ -69,7 +69,7 @@ fn calldata_for_a_partly_registered_file_pays_the_amount() {
 
 #[test]
 fn batches_for_a_safe_execute_later_and_only_in_order() {
-    let Some(chain) = Chain::start(&SMALL_BLOCKS) else { return };
+    let chain = Chain::start(&SMALL_BLOCKS);
     chain.keyshares("keys", &[FOUR, FOUR, OTHER, OTHER, OTHER]);
     let prepare =
         |file: &str| format!("validator register --keyshares keys --amount 1eth --safe-batch {file}");
@@ -98,7 +98,7 @@ fn batches_for_a_safe_execute_later_and_only_in_order() {
 #[test]
 fn no_safe_file_follows_one_whose_failure_it_would_not_notice() {
     for first_generation in [0, 1] {
-        let Some(chain) = Chain::start(&SMALL_BLOCKS) else { return };
+        let chain = Chain::start(&SMALL_BLOCKS);
         chain.set("setFirstGeneration(bool)", first_generation);
         let prepare = "validator register --keyshares keys --days 9 --safe-batch";
         if first_generation == 0 {
@@ -118,7 +118,7 @@ fn no_safe_file_follows_one_whose_failure_it_would_not_notice() {
 
 #[test]
 fn a_rerun_names_validators_that_were_registered_out_of_order() {
-    let Some(chain) = Chain::start(&[]) else { return };
+    let chain = Chain::start(&[]);
     chain.keyshares("keys", &[FOUR, OTHER]);
     let shown = chain.ok("validator register --keyshares keys --amount 1eth --calldata");
     for (count, call) in ["1 validator was", "2 validators were"]
@@ -134,7 +134,7 @@ fn a_rerun_names_validators_that_were_registered_out_of_order() {
 
 #[test]
 fn a_rerun_pays_the_amount_if_the_rest_needs_a_deposit() {
-    let Some(chain) = Chain::start(&SMALL_BLOCKS) else { return };
+    let chain = Chain::start(&SMALL_BLOCKS);
     chain.keyshares("keys", &[FOUR; 3]);
     let smallest = 15 * FEE * THRESHOLD_BLOCKS;
     chain.ok(&format!("validator register --keyshares keys --amount {smallest} --safe-batch first"));
@@ -149,14 +149,14 @@ fn a_rerun_pays_the_amount_if_the_rest_needs_a_deposit() {
 
 #[test]
 fn nothing_is_sent_unless_the_account_covers_all_deposits() {
-    let Some(chain) = Chain::start(&[]) else { return };
+    let chain = Chain::start(&[]);
     chain.keyshares("keys", &[FOUR, OTHER]);
     chain.refused(&REGISTER.replace("1eth", "6000eth"), "is to pay 12000 ETH");
 }
 
 #[test]
 fn safe_files_of_an_earlier_run_must_be_deleted_first() {
-    let Some(chain) = Chain::start(&[]) else { return };
+    let chain = Chain::start(&[]);
     chain.keyshares("keys", &[FOUR, OTHER]);
     let prepare = format!("{PREPARE} safe.json");
     chain.ok(&prepare);

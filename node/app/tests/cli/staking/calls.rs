@@ -17,7 +17,7 @@ fn of_operator(words: &str) -> String {
 #[test]
 fn a_cluster_is_funded_stopped_and_emptied_in_both_generations() {
     for (is_first, asset, other) in [(1, "SSV", "eth"), (0, "ETH", "ssv")] {
-        let Some(chain) = Chain::start(&[]) else { return };
+        let chain = Chain::start(&[]);
         chain.set("setFirstGeneration(bool)", is_first);
         chain.keyshares("keys", &[FOUR; 2]);
         chain.refused(&of_cluster("deposit --days 1"), "ClusterDoesNotExist");
@@ -74,7 +74,7 @@ fn a_cluster_is_funded_stopped_and_emptied_in_both_generations() {
 
 #[test]
 fn a_cluster_of_the_first_generation_is_read_and_migrated_after_the_upgrade() {
-    let Some(chain) = Chain::start(&[]) else { return };
+    let chain = Chain::start(&[]);
     chain.set("setFirstGeneration(bool)", 1);
     chain.keyshares("keys", &[FOUR]);
     chain.ok(&by_owner("account approve --amount 5ssv"));
@@ -95,7 +95,7 @@ fn a_cluster_of_the_first_generation_is_read_and_migrated_after_the_upgrade() {
 
 #[test]
 fn an_operators_terms_change_and_show_in_the_list() {
-    let Some(chain) = Chain::start(&[]) else { return };
+    let chain = Chain::start(&[]);
     let shown = |field: &str| chain.ok("operator show --id 2")[field].take();
     let listed = |filter: &str| -> Vec<_> {
         chain.ok(&format!("operators {filter}"))["operators"]
@@ -143,7 +143,7 @@ fn an_operators_terms_change_and_show_in_the_list() {
 /// The keystore was written by ethers.js. The execution client holds its accounts' keys, so it serves as the remote signer.
 #[test]
 fn a_keystore_and_a_remote_signer_sign() {
-    let Some(chain) = Chain::start(&[]) else { return };
+    let chain = Chain::start(&[]);
     chain.place.write("keystore", include_str!("owner-keystore.json"), 0o600);
     chain.place.write("right", "Köln am Rhein\n", 0o600);
     chain.place.write("wrong", "Bonn am Rhein\n", 0o600);
@@ -172,7 +172,7 @@ fn a_keystore_and_a_remote_signer_sign() {
 
 #[test]
 fn a_fixed_amount_is_not_moved_again_after_a_pending_transaction() {
-    let Some(chain) = Chain::start(&[]) else { return };
+    let chain = Chain::start(&[]);
     chain.keyshares("keys", &[FOUR]);
     chain.ok(REGISTER);
     let mine_at_once = |is_on: bool| chain.rpc.call("evm_setAutomine", &json!([is_on]));

@@ -49,7 +49,7 @@ impl Chain {
 
 #[test]
 fn fees_above_the_ceilings_are_refused() {
-    let Some(mut chain) = Chain::start(&[]) else { return };
+    let mut chain = Chain::start(&[]);
     let call = "operator private --id 1 --signer-key-file operator";
     let gwei = |count: u64| json!(U256::from(count * 1_000_000_000));
     let rpc = chain.rpc;
@@ -76,7 +76,7 @@ fn fees_above_the_ceilings_are_refused() {
 
 #[test]
 fn a_lagging_head_does_not_hide_a_used_nonce() {
-    let Some(mut chain) = Chain::start(&[]) else { return };
+    let mut chain = Chain::start(&[]);
     chain.keyshares("keys", &[FOUR]);
     let committee = Committee { owner: OWNER, operators: &OPERATORS[1..] };
     let item = committee.split(&secret(9), 0, &mut rand::rng()).unwrap();
@@ -101,7 +101,7 @@ fn a_lagging_head_does_not_hide_a_used_nonce() {
 
 #[test]
 fn an_old_head_is_warned_of() {
-    let Some(chain) = Chain::start(&["--timestamp", "1700000000"]) else { return };
+    let chain = Chain::start(&["--timestamp", "1700000000"]);
     chain.keyshares("keys", &[FOUR]);
     let notes = chain.notes("validator register --keyshares keys --days 9 --safe-batch safe");
     assert!(notes.contains("minutes old"), "{notes}");
@@ -109,7 +109,7 @@ fn an_old_head_is_warned_of() {
 
 #[test]
 fn a_removal_skips_only_what_the_logs_confirm() {
-    let Some(mut chain) = Chain::start(&[]) else { return };
+    let mut chain = Chain::start(&[]);
     chain.keyshares("keys", &[FOUR, OTHER]);
     let remove = "validator remove --keyshares keys --signer-key-file owner";
     chain.refused(remove, "has never registered");
@@ -126,7 +126,7 @@ fn a_removal_skips_only_what_the_logs_confirm() {
 
 #[test]
 fn a_registration_skips_only_what_the_logs_confirm() {
-    let Some(mut chain) = Chain::start(&[]) else { return };
+    let mut chain = Chain::start(&[]);
     chain.keyshares("keys", &[FOUR]);
     chain.ok(REGISTER);
     chain.ok("validator remove --keyshares keys --signer-key-file owner");
@@ -138,7 +138,7 @@ fn a_registration_skips_only_what_the_logs_confirm() {
 #[test]
 fn a_reorganisation_between_batches_stops_the_run() {
     for (moment, registered) in [("eth_estimateGas", 0), ("eth_sendRawTransaction", 1)] {
-        let Some(mut chain) = Chain::start(&[]) else { return };
+        let mut chain = Chain::start(&[]);
         chain.keyshares("keys", &[FOUR, OTHER]);
         let (rpc, seen) = (chain.rpc, AtomicU32::new(0));
         let snapshot = rpc.call("evm_snapshot", &json!([]));

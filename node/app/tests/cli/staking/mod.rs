@@ -63,8 +63,8 @@ struct Chain {
 }
 
 impl Chain {
-    fn start(arguments: &[&str]) -> Option<Self> {
-        let anvil = Anvil::start(arguments)?;
+    fn start(arguments: &[&str]) -> Self {
+        let anvil = Anvil::start(arguments);
         let (url, rpc) = (format!("http://127.0.0.1:{}", anvil.port), Rpc::new(anvil.port));
         let chain = Self { _anvil: anvil, url, rpc, place: Place::new() };
         rpc.call(
@@ -84,7 +84,7 @@ impl Chain {
         chain.place.write("network.toml", &network, 0o600);
         chain.place.write("operator", KEYS[0], 0o600);
         chain.place.write("owner", KEYS[1], 0o600);
-        Some(chain)
+        chain
     }
 
     /// Calls a function of the local registry that takes one number.

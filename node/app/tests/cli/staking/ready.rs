@@ -25,17 +25,17 @@ fn expect(chain: &Chain, code: i32, words: &str, reason: &str) {
     );
 }
 
-fn registered() -> Option<Chain> {
-    let chain = Chain::start(&[])?;
+fn registered() -> Chain {
+    let chain = Chain::start(&[]);
     chain.keyshares("keys", &[FOUR]);
     expect(&chain, 1, READY, "not registered");
     chain.ok("validator register --keyshares keys --days 40 --signer-key-file owner");
-    Some(chain)
+    chain
 }
 
 #[test]
 fn faults_on_chain_are_named() {
-    let Some(chain) = registered() else { return };
+    let chain = registered();
     expect(&chain, 3, READY, "--operator-api 4=URL");
     expect(&chain, 1, &format!("{READY} --days 41"), "has a runway of 40 days");
     chain.keyshares("other", &[[1, 2, 3, 5]; 3]);
@@ -75,7 +75,7 @@ fn deposit(validator: u64, signer: u64, fork: u8, to: Address) -> Deposit {
 
 #[test]
 fn deposit_data_must_fit_the_validators_the_chain_and_the_withdrawal_address() {
-    let Some(chain) = registered() else { return };
+    let chain = registered();
     let good = deposit(0, 0, 1, OWNER);
     for (deposits, code, reason) in [
         (json!([good]), 3, "an earlier deposit"),
@@ -133,7 +133,7 @@ async fn serve_nodes(chain: &Chain) -> (String, String, Arc<Mutex<Value>>) {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn an_operator_that_claims_to_be_idle_does_not_overrule_the_observer() {
-    let Some(chain) = registered() else { return };
+    let chain = registered();
     let (_, words, answers) = serve_nodes(&chain).await;
     let set = |field, value| *answers.lock().unwrap().pointer_mut(field).unwrap() = value;
     set("/1/status/validators/by_state", json!({}));
@@ -147,7 +147,7 @@ async fn an_operator_that_claims_to_be_idle_does_not_overrule_the_observer() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_deposit_is_the_first_only_if_the_listener_or_a_quorum_says_so() {
-    let Some(chain) = registered() else { return };
+    let chain = registered();
     let (_, words, answers) = serve_nodes(&chain).await;
     chain.place.write("deposits", &json!([deposit(0, 0, 1, OWNER)]).to_string(), 0o600);
     let words = format!("{words} --deposit-data deposits --withdrawal {OWNER} --fork-version 0x00000001");
@@ -194,7 +194,7 @@ fn a_rejected_url_is_not_echoed() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn every_operator_must_be_heard_synced_and_able_to_sign() {
-    let Some(chain) = registered() else { return };
+    let chain = registered();
     chain.rpc.call("anvil_mine", &json!([5]));
     let (url, words, answers) = serve_nodes(&chain).await;
     let healthy = answers.lock().unwrap().clone();

@@ -16,7 +16,7 @@ fn ether() -> U256 {
 
 #[test]
 fn calldata_is_that_of_the_worked_examples() {
-    let Some(ceremony) = Ceremony::read() else { return };
+    let ceremony = Ceremony::read();
     let owner = address!("0xDCc846fA10C7CfCE9e6Eb37e06eD93b666cFC5E9");
     let assignment = || ceremony.assignment();
     let at = |cluster| ClusterRef { operator_ids: vec![11, 22, 33, 44], cluster };
@@ -79,8 +79,8 @@ fn calldata_is_that_of_the_worked_examples() {
 /// The worked event of the reference: what the contract emits is byte for byte what the real one would.
 #[test]
 fn the_event_is_that_of_the_worked_example() {
-    let Some(ceremony) = Ceremony::read() else { return };
-    let Some(registry) = Registry::with_operators(44) else { return };
+    let ceremony = Ceremony::read();
+    let registry = Registry::with_operators(44);
     let staker = account(1);
     let to = registry.cluster(staker.address(), &[11, 22, 33, 44]);
     let receipt =
@@ -97,17 +97,16 @@ struct Ceremony {
 }
 
 impl Ceremony {
-    /// When the reference vectors are there.
-    fn read() -> Option<Self> {
-        let path = vectors::find("keyshares/ssv-dkg/ceremony-4/keyshares.json")?;
+    fn read() -> Self {
+        let path = vectors::find("keyshares/ssv-dkg/ceremony-4/keyshares.json");
         let file: serde_json::Value = serde_json::from_str(&std::fs::read_to_string(path).unwrap()).unwrap();
         let share = &file["shares"][0];
         let bytes = |value: &serde_json::Value| hex::decode(value.as_str().unwrap()).unwrap();
-        Some(Self {
+        Self {
             key: bytes(&share["payload"]["publicKey"]),
             shares: bytes(&share["payload"]["sharesData"]),
             operator_11: share["data"]["operators"][0]["operatorKey"].as_str().unwrap().to_owned(),
-        })
+        }
     }
 
     fn assignment(&self) -> validator::Assignment {

@@ -17,9 +17,9 @@ use types::{ByteList, Encode, TreeHash};
 
 const IDS: [u64; 4] = [11, 22, 33, 44];
 
-fn text(name: &str) -> Option<String> {
-    let path = vectors::find(&format!("keyshares/ssv-dkg/{name}"))?;
-    Some(fs::read_to_string(path).unwrap())
+fn text(name: &str) -> String {
+    let path = vectors::find(&format!("keyshares/ssv-dkg/{name}"));
+    fs::read_to_string(path).unwrap()
 }
 
 #[derive(Deserialize)]
@@ -28,16 +28,16 @@ struct Listed {
     public_key: String,
 }
 
-fn operators() -> Option<Committee> {
-    let listed: Vec<Listed> = serde_json::from_str(&text("operators/operators_info.json")?).unwrap();
+fn operators() -> Committee {
+    let listed: Vec<Listed> = serde_json::from_str(&text("operators/operators_info.json")).unwrap();
     let members = listed.iter().filter(|operator| IDS.contains(&operator.id));
     let members =
         members.map(|operator| Member::new(OperatorId(operator.id), operator.public_key.as_bytes()).unwrap());
-    Some(Committee::new(members.collect()).unwrap())
+    Committee::new(members.collect()).unwrap()
 }
 
-fn proofs(name: &str) -> Option<Vec<SignedProof>> {
-    Some(serde_json::from_str(&text(name)?).unwrap())
+fn proofs(name: &str) -> Vec<SignedProof> {
+    serde_json::from_str(&text(name)).unwrap()
 }
 
 fn credentials() -> ByteList<32> {
@@ -47,7 +47,7 @@ fn credentials() -> ByteList<32> {
 
 #[test]
 fn proofs_of_a_published_ceremony() {
-    let (Some(committee), Some(good)) = (operators(), proofs("ceremony-4/proofs.json")) else { return };
+    let (committee, good) = (operators(), proofs("ceremony-4/proofs.json"));
     let roots = [
         "3752a361ff477f0d3f4465a9bbe3de36b9c936f4b833674a9a7109d7b49cc57a",
         "10c420ce3c7d9c23f2defd56c99462d4dfb4cd99857e015e34253321e1eaf9d1",
@@ -61,21 +61,18 @@ fn proofs_of_a_published_ceremony() {
     let validator = good[0].proof.validator;
     assert!(old_commitments(&committee, &good, validator).is_ok());
     let written: serde_json::Value = serde_json::to_value(&good).unwrap();
-    assert_eq!(
-        written,
-        serde_json::from_str::<serde_json::Value>(&text("ceremony-4/proofs.json").unwrap()).unwrap()
-    );
-    let bad = proofs("ceremony-4/invalid_proofs.json").unwrap();
+    assert_eq!(written, serde_json::from_str::<serde_json::Value>(&text("ceremony-4/proofs.json")).unwrap());
+    let bad = proofs("ceremony-4/invalid_proofs.json");
     let refusal = old_commitments(&committee, &bad, validator).err();
     assert_eq!(refusal, Some(Refusal::ForeignProof(OperatorId(11))));
 }
 
 #[test]
 fn files_of_many_proofs() {
-    let Some(good) = text("wire/proofs-valid.json") else { return };
+    let good = text("wire/proofs-valid.json");
     let many: Vec<Vec<SignedProof>> = serde_json::from_str(&good).unwrap();
     assert!(many.len() == 10 && many.iter().all(|proofs| proofs.len() == 4));
-    let bad = text("wire/proofs-invalid.json").unwrap();
+    let bad = text("wire/proofs-invalid.json");
     assert!(serde_json::from_str::<Vec<Vec<SignedProof>>>(&bad).is_err());
     assert!(serde_json::from_str::<Vec<SignedProof>>(&bad).is_err());
 }
@@ -83,7 +80,7 @@ fn files_of_many_proofs() {
 #[test]
 fn deposits_are_refused_for_their_reason() {
     let check = |name: &str| {
-        let text = text(name)?;
+        let text = text(name);
         let deposits: Vec<Deposit> = serde_json::from_str(&text)
             .or_else(|_| serde_json::from_str(&text).map(|one| vec![one]))
             .unwrap();
@@ -94,9 +91,6 @@ fn deposits_are_refused_for_their_reason() {
         assert_eq!(check(&format!("{name}/deposit_data.json")), None, "{name}");
     }
     assert_eq!(check("validator-invalid/depositdata--valid.json"), None);
-    if text("ceremony-4/deposit_data.json").is_none() {
-        return;
-    }
     assert_eq!(check("validator-invalid/depositdata--invalid-pubkey.json"), Some(DepositError::Key));
     let chain = DepositError::Chain("holesky".to_owned());
     assert_eq!(check("validator-invalid/depositdata--invalid-fork.json"), Some(chain));
@@ -112,7 +106,7 @@ fn deposits_are_refused_for_their_reason() {
 
 #[test]
 fn encodings() {
-    let Some(committee) = operators() else { return };
+    let committee = operators();
     let operators: Operators = committee.to_operators();
     let owner = address!("0xdcc846fa10c7cfce9e6eb37e06ed93b666cfc5e9");
     let initiator = committee.members()[0].text.clone();
@@ -140,7 +134,7 @@ fn encodings() {
     let session = hex::encode(session_id(id).0);
     assert_eq!(session, "fe461ff2d44e15177a904924164806b2fb0c6945f89f0074f5649c31f92271ec");
 
-    let proofs = proofs("ceremony-4/proofs.json").unwrap();
+    let proofs = proofs("ceremony-4/proofs.json");
     let resign = Resign {
         validator: proofs[0].proof.validator,
         fork,

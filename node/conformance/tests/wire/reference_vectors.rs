@@ -2,12 +2,6 @@
 //!
 //! A fixed seed picks the vectors, the tests in them and the fields, so the same ones are changed in every run.
 
-#![allow(
-    clippy::unwrap_used,
-    clippy::print_stdout,
-    reason = "a panic is how a test fails, in its helpers too"
-)]
-
 use std::sync::{Mutex, MutexGuard, OnceLock};
 
 use conformance::report::Outcome;
@@ -23,17 +17,13 @@ const CODES: usize = 100;
 const DUTIES: usize = 100;
 const SEED: u64 = 1;
 
-/// The vectors, loaded once; empty (and a word about it) if they are absent and need not be there.
+/// The vectors, loaded once.
 fn archives() -> MutexGuard<'static, Vec<Archive>> {
     static ARCHIVES: OnceLock<Mutex<Vec<Archive>>> = OnceLock::new();
     let loaded = ARCHIVES.get_or_init(|| {
         let (archives, absent) = load(&vectors::root()).unwrap();
-        if absent.is_empty() {
-            return Mutex::new(archives);
-        }
-        assert!(std::env::var_os("CI").is_none(), "absent: {absent:?}");
-        println!("nothing was shown, absent: {absent:?}");
-        Mutex::new(Vec::new())
+        assert!(absent.is_empty(), "reference vectors missing: {absent:?}: run scripts/vectors");
+        Mutex::new(archives)
     });
     loaded.lock().unwrap_or_else(std::sync::PoisonError::into_inner)
 }
@@ -180,7 +170,7 @@ const WITH_STATE: [&str; 6] = [
 fn a_changed_field_in_an_expected_state_is_noticed() {
     let mut archives = archives();
     let mut rng = ChaCha8Rng::seed_from_u64(SEED);
-    let mut left = if archives.is_empty() { 0 } else { STATES };
+    let mut left = STATES;
     while left > 0 {
         let at = rng.random_range(0..archives.len());
         let archive = &mut archives[at];
@@ -223,7 +213,7 @@ const WITH_CODE: [&str; 17] = [
 fn a_changed_code_is_noticed() {
     let mut archives = archives();
     let mut rng = ChaCha8Rng::seed_from_u64(SEED);
-    let mut left = if archives.is_empty() { 0 } else { CODES };
+    let mut left = CODES;
     while left > 0 {
         let at = rng.random_range(0..archives.len());
         let archive = &mut archives[at];
@@ -268,7 +258,7 @@ fn a_changed_outcome_of_a_duty_is_noticed() {
     let mut archives = archives();
     let mut rng = ChaCha8Rng::seed_from_u64(SEED);
     let kinds = ["tests.MultiMsgProcessingSpecTest", "committee.MultiCommitteeSpecTest"];
-    let mut left = if archives.is_empty() { 0 } else { DUTIES };
+    let mut left = DUTIES;
     while left > 0 {
         let at = rng.random_range(0..archives.len());
         let archive = &mut archives[at];
