@@ -1,6 +1,6 @@
 //! Links the allocator's settings, and finds the commit that `capstan --version` names.
 //!
-//! `CAPSTAN_COMMIT` wins. Without it only optimised builds look at the repository, so that a commit costs a developer no recompilation.
+//! `CAPSTAN_COMMIT` wins. Without it only release builds look at the repository, so that a commit costs a developer no recompilation.
 
 use std::path::Path;
 use std::process::Command;
@@ -15,7 +15,7 @@ fn main() {
     }
     println!("cargo::rerun-if-env-changed=CAPSTAN_COMMIT");
     let commit = env::var("CAPSTAN_COMMIT").ok().filter(|commit| !commit.is_empty());
-    let source = if commit.is_none() && env::var("OPT_LEVEL").is_ok_and(|level| level == "0") {
+    let source = if commit.is_none() && env::var("PROFILE").is_ok_and(|profile| profile == "debug") {
         "development build".to_owned()
     } else {
         let commit = commit.or_else(ask_git).or_else(read_head);

@@ -5,21 +5,10 @@ import { runVisibly } from "./command.mjs";
 import { repository } from "./layout.mjs";
 
 /**
- * What to ask cargo for, where a program is not its package's only one.
- * @type {Record<string, string[] | undefined>}
- */
-const PACKAGES = { capstan: ["-p", "app"] };
-/**
- * Programs of the test kit take the libraries that the node was built with.
- * @param {string} name
- */
-const testkit = (name) => ["-p", "app", "-p", "testkit", "--bin", name];
-
-/**
  * Where cargo leaves the program `name`; it takes a relative target folder from where it runs, which is the repository.
  * @param {string} name
  */
-export const built = (name) => path.resolve(repository, process.env.CARGO_TARGET_DIR || "target", "release", name);
+export const built = (name) => path.resolve(repository, process.env.CARGO_TARGET_DIR || "target", "debug", name);
 
 /**
  * The program `name` to run: `given`, or what cargo makes of this repository. `step` is told before it builds.
@@ -29,7 +18,8 @@ export const built = (name) => path.resolve(repository, process.env.CARGO_TARGET
 export async function buildProgram(name, { given, step = () => {} } = {}) {
   if (!given) {
     step(`building ${name}`);
-    await runVisibly("cargo", ["build", "--release", "--locked", ...(PACKAGES[name] ?? testkit(name))], { cwd: repository });
+    // The profile and the features of the tests, so that each library is compiled once.
+    await runVisibly("cargo", ["build", "--locked", "--workspace", "--bin", name], { cwd: repository });
   }
   const program = given ? path.resolve(given) : built(name);
   if (!existsSync(program)) throw new Error(`${program} is not there`);

@@ -11,13 +11,13 @@ const HOUR_MILLIS = 3_600_000;
 async function runFailing(t, parts) {
   const dir = mkdtempSync(path.join(os.tmpdir(), "devnet-"));
   t.after(() => rmSync(dir, { recursive: true }));
-  const [release, network] = [path.join(dir, "release"), path.join(dir, "network")];
-  mkdirSync(release);
+  const [programs, network] = [path.join(dir, "debug"), path.join(dir, "network")];
+  mkdirSync(programs);
   // A cargo that makes the program named last.
-  const cargo = `#!/bin/sh\nfor name; do :; done\n[ "$name" = app ] && name=capstan\n: > "${release}/$name"\n`;
+  const cargo = `#!/bin/sh\nfor name; do :; done\n: > "${programs}/$name"\n`;
   writeFileSync(path.join(dir, "cargo"), cargo, { mode: 0o755 });
   Object.assign(process.env, { PATH: `${dir}:${process.env.PATH}`, CARGO_TARGET_DIR: dir });
-  t.mock.method(Date, "now", () => readdirSync(release).length * 2 * HOUR_MILLIS);
+  t.mock.method(Date, "now", () => readdirSync(programs).length * 2 * HOUR_MILLIS);
   const log = t.mock.method(console, "log", () => {});
   for (const name of parts) {
     const before = async (net) => {
@@ -27,12 +27,12 @@ async function runFailing(t, parts) {
     PARTS[name] = { ...PARTS.chain, before };
   }
   await runAllDuties({ parts, isSlow: false, dir: network, basePort: 19_600, secondsPerSlot: 3 });
-  return { release, network, printed: log.mock.calls.map((call) => call.arguments[0]).join("\n") };
+  return { programs, network, printed: log.mock.calls.map((call) => call.arguments[0]).join("\n") };
 }
 
 test("builds do not count towards the deadline of --all-duties", async (t) => {
-  const { release, printed } = await runFailing(t, ["first"]);
-  assert.deepEqual(readdirSync(release).sort(), ["capstan", "listener"]);
+  const { programs, printed } = await runFailing(t, ["first"]);
+  assert.deepEqual(readdirSync(programs).sort(), ["capstan", "listener"]);
   assert.match(printed, /PASS all of this in time: 0 s of/);
 });
 

@@ -117,11 +117,11 @@ test("programs are where cargo puts them", async (t) => {
   const before = process.env.CARGO_TARGET_DIR;
   t.after(() => (before === undefined ? delete process.env.CARGO_TARGET_DIR : (process.env.CARGO_TARGET_DIR = before)));
   delete process.env.CARGO_TARGET_DIR;
-  assert.equal(built("capstan"), path.join(repository, "target", "release", "capstan"));
+  assert.equal(built("capstan"), path.join(repository, "target", "debug", "capstan"));
   process.env.CARGO_TARGET_DIR = "/elsewhere";
-  assert.equal(built("traitor"), "/elsewhere/release/traitor");
+  assert.equal(built("traitor"), "/elsewhere/debug/traitor");
   process.env.CARGO_TARGET_DIR = "near";
-  assert.equal(built("capstan"), path.join(repository, "near", "release", "capstan"));
+  assert.equal(built("capstan"), path.join(repository, "near", "debug", "capstan"));
   await assert.rejects(buildProgram("capstan", { given: "no/such/capstan" }), /no\/such\/capstan is not there/);
 });
 

@@ -5,7 +5,7 @@ use std::fmt::Write as _;
 use duty::{DutyPhase, FailureReason, Warning};
 
 /// How the page is written anew.
-pub const COMMAND: &str = "UPDATE_REASONS=1 cargo test -p app --test handbook";
+pub const COMMAND: &str = "UPDATE_REASONS=1 cargo test -p app --test project handbook";
 
 /// The whole page.
 #[must_use]

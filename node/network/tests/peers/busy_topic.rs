@@ -1,18 +1,9 @@
 //! A node that comes to a busy topic asks for what it missed, and holds nothing against the one it asks.
 
-#![allow(
-    clippy::unwrap_used,
-    clippy::expect_used,
-    clippy::wildcard_enum_match_arm,
-    reason = "a failing test panics; a test waits for one event among many"
-)]
-
-mod support;
-
 use std::time::Duration;
 
+use crate::support::{Node, rules, topic, within};
 use network::{NetworkConfig, NetworkEvent, Verdict};
-use support::{Node, rules, topic, within};
 
 /// Several times what the queue for one peer took, and the most that the Go node asks for.
 const MISSED: u32 = 1_400;

@@ -1,7 +1,5 @@
 //! The listener as a process: it finds an operator's node, is on the topics of both forks, and writes down what is said there.
 
-#![allow(clippy::unwrap_used, reason = "a failing test panics")]
-
 use std::process::Stdio;
 use std::sync::Arc;
 

@@ -1,20 +1,11 @@
 //! Who breaks the rules loses score: by our verdict, or by the author rule of the wire.
 
-#![allow(
-    clippy::unwrap_used,
-    clippy::expect_used,
-    clippy::wildcard_enum_match_arm,
-    reason = "a failing test panics; a test waits for one event among many"
-)]
-
-mod support;
-
+use crate::support::{Node, pair, topic, within};
 use futures::StreamExt;
 use libp2p::gossipsub::{self, IdentTopic, MessageAuthenticity, ValidationMode};
 use libp2p::swarm::SwarmEvent;
 use libp2p::{Multiaddr, PeerId, SwarmBuilder, noise, tcp, yamux};
 use network::{DisconnectReason, DropReason, NetworkEvent, PeerState, Verdict};
-use support::{Node, pair, topic, within};
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_rejected_message_costs_forty_and_the_rest_costs_the_connection() {

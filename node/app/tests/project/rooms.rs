@@ -2,8 +2,6 @@
 //!
 //! Tests are left out: they may build a whole world.
 
-#![allow(clippy::unwrap_used, reason = "a test fails by panicking")]
-
 use std::collections::BTreeSet;
 use std::fs;
 use std::path::{Path, PathBuf};

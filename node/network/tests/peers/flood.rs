@@ -1,18 +1,10 @@
 //! What a stranger can make us hold: connections, frames, handshakes, announcements and send queues are bounded, and what is
 //! refused is counted.
 
-#![allow(
-    clippy::unwrap_used,
-    clippy::expect_used,
-    clippy::wildcard_enum_match_arm,
-    reason = "a failing test panics; a test waits for one event among many"
-)]
-
-mod support;
-
 use std::sync::Arc;
 use std::{io, iter};
 
+use crate::support::{Node, pair, rules_with, topic, within};
 use futures::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt, StreamExt};
 use libp2p::core::SignedEnvelope;
 use libp2p::gossipsub::{self, IdentTopic, MessageAuthenticity, ValidationMode};
@@ -25,7 +17,6 @@ use network::{
     DisconnectReason, DropReason, MAX_MESSAGE_BYTES, NetworkConfig, NetworkEvent, PeerState, SubnetBits,
     Verdict,
 };
-use support::{Node, pair, rules_with, topic, within};
 use tokio::sync::watch;
 
 /// Writes what it is given to a stream, then waits until the other side ends it. Tells how many bytes were taken.
@@ -110,11 +101,11 @@ fn rogue_with(key: Keypair, protocols: &[(&'static str, ProtocolSupport)], spout
         .unwrap()
         .with_behaviour(|_| {
             let protocols = protocols.iter().map(|(name, how)| (StreamProtocol::new(name), how.clone()));
-            let config = request_response::Config::default().with_request_timeout(support::DEADLINE);
+            let config = request_response::Config::default().with_request_timeout(crate::support::DEADLINE);
             request_response::Behaviour::with_codec(spout, protocols, config)
         })
         .unwrap()
-        .with_swarm_config(|config| config.with_idle_connection_timeout(support::DEADLINE))
+        .with_swarm_config(|config| config.with_idle_connection_timeout(crate::support::DEADLINE))
         .build()
 }
 

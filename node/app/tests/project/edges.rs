@@ -3,8 +3,6 @@
 //! `cargo metadata` is asked what depends on what; the table below says what may. A crate that is not in the table fails the
 //! test, so that a new room gets its line here first.
 
-#![allow(clippy::unwrap_used, reason = "a test fails by panicking")]
-
 use cargo_metadata::{DependencyKind, Metadata, MetadataCommand, Package};
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -12,7 +10,7 @@ const WORDS: &[&str] = &["contracts-abi", "types"];
 const RULES: &[&str] = &["crypto", "qbft", "duty", "validation", "dkg"];
 const ROOMS: &[&str] = &["store", "vault", "registry", "beacon", "network", "journal", "events"];
 /// Never in the release tree: only dev-dependencies of `app` and each other may name them.
-const SIDE: &[&str] = &["testkit", "simulator", "conformance", "bench", "fuzz"];
+const SIDE: &[&str] = &["testkit", "simulator", "conformance", "bench", "fuzz", "feature-set"];
 
 /// Who may depend on whom.
 fn table() -> BTreeMap<&'static str, Vec<&'static str>> {
@@ -51,6 +49,7 @@ fn table() -> BTreeMap<&'static str, Vec<&'static str>> {
         ("conformance", [everything.as_slice(), &["app", "bench"]].concat()),
         ("bench", [everything.as_slice(), &["app", "conformance"]].concat()),
         ("fuzz", everything.clone()),
+        ("feature-set", vec!["app", "conformance", "fuzz", "testkit"]),
     ])
 }
 

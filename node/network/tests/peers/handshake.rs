@@ -1,17 +1,13 @@
 //! The handshake as another implementation speaks it: raw envelope bytes, half-close, answer before judgement.
 
-#![allow(clippy::unwrap_used, reason = "a failing test panics")]
-
-mod support;
-
+use crate::support::other::Raw;
+use crate::support::{Node, within};
 use futures::StreamExt;
 use libp2p::identity::{Keypair, secp256k1};
 use libp2p::request_response::{self, Message, OutboundFailure, ProtocolSupport};
 use libp2p::swarm::SwarmEvent;
 use libp2p::{StreamProtocol, SwarmBuilder, noise, tcp, yamux};
 use network::{DisconnectReason, DropReason, NetworkEvent};
-use support::other::Raw;
-use support::{Node, within};
 
 /// The worked example, signed apart from this code: key 01..20, network 0x00000001.
 const EXAMPLE_A: &str = concat!(

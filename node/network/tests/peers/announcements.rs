@@ -1,26 +1,17 @@
 //! What a peer of another implementation announces: its topics, however many, and messages, which are asked for while it answers pings, and not
 //! otherwise.
 
-#![allow(
-    clippy::unwrap_used,
-    clippy::expect_used,
-    clippy::wildcard_enum_match_arm,
-    reason = "a failing test panics; a test waits for one event among many"
-)]
-
-mod support;
-
 use std::io;
 use std::sync::Arc;
 use std::time::Duration;
 
+use crate::support::{Node, within};
 use futures::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt, StreamExt};
 use libp2p::identity::Keypair;
 use libp2p::request_response::{self, Codec, ProtocolSupport};
 use libp2p::swarm::{NetworkBehaviour, SwarmEvent};
 use libp2p::{PeerId, StreamProtocol, Swarm, SwarmBuilder, noise, ping, tcp, yamux};
 use network::{DropReason, NetworkEvent, Topic};
-use support::{Node, within};
 use tokio::sync::{Mutex, mpsc};
 use types::{SsvFork, SubnetId};
 
@@ -100,7 +91,7 @@ where
     let (frames, queue) = mpsc::channel(64);
     let feed = Feed { frames: Arc::new(Mutex::new(queue)) };
     let protocol = (StreamProtocol::new("/meshsub/1.1.0"), ProtocolSupport::Full);
-    let config = request_response::Config::default().with_request_timeout(support::DEADLINE);
+    let config = request_response::Config::default().with_request_timeout(crate::support::DEADLINE);
     let gossip = request_response::Behaviour::with_codec(feed, [protocol], config);
     let swarm = SwarmBuilder::with_existing_identity(Keypair::generate_secp256k1())
         .with_tokio()
@@ -151,7 +142,7 @@ async fn who_answers_pings_is_asked_for_what_it_announces() {
 
 /// An RPC that joins all topics of both forks: field 1 (subscription) for each, in it field 1 (join) and field 2 (name).
 fn joins_of_two_forks() -> Vec<u8> {
-    let rules = support::rules();
+    let rules = crate::support::rules();
     let mut rpc = Vec::new();
     for topic in [SsvFork::Alan, SsvFork::Boole].into_iter().flat_map(all_topics) {
         let name = rules.topic(topic.fork, topic.subnet);

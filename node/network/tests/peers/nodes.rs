@@ -1,22 +1,13 @@
 //! Nodes find each other by one record, shake hands and exchange messages.
 
-#![allow(
-    clippy::unwrap_used,
-    clippy::expect_used,
-    clippy::wildcard_enum_match_arm,
-    reason = "a failing test panics; a test waits for one event among many"
-)]
-
-mod support;
-
 use std::collections::HashSet;
 use std::net::IpAddr;
 
+use crate::support::{Node, other_rules, pair, rules, rules_with, topic, within};
 use network::{
     DisconnectReason, DropReason, Network, NetworkConfig, NetworkEvent, NetworkKey, PeerState, PublishError,
     StartError, SubnetBits, Topic, Verdict, message_id,
 };
-use support::{Node, other_rules, pair, rules, rules_with, topic, within};
 use types::SsvFork;
 
 #[tokio::test(flavor = "multi_thread")]

@@ -1,23 +1,14 @@
 //! Who leaves comes back whole: after a bar, over a new line while the old one seems to live, after both sides have dialled.
 
-#![allow(
-    clippy::unwrap_used,
-    clippy::expect_used,
-    clippy::wildcard_enum_match_arm,
-    reason = "a failing test panics; a test waits for one event among many"
-)]
-
-mod support;
-
 use std::time::Duration;
 
+use crate::support::other::{BehaviourEvent, Other};
+use crate::support::{Node, pair, rules, topic, within};
 use libp2p::gossipsub::{self, IdentTopic};
 use libp2p::identity::Keypair;
 use libp2p::swarm::SwarmEvent;
 use libp2p::swarm::dial_opts::{DialOpts, PeerCondition};
 use network::{DisconnectReason, NetworkConfig, NetworkEvent, PublishError, Verdict};
-use support::other::{BehaviourEvent, Other};
-use support::{Node, pair, rules, topic, within};
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_peer_whose_bar_is_over_begins_anew() {

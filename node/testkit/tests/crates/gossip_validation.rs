@@ -3,18 +3,8 @@
 //! The first node says something wrong, one rule at a time. The middle one must come to the right refusal and verdict,
 //! the last one must never hear of it, and a good message must still come through after each.
 
-#![allow(
-    clippy::unwrap_used,
-    clippy::expect_used,
-    clippy::panic,
-    clippy::wildcard_enum_match_arm,
-    reason = "a failing test panics; a test waits for one event among many"
-)]
-
-mod gossip;
-
-use gossip::line::Line;
-use gossip::messages::{Committee, Forged, SLOT};
+use crate::gossip::line::Line;
+use crate::gossip::messages::{Committee, Forged, SLOT};
 use network::{MAX_PUBLISH_BYTES, PublishError};
 use types::{DomainType, OperatorId, PartialSignatureType, RunnerRole, SignedSsvMessage, Slot, SubnetId};
 use validation::{Refusal, Verdict};

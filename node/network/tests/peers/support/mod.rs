@@ -1,13 +1,5 @@
 //! Real nodes on 127.0.0.1 for the tests. Everything waits for events; the deadline only ends a test that has failed.
 
-#![allow(dead_code, reason = "each test binary uses its own part")]
-#![allow(
-    clippy::unwrap_used,
-    clippy::expect_used,
-    clippy::wildcard_enum_match_arm,
-    reason = "a failing test panics; a test waits for one event among many"
-)]
-
 pub mod other;
 
 use std::future::Future;
@@ -23,7 +15,7 @@ use types::{NetworkRules, SsvFork, SubnetId};
 /// A test that takes longer has failed.
 pub const DEADLINE: Duration = Duration::from_secs(120);
 
-const LOCAL: &str = include_str!("../../../types/samples/local.toml");
+const LOCAL: &str = include_str!("../../../../types/samples/local.toml");
 
 /// The rules of the local network.
 pub fn rules() -> Arc<NetworkRules> {
