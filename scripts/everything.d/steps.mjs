@@ -72,7 +72,6 @@ export async function allSteps(dir) {
   const steps = [
     { name: "test", command: ["scripts/test", "--full"], needs: needsVectors },
     check("check"),
-    check("check-long", "--long"),
     // One step, as they have one deadline.
     { ...check("all-duties", "--all-duties"), needs: () => Promise.all(standing.map(([, part]) => part.needs?.())) },
     ...parts.filter(([, part]) => part.isOnRequest).map(([name, part]) => ({

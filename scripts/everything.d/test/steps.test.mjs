@@ -21,7 +21,7 @@ test("every benchmark that the program has is a step", () => {
 
 test("the standing parts run together, under their deadline, and each other part alone", () => {
   const onRequest = Object.keys(PARTS).filter((name) => PARTS[name].isOnRequest);
-  const expected = ["", " --long", " --all-duties", ...onRequest.map((name) => ` --all-duties --part ${name}`), " --all-duties --slow"];
+  const expected = ["", " --all-duties", ...onRequest.map((name) => ` --all-duties --part ${name}`), " --all-duties --slow"];
   assert.deepEqual(commands.filter((command) => command.startsWith("scripts/devnet")), expected.map((options) => `scripts/devnet check${options}`));
 });
 
