@@ -22,7 +22,8 @@ export async function checkNegative(ctx) {
   const first = epochOf(ctx.slot) + 1;
   const last = first + SILENT_EPOCHS - 1;
   const { from, to } = windowOf(first, last);
-  await ctx.yardstick.start(ctx, { from, to });
+  // Not in the first slot: an operator may still be ending in it, and the refusals are tried there.
+  await ctx.yardstick.start(ctx, { from: from + 1, to });
   await ctx.reach(from - 1, LAST_MOMENT);
   await Promise.all(OPERATORS.map((operator) => ctx.stopOperator(operator)));
   report.note(`operators stopped in slot ${ctx.slot}; epochs ${first} and ${last} are slots ${from} to ${to}`);

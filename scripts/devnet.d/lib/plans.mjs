@@ -31,9 +31,16 @@ export const CLUSTER = {
   beacons: ["beacon"],
   forks: { fulu: 0 },
   shardCommitteePeriod: 64,
-  /** Latencies are measured: the beacon node verifies signatures after everything else. */
+  /** Latencies are measured: the beacon node verifies signatures after everything else, and blocks wait for `blockDelayMillis`. */
   isTimed: true,
 };
+
+/**
+ * How long proposers wait before they ask for a block. A block of the public networks never comes in the first moments of its slot, in which
+ * operators exchange their selection proofs. One that did would put that work, of all operators on one machine, into the latency of the votes.
+ * @param {Plan} plan
+ */
+export const blockDelayMillis = (plan) => (plan.isTimed ? 300 : 0);
 
 /**
  * What `check --all-duties` runs: every validator is in a cluster, so the chain lives on the operators alone. Each of the

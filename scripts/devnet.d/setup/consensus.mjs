@@ -2,6 +2,7 @@
 import net from "node:net";
 import { BeaconApi } from "../lib/beacon-api.mjs";
 import { PRESET, packageDir } from "../lib/layout.mjs";
+import { blockDelayMillis } from "../lib/plans.mjs";
 import { waitFor } from "../lib/wait.mjs";
 /** @import { Layout } from "../lib/layout.mjs" */
 /** @import { Processes } from "../lib/processes.mjs" */
@@ -56,7 +57,7 @@ export async function startBeacons(layout, processes, { genesisTime, secondsPerS
  * @param {Range} validators
  */
 export function startHelper(layout, processes, { first, last }) {
-  startScript(processes, "helper", ["helper/helper.mjs", "--beacon", layout.beaconUrl, "--range", `${first}..${last}`]);
+  startScript(processes, "helper", ["helper/helper.mjs", "--beacon", layout.beaconUrl, "--range", `${first}..${last}`, "--block-delay", String(blockDelayMillis(layout.plan))]);
 }
 
 /**

@@ -2,7 +2,7 @@
 import { randomBytes } from "node:crypto";
 import { mkdirSync, writeFileSync } from "node:fs";
 import path from "node:path";
-import { sideOf } from "../lib/plans.mjs";
+import { blockDelayMillis, sideOf } from "../lib/plans.mjs";
 import { CERTIFICATE, hasCeremonies } from "./ceremony.mjs";
 /** @import { Capstan } from "../lib/capstan.mjs" */
 /** @import { Layout } from "../lib/layout.mjs" */
@@ -110,6 +110,7 @@ format = "text"
 
 [proposals]
 builder = ${layout.plan.asksBuilder === true}
+delay_ms = ${blockDelayMillis(layout.plan)}
 graffiti = "${sideOf(layout.plan, operator)?.name ?? "capstan"}"
 ${layout.plan.doppelganger?.includes(operator) ? "\n[safety]\ndoppelganger = true\n" : ""}${takesPart ? ceremonySection(dkg) : ""}`,
     );
