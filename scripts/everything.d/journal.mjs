@@ -62,6 +62,9 @@ export class Journal {
   standing(name, revision) {
     const own = this.entries().filter((entry) => entry.step === name && entry.revision === revision);
     const results = own.filter(({ outcome }) => outcome === "passed" || outcome === "failed");
-    return { name, result: results.at(-1), failures: results.slice(0, -1).filter(({ outcome }) => outcome === "failed"), last: own.at(-1) };
+    const last = own.at(-1);
+    // A later attempt that did not finish may have been about to fail: an earlier result does not stand in for it.
+    const result = results.at(-1) === last ? last : undefined;
+    return { name, result, failures: results.filter((entry) => entry !== result && entry.outcome === "failed"), last };
   }
 }

@@ -31,6 +31,16 @@ const FULL_COUNTS = {
   CAPSTAN_REGISTRY_CRASHES: undefined,
   CAPSTAN_STANDBY_FAULTS: undefined,
   UPKEEP_CHANGES: undefined,
+  CAPSTAN_EMPTY_PERCENT: undefined,
+  CAPSTAN_FUZZ_SECONDS: undefined,
+  CAPSTAN_STANDBY_GRANTS: undefined,
+  // With these, a test writes what it should compare.
+  CAPSTAN_REWRITE_FIXTURES: undefined,
+  UPDATE_HELP: undefined,
+  UPDATE_OPENAPI: undefined,
+  UPDATE_REASONS: undefined,
+  UPDATE_RULES: undefined,
+  UPDATE_SCHEMAS: undefined,
 };
 
 /** Without them `scripts/test` passes all the same. */

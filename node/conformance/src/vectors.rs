@@ -12,7 +12,8 @@ pub const VARIABLE: &str = "CAPSTAN_VECTORS";
 #[must_use]
 pub fn root() -> PathBuf {
     if let Some(named) = env::var_os(VARIABLE).filter(|named| !named.is_empty()) {
-        return named.into();
+        // Each crate's tests run in a directory of their own.
+        return repository().join(named);
     }
     let (fetched, beside) = (repository().join(".vectors"), repository().join("../shared/vectors"));
     if !fetched.is_dir() && beside.is_dir() { beside } else { fetched }

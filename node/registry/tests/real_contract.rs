@@ -81,7 +81,6 @@ struct Chain {
 }
 
 impl Chain {
-    /// `None`, with a word about it, where no anvil can run.
     async fn deploy() -> Self {
         let anvil = Anvil::start(&["--no-mining"]);
         let rpc = HttpClientBuilder::default().build(format!("http://127.0.0.1:{}", anvil.port)).unwrap();

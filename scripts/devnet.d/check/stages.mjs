@@ -35,7 +35,7 @@ export function countTests(output) {
 export async function runStageTests(report, stage) {
   report.section(`stage ${stage}, ${TITLES[stage]}`);
   for (const crate of CRATES[stage]) {
-    const { code, stdout, stderr } = await capture("cargo", ["test", "--locked", "-p", crate, "--no-fail-fast"], { cwd: repository, timeoutMillis: TEST_DEADLINE_MILLIS });
+    const { code, stdout, stderr } = await capture("cargo", ["test", "--locked", "-p", crate, "-p", "feature-set", "--no-fail-fast"], { cwd: repository, timeoutMillis: TEST_DEADLINE_MILLIS });
     const { passed, failed, ignored } = countTests(stdout);
     const reason = code === 0 ? "" : `; cargo ended with ${code}: ${stderr.trim().split("\n").at(-1)}`;
     report.check(`tests of ${crate}`, code === 0 && failed === 0 && ignored === 0 && passed > 0, `${passed} passed, ${failed} failed, ${ignored} ignored${reason}`);

@@ -75,7 +75,8 @@ async function claimEmpty(net, window, isMeantEmpty) {
 function claimFresh(net, looks) {
   const epochSeconds = (SLOTS_PER_EPOCH * net.slotMillis) / 1000;
   const ages = looks.flatMap(({ slot, statuses }) => statuses.flatMap((status) => (status ? { slot, ...status.safety.registry } : [])));
-  const bad = new Set(ages.filter((age) => age.is_too_old || age.limit_seconds !== epochSeconds).map(({ slot }) => slot));
+  const unknown = looks.filter(({ statuses }) => statuses.includes(null));
+  const bad = new Set([...unknown, ...ages.filter((age) => age.is_too_old || age.limit_seconds !== epochSeconds)].map(({ slot }) => slot));
   net.report.check(
     "no operator's registry is ever too old, by the default limit of an epoch",
     ages.length > 0 && bad.size === 0,

@@ -128,6 +128,7 @@ class Run {
     net.report.section("dashboards and the page");
     const files = readdirSync(DASHBOARDS).map((name) => ({ file: path.join(DASHBOARDS, name), allowed: 0 }));
     if (STACK) files.push({ file: path.join(STACK, "ssv-grafana-dashboard", "ssv-operational.json"), allowed: EMPTY_PANELS });
+    else net.report.note("NOT RUN: the dashboard and alerts of ssvlabs/ssv-stack, whose checkout CAPSTAN_SSV_STACK names");
     for (const { file, allowed } of files) {
       const { all, empty } = await prometheus.emptyPanels(file, "2");
       net.report.check(`the panels of ${path.basename(file)} have data`, empty.length <= allowed, [`${all - empty.length} of ${all}`, ...empty].join("; empty: "));

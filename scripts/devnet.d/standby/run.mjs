@@ -122,4 +122,5 @@ export async function runStandby(net) {
   wire.claimOneVersion();
   await claimHistories(net);
   if (OLDER) await claimOlderRefuses(net, OLDER);
+  else net.report.note("NOT RUN: the upgrade from a program without standby groups, which CAPSTAN_STANDBY_FROM names");
 }

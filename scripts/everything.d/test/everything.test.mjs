@@ -124,6 +124,13 @@ describe("scripts/everything", { concurrency: 4 }, () => {
     assert.deepEqual(p.ran(), ["killed", "told", "crash", "killed", "told"]);
   });
 
+  test("an earlier result does not stand in for a repetition that was killed", async (t) => {
+    const p = project(t, [{ name: "a", shell: "[ ! -e out/once ] || kill -KILL $$; touch out/once" }]);
+    assert.equal((await p.run()).code, 0);
+    const { code, last } = await p.run("--again");
+    assert.deepEqual([code, last], [1, "0 passed, 0 failed; 1 did not run: a"]);
+  });
+
   test("steps are named alone or by group", async (t) => {
     const p = project(t, [good("a"), good("b"), good("bench-x", { group: "bench" }), good("bench-y", { group: "bench" })]);
     const { code, last } = await p.run("bench", "a");

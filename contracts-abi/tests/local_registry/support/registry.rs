@@ -51,7 +51,7 @@ pub fn key_text(i: usize) -> String {
 }
 
 impl Registry {
-    /// Deploys the committed code with the first account. `None` where no anvil can run.
+    /// Deploys the committed code with the first account.
     pub fn deploy() -> Self {
         let anvil = Anvil::start(&["--no-mining"]);
         let registry = Self { rpc: Rpc::new(anvil.port), _anvil: anvil, address: Address::ZERO };

@@ -52,7 +52,6 @@ struct World {
 }
 
 impl World {
-    /// `None`, with a word about it, where no execution client can run.
     async fn start(arguments: &[&str]) -> Self {
         let anvil = Anvil::start(arguments);
         let url = format!("http://127.0.0.1:{}", anvil.port);
