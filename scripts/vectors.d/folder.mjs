@@ -16,18 +16,28 @@ const MANIFEST = "manifest.json";
 const contentOf = (dir) => hashesIn(dir).filter(([file]) => file !== MANIFEST);
 
 /**
+ * Null where there is none of this script's making: other programs have files of that name too.
+ * @param {string} dir
+ * @returns {Manifest | null}
+ */
+function manifestOf(dir) {
+  try {
+    const { sets, files } = JSON.parse(readFileSync(path.join(dir, MANIFEST), "utf8"));
+    return sets instanceof Object && Array.isArray(files) ? { sets, files } : null;
+  } catch {
+    return null;
+  }
+}
+
+/**
  * The names of the sets in `dir`, if the wanted ones are among them and no file has changed.
  * @param {string} dir
  * @param {VectorSet[]} wanted
  */
 function wholeSets(dir, wanted) {
-  try {
-    /** @type {Manifest} */
-    const { sets, files } = JSON.parse(readFileSync(path.join(dir, MANIFEST), "utf8"));
-    return wanted.every(({ name, sha256 }) => sets[name] === sha256) && isDeepStrictEqual(files, contentOf(dir)) ? Object.keys(sets) : null;
-  } catch {
-    return null;
-  }
+  const made = manifestOf(dir);
+  const isWhole = made && wanted.every(({ name, sha256 }) => made.sets[name] === sha256) && isDeepStrictEqual(made.files, contentOf(dir));
+  return isWhole ? Object.keys(made.sets) : null;
 }
 
 /** @param {number} pid */
@@ -97,8 +107,8 @@ export async function layOut(dir, wanted, settings) {
   removeLeftovers(prefix);
   const names = wholeSets(dir, wanted);
   if (names) return { isNew: false, names };
-  if (existsSync(dir) && readdirSync(dir).length > 0 && !existsSync(path.join(dir, MANIFEST))) {
-    throw new Error(`${dir} has no ${MANIFEST}, so this script did not make it and does not replace it. Remove it, or name another folder with --dir.`);
+  if (existsSync(dir) && readdirSync(dir).length > 0 && !manifestOf(dir)) {
+    throw new Error(`${dir} has no ${MANIFEST} of vectors, so this script did not make it and does not replace it. Remove it, or name another folder with --dir.`);
   }
   for (const set of wanted) await set.needs?.(settings);
 

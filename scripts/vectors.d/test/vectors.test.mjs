@@ -129,6 +129,9 @@ describe("scripts/vectors", { concurrency: 4 }, () => {
     writeFileSync(path.join(w.dir, "mine"), "mine");
     assert.match((await w.run([w.set("one")])).text, /did not make it/);
     assert.deepEqual(readdirSync(w.dir), ["mine"]);
+    writeFileSync(path.join(w.dir, "manifest.json"), '{"name":"my app"}');
+    assert.match((await w.run([w.set("one")])).text, /did not make it/);
+    assert.deepEqual(readdirSync(w.dir).sort(), ["manifest.json", "mine"]);
   });
 
   for (const signal of ["SIGINT", "SIGKILL"]) {
