@@ -14,9 +14,6 @@ export const JOINER = 48;
 
 /**
  * Capstan has 37.5 % of the stake, so nothing is justified without it. Its settings are the defaults.
- *
- * The validators share the sync committee's 512 seats. An operator signs a contribution for each seat, and by the rules of Boole its peers reject
- * a message that names a validator more than five times. Among 128 validators that is rare; among 64 the operators graylist each other.
  * @satisfies {Plan}
  */
 export const EMPTY_SLOTS = {

@@ -1,5 +1,7 @@
 //! From decided bytes to what is signed of them.
 
+use std::collections::{BTreeMap, BTreeSet};
+
 use types::beacon::gloas::attestation::AnyAggregateAndProofGloas;
 use types::beacon::{
     AggregateAndProof, AggregateAndProofElectra, AnyAggregateAndProof, AnyContributionAndProof,
@@ -137,7 +139,24 @@ fn committee<P: Preset>(slot: Slot, setup: &RunnerSetup, bytes: &[u8]) -> Result
             add(&mut items, task, BeaconRole::SyncCommitteeContribution);
         }
     }
-    Ok(Decision { slot, bytes: bytes.to_vec(), block: None, items })
+    Ok(Decision { slot, bytes: bytes.to_vec(), block: None, items: within_gossip_limit(items) })
+}
+
+/// Gossip rejects a bundle that names a validator more often, and penalises its sender: one aggregate, and a contribution for each subcommittee.
+const MOST_PER_VALIDATOR: usize = 5;
+
+/// A validator that is named too often, for its many seats or by a lying leader, signs each of its objects once.
+fn within_gossip_limit(items: Vec<(ShareTask, BeaconRole)>) -> Vec<(ShareTask, BeaconRole)> {
+    let mut counts = BTreeMap::<ValidatorIndex, usize>::new();
+    for (task, _) in &items {
+        *counts.entry(task.validator).or_default() += 1;
+    }
+    let mut seen = BTreeSet::new();
+    let is_kept = |(task, _): &(ShareTask, BeaconRole)| {
+        seen.insert((task.validator, task.object.subcommittee()))
+            || counts.get(&task.validator).is_some_and(|count| *count <= MOST_PER_VALIDATOR)
+    };
+    items.into_iter().filter(is_kept).collect()
 }
 
 /// The same object twice stays twice, as the reference has it: a validator may have two places in one subcommittee.

@@ -36,6 +36,7 @@
 //!   signed and submitted all the same.
 //! * No decided data make this operator sign two different objects for one duty of a validator: of a committee's data the first
 //!   counts, one validator's contradictory contributions are refused. The reference signs whatever is decided.
+//! * A validator that decided data name more than five times signs each object once. The reference repeats it, and gossip rejects that bundle.
 //! * An entry of a committee's duty that is not in the decided data ends as such. The reference leaves the duty open for good;
 //!   so does [`Runner::is_finished`], on which the refusal with 4 depends.
 

@@ -107,6 +107,18 @@ fn of_two_different_objects_for_one_duty_the_first_is_signed() {
     assert_eq!(signed(&doubled).tasks, signed(&honest).tasks);
 }
 
+/// Gossip rejects a bundle that names a validator more than five times, and penalises who sent it. A validator with many seats, or a leader
+/// that repeats entries, must not make honest operators send one.
+#[test]
+fn no_decided_value_makes_a_bundle_that_gossip_rejects() {
+    let (aggregator, other) = (assigned(FIRST, 1, 0), assigned(FIRST + 1, 1, 0));
+    let seats = |count| [vec![assigned(FIRST, 1, 0); count], vec![assigned(FIRST, 1, 1)]].concat();
+    let once = signed(&data(vec![aggregator, other], seats(1))).tasks;
+    assert_eq!(signed(&data(vec![aggregator, other], seats(3))).tasks.len(), 6);
+    assert_eq!(signed(&data(vec![aggregator, other], seats(4))).tasks, once);
+    assert_eq!(signed(&data([vec![aggregator], vec![other; 6]].concat(), seats(1))).tasks, once);
+}
+
 /// Two places in one subcommittee are in the data twice, and in the bundle.
 #[test]
 fn the_same_object_twice_is_signed_twice() {
