@@ -149,7 +149,8 @@ const MOST_PER_VALIDATOR: usize = 5;
 fn within_gossip_limit(items: Vec<(ShareTask, BeaconRole)>) -> Vec<(ShareTask, BeaconRole)> {
     let mut counts = BTreeMap::<ValidatorIndex, usize>::new();
     for (task, _) in &items {
-        *counts.entry(task.validator).or_default() += 1;
+        let count = counts.entry(task.validator).or_default();
+        *count = count.saturating_add(1);
     }
     let mut seen = BTreeSet::new();
     let is_kept = |(task, _): &(ShareTask, BeaconRole)| {
