@@ -91,7 +91,7 @@ pub use registry::{Registry, RegistryConfig, Timing};
 pub use rows::{Member, OperatorRow, OwnerRow, ValidatorRow};
 pub use set::{BlockRef, ExitRequest, OwnShare, RecipientChange, ValidatorSet};
 pub use snapshot::{Difference, Differences, RegistryName, Snapshot, SnapshotError};
-pub use status::{Completeness, Problem, RegistryStatus};
+pub use status::{Completeness, Problem, RegistryStatus, Tip};
 
 #[cfg(test)]
 mod tests;

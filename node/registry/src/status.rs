@@ -1,6 +1,9 @@
 //! The status of the registry, for readiness and for people.
 
-use types::Root;
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+use types::{PublicKeyBytes, Root};
 
 use crate::origin::Origin;
 use crate::set::BlockRef;
@@ -91,6 +94,15 @@ pub struct Completeness {
     pub origin: Option<Origin>,
 }
 
+/// The blocks between the last one that is applied and the head. They may still be reorganised, so nothing of them is stored or applied.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Tip {
+    /// When the newest of them was made, in Unix seconds.
+    pub block_time: u64,
+    /// Our validators that they remove or liquidate; all of them if they remove our operator.
+    pub leaving: BTreeSet<PublicKeyBytes>,
+}
+
 /// A snapshot of how the registry is.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct RegistryStatus {
@@ -99,6 +111,8 @@ pub struct RegistryStatus {
     /// When that block was made, in Unix seconds: what the contract said later is not known. `None` until the contract was read to its
     /// head in this process.
     pub block_time: Option<u64>,
+    /// What was read after `block`, without a gap. `None` when nothing was.
+    pub tip: Option<Arc<Tip>>,
     /// The execution client's head, as last seen.
     pub head_block: Option<u64>,
     /// Digest of the state at `block`; computed once the history was read.

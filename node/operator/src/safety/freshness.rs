@@ -13,7 +13,7 @@ use std::time::Duration;
 
 use registry::RegistryStatus;
 use tokio::sync::watch;
-use types::Slot;
+use types::{PublicKeyBytes, Slot};
 
 use crate::clock::SlotClock;
 
@@ -78,6 +78,12 @@ impl Freshness {
         !self.age_at(slot).is_too_old()
     }
 
+    /// Whether a vote or block of this validator in this slot may be signed.
+    #[must_use]
+    pub fn covers_validator(&self, slot: Slot, _validator: &PublicKeyBytes) -> bool {
+        self.covers(slot)
+    }
+
     /// How old the registry is in the current slot.
     #[must_use]
     pub fn age(&self) -> RegistryAge {
@@ -109,6 +115,7 @@ pub(crate) mod tests {
         let status = RegistryStatus {
             block: None,
             block_time,
+            tip: None,
             head_block: None,
             digest: None,
             endpoint: None,
