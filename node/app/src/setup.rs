@@ -16,6 +16,9 @@ use crate::networks::{by_name_or_file, from_file};
 use crate::output::Output;
 use crate::{files, network_key, operator_key};
 
+/// The peers that are kept for the next start, in the data folder.
+const PEERS_FILE: &str = "peers.txt";
+
 /// Everything `crate::wire` needs.
 pub struct Setup {
     /// The checked configuration.
@@ -100,6 +103,8 @@ impl Setup {
             udp_port: p2p.udp_port,
             external_address: p2p.external_address,
             bootnodes: p2p.bootnodes.clone(),
+            peers_file: Some(self.config.data_dir.join(PEERS_FILE)),
+            is_temporary: false,
             max_peers: p2p.max_peers,
             fork,
             version: concat!("capstan/v", env!("CARGO_PKG_VERSION")).into(),

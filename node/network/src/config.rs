@@ -1,6 +1,7 @@
 //! What the network is started with, and why it may not start.
 
 use std::net::{IpAddr, SocketAddr};
+use std::path::PathBuf;
 use std::time::Duration;
 
 use libp2p::gossipsub::ConfigBuilderError;
@@ -26,6 +27,10 @@ pub struct NetworkConfig {
     pub external_address: Option<IpAddr>,
     /// Node records to start from, besides those of the rules.
     pub bootnodes: Vec<String>,
+    /// Where peers are kept for the next start; none keeps them in memory alone.
+    pub peers_file: Option<PathBuf>,
+    /// Whether the key is used this once. Our record says so, and peers do not keep it.
+    pub is_temporary: bool,
     /// Peers to aim for; raised by three for each subnet of ours, up to 150.
     pub max_peers: u32,
     /// The fork that is active at the start.
@@ -53,6 +58,8 @@ impl NetworkConfig {
             udp_port: 0,
             external_address: self.external_address,
             bootnodes: self.bootnodes.clone(),
+            peers_file: None,
+            is_temporary: true,
             max_peers: self.max_peers.min(SECOND_IDENTITY_PEERS),
             fork,
             version: self.version.clone(),
@@ -71,6 +78,8 @@ impl NetworkConfig {
             udp_port: 0,
             external_address: Some(localhost),
             bootnodes: Vec::new(),
+            peers_file: None,
+            is_temporary: false,
             max_peers: 60,
             fork: SsvFork::Alan,
             version: concat!("capstan/v", env!("CARGO_PKG_VERSION")).into(),

@@ -20,8 +20,10 @@ use tracing::{debug, error, warn};
 use crate::record::{self, RecordDomains};
 use crate::subnets::SubnetBits;
 
+mod bootnodes;
 mod pace;
 
+use bootnodes::Bootnodes;
 use pace::Pace;
 
 /// Nodes told of a changed record, one after the other.
@@ -69,7 +71,7 @@ pub(crate) struct Discovery {
     /// At most one query runs at a time.
     query: JoinSet<Vec<Enr>>,
     found: VecDeque<Enr>,
-    bootnodes: Vec<Enr>,
+    bootnodes: Bootnodes,
     /// Whether others may know of us.
     begun: bool,
     next_query: Instant,
@@ -97,7 +99,10 @@ pub(crate) async fn bind(address: IpAddr, port: u16) -> Result<UdpSocket, Discov
 
 impl Discovery {
     pub(crate) async fn start(options: DiscoveryOptions) -> Result<Self, DiscoveryError> {
-        let DiscoveryOptions { key, record, socket, protocol_id, bootnodes, limits, learn_address } = options;
+        let DiscoveryOptions { key, record, socket, protocol_id, mut bootnodes, limits, learn_address } =
+            options;
+        bootnodes.retain(|enr| enr.node_id() != record.node_id());
+        let bootnodes = Bootnodes::new(bootnodes);
         let socket = Arc::new(socket);
         let watched = Arc::downgrade(&socket);
         let (ipv4, ipv6) = match socket.local_addr() {
@@ -151,6 +156,7 @@ impl Discovery {
                     }
                 },
                 Some(answer) = self.query.join_next() => self.finish_query(answer.unwrap_or_default()),
+                Some(Ok(one_answers)) = self.bootnodes.check.join_next() => self.bootnodes.checked(one_answers),
                 () = tokio::time::sleep_until(self.next_query), if self.begun && self.query.is_empty() => self.start_query(),
             }
         }
@@ -167,16 +173,23 @@ impl Discovery {
         self.begun = false;
     }
 
-    /// The nodes in our table.
+    /// The nodes in our table, first those that answer.
     pub(crate) fn known(&self) -> impl Iterator<Item = Enr> + use<> {
-        self.discv5.table_entries_enr().into_iter()
+        let mut entries = self.discv5.table_entries();
+        entries.sort_by_key(|(_, _, status)| !status.is_connected());
+        entries.into_iter().map(|(_, enr, _)| enr)
     }
 
-    /// Puts a node into our table.
-    pub(crate) fn add(&self, enr: &Enr) {
+    /// Puts a node into our table, and gives its newest record. An entry that is as new stays: the library would replace it, and take the node for one
+    /// that does not answer.
+    pub(crate) fn add(&self, enr: &Enr) -> Enr {
+        if let Some(known) = self.discv5.find_enr(&enr.node_id()).filter(|known| known.seq() >= enr.seq()) {
+            return known;
+        }
         if let Err(reason) = self.discv5.add_enr(enr.clone()) {
             debug!(%enr, reason, "node not taken over");
         }
+        enr.clone()
     }
 
     /// How many peers there are, and whether our subnets lack some, so that queries follow each other faster.
@@ -199,11 +212,8 @@ impl Discovery {
 
     fn start_query(&mut self) {
         // A table that lost its bootnodes (all were down for a while) starts from them again.
-        let own = self.discv5.local_enr().node_id();
-        for bootnode in self.bootnodes.iter().filter(|enr| enr.node_id() != own) {
-            if self.discv5.find_enr(&bootnode.node_id()).is_none() {
-                self.add(bootnode);
-            }
+        for bootnode in &self.bootnodes.records {
+            self.add(bootnode);
         }
         let walk = self.discv5.find_node(NodeId::random());
         self.query.spawn(async move { walk.await.unwrap_or_default() });
@@ -212,6 +222,10 @@ impl Discovery {
     fn finish_query(&mut self, nodes: Vec<Enr>) {
         debug!(nodes = nodes.len(), "discovery query finished");
         self.next_query = Instant::now() + self.pace.next();
+        // A temporary name starts from all known peers, and is soon gone: they are not pinged while somebody answers its queries.
+        if self.begun && (nodes.is_empty() || !record::is_temporary(&self.record())) {
+            self.bootnodes.check_if_due(&self.discv5);
+        }
         self.found.extend(nodes);
     }
 
@@ -260,12 +274,13 @@ impl Discovery {
 
     /// Ends discovery and waits, for at most a second, until its socket is closed. False if it is not.
     pub(crate) async fn shutdown(self) -> bool {
-        let Self { mut discv5, mut query, announcement, socket, .. } = self;
+        let Self { mut discv5, mut query, mut bootnodes, announcement, socket, .. } = self;
         if let Some(announcement) = announcement {
             announcement.abort();
         }
         // A query holds the way to the service, and the service's configuration holds the socket.
         query.shutdown().await;
+        bootnodes.check.shutdown().await;
         discv5.shutdown();
         drop(discv5);
         // discv5 does not say when its tasks have ended; the socket does.
@@ -353,6 +368,28 @@ mod tests {
         second.update(DomainType([0, 0, 4, 3]).into(), SubnetBits::default());
         assert!(first.shutdown().await);
         assert!(second.shutdown().await);
+    }
+
+    #[tokio::test(flavor = "multi_thread")]
+    async fn bootnodes_are_silent_only_if_none_answers() {
+        let (up, mute) = (start(Vec::new()).await, bind(LOCALHOST.into(), 0).await.unwrap());
+        let key = CombinedKey::generate_secp256k1();
+        let down = Enr::builder().ip4(LOCALHOST).udp4(mute.local_addr().unwrap().port()).build(&key).unwrap();
+        for (bootnodes, are_silent) in [(vec![down.clone()], true), (vec![down, up.record()], false)] {
+            let mut discovery = start(bootnodes).await;
+            discovery.finish_query(Vec::new());
+            let one_answers = discovery.bootnodes.check.join_next().await.unwrap().unwrap();
+            discovery.bootnodes.checked(one_answers);
+            assert_eq!(discovery.bootnodes.are_silent, are_silent);
+        }
+    }
+
+    #[tokio::test(flavor = "multi_thread")]
+    async fn an_old_record_does_not_replace_a_new_one() {
+        let (discovery, key) = (start(Vec::new()).await, CombinedKey::generate_secp256k1());
+        let record = |sequence| Enr::builder().seq(sequence).ip4(LOCALHOST).udp4(1).build(&key).unwrap();
+        let newest = [2, 1, 3].map(|sequence| discovery.add(&record(sequence)).seq());
+        assert_eq!(newest, [2, 2, 3]);
     }
 
     /// Two of the four bootnodes of the main network have records of Ethereum's own discovery, without `ssv`.

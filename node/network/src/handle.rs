@@ -187,7 +187,8 @@ impl NetworkHandle {
         self.ask(Command::Traffic).await
     }
 
-    /// The records of nodes that discovery has met, [`MAX_KNOWN`] at most.
+    /// The records of the peers that are kept, from earlier runs too, and of nodes that discovery has met; [`MAX_KNOWN`] at most. A network
+    /// without topics, or one that has withdrawn, still learns of those who turn to its discovery port.
     ///
     /// # Errors
     /// [`CommandError::Stopped`].

@@ -3,6 +3,7 @@
 //! Besides the standard entries it carries `ssv` (true), `domaintype` and `next_domaintype` (4 bytes) and `subnets` (16 bytes).
 //! The next domain is that of the next scheduled fork; with none scheduled, as on every public network, it is the current one, as
 //! the Go node publishes it. Nobody reads a peer's. Source: ssv `network/records/entries.go`.
+//! Our own addition is `tmp` (true), in the record of a name that is used for one search alone; other clients ignore it.
 
 use std::net::IpAddr;
 
@@ -20,6 +21,7 @@ pub(crate) const SSV: &str = "ssv";
 pub(crate) const DOMAIN: &str = "domaintype";
 pub(crate) const NEXT_DOMAIN: &str = "next_domaintype";
 pub(crate) const SUBNETS: &str = "subnets";
+pub(crate) const TEMPORARY: &str = "tmp";
 
 /// The domains that a record states.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -108,6 +110,11 @@ pub(crate) fn entries(enr: &Enr) -> Entries {
         domain: bytes(DOMAIN).and_then(|domain| domain.first_chunk().map(|four| DomainType(*four))),
         subnets: bytes(SUBNETS).map(|bytes| SubnetBits::from_wire(&bytes)),
     }
+}
+
+/// Whether the node says that it will not come back under this name.
+pub(crate) fn is_temporary(enr: &Enr) -> bool {
+    matches!(enr.get_decodable::<bool>(TEMPORARY), Some(Ok(true)))
 }
 
 /// The libp2p identity behind a record; none for keys that are not secp256k1.

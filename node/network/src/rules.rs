@@ -52,6 +52,11 @@ impl WireRules {
         self.forks.rows().iter().any(|row| row.domain != fork && network_id(row.domain) == id)
     }
 
+    /// Whether a domain is that of any fork of this network.
+    pub(crate) fn has_domain(&self, domain: DomainType) -> bool {
+        self.forks.rows().iter().any(|row| row.domain == domain)
+    }
+
     /// What the record states while a fork is in force; none if the network has no such fork.
     pub(crate) fn domains(&self, fork: SsvFork) -> Option<RecordDomains> {
         let current = self.forks.domain(fork)?;

@@ -19,7 +19,9 @@ use crate::discovery::{self, Discovery, DiscoveryError, DiscoveryOptions};
 use crate::drops::Drops;
 use crate::event::NetworkEvent;
 use crate::handle::{COMMAND_QUEUE, EVENT_QUEUE, NetworkHandle, PUBLISH_QUEUE};
-use crate::record::{RecordContent, RecordDomains, tcp_multiaddr};
+use crate::peers::file::PeersFile;
+use crate::peers::kept::KeptPeers;
+use crate::record::{self, RecordContent, RecordDomains, RecordError, tcp_multiaddr};
 use crate::rules::WireRules;
 use crate::service::{Identity, Parts, Ports, Service, limits};
 use crate::subnets::SubnetBits;
@@ -43,6 +45,7 @@ impl Network {
         let peer_id = key.public().to_peer_id();
         let drops = Arc::<Drops>::default();
         let bootnodes = bootnodes(&config.bootnodes, &rules.bootnodes)?;
+        let (file, kept) = kept_peers(&config, &rules).await;
 
         let mut swarm = behaviour::swarm(
             key.clone(),
@@ -79,10 +82,13 @@ impl Network {
                 connected,
             },
             drops: drops.clone(),
+            kept,
+            file,
             max_peers: config.max_peers,
             barred_for: config.barred_for,
         });
         service.dial_bootnodes(&bootnodes);
+        service.meet_kept();
         tokio::spawn(Box::pin(service.run()));
         let handle = NetworkHandle {
             peer_id,
@@ -113,6 +119,14 @@ fn bootnodes(configured: &[String], of_rules: &[String]) -> Result<Vec<Enr>, Sta
                 .map_err(|reason| StartError::Bootnode { position: index.saturating_add(1), reason })
         })
         .collect()
+}
+
+/// The peers of earlier runs. One whose record is of another fork is kept too: discovery fetches its new one.
+async fn kept_peers(config: &NetworkConfig, rules: &WireRules) -> (Option<PeersFile>, KeptPeers) {
+    let Some(path) = config.peers_file.clone() else { return (None, KeptPeers::new(Vec::new())) };
+    let is_ours = |enr: &Enr| record::entries(enr).domain.is_some_and(|domain| rules.has_domain(domain));
+    let (file, kept) = PeersFile::open(path, is_ours).await;
+    (Some(file), KeptPeers::new(kept))
 }
 
 /// Listens on TCP and gives the port.
@@ -156,7 +170,7 @@ async fn discover(
         source,
     })?;
     let key = config.key.enr_key()?;
-    let record = RecordContent {
+    let mut record = RecordContent {
         address: config.external_address,
         tcp_port,
         udp_port: local.port(),
@@ -165,6 +179,9 @@ async fn discover(
         sequence: sequence(),
     }
     .build(&key)?;
+    if config.is_temporary {
+        record.insert(record::TEMPORARY, &true, &key).map_err(RecordError::Build)?;
+    }
     let options = DiscoveryOptions {
         key,
         record,

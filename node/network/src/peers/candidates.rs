@@ -2,7 +2,7 @@
 //!
 //! Our policy, different from the Go node's: a found node is dialled at once if there is room, best first; beyond the target only one
 //! that covers a subnet of ours without any peer. A failed dial waits 2 s, doubling up to 5 min; up to 30 s for a bootnode, since a
-//! small network may know no other way in, and for a node on a subnet of ours that has fewer than three peers, so that a
+//! small network may know no other way in, for a kept peer while there is no peer, and for a node on a subnet of ours that has fewer than three peers, so that a
 //! committee that was cut off is together again soon. A node that opens a discovery session is there, and its wait is over. The pool holds 2048
 //! nodes, the least recently seen falls out; what was not seen for 30 min is swept. Bootnodes stay: they are as many as are configured, and
 //! anybody can make up 2048 others.

@@ -1,7 +1,9 @@
-//! Peers: who may connect, whom to dial, who is connected and who left why.
+//! Peers: who may connect, whom to dial, who is connected, who left why, and who is kept for the next start.
 
 pub(crate) mod candidates;
+pub(crate) mod file;
 pub(crate) mod gate;
+pub(crate) mod kept;
 pub(crate) mod parting;
 pub(crate) mod relevance;
 pub(crate) mod table;

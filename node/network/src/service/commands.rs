@@ -15,8 +15,7 @@ use crate::drops::DropReason;
 use crate::event::{Receipt, Verdict};
 use crate::gossip::params::MAX_TOPICS;
 use crate::gossip::{message_id, score};
-use crate::handle::{Command, CommandError, MAX_KNOWN, Publication, PublishError};
-use crate::peers::candidates::Sighting;
+use crate::handle::{Command, CommandError, Publication, PublishError};
 use crate::peers::table::DisconnectReason;
 use crate::topic::Topic;
 use crate::traffic::count;
@@ -76,13 +75,11 @@ impl Service {
                 let _ = reply.send(self.traffic);
             }
             Command::Known(reply) => {
-                let _ =
-                    reply.send(self.discovery.known().map(|enr| enr.to_base64()).take(MAX_KNOWN).collect());
+                let _ = reply.send(self.known());
             }
             Command::Meet(records) => {
                 for enr in records.iter().filter_map(|record| record.parse().ok()) {
-                    self.discovery.add(&enr);
-                    self.node_found(&enr, Sighting::Reported);
+                    self.meet(&enr);
                 }
             }
             Command::Withdraw => self.withdraw(),
@@ -208,14 +205,18 @@ impl Service {
         }
     }
 
-    /// Ends everything in order: topics, connections, discovery.
+    /// Ends everything in order: topics, connections, discovery, the file of peers.
     pub(super) async fn stop(mut self) {
+        self.keep_peers();
         self.disconnect_all();
         self.drain().await;
-        let Self { swarm, discovery, stopping: done, .. } = self;
+        let Self { swarm, discovery, kept, file, stopping: done, .. } = self;
         discovery.shutdown().await;
         // The listening socket goes with the swarm, so that whoever waits finds both ports free.
         drop(swarm);
+        if let Some(file) = file {
+            file.close(&kept).await;
+        }
         if let Some(done) = done {
             // The caller may have stopped waiting.
             let _ = done.send(());

@@ -7,6 +7,7 @@
 mod commands;
 mod gossip;
 mod handshake;
+mod known;
 mod peers;
 mod upkeep;
 
@@ -32,6 +33,8 @@ use crate::gossip::rate::CommitteeLoad;
 use crate::gossip::unsent::Unsent;
 use crate::handle::{Command, EVENT_QUEUE, Publication};
 use crate::peers::candidates::{Candidates, Sighting};
+use crate::peers::file::PeersFile;
+use crate::peers::kept::KeptPeers;
 use crate::peers::table::PeerTable;
 use crate::record::RecordDomains;
 use crate::rules::WireRules;
@@ -68,6 +71,8 @@ pub(crate) struct Service {
     drops: Arc<Drops>,
     peers: PeerTable,
     candidates: Candidates,
+    kept: KeptPeers,
+    file: Option<PeersFile>,
     dialing: BTreeSet<PeerId>,
     topics: BTreeSet<Topic>,
     /// Whether our topics are known. Before that nobody is dialled: a handshake without subnets is refused by other nodes.
@@ -95,6 +100,8 @@ pub(crate) struct Parts {
     pub identity: Identity,
     pub ports: Ports,
     pub drops: Arc<Drops>,
+    pub kept: KeptPeers,
+    pub file: Option<PeersFile>,
     pub max_peers: u32,
     pub barred_for: Duration,
 }
@@ -116,7 +123,8 @@ async fn next_input(swarm: &mut Swarm<Behaviour>, discovery: &mut Discovery) -> 
 
 impl Service {
     pub(crate) fn new(parts: Parts) -> Self {
-        let Parts { swarm, discovery, rules, identity, ports, drops, max_peers, barred_for } = parts;
+        let Parts { swarm, discovery, rules, identity, ports, drops, kept, file, max_peers, barred_for } =
+            parts;
         Self {
             swarm,
             discovery,
@@ -126,6 +134,8 @@ impl Service {
             drops,
             peers: PeerTable::new(),
             candidates: Candidates::new(),
+            kept,
+            file,
             dialing: BTreeSet::new(),
             topics: BTreeSet::new(),
             topics_known: false,

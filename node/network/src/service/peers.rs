@@ -74,7 +74,9 @@ impl Service {
     /// The peer could not be reached, or is gone: the next dial waits.
     fn failed(&mut self, peer: &PeerId) {
         let (ours, counts) = (self.subnets(), self.peers.subnet_counts());
-        self.candidates.failed(peer, Instant::now(), |theirs| relevance(ours, theirs, &counts) > 0);
+        let is_way_in = self.kept.contains(peer) && self.peers.settled().next().is_none();
+        self.candidates
+            .failed(peer, Instant::now(), |theirs| is_way_in || relevance(ours, theirs, &counts) > 0);
     }
 
     fn gone(&mut self, peer: PeerId) {

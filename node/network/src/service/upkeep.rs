@@ -85,6 +85,8 @@ impl Service {
             self.disconnect(flooding, DisconnectReason::Flooding);
         }
         self.dial_due();
+        self.keep_peers();
+        self.save_peers(now);
         let settled = self.peers.settled().count();
         let lacks_peers = settled == 0 || self.peers.subnet_counts().lacks(self.subnets(), ENOUGH_ON_SUBNET);
         self.discovery.set_peers(lacks_peers, settled);
@@ -93,6 +95,9 @@ impl Service {
         }
         if self.upkeeps.is_multiple_of(TRIM_EVERY) {
             self.candidates.sweep(now);
+            if settled == 0 {
+                self.meet_kept();
+            }
             self.trim();
         }
     }
@@ -128,6 +133,7 @@ impl Service {
             return;
         }
         count(&mut self.traffic.records_accepted);
+        self.kept.heard_of(peer, enr);
         let subnets = entries.subnets.unwrap_or_default();
         if self.candidates.found(Found { peer, address, subnets, how }, Instant::now()) {
             self.discovery.found_new_node();

@@ -14,6 +14,7 @@ mod conduct;
 mod flood;
 mod handbook;
 mod handshake;
+mod kept;
 mod nodes;
 mod returns;
 mod support;

@@ -1,0 +1,64 @@
+//! Whether any bootnode answers. Queries do not tell: they go on with other nodes, and a bootnode need not find a place in the table.
+
+use std::time::Duration;
+
+use discv5::{Discv5, Enr};
+use futures::StreamExt;
+use futures::stream::FuturesUnordered;
+use tokio::task::JoinSet;
+use tokio::time::Instant;
+use tracing::{info, warn};
+
+/// Between two checks, and so between two warnings.
+const PAUSE: Duration = Duration::from_secs(5 * 60);
+/// Pings to each: one packet may be lost, or its answer read too late.
+const TRIES: usize = 3;
+
+/// The nodes to start from.
+pub(super) struct Bootnodes {
+    pub records: Vec<Enr>,
+    /// Gives whether one has answered.
+    pub check: JoinSet<bool>,
+    next_check: Instant,
+    pub are_silent: bool,
+}
+
+impl Bootnodes {
+    pub(super) fn new(records: Vec<Enr>) -> Self {
+        Self { records, check: JoinSet::new(), next_check: Instant::now(), are_silent: false }
+    }
+
+    /// Pings them all in the background, if that is due.
+    pub(super) fn check_if_due(&mut self, discv5: &Discv5) {
+        let now = Instant::now();
+        if self.records.is_empty() || !self.check.is_empty() || now < self.next_check {
+            return;
+        }
+        self.next_check = now + PAUSE;
+        let round = || self.records.iter().map(|enr| discv5.send_ping(enr.clone())).collect();
+        let rounds: [FuturesUnordered<_>; TRIES] = std::array::from_fn(|_| round());
+        self.check.spawn(async move {
+            for mut pings in rounds {
+                while let Some(pong) = pings.next().await {
+                    if pong.is_ok() {
+                        return true;
+                    }
+                }
+            }
+            false
+        });
+    }
+
+    /// Logs what a check has found.
+    pub(super) fn checked(&mut self, one_answers: bool) {
+        if !one_answers {
+            warn!(
+                "no bootnode answers; they and the known peers are tried on. If the node has no peers, let UDP through the firewall, or add \
+                 the record (`enr:...`) of a running node to p2p.bootnodes"
+            );
+        } else if self.are_silent {
+            info!("a bootnode answers again");
+        }
+        self.are_silent = !one_answers;
+    }
+}

@@ -1,0 +1,43 @@
+//! The nodes that we know beside the bootnodes: kept from earlier runs, met by discovery, or handed over by another network of ours.
+
+use std::collections::HashSet;
+use std::time::{Instant, UNIX_EPOCH};
+
+use super::Service;
+use crate::handle::MAX_KNOWN;
+use crate::peers::candidates::Sighting;
+
+impl Service {
+    /// The records of kept peers, and then those of discovery's table.
+    pub(super) fn known(&self) -> Vec<String> {
+        let kept = self.kept.all().into_iter().map(|kept| kept.record);
+        let mut listed = HashSet::new();
+        let once = kept.chain(self.discovery.known()).filter(|enr| listed.insert(enr.node_id()));
+        once.take(MAX_KNOWN).map(|enr| enr.to_base64()).collect()
+    }
+
+    /// Gives a node to discovery and to the dialler. Neither turns to it before we have topics.
+    pub(super) fn meet(&mut self, enr: &discv5::Enr) {
+        let newest = self.discovery.add(enr);
+        self.node_found(&newest, Sighting::Reported);
+    }
+
+    /// Due at the start, and again and again while there is no peer: discovery and the dialler both forget who does not answer.
+    pub(crate) fn meet_kept(&mut self) {
+        for kept in self.kept.all() {
+            self.meet(&kept.record);
+        }
+    }
+
+    /// Takes note of the connected peers.
+    pub(super) fn keep_peers(&mut self) {
+        let now = UNIX_EPOCH.elapsed().unwrap_or_default().as_secs();
+        self.kept.connected(self.peers.settled().map(|(peer, _)| *peer), now);
+    }
+
+    pub(super) fn save_peers(&mut self, now: Instant) {
+        if let Some(file) = &mut self.file {
+            file.save_if_due(&self.kept, now);
+        }
+    }
+}
