@@ -32,6 +32,9 @@ const FULL_COUNTS = {
   CAPSTAN_STANDBY_FAULTS: undefined,
   UPKEEP_CHANGES: undefined,
   CAPSTAN_EMPTY_PERCENT: undefined,
+  CAPSTAN_BAD_DAYS: undefined,
+  CAPSTAN_BAD_NUMBERS: undefined,
+  CAPSTAN_BAD_SEED: undefined,
   CAPSTAN_FUZZ_SECONDS: undefined,
   CAPSTAN_STANDBY_GRANTS: undefined,
   // With these, a test writes what it should compare.

@@ -89,6 +89,6 @@ export class NetnsNetwork extends Network {
   /** @param {number} operator */
   startOperator(operator) {
     const { command, args } = within(this.namespaces.of(operator), this.program, ["run", "--config", "capstan.toml"]);
-    this.processes.start(operatorName(operator), { command, args, cwd: this.layout.operatorDir(operator) });
+    return this.processes.start(operatorName(operator), { command, args, cwd: this.layout.operatorDir(operator) });
   }
 }

@@ -1,4 +1,6 @@
 // `check --all-duties`: each part brings its own network up from nothing and down again.
+import { needsBadDays, runBadDays } from "../bad-days/run.mjs";
+import { lostSlots, planOf, readSchedule } from "../bad-days/schedule.mjs";
 import { EMPTY_SLOTS, emptyPlaces } from "../empty-slots/plan.mjs";
 import { runEmptySlots } from "../empty-slots/run.mjs";
 import { runFinality } from "../events/finality.mjs";
@@ -87,6 +89,18 @@ export const PARTS = {
   ceremony: { plan: CEREMONY, run: runCeremony },
   // An epoch has 32 slots here, so they are short.
   "empty-slots": { plan: EMPTY_SLOTS, needs: emptyPlaces, beaconOptions: () => ({ emptySlots: emptyPlaces() }), run: runEmptySlots, secondsPerSlot: 2, budgetSeconds: 420 },
+  "bad-days": {
+    // Read when it is asked for: a wrong setting of this part stops no other.
+    get plan() {
+      return planOf(readSchedule());
+    },
+    needs: needsBadDays,
+    beaconOptions: () => ({ lostSlots: lostSlots(readSchedule().faults) }),
+    run: runBadDays,
+    secondsPerSlot: 2,
+    isOnRequest: true,
+    isOpenEnded: true,
+  },
   // Slots as in the part gloas.
   geth: { plan: GETH, needs: needsGeth, before: beforeGeth, beaconOptions: (layout) => ({ builder: layout.relayUrl }), run: runGeth, secondsPerSlot: 6, isOnRequest: true },
   monitoring: { plan: MONITORING, needs: faketimeLibrary, run: runMonitoring, isOnRequest: true },

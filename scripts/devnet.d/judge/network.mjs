@@ -151,7 +151,7 @@ export class Network {
    * @param {{ env?: Record<string, string> }} [options]
    */
   startOperator(operator, options) {
-    startOperator(this.layout, this.processes, this.program, operator, options);
+    return startOperator(this.layout, this.processes, this.program, operator, options);
   }
 
   /**

@@ -87,6 +87,7 @@ export class Processes {
   }
 
   /**
+   * Returns the process, for whoever wants to hear of its end.
    * @param {string} name
    * @param {{ command: string, args: string[], cwd: string, env?: Record<string, string> }} input
    */
@@ -102,6 +103,7 @@ export class Processes {
     if (child.pid === undefined) throw new Error(`cannot start ${command}`);
     child.unref();
     writeFileSync(this.#file(name), `${JSON.stringify({ pid: child.pid, started: inspect(child.pid)?.started, command: [command, ...args] })}\n`);
+    return child;
   }
 
   /**
@@ -130,6 +132,8 @@ export class Processes {
    * @param {{ signal?: NodeJS.Signals, graceMillis?: number }} [options]
    */
   async stop(name, { signal = "SIGTERM", graceMillis = 15_000 } = {}) {
+    // One that a fault has frozen would not hear it.
+    if (signal !== "SIGKILL") this.signal(name, "SIGCONT");
     this.signal(name, signal);
     try {
       await waitFor(`the end of ${name}`, () => !this.isRunning(name), { deadlineMillis: graceMillis, everyMillis: 20 });

@@ -37,6 +37,7 @@
  * @property {number[]} operators
  * @property {number} validators how many the beacon chain has
  * @property {Range | null} helper the validators of the helper
+ * @property {{ sync: boolean, votes: Window[] }} [helperOmits] its duties in the sync committee, and its votes of these slots
  * @property {Side[]} [sides]
  * @property {Cluster[]} clusters
  * @property {string[]} beacons names of the beacon nodes

@@ -21,8 +21,8 @@ export function startScript(processes, name, args) {
 /**
  * `builder` is the URL of a relay; `isBlinded` makes the nodes answer with blinded blocks of their own payloads; `deposits` is a file with the
  * deposits of the first validators; `engine` is a real execution client in the place of the mock, with the block that the chain begins on;
- * `emptySlots` are the places in every epoch whose blocks get lost.
- * @typedef {{ builder?: string, isBlinded?: boolean, deposits?: string, engine?: { url: string, jwtFile: string, head: string }, emptySlots?: number[] }} BeaconOptions
+ * `emptySlots` are the places in every epoch whose blocks get lost, and `lostSlots` are single slots.
+ * @typedef {{ builder?: string, isBlinded?: boolean, deposits?: string, engine?: { url: string, jwtFile: string, head: string }, emptySlots?: number[], lostSlots?: number[] }} BeaconOptions
  */
 
 /**
@@ -31,7 +31,7 @@ export function startScript(processes, name, args) {
  * @param {Processes} processes
  * @param {{ genesisTime: number, secondsPerSlot: number } & BeaconOptions} input
  */
-export async function startBeacons(layout, processes, { genesisTime, secondsPerSlot, builder, isBlinded = false, deposits, engine, emptySlots = [] }) {
+export async function startBeacons(layout, processes, { genesisTime, secondsPerSlot, builder, isBlinded = false, deposits, engine, emptySlots = [], lostSlots = [] }) {
   const { forks, shardCommitteePeriod, validators } = layout.plan;
   for (const { name, port } of layout.beacons) {
     const peers = layout.beacons.filter((other) => other.name !== name).flatMap(({ url }) => ["--peer", url]);
@@ -44,6 +44,7 @@ export async function startBeacons(layout, processes, { genesisTime, secondsPerS
       ...(deposits ? ["--deposits", deposits] : []),
       ...(engine ? ["--engine", engine.url, "--jwt-file", engine.jwtFile, "--execution-head", engine.head] : []),
       ...emptySlots.flatMap((place) => ["--empty-slot", String(place)]),
+      ...lostSlots.flatMap((slot) => ["--lost-slot", String(slot)]),
       ...(isBlinded ? ["--blinded-local"] : []),
       ...(layout.plan.isTimed ? ["--verify-last"] : []),
     ]);
@@ -57,7 +58,12 @@ export async function startBeacons(layout, processes, { genesisTime, secondsPerS
  * @param {Range} validators
  */
 export function startHelper(layout, processes, { first, last }) {
-  startScript(processes, "helper", ["helper/helper.mjs", "--beacon", layout.beaconUrl, "--range", `${first}..${last}`, "--block-delay", String(blockDelayMillis(layout.plan))]);
+  const { sync = false, votes = [] } = layout.plan.helperOmits ?? {};
+  startScript(processes, "helper", [
+    ...["helper/helper.mjs", "--beacon", layout.beaconUrl, "--range", `${first}..${last}`, "--block-delay", String(blockDelayMillis(layout.plan))],
+    ...(sync ? ["--no-sync"] : []),
+    ...votes.flatMap(({ from, to }) => ["--no-votes", `${from}..${to}`]),
+  ]);
 }
 
 /**

@@ -129,7 +129,7 @@ export const operatorName = (operator) => `operator-${operator}`;
  * @param {{ env?: Record<string, string> }} [options]
  */
 export function startOperator(layout, processes, binary, operator, { env } = {}) {
-  processes.start(operatorName(operator), {
+  return processes.start(operatorName(operator), {
     command: binary,
     args: ["run", "--config", "capstan.toml"],
     cwd: layout.operatorDir(operator),
