@@ -110,9 +110,17 @@ pub enum StoreError {
         /// What it said.
         source: StepError,
     },
+    /// Another file has taken the place of one that is open.
+    #[error(
+        "the {file} database was replaced while it was open: start again, so that the new file is checked"
+    )]
+    Replaced {
+        /// The file.
+        file: DatabaseFile,
+    },
     /// An earlier write failed, so nothing is known about the disk.
     #[error(
-        "an earlier write to the {file} database failed: it takes no more writes until the node is started again"
+        "an earlier write to the {file} database failed: it takes none until the disk works again; check disk and space"
     )]
     Stopped {
         /// The file.
@@ -135,7 +143,35 @@ impl StoreError {
             | Self::OtherKind { .. }
             | Self::NewerSchema { .. }
             | Self::Step { .. } => true,
-            Self::Io { .. } | Self::Engine { .. } | Self::Stopped { .. } => false,
+            Self::Io { .. } | Self::Engine { .. } | Self::Replaced { .. } | Self::Stopped { .. } => false,
         }
+    }
+
+    /// True when the disk refused and may work again, so that trying later can help. False when the process can do nothing about it.
+    #[must_use]
+    pub fn may_pass(&self) -> bool {
+        match self {
+            Self::Io { .. } | Self::Stopped { .. } => true,
+            Self::Engine { source, .. } => is_of_the_disk(source.as_ref()),
+            Self::InUse { .. }
+            | Self::Missing { .. }
+            | Self::Damaged { .. }
+            | Self::OtherKind { .. }
+            | Self::NewerSchema { .. }
+            | Self::Step { .. }
+            | Self::Replaced { .. } => false,
+        }
+    }
+}
+
+/// The engines also report a file that is cut short, or none of theirs, as an error of input and output.
+fn is_of_the_disk(error: &(dyn Error + Send + Sync + 'static)) -> bool {
+    use io::ErrorKind::{InvalidData, IsADirectory, PermissionDenied, UnexpectedEof};
+    match (error.downcast_ref(), error.downcast_ref()) {
+        (Some(redb::Error::Io(cause)), _) | (_, Some(sled::Error::Io(cause))) => {
+            !matches!(cause.kind(), InvalidData | UnexpectedEof | IsADirectory | PermissionDenied)
+        }
+        (Some(redb::Error::PreviousIo), _) => true,
+        _ => false,
     }
 }

@@ -65,6 +65,26 @@ impl Head {
         self
     }
 
+    /// Refuses a file that was opened anew, unless it is the one of `known` and has that commit.
+    pub(crate) fn require_all_of(&self, known: &Self) -> Result<(), StoreError> {
+        if self.generation > Generation(0) && self.id != known.id {
+            return Err(StoreError::Replaced { file: self.file });
+        }
+        self.require_commit(known.generation)
+    }
+
+    /// Refuses a file that lacks the commit `last`.
+    pub(crate) fn require_commit(&self, last: Generation) -> Result<(), StoreError> {
+        if self.generation >= last {
+            return Ok(());
+        }
+        let (found, last) = (self.generation.0, last.0);
+        let detail = format!(
+            "commit {last} was made and {found} is the last one in it: it lost some, or it is an older copy"
+        );
+        Err(StoreError::damaged(self.file, detail))
+    }
+
     /// The bytes to store.
     pub(crate) fn seal(&self) -> Vec<u8> {
         let mut value = Vec::with_capacity(HEAD_LEN);

@@ -13,8 +13,9 @@
 //! 1. **A commit is durable when the call returns.** sled's own `flush` ends in `sync_file_range`, which loses
 //!    acknowledged writes in a power cut; [`SledFile`] therefore has one commit function that calls `fdatasync` on the log
 //!    after every flush. `tests/sync_trace.rs` watches the system calls.
-//! 2. **A failed write stops the file.** Nothing is known about what reached the disk, so every later commit is refused with
-//!    [`StoreError::Stopped`] until the file is opened again.
+//! 2. **A failed write or read stops the file.** Nothing is known about what reached the disk, so every later commit is refused with
+//!    [`StoreError::Stopped`] until the file is opened and verified again. The owner of a history asks for that ([`RedbFile::recover`]);
+//!    the journal does it by itself ([`SledFile::recover`]).
 //! 3. **Damage is found at open, not in the middle of a duty.** Every row carries a CRC-32 over table, key and value; the
 //!    head record carries the number of rows and the sum of their checksums. Opening reads everything once and compares,
 //!    so a row that was lost, doubled, changed or rolled back alone is found. A panic inside an engine is caught and
@@ -36,9 +37,11 @@ mod frame;
 mod head;
 mod lock;
 mod migrate;
+mod page_cache;
 mod presence;
 mod redb_file;
 mod sled_file;
+mod state;
 
 pub use batch::Batch;
 pub use error::{StoreError, remedy};

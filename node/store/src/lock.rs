@@ -33,6 +33,19 @@ impl Witness {
         Self { id: head.id, generation: head.generation }
     }
 
+    /// The witness in a lock file, if one was written whole.
+    pub(crate) fn read(lock: &File) -> Option<Self> {
+        let mut bytes = [0; WITNESS_LEN];
+        lock.read_exact_at(&mut bytes, 0).ok()?;
+        let (body, sum) = bytes.split_last_chunk::<4>()?;
+        let (id, generation) = body.split_first_chunk::<16>()?;
+        if crc32fast::hash(body).to_le_bytes() != *sum {
+            return None;
+        }
+        let generation = Generation(u64::from_le_bytes(generation.try_into().ok()?));
+        Some(Self { id: FileId(*id), generation })
+    }
+
     /// Whether commits were made to this very file that are not in it.
     pub(crate) fn is_beyond(&self, found: &Head) -> bool {
         self.id == found.id && self.generation > found.generation
@@ -53,26 +66,26 @@ impl FileLock {
         }
     }
 
+    pub(crate) const fn file(&self) -> &File {
+        &self.file
+    }
+
     /// The witness, if one was written whole.
     pub(crate) fn witness(&self) -> Option<Witness> {
-        let mut bytes = [0; WITNESS_LEN];
-        self.file.read_exact_at(&mut bytes, 0).ok()?;
-        let (body, sum) = bytes.split_last_chunk::<4>()?;
-        let (id, generation) = body.split_first_chunk::<16>()?;
-        if crc32fast::hash(body).to_le_bytes() != *sum {
-            return None;
-        }
-        let generation = Generation(u64::from_le_bytes(generation.try_into().ok()?));
-        Some(Witness { id: FileId(*id), generation })
+        Witness::read(&self.file)
     }
 
     /// Writes the witness. It proves nothing by being absent, so a failure is only a missed chance to notice damage.
     pub(crate) fn write_witness(&self, witness: Witness) {
-        let mut bytes = [&witness.id.0[..], &witness.generation.0.to_le_bytes()].concat();
-        bytes.extend_from_slice(&crc32fast::hash(&bytes).to_le_bytes());
-        if let Err(error) = self.file.write_all_at(&bytes, 0) {
+        if let Err(error) = self.try_write_witness(witness) {
             tracing::warn!(%error, "the last commit could not be noted in the lock file");
         }
+    }
+
+    pub(crate) fn try_write_witness(&self, witness: Witness) -> io::Result<()> {
+        let mut bytes = [&witness.id.0[..], &witness.generation.0.to_le_bytes()].concat();
+        bytes.extend_from_slice(&crc32fast::hash(&bytes).to_le_bytes());
+        self.file.write_all_at(&bytes, 0)
     }
 }
 

@@ -4,6 +4,7 @@ use migrations::{DatabaseFile, Lineage, Row, Table};
 use redb::{Database, ReadableDatabase, ReadableTable, TableDefinition, TableHandle};
 
 use super::Transaction;
+use super::disk::Disk;
 use crate::head::{HEAD_KEY, HEAD_TABLE, Head, Tally};
 use crate::lock::Witness;
 use crate::migrate::{refuse_newer, step_failed};
@@ -24,14 +25,39 @@ pub(super) struct Engine {
     pub(super) file: DatabaseFile,
 }
 
-/// What came of a write: the head that stands now, whether the engine failed on the way, and the caller's answer.
+/// What came of a write: the head that stands now, what the engine failed with on the way, and the caller's answer.
 pub(super) struct Written<R, E> {
     pub(super) head: Head,
-    pub(super) failed: bool,
+    pub(super) failure: Option<String>,
     pub(super) answer: Result<R, E>,
 }
 
 impl Engine {
+    /// Opens the engine, which repairs what a crash has left, and runs its own check.
+    pub(super) fn open(disk: Disk, file: DatabaseFile) -> Result<Self, StoreError> {
+        let mut database = builder().create_with_backend(disk).map_err(|error| open_failed(file, error))?;
+        if !database.check_integrity().map_err(|error| open_failed(file, error))? {
+            return Err(StoreError::damaged(
+                file,
+                "the engine's own check failed and it had to repair the file",
+            ));
+        }
+        Ok(Self { database, file })
+    }
+
+    /// Holds every row against the head, and returns that; a new one for an empty file.
+    pub(super) fn verify(&self, lineage: &Lineage) -> Result<Head, StoreError> {
+        let (head, tally) = self.tally()?;
+        let head = match head {
+            Some(head) => head,
+            None if tally == Tally::default() => Head::new(self.file),
+            None => return Err(StoreError::damaged(self.file, "the head record is gone")),
+        };
+        refuse_newer(lineage, head.schema)?;
+        tally.compare(&head).map_err(|detail| StoreError::damaged(self.file, detail))?;
+        Ok(head)
+    }
+
     /// Verifies the rows, and by the witness that no commit is missing, and brings the file to the newest schema; an empty file gets its first head.
     /// Returns the head as it is now, and as it was found.
     pub(super) fn adopt<T: Table>(
@@ -39,20 +65,9 @@ impl Engine {
         lineage: &'static Lineage,
         witness: Option<Witness>,
     ) -> Result<(Head, Head), StoreError> {
-        let (head, tally) = self.tally()?;
-        let mut head = match head {
-            Some(head) => head,
-            None if tally == Tally::default() => Head::new(self.file),
-            None => return Err(StoreError::damaged(self.file, "the head record is gone")),
-        };
-        refuse_newer(lineage, head.schema)?;
-        tally.compare(&head).map_err(|detail| StoreError::damaged(self.file, detail))?;
-        if let Some(last) = witness.filter(|last| last.is_beyond(&head)) {
-            let (found, last) = (head.generation.0, last.generation.0);
-            let detail = format!(
-                "commit {last} was made and {found} is the last one in it: it lost some, or it is an older copy"
-            );
-            return Err(StoreError::damaged(self.file, detail));
+        let mut head = self.verify(lineage)?;
+        if let Some(last) = witness.filter(|last| last.id == head.id) {
+            head.require_commit(last.generation)?;
         }
         let found = head;
         for step in lineage.after(head.schema) {
@@ -99,22 +114,22 @@ impl Engine {
         let engine = self.database.begin_write().map_err(|error| failed(self.file, "writing", error))?;
         let mut transaction = Transaction::new(&engine, head);
         let answer = work(&mut transaction);
-        if transaction.failed && answer.is_ok() {
+        if transaction.failure.is_some() && answer.is_ok() {
             // The caller swallowed an error: it must not be told that its changes are durable.
             return Err(StoreError::Stopped { file: self.file });
         }
         if answer.is_err() || !transaction.changed {
-            let failed = transaction.failed;
+            let failure = transaction.failure.take();
             drop(transaction);
             // The outcome is the same when the abort fails: nothing was committed.
-            let aborted = engine.abort();
-            return Ok(Written { head, failed: failed || aborted.is_err(), answer });
+            let aborted = engine.abort().map_err(|error| failed(self.file, "writing", error).to_string());
+            return Ok(Written { head, failure: failure.or(aborted.err()), answer });
         }
         transaction.write_head()?;
         let head = transaction.head;
         drop(transaction);
         engine.commit().map_err(|error| failed(self.file, "committing", error))?;
-        Ok(Written { head, failed: false, answer })
+        Ok(Written { head, failure: None, answer })
     }
 
     pub(super) fn read(&self, name: &str, key: &[u8]) -> Result<Option<Vec<u8>>, StoreError> {
@@ -163,14 +178,6 @@ pub(super) fn builder() -> redb::Builder {
     let mut builder = Database::builder();
     builder.set_cache_size(CACHE_BYTES);
     builder
-}
-
-pub(super) fn check_integrity(database: &mut Database, file: DatabaseFile) -> Result<(), StoreError> {
-    let clean = database.check_integrity().map_err(|error| open_failed(file, error))?;
-    if !clean {
-        return Err(StoreError::damaged(file, "the engine's own check failed and it had to repair the file"));
-    }
-    Ok(())
 }
 
 pub(super) fn collect(

@@ -6,34 +6,52 @@
 //! After a crash the engine goes back to an earlier commit when the last one is damaged, and says nothing. What was signed since would be signed
 //! again, so the file is held against the witness in [`crate::lock`], and one that is older is refused, for whatever reason it is.
 
+mod disk;
 mod engine;
+mod recovery;
 mod transaction;
 
-use std::fs;
+use std::fs::{self, File};
 use std::marker::PhantomData;
-use std::path::Path;
+use std::os::unix::fs::MetadataExt;
+use std::path::{Path, PathBuf};
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use migrations::{Lineage, Row, Table};
-use redb::{Database, StorageBackend};
+use redb::StorageBackend;
+use redb::backends::FileBackend;
 use rustix::fs::{CWD, RenameFlags, renameat_with};
 use rustix::io::Errno;
 
-use self::engine::{Engine, Written, builder, check_integrity, open_failed};
+use self::disk::Disk;
+use self::engine::{Engine, Written, builder, open_failed};
 pub use self::transaction::Transaction;
 use crate::contain::contained;
 use crate::head::{FileId, Generation, Head};
 use crate::lock::{FileLock, Witness, create_folder, sync_folder};
 use crate::migrate::is_outdated;
-use crate::{DatabaseFile, StoreError, presence};
+use crate::state::State;
+use crate::{DatabaseFile, StoreError, page_cache, presence};
 
 /// An open redb file whose tables are `T`. Transactions are made one at a time, reads from any thread.
 pub struct RedbFile<T> {
-    engine: Engine,
-    writer: Mutex<Writer>,
-    lock: Option<FileLock>,
+    state: State<Engine>,
+    /// Held for a transaction, and for a recovery.
+    writing: Mutex<()>,
+    disk: Disk,
+    /// `None` on a given disk.
+    place: Option<Place>,
     was_migrated: bool,
     tables: PhantomData<fn() -> T>,
+}
+
+/// Where an open file lies.
+struct Place {
+    path: PathBuf,
+    handle: File,
+    /// Device and number.
+    inode: (u64, u64),
+    lock: FileLock,
 }
 
 /// Makes an empty file. The engine writes its magic number last, and a file without it cannot be told from a damaged one. So the file
@@ -53,17 +71,23 @@ pub(crate) fn create(path: &Path, file: DatabaseFile) -> Result<(), StoreError> 
 }
 
 /// Opens a file that [`create`] made. One that is empty, or a link that leads nowhere, has lost its content and is not begun anew.
-fn open_created(path: &Path, file: DatabaseFile) -> Result<Database, StoreError> {
-    let failed = |source| StoreError::Io { file, action: "opening", path: path.to_owned(), source };
-    if path.metadata().map_err(failed)?.len() == 0 {
+fn open_created(path: PathBuf, file: DatabaseFile, lock: FileLock) -> Result<(Disk, Place), StoreError> {
+    let found = path.metadata().map_err(|source| StoreError::Io {
+        file,
+        action: "opening",
+        path: path.clone(),
+        source,
+    })?;
+    if found.len() == 0 {
         return Err(StoreError::damaged(file, "the file is empty"));
     }
-    contained(file, || builder().open(path).map_err(|error| open_failed(file, error)))
-}
-
-struct Writer {
-    head: Head,
-    stopped: bool,
+    let failed = |error: std::io::Error| open_failed(file, error.into());
+    let handle = File::options().read(true).write(true).open(&path).map_err(failed)?;
+    // The process before this one may have ended after a failed sync.
+    page_cache::forget(&handle);
+    let backend =
+        FileBackend::new(handle.try_clone().map_err(failed)?).map_err(|error| open_failed(file, error))?;
+    Ok((Disk::new(backend), Place { path, handle, inode: (found.dev(), found.ino()), lock }))
 }
 
 impl<T: Table> RedbFile<T> {
@@ -100,16 +124,20 @@ impl<T: Table> RedbFile<T> {
         Ok(FileLock::take(folder, file)?.witness().is_some())
     }
 
+    /// Identity and last commit of the file in `folder` as its lock file has them, also while another process has it open. The file may be
+    /// further on.
+    #[must_use]
+    pub fn witnessed(folder: &Path) -> Option<(FileId, Generation)> {
+        let lock = File::open(folder.join(format!("{}.lock", T::LINEAGE.file))).ok()?;
+        Witness::read(&lock).map(|last| (last.id, last.generation))
+    }
+
     /// A file on a given disk instead of a path, without a lock: for tests with a disk that fails.
     ///
     /// # Errors
     /// As [`RedbFile::open`].
     pub fn open_on(disk: impl StorageBackend) -> Result<Self, StoreError> {
-        let file = T::LINEAGE.file;
-        let database = contained(file, || {
-            builder().create_with_backend(disk).map_err(|error| open_failed(file, error))
-        })?;
-        contained(file, || Self::adopt(database, None, T::LINEAGE))
+        contained(T::LINEAGE.file, || Self::adopt(Disk::new(disk), None, T::LINEAGE))
     }
 
     pub(crate) fn open_with(folder: &Path, lineage: &'static Lineage) -> Result<Self, StoreError> {
@@ -120,25 +148,20 @@ impl<T: Table> RedbFile<T> {
         if !presence::is_taken(&path, file)? {
             create(&path, file)?;
         }
-        let database = open_created(&path, file)?;
+        let (disk, place) = open_created(path, file, lock)?;
         sync_folder(folder, file)?;
         // Closing a file that was found damaged may panic too.
-        contained(file, || Self::adopt(database, Some(lock), lineage))
+        contained(file, || Self::adopt(disk, Some(place), lineage))
     }
 
-    fn adopt(
-        mut database: Database,
-        lock: Option<FileLock>,
-        lineage: &'static Lineage,
-    ) -> Result<Self, StoreError> {
+    fn adopt(disk: Disk, place: Option<Place>, lineage: &'static Lineage) -> Result<Self, StoreError> {
         let file = lineage.file;
-        contained(file, || check_integrity(&mut database, file))?;
-        let engine = Engine { database, file };
-        let witness = lock.as_ref().and_then(FileLock::witness);
+        let engine = Engine::open(disk.clone(), file)?;
+        let witness = place.as_ref().and_then(|place| place.lock.witness());
         let (head, found) = contained(file, || engine.adopt::<T>(lineage, witness))?;
-        let writer = Mutex::new(Writer { head, stopped: false });
-        let was_migrated = is_outdated(lineage, found.schema);
-        let opened = Self { engine, writer, lock, was_migrated, tables: PhantomData };
+        let (state, was_migrated) = (State::new(engine, head), is_outdated(lineage, found.schema));
+        let opened =
+            Self { state, writing: Mutex::default(), disk, place, was_migrated, tables: PhantomData };
         opened.write_witness(&head);
         Ok(opened)
     }
@@ -151,8 +174,8 @@ impl<T: Table> RedbFile<T> {
 
     /// Notes the last commit in the lock file, for whoever opens the file next.
     fn write_witness(&self, head: &Head) {
-        if let Some(lock) = &self.lock {
-            lock.write_witness(Witness::of(head));
+        if let Some(place) = &self.place {
+            place.lock.write_witness(Witness::of(head));
         }
     }
 
@@ -166,25 +189,30 @@ impl<T: Table> RedbFile<T> {
         &self,
         work: impl FnOnce(&mut Transaction<'_, T>) -> Result<R, E>,
     ) -> Result<R, E> {
-        let mut writer = self.writer();
-        if writer.stopped {
-            return Err(StoreError::Stopped { file: self.engine.file }.into());
+        // A stopped file refuses at once, also while a recovery has the lock.
+        self.state.for_writing()?;
+        let _writing = self.writing();
+        let (engine, before) = self.state.for_writing()?;
+        let Written { head, failure, answer } = self.stopping(&engine, || engine.write(before, work))?;
+        if head.generation != before.generation {
+            self.write_witness(&head);
         }
-        let head = writer.head;
-        match contained(self.engine.file, || self.engine.write(head, work)) {
-            Ok(Written { head, failed, answer }) => {
-                if head.generation != writer.head.generation {
-                    self.write_witness(&head);
-                }
-                writer.head = head;
-                writer.stopped = failed;
-                answer
-            }
-            Err(error) => {
-                writer.stopped = true;
-                Err(error.into())
-            }
+        self.state.acknowledge(head);
+        if let Some(failure) = failure {
+            self.state.stop(&failure);
         }
+        answer
+    }
+
+    /// Runs engine code, and stops the file if it fails: after a failed read too the engine refuses everything until it is opened anew.
+    fn stopping<R>(
+        &self,
+        engine: &Engine,
+        work: impl FnOnce() -> Result<R, StoreError>,
+    ) -> Result<R, StoreError> {
+        contained(engine.file, work).inspect_err(|error| {
+            self.state.stop(error);
+        })
     }
 
     /// The value of a row.
@@ -192,7 +220,8 @@ impl<T: Table> RedbFile<T> {
     /// # Errors
     /// The engine failed, or the row is damaged.
     pub fn get(&self, table: T, key: &[u8]) -> Result<Option<Vec<u8>>, StoreError> {
-        contained(self.engine.file, || self.engine.read(table.name(), key))
+        let engine = self.state.for_reading()?;
+        self.stopping(&engine, || engine.read(table.name(), key))
     }
 
     /// Calls `visitor` with key and value of every row of `table` whose key starts with `prefix`, in key order.
@@ -205,7 +234,8 @@ impl<T: Table> RedbFile<T> {
         prefix: &[u8],
         visitor: impl FnMut(&[u8], &[u8]) -> Result<(), E>,
     ) -> Result<(), E> {
-        contained(self.engine.file, || self.engine.visit(table.name(), prefix, visitor))?
+        let engine = self.state.for_reading()?;
+        self.stopping(&engine, || engine.visit(table.name(), prefix, visitor))?
     }
 
     /// All rows of `table` whose key starts with `prefix`, in key order. For tables that are known to be small.
@@ -224,30 +254,30 @@ impl<T: Table> RedbFile<T> {
     /// Number of the last commit.
     #[must_use]
     pub fn generation(&self) -> Generation {
-        self.writer().head.generation
+        self.state.head().generation
     }
 
     /// Identity of the file.
     #[must_use]
     pub fn id(&self) -> FileId {
-        self.writer().head.id
+        self.state.head().id
     }
 
     /// Schema of the file.
     #[must_use]
     pub fn schema(&self) -> u32 {
-        self.writer().head.schema
+        self.state.head().schema
     }
 
     /// Panics are contained inside the lock, so a poisoned one still guards a sound state.
-    fn writer(&self) -> MutexGuard<'_, Writer> {
-        self.writer.lock().unwrap_or_else(PoisonError::into_inner)
+    fn writing(&self) -> MutexGuard<'_, ()> {
+        self.writing.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     /// Puts bytes in the place of a row past checksum and account, as damage would.
     #[cfg(test)]
     pub(crate) fn write_raw(&self, table: &str, key: &[u8], bytes: &[u8]) {
-        let engine = self.engine.database.begin_write().unwrap();
+        let engine = self.state.for_reading().unwrap().database.begin_write().unwrap();
         engine.open_table(engine::definition(table)).unwrap().insert(key, bytes).unwrap();
         engine.commit().unwrap();
     }

@@ -17,14 +17,14 @@ pub struct Transaction<'t, T> {
     file: DatabaseFile,
     pub(super) head: Head,
     pub(super) changed: bool,
-    pub(super) failed: bool,
+    pub(super) failure: Option<String>,
     tables: PhantomData<T>,
 }
 
 impl<'t, T: Table> Transaction<'t, T> {
     pub(super) fn new(engine: &'t redb::WriteTransaction, head: Head) -> Self {
         let tables = PhantomData;
-        Self { engine, open: BTreeMap::new(), file: head.file, head, changed: false, failed: false, tables }
+        Self { engine, open: BTreeMap::new(), file: head.file, head, changed: false, failure: None, tables }
     }
 
     /// The generation this transaction gets if it changes anything.
@@ -75,7 +75,9 @@ impl<'t, T: Table> Transaction<'t, T> {
     /// Runs an operation and remembers that the engine failed, so that the file is stopped whatever the caller does.
     fn noting<R>(&mut self, work: impl FnOnce(&mut Self) -> Result<R, StoreError>) -> Result<R, StoreError> {
         let answer = work(self);
-        self.failed |= answer.is_err();
+        if let Err(error) = &answer {
+            self.failure.get_or_insert_with(|| error.to_string());
+        }
         answer
     }
 

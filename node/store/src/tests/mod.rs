@@ -1,4 +1,5 @@
 mod damage;
 mod lifecycle;
+mod recovery;
 mod schema;
 mod stopped;

@@ -11,21 +11,27 @@
 //! * its file lock is released by a background thread some time after a close: opening waits for it, bounded, since our
 //!   own lock already proves that no other process has the file.
 
+mod recovery;
+
 use std::fs::{self, File, OpenOptions};
 use std::io;
 use std::marker::PhantomData;
 use std::path::{Path, PathBuf};
-use std::sync::{Mutex, MutexGuard, PoisonError};
-use std::thread;
+#[cfg(any(test, feature = "faulty-disk"))]
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::thread::{self, JoinHandle};
 use std::time::Duration;
 
 use migrations::{DatabaseFile, Lineage, Row, Rows, RowsError, Table};
 
+use self::recovery::Mender;
 use crate::batch::{Batch, Changes};
 use crate::contain::contained;
 use crate::head::{FileId, Generation, HEAD_KEY, HEAD_TABLE, Head, Tally};
 use crate::lock::{FileLock, Witness, create_folder, sync_folder};
 use crate::migrate::{is_outdated, refuse_newer, step_failed};
+use crate::state::State;
 use crate::{StoreError, frame, presence};
 
 /// Page cache of one file, bytes. What is read while a node runs are rows of the last slots; the registry is in memory as a whole.
@@ -36,17 +42,64 @@ const LOCK_PAUSE: Duration = Duration::from_millis(10);
 
 /// An open sled file whose tables are `T`. Reads may come from any thread; commits are made one at a time.
 pub struct SledFile<T> {
-    engine: Engine,
-    writer: Mutex<Writer>,
-    lock: FileLock,
+    shared: Arc<Shared>,
+    mending: Option<JoinHandle<()>>,
     rolled_back_from: Option<Generation>,
     was_migrated: bool,
     tables: PhantomData<fn() -> T>,
 }
 
-struct Writer {
-    head: Head,
-    stopped: bool,
+/// What the thread that recovers the file has too.
+struct Shared {
+    state: State<Engine>,
+    /// Held for a commit, and for a recovery.
+    writing: Mutex<()>,
+    /// The rows of a failed commit as they were before it. The engine may show the new ones; readers get these.
+    undo: Mutex<Arc<Changes>>,
+    /// The journal's. The registry is opened anew by its owner.
+    mender: Option<Mender>,
+    lineage: &'static Lineage,
+    path: PathBuf,
+    device: Device,
+    lock: FileLock,
+}
+
+impl Shared {
+    /// Runs engine code, and stops the file if it fails. sled writes while it reads, and after a failure refuses everything until it is opened anew.
+    fn stopping<R>(&self, work: impl FnOnce() -> Result<R, StoreError>) -> Result<R, StoreError> {
+        contained(self.lineage.file, work).inspect_err(|error| {
+            if self.state.stop(error)
+                && let Some(mender) = &self.mender
+            {
+                tracing::error!(%error, "the {} takes no writes; duties go on, and it resumes when the disk works", self.lineage.file);
+                mender.wake();
+            }
+        })
+    }
+
+    /// Panics are contained inside the lock, so a poisoned one still guards a sound state.
+    fn writing(&self) -> MutexGuard<'_, ()> {
+        self.writing.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    fn undo(&self) -> Arc<Changes> {
+        Arc::clone(&self.undo.lock().unwrap_or_else(PoisonError::into_inner))
+    }
+
+    fn set_undo(&self, undo: Changes) {
+        *self.undo.lock().unwrap_or_else(PoisonError::into_inner) = Arc::new(undo);
+    }
+}
+
+impl<T> Drop for SledFile<T> {
+    /// The lock is free when this returns.
+    fn drop(&mut self) {
+        if let Some((mender, mending)) = self.shared.mender.as_ref().zip(self.mending.take()) {
+            mender.dismiss();
+            // A panic there has been printed.
+            let _ = mending.join();
+        }
+    }
 }
 
 impl<T: Table + Ord> SledFile<T> {
@@ -75,7 +128,8 @@ impl<T: Table + Ord> SledFile<T> {
         let lock = FileLock::take(folder, lineage.file)?;
         let path = folder.join(lineage.file.name());
         let witness = if presence::is_file(&path.join("db"), lineage.file)? { lock.witness() } else { None };
-        let engine = contained(lineage.file, || Engine::open(&path, lineage.file))?;
+        let device = Device::default();
+        let engine = contained(lineage.file, || Engine::open(&path, lineage.file, device.clone()))?;
         sync_folder(&path, lineage.file)?;
         sync_folder(folder, lineage.file)?;
         let (head, found) = contained(lineage.file, || engine.adopt(lineage))?;
@@ -85,9 +139,14 @@ impl<T: Table + Ord> SledFile<T> {
                 "the database went back to an earlier commit: the file was damaged or replaced by an older one");
         }
         lock.write_witness(Witness::of(&head));
-        let writer = Mutex::new(Writer { head, stopped: false });
+        let (mender, calls) = (lineage.file == DatabaseFile::Journal).then(Mender::new).unzip();
+        let (state, writing, undo) = (State::new(engine, head), Mutex::default(), Mutex::default());
+        let shared = Arc::new(Shared { state, writing, undo, mender, lineage, path, device, lock });
+        let mending = calls.map(|calls| Mender::start(&shared, calls)).transpose().map_err(|source| {
+            StoreError::Io { file: lineage.file, action: "opening", path: shared.path.clone(), source }
+        })?;
         let was_migrated = is_outdated(lineage, found.schema);
-        Ok(Self { engine, writer, lock, rolled_back_from, was_migrated, tables: PhantomData })
+        Ok(Self { shared, mending, rolled_back_from, was_migrated, tables: PhantomData })
     }
 
     /// The commit that this file had reached before, when it was found at an earlier one at open. Rows and head are of one
@@ -109,25 +168,37 @@ impl<T: Table + Ord> SledFile<T> {
     /// # Errors
     /// [`StoreError::Stopped`] after an earlier failure; otherwise what failed, and the file is stopped.
     pub fn commit(&self, batch: Batch<T>) -> Result<Generation, StoreError> {
-        let mut writer = self.writer();
-        if writer.stopped {
-            return Err(StoreError::Stopped { file: self.engine.file });
-        }
+        let shared = &self.shared;
+        // A stopped file refuses at once, also while a recovery has the lock.
+        shared.state.for_writing()?;
+        let _writing = shared.writing();
+        let (engine, head) = shared.state.for_writing()?;
         if batch.is_empty() {
-            return Ok(writer.head.generation);
+            return Ok(head.generation);
         }
-        let head = writer.head;
-        match contained(self.engine.file, || self.engine.write(head, batch.into_changes())) {
-            Ok(next) => {
-                writer.head = next;
-                self.lock.write_witness(Witness::of(&next));
-                Ok(next.generation)
-            }
-            Err(error) => {
-                writer.stopped = true;
-                Err(error)
-            }
-        }
+        let mut undo = Changes::new();
+        let written = shared.stopping(|| engine.write(head, batch.into_changes(), &mut undo));
+        let next = written.inspect_err(|_| shared.set_undo(undo))?;
+        shared.state.acknowledge(next);
+        shared.lock.write_witness(Witness::of(&next));
+        Ok(next.generation)
+    }
+
+    /// Why the file takes no writes now. Never waits for the disk.
+    #[must_use]
+    pub fn failure(&self) -> Option<String> {
+        self.shared.state.failure()
+    }
+
+    /// Lets a stopped file take writes again; does nothing to one that works. Blocks. The journal calls it by itself.
+    ///
+    /// Once the disk has room and takes a write, the file is opened anew under the same lock and verified as at a start. It must have every commit
+    /// that was acknowledged, and take one more, which takes back the commit that failed.
+    ///
+    /// # Errors
+    /// The file stays stopped. [`StoreError::may_pass`] tells whether to try again.
+    pub fn recover(&self) -> Result<(), StoreError> {
+        self.shared.recover()
     }
 
     /// The value of a row.
@@ -135,7 +206,14 @@ impl<T: Table + Ord> SledFile<T> {
     /// # Errors
     /// The engine failed, or the row is damaged.
     pub fn get(&self, table: T, key: &[u8]) -> Result<Option<Vec<u8>>, StoreError> {
-        contained(self.engine.file, || Ok(self.engine.get(table.name(), key)?.map(|(value, _)| value)))
+        let engine = self.shared.state.for_reading()?;
+        let undo = self.shared.undo();
+        if !undo.is_empty()
+            && let Some(before) = undo.get(&(table.name().to_owned(), key.to_vec()))
+        {
+            return Ok(before.clone());
+        }
+        self.shared.stopping(|| Ok(engine.get(table.name(), key)?.map(|(value, _)| value)))
     }
 
     /// Calls `visitor` with key and value of every row of `table` whose key starts with `prefix`, in key order.
@@ -148,17 +226,29 @@ impl<T: Table + Ord> SledFile<T> {
         prefix: &[u8],
         mut visitor: impl FnMut(&[u8], &[u8]) -> Result<(), E>,
     ) -> Result<(), E> {
-        let mut rows = self.engine.db.scan_prefix(full_key(table.name(), prefix));
+        let (engine, undo, name) = (self.shared.state.for_reading()?, self.shared.undo(), table.name());
+        let undone = undo.iter().filter(|((of, key), _)| of == name && key.starts_with(prefix));
+        let mut undone = undone.map(|((_, key), before)| (key, before)).peekable();
+        let mut rows = engine.db.scan_prefix(full_key(name, prefix));
         loop {
-            let next = contained(self.engine.file, || match rows.next() {
+            let next = self.shared.stopping(|| match rows.next() {
                 None => Ok(None),
                 Some(row) => {
-                    let (full, bytes) = row.map_err(|error| self.engine.failed("reading", error))?;
-                    self.engine.open_row(&full, &bytes).map(Some)
+                    let (full, bytes) = row.map_err(|error| engine.failed("reading", error))?;
+                    engine.open_row(&full, &bytes).map(Some)
                 }
             })?;
+            let mut is_undone = false;
+            while let Some((key, before)) =
+                undone.next_if(|(key, _)| next.as_ref().is_none_or(|row| **key <= row.key))
+            {
+                is_undone = next.as_ref().is_some_and(|row| row.key == *key);
+                before.iter().try_for_each(|value| visitor(key, value))?;
+            }
             let Some(OpenRow { key, value, .. }) = next else { return Ok(()) };
-            visitor(&key, &value)?;
+            if !is_undone {
+                visitor(&key, &value)?;
+            }
         }
     }
 
@@ -178,38 +268,58 @@ impl<T: Table + Ord> SledFile<T> {
     /// Number of the last commit.
     #[must_use]
     pub fn generation(&self) -> Generation {
-        self.writer().head.generation
+        self.shared.state.head().generation
     }
 
     /// Identity of the file.
     #[must_use]
     pub fn id(&self) -> FileId {
-        self.writer().head.id
+        self.shared.state.head().id
     }
 
     /// Schema of the file.
     #[must_use]
     pub fn schema(&self) -> u32 {
-        self.writer().head.schema
-    }
-
-    /// Panics are contained inside the lock, so a poisoned one still guards a sound state.
-    fn writer(&self) -> MutexGuard<'_, Writer> {
-        self.writer.lock().unwrap_or_else(PoisonError::into_inner)
+        self.shared.state.head().schema
     }
 
     /// Puts bytes in the place of a row past checksum and account, as damage would.
     #[cfg(test)]
     pub(crate) fn write_raw(&self, table: &str, key: &[u8], bytes: &[u8]) {
-        self.engine.db.insert(full_key(table, key), bytes).unwrap();
-        self.engine.db.flush().unwrap();
+        let engine = self.shared.state.for_reading().unwrap();
+        engine.db.insert(full_key(table, key), bytes).unwrap();
+        engine.db.flush().unwrap();
     }
 
-    /// Makes every later sync fail: a device has nothing to sync, and `fdatasync` says so.
+    /// Makes every later sync fail.
     #[cfg(any(test, feature = "faulty-disk"))]
     pub fn break_disk(&mut self) -> io::Result<()> {
-        self.engine.log = File::open("/dev/null")?;
+        self.disk_switch().store(true, Ordering::SeqCst);
         Ok(())
+    }
+
+    /// Syncs fail while this switch is on.
+    #[cfg(any(test, feature = "faulty-disk"))]
+    #[must_use]
+    pub fn disk_switch(&self) -> Arc<AtomicBool> {
+        Arc::clone(&self.shared.device.is_broken)
+    }
+}
+
+/// Syncs files; tests can break it.
+#[derive(Clone, Default)]
+struct Device {
+    #[cfg(any(test, feature = "faulty-disk"))]
+    is_broken: Arc<AtomicBool>,
+}
+
+impl Device {
+    fn sync(&self, file: &File) -> io::Result<()> {
+        #[cfg(any(test, feature = "faulty-disk"))]
+        if self.is_broken.load(Ordering::SeqCst) {
+            return Err(io::Error::other("input/output error"));
+        }
+        file.sync_data()
     }
 }
 
@@ -217,6 +327,7 @@ impl<T: Table + Ord> SledFile<T> {
 struct Engine {
     db: sled::Db,
     log: File,
+    device: Device,
     path: PathBuf,
     file: DatabaseFile,
 }
@@ -265,7 +376,7 @@ fn remove_partial_files(path: &Path) -> io::Result<()> {
 }
 
 impl Engine {
-    fn open(path: &Path, file: DatabaseFile) -> Result<Self, StoreError> {
+    fn open(path: &Path, file: DatabaseFile, device: Device) -> Result<Self, StoreError> {
         remove_partial_files(path).map_err(|source| StoreError::Io {
             file,
             action: "opening",
@@ -291,26 +402,32 @@ impl Engine {
             path: log_path,
             source,
         })?;
-        Ok(Self { db, log, path: path.to_owned(), file })
+        Ok(Self { db, log, device, path: path.to_owned(), file })
     }
 
-    /// Verifies the file and brings it to the newest schema; an empty file gets its first head. Returns the head that stands
-    /// now and the one that was found.
-    fn adopt(&self, lineage: &'static Lineage) -> Result<(Head, Head), StoreError> {
-        let mut head = match self.head()? {
+    /// Holds every row against the head, and returns that; a new one for an empty file.
+    fn verify(&self, lineage: &Lineage) -> Result<Head, StoreError> {
+        let head = match self.head()? {
             Some(head) => head,
             None if self.db.is_empty() => Head::new(self.file),
             None => return Err(self.damaged("the head record is gone")),
         };
         refuse_newer(lineage, head.schema)?;
         self.tally()?.compare(&head).map_err(|detail| self.damaged(detail))?;
+        Ok(head)
+    }
+
+    /// Verifies the file and brings it to the newest schema; an empty file gets its first head. Returns the head that stands
+    /// now and the one that was found.
+    fn adopt(&self, lineage: &'static Lineage) -> Result<(Head, Head), StoreError> {
+        let mut head = self.verify(lineage)?;
         let found = head;
         for step in lineage.after(head.schema) {
             let mut rows = Overlay { engine: self, changes: Changes::new() };
             (step.apply)(&mut rows).map_err(|source| step_failed(self.file, step, source))?;
             let changes = rows.changes;
             head.schema = step.number;
-            head = self.write(head, changes)?;
+            head = self.write(head, changes, &mut Changes::new())?;
             tracing::info!(file = %self.file, schema = step.number, step = step.name, "schema step applied");
         }
         Ok((head, found))
@@ -354,18 +471,19 @@ impl Engine {
         stored.map(|bytes| self.open_row(&full, &bytes).map(|row| (row.value, row.sum))).transpose()
     }
 
-    /// Writes changes and the head that accounts for them, durably. Returns the new head.
-    fn write(&self, head: Head, changes: Changes) -> Result<Head, StoreError> {
+    /// Writes changes and the head that accounts for them, durably. Returns the new head; `undo` gets the rows as they were.
+    fn write(&self, head: Head, changes: Changes, undo: &mut Changes) -> Result<Head, StoreError> {
         let mut head = head.advanced();
         let mut batch = sled::Batch::default();
         for ((table, key), value) in changes {
-            let before = self.get(&table, &key)?.map(|(_, sum)| sum);
+            let (old, before) = self.get(&table, &key)?.unzip();
             let sealed = value.map(|value| frame::seal(&table, &key, &value));
             head.account(before, sealed.as_ref().map(|(_, sum)| *sum));
             match sealed {
                 Some((bytes, _)) => batch.insert(full_key(&table, &key), bytes),
                 None => batch.remove(full_key(&table, &key)),
             }
+            undo.insert((table, key), old);
         }
         batch.insert(full_key(HEAD_TABLE, HEAD_KEY), head.seal());
         self.write_durably(batch)?;
@@ -376,7 +494,7 @@ impl Engine {
     fn write_durably(&self, batch: sled::Batch) -> Result<(), StoreError> {
         self.db.apply_batch(batch).map_err(|error| self.failed("writing", error))?;
         self.db.flush().map_err(|error| self.failed("flushing", error))?;
-        self.log.sync_data().map_err(|source| StoreError::Io {
+        self.device.sync(&self.log).map_err(|source| StoreError::Io {
             file: self.file,
             action: "syncing",
             path: self.path.join("db"),
