@@ -6,7 +6,7 @@
 //! * [`figures`]: the sums over all records of a running node, for metrics.
 //!
 //! **Bound**: the log keeps [`DutyLog::KEEP_SLOTS`] slots, and [`DutyLog::KEEP_BYTES`] bytes of records; the oldest slots are removed
-//! with the writes of newer ones.
+//! with the writes of newer ones. Slots are counted back from the newest submitted duty, so a wrong clock removes none.
 
 pub mod figures;
 mod log;

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::path::Path;
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
 
 use store::{Batch, JournalDb, JournalTable, StoreError};
@@ -43,6 +44,9 @@ pub struct DutyLog {
     journal: Arc<JournalDb>,
     /// Bytes of all records; counted at the first write.
     size: Arc<Mutex<Option<u64>>>,
+    /// The newest slot of a submitted duty since the start. Records age by it and not by the clock: one that is weeks ahead has duties
+    /// recorded in its slots, but gets none submitted.
+    present: Arc<AtomicU64>,
     keep_bytes: u64,
     committer: Option<Arc<dyn Committer>>,
 }
@@ -61,7 +65,7 @@ impl DutyLog {
     }
 
     fn bounded(journal: Arc<JournalDb>, keep_bytes: u64) -> Self {
-        Self { journal, size: Arc::default(), keep_bytes, committer: None }
+        Self { journal, size: Arc::default(), present: Arc::default(), keep_bytes, committer: None }
     }
 
     /// Has every write of records committed by `committer`.
@@ -92,6 +96,12 @@ impl DutyLog {
         self.journal.was_migrated()
     }
 
+    /// Why the journal takes no writes now. It resumes by itself when the disk works.
+    #[must_use]
+    pub fn failure(&self) -> Option<String> {
+        self.journal.failure()
+    }
+
     /// Writes records, replacing older ones of the same duties, and removes what is too old. Durable when it returns.
     ///
     /// # Errors
@@ -103,14 +113,16 @@ impl DutyLog {
             Some(size) => size,
             None => self.count()?,
         };
-        // What fails on the way is counted again at the next write.
-        *known = None;
+        // A commit that fails changes nothing.
+        *known = Some(size);
         let mut rows = BTreeMap::new();
         let records: Vec<&DutyRecord> = records.into_iter().collect();
         for record in &records {
             rows.insert(key(record), serde_json::to_vec(record).map_err(LogError::Encode)?);
         }
-        let newest = rows.last_key_value().and_then(|(key, _)| slot_of(key));
+        for record in records.iter().filter(|record| record.outcome == Outcome::Submitted) {
+            self.present.fetch_max(record.slot.get(), Ordering::Relaxed);
+        }
         let mut batch = Batch::new();
         for (key, value) in rows {
             let replaced = self.journal.get(JournalTable::Duties, &key)?;
@@ -118,7 +130,7 @@ impl DutyLog {
             batch.put(JournalTable::Duties, key, value);
         }
         // One expired slot per write bounds the work. A duty is written at least twice, so a backlog shrinks.
-        if let Some(expired) = newest.and_then(|slot| slot.get().checked_sub(Self::KEEP_SLOTS))
+        if let Some(expired) = self.present.load(Ordering::Relaxed).checked_sub(Self::KEEP_SLOTS)
             && let Some(oldest) = self.oldest()?.filter(|oldest| oldest.get() <= expired)
         {
             size = self.drop_slot(oldest, size, &mut batch)?;
@@ -127,8 +139,7 @@ impl DutyLog {
             Some(committer) => committer.commit(batch, &records)?,
             None => drop(self.journal.commit(batch)?),
         }
-        *known = Some(self.drop_beyond(size)?);
-        Ok(())
+        self.drop_beyond(known.insert(size))
     }
 
     /// Bytes of all records.
@@ -141,16 +152,17 @@ impl DutyLog {
         Ok(size)
     }
 
-    /// Removes the oldest slots until the records are within the bound again. Returns what is left.
-    fn drop_beyond(&self, mut size: u64) -> Result<u64, LogError> {
-        while size > self.keep_bytes
+    /// Removes the oldest slots until the records are within the bound again, and keeps `size` true.
+    fn drop_beyond(&self, size: &mut u64) -> Result<(), LogError> {
+        while *size > self.keep_bytes
             && let Some(oldest) = self.oldest()?
         {
             let mut batch = Batch::new();
-            size = self.drop_slot(oldest, size, &mut batch)?;
+            let left = self.drop_slot(oldest, *size, &mut batch)?;
             self.journal.commit(batch)?;
+            *size = left;
         }
-        Ok(size)
+        Ok(())
     }
 
     fn oldest(&self) -> Result<Option<Slot>, LogError> {
@@ -287,6 +299,10 @@ mod tests {
         DutyRecord::open(Epoch(slot / 32), CommitteeId([3; 32]), &duty).unwrap()
     }
 
+    fn submitted(slot: u64) -> DutyRecord {
+        DutyRecord { outcome: Outcome::Submitted, ..record(slot, 1) }
+    }
+
     fn journal(folder: &Path) -> Arc<JournalDb> {
         Arc::new(JournalDb::open(folder).unwrap())
     }
@@ -320,10 +336,22 @@ mod tests {
         let folder = tempfile::tempdir().unwrap();
         let log = DutyLog::new(Arc::new(JournalDb::open(folder.path()).unwrap()));
         log.write(&[record(5, 1), record(6, 1)]).unwrap();
-        log.write(&[record(5 + DutyLog::KEEP_SLOTS, 1)]).unwrap();
+        log.write(&[submitted(5 + DutyLog::KEEP_SLOTS)]).unwrap();
         assert!(log.of_slot(Slot(5)).unwrap().is_empty());
         assert_eq!(log.of_slot(Slot(6)).unwrap().len(), 1);
     }
+
+    #[test]
+    fn a_clock_that_is_weeks_ahead_erases_nothing() {
+        let folder = tempfile::tempdir().unwrap();
+        let log = DutyLog::open(folder.path()).unwrap();
+        log.write(&[submitted(5), submitted(6)]).unwrap();
+        let ahead = record(2 * DutyLog::KEEP_SLOTS, 1);
+        log.write([&ahead]).unwrap();
+        log.write(&[DutyRecord { outcome: Outcome::Failed, ..ahead }]).unwrap();
+        assert_eq!(slots(&log, 0..10), [5, 6]);
+    }
+
     /// A node with few validators has duties in few slots, and one that was off has none.
     #[test]
     fn expired_slots_leave_although_later_slots_have_gaps() {
@@ -331,7 +359,7 @@ mod tests {
         let log = DutyLog::open(folder.path()).unwrap();
         log.write(&[record(5, 1), record(6, 1), record(30, 1)]).unwrap();
         for slot in 20..23 {
-            log.write(&[record(slot + DutyLog::KEEP_SLOTS, 1)]).unwrap();
+            log.write(&[submitted(slot + DutyLog::KEEP_SLOTS)]).unwrap();
         }
         assert_eq!(slots(&log, 0..40), [30]);
     }
