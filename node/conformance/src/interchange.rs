@@ -166,7 +166,7 @@ impl Keys {
         let secret = SecretKey::from_be_bytes(&[number; 32])?;
         let share = ArmShare { validator: key, share: secret.public_key().to_bytes(), secret };
         let signer = share.signer();
-        let floor = Floor { source: Epoch(0), target: Epoch(0), slot: Slot(0) };
+        let floor = Floor::known(Epoch(0), Epoch(0), Slot(0));
         vault.arm(vec![share], floor, Arming::Resume)?;
         self.signers.insert(key, signer);
         Ok(signer)

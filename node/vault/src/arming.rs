@@ -3,7 +3,7 @@
 use types::PublicKeyBytes;
 
 use crate::error::{ArmError, HistoryError};
-use crate::floor::Floor;
+use crate::floor::{Certainty, Floor};
 use crate::history::{self, Marks, MarksRow, Tables};
 use crate::keys::ArmShare;
 use crate::permit::Signer;
@@ -51,7 +51,8 @@ impl Vault {
         shares: impl Iterator<Item = (Signer, Floor)>,
         arming: Arming,
     ) -> Result<Vec<Marks>, HistoryError> {
-        self.history.transact(|transaction| {
+        let (floors, mut closed) = (&self.keys.floors, Vec::new());
+        let recorded = self.history.transact(|transaction| {
             let mut tables = Tables(transaction);
             let mut recorded = Vec::new();
             for (share, floor) in shares {
@@ -61,14 +62,22 @@ impl Vault {
                 // Other clients keep their history under the validator's key.
                 let imported = tables.marks(&share.validator)?.filter(|row| row.known_validator().is_none());
                 let marks = imported.map_or(marks, |row| marks.raised_to(row.marks));
-                let row = MarksRow { armed: true, validator: share.validator, marks };
+                let armed = kept.is_some() || floor.certainty == Certainty::Known;
+                if armed {
+                    closed.extend(floors.get(&share.share).map(|open| (share.share, open)));
+                } else {
+                    floors.open(share.share, floor);
+                }
+                let row = MarksRow { armed, validator: share.validator, marks };
                 if old != Some(row) {
                     tables.set_marks(&share.share, &row)?;
                 }
                 recorded.push(marks);
             }
-            Ok(recorded)
-        })
+            Ok::<_, HistoryError>(recorded)
+        })?;
+        floors.close(&closed);
+        Ok(recorded)
     }
 
     /// Notes the validator that each share was given to us for, in this order, in one transaction. A share belongs to its first validator for ever:
@@ -109,7 +118,8 @@ impl Vault {
         Ok(true)
     }
 
-    /// Raises the marks of every armed share to this floor. The others get a floor when they are armed.
+    /// Raises the marks of every armed share to this floor. The others get a floor when they are armed. An open source binds only shares whose
+    /// own floor is open: the others keep the source that they have.
     ///
     /// # Errors
     /// A failure of the history.
@@ -118,7 +128,13 @@ impl Vault {
         self.history.transact(|transaction| {
             let mut tables = Tables(transaction);
             for (share, _) in &shares {
-                let Some(row) = tables.marks(share)?.filter(|row| row.armed) else { continue };
+                let open = self.keys.floors.get(share);
+                let Some(row) = tables.marks(share)?.filter(|row| row.armed || open.is_some()) else {
+                    continue;
+                };
+                if let Some(Floor { certainty, .. }) = open {
+                    self.keys.floors.open(*share, Floor { certainty, ..floor });
+                }
                 let marks = floor.raise(Some(row.marks));
                 if marks != row.marks {
                     tables.set_marks(share, &MarksRow { marks, ..row })?;
@@ -134,6 +150,7 @@ impl Vault {
     /// A failure of the history. The secrets are gone all the same.
     pub fn disarm(&self, signers: &[Signer]) -> Result<(), HistoryError> {
         let unused: Vec<&Signer> = signers.iter().filter(|signer| self.keys.release(**signer)).collect();
+        unused.iter().for_each(|signer| self.keys.floors.remove(&signer.share));
         if let Some(remote) = &self.remote {
             unused.iter().for_each(|signer| remote.release(**signer));
         }

@@ -36,7 +36,7 @@ struct Share {
 
 impl Share {
     const fn floor(&self) -> Floor {
-        Floor { source: self.source, target: self.target, slot: self.slot }
+        Floor::known(self.source, self.target, self.slot)
     }
 }
 

@@ -14,8 +14,8 @@ pub enum Refused {
     /// The history knows nothing of the share, so nothing can be excluded.
     #[error("the signing history holds no record of the share")]
     NoRecord,
-    /// The history failed for this share: it signs nothing more until the node is started again.
-    #[error("the signing history failed for this share: it is stopped until the node is started again")]
+    /// The history failed for this share: it signs nothing until the history takes writes again.
+    #[error("the signing history failed for this share: it is stopped until the history takes writes again")]
     Stopped,
     /// The standby group has not confirmed the record.
     #[error("fenced: this machine is not the active one of its standby group")]
@@ -96,6 +96,12 @@ pub enum HistoryError {
 }
 
 impl HistoryError {
+    /// True when trying again later may help.
+    #[must_use]
+    pub fn may_pass(&self) -> bool {
+        if let Self::Store(error) = self { error.may_pass() } else { !self.operator_must_decide() }
+    }
+
     /// True when trying again cannot help and a person must choose (exit code 3 of the commands).
     #[must_use]
     pub const fn operator_must_decide(&self) -> bool {

@@ -16,9 +16,8 @@
 //!
 //! # Why it is safe
 //!
-//! *The previous operators stop in time.* An operator signs nothing slashable for a slot that begins more than one epoch's time
-//! after the last block it applied. One that does not know of the move has applied no block as late as that of the move, in `r`: its last slot begins less than an
-//! epoch's time after it, so in `r + 1` at the latest. Both times are compared by slot, not by anybody's present, so a clock that is wrong or a
+//! *The previous operators stop in time.* One that has not applied the block of the move, in `r`, signs nothing slashable for a slot
+//! after `r + 1` (`decisions/0044-moved-validators.md`). Both times are compared by slot, not by anybody's present, so a clock that is wrong or a
 //! signature that comes late changes nothing. Before genesis nobody signs, so a share that is assigned then does not wait.
 //!
 //! Let `(s', t')` be any vote that was signed elsewhere, by the share or by those operators, and `(s, t)` any vote after arming; `t' <= f < t`.
@@ -36,6 +35,12 @@
 //! The last case rests on the old vote having been an honest one: signed for a source that was justified in blocks which
 //! a synced node has. A node that is not synced when the share is armed may have missed them, so then the plain rule holds. What remains is a fork
 //! that justified an epoch in blocks withheld from us while a quorum voted on it, and an execution chain that loses the blocks of more than an epoch.
+//!
+//! # What is not known is not stored
+//!
+//! No mark is ever lowered, so a mark that was guessed would stay. While `j` is not known the floor is [`Certainty::OpenSource`]: the plain rule holds,
+//! in memory only, until a synced node tells `j`. A later `j` is no lower, so the argument above holds for it. While `e` is not known the floor is
+//! [`Certainty::OpenTime`]: the share signs nothing. In both cases the share's row is stored as disarmed, so a restart gives it the floor of that later moment.
 //!
 //! # Why not the plain rule alone
 //!
@@ -57,16 +62,44 @@ pub struct Floor {
     pub target: Epoch,
     /// Below every slot of a later block.
     pub slot: Slot,
+    /// How much of it is known.
+    pub certainty: Certainty,
+}
+
+/// How much of a floor is known. [`crate::Vault::settle`] completes it.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Certainty {
+    /// All of it.
+    Known,
+    /// The justified epoch is not known. The source is that of the plain rule, and is not stored.
+    OpenSource,
+    /// The present is not known. Target and slot are only what the block that gave us the share demands, and the share signs nothing.
+    OpenTime,
 }
 
 impl Floor {
+    /// A floor of which everything is known.
+    #[must_use]
+    pub const fn known(source: Epoch, target: Epoch, slot: Slot) -> Self {
+        Self { source, target, slot, certainty: Certainty::Known }
+    }
+
+    /// The floor of a share whose present is not known. `since` is the epoch of the block that gave it to us, if one did just now.
+    #[must_use]
+    pub fn waiting(network: &NetworkRules, since: Option<Epoch>) -> Self {
+        let (target, slot) =
+            since.map(Epoch::next).map(|waits| (waits, network.last_slot(waits))).unwrap_or_default();
+        Self { source: Epoch(0), target, slot, certainty: Certainty::OpenTime }
+    }
+
     /// The floor at `slot` of `epoch`. `justified` is the justified epoch of our own beacon node, `None` when it is not
     /// synced or does not answer.
     #[must_use]
     pub fn now(epoch: Epoch, slot: Slot, justified: Option<Epoch>) -> Self {
         let plain = epoch.saturating_sub(1);
         let source = justified.map_or(plain, |justified| justified.min(plain));
-        Self { source, target: epoch, slot }
+        let certainty = if justified.is_some() { Certainty::Known } else { Certainty::OpenSource };
+        Self { source, target: epoch, slot, certainty }
     }
 
     /// The floor at slot `now` of a share that a block of epoch `since` gave us: the operators who had the validator before may sign until the end
@@ -78,9 +111,10 @@ impl Floor {
         Self::now(epoch, now.max(network.last_slot(waits)), justified)
     }
 
-    /// The marks of a share with this floor, each the higher of old and new.
+    /// The marks to be stored for a share with this floor, each the higher of old and new.
     pub(crate) fn raise(self, old: Option<Marks>) -> Marks {
-        let Self { source, target, slot } = self;
+        let Self { source, target, slot, certainty } = self;
+        let source = if certainty == Certainty::Known { source } else { Epoch(0) };
         old.unwrap_or_default().raised_to(Marks { source, target, slot })
     }
 }
@@ -91,6 +125,15 @@ mod tests {
 
     use super::Floor;
     use crate::rules::{attestation, is_slashable_pair};
+
+    /// The marks that a share is held to: what is stored of the floor, and what stays open.
+    fn in_force(floor: Floor) -> Marks {
+        let (open, share) = (crate::open_floors::OpenFloors::default(), types::PublicKeyBytes([1; 48]));
+        if floor.certainty != Certainty::Known {
+            open.open(share, floor);
+        }
+        open.over(&share, floor.raise(None))
+    }
 
     #[test]
     fn the_source_follows_a_synced_node_downwards_only() {
@@ -109,7 +152,7 @@ mod tests {
         let mut compared = 0;
         for (epoch, justified, synced) in situations() {
             let known = synced.then_some(Epoch(justified));
-            let marks = Floor::now(Epoch(epoch), Slot(0), known).raise(None);
+            let marks = in_force(Floor::now(Epoch(epoch), Slot(0), known));
             for earlier in votes().filter(|(source, target)| {
                 // No target of the future, source before target, and justified as a synced node knows it.
                 source < target && target.get() <= epoch && (!synced || source.get() <= justified)
@@ -177,7 +220,7 @@ mod tests {
                 for synced in [false, true] {
                     let known = synced.then(|| in_epoch(Epoch(armed)));
                     let now = network.first_slot(Epoch(armed));
-                    let marks = Floor::assigned(&network, Epoch(moved), now, known).raise(None);
+                    let marks = in_force(Floor::assigned(&network, Epoch(moved), now, known));
                     let old = votes().filter(|(source, target)| {
                         source < target && target.get() <= moved + 1 && *source <= in_epoch(*target)
                     });

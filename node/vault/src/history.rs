@@ -211,16 +211,18 @@ impl Tables<'_, '_> {
     }
 
     /// Records that consensus begins at `slot`, unless it began at this slot or a later one before. Returns the slot that
-    /// stands in the way.
+    /// stands in the way. A record beyond `reach` was made by a wrong clock, and is replaced.
     pub(crate) fn start(
         &mut self,
         committee: &CommitteeId,
         role: RunnerRole,
         slot: Slot,
+        reach: Slot,
     ) -> Result<Option<Slot>, HistoryError> {
         let key = started_key(committee, role);
         if let Some(last) = self.slot(HistoryTable::Started, &key)?
             && slot <= last
+            && last <= reach
         {
             return Ok(Some(last));
         }

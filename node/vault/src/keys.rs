@@ -7,6 +7,8 @@ use crypto::bls::SecretKey;
 use types::PublicKeyBytes;
 
 use crate::error::Refused;
+use crate::floor::Certainty;
+use crate::open_floors::OpenFloors;
 use crate::permit::Signer;
 
 /// A decrypted share on its way into the vault.
@@ -39,6 +41,7 @@ struct Held {
 #[derive(Default)]
 pub(crate) struct KeyRing {
     held: RwLock<HashMap<PublicKeyBytes, Held>>,
+    pub floors: OpenFloors,
 }
 
 impl KeyRing {
@@ -89,13 +92,13 @@ impl KeyRing {
         if entry.stopped {
             return Err(Refused::Stopped);
         }
-        if !entry.validators.contains(&signer.validator) {
+        if !entry.validators.contains(&signer.validator) || self.floors.is_waiting(&signer.share) {
             return Err(Refused::NotArmed);
         }
         Ok(entry.secret.clone())
     }
 
-    /// Stops shares: they sign nothing more in this process.
+    /// Stops shares: they sign nothing until [`Self::resume`].
     pub(crate) fn stop(&self, shares: impl IntoIterator<Item = PublicKeyBytes>) {
         let mut held = self.write();
         for share in shares {
@@ -105,6 +108,14 @@ impl KeyRing {
         }
     }
 
+    /// Lets stopped shares sign again. Those that were released meanwhile leave.
+    pub(crate) fn resume(&self) {
+        self.write().retain(|_, entry| {
+            entry.stopped = false;
+            !entry.validators.is_empty()
+        });
+    }
+
     /// Shares that are stopped.
     pub(crate) fn stopped(&self) -> Vec<PublicKeyBytes> {
         self.read().iter().filter(|(_, held)| held.stopped).map(|(share, _)| *share).collect()
@@ -112,7 +123,8 @@ impl KeyRing {
 
     /// Shares that can sign.
     pub(crate) fn ready(&self) -> usize {
-        self.read().values().filter(|held| !held.stopped && !held.validators.is_empty()).count()
+        let held = self.read().values().filter(|held| !held.stopped && !held.validators.is_empty()).count();
+        held.saturating_sub(self.floors.count(Certainty::OpenTime))
     }
 
     // The lock is held for plain map operations that do not panic half-way.

@@ -12,7 +12,7 @@
 //!    See [`rules`].
 //! 4. **A missing record refuses.** A share signs only after it was armed with a floor ([`floor`]), durably.
 //! 5. **A failed write stops the signer.** Shares whose record could not be written sign nothing more, slashable or not,
-//!    until the node is started again: [`Refused::Stopped`], and [`Vault::stopped`] makes the readiness red.
+//!    until [`Vault::recover`] has verified the history: [`Refused::Stopped`], and [`Vault::stopped`] makes the readiness red.
 //! 6. **Consensus is recorded too.** [`Vault::begin_consensus`] records the slot before the first own message of it; a node that
 //!    restarts does not take part twice in the consensus of one slot.
 //! 7. **An exit needs a request.** It cannot be taken back, so it is signed only while the history holds the owner's request for
@@ -47,7 +47,9 @@ pub mod interchange;
 mod keys;
 mod last_slot;
 mod object;
+mod open_floors;
 mod permit;
+mod recovery;
 mod remote;
 mod request;
 pub mod rules;
@@ -59,7 +61,7 @@ pub use arming::Arming;
 pub use backup::HistoryBackup;
 pub use error::{ArmError, HistoryError, Refused};
 pub use exits::{ExitError, MAX_PENDING, PendingExit};
-pub use floor::Floor;
+pub use floor::{Certainty, Floor};
 pub use history::Marks;
 pub use keys::ArmShare;
 pub use object::{Object, ObjectRequest};

@@ -84,6 +84,20 @@ impl ServedVault {
         self.keys.stopped().len()
     }
 
+    /// As [`Vault::failure`].
+    #[must_use]
+    pub fn failure(&self) -> Option<String> {
+        self.history.failure()
+    }
+
+    /// As [`Vault::recover`].
+    ///
+    /// # Errors
+    /// As [`Vault::recover`].
+    pub fn recover(&self) -> Result<(), HistoryError> {
+        crate::recovery::recover(&self.history, &self.keys)
+    }
+
     /// Drops the secret of a share. Its history stays as it is, because another node may still need the share and load it again.
     pub fn unload(&self, signer: Signer) {
         self.keys.release(signer);
@@ -116,11 +130,11 @@ impl Session {
                 loads.room = left;
             }
             // No honest mark is higher, and a higher one would silence the share for good.
-            let mut floor = Floor {
-                source: claimed.source.min(epoch),
-                target: claimed.target.min(epoch.next()),
-                slot: claimed.slot.min(network.last_slot(epoch.next())),
-            };
+            let mut floor = Floor::known(
+                claimed.source.min(epoch),
+                claimed.target.min(epoch.next()),
+                claimed.slot.min(network.last_slot(epoch.next())),
+            );
             if !row.is_some_and(|row| row.armed) {
                 (floor.target, floor.slot) = (floor.target.max(epoch), floor.slot.max(now));
             }

@@ -97,6 +97,7 @@ impl Vault {
                 return Err(Refused::TargetNotOfSlot { target: data.target.epoch, slot: data.slot });
             }
             let (source, target) = (data.source.epoch, data.target.epoch);
+            self.keys.floors.check_source(&request.signer.share, source)?;
             let root = roots.of(&Message::Vote(*data));
             Ok(Checked { signer: request.signer, what: Vote { source, target, root } })
         });
@@ -201,10 +202,23 @@ impl Vault {
         committees: &[(CommitteeId, RunnerRole)],
         slot: Slot,
     ) -> Result<Vec<Consensus>, HistoryError> {
+        self.begin_consensus_within(committees, slot, Slot(u64::MAX))
+    }
+
+    /// As [`Vault::begin_consensus`], but a record of a slot after `reach` does not count: a clock that was far off once must not silence a committee.
+    ///
+    /// # Errors
+    /// As [`Vault::begin_consensus`].
+    pub fn begin_consensus_within(
+        &self,
+        committees: &[(CommitteeId, RunnerRole)],
+        slot: Slot,
+        reach: Slot,
+    ) -> Result<Vec<Consensus>, HistoryError> {
         self.history.transact(|transaction| {
             let mut tables = Tables(transaction);
             let mut begin = |(committee, role): &(CommitteeId, RunnerRole)| {
-                let last = tables.start(committee, *role, slot)?;
+                let last = tables.start(committee, *role, slot, reach)?;
                 Ok(last.map_or(Consensus::Started, |last| Consensus::AlreadyStarted { last }))
             };
             let answers = committees.iter().map(&mut begin).collect::<Result<Vec<_>, HistoryError>>()?;
@@ -224,9 +238,17 @@ impl Vault {
     /// # Errors
     /// A failure of the history.
     pub fn last_consensus(&self) -> Result<Option<Slot>, HistoryError> {
+        self.last_consensus_within(Slot(u64::MAX))
+    }
+
+    /// As [`Vault::last_consensus`], without the records of slots after `reach`.
+    ///
+    /// # Errors
+    /// A failure of the history.
+    pub fn last_consensus_within(&self, reach: Slot) -> Result<Option<Slot>, HistoryError> {
         let mut last = None;
         self.history.visit(HistoryTable::Started, &[], |_, value| {
-            last = last.max(Some(started_slot(value)?));
+            last = last.max(Some(started_slot(value)?).filter(|slot| *slot <= reach));
             Ok::<(), HistoryError>(())
         })?;
         Ok(last)
@@ -244,12 +266,13 @@ impl Vault {
         stored_slot(&self.history, HistoryTable::Started, &started_key(&committee, role))
     }
 
-    /// The marks of shares as they are on disk, for value checks; `None` where the history knows nothing.
+    /// The marks of shares, their open floors included, for value checks; `None` where the history knows nothing.
     ///
     /// # Errors
     /// A failure of the history.
     pub fn marks(&self, shares: &[PublicKeyBytes]) -> Result<Vec<Option<Marks>>, HistoryError> {
-        shares.iter().map(|share| Ok(self.marks_row(share)?.map(|row| row.marks))).collect()
+        let marks = |share| Ok(self.marks_row(share)?.map(|row| self.keys.floors.over(share, row.marks)));
+        shares.iter().map(marks).collect()
     }
 
     /// What the history has of a share.
@@ -258,7 +281,7 @@ impl Vault {
         stored.map(|bytes| MarksRow::decode(&bytes)).transpose()
     }
 
-    /// Shares whose record could not be written; they sign nothing more.
+    /// Shares whose record could not be written; they sign nothing until [`Vault::recover`] has succeeded.
     #[must_use]
     pub fn stopped(&self) -> Vec<PublicKeyBytes> {
         self.keys.stopped()
@@ -342,7 +365,7 @@ impl Vault {
     ) -> Vec<Result<Permit, Refused>> {
         let shares = checked.iter().flatten().map(|asked| asked.signer.share);
         self.keys.stop(shares.clone());
-        tracing::error!(%error, shares = shares.count(), "the signing history failed: these shares are stopped");
+        tracing::error!(%error, shares = shares.count(), "the signing history failed: these shares are stopped until it takes writes again");
         refuse(checked, Refused::Stopped)
     }
 

@@ -35,7 +35,7 @@ use vault::{
 const SIZES: [(u32, u8); 3] = [(100, 3), (1_000, 31), (3_000, 93)];
 const ROUNDS: u64 = 200;
 /// The shares were armed long ago, so that each round can have an epoch of its own.
-const FLOOR: Floor = Floor { source: Epoch(0), target: Epoch(0), slot: Slot(0) };
+const FLOOR: Floor = Floor::known(Epoch(0), Epoch(0), Slot(0));
 
 const SIGNER: Tls<'_> = Tls {
     authorities: include_str!("../../../signer/certificates/ca.pem"),

@@ -74,7 +74,7 @@ fn history() -> Vec<(&'static str, Vec<Row>)> {
         let validator = types::PublicKeyBytes([number; 48]);
         ArmShare { validator, share: secret.public_key().to_bytes(), secret }
     };
-    let floor = Floor { source: Epoch(9), target: Epoch(10), slot: Slot(320) };
+    let floor = Floor::known(Epoch(9), Epoch(10), Slot(320));
     vault.arm((1..=3).map(share).collect(), floor, Arming::Anew).unwrap();
     for number in 1..=2 {
         let signer = share(number).signer();

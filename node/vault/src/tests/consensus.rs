@@ -63,3 +63,16 @@ fn the_last_slot_outlasts_a_restart_and_goes_back_only_from_far_ahead() {
         assert_eq!(open(folder.path()).last_slot().unwrap(), Some(Slot(last)));
     }
 }
+
+#[test]
+fn a_record_beyond_reach_silences_no_committee() {
+    let folder = tempfile::tempdir().unwrap();
+    let vault = super::open(folder.path());
+    let speakers = [(CommitteeId([1; 32]), RunnerRole::Committee)];
+    let begin = |slot, reach| vault.begin_consensus_within(&speakers, Slot(slot), Slot(reach)).unwrap()[0];
+    assert_eq!(begin(400, 464), Consensus::Started);
+    assert_eq!(begin(336, 400), Consensus::AlreadyStarted { last: Slot(400) });
+    assert_eq!(vault.last_consensus_within(Slot(399)).unwrap(), None);
+    assert_eq!(begin(100, 164), Consensus::Started);
+    assert_eq!(begin(100, 164), Consensus::AlreadyStarted { last: Slot(100) });
+}

@@ -6,6 +6,7 @@ mod gloas;
 mod interchange;
 mod moved;
 mod objects;
+mod open_floors;
 mod permits;
 mod signing;
 mod stopping;
@@ -66,7 +67,7 @@ fn signer(number: u8) -> Signer {
 }
 
 fn floor(source: u64, target: u64) -> Floor {
-    Floor { source: Epoch(source), target: Epoch(target), slot: Slot(target * 32) }
+    Floor::known(Epoch(source), Epoch(target), Slot(target * 32))
 }
 
 /// A vault with shares 1 to `count` armed at the floor (9, 10).

@@ -1,0 +1,119 @@
+//! What is not known of a floor holds in memory and is never stored.
+
+use types::{Epoch, Root, Slot};
+
+use super::{LATE, chain, open, share, signer, vote};
+use crate::{Arming, Certainty, Floor, Refused, Vault, interchange};
+
+/// Epoch 120 of a chain that justified epoch 10 last, which nobody has told.
+fn unknown() -> Floor {
+    Floor::now(Epoch(120), Slot(120 * 32), None)
+}
+
+fn permits(vault: &Vault, source: u64, target: u64) -> bool {
+    vault.permit_attestations(LATE, &[vote(1, source, target, 1)])[0].is_ok()
+}
+
+fn stored_source(vault: &Vault) -> Epoch {
+    assert_eq!(interchange::show(vault.history()).unwrap().len(), 1);
+    vault.marks_row(&signer(1).share).unwrap().unwrap().marks.source
+}
+
+#[test]
+fn the_plain_rule_holds_until_the_justified_epoch_is_told() {
+    let folder = tempfile::tempdir().unwrap();
+    let vault = open(folder.path());
+    vault.arm(vec![share(1)], unknown(), Arming::Anew).unwrap();
+    vault.settle(None, None).unwrap();
+    assert!(!permits(&vault, 118, 121));
+    assert_eq!(vault.marks(&[signer(1).share]).unwrap()[0].unwrap().source, Epoch(119));
+    assert_eq!(stored_source(&vault), Epoch(0));
+
+    vault.settle(None, Some(Epoch(10))).unwrap();
+    assert_eq!((stored_source(&vault), vault.open_floors(Certainty::OpenSource)), (Epoch(10), 0));
+    assert!(!permits(&vault, 9, 121) && !permits(&vault, 10, 120));
+    assert!(permits(&vault, 10, 121));
+    assert!(vault.are_armed(&[signer(1).share]).unwrap());
+}
+
+#[test]
+fn a_vote_under_the_plain_rule_closes_the_floor() {
+    let folder = tempfile::tempdir().unwrap();
+    let vault = open(folder.path());
+    vault.arm(vec![share(1)], unknown(), Arming::Anew).unwrap();
+    assert!(permits(&vault, 120, 121));
+    vault.settle(None, None).unwrap();
+    assert!(vault.are_armed(&[signer(1).share]).unwrap());
+    assert!(!permits(&vault, 10, 122));
+}
+
+#[test]
+fn a_restart_does_not_take_an_open_floor_for_none() {
+    let folder = tempfile::tempdir().unwrap();
+    open(folder.path()).arm(vec![share(1)], unknown(), Arming::Anew).unwrap();
+    let vault = open(folder.path());
+    vault.arm(vec![share(1)], Floor::now(Epoch(121), Slot(121 * 32), None), Arming::Resume).unwrap();
+    assert!(!permits(&vault, 119, 122));
+}
+
+#[test]
+fn what_a_share_has_signed_outlasts_an_open_floor() {
+    let folder = tempfile::tempdir().unwrap();
+    let vault = super::armed(folder.path(), 1);
+    assert!(permits(&vault, 50, 51));
+    vault.arm(vec![share(1)], unknown(), Arming::Anew).unwrap();
+    vault.settle(None, Some(Epoch(10))).unwrap();
+    assert!(!permits(&vault, 10, 121));
+}
+
+#[test]
+fn a_takeover_raises_an_open_floor() {
+    let folder = tempfile::tempdir().unwrap();
+    let vault = open(folder.path());
+    vault.arm(vec![share(1)], unknown(), Arming::Resume).unwrap();
+    vault.raise_all(Floor::now(Epoch(122), Slot(122 * 32), None)).unwrap();
+    assert!(!permits(&vault, 120, 123));
+    vault.settle(None, Some(Epoch(10))).unwrap();
+    assert!(!permits(&vault, 10, 122) && permits(&vault, 10, 123));
+}
+
+#[test]
+fn a_share_that_waits_for_the_time_signs_nothing_and_its_wait_survives_a_restart() {
+    let folder = tempfile::tempdir().unwrap();
+    let waiting = Floor::waiting(&chain(7).network, Some(Epoch(120)));
+    let vault = open(folder.path());
+    vault.arm(vec![share(1)], waiting, Arming::Anew).unwrap();
+    vault.settle(None, Some(Epoch(10))).unwrap();
+    assert_eq!((vault.ready(), vault.open_floors(Certainty::OpenTime)), (0, 1));
+    assert!(!permits(&vault, 10, 200));
+    assert_eq!(vault.sign_sync_messages(LATE, Root::ZERO, &[signer(1)]), [Err(Refused::NotArmed)]);
+    drop(vault);
+
+    let vault = open(folder.path());
+    vault
+        .arm(vec![share(1)], Floor::now(Epoch(120), Slot(120 * 32), Some(Epoch(10))), Arming::Resume)
+        .unwrap();
+    assert!(!permits(&vault, 10, 121) && permits(&vault, 10, 122));
+}
+
+#[test]
+fn a_share_that_waited_gets_the_floor_of_the_moment_when_the_wait_ends() {
+    let folder = tempfile::tempdir().unwrap();
+    let vault = open(folder.path());
+    vault.arm(vec![share(1)], Floor::waiting(&chain(7).network, Some(Epoch(120))), Arming::Anew).unwrap();
+    vault.settle(Some((Epoch(130), Slot(130 * 32))), None).unwrap();
+    assert_eq!(vault.ready(), 1);
+    assert!(!permits(&vault, 128, 131), "the source is still open");
+    vault.settle(None, Some(Epoch(10))).unwrap();
+    assert!(!permits(&vault, 10, 130) && permits(&vault, 10, 131));
+}
+
+#[test]
+fn a_share_that_was_disarmed_is_not_armed_by_a_late_answer() {
+    let folder = tempfile::tempdir().unwrap();
+    let vault = open(folder.path());
+    vault.arm(vec![share(1)], unknown(), Arming::Anew).unwrap();
+    vault.disarm(&[signer(1)]).unwrap();
+    vault.settle(None, Some(Epoch(10))).unwrap();
+    assert!(!vault.are_armed(&[signer(1).share]).unwrap());
+}
