@@ -15,13 +15,18 @@ pub enum Withheld {
     /// The registry is not recent enough: the validator may have other operators by now.
     #[error("the registry is too old")]
     RegistryTooOld,
+    /// The own beacon nodes know the head only as optimistic: no execution client has verified it.
+    #[error("the head is not verified")]
+    HeadUnverified,
 }
 
 impl Withheld {
     /// What a duty failed for when this signature was missing.
-    pub(crate) const fn reason(self) -> FailureReason {
+    #[must_use]
+    pub const fn reason(self) -> FailureReason {
         match self {
             Self::Refused => FailureReason::SigningRefused,
+            Self::HeadUnverified => FailureReason::HeadUnverified,
             Self::Doppelganger => FailureReason::Doppelganger,
             Self::RegistryTooOld => FailureReason::RegistryTooOld,
         }
@@ -31,7 +36,7 @@ impl Withheld {
     #[must_use]
     pub const fn warning(self) -> Option<Warning> {
         match self {
-            Self::Refused => None,
+            Self::Refused | Self::HeadUnverified => None,
             Self::Doppelganger => Some(Warning::UnderObservation),
             Self::RegistryTooOld => Some(Warning::RegistryLag),
         }

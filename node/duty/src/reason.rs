@@ -105,6 +105,8 @@ pub enum FailureReason {
     Doppelganger,
     /// The contract was not read for too long: the validator may have other operators by now, so the own signature was withheld.
     RegistryTooOld,
+    /// The own beacon nodes know the head only as optimistic, so the own signature was withheld.
+    HeadUnverified,
     /// Fewer partial signatures than a quorum arrived.
     PartialSignaturesMissing,
     /// A quorum of partial signatures arrived, but too many of them are bad.
@@ -117,7 +119,7 @@ pub enum FailureReason {
 
 impl FailureReason {
     /// Every reason, for tables and tests.
-    pub const ALL: [Self; 21] = [
+    pub const ALL: [Self; 22] = [
         Self::NeverStarted,
         Self::NodeStopped,
         Self::CommitteeLeft,
@@ -135,6 +137,7 @@ impl FailureReason {
         Self::SigningRefused,
         Self::Doppelganger,
         Self::RegistryTooOld,
+        Self::HeadUnverified,
         Self::PartialSignaturesMissing,
         Self::PartialSignaturesInvalid,
         Self::SubmissionRefused,
@@ -157,10 +160,19 @@ impl FailureReason {
             | Self::NotDecided
             | Self::DecidedValueRefused
             | Self::NotInDecidedValue => DutyPhase::Consensus,
-            Self::SigningRefused | Self::Doppelganger | Self::RegistryTooOld => DutyPhase::Vault,
+            Self::SigningRefused | Self::Doppelganger | Self::RegistryTooOld | Self::HeadUnverified => {
+                DutyPhase::Vault
+            }
             Self::PartialSignaturesMissing | Self::PartialSignaturesInvalid => DutyPhase::PostConsensus,
             Self::SubmissionRefused | Self::SubmissionUnanswered => DutyPhase::Submission,
         }
+    }
+
+    /// Whether the cause lies with this node: its machine, its clients or its signing history.
+    #[must_use]
+    pub const fn is_own(self) -> bool {
+        matches!(self.phase(), DutyPhase::Beacon | DutyPhase::Vault | DutyPhase::Submission)
+            || matches!(self, Self::NeverStarted | Self::OwnValueRefused | Self::DecidedValueRefused)
     }
 
     /// The name used in records, metrics and documentation.
@@ -184,6 +196,7 @@ impl FailureReason {
             Self::SigningRefused => "signing_refused",
             Self::Doppelganger => "doppelganger",
             Self::RegistryTooOld => "registry_too_old",
+            Self::HeadUnverified => "head_unverified",
             Self::PartialSignaturesMissing => "partial_signatures_missing",
             Self::PartialSignaturesInvalid => "partial_signatures_invalid",
             Self::SubmissionRefused => "submission_refused",
@@ -242,6 +255,9 @@ impl FailureReason {
             Self::RegistryTooOld => {
                 "This node had not read the contract for too long: the validator may have other operators by now, so this node did not sign."
             }
+            Self::HeadUnverified => {
+                "The committee decided on a block that no execution client of this node has verified, so this node did not sign."
+            }
             Self::PartialSignaturesMissing => {
                 "The committee decided, but too few operators sent their partial signature afterwards."
             }
@@ -281,7 +297,10 @@ impl FailureReason {
                 "After a start this is what safety.doppelganger is for: wait until the validator was silent for two epochs, or its committee was seen at work. If it goes on, the validator is active elsewhere: find that copy and stop it."
             }
             Self::RegistryTooOld => {
-                "Look at your execution client: is it running, synced and reachable? Signing resumes by itself when it answers. A second one in execution.urls would have carried the duty."
+                "`capstan status` tells whether the execution client or the chain lacks blocks. Signing resumes by itself with the next block. If it was the client, a second one in execution.urls would have carried the duty."
+            }
+            Self::HeadUnverified => {
+                "Your beacon node is optimistic: wait until its execution client has synced. If that client is healthy, the block is invalid: contact the operator that led the round."
             }
             Self::PreSignaturesInvalid | Self::PartialSignaturesInvalid => {
                 "Contact the operators that are named: their share or their software is wrong. If this node is named, make sure that it runs the key it was registered with."
@@ -290,7 +309,7 @@ impl FailureReason {
                 "Look at your beacon node: is it running, synced, reachable, and fast enough? A second one in beacon.urls takes over when the first fails."
             }
             Self::OwnValueRefused => {
-                "Look at your beacon node: it serves an old or wrong view of the chain, or is on another fork than before."
+                "Look at your beacon node: it serves an old or wrong view of the chain, or is on another fork than before. If it is right, `capstan status` tells whether the signing history is ahead of the chain."
             }
             Self::NoProposal => {
                 "Look at who led the rounds and who was heard at all. If nobody was heard, this node is cut off: check its peers and its ports. Otherwise contact the operators that are missing."

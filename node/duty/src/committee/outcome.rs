@@ -8,6 +8,11 @@ use crate::reason::FailureReason;
 use crate::step::{Effect, End, Outcome};
 
 impl CommitteeRunner {
+    /// What each entry that has not ended would fail for if the duty expired now.
+    pub fn obstacles(&self) -> impl Iterator<Item = FailureReason> {
+        self.open.values().map(|open| self.reason(*open))
+    }
+
     pub(super) fn on_submitted(
         &mut self,
         objects: &[(ValidatorIndex, BeaconRole)],

@@ -62,6 +62,38 @@ pub enum ShareObject {
 }
 
 impl ShareObject {
+    /// The block that it votes for or builds on.
+    #[must_use]
+    pub fn head(&self) -> Option<Root> {
+        use types::preset::ByPreset::{Mainnet, Minimal};
+        Some(match self {
+            Self::Block(header) => header.parent_root,
+            Self::Aggregate(AggregateObject::Phase0(one)) => one.aggregate.data.beacon_block_root,
+            Self::Aggregate(AggregateObject::Electra(any)) => match &**any {
+                Mainnet(one) => one.aggregate.data.beacon_block_root,
+                Minimal(one) => one.aggregate.data.beacon_block_root,
+            },
+            Self::Aggregate(AggregateObject::Gloas(any)) => match &**any {
+                Mainnet(one) => one.aggregate.data.beacon_block_root,
+                Minimal(one) => one.aggregate.data.beacon_block_root,
+            },
+            Self::Contribution(any) => match &**any {
+                Mainnet(one) => one.contribution.beacon_block_root,
+                Minimal(one) => one.contribution.beacon_block_root,
+            },
+            // The payload of the slot's own block cannot have been verified before it is signed or voted on.
+            Self::Envelope(_)
+            | Self::PayloadAttestation(_)
+            | Self::Randao(_)
+            | Self::SlotSelection(_)
+            | Self::SyncSelection(_)
+            | Self::Registration(_)
+            | Self::Exit(_)
+            | Self::Preferences(_)
+            | Self::RequestAuth(_) => return None,
+        })
+    }
+
     /// Hash tree root of the object.
     #[must_use]
     pub fn root(&self) -> Root {
