@@ -7,8 +7,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::Context;
-use beacon::BeaconNodes;
-use operator::{Armory, Justified, Overview, unix_millis};
+use operator::{Armory, Overview, unix_millis};
 use tokio::task::spawn_blocking;
 use types::ChainRules;
 use vault::{HistoryBackup, Vault, interchange};
@@ -16,25 +15,10 @@ use vault::{HistoryBackup, Vault, interchange};
 /// After a silence this long the operator may have worked elsewhere. A node with one validator speaks at least every 13 minutes.
 const LONG_ABSENCE_MILLIS: u64 = 15 * 60 * 1_000;
 
-/// Checks an imported history, and lets a restored one wait for the synced beacon node that its floor needs. Call before shares are armed.
-pub(crate) async fn prepare(
-    vault: &Arc<Vault>,
-    beacon: &BeaconNodes,
-    justified: &Justified,
-    chain: &ChainRules,
-) -> anyhow::Result<()> {
+/// Checks an imported history. Call before shares are armed.
+pub(crate) async fn prepare(vault: &Arc<Vault>) -> anyhow::Result<()> {
     let vault = Arc::clone(vault);
-    let is_restored = spawn_blocking(move || {
-        refuse_future_import(&vault)?;
-        anyhow::Ok(vault.is_restored()? && HistoryBackup::of(vault.history())?.shares() > 0)
-    });
-    let is_restored = is_restored.await??;
-    while is_restored && justified.get().is_none() {
-        tracing::warn!("the restored node waits for a synced beacon node");
-        tokio::time::sleep(Duration::from_millis(chain.network.slot_millis())).await;
-        justified.refresh(beacon).await;
-    }
-    Ok(())
+    spawn_blocking(move || refuse_future_import(&vault)).await?
 }
 
 /// An import before the first start may not have known the chain's time. Importing the same marks again checks them and changes nothing.
@@ -65,8 +49,12 @@ impl Takeover {
         chain: &ChainRules,
     ) -> anyhow::Result<Option<Self>> {
         let asked = Arc::clone(&vault);
-        let (is_provisional, spoken) =
-            spawn_blocking(move || anyhow::Ok((asked.is_provisional()?, asked.last_consensus()?))).await??;
+        // A record that a clock far ahead has left says nothing of how long ago that was.
+        let reach = chain.slot_at(unix_millis().saturating_add(LONG_ABSENCE_MILLIS)).unwrap_or_default();
+        let (is_provisional, spoken) = spawn_blocking(move || {
+            anyhow::Ok((asked.is_provisional()?, asked.last_consensus_within(reach)?))
+        })
+        .await??;
         let silent_for = unix_millis().saturating_sub(chain.slot_start_millis(spoken.unwrap_or_default()));
         if !is_provisional && silent_for < LONG_ABSENCE_MILLIS {
             return Ok(None);
@@ -104,7 +92,7 @@ impl Takeover {
 
 #[cfg(test)]
 mod tests {
-    use operator::SlotClock;
+    use operator::{Justified, SlotClock};
     use store::HistoryDb;
     use types::rules::{BeaconGenesis, BeaconSpec};
     use types::{CommitteeId, NetworkRules, Root, RunnerRole};

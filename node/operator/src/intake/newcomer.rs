@@ -150,7 +150,8 @@ impl Search<'_> {
         let newcomer = self.newcomer;
         let (context, clock) = (&newcomer.context, &newcomer.context.clock);
         let used = newcomer.used.last(clock.slot()).unwrap_or_default();
-        context.identity.voice().begin(clock.slot().max(newcomer.spoken.max(used)));
+        let spoken = Some(newcomer.spoken).filter(|spoken| *spoken <= context.signer.reach());
+        context.identity.voice().begin(clock.slot().max(spoken.unwrap_or_default().max(used)));
         let next = clock.slot().next();
         let is_due = self.wait(clock.start_of(next)).await;
         let slot = clock.slot();
@@ -171,7 +172,11 @@ impl Search<'_> {
     async fn through(&mut self, slot: Slot) -> Found {
         let newcomer = self.newcomer;
         self.join_topics().await;
-        if !self.wait_until(slot, PEERS_BY, 0).await || !self.has_peer().await {
+        if !self.wait_until(slot, PEERS_BY, 0).await {
+            return Found::Nothing;
+        }
+        if !self.has_peer().await {
+            self.meet_known().await;
             return Found::Nothing;
         }
         let has_voice = !newcomer.committees().is_empty();
@@ -236,6 +241,16 @@ impl Search<'_> {
         }
         if let Err(error) = self.network.set_load(topics).await {
             tracing::debug!(%error, "the stranger's topics are not weighed");
+        }
+    }
+
+    /// Nobody dials a stranger, but peers may have found the node under its own name since the search began.
+    async fn meet_known(&self) {
+        if self.events.is_some()
+            && let Ok(known) = self.newcomer.context.network.known().await
+            && let Err(error) = self.network.meet(known).await
+        {
+            tracing::debug!(%error, "the known peers are not given to the search");
         }
     }
 

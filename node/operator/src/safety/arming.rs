@@ -2,7 +2,7 @@
 //!
 //! The floor is no better than the clock. With one that is ahead a share would refuse every vote until that time has come, and with one that is behind it
 //! would vote where it may have voted elsewhere. So the clock is held against the beacon nodes first ([`crate::safety::clock_check`]); while it
-//! may be ahead the registry's blocks wait. A share that a restart finds armed needs no floor, and does not wait for anything.
+//! is in doubt the new shares wait, and the registry goes on without them. A share that a restart finds armed needs no floor, and does not wait for anything.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -10,11 +10,11 @@ use std::time::Duration;
 
 use beacon::BeaconNodes;
 use registry::{ArmFailed, Armer, Arming, ExitRequest, HistoryMark, ShareKey, SharePlace, ShareToArm};
-use types::{ChainRules, Epoch, PublicKeyBytes, Slot};
-use vault::{ArmShare, EncryptedShare, ExitError, Floor, Signer, Vault};
+use types::{Epoch, PublicKeyBytes, Slot};
+use vault::{ArmShare, Certainty, EncryptedShare, ExitError, Floor, HistoryError, Signer, Vault};
 
 use crate::clock::{SlotClock, unix_millis};
-use crate::safety::clock_check::{ChainWitness, current_slot};
+use crate::safety::clock_check::{ChainWitness, ClockDoubt, current_slot, is_plausible};
 use crate::state::exits;
 
 /// No justified epoch is known.
@@ -37,22 +37,11 @@ impl Justified {
         Some(self.0.load(Ordering::Relaxed)).filter(|epoch| *epoch != UNKNOWN).map(Epoch)
     }
 
-    /// Asks once. A node that is not synced, or does not answer, leaves nothing known.
+    /// Asks once. Nodes that are not synced, or do not answer, leave nothing known.
     pub async fn refresh(&self, beacon: &BeaconNodes) {
-        let known = match (beacon.status().is_ready(), beacon.finality().await) {
-            (true, Ok(finality)) => finality.current_justified.epoch.get(),
-            (false, Ok(_)) | (_, Err(_)) => UNKNOWN,
-        };
-        self.0.store(known, Ordering::Relaxed);
-    }
-
-    /// Asks in every slot, for ever.
-    pub async fn follow(self, beacon: BeaconNodes, rules: Arc<ChainRules>) {
-        let slot = Duration::from_millis(rules.network.slot_millis());
-        loop {
-            self.refresh(&beacon).await;
-            tokio::time::sleep(slot).await;
-        }
+        let answer = beacon.justified().await;
+        let answer = answer.inspect_err(|error| tracing::debug!(%error, "the justified epoch is not known"));
+        self.0.store(answer.map_or(UNKNOWN, Epoch::get), Ordering::Relaxed);
     }
 }
 
@@ -76,6 +65,45 @@ impl Armory {
         Self { vault, clock, justified, witness: Box::new(witness) }
     }
 
+    /// Keeps the justified epoch up to date and [looks](Self::look), once a slot. Ends only when the history has failed in a way that cannot pass.
+    pub async fn follow(self: Arc<Self>, beacon: BeaconNodes) -> HistoryError {
+        let slot = Duration::from_millis(self.clock.rules().network.slot_millis());
+        let asking = async {
+            loop {
+                self.justified.refresh(&beacon).await;
+                tokio::time::sleep(slot).await;
+            }
+        };
+        // Apart, so that a beacon node that hangs does not hold up the recovery of the history.
+        let looking = async {
+            loop {
+                let armory = Arc::clone(&self);
+                match tokio::task::spawn_blocking(move || armory.look()).await {
+                    Ok(Err(error)) if !error.may_pass() => return error,
+                    Ok(Err(error)) => tracing::debug!(%error, "the signing history still fails"),
+                    Ok(Ok(())) | Err(_) => {}
+                }
+                tokio::time::sleep(slot).await;
+            }
+        };
+        tokio::select! {
+            error = asking => error,
+            error = looking => error,
+        }
+    }
+
+    /// Opens what can be opened by now: a history whose writes failed, and floors for which the time or the justified epoch was missing. Blocks.
+    ///
+    /// # Errors
+    /// The history fails.
+    pub fn look(&self) -> Result<(), HistoryError> {
+        self.vault.recover()?;
+        let is_waiting = self.vault.open_floors(Certainty::OpenTime) > 0;
+        let now = is_waiting.then(|| self.present(None).ok()).flatten();
+        let floor = now.map(|now| self.floor_without_history(now, None));
+        self.vault.settle(floor.map(|floor| (floor.target, floor.slot)), self.justified.get())
+    }
+
     /// Raises the marks of all armed shares to the floor of this moment, for a node that takes over from another copy of the operator.
     ///
     /// # Errors
@@ -84,10 +112,8 @@ impl Armory {
         if self.vault.ready() == 0 {
             return Ok(());
         }
-        let now = self.slot(&[], Arming::Anew)?;
-        // Without a justified epoch the source stays: a floor that is too high silences a share for as long as the chain justifies nothing.
-        let justified = self.justified.get().unwrap_or(Epoch(0));
-        Ok(self.vault.raise_all(self.floor_without_history(now, Some(justified)))?)
+        let now = self.present(None)?;
+        Ok(self.vault.raise_all(self.floor_without_history(now, self.justified.get()))?)
     }
 
     /// The floor of a share whose latest records are lost, or on another machine. They may hold the next block, signed with a clock that was ahead.
@@ -97,15 +123,23 @@ impl Armory {
         Floor::now(self.clock.rules().network.epoch_of(now), slot, justified)
     }
 
-    /// The current slot, once it is certain enough for these shares.
-    fn slot(&self, shares: &[ShareToArm], arming: Arming) -> Result<Slot, ArmFailed> {
-        let (rules, now) = (self.clock.rules(), unix_millis());
-        let places: Vec<_> = shares.iter().map(|share| share.place.share).collect();
-        if arming == Arming::Anew || !self.vault.are_armed(&places)? {
-            let last_block = shares.iter().filter_map(|share| share.since).max();
-            return Ok(current_slot(rules, now, last_block, &(self.witness)())?);
-        }
-        Ok(rules.slot_at(now).unwrap_or(Slot(0)))
+    /// The current slot, if it is certain enough. `last_block` is the time of the newest block that gives us a share.
+    fn present(&self, last_block: Option<u64>) -> Result<Slot, ClockDoubt> {
+        current_slot(self.clock.rules(), unix_millis(), last_block, &(self.witness)())
+    }
+
+    /// The floor of a share that waits until the clock is certain. None where its waiting period could not be stored without the clock.
+    fn waiting_floor(&self, since: Option<u64>, arming: Arming) -> Option<Floor> {
+        let rules = self.clock.rules();
+        let since = match arming {
+            Arming::Resume => None,
+            Arming::Anew => {
+                let time =
+                    since.filter(|time| is_plausible(rules, unix_millis(), *time, &(self.witness)()))?;
+                rules.epoch_at(time.saturating_mul(1_000))
+            }
+        };
+        Some(Floor::waiting(&rules.network, since))
     }
 
     fn floor(&self, now: Slot, since: Option<u64>, arming: Arming) -> Floor {
@@ -136,10 +170,14 @@ impl Armer for Armory {
     }
 
     fn arm(&self, shares: Vec<ShareToArm>, arming: Arming) -> Result<(), ArmFailed> {
-        let now = self.slot(&shares, arming)?;
+        let now = self.present(shares.iter().filter_map(|share| share.since).max());
         let (mut plain, mut encrypted) = (Vec::new(), Vec::new());
         for ShareToArm { place, secret, since } in shares {
-            let (SharePlace { validator, share }, floor) = (place, self.floor(now, since, arming));
+            let SharePlace { validator, share } = place;
+            let floor = match now {
+                Ok(now) => self.floor(now, since, arming),
+                Err(doubt) => self.waiting_floor(since, arming).ok_or(doubt)?,
+            };
             match secret {
                 ShareKey::Plain(secret) => plain.push((ArmShare { validator, share, secret }, floor)),
                 ShareKey::Encrypted(ciphertext) => {
@@ -156,6 +194,9 @@ impl Armer for Armory {
         }
         if !encrypted.is_empty() {
             self.vault.arm_encrypted(encrypted, how)?;
+        }
+        if let (Err(doubt), shares @ 1..) = (now, self.vault.open_floors(Certainty::OpenTime)) {
+            tracing::warn!(shares, "shares wait to be armed: {doubt}");
         }
         Ok(())
     }

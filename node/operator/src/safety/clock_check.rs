@@ -18,6 +18,9 @@ use crate::safety::clock_offset::ClockState;
 /// Epochs without any block before the clock is doubted. A share that is armed by a clock that is ahead by less is late by no more than that.
 const TOLERATED_EPOCHS: u64 = 8;
 
+/// What was recorded of a slot further ahead is disregarded, so no wrong clock or beacon node silences a node for longer.
+pub(crate) const REACH_EPOCHS: u64 = 2;
+
 /// Why the time is not certain enough; each says what to do.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub(crate) enum ClockDoubt {
@@ -81,6 +84,18 @@ pub(crate) fn dated_slot(rules: &ChainRules, now: u64, witness: &ChainWitness) -
     rules.slot_at(now.saturating_add(behind)).unwrap_or(Slot(0))
 }
 
+/// The latest slot of which a record counts: [`REACH_EPOCHS`] after the latest time that anybody tells.
+pub(crate) fn reach(rules: &ChainRules, now: u64, witness: &ChainWitness) -> Slot {
+    let told = dated_slot(rules, now, witness).max(witness.newest_block.unwrap_or_default());
+    told.saturating_add(REACH_EPOCHS.saturating_mul(rules.network.slots_per_epoch()))
+}
+
+/// Whether a block of this time, in Unix seconds, can have been made by now, by our clock or by the beacon nodes' newest block.
+pub(crate) fn is_plausible(rules: &ChainRules, now: u64, block_time: u64, witness: &ChainWitness) -> bool {
+    let known = rules.slot_at(now).max(witness.newest_block).unwrap_or_default();
+    rules.slot_at(block_time.saturating_mul(1_000)) <= Some(known.next())
+}
+
 /// The latest slots for which something slashable may be signed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct SigningHorizon {
@@ -101,6 +116,11 @@ impl SigningHorizon {
         let (own, end_of_epoch) = (slot_at(now), rules.network.last_slot(rules.network.epoch_of(chain)));
         Self { votes: own.min(end_of_epoch), blocks: own.min(chain.next()) }
     }
+
+    /// Whether a slot is so near that this node speaks in it. What it said of a later one, nobody would hear.
+    pub(crate) fn includes(self, slot: Slot) -> bool {
+        slot <= self.votes.max(self.blocks)
+    }
 }
 
 /// The current slot, by our clock (`now`, Unix milliseconds) and by those who know better. `last_block` is when the newest execution block was made that
@@ -119,7 +139,8 @@ pub(crate) fn current_slot(
     let dates = ClockState::default().after(&witness.clocks);
     let is_off = dates.is_beyond(Duration::from_millis(rules.network.slot_millis()));
     let ahead_millis = dates.ahead_millis.filter(|_| is_off).unwrap_or(0);
-    if ahead_millis > 0 {
+    // A block of this slot or the last proves our clock, whatever date a proxy writes.
+    if ahead_millis > 0 && head.next() < slot_at(now) {
         return Err(ClockDoubt::AheadOfDates { millis: ahead_millis.unsigned_abs() });
     }
     let given = last_block.map_or(Slot(0), |time| slot_at(time.saturating_mul(1_000)));

@@ -7,10 +7,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use types::{ChainRules, Slot};
 
-use crate::safety::clock_check::{ChainWitness, dated_slot};
-
-/// A slot further ahead of the clock is disregarded, so no wrong clock or beacon node silences a node for longer.
-const REACH_EPOCHS: u64 = 2;
+use crate::safety::clock_check::{ChainWitness, REACH_EPOCHS, dated_slot};
 
 /// Shared by its clones. By default it has no slots, for a standby group, whose claims do this job.
 #[derive(Clone, Default)]

@@ -28,7 +28,7 @@ struct Page<T> {
     duties: T,
 }
 
-/// The pages of the newest [`EPOCHS`] epochs.
+/// The pages of [`EPOCHS`] epochs, those nearest to the last one written: a clock that was ahead may have left pages of the far future.
 #[derive(Debug, Default)]
 struct Epochs<T>(BTreeMap<Epoch, Page<T>>);
 
@@ -36,7 +36,7 @@ impl<T> Epochs<T> {
     fn put(&mut self, epoch: Epoch, dependent_root: Root, asked: BTreeSet<ValidatorIndex>, duties: T) {
         self.0.insert(epoch, Page { dependent_root, is_stale: false, asked, duties });
         while u64::try_from(self.0.len()).unwrap_or(u64::MAX) > EPOCHS {
-            self.0.pop_first();
+            drop_farthest(&mut self.0, |other| other.get().abs_diff(epoch.get()));
         }
     }
 
@@ -53,6 +53,15 @@ impl<T> Epochs<T> {
     fn mark_stale(&mut self, epoch: Epoch, roots: &[Root]) -> bool {
         let page = self.0.get_mut(&epoch).filter(|page| !roots.contains(&page.dependent_root));
         page.is_some_and(|page| !std::mem::replace(&mut page.is_stale, true))
+    }
+}
+
+/// Drops the first page, or the last if that is further away.
+fn drop_farthest<K: Ord, T>(pages: &mut BTreeMap<K, T>, distance: impl Fn(&K) -> u64) {
+    if pages.keys().next_back().map(&distance) > pages.keys().next().map(&distance) {
+        pages.pop_last();
+    } else {
+        pages.pop_first();
     }
 }
 
@@ -184,13 +193,18 @@ impl DutyCache {
         duties.filter(|duty| duty.slot == slot).copied().collect()
     }
 
+    /// Whether anything is known of the sync committee of a period.
+    pub(crate) fn knows_period(&self, period: u64) -> bool {
+        self.read().periods.contains_key(&period)
+    }
+
     /// Writes the page of a sync committee period.
     pub(crate) fn put_period(&self, period: u64, asked: BTreeSet<ValidatorIndex>, duties: Vec<SyncDuty>) {
         let mut pages = self.write();
         let seated = duties.iter().map(|duty| duty.validator_index).collect();
         pages.periods.insert(period, PeriodPage { asked, seated, duties });
         while pages.periods.len() > PERIODS {
-            pages.periods.pop_first();
+            drop_farthest(&mut pages.periods, |other| other.abs_diff(period));
         }
     }
 

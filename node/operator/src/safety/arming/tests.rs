@@ -93,13 +93,34 @@ fn nothing_is_armed_by_a_clock_that_contradicts_the_chain() {
     assert_eq!((marks.target, marks.slot), (network.epoch_of(head), head));
 
     world.head.store(now.get() - 600, Ordering::Relaxed);
-    let refused = world.arm(1, world.time_of(now), Arming::Anew).unwrap_err().to_string();
-    assert!(refused.contains("either the clock is ahead"), "{refused}");
-    assert_eq!(world.marks(1), None);
-    // It is tried again, and all is well.
+    world.arm(1, world.time_of(Slot(3)), Arming::Anew).expect("the registry goes on");
+    world.armory.look().unwrap();
+    assert_eq!((world.vault.ready(), world.marks(1).unwrap().target), (1, Epoch(1)), "the share waits alone");
     world.head.store(now.get(), Ordering::Relaxed);
-    world.arm(1, world.time_of(now), Arming::Anew).unwrap();
-    assert!(world.marks(1).is_some());
+    world.armory.look().unwrap();
+    assert_eq!((world.vault.ready(), world.marks(1).unwrap().target), (2, network.epoch_of(now)));
+}
+
+#[test]
+fn a_waiting_period_that_is_not_known_is_not_stored() {
+    let world = World::new();
+    let now = world.clock.slot();
+    world.head.store(now.get() - 600, Ordering::Relaxed);
+    for since in [None, world.time_of(now.saturating_add(600))] {
+        let refused = world.arm(1, since, Arming::Anew).unwrap_err().to_string();
+        assert!(refused.contains("either the clock is ahead"), "{refused}");
+    }
+    assert_eq!(world.marks(1), None);
+}
+
+#[test]
+fn one_failed_question_for_the_justified_epoch_silences_no_share() {
+    let world = World::new();
+    world.armory.justified.0.store(UNKNOWN, Ordering::Relaxed);
+    world.arm(1, world.time_of(Slot(3)), Arming::Anew).unwrap();
+    world.armory.justified.0.store(5, Ordering::Relaxed);
+    world.armory.look().unwrap();
+    assert_eq!(world.marks(1).unwrap().source, Epoch(5));
 }
 
 #[test]
@@ -110,7 +131,8 @@ fn a_restart_waits_for_nothing_with_shares_that_are_armed() {
     world.head.store(0, Ordering::Relaxed);
     world.arm(1, None, Arming::Resume).unwrap();
     assert_eq!(world.marks(1), marks);
-    assert!(world.arm(2, None, Arming::Resume).is_err(), "one that the history does not know needs a floor");
+    world.arm(2, None, Arming::Resume).unwrap();
+    assert_eq!(world.vault.ready(), 1, "one that the history does not know needs a floor");
 }
 
 #[test]

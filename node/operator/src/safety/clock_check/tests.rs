@@ -82,3 +82,21 @@ fn a_clock_that_is_ahead_signs_no_further_than_a_floor_would_cover() {
     assert_eq!(horizon(1_020, 30), (1_023, 1_022));
     assert_eq!(horizon(1_024, 3_600), (1_024, 1_024), "the dates are wrong");
 }
+
+#[test]
+fn a_current_block_overrules_the_dates() {
+    assert_eq!(slot(1_000, Some(992), Some(1_000), Some(20_000)), Ok(1_000));
+    assert_eq!(slot(1_001, Some(992), Some(1_000), Some(3_600_000)), Ok(1_001));
+}
+
+#[test]
+fn nothing_is_said_in_a_slot_that_is_certainly_far_ahead() {
+    let rules = crate::schedule::plan::tests::chain();
+    let speaks = |head, ahead_millis: i64| {
+        let clocks = vec![ClockOffset { ahead_micros: ahead_millis * 1_000, error_micros: 5_000 }];
+        let witness = ChainWitness { newest_block: Some(Slot(head)), clocks };
+        SigningHorizon::at(&rules, rules.slot_start_millis(Slot(1_024)), &witness).includes(Slot(1_024))
+    };
+    assert!(speaks(1_000, 300), "a little ahead, as an epoch begins");
+    assert!(!speaks(724, 3_600_000));
+}

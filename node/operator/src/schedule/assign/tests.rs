@@ -122,7 +122,7 @@ impl World {
             keys.insert(ValidatorIndex(index), secret.public_key());
             for (operator, part) in operators.iter_mut().zip(parts) {
                 let share = part.secret.public_key().to_bytes();
-                let floor = Floor { source: Epoch(0), target: Epoch(0), slot: Slot(20) };
+                let floor = Floor::known(Epoch(0), Epoch(0), Slot(20));
                 let armed = ArmShare { validator: public_key, share, secret: part.secret };
                 operator.vault.arm(vec![armed], floor, vault::Arming::Anew).unwrap();
                 let own = OwnValidator {
