@@ -1,15 +1,42 @@
 //! The threads for cryptography. Nothing that takes more than some microseconds runs on the I/O threads.
 //!
-//! **Bound**: [`CryptoPool::QUEUE`] jobs wait or run at once. A further caller waits for a place, which delays only its own
+//! **Bound**: [`CryptoPool::QUEUE`] jobs of each [`Priority`] wait or run at once. A further caller waits for a place, which delays only its own
 //! committee.
 
+use std::collections::VecDeque;
 use std::num::NonZeroUsize;
 use std::panic::{AssertUnwindSafe, catch_unwind};
-use std::sync::Arc;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use tokio::runtime::{Builder, Runtime};
 use tokio::sync::{Semaphore, oneshot};
+use types::RunnerRole;
+
+/// Which work a free thread takes.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Priority {
+    /// Votes and blocks, and whatever holds up a committee's task.
+    First,
+    /// Only when nothing of that waits.
+    Later,
+}
+
+impl Priority {
+    /// Votes and blocks earn the income; an aggregate that is left out costs its validator nothing.
+    pub(crate) const fn of(role: RunnerRole) -> Self {
+        match role {
+            RunnerRole::Committee | RunnerRole::Proposer | RunnerRole::PayloadAttester => Self::First,
+            RunnerRole::Aggregator
+            | RunnerRole::SyncCommitteeContribution
+            | RunnerRole::AggregatorCommittee
+            | RunnerRole::ValidatorRegistration
+            | RunnerRole::VoluntaryExit
+            | RunnerRole::ProposerPreferences
+            | RunnerRole::Other(_) => Self::Later,
+        }
+    }
+}
 
 /// The work was lost: the node is stopping, or the work failed by a defect.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
@@ -27,14 +54,36 @@ pub struct CryptoPool {
     pub(crate) duties: Arc<Threads>,
     pub(crate) relay: Arc<Threads>,
     places: Arc<Semaphore>,
+    later_places: Arc<Semaphore>,
 }
 
-/// A fixed set of threads, first come first served: the blocking threads of a runtime that does nothing else. They sleep when idle.
+type Job = Box<dyn FnOnce() + Send>;
+
+/// The jobs that wait for a thread.
+#[derive(Default)]
+struct Waiting {
+    first: VecDeque<Job>,
+    later: VecDeque<Job>,
+}
+
+impl std::fmt::Debug for Waiting {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        write!(f, "{} first, {} later", self.first.len(), self.later.len())
+    }
+}
+
+// The lock is held for plain queue operations that do not panic half-way.
+fn lock(waiting: &Mutex<Waiting>) -> MutexGuard<'_, Waiting> {
+    waiting.lock().unwrap_or_else(PoisonError::into_inner)
+}
+
+/// A fixed set of threads, which take jobs by priority and then in order: the blocking threads of a runtime that does nothing else. They sleep when idle.
 /// Those of a pool for parallel loops would spin, as jobs come one by one here, thousands a minute.
 #[derive(Debug)]
 pub(crate) struct Threads {
     runtime: Option<Runtime>,
     count: usize,
+    waiting: Arc<Mutex<Waiting>>,
 }
 
 /// Idle threads stay.
@@ -47,12 +96,21 @@ impl Threads {
             .thread_keep_alive(FOR_EVER)
             .thread_name(name)
             .build()?;
-        Ok(Arc::new(Self { runtime: Some(runtime), count }))
+        Ok(Arc::new(Self { runtime: Some(runtime), count, waiting: Arc::default() }))
     }
 
     /// Starts a job; the caller bounds their number. A panic is logged: one message of a peer must not end the node.
-    pub(crate) fn spawn(&self, work: impl FnOnce() + Send + 'static) {
+    pub(crate) fn spawn(&self, priority: Priority, work: impl FnOnce() + Send + 'static) {
+        match priority {
+            Priority::First => lock(&self.waiting).first.push_back(Box::new(work)),
+            Priority::Later => lock(&self.waiting).later.push_back(Box::new(work)),
+        }
+        // One turn for each job; which job gets it is chosen when a thread is free.
+        let waiting = Arc::clone(&self.waiting);
         let guarded = move || {
+            let mut jobs = lock(&waiting);
+            let Some(work) = jobs.first.pop_front().or_else(|| jobs.later.pop_front()) else { return };
+            drop(jobs);
             if catch_unwind(AssertUnwindSafe(work)).is_err() {
                 tracing::error!(
                     "a piece of work on the crypto pool failed: this is a defect, please report it with the log"
@@ -93,6 +151,7 @@ impl CryptoPool {
             duties: Threads::start("crypto", cores)?,
             relay: Threads::start("crypto-relay", (cores / 2).max(1))?,
             places: Arc::new(Semaphore::new(Self::QUEUE)),
+            later_places: Arc::new(Semaphore::new(Self::QUEUE)),
         })
     }
 
@@ -104,9 +163,19 @@ impl CryptoPool {
         &self,
         work: impl FnOnce() -> T + Send + 'static,
     ) -> Result<T, PoolClosed> {
-        let place = Arc::clone(&self.places).acquire_owned().await.map_err(|_| PoolClosed)?;
+        self.run_at(Priority::First, work).await
+    }
+
+    /// As [`Self::run`], with a priority.
+    pub(crate) async fn run_at<T: Send + 'static>(
+        &self,
+        priority: Priority,
+        work: impl FnOnce() -> T + Send + 'static,
+    ) -> Result<T, PoolClosed> {
+        let places = if priority == Priority::First { &self.places } else { &self.later_places };
+        let place = Arc::clone(places).acquire_owned().await.map_err(|_| PoolClosed)?;
         let (answer, answered) = oneshot::channel();
-        self.duties.spawn(move || {
+        self.duties.spawn(priority, move || {
             let result = work();
             drop(place);
             // Nobody waits for the answer any more when the asking task was stopped.
@@ -119,6 +188,21 @@ impl CryptoPool {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_vote_overtakes_everything_that_can_wait() {
+        let threads = Threads::start("test", 1).unwrap();
+        let ((stall, stalled), (done, order)) =
+            (std::sync::mpsc::sync_channel::<()>(0), std::sync::mpsc::sync_channel(3));
+        threads.spawn(Priority::First, move || stalled.recv().unwrap_or_default());
+        for role in [RunnerRole::Aggregator, RunnerRole::SyncCommitteeContribution, RunnerRole::Committee] {
+            let done = done.clone();
+            threads.spawn(Priority::of(role), move || done.send(role).unwrap());
+        }
+        drop((stall, done));
+        let expected = [RunnerRole::Committee, RunnerRole::Aggregator, RunnerRole::SyncCommitteeContribution];
+        assert_eq!(order.iter().collect::<Vec<_>>(), expected);
+    }
 
     #[tokio::test]
     async fn work_runs_on_the_pool_and_comes_back() {

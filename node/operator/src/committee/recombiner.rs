@@ -7,7 +7,7 @@ use crypto::threshold::CoefficientCache;
 use duty::{CommitteeKeys, RecombineTask, Recombined, recombine_each};
 
 use crate::batching::gathered::Gathered;
-use crate::pool::CryptoPool;
+use crate::pool::{CryptoPool, Priority};
 
 /// Signatures of one duty to be put together, with the keys of its committee.
 pub(crate) type Parts = (Arc<CommitteeKeys>, Vec<RecombineTask>);
@@ -25,17 +25,22 @@ impl Recombiner {
         let patient = worker.clone();
         let gathered = Gathered::start(pause, move |all| {
             let worker = patient.clone();
-            async move { worker.recombine(all).await.unwrap_or_default() }
+            async move { worker.recombine(all, Priority::Later).await.unwrap_or_default() }
         });
         Self { worker, gathered }
     }
 
     /// The whole signatures of one duty; `None` while the node stops.
-    pub(crate) async fn recombine(&self, parts: Parts, can_wait: bool) -> Option<Vec<Recombined>> {
+    pub(crate) async fn recombine(
+        &self,
+        parts: Parts,
+        can_wait: bool,
+        priority: Priority,
+    ) -> Option<Vec<Recombined>> {
         if can_wait {
             self.gathered.ask(parts).await
         } else {
-            self.worker.recombine(vec![parts]).await?.pop()
+            self.worker.recombine(vec![parts], priority).await?.pop()
         }
     }
 }
@@ -48,7 +53,7 @@ struct Worker {
 
 impl Worker {
     /// The signatures of each duty, in their order; `None` while the node stops.
-    async fn recombine(&self, all: Vec<Parts>) -> Option<Vec<Vec<Recombined>>> {
+    async fn recombine(&self, all: Vec<Parts>, priority: Priority) -> Option<Vec<Vec<Recombined>>> {
         let mut cache = self.coefficients.take();
         let work = move || {
             let tasks: Vec<_> =
@@ -57,7 +62,7 @@ impl Worker {
             let results = all.iter().map(|(_, tasks)| made.by_ref().take(tasks.len()).collect()).collect();
             (results, cache)
         };
-        let (results, cache) = self.pool.run(work).await.ok()?;
+        let (results, cache) = self.pool.run_at(priority, work).await.ok()?;
         self.coefficients.give_back(cache);
         Some(results)
     }

@@ -1,5 +1,6 @@
-//! The gate between the network and the crypto pool. Messages about this operator's duties and those that it only relays have separate
-//! lanes, each with a [`FairQueue`] and threads of its own, so a flood of one kind never stops the other.
+//! The gate between the network and the crypto pool. Messages about this operator's votes and blocks, about its other duties, and those that it
+//! only relays have a lane each, with a [`FairQueue`]. The first goes before the second; the third has threads of its own, so a flood of one kind never
+//! stops the other.
 //!
 //! The lane is chosen from unverified bytes. A peer that lies about them gets its one turn among the peers in that lane.
 //!
@@ -11,7 +12,7 @@ use types::{MessageId, RunnerRole};
 use validation::claimed_id;
 
 use super::queue::{BOUNDS, FairQueue, ReachedBound};
-use crate::pool::{CryptoPool, Threads};
+use crate::pool::{CryptoPool, Priority, Threads};
 
 /// Messages about own duties that one job handles before it goes to the end of the pool's queue: about a millisecond.
 const BATCH: usize = 32;
@@ -35,6 +36,7 @@ pub trait MessageHandler: Send + Sync + 'static {
 pub struct Gate<P: MessageHandler> {
     handler: Arc<P>,
     own: Arc<Lane<P>>,
+    own_later: Arc<Lane<P>>,
     relayed: Arc<Lane<P>>,
 }
 
@@ -42,24 +44,30 @@ impl<P: MessageHandler> Gate<P> {
     /// A gate on this pool. To be called within the runtime.
     pub fn new(handler: P, pool: CryptoPool) -> Self {
         let handler = Arc::new(handler);
-        let lane = |threads, helps| {
+        let lane = |threads, priority, helps| {
             Arc::new(Lane {
                 handler: Arc::clone(&handler),
                 threads,
+                priority,
                 helps,
                 runtime: tokio::runtime::Handle::current(),
                 backlog: Mutex::new(Backlog { queue: FairQueue::new(BOUNDS), jobs: 0 }),
             })
         };
-        let own = lane(pool.duties, None);
-        Self { relayed: lane(pool.relay, Some(Arc::clone(&own))), own, handler }
+        let own = lane(Arc::clone(&pool.duties), Priority::First, None);
+        let own_later = lane(pool.duties, Priority::Later, None);
+        Self { relayed: lane(pool.relay, Priority::Later, Some(Arc::clone(&own))), own, own_later, handler }
     }
 
     /// Takes over a message that `peer` (its id) forwarded. Never waits.
     pub fn admit(&self, peer: &[u8], data: &[u8], message: P::Message) {
         let about = claimed_id(data);
-        let is_own = about.as_ref().is_some_and(|about| self.handler.is_own(about));
-        let lane = if is_own { &self.own } else { &self.relayed };
+        let own = about.as_ref().filter(|about| self.handler.is_own(about));
+        let lane = match own.map(|about| Priority::of(about.role())) {
+            Some(Priority::First) => &self.own,
+            Some(Priority::Later) => &self.own_later,
+            None => &self.relayed,
+        };
         let dropped = lane.backlog().queue.push(&peer.to_vec(), &about.map(Turn::of), data.len(), message);
         for (message, bound) in dropped {
             self.handler.dropped(message, bound);
@@ -86,7 +94,8 @@ impl Turn {
 struct Lane<P: MessageHandler> {
     handler: Arc<P>,
     threads: Arc<Threads>,
-    /// The lane of own duties, if this is the other one: a running thread reaches a message sooner than a sleeping one.
+    priority: Priority,
+    /// The lane of own votes and blocks, if this is the one that relays: a running thread reaches a message sooner than a sleeping one.
     helps: Option<Arc<Self>>,
     runtime: tokio::runtime::Handle,
     backlog: Mutex<Backlog<P::Message>>,
@@ -109,7 +118,7 @@ impl<P: MessageHandler> Lane<P> {
         backlog.jobs = backlog.jobs.saturating_add(1);
         drop(backlog);
         let job = Job(Arc::clone(self));
-        self.threads.spawn(move || job.run());
+        self.threads.spawn(self.priority, move || job.run());
     }
 
     /// Handles the message whose turn it is; false if none waits.

@@ -9,7 +9,7 @@
 //! brings the journal up to date; a lost last one costs that record, as the journal may.
 
 use std::collections::BTreeSet;
-use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
@@ -26,6 +26,8 @@ const QUEUE: usize = 4096;
 const BATCH: usize = 64;
 /// How long writes are collected.
 const PAUSE: Duration = Duration::from_secs(1);
+/// The same on a machine that is short of processor time: most records are then written once, not at each of their steps.
+const LONG_PAUSE: Duration = Duration::from_secs(12);
 
 /// Where records are written.
 pub(crate) trait Log: Clone + Send + Sync + 'static {
@@ -47,6 +49,7 @@ type Wakeup = Option<oneshot::Sender<()>>;
 struct Waiting {
     keys: Mutex<BTreeSet<(Slot, CommitteeId)>>,
     left_out: AtomicU64,
+    is_held_back: AtomicBool,
 }
 
 impl Waiting {
@@ -84,7 +87,8 @@ impl JournalWriter {
         tokio::spawn(async move {
             while let Some(mut asked) = wakeups.recv().await {
                 if asked.is_none() {
-                    asked = collect(&mut wakeups).await;
+                    let is_held_back = collected.is_held_back.load(Ordering::Relaxed);
+                    asked = collect(&mut wakeups, if is_held_back { LONG_PAUSE } else { PAUSE }).await;
                 }
                 if !write(&ledger, &log, &collected).await {
                     return;
@@ -114,15 +118,20 @@ impl JournalWriter {
         }
     }
 
+    /// Whether writes are to leave the processor to duties.
+    pub(crate) fn hold_back(&self, is_held_back: bool) {
+        self.waiting.is_held_back.store(is_held_back, Ordering::Relaxed);
+    }
+
     /// Writes that were left out.
     pub(crate) fn left_out(&self) -> u64 {
         self.waiting.left_out.load(Ordering::Relaxed)
     }
 }
 
-/// Lets [`PAUSE`] pass, unless somebody waits for the write.
-async fn collect(wakeups: &mut mpsc::Receiver<Wakeup>) -> Wakeup {
-    let end = Instant::now() + PAUSE;
+/// Lets a pause pass, unless somebody waits for the write.
+async fn collect(wakeups: &mut mpsc::Receiver<Wakeup>, pause: Duration) -> Wakeup {
+    let end = Instant::now() + pause;
     loop {
         match timeout_at(end, wakeups.recv()).await {
             Ok(Some(None)) => {}
@@ -142,7 +151,8 @@ async fn write(ledger: &Ledger, log: &impl Log, waiting: &Waiting) -> bool {
         match tokio::task::spawn_blocking(move || log.write(&records)).await {
             Ok(Ok(())) => {}
             Ok(Err(error @ LogError::Store(_))) => {
-                tracing::error!(%error, "the journal could not be written; trying again with the next duty");
+                // The journal itself tells when it fails and when it is back.
+                tracing::debug!(%error, "the journal could not be written; trying again with the next duty");
                 batch.iter().chain(batches.flatten()).for_each(|key| waiting.add(*key));
                 return true;
             }

@@ -99,6 +99,11 @@ impl Identity {
         &self.voice
     }
 
+    /// Whether signatures are made in this process.
+    pub(crate) const fn is_local(&self) -> bool {
+        matches!(self.key, OperatorKey::Local(_))
+    }
+
     /// Runs work that signs: on the crypto pool, unless it would only wait there for a remote signer and hold up the checking of gossip.
     pub(crate) async fn run<T: Send + 'static>(
         &self,
