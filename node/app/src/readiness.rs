@@ -2,18 +2,13 @@
 //! validator with a share that nobody can use, and an owner may let a cluster run dry.
 
 use api::Validator;
-use operator::{LIVENESS_FLAGS, Shortage};
 use registry::Problem;
 
-/// Committees that are named in one reason, and validators that are named in one note.
+/// Validators that are named in one note.
 const NAMED: usize = 3;
 
 /// Why a node that has just started does no duties yet.
 pub(crate) const SEARCHING: &str = "looking for another copy of this operator through one slot; this node does its duties from the next one on";
-
-/// Why a connected node still does no duties after that.
-const IN_VAIN: &str = "it is not sure that no other copy of this operator is at work, and until then no duties are done: none of \
-    the connected nodes passes on what the committees of this operator say";
 
 /// What is known of our operator on the contract.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -50,12 +45,15 @@ pub(crate) fn obstacles(
     conductor: Option<&operator::Status>,
     peers: usize,
 ) -> Vec<String> {
+    // At work, the registry's age tells whether a chain without blocks stops anything.
+    let problem =
+        problem.filter(|problem| conductor.is_none() || !matches!(problem, Problem::HeadStale { .. }));
     let mut why: Vec<String> = problem.map(registry_obstacle).into_iter().collect();
     // While the contract is not read to its head, nothing is known about a registration that is not seen yet.
     let unregistered = registration.obstacle().filter(|_| problem.is_none());
     match (unregistered, conductor) {
         (Some(unregistered), _) => why.push(unregistered.to_owned()),
-        (None, Some(conductor)) => why.extend(duty_obstacles(conductor, peers)),
+        (None, Some(conductor)) => why.extend(conductor.obstacles(peers)),
         (None, None) if problem.is_none() => why.push("the duties are being prepared".to_owned()),
         (None, None) => {}
     }
@@ -79,48 +77,6 @@ fn registry_obstacle(problem: &Problem) -> String {
     }
 }
 
-fn duty_obstacles(conductor: &operator::Status, peers: usize) -> Vec<String> {
-    let mut why = Vec::new();
-    if conductor.stopped_shares > 0 {
-        let count = conductor.stopped_shares;
-        why.push(format!(
-            "{count} shares stopped because the signing history could not be written; see the log, then restart"
-        ));
-    }
-    if !conductor.duties_known {
-        why.push("the duties of this epoch are not known yet".to_owned());
-    }
-    if let Some(open) = conductor.observation.filter(|open| open.watched > 0) {
-        why.push(format!(
-            "{} validators are under observation (safety.doppelganger) and sign nothing slashable yet; {} of them show life elsewhere or \
-             through their committee",
-            open.watched, open.alive
-        ));
-        if open.is_unanswered {
-            why.push(format!("no beacon node tells which validators show life: {LIVENESS_FLAGS}"));
-        }
-    }
-    why.extend(conductor.clock.obstacle());
-    why.extend(conductor.registry_age.problem());
-    // A node that searches for another copy of itself is not there under its own name yet.
-    let peers = conductor.searching.map_or(peers, |heard| peers.max(heard));
-    // Peers are sought by subnet. A node without validators is on none, and needs no peers.
-    if conductor.own_validators > 0 && peers == 0 {
-        why.push("no other operator's node is connected: check this machine's network, and that the ports of [p2p] are open to the outside".to_owned());
-    }
-    if conductor.own_validators > 0 && peers > 0 && conductor.searches_in_vain {
-        why.push(IN_VAIN.to_owned());
-    }
-    why.extend(shortages(conductor));
-    why
-}
-
-fn shortages(status: &operator::Status) -> impl Iterator<Item = String> {
-    let unnamed = status.shortages.len().saturating_sub(NAMED);
-    let more = (unnamed > 0).then(|| format!("{unnamed} more committees have no quorum"));
-    status.shortages.iter().take(NAMED).map(Shortage::to_string).chain(more)
-}
-
 /// What keeps an observer from seeing. A committee without a quorum does not: it is what the observer is there to tell.
 pub(crate) fn observer_obstacles(
     problem: Option<&Problem>,
@@ -135,7 +91,7 @@ pub(crate) fn observer_obstacles(
 pub(crate) fn observer_notes(observer: &operator::Status) -> impl Iterator<Item = String> {
     let none =
         (observer.own_validators == 0).then(|| "no validator on the contract fits [observer] yet".to_owned());
-    shortages(observer).chain(none)
+    observer.shortages().chain(none)
 }
 
 /// What an operator should know of the validators although the node is ready.
@@ -163,10 +119,11 @@ fn note(validators: &[Validator], state: &str) -> Option<String> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use operator::Observation;
+    use operator::{Observation, Shortage};
 
     fn ready() -> operator::Status {
-        let registry_age = operator::RegistryAge { seconds: Some(1), limit_seconds: 384 };
+        let registry_age =
+            operator::RegistryAge { seconds: Some(1), limit_seconds: 384, ..Default::default() };
         operator::Status {
             duties_known: true,
             own_validators: 2,

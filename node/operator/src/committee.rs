@@ -17,6 +17,7 @@ pub(crate) mod early;
 pub(crate) mod fetch;
 pub(crate) mod interpret;
 pub(crate) mod machine;
+pub(crate) mod outcomes;
 pub(crate) mod patience;
 pub(crate) mod portions;
 pub(crate) mod proposals;
@@ -43,6 +44,7 @@ use crate::clock::unix_micros;
 use crate::committee::context::Context;
 use crate::committee::early::{Early, MOST_VALIDATORS};
 use crate::committee::interpret::{Interpreter, Outgoing};
+use crate::committee::outcomes::FailedDuties;
 use crate::committee::patience::can_wait;
 use crate::committee::run::{Assignment, Run, RunId};
 use crate::committee::unfinished_exits::UnfinishedExits;
@@ -152,6 +154,7 @@ struct Committee {
     unread: Unread,
     /// Own messages that wait for the end of the batch of events: one for each event at most.
     outgoing: Vec<Outgoing>,
+    failed: FailedDuties,
 }
 
 /// Starts the task of a committee.
@@ -184,6 +187,7 @@ impl Committee {
             exits: UnfinishedExits::default(),
             unread,
             outgoing: Vec::new(),
+            failed: FailedDuties::default(),
         }
     }
 
@@ -209,6 +213,7 @@ impl Committee {
         for (id, message) in self.interpreter.broadcast(std::mem::take(&mut self.outgoing)).await {
             self.feed(id, Input::Message(message)).await;
         }
+        self.failed.log(self.id);
     }
 
     async fn handle(&mut self, event: CommitteeEvent) {
@@ -287,6 +292,12 @@ impl Committee {
 
     async fn tick(&mut self, slot: Slot) {
         let rules = Arc::clone(&self.context.clock.rules().network);
+        // Ticks come a third into the slot, and may skip slots.
+        for run in self.runs.values_mut().filter(|run| run.id.slot < slot) {
+            if let Some(reason) = run.late_vote() {
+                self.context.judge_vote(run.id.slot, self.id, End::Failed(reason));
+            }
+        }
         let is_over = |id: &&RunId| deadlines::is_over(&rules, id.role(), id.slot, slot);
         for id in self.runs.keys().filter(is_over).copied().collect::<Vec<_>>() {
             self.feed(id, Input::GiveUp).await;
@@ -323,6 +334,14 @@ impl Committee {
             for effect in step.effects {
                 run::note_effect(&self.context.ledger, &self.context.clock, run.scope, &effect);
                 log_outcome(id.slot, self.id, &effect);
+                if let Effect::Ended(outcome) = &effect {
+                    if let End::Failed(reason) = outcome.end {
+                        self.failed.add(id.slot, id.role(), reason, outcome.validator);
+                    }
+                    if run.is_first_word(outcome.end) {
+                        self.context.judge_vote(id.slot, self.id, outcome.end);
+                    }
+                }
                 has_news |= run.is_sign_only() && matches!(effect, Effect::Ended(_));
                 if id.role() == RunnerRole::VoluntaryExit
                     && let Effect::Broadcast(message) = &effect
@@ -367,10 +386,9 @@ fn log_outcome(slot: Slot, committee: CommitteeId, effect: &Effect) {
             End::NotSelected => {
                 tracing::trace!(%slot, validator = %outcome.validator, role = ?outcome.role, "not selected");
             }
-            End::Failed(reason) => tracing::warn!(
-                %slot, validator = %outcome.validator, role = ?outcome.role, %reason, room = reason.phase().name(),
-                "duty failed"
-            ),
+            End::Failed(reason) => {
+                tracing::debug!(%slot, validator = %outcome.validator, role = ?outcome.role, %reason, "not submitted");
+            }
         },
         Effect::BadPartialSignature { operator, validator } => {
             tracing::warn!(%slot, %committee, %operator, %validator, "an operator's partial signature does not verify");

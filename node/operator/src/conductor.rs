@@ -33,11 +33,12 @@ use crate::ledger::journal_writer::JournalWriter;
 use crate::ledger::{Ledger, settle};
 use crate::overview::Overview;
 use crate::pool::CryptoPool;
-use crate::safety::clock_check::ChainWitness;
+use crate::safety::clock_check::{ChainWitness, reach};
 use crate::safety::doppelganger::Watch;
 use crate::safety::freshness::Freshness;
 use crate::safety::guards::{Guards, Monitors};
 use crate::safety::identity::Identity;
+use crate::safety::lag;
 use crate::safety::second_copy::{Presence, SecondCopy};
 use crate::safety::used_slots::UsedSlots;
 use crate::schedule::Schedule;
@@ -148,13 +149,13 @@ impl Conductor {
             );
         }
         let clock = Arc::new(SlotClock::new(Arc::clone(&rules)));
+        let status = beacon.status();
+        let witness = ChainWitness::of(&status).without_minority_clocks(status.nodes.len());
         // What was said under a clock that was ahead is not another copy's.
-        let spoken = vault.last_consensus()?.unwrap_or(Slot(0));
+        let spoken = vault.last_consensus_within(reach(&rules, unix_millis(), &witness))?.unwrap_or(Slot(0));
         let used = if identity.own_slots().is_some() {
             UsedSlots::default()
         } else {
-            let status = beacon.status();
-            let witness = ChainWitness::of(&status).without_minority_clocks(status.nodes.len());
             UsedSlots::at_start(&rules, unix_millis(), &witness, vault.last_slot()?)
         };
         if safety.second_copy {
@@ -177,9 +178,12 @@ impl Conductor {
         ledger.continue_after(&log);
         let watch = Watch::new(safety.doppelganger);
         let guards = Arc::new(Guards::new(watch.clone()));
-        let freshness = Freshness::new(Arc::clone(&clock), registry, safety.registry_max_age);
-        let signer =
-            Signer::new(vault, Arc::clone(&clock), watch, freshness.clone()).with_time_of(beacon.clone());
+        let nodes = beacon.clone();
+        let freshness = Freshness::new(Arc::clone(&clock), registry, safety.registry_max_age)
+            .with_newest_block(move || ChainWitness::of(&nodes.status()).newest_block);
+        let signer = Signer::new(vault, Arc::clone(&clock), watch, freshness.clone())
+            .with_time_of(beacon.clone())
+            .with_pool(identity.is_local().then(|| pool.clone()));
         let (aggregates, contributions, registering) = together(&beacon, rules.network.slot_millis());
         let patience = patience(rules.network.slot_millis());
         let recombiner = Recombiner::start(pool.clone(), patience);
@@ -263,7 +267,7 @@ impl Conductor {
             context: Arc::clone(&context),
             duty_cache: Arc::clone(&duty_cache),
             routes: Arc::clone(&routes),
-            used,
+            used: used.clone(),
             heads: seen_heads,
             changes: FeeRecipientChanges::new(recipient_changes),
             preferences: BegunPreferences::of_journal(&log, &rules.network, clock.slot()),
@@ -300,8 +304,15 @@ impl Conductor {
             freshness: context.freshness.clone(),
             verdicts,
             drops: context.drops.clone(),
+            findings: ArcSwap::default(),
             signing: Some(Arc::clone(&context)),
         });
+        tasks.start("checkup", Arc::clone(&overview).check_up(Arc::clone(&context), used));
+        let Context { guards, pool, journal, .. } = &*context;
+        tasks.start(
+            "lag",
+            lag::measure(Arc::clone(guards), pool.clone(), journal.clone(), rules.network.slot_millis()),
+        );
         Ok(Self { context, overview, tasks })
     }
 

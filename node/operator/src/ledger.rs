@@ -70,6 +70,7 @@ struct Inner {
     whole_from: Option<Slot>,
     balance: Balance,
     figures: Figures,
+    failed_proposals: u64,
     /// Slots and committees whose records changed after they were last written to the journal.
     unwritten: BTreeSet<(Slot, CommitteeId)>,
 }
@@ -252,6 +253,26 @@ impl Ledger {
         }
     }
 
+    /// The other operators that a committee's vote is still waiting for.
+    pub(crate) fn awaited(&self, slot: Slot, committee: CommitteeId) -> Vec<OperatorId> {
+        let inner = self.lock();
+        let is_vote = |entry: &&Entry| {
+            entry.record.committee_id == committee && matches!(entry.record.role, DutyRole::Attester | DutyRole::SyncCommittee)
+        };
+        let Some(entry) = inner.slots.get(&slot).into_iter().flatten().find(is_vote) else { return Vec::new() };
+        let DutyRecord { operators, heard, micros, .. } = inner.full_record(entry);
+        let has_spoken = |operator: &OperatorId| match micros.decided {
+            Some(_) => heard.post_signatures.contains_key(operator),
+            None => heard.any_of(*operator),
+        };
+        operators.into_iter().filter(|operator| Some(*operator) != self.own && !has_spoken(operator)).collect()
+    }
+
+    /// Blocks that this operator was to propose, and that failed, since the node started.
+    pub(crate) fn failed_proposals(&self) -> u64 {
+        self.lock().failed_proposals
+    }
+
     /// The sums since the node started.
     #[must_use]
     pub fn balance(&self) -> Balance {
@@ -319,6 +340,12 @@ impl Inner {
                 balance.scheduled = balance.scheduled.saturating_sub(1);
                 balance.not_selected = balance.not_selected.saturating_add(1);
             }
+        }
+        if let (End::Failed(reason), DutyRole::Proposer, Some(_)) = (end, record.role, record.own_operator)
+            && reason != FailureReason::CommitteeLeft
+        {
+            self.failed_proposals = self.failed_proposals.saturating_add(1);
+            tracing::error!(%slot, %validator, %reason, "proposal failed: `capstan duty {slot}` tells why");
         }
         self.figures.end(&record);
         if !matches!(end, End::NotSelected) {

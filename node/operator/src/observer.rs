@@ -30,8 +30,10 @@ use crate::ledger::journal_writer::JournalWriter;
 use crate::ledger::{Ledger, settle};
 use crate::overview::Overview;
 use crate::pool::CryptoPool;
+use crate::safety::clock_check::ChainWitness;
 use crate::safety::freshness::Freshness;
 use crate::safety::guards::Monitors;
+use crate::safety::lag;
 use crate::schedule::head_events::HeadEvents;
 use crate::state::directory::Directory;
 use crate::state::duty_fetcher::DutyFetcher;
@@ -78,6 +80,8 @@ impl Observer {
         let directory = Arc::new(ArcSwap::new(directories.borrow().clone()));
         let ledger = Arc::new(Ledger::new(None, Arc::clone(&directory), Arc::clone(&clock)));
         ledger.continue_after(&log);
+        let nodes = beacon.clone();
+        let newest_block = move || ChainWitness::of(&nodes.status()).newest_block;
         let node = Arc::new(Overview {
             clock: Arc::clone(&clock),
             directory: Arc::clone(&directory),
@@ -87,9 +91,10 @@ impl Observer {
             journal: JournalWriter::start(Arc::clone(&ledger), log.clone()),
             log,
             guards: Arc::default(),
-            freshness: Freshness::new(Arc::clone(&clock), registry, None),
+            freshness: Freshness::new(Arc::clone(&clock), registry, None).with_newest_block(newest_block),
             verdicts: Verdicts::default(),
             drops: Drops::default(),
+            findings: ArcSwap::default(),
             signing: None,
         });
         let (bell, (heads, seen_heads)) = (Arc::new(Notify::new()), watch::channel(None));
@@ -130,6 +135,11 @@ impl Observer {
         tasks.start("registry follower", follow(Arc::clone(&node), network, bell, directories));
         tasks.start("duty fetcher", duties.run());
         tasks.start("beacon listener", head_events.run(beacon.subscribe()));
+        let slot_millis = node.clock.rules().network.slot_millis();
+        tasks.start(
+            "lag",
+            lag::measure(Arc::clone(&node.guards), pool.clone(), node.journal.clone(), slot_millis),
+        );
         tasks.start("gossip intake", handle_all(listener, pool, events));
         tasks.start("schedule", pending.run(beacon));
         tasks.start("inclusion tracker", tracker.run(seen_heads, node.journal.clone()));

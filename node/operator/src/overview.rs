@@ -1,5 +1,8 @@
 //! What a running node knows of its validators, their duties and gossip. Read-only.
 
+mod checkup;
+mod readiness;
+
 use std::collections::{HashMap, HashSet};
 use std::sync::Arc;
 
@@ -7,6 +10,7 @@ use arc_swap::ArcSwap;
 use journal::{DutyLog, DutyRecord, Figures, LogError};
 use types::{PublicKeyBytes, Slot};
 
+use self::checkup::Findings;
 use crate::clock::SlotClock;
 use crate::committee::context::Context;
 use crate::drops::Drops;
@@ -17,8 +21,10 @@ use crate::safety::clock_offset::ClockState;
 use crate::safety::doppelganger::Observation;
 use crate::safety::freshness::{Freshness, RegistryAge};
 use crate::safety::guards::Guards;
+use crate::safety::lag::Lag;
 use crate::safety::quorum_watch::Shortage;
 use crate::safety::registration_mismatch::Disagreement;
+use crate::safety::results::Results;
 use crate::safety::second_copy::Presence;
 use crate::state::condition::{self, Assigned, Condition};
 use crate::state::directory::Directory;
@@ -62,6 +68,28 @@ pub struct Status {
     pub disagreements: Vec<Disagreement>,
     /// Blocks of the own beacon node whose fees go to another address than the owner's.
     pub strange_blocks: u64,
+    /// How the latest votes went.
+    pub results: Results,
+    /// How long work waits for the processor.
+    pub lag: Lag,
+    /// Shares that are not armed until the clock is certain.
+    pub waiting_shares: usize,
+    /// Shares that are held to the plain floor until a beacon node tells the justified epoch.
+    pub open_sources: usize,
+    /// Shares whose marks are ahead of the chain, so that they refuse its votes.
+    pub blocked_shares: usize,
+    /// Validators of which it is not known whether they have duties.
+    pub unknown_validators: usize,
+    /// Why the last question for our validators failed.
+    pub validators_failure: Option<String>,
+    /// A kind of duty besides attestations that no beacon node gives.
+    pub unknown_duties: Option<&'static str>,
+    /// The slot up to which this operator is silent, because it spoke in it under a clock that was ahead.
+    pub silent_until: Option<Slot>,
+    /// Why the signing history takes no writes.
+    pub history_failure: Option<String>,
+    /// Proposals that failed since the node started.
+    pub failed_proposals: u64,
 }
 
 /// The state of a running node, for the API.
@@ -77,6 +105,7 @@ pub struct Overview {
     pub(crate) freshness: Freshness,
     pub(crate) verdicts: Verdicts,
     pub(crate) drops: Drops,
+    pub(crate) findings: ArcSwap<Findings>,
     /// `None` in a node that signs nothing.
     pub(crate) signing: Option<Arc<Context>>,
 }
@@ -93,15 +122,21 @@ impl Overview {
             Presence::AtWork => None,
         });
         let asked = self.statuses.own(&directory, |validator| validator.attests_in(epoch));
+        let (slot, signer) = (self.clock.slot(), self.signing.as_ref().map(|context| &context.signer));
+        let (findings, unknown_validators) =
+            (**self.findings.load(), self.statuses.unknown(&directory, epoch));
+        let validators_failure = self.statuses.failure();
+        // Anybody can register a validator, and the first question for it takes a moment.
+        let is_untold = unknown_validators > 0 && (asked.is_empty() || validators_failure.is_some());
         Status {
             known_validators: directory.known_validators(),
             own_validators: directory.own_validators().count(),
             searching,
             searches_in_vain: voice.is_some_and(|voice| voice.searches_in_vain()),
             ready_shares: self.signing.as_ref().map_or(0, |context| context.signer.ready()),
-            shortages: guards.quorums.shortages(&directory, self.clock.slot()),
+            shortages: guards.quorums.shortages(&directory, slot),
             stopped_shares: self.stopped().len(),
-            duties_known: asked.is_empty() || self.duty_cache.has_epoch(epoch, &asked),
+            duties_known: !is_untold && (asked.is_empty() || self.duty_cache.has_epoch(epoch, &asked)),
             balance: self.ledger.balance(),
             journal_writes_left_out: self.journal.left_out(),
             refusals: self.verdicts.refusals(),
@@ -111,6 +146,17 @@ impl Overview {
             clock: guards.clock(),
             disagreements: guards.disagreements.all(),
             strange_blocks: guards.strange_blocks(),
+            results: guards.results.at(slot, self.clock.rules().network.slots_per_epoch()),
+            lag: guards.lag(),
+            waiting_shares: signer.map_or(0, |signer| signer.waiting()),
+            open_sources: signer.map_or(0, |signer| signer.open_sources()),
+            blocked_shares: findings.blocked_shares,
+            unknown_validators,
+            validators_failure,
+            unknown_duties: findings.unknown_duties,
+            silent_until: findings.silent_until.filter(|until| *until >= slot),
+            history_failure: signer.and_then(|signer| signer.failure()),
+            failed_proposals: self.ledger.failed_proposals(),
         }
     }
 

@@ -64,6 +64,9 @@ const AWAY: u64 = 3;
 /// Why nothing is done in a slot.
 const SEARCHING: &str = "it was not sure that no other copy of this operator is at work";
 
+/// Why aggregates and contributions are left out.
+const OVERLOADED: &str = "the machine was overloaded, and votes and blocks go first";
+
 /// What speaks against our being the only copy still.
 #[derive(Debug, Default)]
 struct Doubt {
@@ -184,28 +187,54 @@ impl Schedule {
 
     /// A slot whose duties are not taken on, because the node slept through it or for what `why` says: they are scheduled, and have failed.
     async fn miss(&self, slot: Slot, why: Option<&str>) {
+        // A slot that our clock has invented would stand in the ledger as failed when it really comes.
+        if !self.context.signer.is_witnessed(slot) {
+            return;
+        }
         let snapshot = self.snapshot();
         let share_marks = self.share_marks(slot, &snapshot).await;
         for (committee, plan) in self.plan(slot, &snapshot, &share_marks) {
-            let ledger = &self.context.ledger;
-            let duties: Vec<_> = plan.duties().cloned().collect();
-            ledger.schedule(self.epoch_of(slot), committee, &duties);
-            for duty in &duties {
-                if let Some(why) = why {
-                    let name = (duty.validator_index, duty.role);
-                    ledger.note_one(slot, name, |record| record.note_answer(why));
-                }
-                let end = duty::End::Failed(FailureReason::NeverStarted);
-                ledger.end(slot, duty.validator_index, duty.role, end);
+            self.give_up(slot, committee, &plan.duties().cloned().collect::<Vec<_>>(), why);
+            // A cause that has a name stands in the status for as long as it lasts.
+            if why.is_none() && !plan.votes.is_empty() {
+                self.context.judge_vote(slot, committee, duty::End::Failed(FailureReason::NeverStarted));
             }
-            self.context.journal.write(slot, committee);
+        }
+    }
+
+    /// Records duties that are not taken on.
+    fn give_up(&self, slot: Slot, committee: CommitteeId, duties: &[ValidatorDuty], why: Option<&str>) {
+        let ledger = &self.context.ledger;
+        ledger.schedule(self.epoch_of(slot), committee, duties);
+        for duty in duties {
+            if let Some(why) = why {
+                let name = (duty.validator_index, duty.role);
+                ledger.note_one(slot, name, |record| record.note_answer(why));
+            }
+            let end = duty::End::Failed(FailureReason::NeverStarted);
+            ledger.end(slot, duty.validator_index, duty.role, end);
+        }
+        self.context.journal.write(slot, committee);
+    }
+
+    /// Leaves out aggregates and contributions while votes fail for want of processor time.
+    fn shed_load(&self, slot: Slot, plans: &mut BTreeMap<CommitteeId, Plan>) {
+        let (guards, network) = (&self.context.guards, &self.context.clock.rules().network);
+        if guards.lag().is_starved && guards.results.at(slot, network.slots_per_epoch()).failed_here > 0 {
+            for (committee, plan) in plans.iter_mut().filter(|(_, plan)| !plan.candidates.is_empty()) {
+                self.give_up(slot, *committee, &std::mem::take(&mut plan.candidates), Some(OVERLOADED));
+            }
         }
     }
 
     /// Gives every committee its duties, and the word to start to those that begin with the slot; returns the votes, which wait.
-    /// In a fork that this node cannot follow nobody gets any: what it signed would be invalid, or worse.
+    /// In a fork that this node cannot follow nobody gets any: what it signed would be invalid, or worse. Nor in a slot that the beacon nodes know to be
+    /// far ahead: nobody would listen, and the record of it would keep this node silent until then.
     pub(crate) async fn prepare(&mut self, slot: Slot) -> Vec<(Mailbox, RunId)> {
         let (mut votes, epoch) = (Vec::new(), self.epoch_of(slot));
+        if !self.context.signer.horizon().includes(slot) {
+            return votes;
+        }
         let forks = self.context.beacon.fork_notices();
         if let Some(fork) = forks.iter().find(|fork| fork.forbids(epoch)) {
             self.miss(slot, Some(&fork.to_string())).await;
@@ -214,6 +243,7 @@ impl Schedule {
         let snapshot = self.snapshot();
         let share_marks = self.share_marks(slot, &snapshot).await;
         let mut plans = self.plan(slot, &snapshot, &share_marks);
+        self.shed_load(slot, &mut plans);
         let changes = self.plan_changes(slot, &snapshot);
         for (committee, plan) in changes.into_iter().chain(self.plan_preferences(slot, &snapshot)) {
             plans.entry(committee).or_default().add(plan);

@@ -8,7 +8,9 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use duty::runner::{Fetch, Fetched, ShareRequest};
-use duty::{Effect, Input, OwnView, RecombineTask, SignRequest, Stage, Vote, Warning, Withheld};
+use duty::{
+    Effect, End, FailureReason, Input, OwnView, RecombineTask, SignRequest, Stage, Vote, Warning, Withheld,
+};
 use journal::RoundSpan;
 use network::PublishError;
 use tokio::sync::mpsc::WeakSender;
@@ -28,6 +30,7 @@ use crate::committee::patience::can_wait;
 use crate::committee::run::{Run, RunId, warn};
 use crate::committee::submit::{submit, submit_votes};
 use crate::ledger::scope::Scope;
+use crate::pool::Priority;
 use crate::safety::doppelganger::guarded;
 
 /// An own message that is not signed yet, and its duty.
@@ -118,11 +121,14 @@ impl Interpreter {
     }
 
     fn begin_consensus(&self, run: &Run) {
-        let (starts, speaker) = (self.context.starts.clone(), run.speaker());
-        self.answer_later(
-            run.id,
-            async move { Some(Input::ConsensusPermitted(starts.may_speak(speaker).await)) },
-        );
+        let (context, speaker, committee) = (Arc::clone(&self.context), run.speaker(), self.committee);
+        self.answer_later(run.id, async move {
+            let may_speak = context.starts.may_speak(speaker).await;
+            if !may_speak && speaker.role == RunnerRole::Committee {
+                context.judge_vote(speaker.slot, committee, End::Failed(FailureReason::SigningRefused));
+            }
+            Some(Input::ConsensusPermitted(may_speak))
+        });
     }
 
     /// Asks until an answer comes, or the duty has expired. When that takes long, what the node said earlier in the epoch is
@@ -276,8 +282,13 @@ impl Interpreter {
 
     fn sign_vote(&self, run: &Run, request: SignRequest) {
         let (context, signers, slot) = (Arc::clone(&self.context), Arc::clone(&run.signers), run.id.slot);
+        let committee = self.committee;
         self.answer_later(run.id, async move {
             let signed = context.signer.sign(signers, request).await;
+            // The others may complete the vote, but then they have no operator to spare.
+            if let Some(withheld) = signed.iter().find_map(|one| one.signature.err()) {
+                context.judge_vote(slot, committee, End::Failed(withheld.reason()));
+            }
             for one in &signed {
                 if let Some(warning) = one.signature.err().and_then(Withheld::warning) {
                     context.ledger.note_one(slot, (one.validator, one.role), |record| warn(record, warning));
@@ -321,11 +332,11 @@ impl Interpreter {
             Stage::Pre => vec![tasks],
             Stage::Post => by_root(tasks),
         };
-        let can_wait = can_wait(run.id.role(), stage);
+        let (can_wait, priority) = (can_wait(run.id.role(), stage), Priority::of(run.id.role()));
         for tasks in batches {
             let (context, keys) = (Arc::clone(&self.context), Arc::clone(&run.keys));
             self.answer_later(run.id, async move {
-                let results = context.recombiner.recombine((keys, tasks), can_wait).await?;
+                let results = context.recombiner.recombine((keys, tasks), can_wait, priority).await?;
                 Some(Input::Recombined { stage, results })
             });
         }

@@ -4,7 +4,7 @@ use std::collections::HashMap;
 use std::sync::Arc;
 
 use beacon::NodeId;
-use duty::{CommitteeKeys, Effect, End, Input, Milestone, Stage, Step, Warning};
+use duty::{CommitteeKeys, Effect, End, FailureReason, Input, Milestone, Stage, Step, Warning};
 use journal::{DutyRecord, StartCause};
 use tokio::task::AbortHandle;
 use types::beacon::ValidatorRegistration;
@@ -60,6 +60,8 @@ pub(crate) struct Run {
     pub head_source: Option<NodeId>,
     machine: Machine,
     timer: Option<AbortHandle>,
+    /// What was told of this vote so far: that something was submitted, that something failed or was late.
+    told: (bool, bool),
 }
 
 impl Run {
@@ -70,7 +72,7 @@ impl Run {
         let one = machine.entries().first().filter(|_| !role.is_committee_role());
         let validator = one.map(|duty| duty.validator_index);
         let scope = Scope { slot: id.slot, committee, role, validator };
-        Self { id, scope, keys, signers, head_source: None, machine, timer: None }
+        Self { id, scope, keys, signers, head_source: None, machine, timer: None, told: (false, false) }
     }
 
     /// Who speaks in the consensus of this duty.
@@ -106,6 +108,19 @@ impl Run {
     /// Whether every entry has its outcome, and nothing more is to come.
     pub(crate) fn has_ended(&self) -> bool {
         self.machine.has_ended()
+    }
+
+    /// Whether this is a vote, and the first of its validators to end in this way.
+    pub(crate) fn is_first_word(&mut self, end: End) -> bool {
+        let told = if end == End::Submitted { &mut self.told.0 } else { &mut self.told.1 };
+        matches!(self.machine, Machine::Vote(_)) && !std::mem::replace(told, true)
+    }
+
+    /// What a vote that should have ended by now is waiting for, once. A cause of this node's own comes first.
+    pub(crate) fn late_vote(&mut self) -> Option<FailureReason> {
+        let Machine::Vote(machine) = &self.machine else { return None };
+        let reason = machine.obstacles().max_by_key(|reason| reason.is_own())?;
+        self.is_first_word(End::Failed(reason)).then_some(reason)
     }
 
     /// Messages that found no place to wait.

@@ -2,6 +2,7 @@
 
 use std::collections::{HashMap, HashSet};
 use std::sync::Arc;
+use std::time::Duration;
 
 use beacon::BeaconNodes;
 use duty::runner::{AggregateObject, ShareObject, ShareRequest, ShareTask};
@@ -9,12 +10,17 @@ use duty::{SignRequest, Signed, SigningObject, SigningTask, Watermark, Withheld}
 use types::{
     BeaconRole, CommitteeId, Epoch, PublicKeyBytes, Root, RunnerRole, SignatureBytes, Slot, ValidatorIndex,
 };
-use vault::{AttestationRequest, BlockRequest, Consensus, Marks, Object, ObjectRequest, Vault};
+use vault::{AttestationRequest, BlockRequest, Certainty, Consensus, Marks, Object, ObjectRequest, Vault};
 
 use crate::clock::{SlotClock, unix_millis};
-use crate::safety::clock_check::{ChainWitness, SigningHorizon};
+use crate::pool::{CryptoPool, Priority};
+use crate::safety::clock_check::{self, ChainWitness, REACH_EPOCHS, SigningHorizon};
 use crate::safety::doppelganger::{Watch, guarded};
 use crate::safety::freshness::Freshness;
+
+/// How often in a slot, and how many times, a vote looks whether its head is verified by now: for a third of a slot.
+const LOOKS_A_SLOT: u64 = 120;
+const LOOKS: u64 = LOOKS_A_SLOT / 3;
 
 /// What shares had signed at one moment; nothing is permitted to a share that is not in it.
 #[derive(Debug, Default)]
@@ -24,6 +30,15 @@ impl ShareMarks {
     /// Whether a share may sign a vote with this target.
     pub(crate) fn may_vote(&self, share: PublicKeyBytes, target: Epoch) -> bool {
         self.0.get(&share).is_some_and(|marks| marks.target < target)
+    }
+
+    /// How many of the shares cannot sign a vote with this source, or none in the waiting period after this epoch.
+    pub(crate) fn blocked(&self, source: Option<Epoch>, epoch: Epoch) -> usize {
+        let is_blocked = |marks: &&Marks| {
+            marks.target > epoch.saturating_add(REACH_EPOCHS)
+                || source.is_some_and(|source| marks.source > source)
+        };
+        self.0.values().filter(is_blocked).count()
     }
 
     /// The highest slot that a share signed a block for; the last one there is for a share without a record, which signs nothing.
@@ -45,6 +60,8 @@ pub(crate) struct Signer {
     watch: Watch,
     freshness: Freshness,
     beacon: Option<BeaconNodes>,
+    /// Where signatures that can wait are made; none if a remote signer makes them.
+    pool: Option<CryptoPool>,
 }
 
 impl Signer {
@@ -55,17 +72,60 @@ impl Signer {
         watch: Watch,
         freshness: Freshness,
     ) -> Self {
-        Self { vault, clock, watch, freshness, beacon: None }
+        Self { vault, clock, watch, freshness, beacon: None, pool: None }
     }
 
-    /// Signs nothing slashable for a time that these beacon nodes know to be in the future.
+    /// Signs nothing slashable for a time that these beacon nodes know to be in the future, and nothing for a head that they have not verified.
     pub(crate) fn with_time_of(self, beacon: BeaconNodes) -> Self {
         Self { beacon: Some(beacon), ..self }
     }
 
-    fn horizon(&self) -> SigningHorizon {
-        let witness = self.beacon.as_ref().map(|beacon| ChainWitness::of(&beacon.status()));
-        SigningHorizon::at(self.clock.rules(), unix_millis(), &witness.unwrap_or_default())
+    /// Makes the signatures that can wait on this pool, behind the work of votes and blocks.
+    pub(crate) fn with_pool(self, pool: Option<CryptoPool>) -> Self {
+        Self { pool, ..self }
+    }
+
+    fn witness(&self) -> ChainWitness {
+        self.beacon.as_ref().map(|beacon| ChainWitness::of(&beacon.status())).unwrap_or_default()
+    }
+
+    pub(crate) fn horizon(&self) -> SigningHorizon {
+        SigningHorizon::at(self.clock.rules(), unix_millis(), &self.witness())
+    }
+
+    /// The latest slot of which a record of consensus counts.
+    pub(crate) fn reach(&self) -> Slot {
+        clock_check::reach(self.clock.rules(), unix_millis(), &self.witness())
+    }
+
+    /// Whether the chain shows that this slot has come or is near, so that it is no invention of our clock.
+    pub(crate) fn is_witnessed(&self, slot: Slot) -> bool {
+        let near = REACH_EPOCHS.saturating_mul(self.clock.rules().network.slots_per_epoch());
+        self.horizon().includes(slot)
+            && self.witness().newest_block.is_none_or(|block| slot <= block.saturating_add(near))
+    }
+
+    fn is_unverified(&self, head: Root) -> bool {
+        self.beacon.as_ref().is_some_and(|beacon| beacon.is_unverified(head))
+    }
+
+    /// Whether the head of a decided vote stays unverified. An optimistic node may tell of a block a moment before a healthy one has verified it.
+    async fn stays_unverified(&self, request: &SignRequest) -> bool {
+        let head = |task: &SigningTask| match task.object {
+            SigningObject::Attestation(data) => data.beacon_block_root,
+            SigningObject::SyncMessage(block) => block,
+        };
+        let Some(head) = request.tasks.first().map(head) else { return false };
+        for _ in 0..LOOKS {
+            if !self.is_unverified(head) {
+                return false;
+            }
+            tokio::time::sleep(Duration::from_millis(
+                self.clock.rules().network.slot_millis() / LOOKS_A_SLOT,
+            ))
+            .await;
+        }
+        true
     }
 
     /// Writes down that these speak in the consensus of a slot, in one write. Answers in their order; none if nothing could be written:
@@ -75,8 +135,9 @@ impl Signer {
         speakers: Vec<(CommitteeId, RunnerRole)>,
         slot: Slot,
     ) -> Vec<Consensus> {
-        let vault = Arc::clone(&self.vault);
-        let begun = tokio::task::spawn_blocking(move || vault.begin_consensus(&speakers, slot)).await;
+        let (vault, reach) = (Arc::clone(&self.vault), self.reach());
+        let begun =
+            tokio::task::spawn_blocking(move || vault.begin_consensus_within(&speakers, slot, reach)).await;
         match begun {
             Ok(Ok(answers)) => answers,
             Ok(Err(error)) => {
@@ -89,8 +150,9 @@ impl Signer {
 
     /// The last slots in whose votes this operator has spoken, in the order of the committees. None if the history is not readable.
     pub(crate) async fn last_votes(&self, committees: Vec<CommitteeId>) -> Vec<Option<Slot>> {
-        let vault = Arc::clone(&self.vault);
-        let last = move |id| vault.last_consensus_of(id, RunnerRole::Committee);
+        let (vault, reach) = (Arc::clone(&self.vault), self.reach());
+        let last =
+            move |id| Ok(vault.last_consensus_of(id, RunnerRole::Committee)?.filter(|slot| *slot <= reach));
         let read = move || committees.into_iter().map(last).collect::<Result<_, vault::HistoryError>>();
         match tokio::task::spawn_blocking(read).await {
             Ok(Ok(slots)) => slots,
@@ -103,7 +165,7 @@ impl Signer {
         }
     }
 
-    /// See [`Vault::record_slot`]. After a failure the history refuses every write, so no consensus begins and nothing slashable is signed.
+    /// See [`Vault::record_slot`]. After a failure the history refuses every write until it has recovered, so no consensus begins and nothing slashable is signed.
     pub(crate) async fn record_slot(&self, slot: Slot, reach: u64) {
         let vault = Arc::clone(&self.vault);
         if let Ok(Err(error)) = tokio::task::spawn_blocking(move || vault.record_slot(slot, reach)).await {
@@ -146,6 +208,21 @@ impl Signer {
         self.vault.ready()
     }
 
+    /// How many shares wait until the clock is certain.
+    pub(crate) fn waiting(&self) -> usize {
+        self.vault.open_floors(Certainty::OpenTime)
+    }
+
+    /// How many shares are held to the plain floor until a beacon node tells the justified epoch.
+    pub(crate) fn open_sources(&self) -> usize {
+        self.vault.open_floors(Certainty::OpenSource)
+    }
+
+    /// Why the history takes no writes at the moment.
+    pub(crate) fn failure(&self) -> Option<String> {
+        self.vault.failure()
+    }
+
     /// Shares that stopped because their record could not be written.
     pub(crate) fn stopped(&self) -> HashSet<PublicKeyBytes> {
         self.vault.stopped().into_iter().collect()
@@ -157,8 +234,9 @@ impl Signer {
         signers: Arc<HashMap<ValidatorIndex, vault::Signer>>,
         request: SignRequest,
     ) -> Vec<Signed> {
+        let is_unverified = self.stays_unverified(&request).await;
         let (vault, now) = (Arc::clone(&self.vault), self.horizon().votes);
-        let (request, withheld) = self.withhold_votes(request);
+        let (request, withheld) = self.withhold_votes(request, &signers, is_unverified);
         let work = move || sign(&vault, now, &signers, &request);
         let mut signed = tokio::task::spawn_blocking(work).await.unwrap_or_default();
         signed.extend(withheld);
@@ -166,10 +244,23 @@ impl Signer {
     }
 
     /// Takes out the votes that must not be signed now.
-    fn withhold_votes(&self, request: SignRequest) -> (SignRequest, Vec<Signed>) {
-        let is_covered = self.freshness.covers(request.slot);
+    fn withhold_votes(
+        &self,
+        request: SignRequest,
+        signers: &HashMap<ValidatorIndex, vault::Signer>,
+        is_unverified: bool,
+    ) -> (SignRequest, Vec<Signed>) {
+        let slot = request.slot;
+        let is_covered = |task: &SigningTask| {
+            signers
+                .get(&task.validator)
+                .is_none_or(|signer| self.freshness.covers_validator(slot, &signer.validator))
+        };
         let why = |task: &SigningTask| match task.object {
-            SigningObject::Attestation(_) if !is_covered => Some(Withheld::RegistryTooOld),
+            SigningObject::Attestation(_) | SigningObject::SyncMessage(_) if is_unverified => {
+                Some(Withheld::HeadUnverified)
+            }
+            SigningObject::Attestation(_) if !is_covered(task) => Some(Withheld::RegistryTooOld),
             SigningObject::Attestation(_) if !self.watch.is_safe(task.validator) => {
                 Some(Withheld::Doppelganger)
             }
@@ -181,7 +272,10 @@ impl Signer {
                 None => tasks.push(task),
                 Some(why) => withheld.push(Signed {
                     validator: task.validator,
-                    role: BeaconRole::Attester,
+                    role: match task.object {
+                        SigningObject::Attestation(_) => BeaconRole::Attester,
+                        SigningObject::SyncMessage(_) => BeaconRole::SyncCommittee,
+                    },
                     signature: Err(why),
                 }),
             }
@@ -191,25 +285,40 @@ impl Signer {
 
     /// Makes the partial signatures of any other duty, in the order of the request: blocks by permit, everything else as it is.
     pub(crate) async fn sign_objects(&self, job: SignJob) -> Vec<Answer> {
-        self.sign_all(vec![job]).await.pop().unwrap_or_default()
+        let work = self.signing(vec![job]);
+        tokio::task::spawn_blocking(work).await.unwrap_or_default().pop().unwrap_or_default()
     }
 
-    /// As [`Self::sign_objects`], for many duties at once: those of one root share its hash to the curve.
+    /// As [`Self::sign_objects`], for many duties that can wait: those of one root share its hash to the curve.
     pub(crate) async fn sign_all(&self, requests: Vec<SignJob>) -> Vec<Vec<Answer>> {
+        let work = self.signing(requests);
+        match &self.pool {
+            Some(pool) => pool.run_at(Priority::Later, work).await.unwrap_or_default(),
+            None => tokio::task::spawn_blocking(work).await.unwrap_or_default(),
+        }
+    }
+
+    /// The work of signing, which blocks.
+    fn signing(&self, requests: Vec<SignJob>) -> impl FnOnce() -> Vec<Vec<Answer>> + Send + 'static {
         let (vault, now) = (Arc::clone(&self.vault), self.horizon().blocks);
+        let heads =
+            requests.iter().flat_map(|(_, request)| &request.tasks).filter_map(|task| task.object.head());
+        let unverified: Vec<_> = heads.filter(|head| self.is_unverified(*head)).collect();
         let (watch, freshness) = (self.watch.clone(), self.freshness.clone());
         let withheld = move |task: &ShareTask, duty: Slot| {
+            if task.object.head().is_some_and(|head| unverified.contains(&head)) {
+                return Some(Withheld::HeadUnverified);
+            }
             // The block that was decided may be of a later slot than its duty.
             if let ShareObject::Block(header) = &task.object
-                && !freshness.covers(duty.max(header.slot))
+                && !freshness.covers_validator(duty.max(header.slot), &task.public_key)
             {
                 return Some(Withheld::RegistryTooOld);
             }
             let is_held_back = guarded(&task.object).is_some() && !watch.is_safe(task.validator);
             is_held_back.then_some(Withheld::Doppelganger)
         };
-        let work = move || sign_objects(&vault, withheld, now, &requests);
-        tokio::task::spawn_blocking(work).await.unwrap_or_default()
+        move || sign_objects(&vault, withheld, now, &requests)
     }
 }
 
@@ -238,14 +347,22 @@ fn sign(
     let mut signed = attestations(vault, now, attesters, &votes);
     for (block, (members, keys)) in by_block {
         let answers = vault.sign_sync_messages(request.slot, block, &keys);
-        signed.extend(members.into_iter().zip(answers).map(|(validator, answer)| {
-            if let Err(refused) = &answer {
-                tracing::warn!(slot = %request.slot, %validator, %refused, "the vault did not sign a sync committee message");
-            }
-            Signed { validator, role: BeaconRole::SyncCommittee, signature: answer.map(|signed| signed.signature).map_err(|_| Withheld::Refused) }
+        log_refusals("sync committee messages", &answers);
+        signed.extend(members.into_iter().zip(answers).map(|(validator, answer)| Signed {
+            validator,
+            role: BeaconRole::SyncCommittee,
+            signature: answer.map(|signed| signed.signature).map_err(|_| Withheld::Refused),
         }));
     }
     signed
+}
+
+/// One line for all that the vault refused of one request.
+fn log_refusals<T>(what: &'static str, answers: &[Result<T, vault::Refused>]) {
+    let mut refusals = answers.iter().filter_map(|answer| answer.as_ref().err());
+    if let Some(refused) = refusals.next() {
+        tracing::warn!(what, count = refusals.count().saturating_add(1), %refused, "the vault did not sign");
+    }
 }
 
 fn attestations(
@@ -256,16 +373,15 @@ fn attestations(
 ) -> Vec<Signed> {
     let answer = |validator, signature| Signed { validator, role: BeaconRole::Attester, signature };
     let (mut permitted, mut permits, mut signed) = (Vec::new(), Vec::new(), Vec::new());
-    for (validator, permit) in attesters.into_iter().zip(vault.permit_attestations(now, votes)) {
+    let answers = vault.permit_attestations(now, votes);
+    log_refusals("attestations", &answers);
+    for (validator, permit) in attesters.into_iter().zip(answers) {
         match permit {
             Ok(permit) => {
                 permitted.push(validator);
                 permits.push(permit);
             }
-            Err(refused) => {
-                tracing::warn!(%validator, %refused, "the vault did not permit an attestation");
-                signed.push(answer(validator, Err(Withheld::Refused)));
-            }
+            Err(_) => signed.push(answer(validator, Err(Withheld::Refused))),
         }
     }
     let signature = |made: Result<vault::Signed, vault::Refused>| {
@@ -310,12 +426,11 @@ fn sign_objects(
             objects.push(ObjectRequest { signer, slot, object });
         }
     }
-    let signed = vault.sign_objects(&objects).into_iter().chain(sign_blocks(vault, now, &blocks));
+    let (objects, blocks) = (vault.sign_objects(&objects), sign_blocks(vault, now, &blocks));
+    log_refusals("objects", &objects);
+    log_refusals("blocks", &blocks);
+    let signed = objects.into_iter().chain(blocks);
     for (place, signed) in places.into_iter().chain(block_places).zip(signed) {
-        if let Err(refused) = &signed {
-            let request = requests.get(place.0).map(|(_, request)| (request.slot, request.stage));
-            tracing::warn!(?request, %refused, "the vault did not sign");
-        }
         answer(place, signed.map(|signed| signed.signature).map_err(|_| Withheld::Refused));
     }
     answers

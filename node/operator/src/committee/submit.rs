@@ -282,10 +282,12 @@ fn split<K: Copy + PartialEq>(all: &[K], failures: &Refused, note: impl Fn(K, &s
     let mut refused = Vec::new();
     for failure in failures {
         if let Some(object) = all.get(failure.index) {
-            tracing::warn!(index = failure.index, reason = %failure.message, "a beacon node refused the object");
             note(*object, &failure.message);
             refused.push(*object);
         }
+    }
+    if let Some(first) = failures.first() {
+        tracing::warn!(count = refused.len(), reason = %first.message, "a beacon node refused the object");
     }
     let accepted: Vec<_> = all.iter().filter(|object| !refused.contains(object)).copied().collect();
     let answers = [(accepted, Ok(())), (refused, Err(SubmitError::Refused))];

@@ -8,14 +8,16 @@ use arc_swap::ArcSwapOption;
 use beacon::{BeaconNodes, NodeId};
 use duty::Vote;
 use types::beacon::AttestationData;
-use types::{BeaconVote, CommitteeIndex, Slot};
+use types::{BeaconVote, CommitteeIndex, Epoch, Slot};
 
 use crate::clock::{SlotClock, unix_millis};
 
-/// How long to wait before a failed question is asked again: at first, and at most. All duties of an epoch may wait here at once while
-/// every beacon node is down.
+/// How long to wait before a failed question is asked again: at first, and at most.
 const RETRY_AT_FIRST: Duration = Duration::from_millis(100);
 const RETRY_AT_MOST: Duration = Duration::from_secs(1);
+
+/// Slots for which a question is urgent. All duties of an epoch may wait here at once, so older ones ask only a node that is ready, and twice a slot.
+const URGENT_SLOTS: u64 = 2;
 
 /// The own view of the chain.
 #[derive(Clone)]
@@ -37,6 +39,11 @@ impl Views {
         last.as_deref()
             .filter(|data| data.slot < slot && epoch(data.slot) == epoch(slot))
             .map(|data| self.vote_of(data, slot))
+    }
+
+    /// The source of this epoch's votes, once a beacon node has given one.
+    pub(crate) fn source_in(&self, epoch: Epoch) -> Option<Epoch> {
+        self.last.load().as_deref().filter(|data| data.target.epoch == epoch).map(|data| data.source.epoch)
     }
 
     /// The vote of this slot. `None` if no beacon node gave one before the duty expired.
@@ -69,13 +76,24 @@ impl Views {
             }
             tokio::time::sleep(pause).await;
             pause = pause.saturating_mul(2).min(RETRY_AT_MOST);
+            if self.clock.slot() >= slot.saturating_add(URGENT_SLOTS) {
+                pause = pause.max(Duration::from_millis(rules.network.slot_millis() / 2));
+                while !self.beacon.status().is_ready() && unix_millis() < self.clock.start_of(last) {
+                    tokio::time::sleep(RETRY_AT_MOST).await;
+                }
+            }
         }
         tracing::warn!(%slot, "no beacon node gave attestation data");
         None
     }
 
     fn keep(&self, data: AttestationData) {
-        if self.last.load().as_deref().is_none_or(|last| last.slot < data.slot) {
+        if self
+            .last
+            .load()
+            .as_deref()
+            .is_none_or(|last| last.slot < data.slot || last.slot > self.clock.slot())
+        {
             self.last.store(Some(Arc::new(data)));
         }
     }

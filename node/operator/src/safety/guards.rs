@@ -17,8 +17,10 @@ use crate::clock::SlotClock;
 use crate::safety::clock_offset::{ClockState, Turn};
 use crate::safety::doppelganger::{Question, Tick, Watch};
 use crate::safety::freshness::Freshness;
+use crate::safety::lag::Lag;
 use crate::safety::quorum_watch::QuorumWatch;
 use crate::safety::registration_mismatch::{Disagreements, Guess, Recipients};
+use crate::safety::results::ResultWatch;
 use crate::state::condition::{self, Conditions};
 use crate::state::directory::{Directory, OwnValidator};
 use crate::state::validator_statuses::ValidatorStatuses;
@@ -37,7 +39,9 @@ pub(crate) struct Guards {
     pub recipients: Recipients,
     pub quorums: QuorumWatch,
     pub conditions: Conditions,
+    pub results: ResultWatch,
     clock: ArcSwap<ClockState>,
+    lag: ArcSwap<Lag>,
     strange_blocks: AtomicU64,
 }
 
@@ -48,6 +52,15 @@ impl Guards {
 
     pub(crate) fn clock(&self) -> ClockState {
         **self.clock.load()
+    }
+
+    pub(crate) fn lag(&self) -> Lag {
+        **self.lag.load()
+    }
+
+    /// Returns the lag of before.
+    pub(crate) fn set_lag(&self, lag: Lag) -> Lag {
+        *self.lag.swap(Arc::new(lag))
     }
 
     /// An operator's registration has another root than ours: finds out what differs, counts and tells it.

@@ -166,7 +166,14 @@ impl DutyFetcher {
                 }
                 return Ok(());
             }
-            let found = self.beacon.validators(&keys).await?;
+            let (found, are_own) = (
+                self.beacon.validators(&keys).await,
+                keys.iter().any(|key| directory.own(key).is_some_and(|own| !own.liquidated)),
+            );
+            if are_own {
+                self.statuses.note_failure(self.clock.epoch(), found.as_ref().err().map(ToString::to_string));
+            }
+            let found = found?;
             inquiry.note(&keys);
             if self.statuses.learn(&keys, &found) {
                 self.update_view();

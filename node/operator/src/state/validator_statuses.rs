@@ -4,7 +4,7 @@
 use std::collections::{BTreeSet, HashMap, HashSet};
 use std::sync::Arc;
 
-use arc_swap::ArcSwap;
+use arc_swap::{ArcSwap, ArcSwapOption};
 use beacon::Validator;
 use types::{Epoch, PublicKeyBytes, SsvFork, ValidatorIndex};
 
@@ -19,9 +19,34 @@ pub(crate) struct ValidatorStatuses {
     found: Arc<ArcSwap<HashMap<PublicKeyBytes, Validator>>>,
     /// Those that were asked for and that the chain does not know.
     absent: Arc<ArcSwap<HashSet<PublicKeyBytes>>>,
+    /// Since which epoch the question for our own validators fails, and with what.
+    failure: Arc<ArcSwapOption<(Epoch, String)>>,
 }
 
 impl ValidatorStatuses {
+    /// Notes how the question for our own validators went.
+    pub(crate) fn note_failure(&self, epoch: Epoch, failure: Option<String>) {
+        let since = self.failure.load().as_deref().map_or(epoch, |(since, _)| epoch.min(*since));
+        self.failure.store(failure.map(|failure| Arc::new((since, failure))));
+    }
+
+    /// Why the last question for our own validators failed.
+    pub(crate) fn failure(&self) -> Option<String> {
+        self.failure.load().as_deref().map(|(_, failure)| failure.clone())
+    }
+
+    /// How many of our validators may have duties that nobody asks for: no beacon node has told about them, or they were not active yet, and the question
+    /// has failed for more than an epoch since.
+    pub(crate) fn unknown(&self, directory: &Directory, epoch: Epoch) -> usize {
+        let (found, absent) = (self.found.load(), self.absent.load());
+        let is_outdated = self.failure.load().as_deref().is_some_and(|(since, _)| since.next() < epoch);
+        let is_unknown = |key: &PublicKeyBytes| match found.get(key) {
+            Some(validator) => is_outdated && validator.activation_epoch == Epoch::FAR_FUTURE,
+            None => is_outdated || !absent.contains(key),
+        };
+        directory.own_validators().filter(|own| !own.liquidated && is_unknown(&own.public_key)).count()
+    }
+
     /// All that is known, as of now.
     pub(crate) fn all(&self) -> Arc<HashMap<PublicKeyBytes, Validator>> {
         self.found.load_full()

@@ -11,6 +11,7 @@ mod preferences;
 mod promise;
 mod redirected;
 mod registered;
+mod results;
 mod second_copy;
 mod submitted;
 mod unknown_fork;
@@ -183,11 +184,7 @@ impl World {
         let rsa: Vec<_> = MEMBERS.map(|_| Arc::new(OperatorPrivateKey::generate().unwrap())).into();
         let (vault, broken) = Vault::on_faulty_disk(Arc::clone(&rules)).unwrap();
         let epoch = rules.network.epoch_of(slot);
-        let floor = Floor {
-            source: Epoch(epoch.get() - 3),
-            target: Epoch(epoch.get() - 1),
-            slot: Slot(slot.get() - 1),
-        };
+        let floor = Floor::known(Epoch(epoch.get() - 3), Epoch(epoch.get() - 1), Slot(slot.get() - 1));
         let signer = share(own);
         let armed = ArmShare {
             validator: signer.validator,

@@ -14,10 +14,10 @@ use crate::state::duty_fetcher::tests::FakeNode;
 
 /// The epoch of every world's chain lies between these.
 const BEGUN: u64 = 1;
-const AHEAD: u64 = 1_000_000;
+pub(super) const AHEAD: u64 = 1_000_000;
 
 /// A world in Gloas whose validator is at work, when the beacon node has Heze from this epoch on.
-async fn world_under(heze: u64) -> World {
+pub(super) async fn world_under(heze: u64) -> World {
     let _ = rustls::crypto::aws_lc_rs::default_provider().install_default();
     let node = FakeNode::with_heze(heze).await;
     let world = World::on(chain_of(&TO_GLOAS), &node.url, Watch::default()).await;
@@ -51,7 +51,12 @@ fn schedule(world: &World, duty_cache: DutyCache) -> Schedule {
 
 /// The record of a vote that is due when the beacon node has Heze from this epoch on, and how many votes wait for their start.
 async fn vote_under(heze: u64) -> (journal::DutyRecord, usize) {
-    let world = world_under(heze).await;
+    let (records, votes) = prepare_a_vote(&world_under(heze).await).await;
+    (records.into_iter().find(|record| record.role == journal::DutyRole::Attester).unwrap(), votes)
+}
+
+/// The records of a slot in which the validator votes, and how many votes wait for their start.
+pub(super) async fn prepare_a_vote(world: &World) -> (Vec<journal::DutyRecord>, usize) {
     let (context, slot) = (&world.context, world.slot);
     let duty = AttesterDuty {
         public_key: public(50),
@@ -67,11 +72,11 @@ async fn vote_under(heze: u64) -> (journal::DutyRecord, usize) {
     let duty_cache = DutyCache::default();
     duty_cache.put_epoch(context.clock.rules().network.epoch_of(slot), [VALIDATOR].into(), duties);
     // The committee ends its duties with the last sender to its mailbox: the schedule must outlive the look at the ledger.
-    let mut schedule = schedule(&world, duty_cache);
+    let mut schedule = schedule(world, duty_cache);
     let votes = schedule.prepare(slot).await;
     let records = context.ledger.of_slot(slot).unwrap();
     drop(schedule);
-    (records.into_iter().find(|record| record.role == journal::DutyRole::Attester).unwrap(), votes.len())
+    (records, votes.len())
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -1,0 +1,77 @@
+//! Votes are judged a slot after their own, long before the ledger knows how they end.
+
+use std::sync::atomic::Ordering;
+
+use journal::{DutyRole, Outcome};
+
+use super::promise::run;
+use super::unknown_fork::{AHEAD, prepare_a_vote, world_under};
+use super::*;
+use crate::safety::lag::Lag;
+use crate::safety::results::Results;
+
+/// The results once the next slot's vote is due.
+async fn results(world: &mut World) -> Results {
+    let next = world.slot.next();
+    world.committee.open(CommitteeEvent::Tick { slot: next }).await;
+    assert_eq!(world.context.ledger.balance().failed, 0, "the duty still runs");
+    world.context.guards.results.at(next, 8)
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_vote_without_the_own_beacon_node_has_failed_here() {
+    let mut world = World::new().await;
+    let (prepare, begin) = (world.assignment(), world.begin());
+    world.committee.open(prepare).await;
+    world.committee.open(begin).await;
+    let results = results(&mut world).await;
+    assert_eq!((results.judged, results.failed_here), (1, 1));
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_vote_that_lacks_the_others_signatures_names_them() {
+    let mut world = World::new().await;
+    run(&mut world).await;
+    let results = results(&mut world).await;
+    let others: Vec<_> = members().into_iter().filter(|one| *one != world.own).collect();
+    assert_eq!((results.failed_here, results.failed_elsewhere, results.missing), (0, 1, others));
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn an_overloaded_node_does_not_blame_the_others() {
+    let mut world = World::new().await;
+    world.context.guards.set_lag(Lag { millis: 100, is_strained: true, is_starved: false });
+    run(&mut world).await;
+    let results = results(&mut world).await;
+    assert_eq!((results.failed_here, results.failed_elsewhere), (1, 0));
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_share_that_a_failed_write_stopped_signs_again_when_the_disk_works() {
+    let mut world = World::new().await;
+    world.broken.store(true, Ordering::SeqCst);
+    run(&mut world).await;
+    assert_eq!(results(&mut world).await.failed_here, 1);
+    assert!(world.vault.recover().unwrap_err().may_pass());
+    assert!(world.vault.failure().is_some());
+
+    world.broken.store(false, Ordering::SeqCst);
+    world.vault.recover().unwrap();
+    assert_eq!((world.vault.failure(), world.vault.stopped().len(), world.vault.ready()), (None, 0, 1));
+    let speakers = [(id(), RunnerRole::Committee)];
+    assert_eq!(
+        world.vault.begin_consensus(&speakers, world.slot.next()).unwrap(),
+        [vault::Consensus::Started]
+    );
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_starved_node_whose_votes_fail_gives_up_aggregates_and_votes_on() {
+    let world = world_under(AHEAD).await;
+    world.context.guards.set_lag(Lag { millis: 900, is_strained: true, is_starved: true });
+    world.context.judge_vote(world.slot.saturating_sub(2), id(), End::Failed(FailureReason::NotDecided));
+    let (records, votes) = prepare_a_vote(&world).await;
+    let of = |role| records.iter().find(|record| record.role == role).unwrap();
+    assert_eq!((of(DutyRole::Attester).outcome, votes), (Outcome::Running, 1));
+    assert!(of(DutyRole::Aggregator).beacon_answer.as_ref().unwrap().contains("overloaded"));
+}

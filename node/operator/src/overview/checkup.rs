@@ -1,0 +1,69 @@
+//! What takes too long to find out for each question about the status, or must last a while before it counts. One look in each slot.
+
+use std::sync::Arc;
+
+use types::Slot;
+
+use super::Overview;
+use crate::committee::context::Context;
+use crate::safety::used_slots::UsedSlots;
+
+/// What the last look has found.
+#[derive(Debug, Clone, Copy, Default)]
+pub(crate) struct Findings {
+    /// Shares whose marks are ahead of the chain.
+    pub blocked_shares: usize,
+    /// The last slot of the future in which this operator has spoken.
+    pub silent_until: Option<Slot>,
+    /// The duties besides attestations that were not known at two looks in a row.
+    pub unknown_duties: Option<&'static str>,
+}
+
+impl Overview {
+    /// Runs for ever.
+    pub(crate) async fn check_up(self: Arc<Self>, context: Arc<Context>, used: UsedSlots) {
+        let mut was_unknown = false;
+        loop {
+            // In the middle of a slot its vote is over as a rule, and the duties of a new epoch have come.
+            self.clock.sleep_into_next_slot().await;
+            let unknown = self.unknown_duties();
+            let findings = Findings {
+                blocked_shares: self.blocked_shares(&context).await,
+                silent_until: self.silent_until(&context, &used).await,
+                unknown_duties: unknown.filter(|_| was_unknown),
+            };
+            was_unknown = unknown.is_some();
+            self.findings.store(Arc::new(findings));
+        }
+    }
+
+    fn unknown_duties(&self) -> Option<&'static str> {
+        let epoch = self.clock.epoch();
+        if self.statuses.own(&self.directory.load(), |validator| validator.attests_in(epoch)).is_empty() {
+            None
+        } else if !self.duty_cache.has_proposers(epoch) {
+            Some("proposer")
+        } else {
+            (!self.duty_cache.knows_period(self.clock.rules().network.sync_period_of(epoch)))
+                .then_some("sync committee")
+        }
+    }
+
+    /// Before the first vote of an epoch its source is not known, so what was found in the last one holds.
+    async fn blocked_shares(&self, context: &Context) -> usize {
+        let (epoch, directory) = (self.clock.epoch(), self.directory.load_full());
+        let attests = |key| self.statuses.get(key).is_some_and(|validator| validator.attests_in(epoch));
+        let voting = directory.own_validators().filter(|own| !own.liquidated && attests(&own.public_key));
+        let shares: Vec<_> = voting.map(|own| own.share).collect();
+        let (source, count) = (context.views.source_in(epoch), shares.len());
+        let blocked = context.signer.share_marks(shares).await.blocked(source, epoch);
+        if source.is_some() { blocked } else { blocked.max(self.findings.load().blocked_shares.min(count)) }
+    }
+
+    async fn silent_until(&self, context: &Context, used: &UsedSlots) -> Option<Slot> {
+        let committees = self.directory.load().own_committees().map(|own| own.id).collect();
+        let spoken = context.signer.last_votes(committees).await.into_iter().flatten().max();
+        let now = self.clock.slot();
+        spoken.max(used.last(now)).filter(|slot| *slot > now)
+    }
+}

@@ -1,0 +1,184 @@
+//! Whether the conductor can do its duties, and if not, why: the nearest cause first. `deploy/GUARDS.md` has the same for operators.
+
+use super::Status;
+use crate::safety::guards::LIVENESS_FLAGS;
+use crate::safety::quorum_watch::Shortage;
+
+/// Committees that are named as having no quorum.
+const NAMED: usize = 3;
+
+/// Why a connected node still does no duties after its search.
+const IN_VAIN: &str = "it is not sure that no other copy of this operator is at work, and until then no duties are done: none of \
+    the connected nodes passes on what the committees of this operator say";
+
+impl Status {
+    /// What keeps the node from its duties, with so many peers connected. Empty if nothing does.
+    #[must_use]
+    pub fn obstacles(&self, peers: usize) -> Vec<String> {
+        let mut why = self.obstacles_of_shares();
+        why.extend(self.unknown());
+        if let Some(open) = self.observation.filter(|open| open.watched > 0) {
+            why.push(format!(
+                "{} validators are under observation (safety.doppelganger) and sign nothing slashable yet; {} of them show life elsewhere or \
+                 through their committee",
+                open.watched, open.alive
+            ));
+            if open.is_unanswered {
+                why.push(format!("no beacon node tells which validators show life: {LIVENESS_FLAGS}"));
+            }
+        }
+        why.extend(self.clock.obstacle());
+        why.extend(self.silent_until.map(|slot| {
+            format!("silent until slot {slot}: this operator has spoken in it under a clock that was ahead; check that time synchronisation runs, and wait")
+        }));
+        why.extend(self.registry_age.problem());
+        why.extend(self.lag.problem());
+        // A node that searches for another copy of itself is not there under its own name yet.
+        let peers = self.searching.map_or(peers, |heard| peers.max(heard));
+        // Peers are sought by subnet. A node without validators is on none, and needs no peers.
+        if self.own_validators > 0 && peers == 0 {
+            why.push("no other operator's node is connected: check this machine's network, that a bootnode answers, and that the ports of [p2p] are open to the outside".to_owned());
+        }
+        if self.own_validators > 0 && peers > 0 && self.searches_in_vain && self.silent_until.is_none() {
+            why.push(IN_VAIN.to_owned());
+        }
+        why.extend(self.failing());
+        why.extend(self.shortages());
+        why
+    }
+
+    /// What an operator should know, though it does not keep this node from its duties.
+    #[must_use]
+    pub fn notes(&self) -> Vec<String> {
+        let mut notes = Vec::new();
+        if let Some(reason) = self.results.reason_elsewhere {
+            let (failed, judged) = (self.results.failed_elsewhere, self.results.judged);
+            let missing: Vec<_> = self.results.missing.iter().map(ToString::to_string).collect();
+            let whom = if missing.is_empty() {
+                "`capstan duty` tells who was late".to_owned()
+            } else {
+                format!("contact operators {}", missing.join(", "))
+            };
+            notes.push(format!("other operators hold up duties: {failed} of the last {judged} votes failed or were late, most often for {reason}; {whom}"));
+        }
+        if self.open_sources > 0 {
+            let count = self.open_sources;
+            notes.push(format!(
+                "justified epoch not known: until a synced beacon node answers finality_checkpoints, {count} new shares vote only on a chain that justifies"
+            ));
+        }
+        if let (Some(failure), 0) = (&self.validators_failure, self.unknown_validators) {
+            notes.push(format!(
+                "validators cannot be looked up, so exits and slashings are not seen: {failure}"
+            ));
+        }
+        notes
+    }
+
+    /// The committees without a quorum, in words.
+    pub fn shortages(&self) -> impl Iterator<Item = String> {
+        let unnamed = self.shortages.len().saturating_sub(NAMED);
+        let more = (unnamed > 0).then(|| format!("{unnamed} more committees have no quorum"));
+        self.shortages.iter().take(NAMED).map(Shortage::to_string).chain(more)
+    }
+
+    fn obstacles_of_shares(&self) -> Vec<String> {
+        let mut why = Vec::new();
+        if self.stopped_shares > 0 || self.history_failure.is_some() {
+            let cause = self.history_failure.as_deref().unwrap_or("see the log");
+            why.push(format!(
+                "the signing history could not be written, {} shares stopped ({cause}): mend the disk, and signing resumes by itself",
+                self.stopped_shares
+            ));
+        }
+        if let count @ 1.. = self.waiting_shares {
+            why.push(format!(
+                "{count} shares wait to be armed: this machine's clock and the beacon nodes disagree about the time; check that both are synced"
+            ));
+        }
+        if let count @ 1.. = self.blocked_shares {
+            why.push(format!(
+                "the signing history is ahead of the chain: {count} shares have a source or target mark that the chain's votes do not reach; \
+                 check that the beacon node follows the right chain, then see \"Marks ahead of the chain\" in GUARDS.md"
+            ));
+        }
+        why
+    }
+
+    fn unknown(&self) -> Option<String> {
+        if let (count @ 1.., Some(failure)) = (self.unknown_validators, &self.validators_failure) {
+            return Some(format!(
+                "{count} validators cannot be looked up, so their duties are not known: check the beacon node and any gateway before it ({failure})"
+            ));
+        }
+        if !self.duties_known {
+            return Some("the duties of this epoch are not known yet".to_owned());
+        }
+        self.unknown_duties
+            .map(|kind| format!("the {kind} duties are not known: no beacon node gives them; see the log"))
+    }
+
+    fn failing(&self) -> Option<String> {
+        let (reason, failed, judged) = (self.results.reason?, self.results.failed_here, self.results.judged);
+        let advice = if reason.is_own() {
+            format!("{} {}", reason.meaning(), reason.advice())
+        } else {
+            "This machine was overloaded: give the node more processor.".to_owned()
+        };
+        Some(format!(
+            "duties fail at this node: {failed} of the last {judged} votes failed or were late, most often for {reason}. {advice}"
+        ))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use duty::FailureReason;
+    use types::{OperatorId, Slot};
+
+    use super::*;
+    use crate::safety::freshness::RegistryAge;
+    use crate::safety::lag::Lag;
+    use crate::safety::results::Results;
+
+    fn ready() -> Status {
+        let mut registry_age = RegistryAge::default();
+        (registry_age.seconds, registry_age.limit_seconds) = (Some(1), 384);
+        Status { duties_known: true, own_validators: 2, registry_age, ..Status::default() }
+    }
+
+    #[test]
+    fn each_cause_of_its_own_makes_the_node_not_ready_and_is_named() {
+        assert_eq!(ready().obstacles(3), Vec::<String>::new());
+        let failing =
+            |reason| Results { judged: 8, failed_here: 4, reason: Some(reason), ..Results::default() };
+        let refused = Some("405 Method Not Allowed".to_owned());
+        for (status, words) in [
+            (Status { results: failing(FailureReason::OwnValueRefused), ..ready() }, "4 of the last 8 votes"),
+            (Status { results: failing(FailureReason::NotDecided), ..ready() }, "was overloaded"),
+            (
+                Status { lag: Lag { millis: 900, is_strained: true, is_starved: true }, ..ready() },
+                "waits 900 ms",
+            ),
+            (Status { unknown_validators: 2, validators_failure: refused, ..ready() }, "405"),
+            (Status { unknown_duties: Some("proposer"), ..ready() }, "proposer duties are not known"),
+            (Status { blocked_shares: 2, ..ready() }, "ahead of the chain"),
+            (Status { waiting_shares: 1, ..ready() }, "wait to be armed"),
+            (Status { history_failure: Some("No space left".to_owned()), ..ready() }, "No space left"),
+            (Status { silent_until: Some(Slot(77)), searches_in_vain: true, ..ready() }, "until slot 77"),
+        ] {
+            let why = status.obstacles(3);
+            assert!(why.len() == 1 && why[0].contains(words), "{words}: {why:?}");
+        }
+    }
+
+    #[test]
+    fn what_other_operators_cause_is_a_note() {
+        let missing = vec![OperatorId(3), OperatorId(4)];
+        let results =
+            Results { reason_elsewhere: Some(FailureReason::NoProposal), missing, ..Results::default() };
+        let status = Status { results, ..ready() };
+        assert_eq!(status.obstacles(3), Vec::<String>::new());
+        assert!(status.notes()[0].ends_with("no_proposal; contact operators 3, 4"), "{:?}", status.notes());
+    }
+}

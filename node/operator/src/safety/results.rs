@@ -1,0 +1,200 @@
+//! How the latest votes went, whatever the cause: readiness must not depend on a list of the causes that somebody thought of.
+//!
+//! One vote is the attestations and sync committee messages of one committee in one slot. It has failed for this node if it is not submitted
+//! when the next slot's vote is due, or if this node took no part in it; the ledger would know only an epoch later. Blocks are too rare to
+//! tell the present by, and aggregates are the first thing that an overloaded node gives up.
+//!
+//! **Bound**: the last [`SLOTS`] slots with votes, with one entry for each committee of ours.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::{Mutex, MutexGuard, PoisonError};
+
+use duty::FailureReason;
+use types::{CommitteeId, OperatorId, Slot};
+
+/// Slots with votes that are remembered.
+const SLOTS: usize = 8;
+/// Failures count if they are in this many slots, and at least one in [`SHARE`] of the votes: one may be bad luck.
+const FAILED_SLOTS: usize = 2;
+const SHARE: u64 = 4;
+/// Slots after a failure in which later votes that went well do not outweigh it.
+const RECENT: u64 = 4;
+
+/// Why a vote failed.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct Failure {
+    pub reason: FailureReason,
+    /// Whether the cause lies with this node.
+    pub is_own: bool,
+    /// The operators that it waited for.
+    pub missing: Vec<OperatorId>,
+}
+
+impl Failure {
+    pub(crate) const fn own(reason: FailureReason) -> Self {
+        Self { reason, is_own: true, missing: Vec::new() }
+    }
+}
+
+/// How the latest votes of this node's committees went.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct Results {
+    /// The votes of the last eight slots that had any.
+    pub judged: u64,
+    /// Of those, failed or late for a cause of this node's own.
+    pub failed_here: u64,
+    /// Of those, failed or late because of other operators.
+    pub failed_elsewhere: u64,
+    /// The commonest reason of the own failures, if they are so many and so recent that the node is not ready.
+    pub reason: Option<FailureReason>,
+    /// The same of the others' failures.
+    pub reason_elsewhere: Option<FailureReason>,
+    /// The operators that those waited for.
+    pub missing: Vec<OperatorId>,
+}
+
+impl Results {
+    /// Whether duties fail for a cause of this node's own.
+    #[must_use]
+    pub const fn is_failing(&self) -> bool {
+        self.reason.is_some()
+    }
+}
+
+type Verdicts = BTreeMap<Slot, BTreeMap<CommitteeId, Option<Failure>>>;
+
+/// Collects the verdicts.
+#[derive(Debug, Default)]
+pub(crate) struct ResultWatch(Mutex<Verdicts>);
+
+impl ResultWatch {
+    /// Notes how a vote went. A failure stays, also if the vote is submitted after all, and an own one outweighs another.
+    pub(crate) fn note(&self, slot: Slot, committee: CommitteeId, failure: Option<Failure>) {
+        let mut all = self.lock();
+        let verdict = all.entry(slot).or_default().entry(committee).or_default();
+        let weight = |failure: &Option<Failure>| failure.as_ref().map(|failure| failure.is_own);
+        if weight(&failure) > weight(verdict) {
+            *verdict = failure;
+        }
+        while all.len() > SLOTS {
+            all.pop_first();
+        }
+    }
+
+    /// The results in slot `now`. Whoever has an active validator votes within two epochs, so older ones say nothing.
+    pub(crate) fn at(&self, now: Slot, slots_per_epoch: u64) -> Results {
+        let mut all = self.lock();
+        // A later slot was judged by a clock that has been set back since.
+        all.retain(|slot, _| (now.saturating_sub(slots_per_epoch.saturating_mul(2))..=now).contains(slot));
+        let judged = count(all.values().flat_map(BTreeMap::values));
+        let failures = |is_own: bool| {
+            let of_slots =
+                all.iter().flat_map(|(slot, votes)| votes.values().flatten().map(|failure| (*slot, failure)));
+            of_slots.filter(|(_, failure)| failure.is_own == is_own).collect::<Vec<_>>()
+        };
+        let reason = |failures: &[(Slot, &Failure)]| {
+            let slots: BTreeSet<_> = failures.iter().map(|(slot, _)| *slot).collect();
+            let last = *slots.last()?;
+            let is_recent = last.saturating_add(RECENT) >= now || all.keys().next_back() == Some(&last);
+            let are_many =
+                slots.len() >= FAILED_SLOTS && count(failures.iter()).saturating_mul(SHARE) >= judged;
+            (is_recent && are_many).then(|| commonest(failures)).flatten()
+        };
+        let (here, elsewhere) = (failures(true), failures(false));
+        let missing: BTreeSet<_> =
+            elsewhere.iter().flat_map(|(_, failure)| &failure.missing).copied().collect();
+        Results {
+            judged,
+            failed_here: count(here.iter()),
+            failed_elsewhere: count(elsewhere.iter()),
+            reason: reason(&here),
+            reason_elsewhere: reason(&elsewhere),
+            missing: missing.into_iter().collect(),
+        }
+    }
+
+    // The lock is held for plain map operations that do not panic half-way.
+    fn lock(&self) -> MutexGuard<'_, Verdicts> {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+fn count<T>(all: impl Iterator<Item = T>) -> u64 {
+    u64::try_from(all.count()).unwrap_or(u64::MAX)
+}
+
+fn commonest(failures: &[(Slot, &Failure)]) -> Option<FailureReason> {
+    let times =
+        |reason: &FailureReason| failures.iter().filter(|(_, failure)| failure.reason == *reason).count();
+    FailureReason::ALL.into_iter().max_by_key(times)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use FailureReason::{NoAttestationData, NotDecided, OwnValueRefused};
+
+    const COMMITTEE: CommitteeId = CommitteeId([1; 32]);
+
+    fn watch(verdicts: impl IntoIterator<Item = (u64, Option<FailureReason>)>) -> ResultWatch {
+        let watch = ResultWatch::default();
+        for (slot, reason) in verdicts {
+            let failure = reason.map(|reason| Failure {
+                reason,
+                is_own: reason.is_own(),
+                missing: vec![OperatorId(3)],
+            });
+            watch.note(Slot(slot), COMMITTEE, failure);
+        }
+        watch
+    }
+
+    #[test]
+    fn one_failure_is_bad_luck_and_two_are_not() {
+        let watch = watch((100..108).map(|slot| (slot, (slot == 107).then_some(OwnValueRefused))));
+        assert!(!watch.at(Slot(108), 32).is_failing());
+        watch.note(Slot(108), COMMITTEE, Some(Failure::own(OwnValueRefused)));
+        watch.note(Slot(109), COMMITTEE, Some(Failure::own(NoAttestationData)));
+        let results = watch.at(Slot(110), 32);
+        assert_eq!((results.judged, results.failed_here, results.reason), (8, 3, Some(OwnValueRefused)));
+    }
+
+    #[test]
+    fn votes_that_go_well_end_it() {
+        let watch = watch((100..112).map(|slot| (slot, (slot < 108).then_some(OwnValueRefused))));
+        assert!(watch.at(Slot(111), 32).is_failing());
+        assert!(!watch.at(Slot(112), 32).is_failing());
+    }
+
+    #[test]
+    fn with_one_validator_the_last_word_holds_until_its_next_vote() {
+        let watch = watch([(100, Some(OwnValueRefused)), (130, Some(OwnValueRefused))]);
+        assert!(watch.at(Slot(160), 32).is_failing());
+        watch.note(Slot(161), COMMITTEE, None);
+        assert!(!watch.at(Slot(161), 32).is_failing());
+    }
+
+    #[test]
+    fn failures_of_others_are_named_and_leave_the_node_ready() {
+        let results = watch((100..108).map(|slot| (slot, Some(NotDecided)))).at(Slot(109), 32);
+        assert!(!results.is_failing());
+        assert_eq!((results.reason_elsewhere, results.missing), (Some(NotDecided), vec![OperatorId(3)]));
+    }
+
+    #[test]
+    fn a_vote_that_the_others_complete_without_this_node_has_failed_here() {
+        let watch =
+            watch([100, 101].into_iter().flat_map(|slot| [(slot, Some(OwnValueRefused)), (slot, None)]));
+        assert!(watch.at(Slot(102), 32).is_failing());
+    }
+
+    #[test]
+    fn verdicts_of_a_clock_that_was_ahead_hide_nothing() {
+        let watch = watch((400..408).map(|slot| (slot, None)));
+        assert_eq!(watch.at(Slot(100), 32).judged, 0);
+        [100, 101]
+            .into_iter()
+            .for_each(|slot| watch.note(Slot(slot), COMMITTEE, Some(Failure::own(OwnValueRefused))));
+        assert!(watch.at(Slot(102), 32).is_failing());
+    }
+}
