@@ -238,7 +238,8 @@ impl Http {
 
     /// How far our clock is ahead of the node's, by the dates of its answers.
     pub fn clock_offset(&self) -> Option<ClockOffset> {
-        self.estimate().offset(unix_micros())
+        let estimate = self.estimate();
+        estimate.offset_at(unix_micros(), self.steady_micros())
     }
 
     /// When to ask next, for the sake of the date: now or within a second, in microseconds since the Unix epoch.
@@ -247,15 +248,19 @@ impl Http {
     }
 
     fn note_date(&self, sent_unix_micros: u64, headers: &HeaderMap) {
-        let (received_unix_micros, steady) = (unix_micros(), self.born.elapsed());
+        let (received_unix_micros, steady_micros) = (unix_micros(), self.steady_micros());
         let date = text(headers, &DATE).and_then(|text| httpdate::parse_http_date(text).ok());
         let Some(date) = date.and_then(|date| date.duration_since(UNIX_EPOCH).ok()) else { return };
         self.estimate().note(Exchange {
             sent_unix_micros,
             received_unix_micros,
-            steady_micros: u64::try_from(steady.as_micros()).unwrap_or(u64::MAX),
+            steady_micros,
             date_unix_seconds: date.as_secs(),
         });
+    }
+
+    fn steady_micros(&self) -> u64 {
+        u64::try_from(self.born.elapsed().as_micros()).unwrap_or(u64::MAX)
     }
 
     // A panic while holding the lock leaves plain data behind, all of which is valid.

@@ -6,6 +6,7 @@
 //! that ends the process ([`ChainError`]).
 //!
 //! * Forks that the nodes announce and this program cannot follow are told, and from when on nothing may be signed (`forks`).
+//! * Nothing to be signed is taken from an optimistic node, or names a block that no execution client has verified (`optimism`).
 //! * Every node has a score, one integer (`score`); the order of asking follows it.
 //! * Reads go to the best node first and to the next one after a short patience; the first good answer wins (`failover`).
 //! * Submissions go to all nodes at once; the first that accepts everything wins, partial refusals are reported item by item

@@ -5,15 +5,19 @@ pub(crate) mod chain;
 pub(crate) mod forks;
 pub(crate) mod heads;
 pub(crate) mod health;
+pub(crate) mod lookup;
+pub(crate) mod optimism;
 pub(crate) mod requests;
 pub(crate) mod score;
 pub(crate) mod set;
 pub(crate) mod settings;
+pub(crate) mod sightings;
 pub(crate) mod state;
 pub(crate) mod status;
 pub(crate) mod stream;
 pub(crate) mod supervise;
 pub(crate) mod timekeeper;
+pub(crate) mod verdicts;
 
 use crate::http::call::Call;
 use crate::http::error::{CallError, NodeName};
@@ -70,6 +74,13 @@ impl Node {
         let usable = identity == Identity::Verified;
         self.health().identity = identity;
         self.usable.send_replace(usable);
+    }
+
+    /// The node has called a block optimistic. It counts as optimistic until a later sync report says otherwise, which is asked for at once.
+    pub fn doubt(&self) {
+        if self.health().optimistic_at.replace(std::time::Instant::now()).is_none() {
+            self.trouble.notify_one();
+        }
     }
 
     /// Waits until the node has been found to be on our chain.

@@ -13,12 +13,14 @@ use crate::node::Node;
 use crate::node::agreement::Expectations;
 use crate::node::forks::{self, ForkNotice, watch_forks};
 use crate::node::heads::Heads;
+use crate::node::optimism::Named;
 use crate::node::requests::RequestKind;
 use crate::node::set::{NodeSet, ReplaceError};
 use crate::node::settings::{Settings, build_nodes};
 use crate::node::status::{NodeStatus, Status};
 use crate::node::stream::{Sink, follow};
 use crate::node::supervise::{Query, Supervision};
+use crate::node::verdicts::Validity;
 use bytes::Bytes;
 use serde::Serialize;
 use std::sync::Arc;
@@ -52,7 +54,6 @@ struct Inner {
     set: watch::Sender<NodeSet>,
     supervision: Arc<Supervision>,
     data: DataCache,
-    heads: Arc<Heads>,
     bids: Bids,
     events_dropped: Arc<AtomicU64>,
     forks: AbortHandle,
@@ -79,7 +80,6 @@ impl BeaconNodes {
             set,
             supervision,
             data: DataCache::default(),
-            heads: Arc::default(),
             bids: Bids::default(),
             events_dropped,
             forks,
@@ -134,8 +134,8 @@ impl BeaconNodes {
     /// at the bound the newest is dropped and counted ([`Status::events_dropped`]).
     #[must_use]
     pub fn subscribe(&self) -> mpsc::Receiver<BeaconEvent> {
-        let (sink, events) = Sink::new(Arc::clone(&self.inner.events_dropped), Arc::clone(&self.inner.heads));
-        tokio::spawn(follow(self.inner.set.subscribe(), self.budgets().clone(), sink));
+        let (sink, events) = Sink::new(Arc::clone(&self.inner.events_dropped));
+        tokio::spawn(follow(self.inner.set.subscribe(), Arc::clone(self.supervision()), sink));
         events
     }
 
@@ -146,10 +146,11 @@ impl BeaconNodes {
         let nodes: Vec<NodeStatus> = self
             .ordered(None)
             .into_iter()
-            .chain(self.all().iter().filter(|node| !node.health().is_usable()).cloned())
-            .map(|node| NodeStatus::of(&node, best_head))
+            .chain(self.all().iter().filter(|node| !self.supervision().may_ask(node)).cloned())
+            .map(|node| NodeStatus::of(&node, best_head, self.supervision()))
             .collect();
-        Status { nodes, events_dropped: self.inner.events_dropped.load(Ordering::Relaxed) }
+        let events_dropped = self.inner.events_dropped.load(Ordering::Relaxed);
+        Status { nodes, agreement: self.agreement(), events_dropped }
     }
 
     /// How long requests took since the start, by node and kind.
@@ -215,10 +216,10 @@ impl BeaconNodes {
         if nodes.is_empty() { Err(self.no_usable_node(call)) } else { Ok(nodes) }
     }
 
-    /// The forks that this node cannot follow as things are; none before the chain is known.
+    /// The forks that this node cannot follow as things are, or not with all beacon nodes; none before the chain is known.
     #[must_use]
     pub fn fork_notices(&self) -> Vec<ForkNotice> {
-        forks::notices(self.supervision(), &self.all())
+        forks::notices(self.supervision(), &self.inner.set.borrow())
     }
 
     /// Every configured node, in the order of the configuration.
@@ -236,8 +237,14 @@ impl BeaconNodes {
         self.heads().slot_of(block)
     }
 
+    /// Whether a node has announced this block as optimistic, and none has verified it.
+    #[must_use]
+    pub fn is_unverified(&self, root: Root) -> bool {
+        matches!(self.supervision().verdicts.of(root), Validity::Optimistic(_))
+    }
+
     pub(crate) fn heads(&self) -> &Arc<Heads> {
-        &self.inner.heads
+        &self.inner.supervision.heads
     }
 
     pub(crate) fn bids(&self) -> &Bids {
@@ -261,13 +268,14 @@ impl BeaconNodes {
     }
 
     /// Asks the usable nodes that are in step and have kept up for an epoch, all at once, and the others when these fail or are silent.
-    /// Where none has kept up, being in step is enough.
+    /// Where none has kept up, being in step is enough. The block that `named` finds in an answer must be verified.
     pub(crate) async fn race<T>(
         &self,
         call: Call,
         question: impl Into<Query>,
         head_source: Option<NodeId>,
         read: impl Fn(&Reply) -> Result<T, CallError> + Copy,
+        named: impl Fn(&T) -> Named + Copy,
     ) -> Result<(NodeName, T), BeaconError> {
         let (best_head, now, keep_up) =
             (self.best_head(), Instant::now(), self.inner.supervision.budgets.keep_up);
@@ -283,7 +291,7 @@ impl BeaconNodes {
         nodes.extend(laggards);
         let (question, supervision) = (&question.into(), self.supervision());
         let ask = |node: Arc<Node>, deadline| async move {
-            supervision.ask_either(&node, call, question, deadline, read).await
+            supervision.ask_verified(&node, call, question, deadline, read, named).await
         };
         let (node, value) = race(nodes, at_once, call, self.budget(call), ask).await?;
         Ok((node.name.clone(), value))
@@ -319,13 +327,13 @@ impl BeaconNodes {
         Ok(Epoch(slot.0.checked_div(slots_per_epoch).unwrap_or_default()))
     }
 
-    /// The newest head of the nodes on our chain; one on another chain sets no measure.
+    /// The newest head of the nodes on our chain; one that is optimistic or on another chain sets no measure.
     pub(crate) fn best_head(&self) -> Option<Slot> {
         let head = |node: &Arc<Node>| {
             let health = node.health();
-            health.head_slot.filter(|_| health.is_usable())
+            health.head_slot.filter(|_| !health.is_optimistic())
         };
-        self.all().iter().filter_map(head).max()
+        self.all().iter().filter(|node| self.supervision().may_ask(node)).filter_map(head).max()
     }
 
     pub(crate) async fn read<T>(
@@ -343,22 +351,40 @@ impl BeaconNodes {
         Ok(value)
     }
 
+    /// As [`Self::read`], for an answer that will be signed: the block that `named` finds in it must be verified.
+    pub(crate) async fn read_verified<T>(
+        &self,
+        call: Call,
+        question: impl Into<Query>,
+        read: impl Fn(&Reply) -> Result<T, CallError> + Copy,
+        named: impl Fn(&T) -> Named + Copy,
+    ) -> Result<T, BeaconError> {
+        let nodes = self.usable(call)?;
+        let (question, supervision) = (&question.into(), self.supervision());
+        let ask = |node: Arc<Node>, deadline| async move {
+            supervision.ask_verified(&node, call, question, deadline, read, named).await
+        };
+        let (_, value) = first_good(nodes, call, self.budget(call), ask).await?;
+        Ok(value)
+    }
+
     /// The usable nodes, best first; `head_source` before all others if it is usable.
     fn ordered(&self, head_source: Option<NodeId>) -> Vec<Arc<Node>> {
         let best_head = self.best_head();
         let nodes = self.all();
         let mut ranked: Vec<_> = nodes
             .iter()
-            .filter(|node| node.health().is_usable())
+            .filter(|node| self.supervision().may_ask(node))
             .map(|node| ((head_source != Some(node.id), node.score(best_head)), node))
             .collect();
         ranked.sort_by_key(|(key, _)| *key);
         ranked.into_iter().map(|(_, node)| Arc::clone(node)).collect()
     }
 
-    fn no_usable_node(&self, call: Call) -> BeaconError {
-        let reason =
-            |node: &Arc<Node>| (node.name.clone(), node.health().why_not_ready().unwrap_or_default());
+    pub(crate) fn no_usable_node(&self, call: Call) -> BeaconError {
+        let reason = |node: &Arc<Node>| {
+            (node.name.clone(), self.supervision().why_not_ready(node).unwrap_or_default())
+        };
         BeaconError::NoUsableNode { call, nodes: self.all().iter().map(reason).collect() }
     }
 }

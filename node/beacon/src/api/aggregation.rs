@@ -10,6 +10,7 @@ use crate::http::call::Call;
 use crate::http::error::{BeaconError, CallError};
 use crate::http::json::read_object;
 use crate::http::{Reply, Request};
+use crate::node::optimism::Named;
 use crate::nodes::BeaconNodes;
 use types::beacon::{
     AnyAttestation, AnyContribution, Attestation, AttestationElectra, SignedAggregate, SignedContribution,
@@ -49,7 +50,8 @@ impl BeaconNodes {
             answers(&aggregate, slot, data_root, committee)?;
             if voters(&aggregate) == 0 { Err(nothing_collected()) } else { Ok(aggregate) }
         };
-        self.read(Call::Aggregate, Request::get(path).prefer_ssz(), read).await
+        let named = |aggregate: &Aggregate| Named::Asked(voted_for(aggregate));
+        self.read_verified(Call::Aggregate, Request::get(path).prefer_ssz(), read, named).await
     }
 
     /// The votes of one sync subcommittee for this head block.
@@ -87,7 +89,8 @@ impl BeaconNodes {
             }
             if signers == 0 { Err(nothing_collected()) } else { Ok(contribution) }
         };
-        self.read(Call::Contribution, Request::get(path).prefer_ssz(), read).await
+        let named = |_: &AnyContribution| Named::Asked(block_root);
+        self.read_verified(Call::Contribution, Request::get(path).prefer_ssz(), read, named).await
     }
 
     /// Submits signed aggregates of one slot of `fork` to every node.
@@ -142,6 +145,14 @@ fn read_aggregate(reply: &Reply, fork: BeaconFork, preset: PresetName) -> Result
 /// What a node says that has nothing for us, in the words of the API.
 fn nothing_collected() -> CallError {
     CallError::not_found("an aggregate of nobody's signatures")
+}
+
+fn voted_for(aggregate: &Aggregate) -> Root {
+    match aggregate {
+        Aggregate::Phase0(aggregate) => aggregate.data.beacon_block_root,
+        Aggregate::Electra(ByPreset::Mainnet(aggregate)) => aggregate.data.beacon_block_root,
+        Aggregate::Electra(ByPreset::Minimal(aggregate)) => aggregate.data.beacon_block_root,
+    }
 }
 
 fn voters(aggregate: &Aggregate) -> usize {

@@ -10,12 +10,14 @@ use crate::http::call::Call;
 use crate::http::error::{BeaconError, CallError, NodeName};
 use crate::http::event::NodeId;
 use crate::http::{Encoding, Reply, Request};
+use crate::node::optimism::Named;
 use crate::nodes::BeaconNodes;
 use serde::Deserialize;
 use serde_json::value::RawValue;
 use std::sync::Arc;
 use types::beacon::gloas::proposal::OwnPayload;
-use types::beacon::{AnyProposedBlock, AnySignedProposal};
+use types::beacon::{AnyProposedBlock, AnySignedProposal, ProposedBlock};
+use types::preset::{ByPreset, Preset};
 use types::{BeaconFork, PresetName, Root, SignatureBytes, Slot};
 
 /// A block to propose, and who built it.
@@ -31,7 +33,7 @@ pub struct ProducedBlock {
 
 impl BeaconNodes {
     /// A block for `slot` with this randomness. `boost` weighs builders against the local execution client: 0 local, 100 whichever
-    /// pays more, 2^64-1 builders. `head_source` is among the first asked, whatever its condition: it told of the newest head.
+    /// pays more, 2^64-1 builders. `head_source` is among the first asked, unless it is optimistic: it told of the newest head.
     ///
     /// # Errors
     /// See [`BeaconError`].
@@ -58,7 +60,8 @@ impl BeaconNodes {
             answers(&block, slot, randao)?;
             Ok(block)
         };
-        let (node, proposal) = self.race(call, Request::get(path).prefer_ssz(), head_source, read).await?;
+        let (node, proposal) =
+            self.race(call, Request::get(path).prefer_ssz(), head_source, read, parent).await?;
         Ok(ProducedBlock { proposal, payload: None, node })
     }
 
@@ -80,6 +83,27 @@ impl BeaconNodes {
         };
         self.submit(Call::PublishBlock, Outgoing::or_in_json(request, Box::new(in_json))).await.map(|_| ())
     }
+}
+
+/// The head that a block is built on.
+pub(crate) fn parent(block: &AnyProposedBlock) -> Named {
+    // The block's header has it too, at the price of hashing the body.
+    fn of<P: Preset>(block: &ProposedBlock<P>) -> Root {
+        match block {
+            ProposedBlock::BlindedCapella(block) => block.parent_root,
+            ProposedBlock::BlindedDeneb(block) => block.parent_root,
+            ProposedBlock::BlindedElectra(block) | ProposedBlock::BlindedFulu(block) => block.parent_root,
+            ProposedBlock::Capella(block) => block.parent_root,
+            ProposedBlock::Deneb(contents) => contents.block.parent_root,
+            ProposedBlock::Electra(contents) => contents.block.parent_root,
+            ProposedBlock::Fulu(contents) => contents.block.parent_root,
+            ProposedBlock::Gloas(data) => data.block.parent_root,
+        }
+    }
+    Named::Head(match block {
+        ByPreset::Mainnet(block) => of(block),
+        ByPreset::Minimal(block) => of(block),
+    })
 }
 
 /// The envelope of a produced block. Its other fields, the values in wei, do not matter here.

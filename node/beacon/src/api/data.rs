@@ -10,7 +10,9 @@ use crate::http::json::read_object;
 use crate::http::{Reply, Request};
 use crate::node::Node;
 use crate::node::heads::{self, Heads};
-use crate::node::supervise::Supervision;
+use crate::node::optimism::Named;
+use crate::node::supervise::{Query, Supervision};
+use crate::node::verdicts::Validity;
 use crate::nodes::BeaconNodes;
 use futures::future::join_all;
 use std::sync::Arc;
@@ -20,7 +22,7 @@ use types::{CommitteeIndex, Epoch, Slot};
 
 impl BeaconNodes {
     /// The attestation data of a slot; fetched once, however many ask. `index` is 0 from Electra on; what Gloas answers in its place says
-    /// whether the payload of the head is there. Every usable node is asked at
+    /// whether the payload of the head is there. Every usable node that is not optimistic is asked at
     /// once, `head_source` first: the node whose head event started the duty has that head. Which answer is taken and how long others are
     /// waited for is `choice`'s.
     ///
@@ -90,10 +92,12 @@ impl Fetcher {
             newest: self.newest,
             heads: &self.heads,
         };
-        let (request, asked, supervision) = (&request(self.asked), self.asked, &self.supervision);
+        let (request, asked, supervision) =
+            (&Query::from(request(self.asked)), self.asked, &self.supervision);
         let ask = |node: Arc<Node>, deadline| async move {
             let read = |reply: &Reply| read(reply, asked);
-            supervision.ask(&node, Call::AttestationData, request, deadline, read).await
+            let named = |data: &AttestationData| Named::Head(data.beacon_block_root);
+            supervision.ask_verified(&node, Call::AttestationData, request, deadline, read, named).await
         };
         let gathered = gather(self.nodes.clone(), self.wait, ask, |answers| choice.judge(answers)).await;
         let answers = match gathered {
@@ -106,7 +110,15 @@ impl Fetcher {
         };
         self.learn_heads(choice, &answers).await;
         match choice.best(&answers) {
-            Some((node, data)) => Ok(DataAnswer { data: *data, node: node.name.clone() }),
+            Some((node, data)) => {
+                // With a head its ancestors are verified, though no event may have said so.
+                for root in [data.source.root, data.target.root] {
+                    if matches!(supervision.verdicts.of(root), Validity::Optimistic(_)) {
+                        supervision.verdicts.note(node.id, root, Validity::Verified);
+                    }
+                }
+                Ok(DataAnswer { data: *data, node: node.name.clone() })
+            }
             None => Err(BeaconError::AllFailed {
                 call: Call::AttestationData,
                 budget: self.wait.budget.total,

@@ -1,12 +1,16 @@
-//! What is justified and final.
+//! What is justified and final. Both end in records that last, so both obey `beacon.agreement`.
 
 use crate::http::call::Call;
-use crate::http::error::{BeaconError, CallError};
-use crate::http::json::{Data, read_json};
+use crate::http::error::{BeaconError, CallError, NodeName};
+use crate::http::json::read_json;
 use crate::http::{Reply, Request};
+use crate::node::Node;
 use crate::nodes::BeaconNodes;
+use futures::future::join_all;
 use serde::Deserialize;
-use types::Checkpoint;
+use std::sync::Arc;
+use std::time::Instant;
+use types::{Checkpoint, Epoch, Slot};
 
 /// What the head state holds as justified and final.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize)]
@@ -19,13 +23,117 @@ pub struct Finality {
     pub finalized: Checkpoint,
 }
 
+const CALL: Call = Call::Finality;
+
+/// What the nodes in step say.
+#[derive(Debug, Default)]
+struct Poll {
+    answers: Vec<(NodeName, Finality)>,
+    failures: Vec<(NodeName, CallError)>,
+    /// Nodes that failed, and whose answer is still hoped for.
+    awaited: usize,
+}
+
+impl Poll {
+    /// Each answer's checkpoint of one kind, with the number of nodes that have it.
+    fn count(&self, which: fn(&Finality) -> Checkpoint) -> Vec<(NodeName, Finality, usize)> {
+        let voices =
+            |one: &Finality| self.answers.iter().filter(|(_, other)| which(other) == which(one)).count();
+        self.answers.iter().map(|(node, one)| (node.clone(), *one, voices(one))).collect()
+    }
+}
+
 impl BeaconNodes {
-    /// What is justified and final at the head.
+    /// What is justified and final at the head, from a node whose finalized checkpoint as many have as must agree.
     ///
     /// # Errors
     /// See [`BeaconError`].
     pub async fn finality(&self) -> Result<Finality, BeaconError> {
-        self.read(Call::Finality, finality_request(), read_finality).await
+        let needed = self.agreement();
+        if needed == 1 {
+            return self.read(CALL, finality_request(), read_finality).await;
+        }
+        let (poll, which) = (self.poll().await?, |finality: &Finality| finality.finalized);
+        let agreed = poll.count(which).into_iter().filter(|(_, _, voices)| *voices >= needed);
+        let earliest =
+            agreed.map(|(_, finality, _)| finality).min_by_key(|finality| finality.finalized.epoch);
+        earliest.ok_or_else(|| self.undecided(poll, which))
+    }
+
+    /// The lowest justified epoch that as many nodes in step have as must agree: no attestation data of theirs has an older source.
+    ///
+    /// # Errors
+    /// It is not known: too few nodes are synced and verified, they do not agree, or one that could make it lower has not answered.
+    pub async fn justified(&self) -> Result<Epoch, BeaconError> {
+        let (poll, which) = (self.poll().await?, |finality: &Finality| finality.current_justified);
+        let (needed, counted) = (self.agreement(), poll.count(which));
+        let epochs =
+            || counted.iter().map(|(_, finality, voices)| (finality.current_justified.epoch, *voices));
+        let lowest = epochs().filter(|(_, voices)| *voices >= needed).map(|(epoch, _)| epoch).min();
+        let is_certain = |lowest: &Epoch| {
+            let below = epochs().filter(|(epoch, _)| epoch < lowest).map(|(_, voices)| voices).max();
+            below.unwrap_or(0).saturating_add(poll.awaited) < needed
+        };
+        let known = lowest.filter(is_certain);
+        known.ok_or_else(|| self.undecided(poll, which))
+    }
+
+    /// Asks all nodes in step. One that has failed for an epoch is not hoped for any more.
+    async fn poll(&self) -> Result<Poll, BeaconError> {
+        let nodes = self.witnesses()?;
+        let (request, deadline) =
+            (&finality_request(), tokio::time::Instant::now() + self.budget(CALL).total);
+        let ask = |node: Arc<Node>| async move {
+            let answer = self.supervision().ask(&node, CALL, request, deadline, read_finality).await;
+            (node, answer)
+        };
+        let mut poll = Poll::default();
+        for (node, answer) in join_all(nodes.into_iter().map(ask)).await {
+            match answer {
+                Ok(finality) => {
+                    node.health().finality_fails_since = None;
+                    poll.answers.push((node.name.clone(), finality));
+                }
+                Err(error) => {
+                    let since = *node.health().finality_fails_since.get_or_insert_with(Instant::now);
+                    if error == CallError::Optimistic {
+                        node.doubt();
+                    } else if since.elapsed() < self.budgets().keep_up {
+                        poll.awaited = poll.awaited.saturating_add(1);
+                    }
+                    poll.failures.push((node.name.clone(), error));
+                }
+            }
+        }
+        Ok(poll)
+    }
+
+    /// The synced and verified nodes that are at most an epoch behind. The measure is a head that as many have reached as must agree: a single
+    /// node on a wrong chain does not put the others behind.
+    fn witnesses(&self) -> Result<Vec<Arc<Node>>, BeaconError> {
+        let with_head = |node: Arc<Node>| {
+            let head = node.health().verified_head();
+            head.map(|head| (head, node))
+        };
+        let mut nodes: Vec<(Slot, Arc<Node>)> =
+            self.usable(CALL)?.into_iter().filter_map(with_head).collect();
+        nodes.sort_by_key(|(head, _)| std::cmp::Reverse(*head));
+        let measure = nodes.get(self.agreement().saturating_sub(1)).map(|(head, _)| *head);
+        let measure = measure.ok_or_else(|| self.no_usable_node(CALL))?;
+        let epoch = self.preset(CALL)?.slots_per_epoch();
+        nodes.retain(|(head, _)| head.saturating_add(epoch) >= measure);
+        Ok(nodes.into_iter().map(|(_, node)| node).collect())
+    }
+
+    fn undecided(&self, poll: Poll, which: fn(&Finality) -> Checkpoint) -> BeaconError {
+        let needed = self.agreement();
+        let disputed = poll.count(which).into_iter().filter(|(_, _, voices)| *voices < needed).map(
+            |(node, finality, voices)| {
+                (node, CallError::Disputed { epoch: which(&finality).epoch, voices, needed })
+            },
+        );
+        let attempts = poll.failures.into_iter().chain(disputed).collect();
+        BeaconError::AllFailed { call: CALL, budget: self.budget(CALL).total, attempts }
     }
 }
 
@@ -33,8 +141,15 @@ fn finality_request() -> Request {
     Request::get("/eth/v1/beacon/states/head/finality_checkpoints".into())
 }
 
+#[derive(Deserialize)]
+struct FinalityJson {
+    execution_optimistic: Option<bool>,
+    data: Finality,
+}
+
 fn read_finality(reply: &Reply) -> Result<Finality, CallError> {
-    Ok(read_json::<Data<Finality>>(reply)?.data)
+    let answer: FinalityJson = read_json(reply)?;
+    if answer.execution_optimistic == Some(true) { Err(CallError::Optimistic) } else { Ok(answer.data) }
 }
 
 #[cfg(test)]
@@ -42,7 +157,7 @@ mod tests {
     use super::*;
     use crate::http::Encoding;
     use bytes::Bytes;
-    use types::{Epoch, Root};
+    use types::Root;
 
     #[test]
     fn a_recorded_answer_is_read() {

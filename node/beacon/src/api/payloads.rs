@@ -3,7 +3,7 @@
 //! Where the beacon node has built the payload itself, its answer has it beside the block, with the blobs: the payload is then the proposer's to
 //! publish, and any node takes it. The call has had two forms (beacon-APIs#630): a node that does not know the newer one is asked in the older one.
 
-use crate::api::blocks::{ProducedBlock, answers};
+use crate::api::blocks::{ProducedBlock, answers, parent};
 use crate::ask::broadcast::Outgoing;
 use crate::http::call::Call;
 use crate::http::error::{BeaconError, CallError};
@@ -130,7 +130,8 @@ impl BeaconNodes {
             Ok((proposal, payload, reply.builder_url.clone()))
         };
         let question = question(slot, randao, graffiti, boost)?;
-        let (node, (proposal, payload, builder)) = self.race(call, question, head_source, read).await?;
+        let (node, (proposal, payload, builder)) =
+            self.race(call, question, head_source, read, |(proposal, _, _)| parent(proposal)).await?;
         if let Some(builder) = builder {
             self.bids().note(proposal.block_root(), builder);
         }

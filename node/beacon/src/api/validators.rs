@@ -1,16 +1,20 @@
 //! What the beacon chain knows about a validator, and in which duties that lets it take part.
 
+use crate::ask::failover::first_good;
 use crate::http::Request;
 use crate::http::call::Call;
-use crate::http::error::BeaconError;
+use crate::http::error::{BeaconError, CallError};
 use crate::http::json::{Data, read_json};
 use crate::http::quoted::Quoted;
-use crate::nodes::{BeaconNodes, encode};
+use crate::node::Node;
+use crate::node::lookup::{KEYS_PER_POST, Lookup};
+use crate::nodes::BeaconNodes;
 use serde::Deserialize;
+use std::sync::Arc;
+use tokio::time::Instant;
 use types::{Epoch, PublicKeyBytes, ValidatorIndex};
 
-/// Keys in one question about validators; 512 as in the reference node.
-const VALIDATORS_PER_CALL: usize = 512;
+const PATH: &str = "/eth/v1/beacon/states/head/validators";
 
 /// Status of a validator (beacon-APIs `ValidatorStatus`).
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
@@ -117,21 +121,58 @@ impl Validator {
 
 impl BeaconNodes {
     /// What is known of these keys at the head; a key the chain does not know is missing in the answer. Asked in batches of
-    /// 512; the order of the answer is the nodes'.
+    /// 512, or in smaller ones and by GET where a node refuses that; the order of the answer is the nodes'.
     ///
     /// # Errors
     /// See [`BeaconError`]; a batch that fails fails the call.
     pub async fn validators(&self, keys: &[PublicKeyBytes]) -> Result<Vec<Validator>, BeaconError> {
         let mut found = Vec::with_capacity(keys.len());
-        for batch in keys.chunks(VALIDATORS_PER_CALL) {
-            let body = encode(Call::Validators, &serde_json::json!({ "ids": batch }))?;
-            let request = Request::post("/eth/v1/beacon/states/head/validators".into(), body);
-            let answer = self.read(Call::Validators, request, |reply| {
-                read_json::<Data<Vec<ValidatorJson>>>(reply).map(|answer| answer.data)
-            });
-            found.extend(answer.await?.into_iter().map(Validator::from));
+        let call = Call::Validators;
+        for batch in keys.chunks(KEYS_PER_POST) {
+            let ask = |node: Arc<Node>, deadline| async move { self.look_up(&node, batch, deadline).await };
+            let (_, validators) = first_good(self.usable(call)?, call, self.budget(call), ask).await?;
+            found.extend(validators);
         }
         Ok(found)
+    }
+
+    /// Asks one node, in whichever form it takes.
+    async fn look_up(
+        &self,
+        node: &Node,
+        mut keys: &[PublicKeyBytes],
+        deadline: Instant,
+    ) -> Result<Vec<Validator>, CallError> {
+        let mut form = node.health().lookup;
+        let mut found = Vec::new();
+        while !keys.is_empty() {
+            let (part, rest) = keys.split_at(form.keys().min(keys.len()));
+            let (request, read) = (request(form, part), read_json::<Data<Vec<ValidatorJson>>>);
+            match self.supervision().ask(node, Call::Validators, &request, deadline, read).await {
+                Ok(answer) => {
+                    found.extend(answer.data.into_iter().map(Validator::from));
+                    node.health().lookup = form;
+                    keys = rest;
+                }
+                Err(error) => {
+                    let Some(next) = form.after(part.len(), &error) else {
+                        // What worked once may have been changed: the next question tries every form.
+                        node.health().lookup = Lookup::default();
+                        return Err(error);
+                    };
+                    form = next;
+                }
+            }
+        }
+        Ok(found)
+    }
+}
+
+fn request(form: Lookup, keys: &[PublicKeyBytes]) -> Request {
+    let ids: Vec<String> = keys.iter().map(ToString::to_string).collect();
+    match form {
+        Lookup::Post(_) => Request::post(PATH.into(), serde_json::json!({ "ids": ids }).to_string().into()),
+        Lookup::Get(_) => Request::get(format!("{PATH}?id={}", ids.join(","))),
     }
 }
 

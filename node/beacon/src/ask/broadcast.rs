@@ -132,6 +132,9 @@ fn refused_by_all(attempts: &[(NodeName, CallError)]) -> Option<(NodeName, Vec<I
         | CallError::TooLarge { .. }
         | CallError::Malformed(_)
         | CallError::Outvoted { .. }
+        | CallError::Disputed { .. }
+        | CallError::Optimistic
+        | CallError::Unverified { .. }
         | CallError::Busy
         | CallError::AnotherChain => None,
     });

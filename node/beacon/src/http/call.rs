@@ -185,12 +185,17 @@ impl Call {
     }
 
     /// Whether an error answered to this call is about what was submitted and not about the node's health: nodes answer 500 to a block they know
-    /// already, to a blinded one whose payload they do not have, and to a registration when they have no builder.
+    /// already, to a blinded one whose payload they do not have, and to a registration when they have no builder. Duties can be done
+    /// without headers.
     #[must_use]
     pub(crate) const fn is_refused_with_any_status(self) -> bool {
         matches!(
             self,
-            Self::PublishBlock | Self::PublishPayload | Self::RegisterValidators | Self::SubmitExit
+            Self::PublishBlock
+                | Self::PublishPayload
+                | Self::RegisterValidators
+                | Self::SubmitExit
+                | Self::Header
         )
     }
 

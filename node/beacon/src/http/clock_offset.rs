@@ -10,7 +10,8 @@
 //! * A server that repeats a date beyond its second makes the upper ends too low, never the lower ones too high. So where the ends
 //!   contradict each other the lower end counts. A busy server does so for about as long as it takes to answer, so half of the usual
 //!   round trip is added to the error.
-//! * When our clock is set, what was measured before is void: the wall clock has moved against the steady one.
+//! * When our clock is set, the wall clock moves against the steady one. Until the next answer a large step is added to the offset; then what was
+//!   measured before is void, as the node may share our clock. It is void too when the node's dates jump.
 //!
 //! **Bound**: the narrowest ends of each [`SPAN`], for [`KEPT`] of them. A bad oscillator drifts by a few milliseconds meanwhile.
 
@@ -21,10 +22,14 @@ use std::time::{Duration, SystemTime, UNIX_EPOCH};
 const SPAN: Duration = Duration::from_secs(3);
 /// Spans that are held and count.
 const KEPT: usize = 60;
-/// With fewer exchanges nothing is said, unless they prove [`BEHIND_MICROS`].
+/// With fewer exchanges nothing is said, unless they prove [`BEHIND_MICROS`] or [`JUMP_MICROS`].
 const FEWEST: u64 = 12;
 /// A clock that is certainly so far behind is reported at once: a node that starts builds its slashing floor on it.
 const BEHIND_MICROS: i64 = 500_000;
+/// More than a repeated date explains. A clock that is so far ahead is reported at once, and dates that move so far have jumped.
+const JUMP_MICROS: i64 = 2_000_000;
+/// So many dates in a row must have jumped back: a single one may come from a cache.
+const JUMPED_BACK: u8 = 3;
 /// The wall clock was set if it moved this far against the steady one between two exchanges.
 const SET_MICROS: i64 = 20_000;
 
@@ -98,6 +103,8 @@ pub(crate) struct OffsetEstimate {
     spans: VecDeque<Span>,
     /// Wall clock minus steady clock at the last exchange.
     apart: Option<i64>,
+    /// Dates in a row that were far older than those before.
+    too_old: u8,
 }
 
 impl OffsetEstimate {
@@ -113,13 +120,24 @@ impl OffsetEstimate {
             return;
         }
         let date = micros(exchange.date_unix_seconds).saturating_mul(SECOND_MICROS);
-        self.add(Span {
+        let one = Span {
             number: span_of(exchange.received_unix_micros),
             low: date.saturating_sub(received),
             high: date.saturating_add(SECOND_MICROS).saturating_sub(sent),
             exchanges: 1,
             round_trip: received.abs_diff(sent),
-        });
+        };
+        let left = self.left(exchange.received_unix_micros);
+        let is_too_old = left.is_some_and(|left| one.high.saturating_add(JUMP_MICROS) < left.low);
+        self.too_old = if is_too_old { self.too_old.saturating_add(1) } else { 0 };
+        if is_too_old && self.too_old < JUMPED_BACK {
+            return;
+        }
+        if is_too_old || left.is_some_and(|left| one.low > left.high.saturating_add(JUMP_MICROS)) {
+            self.spans.clear();
+            self.too_old = 0;
+        }
+        self.add(one);
     }
 
     fn add(&mut self, one: Span) {
@@ -151,10 +169,21 @@ impl OffsetEstimate {
         })
     }
 
-    /// What follows at `now`; `None` while too little is known.
-    pub(crate) fn offset(&self, now_unix_micros: u64) -> Option<ClockOffset> {
-        let left =
-            self.left(now_unix_micros).filter(|left| left.exchanges >= FEWEST || left.low > BEHIND_MICROS)?;
+    /// What follows at this moment of both clocks, with a large step of ours since the last exchange; `None` while too little is known.
+    pub(crate) fn offset_at(&self, now_unix_micros: u64, steady_micros: u64) -> Option<ClockOffset> {
+        let step = micros(now_unix_micros).saturating_sub(micros(steady_micros)).saturating_sub(self.apart?);
+        // On a busy machine the two clocks are not read at the same moment, which looks like a small step.
+        let step = if step.unsigned_abs() > JUMP_MICROS.unsigned_abs() { step } else { 0 };
+        let offset = self.offset(now_unix_micros.saturating_add_signed(step.saturating_neg()))?;
+        Some(ClockOffset { ahead_micros: offset.ahead_micros.saturating_add(step), ..offset })
+    }
+
+    /// What follows at `now` on a clock that was not set since the last exchange.
+    fn offset(&self, now_unix_micros: u64) -> Option<ClockOffset> {
+        let is_telling = |left: &Left| {
+            left.exchanges >= FEWEST || left.low > BEHIND_MICROS || left.low.max(left.high) < -JUMP_MICROS
+        };
+        let left = self.left(now_unix_micros).filter(is_telling)?;
         let error_micros = left.half().unsigned_abs().saturating_add(left.round_trip / 2);
         Some(ClockOffset { ahead_micros: left.middle().saturating_neg(), error_micros })
     }
@@ -331,6 +360,42 @@ mod tests {
         assert_eq!(estimate.offset(last(51)), None);
         moments(100).skip(51).for_each(|sent| estimate.note(set(sent)));
         assert!(estimate.offset(last(100)).unwrap().ahead_micros.unsigned_abs() < 25_000);
+    }
+
+    #[test]
+    fn a_large_step_of_our_clock_shows_at_once_and_with_the_first_answer() {
+        for step in [3_600_000_000, 4_000_000, -4_000_000, -3_600_000_000_i64] {
+            let mut estimate = OffsetEstimate::default();
+            moments(50).for_each(|sent| estimate.note(Node::ahead(0).exchange(sent)));
+            let unset = Node::ahead(0).exchange(last(51));
+            let set = |at: u64| at.checked_add_signed(step).unwrap();
+            let now = set(unset.received_unix_micros);
+            let is_shown = |estimate: &OffsetEstimate| {
+                let offset = estimate.offset_at(now, unset.steady_micros).unwrap();
+                offset.ahead_micros.abs_diff(step) <= offset.error_micros && offset.error_micros < 600_000
+            };
+            assert!(is_shown(&estimate), "{step}");
+            let sent_unix_micros = set(unset.sent_unix_micros);
+            estimate.note(Exchange { sent_unix_micros, received_unix_micros: now, ..unset });
+            assert!(is_shown(&estimate), "{step}");
+        }
+    }
+
+    #[test]
+    fn dates_that_jump_are_measured_anew_and_one_from_a_cache_is_passed_over() {
+        let mut estimate = OffsetEstimate::default();
+        let mut after = |ahead_micros: i64, first: usize, count: u64| {
+            moments(count)
+                .skip(first)
+                .for_each(|sent| estimate.note(Node::ahead(ahead_micros).exchange(sent)));
+            let offset = estimate.offset(last(count)).unwrap();
+            assert!(offset.error_micros < 600_000, "{offset:?}");
+            (offset.ahead_micros + 600_000) / 2_000_000 * 2
+        };
+        assert_eq!(after(0, 0, 30), 0);
+        assert_eq!(after(-60_000_000, 30, 31), 0);
+        assert_eq!(after(-20_000_000, 31, 35), 20);
+        assert_eq!(after(0, 35, 50), 0);
     }
 
     #[test]

@@ -7,7 +7,7 @@
 use crate::http::call::Call;
 use std::fmt;
 use std::time::Duration;
-use types::{Checkpoint, PresetName, Root};
+use types::{Checkpoint, Epoch, PresetName, Root};
 
 /// The configuration cannot be used.
 #[derive(Debug, thiserror::Error)]
@@ -183,6 +183,25 @@ pub enum CallError {
         /// Nodes that must agree (`beacon.agreement`).
         needed: usize,
     },
+    /// The answer is sound, but fewer nodes than must agree have this justified or finalized checkpoint.
+    #[error("its checkpoint of epoch {epoch} is that of {voices} nodes where {needed} must agree")]
+    Disputed {
+        /// The epoch of the checkpoint.
+        epoch: Epoch,
+        /// Nodes with this checkpoint, this one among them.
+        voices: usize,
+        /// Nodes that must agree (`beacon.agreement`).
+        needed: usize,
+    },
+    /// The node's head is not verified, so its word does not count.
+    #[error("it is optimistic: its execution client has not verified its head")]
+    Optimistic,
+    /// The answer names a block that is not verified.
+    #[error("its answer names block {block}, which no execution client has verified")]
+    Unverified {
+        /// The block.
+        block: Root,
+    },
     /// As many requests as allowed are already under way at this node.
     #[error("too many requests under way")]
     Busy,
@@ -202,7 +221,8 @@ impl CallError {
             | Self::TooLarge { .. }
             | Self::Malformed(_) => true,
             Self::Status { status, .. } => *status >= 500,
-            Self::Busy | Self::Outvoted { .. } | Self::AnotherChain => false,
+            Self::Busy | Self::Outvoted { .. } | Self::Disputed { .. } | Self::AnotherChain => false,
+            Self::Optimistic | Self::Unverified { .. } => false,
         }
     }
 
@@ -249,6 +269,9 @@ impl CallError {
             | Self::TooLarge { .. }
             | Self::Malformed(_)
             | Self::Outvoted { .. }
+            | Self::Disputed { .. }
+            | Self::Optimistic
+            | Self::Unverified { .. }
             | Self::Busy
             | Self::AnotherChain => false,
         }
@@ -276,7 +299,7 @@ pub enum BeaconError {
         nodes: Vec<(NodeName, String)>,
     },
     /// Every node asked failed.
-    #[error("{call}: no beacon node gave an answer within {budget:?}{}", Reasons(.attempts))]
+    #[error("{call}: no beacon node gave {}{}", wanted(.budget, .attempts), Reasons(.attempts))]
     AllFailed {
         /// The kind of call.
         call: Call,
@@ -301,7 +324,11 @@ impl BeaconError {
     pub fn is_not_found(&self) -> bool {
         match self {
             Self::AllFailed { attempts, .. } => {
-                !attempts.is_empty() && attempts.iter().all(|(_, error)| error.is_not_found())
+                // An optimistic node is not asked.
+                self.is_not_found_somewhere()
+                    && attempts
+                        .iter()
+                        .all(|(_, error)| error.is_not_found() || *error == CallError::Optimistic)
             }
             Self::NoUsableNode { .. } | Self::Unsendable { .. } => false,
         }
@@ -367,6 +394,15 @@ impl NodeName {
 impl fmt::Display for NodeName {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(&self.0)
+    }
+}
+
+/// The budget is named only where it ran out.
+fn wanted(budget: &Duration, attempts: &[(NodeName, CallError)]) -> String {
+    if attempts.iter().any(|(_, error)| matches!(error, CallError::Timeout | CallError::Busy)) {
+        format!("an answer within {budget:?}")
+    } else {
+        "an answer that can be used".to_owned()
     }
 }
 

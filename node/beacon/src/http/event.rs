@@ -100,6 +100,13 @@ impl EventKind {
     }
 }
 
+/// Whether a head event says in so many words that the block is not optimistic.
+pub(crate) fn says_verified(frame: &Frame) -> bool {
+    let Ok(event) = serde_json::from_str::<serde_json::Value>(&frame.data) else { return false };
+    let flag = event.get("data").unwrap_or(&event).get("execution_optimistic");
+    flag.and_then(serde_json::Value::as_bool) == Some(false)
+}
+
 #[derive(Deserialize)]
 struct HeadJson {
     slot: Quoted,

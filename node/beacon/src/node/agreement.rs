@@ -2,11 +2,13 @@
 //!
 //! What is configured or was stored at an earlier start is held against every node. Where nothing is known, the first node that
 //! answers settles the chain and the others must agree with it in genesis, preset and slot length. Forks are no matter of identity, as nodes are
-//! upgraded one after the other: what is wrong about them is told by `forks`.
+//! upgraded one after the other: what is wrong about them is told by `forks`. Of the nodes that answer at the start, one that has
+//! scheduled a further fork gives the schedule, whichever answered first.
 
 use crate::http::error::{ChainError, NodeName};
 use crate::http::event::NodeId;
 use crate::node::chain::Reported;
+use crate::node::forks;
 use std::collections::BTreeSet;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use tokio::sync::watch;
@@ -69,7 +71,13 @@ impl Agreement {
         });
         match &verdict {
             Ok(()) => {
-                state.settled.get_or_insert_with(|| (node.clone(), reported.clone()));
+                let is_starting = state.attempted.len() < self.nodes;
+                let knows_more = |(_, known): &(NodeName, Reported)| {
+                    is_starting && forks::lack(reported, &known.forks).is_some()
+                };
+                if state.settled.as_ref().is_none_or(knows_more) {
+                    state.settled = Some((node.clone(), reported.clone()));
+                }
             }
             Err(error) => {
                 tracing::error!(%node, "{error}");

@@ -2,8 +2,8 @@
 //!
 //! A fork changes duties, deadlines and what is signed. A program that does not know it would go on as before and lose every duty, so it is
 //! told as soon as a node announces it, and nothing is signed from its first epoch on. The same holds for a fork about which the nodes
-//! contradict each other: before it begins this is told, as nodes are upgraded one after the other; afterwards one of them is on a chain that
-//! is not ours.
+//! contradict each other: one of them will be on a chain that is not ours. A node that merely lacks a fork was not upgraded: it is left out,
+//! if enough others have the fork (`decisions/0034-answers-of-several-beacon-nodes.md`).
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
@@ -14,11 +14,12 @@ use crate::node::set::NodeSet;
 use tokio::sync::watch;
 use tokio::time::sleep;
 use types::rules::BeaconSpec;
-use types::{BeaconFork, Epoch};
+use types::{BeaconFork, Epoch, Slot};
 
 use crate::http::clock_offset::unix_micros;
 use crate::http::error::NodeName;
 use crate::node::Node;
+use crate::node::chain::Reported;
 use crate::node::supervise::Supervision;
 
 /// The last fork whose duties this program can do.
@@ -67,12 +68,51 @@ fn word(text: &str) -> String {
     text.chars().filter(char::is_ascii_graphic).take(MAX_WORD).collect::<String>().to_ascii_lowercase()
 }
 
-/// Why a fork cannot be followed.
+fn is_known(fork: &str) -> bool {
+    BeaconFork::from_name(fork).is_some_and(|fork| fork <= LAST_KNOWN_FORK)
+}
+
+/// A fork that this program knows and one node has not scheduled.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct Lack {
+    fork: String,
+    epoch: Epoch,
+    /// From the epoch before the fork on, in which the duties of its first epoch are asked for.
+    pub is_left_out: bool,
+}
+
+impl fmt::Display for Lack {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let Self { fork, epoch, is_left_out } = self;
+        let is = if *is_left_out { "is" } else { "will be" };
+        write!(
+            f,
+            "not upgraded: it lacks the fork {fork} of epoch {epoch} and {is} left out. Upgrade it, or take it out of beacon.urls"
+        )
+    }
+}
+
+/// The first known fork of `ours` that is not in `theirs`.
+pub(crate) fn lack(ours: &Reported, theirs: &Schedule) -> Option<Lack> {
+    let lacking = ours.forks.iter().filter(|(fork, _)| !theirs.contains_key(*fork) && is_known(fork));
+    let (fork, Scheduled { epoch, .. }) = lacking.min_by_key(|(_, scheduled)| scheduled.epoch)?;
+    let from = start_of(&ours.spec, Epoch(epoch.0.saturating_sub(1)));
+    Some(Lack { fork: fork.clone(), epoch: *epoch, is_left_out: unix_micros() / 1_000_000 >= from })
+}
+
+/// What is wrong about a fork.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum ForkProblem {
     /// This program does not know it.
     Unknown,
-    /// The beacon nodes contradict each other.
+    /// Some beacon nodes lack it and are left out; it is followed with the others.
+    NodeLeftOut {
+        /// Those that lack it.
+        nodes: String,
+        /// Fewer of the others answer than must agree.
+        is_short: bool,
+    },
+    /// The beacon nodes contradict each other, or too few of them have it.
     NodesDiffer {
         /// What each of them says.
         said: String,
@@ -92,6 +132,7 @@ impl ForkProblem {
     pub const fn name(&self) -> &'static str {
         match self {
             Self::Unknown => "unknown",
+            Self::NodeLeftOut { .. } => "node_left_out",
             Self::NodesDiffer { .. } => "nodes_differ",
             Self::Changed { .. } => "changed",
         }
@@ -109,7 +150,7 @@ enum Distance {
     Begun,
 }
 
-/// A fork that this node cannot follow as things are.
+/// A fork that this node cannot follow as things are, or not with all beacon nodes.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ForkNotice {
     /// Its lower-case name.
@@ -134,21 +175,19 @@ impl ForkNotice {
     /// Whether nothing may be signed for an epoch.
     #[must_use]
     pub fn forbids(&self, epoch: Epoch) -> bool {
-        epoch >= self.epoch
+        epoch >= self.epoch && !matches!(self.problem, ForkProblem::NodeLeftOut { .. })
     }
 
-    /// Whether somebody must act now for the node to go on with its duties: a day before a fork that this process cannot follow, and from its
-    /// first epoch on where nodes contradict each other.
+    /// Whether somebody must act now for the node to go on with its duties: from a day before a fork that this process cannot follow, or
+    /// that too few beacon nodes are there for.
     #[must_use]
     pub fn is_urgent(&self) -> bool {
         self.is_urgent_at(unix_micros() / 1_000_000)
     }
 
     fn is_urgent_at(&self, now: u64) -> bool {
-        match self.problem {
-            ForkProblem::Unknown | ForkProblem::Changed { .. } => self.distance(now) >= Distance::Near,
-            ForkProblem::NodesDiffer { .. } => self.distance(now) == Distance::Begun,
-        }
+        self.distance(now) >= Distance::Near
+            && !matches!(self.problem, ForkProblem::NodeLeftOut { is_short: false, .. })
     }
 
     const fn distance(&self, now: u64) -> Distance {
@@ -172,6 +211,16 @@ impl fmt::Display for ForkNotice {
                 "the beacon chain's fork {fork} begins with epoch {epoch} ({date}), and this version of Capstan does not know it: upgrade \
                  Capstan before, it signs nothing from then on"
             ),
+            ForkProblem::NodeLeftOut { nodes, is_short } => write!(
+                f,
+                "a beacon node lacks the fork {fork}, which begins with epoch {epoch} ({date}): {nodes}. Upgrade it, or take it out of \
+                 beacon.urls: it is left out from an epoch before, and {}",
+                if *is_short {
+                    "too few of the others answer (beacon.agreement)"
+                } else {
+                    "duties go on with the others"
+                }
+            ),
             ForkProblem::NodesDiffer { said } => write!(
                 f,
                 "the beacon nodes differ about the fork {fork}, which begins with epoch {epoch} ({date}): {said}. Upgrade the one that is \
@@ -186,36 +235,68 @@ impl fmt::Display for ForkNotice {
     }
 }
 
+/// The last word of one node.
+#[derive(Debug)]
+struct Told {
+    name: NodeName,
+    forks: Arc<Schedule>,
+    head: Option<Slot>,
+    is_lost: bool,
+}
+
 /// Holds what the nodes say now against each other, against what was said at the start, and against what this program knows.
-fn compare(spec: &BeaconSpec, started: &Schedule, nodes: &[(NodeName, Arc<Schedule>)]) -> Vec<ForkNotice> {
+fn compare(spec: &BeaconSpec, started: &Schedule, nodes: &[Told], agreement: usize) -> Vec<ForkNotice> {
+    // A node that is down may be given a newer version, and is asked anew when it is back. Where all are, their last word counts.
+    let are_all_lost = nodes.iter().all(|node| node.is_lost);
+    let heard: Vec<&Told> = nodes.iter().filter(|node| are_all_lost || !node.is_lost).collect();
+    if heard.is_empty() {
+        return Vec::new();
+    }
     let names: BTreeSet<&String> =
-        nodes.iter().flat_map(|(_, forks)| forks.keys()).chain(started.keys()).collect();
+        heard.iter().flat_map(|node| node.forks.keys()).chain(started.keys()).collect();
     let notice = |fork: &String| {
-        let said: Vec<_> = nodes.iter().map(|(node, forks)| (node, forks.get(fork))).collect();
-        let earliest = said
-            .iter()
-            .filter_map(|(_, fork)| *fork)
-            .chain(started.get(fork))
-            .map(|fork| fork.epoch)
-            .min()?;
-        let words =
-            |fork: Option<&Scheduled>| fork.map_or_else(|| "not scheduled".to_owned(), ToString::to_string);
-        let is_known = BeaconFork::from_name(fork).is_some_and(|fork| fork <= LAST_KNOWN_FORK);
-        let (_, first) = *said.first()?;
-        let problem = if !is_known {
+        let before = started.get(fork);
+        let dates: Vec<&Scheduled> = heard.iter().filter_map(|node| node.forks.get(fork)).collect();
+        let earliest = dates.iter().copied().chain(before).map(|fork| fork.epoch).min()?;
+        // That the upgraded nodes are down does not take a fork back.
+        let kept = before.filter(|_| nodes.iter().any(|node| node.forks.get(fork) == before));
+        let date = dates.first().copied().or(kept);
+        let having: Vec<&Told> = nodes.iter().filter(|node| node.forks.get(fork) == date).collect();
+        let others: Vec<&Told> = heard.iter().copied().filter(|node| node.forks.get(fork) != date).collect();
+        let are_others_outdated = having.len() >= agreement
+            && others.iter().all(|node| !node.forks.contains_key(fork))
+            && !is_passed_by(spec, earliest, &having, &others);
+        let problem = if !is_known(fork) {
             // One that all nodes have taken back is of no interest any more.
-            said.iter().any(|(_, fork)| fork.is_some()).then_some(ForkProblem::Unknown)?
-        } else if said.iter().any(|(_, fork)| *fork != first) {
-            let said: Vec<_> = said.iter().map(|(node, fork)| format!("{node}: {}", words(*fork))).collect();
-            ForkProblem::NodesDiffer { said: said.join("; ") }
-        } else if first != started.get(fork) {
-            ForkProblem::Changed { before: words(started.get(fork)), now: words(first) }
-        } else {
+            dates.first().map(|_| ForkProblem::Unknown)?
+        } else if !others.is_empty() && !are_others_outdated {
+            let said = |node: &Told| format!("{}: {}", node.name, words(node.forks.get(fork)));
+            ForkProblem::NodesDiffer { said: nodes.iter().map(said).collect::<Vec<_>>().join("; ") }
+        } else if date != before {
+            ForkProblem::Changed { before: words(before), now: words(date) }
+        } else if others.is_empty() {
             return None;
+        } else {
+            ForkProblem::NodeLeftOut {
+                nodes: others.iter().map(|node| node.name.as_str()).collect::<Vec<_>>().join(", "),
+                is_short: having.iter().filter(|node| !node.is_lost).count() < agreement,
+            }
         };
         Some(ForkNotice { fork: fork.clone(), epoch: earliest, begins_at: start_of(spec, earliest), problem })
     };
     names.into_iter().filter_map(notice).collect()
+}
+
+fn words(fork: Option<&Scheduled>) -> String {
+    fork.map_or_else(|| "not scheduled".to_owned(), ToString::to_string)
+}
+
+/// Whether the chain seems to go on without a fork: those `having` it have no block in it, and `others` are an epoch beyond its start.
+fn is_passed_by(spec: &BeaconSpec, epoch: Epoch, having: &[&Told], others: &[&Told]) -> bool {
+    let slots = spec.preset.slots_per_epoch();
+    let first = Slot(epoch.0.saturating_mul(slots));
+    having.iter().all(|node| node.head < Some(first))
+        && others.iter().any(|node| node.head >= Some(first.saturating_add(slots)))
 }
 
 /// When an epoch begins, in Unix seconds.
@@ -225,20 +306,15 @@ const fn start_of(spec: &BeaconSpec, epoch: Epoch) -> u64 {
 }
 
 /// The forks that this node cannot follow as things are; none before the chain is known.
-pub(crate) fn notices(supervision: &Supervision, nodes: &[Arc<Node>]) -> Vec<ForkNotice> {
+pub(crate) fn notices(supervision: &Supervision, set: &NodeSet) -> Vec<ForkNotice> {
     let Some(settled) = supervision.agreement.settled() else { return Vec::new() };
     let told = |node: &Arc<Node>| {
         let health = node.health();
         let forks = health.forks.clone().filter(|_| health.is_usable())?;
-        Some((health.is_lost(), (node.name.clone(), forks)))
+        Some(Told { name: node.name.clone(), forks, head: health.head_slot, is_lost: health.is_lost() })
     };
-    let (lost, mut said): (Vec<_>, Vec<_>) = nodes.iter().filter_map(told).partition(|(is_lost, _)| *is_lost);
-    // A node that is down may be given a newer version, and is asked anew when it is back. Where all are, their last word counts.
-    if said.is_empty() {
-        said = lost;
-    }
-    let said: Vec<_> = said.into_iter().map(|(_, told)| told).collect();
-    compare(&settled.spec, &settled.forks, &said)
+    let said: Vec<_> = set.nodes.iter().filter_map(told).collect();
+    compare(&settled.spec, &settled.forks, &said, set.agreement)
 }
 
 /// Says in the log what changes about forks that cannot be followed, for ever.
@@ -250,8 +326,7 @@ pub(crate) async fn watch_forks(supervision: Arc<Supervision>, sets: watch::Rece
     let mut said = BTreeMap::new();
     loop {
         let now = unix_micros() / 1_000_000;
-        let nodes = Arc::clone(&sets.borrow().nodes);
-        let notices = notices(&supervision, &nodes);
+        let notices = notices(&supervision, &sets.borrow());
         for notice in &notices {
             let state = (notice.problem.clone(), notice.epoch, notice.distance(now));
             if said.insert(notice.fork.clone(), state.clone()).as_ref() == Some(&state) {

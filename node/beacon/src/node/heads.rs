@@ -1,11 +1,12 @@
 //! Slots of the newest blocks, by root: learnt from head events of all nodes, asked for where an event was missed.
 
 use crate::http::error::CallError;
-use crate::http::json::{Data, read_json};
+use crate::http::json::read_json;
 use crate::http::quoted::Quoted;
 use crate::http::{Reply, Request};
 use serde::Deserialize;
 use std::collections::VecDeque;
+use std::fmt::Display;
 use std::sync::{Mutex, PoisonError};
 use types::{Root, Slot};
 
@@ -35,12 +36,37 @@ impl Heads {
     }
 }
 
-pub(crate) fn request(root: Root) -> Request {
-    Request::get(format!("/eth/v1/beacon/headers/{root}"))
+/// For the header of a block: a root, a slot or `head`.
+pub(crate) fn request(block: impl Display) -> Request {
+    Request::get(format!("/eth/v1/beacon/headers/{block}"))
+}
+
+/// What a node says of a block; `None` for what it leaves out.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct Header {
+    pub root: Option<Root>,
+    pub slot: Slot,
+    pub optimistic: Option<bool>,
+    /// It does not say that the block is beside its chain.
+    pub is_canonical: bool,
+}
+
+impl Header {
+    pub fn is_verified(self) -> Option<bool> {
+        self.optimistic.map(|optimistic| !optimistic && self.is_canonical)
+    }
+}
+
+#[derive(Deserialize)]
+struct AnswerJson {
+    execution_optimistic: Option<bool>,
+    data: HeaderJson,
 }
 
 #[derive(Deserialize)]
 struct HeaderJson {
+    root: Option<Root>,
+    canonical: Option<bool>,
     header: SignedJson,
 }
 
@@ -54,8 +80,19 @@ struct MessageJson {
     slot: Quoted,
 }
 
+pub(crate) fn read_header(reply: &Reply) -> Result<Header, CallError> {
+    let AnswerJson { execution_optimistic, data } = read_json(reply)?;
+    Ok(Header {
+        root: data.root,
+        slot: Slot(data.header.message.slot.0),
+        optimistic: execution_optimistic,
+        is_canonical: data.canonical != Some(false),
+    })
+}
+
+/// The slot of the block.
 pub(crate) fn read(reply: &Reply) -> Result<Slot, CallError> {
-    Ok(Slot(read_json::<Data<HeaderJson>>(reply)?.data.header.message.slot.0))
+    Ok(read_header(reply)?.slot)
 }
 
 #[cfg(test)]

@@ -1,13 +1,20 @@
 //! What is known about one node's condition; `score` ranks nodes by it.
 
+use crate::http::call::Call;
 use crate::http::error::{CallError, ChainError};
 use crate::node::forks::Schedule;
+use crate::node::lookup::Lookup;
+use crate::node::sightings::Sightings;
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 use types::Slot;
 
 /// Slots behind the clock beyond which a node was cut off; so many empty slots in a row are rare. As in the reference's health check.
 pub(crate) const FAR_BEHIND: u64 = 4;
+
+/// Slots without a block after which a node that says its execution client is offline is believed, whatever it did before.
+const STALLED: u64 = 32;
 
 /// Whether the node is on our chain.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -54,6 +61,20 @@ pub struct Health {
     pub sync: Option<SyncState>,
     /// The newest head seen, by probe or event.
     pub head_slot: Option<Slot>,
+    /// When an event last told of a head.
+    pub told_at: Option<Instant>,
+    /// When it last called a block optimistic, unless a sync report asked for since has said that it is not.
+    pub optimistic_at: Option<Instant>,
+    /// Its head when it began to say that its execution client is offline.
+    pub offline_head: Option<Slot>,
+    /// When it was seen at which slot.
+    pub(crate) sightings: Sightings,
+    /// The form of the question for validators that worked last.
+    pub(crate) lookup: Lookup,
+    /// Since when it fails to tell what is justified.
+    pub finality_fails_since: Option<Instant>,
+    /// Calls that it refused as syncing or optimistic, by name: until when they are not made again, and the refusal.
+    pub resting: BTreeMap<&'static str, (Instant, CallError)>,
     /// When it said last that it was far behind the clock.
     pub behind_at: Option<Instant>,
     /// The version that it reports.
@@ -75,6 +96,13 @@ impl Default for Health {
             forks: None,
             sync: None,
             head_slot: None,
+            told_at: None,
+            optimistic_at: None,
+            offline_head: None,
+            sightings: Sightings::default(),
+            lookup: Lookup::default(),
+            finality_fails_since: None,
+            resting: BTreeMap::new(),
             behind_at: None,
             version: None,
             latency_micros: None,
@@ -101,8 +129,40 @@ impl Health {
     /// Whether it is synced on the best head known: a block that it builds is built on that.
     #[must_use]
     pub fn is_in_step(&self, best_head: Option<Slot>) -> bool {
-        let synced = self.sync.is_some_and(|sync| sync.is_synced() && !sync.optimistic);
-        synced && self.head_slot >= best_head
+        self.verified_head().is_some_and(|head| Some(head) >= best_head)
+    }
+
+    /// Whether its last word was that it is syncing.
+    #[must_use]
+    pub fn is_syncing(&self) -> bool {
+        self.sync.is_some_and(|sync| !sync.is_synced())
+    }
+
+    /// Whether its head is not verified, by its last sync report or by what it said since.
+    #[must_use]
+    pub fn is_optimistic(&self) -> bool {
+        self.optimistic_at.is_some() || self.sync.is_some_and(|sync| sync.optimistic)
+    }
+
+    /// Its head, if it answers, is synced and is not optimistic.
+    #[must_use]
+    pub fn verified_head(&self) -> Option<Slot> {
+        self.head_slot.filter(|_| self.sync.is_some_and(|sync| sync.is_synced()) && !self.is_optimistic())
+    }
+
+    /// The refusal that stands for this call now.
+    #[must_use]
+    pub fn refusal(&self, call: Call, now: Instant) -> Option<CallError> {
+        self.resting.get(call.name()).filter(|(until, _)| now < *until).map(|(_, error)| error.clone())
+    }
+
+    /// A call failed. If the node is busy with catching up, the call is not made again before `until`.
+    pub fn rest(&mut self, call: Call, error: &CallError, until: Instant) {
+        if matches!(error, CallError::Status { status: 503, .. })
+            && (self.is_syncing() || self.is_optimistic())
+        {
+            self.resting.insert(call.name(), (until, error.clone()));
+        }
     }
 
     /// Whether it was not far behind for this long: what has been going on meanwhile it has heard, so that a block of its holds what others
@@ -112,10 +172,18 @@ impl Health {
         self.behind_at.is_none_or(|at| now.saturating_duration_since(at) >= long)
     }
 
-    /// It answered the syncing probe. After a restart on a shorter chain the head may go back.
-    pub fn note_sync(&mut self, sync: SyncState, now: Instant) {
+    /// It answered the syncing probe. After a restart on a shorter chain the head may go back. What the node said after it was `asked` stands.
+    pub fn note_sync(&mut self, sync: SyncState, asked: Instant, now: Instant) {
         self.sync = Some(sync);
-        self.head_slot = Some(sync.head_slot);
+        let told_since = self.head_slot.filter(|_| self.told_at.is_some_and(|at| at > asked));
+        self.head_slot = told_since.max(Some(sync.head_slot));
+        self.optimistic_at =
+            if sync.optimistic { Some(now) } else { self.optimistic_at.filter(|at| *at > asked) };
+        self.offline_head = sync.execution_offline.then(|| self.offline_head.unwrap_or(sync.head_slot));
+        self.sightings.note_report(sync, asked, now);
+        if self.verified_head().is_some() {
+            self.resting.clear();
+        }
         if sync.distance > FAR_BEHIND {
             self.behind_at = Some(now);
         }
@@ -175,8 +243,10 @@ impl Health {
         self.last_failure = Some(format!("{error}{remedy}"));
     }
 
-    /// A head was seen at this node.
-    pub fn note_head(&mut self, slot: Slot) {
+    /// An event of this node told of a head.
+    pub fn note_head(&mut self, slot: Slot, now: Instant) {
+        self.told_at = Some(now);
+        self.sightings.note_event(slot, now);
         self.head_slot = Some(self.head_slot.map_or(slot, |known| known.max(slot)));
     }
 
@@ -190,17 +260,36 @@ impl Health {
             }
             Identity::Verified => {}
         }
-        if self.failures > 0 {
-            return Some(self.last_failure.clone().unwrap_or_else(|| "the last call failed".into()));
+        // What the node says of itself comes first: it is the cause of failed calls, and does not change with each of them.
+        if let Some(why) = self.sync.and_then(|sync| self.why_unfit(sync)) {
+            return Some(why);
         }
-        match self.sync {
-            None => {
-                Some(self.last_failure.clone().unwrap_or_else(|| "its sync state is not known yet".into()))
-            }
-            Some(sync) if !sync.is_synced() => {
-                Some(format!("syncing: head slot {}, {} slots behind", sync.head_slot.0, sync.distance))
-            }
-            Some(_) => None,
+        let otherwise = match (self.failures, self.sync) {
+            (1.., _) => "the last call failed",
+            (0, None) => "its sync state is not known yet",
+            (0, Some(_)) => return None,
+        };
+        Some(self.last_failure.clone().unwrap_or_else(|| otherwise.into()))
+    }
+
+    fn why_unfit(&self, sync: SyncState) -> Option<String> {
+        // A node whose verified head still moves has an execution client, whatever it says.
+        let stands_still = self.offline_head >= Some(sync.head_slot) || sync.distance > STALLED;
+        if !sync.is_synced() {
+            Some(format!("syncing: head slot {}, {} slots behind", sync.head_slot.0, sync.distance))
+        } else if sync.execution_offline && (sync.optimistic || stands_still) {
+            let state = if sync.optimistic { "is optimistic" } else { "verifies and builds no block" };
+            Some(format!(
+                "execution client offline: the beacon node {state}. Start its execution client, and check the engine address and JWT secret"
+            ))
+        } else if sync.optimistic {
+            Some(
+                "optimistic: its execution client has not verified its head, so nothing is signed on its word. Let that client finish \
+                 syncing, or see its log"
+                    .into(),
+            )
+        } else {
+            None
         }
     }
 }

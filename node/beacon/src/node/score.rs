@@ -61,7 +61,7 @@ impl Score {
 fn out_of_step(health: &Health) -> u64 {
     match health.sync {
         Some(sync) if !sync.is_synced() => 2,
-        Some(sync) if sync.optimistic || sync.execution_offline => 1,
+        Some(sync) if health.is_optimistic() || sync.execution_offline => 1,
         Some(_) => 0,
         None => 3,
     }

@@ -3,6 +3,7 @@
 use crate::http::error::{ChainError, SettingsError};
 use crate::node::Node;
 use crate::node::health::Identity;
+use crate::node::optimism::review;
 use crate::node::settings::{Settings, build_nodes};
 use crate::node::supervise::{Supervision, supervise};
 use crate::node::timekeeper::keep_time;
@@ -41,6 +42,7 @@ impl NodeSet {
         let mut tasks = JoinSet::new();
         for node in &nodes {
             tasks.spawn(supervise(Arc::clone(supervision), Arc::clone(node)));
+            tasks.spawn(review(Arc::clone(supervision), Arc::clone(node)));
             tasks.spawn(keep_time(supervision.budgets.clone(), Arc::clone(node)));
         }
         Self { nodes: nodes.into(), agreement, _tasks: tasks }
@@ -54,24 +56,23 @@ impl NodeSet {
     ) -> Result<Self, ReplaceError> {
         let set = Self::start(build_nodes(settings)?, settings.agreement, supervision);
         let began = Instant::now();
-        while !set.problems()?.is_empty() && began.elapsed() < patience {
+        while !set.problems(supervision)?.is_empty() && began.elapsed() < patience {
             sleep(POLL).await;
         }
-        let problems = set.problems()?;
+        let problems = set.problems(supervision)?;
         if set.nodes.len().saturating_sub(problems.len()) < set.agreement {
             return Err(ReplaceError::NotReady(problems.join("; ")));
         }
         Ok(set)
     }
 
-    fn problems(&self) -> Result<Vec<String>, ChainError> {
+    fn problems(&self, supervision: &Supervision) -> Result<Vec<String>, ChainError> {
         let mut problems = Vec::new();
         for node in self.nodes.iter() {
-            let health = node.health();
-            if let Identity::Refused(error) = &health.identity {
+            if let Identity::Refused(error) = &node.health().identity {
                 return Err(error.clone());
             }
-            problems.extend(health.why_not_ready().map(|why| format!("{}: {why}", node.name)));
+            problems.extend(supervision.why_not_ready(node).map(|why| format!("{}: {why}", node.name)));
         }
         Ok(problems)
     }

@@ -1,9 +1,12 @@
 //! The condition of the beacon nodes as it is shown.
 
-use crate::http::clock_offset::ClockOffset;
+use crate::http::clock_offset::{ClockOffset, unix_micros};
 use crate::http::error::NodeName;
 use crate::node::Node;
 use crate::node::score::Score;
+use crate::node::sightings::Times;
+use crate::node::supervise::Supervision;
+use std::time::Instant;
 use types::Slot;
 
 /// All nodes, in the order in which they would be asked now; those that are never asked come last.
@@ -11,6 +14,8 @@ use types::Slot;
 pub struct Status {
     /// One entry per configured node.
     pub nodes: Vec<NodeStatus>,
+    /// So many nodes must agree on a vote (`beacon.agreement`).
+    pub agreement: usize,
     /// Events dropped because the conductor did not keep up.
     pub events_dropped: u64,
 }
@@ -28,42 +33,85 @@ pub struct NodeStatus {
     pub head_slot: Option<Slot>,
     /// It reports to be syncing; `None` while unknown.
     pub syncing: Option<bool>,
-    /// Its execution client is offline or has not verified the head.
-    pub optimistic: bool,
+    /// Its execution client is offline or has not verified the head; `None` while unknown.
+    pub optimistic: Option<bool>,
     /// Smoothed time of small calls, in microseconds.
     pub latency_micros: Option<u64>,
     /// Share of its last calls that failed through its fault, in thousandths.
     pub failed_permille: u64,
-    /// How far it is from a perfect node; the lowest is asked first. `None` while it is not known to be on our chain.
+    /// How far it is from a perfect node; the lowest is asked first. `None` while it is not known to be on our chain, or left out at a fork.
     pub score: Option<Score>,
     /// How far our clock is ahead of this node's, once enough of its answers were dated.
     pub clock: Option<ClockOffset>,
+    /// What its dates say of our clock while blocks contradict them; `clock` is `None` then.
+    pub wrong_date: Option<ClockOffset>,
+    /// That it lacks a fork which is followed, and what to do.
+    pub outdated: Option<String>,
 }
 
 impl NodeStatus {
-    pub(crate) fn of(node: &Node, best_head: Option<Slot>) -> Self {
-        let score = node.score(best_head);
+    pub(crate) fn of(node: &Node, best_head: Option<Slot>, supervision: &Supervision) -> Self {
+        let score = supervision.may_ask(node).then(|| node.score(best_head));
+        let not_ready_because = supervision.why_not_ready(node);
+        let outdated = supervision.lack(node).map(|lack| lack.to_string());
+        let (spec, offset) = (supervision.agreement.spec(), node.http.clock_offset());
         let health = node.health();
+        let times = spec.map(|spec| Times::new(&spec, Instant::now(), unix_micros()));
+        let wrong_date =
+            offset.filter(|offset| times.is_some_and(|times| health.sightings.contradict(*offset, times)));
         Self {
             name: node.name.clone(),
             version: health.version.clone(),
-            not_ready_because: health.why_not_ready(),
+            not_ready_because,
             head_slot: health.head_slot,
             syncing: health.sync.map(|sync| !sync.is_synced()),
-            optimistic: health.sync.is_some_and(|sync| sync.optimistic || sync.execution_offline),
+            optimistic: health.sync.map(|sync| sync.optimistic || sync.execution_offline),
             latency_micros: health.latency_micros,
             failed_permille: health.failed_permille,
-            score: health.is_usable().then_some(score),
-            clock: node.http.clock_offset(),
+            score,
+            clock: offset.filter(|_| wrong_date.is_none()),
+            wrong_date,
+            outdated,
         }
+    }
+
+    /// That its dates are wrong, and what to do.
+    #[must_use]
+    pub fn date_problem(&self) -> Option<String> {
+        let ahead = self.wrong_date?.ahead_micros;
+        let (seconds, way) = (
+            ahead.unsigned_abs().saturating_add(500_000) / 1_000_000,
+            if ahead > 0 { "behind" } else { "ahead" },
+        );
+        Some(format!(
+            "wrong Date header: its answers are dated {seconds} s {way}, which its blocks contradict, so they cannot check this \
+             machine's clock. Set the clock of the proxy before it"
+        ))
+    }
+
+    fn execution_problem(&self) -> Option<String> {
+        let offline = || "execution client offline, by its own word: check that client".to_owned();
+        (self.optimistic == Some(true)).then(|| self.not_ready_because.clone().unwrap_or_else(offline))
     }
 }
 
 impl Status {
-    /// Whether at least one node can serve duties now.
+    /// Whether as many nodes as must agree can serve duties now.
     #[must_use]
     pub fn is_ready(&self) -> bool {
-        self.nodes.iter().any(|node| node.not_ready_because.is_none())
+        self.nodes.iter().filter(|node| node.not_ready_because.is_none()).count() >= self.agreement
+    }
+
+    /// Trouble that stops no duty: a spare node that is optimistic or lacks a fork, a wrong `Date`.
+    #[must_use]
+    pub fn notes(&self) -> Vec<String> {
+        let (is_ready, mut notes) = (self.is_ready(), Vec::new());
+        for node in &self.nodes {
+            let spare = node.outdated.clone().or_else(|| node.execution_problem()).filter(|_| is_ready);
+            let problems = spare.into_iter().chain(node.date_problem());
+            notes.extend(problems.map(|problem| format!("beacon node {}: {problem}", node.name)));
+        }
+        notes
     }
 
     /// The newest head of all nodes.

@@ -7,14 +7,15 @@
 //! the duty instead. An ended stream is opened again after a pause, and so is one that does not tell of a head which the health probe
 //! has seen at its node; silence alone is no sign, since slots may be empty. What was missed shows in the next head event.
 
-use crate::http::call::{Budgets, Call};
+use crate::http::call::Call;
 use crate::http::clock_offset::unix_micros;
 use crate::http::error::CallError;
-use crate::http::event::{BeaconEvent, EventKind, FORMER_TOPICS, TOPICS};
+use crate::http::event::{BeaconEvent, EventKind, FORMER_TOPICS, Head, TOPICS, says_verified};
 use crate::http::sse::Parser;
 use crate::node::Node;
-use crate::node::heads::Heads;
 use crate::node::set::NodeSet;
+use crate::node::supervise::Supervision;
+use crate::node::verdicts::Validity;
 use reqwest::Response;
 use std::collections::VecDeque;
 use std::pin::pin;
@@ -50,14 +51,13 @@ pub(crate) struct Sink {
     seen: Mutex<VecDeque<(Topic, u64, Root)>>,
     out: mpsc::Sender<BeaconEvent>,
     dropped: Arc<AtomicU64>,
-    heads: Arc<Heads>,
 }
 
 impl Sink {
-    pub fn new(dropped: Arc<AtomicU64>, heads: Arc<Heads>) -> (Arc<Self>, mpsc::Receiver<BeaconEvent>) {
+    pub fn new(dropped: Arc<AtomicU64>) -> (Arc<Self>, mpsc::Receiver<BeaconEvent>) {
         let (out, events) = mpsc::channel(EVENT_QUEUE);
         let seen = Mutex::new(VecDeque::with_capacity(REMEMBERED));
-        (Arc::new(Self { seen, out, dropped, heads }), events)
+        (Arc::new(Self { seen, out, dropped }), events)
     }
 
     /// Passes an event on, unless another node told it already.
@@ -93,15 +93,20 @@ impl Sink {
 }
 
 /// Follows the configured nodes until nobody listens any more.
-pub(crate) async fn follow(mut sets: watch::Receiver<NodeSet>, budgets: Budgets, sink: Arc<Sink>) {
+pub(crate) async fn follow(
+    mut sets: watch::Receiver<NodeSet>,
+    supervision: Arc<Supervision>,
+    sink: Arc<Sink>,
+) {
     let follow_all = async {
         let mut streams = JoinSet::new();
         loop {
             let replaced = std::mem::take(&mut streams);
             let nodes = Arc::clone(&sets.borrow_and_update().nodes);
             for node in nodes.iter() {
-                let (node, budgets, sink) = (Arc::clone(node), budgets.clone(), Arc::clone(&sink));
-                streams.spawn(async move { keep_open(&node, &budgets, &sink).await });
+                let (node, supervision, sink) =
+                    (Arc::clone(node), Arc::clone(&supervision), Arc::clone(&sink));
+                streams.spawn(async move { keep_open(&node, &supervision, &sink).await });
             }
             if !replaced.is_empty() {
                 sleep(OVERLAP).await;
@@ -118,12 +123,12 @@ pub(crate) async fn follow(mut sets: watch::Receiver<NodeSet>, budgets: Budgets,
     }
 }
 
-async fn keep_open(node: &Node, budgets: &Budgets, sink: &Sink) {
+async fn keep_open(node: &Node, supervision: &Supervision, sink: &Sink) {
     loop {
         node.until_usable().await;
-        let ended = read_stream(node, budgets, sink).await;
+        let ended = read_stream(node, supervision, sink).await;
         tracing::debug!(node = %node.name, reason = %ended, "event stream ended, opening it again");
-        sleep(budgets.events_pause).await;
+        sleep(supervision.budgets.events_pause).await;
     }
 }
 
@@ -166,8 +171,19 @@ async fn open(node: &Node, deadline: Instant) -> Result<Response, CallError> {
     }
 }
 
+/// Remembers a head, before anybody is told of it. An event that does not say whether it is verified leaves that open.
+fn note_head(supervision: &Supervision, node: &Node, head: &Head, is_verified: bool) {
+    supervision.heads.note(head.block, head.slot);
+    if head.execution_optimistic {
+        supervision.verdicts.note(node.id, head.block, Validity::Optimistic(head.slot));
+    } else if is_verified {
+        supervision.verdicts.note(node.id, head.block, Validity::Verified);
+    }
+}
+
 /// Reads one stream to its end; says why it ended.
-async fn read_stream(node: &Node, budgets: &Budgets, sink: &Sink) -> CallError {
+async fn read_stream(node: &Node, supervision: &Supervision, sink: &Sink) -> CallError {
+    let budgets = &supervision.budgets;
     let deadline = Instant::now() + budgets.of(Call::Events).total;
     let mut watch = StreamWatch::new(node.health().head_slot);
     let mut looks = interval(budgets.events_look);
@@ -221,9 +237,20 @@ async fn read_stream(node: &Node, budgets: &Budgets, sink: &Sink) -> CallError {
                 }
             };
             if let EventKind::Head(head) = &kind {
-                node.health().note_head(head.slot);
-                sink.heads.note(head.block, head.slot);
+                if head.execution_optimistic {
+                    node.doubt();
+                } else if node.health().verified_head().is_none() {
+                    // It may have caught up: its sync report will say.
+                    node.trouble.notify_one();
+                }
+                node.health().note_head(head.slot, std::time::Instant::now());
                 watch.hear(head.slot);
+            }
+            if !supervision.may_ask(node) {
+                continue;
+            }
+            if let EventKind::Head(head) = &kind {
+                note_head(supervision, node, head, says_verified(&frame));
             }
             sink.deliver(BeaconEvent {
                 node: node.id,
@@ -268,7 +295,7 @@ mod tests {
     #[test]
     fn the_first_teller_wins_and_a_full_queue_drops_and_counts() {
         let dropped = Arc::new(AtomicU64::new(0));
-        let (sink, mut events) = Sink::new(Arc::clone(&dropped), Arc::default());
+        let (sink, mut events) = Sink::new(Arc::clone(&dropped));
         sink.deliver(finalized(1, 0));
         sink.deliver(finalized(1, 1));
         let more = u64::try_from(EVENT_QUEUE).unwrap();

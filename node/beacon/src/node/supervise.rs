@@ -6,6 +6,9 @@
 //! after a call failed through its fault. Every probe also opens the spare connections that the next duty will want. A node that was
 //! lost, or is reached for the first time, is told the fee recipients that the others know already: it may build a block before they
 //! are told anew.
+//!
+//! A node that has just turned optimistic is probed sooner, as that often passes in a moment. One that is syncing is spared: no spare
+//! connections, no probe for each failed call, and a pause before a call that it refused is made again.
 
 use crate::http::call::{Budgets, Call};
 use crate::http::error::CallError;
@@ -13,9 +16,12 @@ use crate::http::{Reply, Request};
 use crate::node::Node;
 use crate::node::agreement::{Agreement, Expectations};
 use crate::node::chain::{self, Reported};
+use crate::node::forks::{self, Lack};
+use crate::node::heads::Heads;
 use crate::node::health::{Identity, SyncState};
 use crate::node::settings::Settings;
 use crate::node::state;
+use crate::node::verdicts::Verdicts;
 use std::sync::{Arc, Mutex, PoisonError};
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep};
@@ -25,6 +31,8 @@ use tokio::time::{Instant, sleep};
 pub(crate) struct Supervision {
     pub budgets: Budgets,
     pub agreement: Agreement,
+    pub heads: Arc<Heads>,
+    pub verdicts: Verdicts,
     /// Connections that lie open at each node after a probe.
     pub spare_connections: usize,
     /// What every node was told last of the fee recipients, batch by batch.
@@ -39,6 +47,8 @@ impl Supervision {
         Arc::new(Self {
             budgets: settings.budgets.clone(),
             agreement: Agreement::new(expected, nodes),
+            heads: Arc::default(),
+            verdicts: Verdicts::default(),
             spare_connections: settings.spare_connections,
             preparations: Mutex::new(Arc::from([])),
             uninformed: watch::Sender::new(0),
@@ -65,11 +75,55 @@ impl Supervision {
     ) -> Result<T, CallError> {
         if node.health().is_lost() {
             self.judge(node, &reported(node, |_| deadline).await?);
-            if !node.health().is_usable() {
+            if !self.may_ask(node) {
                 return Err(CallError::AnotherChain);
             }
         }
-        node.ask(call, request, deadline, read).await
+        let refusal = node.health().refusal(call, std::time::Instant::now());
+        if let Some(refusal) = refusal {
+            return Err(refusal);
+        }
+        let answer = node.ask(call, request, deadline, read).await;
+        if let Err(error) = &answer {
+            node.health().rest(call, error, std::time::Instant::now() + self.budgets.retry);
+        }
+        answer
+    }
+
+    /// Asks for a sync report, and remembers it.
+    ///
+    /// # Errors
+    /// See [`CallError`].
+    pub async fn probe(&self, node: &Node, deadline: Instant) -> Result<SyncState, CallError> {
+        let asked = std::time::Instant::now();
+        let sync = node.ask(Call::Syncing, &state::syncing_request(), deadline, state::read_syncing).await?;
+        node.health().note_sync(sync, asked, std::time::Instant::now());
+        Ok(sync)
+    }
+
+    /// The first fork that this process follows and the node has not scheduled.
+    pub fn lack(&self, node: &Node) -> Option<Lack> {
+        let theirs = {
+            let health = node.health();
+            health.forks.clone().filter(|_| health.is_usable())
+        };
+        forks::lack(&self.agreement.settled()?, &*theirs?)
+    }
+
+    /// Why a node of our chain is not asked any more.
+    pub fn left_out(&self, node: &Node) -> Option<Lack> {
+        self.lack(node).filter(|lack| lack.is_left_out)
+    }
+
+    /// Whether calls may go to this node: it is on our chain, and not left out at a fork.
+    pub fn may_ask(&self, node: &Node) -> bool {
+        let is_usable = node.health().is_usable();
+        is_usable && self.left_out(node).is_none()
+    }
+
+    /// Why the node is not ready, in one line; `None` when it is.
+    pub fn why_not_ready(&self, node: &Node) -> Option<String> {
+        self.left_out(node).map(|lack| lack.to_string()).or_else(|| node.health().why_not_ready())
     }
 
     /// Holds what a node reports against our chain.
@@ -153,8 +207,12 @@ enum Seen {
 pub(crate) async fn supervise(supervision: Arc<Supervision>, node: Arc<Node>) {
     let mut seen = Seen::Nothing;
     let mut verified_at: Option<Instant> = None;
+    let budgets = &supervision.budgets;
+    let mut recheck = budgets.events_pause;
     loop {
-        let stale = verified_at.is_none_or(|at| at.elapsed() >= supervision.budgets.reverify);
+        // A node that is left out is back as soon as it is upgraded.
+        let stale = verified_at.is_none_or(|at| at.elapsed() >= budgets.reverify)
+            || supervision.left_out(&node).is_some();
         let round = look(&supervision, &node, stale).await;
         supervision.agreement.note_attempt(node.id);
         if round == Round::Verified && verified_at.is_none() && node.health().is_usable() {
@@ -167,14 +225,26 @@ pub(crate) async fn supervise(supervision: Arc<Supervision>, node: Arc<Node>) {
             // The next contact may be with another chain.
             Round::Lost => None,
         };
-        seen = report(&node, seen);
+        seen = report(&supervision, &node, seen);
         if round == Round::Lost {
-            sleep(supervision.budgets.retry).await;
-        } else {
-            tokio::select! {
-                () = sleep(supervision.budgets.probe) => {}
-                () = node.trouble.notified() => {}
+            sleep(budgets.retry).await;
+            continue;
+        }
+        let (is_syncing, is_optimistic) = {
+            let health = node.health();
+            (health.is_syncing(), health.is_optimistic())
+        };
+        let pause = if is_optimistic && !is_syncing { recheck.min(budgets.probe) } else { budgets.probe };
+        recheck = if is_optimistic { pause.saturating_mul(2) } else { budgets.events_pause };
+        let trouble = async {
+            if is_syncing {
+                sleep(budgets.retry).await;
             }
+            node.trouble.notified().await;
+        };
+        tokio::select! {
+            () = sleep(pause) => {}
+            () = trouble => {}
         }
     }
 }
@@ -192,23 +262,33 @@ enum Round {
 async fn look(supervision: &Supervision, node: &Node, verify: bool) -> Round {
     let verified = if verify { introduce(supervision, node).await } else { Ok(()) };
     let probed = match verified {
-        Ok(()) => probe(supervision, node).await,
+        Ok(()) => supervision.probe(node, Instant::now() + supervision.budgets.of(Call::Syncing).total).await,
         Err(error) => Err(error),
     };
-    if let Err(error) = probed {
+    if let Err(error) = &probed {
         let mut health = node.health();
         health.sync = None;
         // Who has never answered as a beacon node may be something else.
         let is_stranger = !health.is_usable()
             && matches!(error, CallError::Status { status: 501, .. } | CallError::Malformed(_));
         if !error.blames_node() || is_stranger {
-            health.note_refusal(&error);
+            health.note_refusal(error);
         }
         return Round::Lost;
     }
+    let round = if verify { Round::Verified } else { Round::Answered };
+    let sync = match probed {
+        Ok(sync) if sync.is_synced() && supervision.may_ask(node) => sync,
+        Ok(_) | Err(_) => return round,
+    };
+    if sync.optimistic {
+        supervision.note_optimistic_head(node).await;
+    } else {
+        supervision.verdicts.news.send_replace(());
+    }
     let deadline = Instant::now() + supervision.budgets.of(Call::Version).total;
     node.http.warm(&state::version_request(), supervision.spare_connections, deadline).await;
-    if verify { Round::Verified } else { Round::Answered }
+    round
 }
 
 /// Asks a node who it is and judges whether it is on our chain.
@@ -230,19 +310,10 @@ async fn reported(node: &Node, deadline: impl Fn(Call) -> Instant) -> Result<Rep
     node.ask(Call::Spec, &chain::spec_request(), deadline(Call::Spec), read).await
 }
 
-async fn probe(supervision: &Supervision, node: &Node) -> Result<SyncState, CallError> {
-    let deadline = Instant::now() + supervision.budgets.of(Call::Syncing).total;
-    let sync = node.ask(Call::Syncing, &state::syncing_request(), deadline, state::read_syncing).await?;
-    node.health().note_sync(sync, std::time::Instant::now());
-    Ok(sync)
-}
-
 /// Logs what changed since the last round. The figures of a syncing node change every time; its state does not.
-fn report(node: &Node, before: Seen) -> Seen {
-    let (why, version) = {
-        let health = node.health();
-        (health.why_not_ready(), health.version.clone())
-    };
+fn report(supervision: &Supervision, node: &Node, before: Seen) -> Seen {
+    let why = supervision.why_not_ready(node);
+    let version = node.health().version.clone();
     match why {
         None => {
             if before != Seen::Ready {

@@ -35,7 +35,7 @@ fn path_header(head: u8) -> String {
 
 fn header(slot: u64) -> Answer {
     // The form of the Beacon API specification (beacon-APIs apis/beacon/blocks/header.yaml), as far as it is read.
-    let body = serde_json::json!({ "data": {
+    let body = serde_json::json!({ "execution_optimistic": false, "data": {
         "root": Root::ZERO, "canonical": true, "header": { "message": { "slot": slot.to_string() } },
     } });
     Answer::Json(200, body.to_string())
@@ -62,13 +62,18 @@ async fn the_newest_head_is_voted_for_and_its_slot_asked_where_no_event_told_it(
 }
 
 #[tokio::test]
-async fn equal_heads_need_no_further_question() {
+async fn a_head_that_an_event_told_of_needs_no_further_question() {
     let (a, b) = (serving(data(1)).await, serving(data(1)).await);
     let nodes = connect(&settings(&[&a, &b])).await;
+    let mut events = nodes.subscribe();
+    a.wait_for(PATH_EVENTS, 1).await;
+    a.send_event(&head_event(slot().0 - 1, &Root::repeat_byte(1).to_string()));
+    events.recv().await.unwrap();
     believed(&nodes).await;
     for node in [&a, &b] {
         assert_eq!(node.seen(PATH_DATA).len(), 1, "every node is asked");
         assert!(node.seen(&path_header(1)).is_empty());
+        assert_eq!(node.seen(PATH_SYNCING).len(), 1);
     }
 }
 
@@ -199,6 +204,7 @@ async fn a_node_that_comes_back_on_its_chain_is_believed_at_once() {
     let nodes = connect(&settings(&[&node])).await;
     lost(&node, &nodes).await;
     node.on(PATH_GENESIS, Answer::Json(200, GENESIS.into()));
+    node.on(&path_header(1), header(slot().0));
     assert_eq!(believed(&nodes).await, node.url);
 }
 

@@ -1,7 +1,7 @@
 //! What the dates of answers say about our clock, over real HTTP: client and server here have the same one.
 
 use crate::support::*;
-use beacon::BeaconNodes;
+use beacon::{BeaconNodes, unix_micros};
 use types::PublicKeyBytes;
 
 #[tokio::test]
@@ -15,4 +15,47 @@ async fn the_dates_of_answers_bound_the_offset_of_our_clock() {
     let offset = status.nodes[0].clock.unwrap();
     // However fast or slow the answers were, the truth is within the bounds.
     assert!(offset.ahead_micros.unsigned_abs() <= offset.error_micros, "{offset:?}");
+}
+
+/// A node of a chain with slots of an hour, whose slot 100 has just begun by our clock.
+async fn on_a_slow_chain(head: u64, distance: u64, date_ahead: i64) -> (FakeNode, BeaconNodes) {
+    let node = FakeNode::start().await;
+    let genesis = unix_micros() / 1_000_000 - 100 * 3_600;
+    node.on(PATH_GENESIS, changed(GENESIS, "genesis_time", &genesis.to_string()));
+    node.on(PATH_SPEC, changed(SPEC, "SECONDS_PER_SLOT", "3600"));
+    node.on(PATH_SYNCING, report(head, distance, &[]));
+    node.date_ahead(date_ahead);
+    let nodes = BeaconNodes::connect(&settings(&[&node]), ANYTHING).await.unwrap().0;
+    (node, nodes)
+}
+
+#[tokio::test]
+async fn a_date_that_the_chain_contradicts_is_set_aside_until_it_fits_again() {
+    for (head, distance) in [(100, 0), (75, 25)] {
+        let (node, nodes) = on_a_slow_chain(head, distance, -7_200).await;
+        let status = nodes.status();
+        assert!(status.is_ready() && status.nodes[0].clock.is_none(), "{status:?}");
+        assert!(status.nodes[0].wrong_date.unwrap().ahead_micros > 7_000_000_000);
+        assert!(status.notes()[0].contains("wrong Date header"), "{:?}", status.notes());
+        node.date_ahead(0);
+        for _ in 0..20 {
+            nodes.finality().await.unwrap();
+        }
+        let status = nodes.status();
+        assert!(status.nodes[0].clock.is_some() && status.notes().is_empty(), "{status:?}");
+    }
+}
+
+#[tokio::test]
+async fn a_date_that_the_chain_bears_out_shows_our_clock_to_be_wrong_with_the_first_answers() {
+    for (head, distance, slots_ahead) in [(97, 0, -3), (72, 25, -3), (103, 0, 3), (78, 25, 3)] {
+        let (_node, nodes) = on_a_slow_chain(head, distance, slots_ahead * 3_600).await;
+        let status = nodes.status();
+        let offset = status.nodes[0].clock.unwrap();
+        assert!(
+            offset.ahead_micros.abs_diff(-slots_ahead * 3_600_000_000) <= offset.error_micros,
+            "{offset:?}"
+        );
+        assert_eq!(status.nodes[0].wrong_date, None);
+    }
 }

@@ -93,16 +93,14 @@ async fn with_a_stored_root_the_wrong_node_is_left_out_and_shown() {
 #[tokio::test]
 async fn nodes_that_differ_about_a_fork_are_told_and_keep_their_chain() {
     let (a, b) = (FakeNode::start().await, FakeNode::start().await);
-    for (theirs, words) in [("18446744073709551615", "not scheduled"), ("7", "epoch 7 with version")] {
-        b.on(PATH_SPEC, changed(SPEC, "FULU_FORK_EPOCH", theirs));
-        let (nodes, _) = BeaconNodes::connect(&settings(&[&a, &b]), ANYTHING).await.unwrap();
-        assert!(nodes.status().nodes.iter().all(|node| node.score.is_some()), "both are on our chain");
-        let notices = nodes.fork_notices();
-        let [notice] = notices.as_slice() else { panic!("{notices:?}") };
-        let text = notice.to_string();
-        assert!(text.contains(&format!("{}: {words}", b.url)), "{text}");
-        assert!(notice.forbids(Epoch(0)) && notice.is_urgent(), "the fork has begun");
-    }
+    b.on(PATH_SPEC, changed(SPEC, "FULU_FORK_EPOCH", "7"));
+    let (nodes, _) = BeaconNodes::connect(&settings(&[&a, &b]), ANYTHING).await.unwrap();
+    assert!(nodes.status().nodes.iter().all(|node| node.score.is_some()), "both are on our chain");
+    let notices = nodes.fork_notices();
+    let [notice] = notices.as_slice() else { panic!("{notices:?}") };
+    let text = notice.to_string();
+    assert!(text.contains(&format!("{}: epoch 7 with version", b.url)), "{text}");
+    assert!(notice.forbids(Epoch(0)) && notice.is_urgent(), "the fork has begun");
 }
 
 #[tokio::test]

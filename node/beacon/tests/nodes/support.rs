@@ -3,14 +3,14 @@
 use axum::Router;
 use axum::body::{Body, Bytes};
 use axum::extract::{Request, State};
-use axum::http::{HeaderMap, HeaderValue, StatusCode, header};
+use axum::http::{HeaderMap, HeaderValue, Method, StatusCode, header};
 use axum::response::Response;
 use axum::serve::ListenerExt;
-use beacon::{Budgets, Expectations, Settings};
+use beacon::{BeaconNodes, Budgets, Expectations, Settings, unix_micros};
 use std::collections::{HashMap, VecDeque};
 use std::net::SocketAddr;
 use std::sync::{Arc, Mutex};
-use std::time::Duration;
+use std::time::{Duration, UNIX_EPOCH};
 use tokio::net::{TcpListener, TcpSocket};
 use tokio::sync::{mpsc, watch};
 
@@ -56,11 +56,14 @@ pub enum Answer {
     SszWith(Vec<u8>, &'static [(&'static str, &'static str)]),
     /// The request is read and never answered.
     Never,
+    /// Whatever this makes of the request.
+    By(Arc<dyn Fn(&Seen) -> Answer + Send + Sync>),
 }
 
 /// A request as it came in.
 #[derive(Clone, Debug)]
 pub struct Seen {
+    pub method: Method,
     pub path: String,
     pub query: String,
     pub headers: HeaderMap,
@@ -74,6 +77,8 @@ struct Script {
     streams: Vec<mpsc::UnboundedSender<Result<Bytes, std::io::Error>>>,
     /// A topic that is answered with 400.
     refused_topic: Option<&'static str>,
+    /// Seconds by which the `Date` of answers is ahead.
+    date_ahead: i64,
 }
 
 struct Shared {
@@ -117,7 +122,7 @@ impl FakeNode {
             node.on(path, Answer::Json(200, body.into()));
         }
         node.on(PATH_DATA, Answer::Ssz(DATA_SSZ.to_vec()));
-        let app = Router::new().fallback(answer).with_state(Arc::clone(&shared));
+        let app = Router::new().fallback(dated_answer).with_state(Arc::clone(&shared));
         let listener = listener.tap_io(move |_| shared.accepted.send_modify(|count| *count += 1));
         tokio::spawn(async move {
             axum::serve(listener, app).await.unwrap();
@@ -183,13 +188,26 @@ impl FakeNode {
         self.shared.script.lock().unwrap().refused_topic = Some(topic);
     }
 
+    /// From now on, date answers so many seconds ahead.
+    pub fn date_ahead(&self, seconds: i64) {
+        self.shared.script.lock().unwrap().date_ahead = seconds;
+    }
+
     /// Ends every open event stream.
     pub fn end_events(&self) {
         self.shared.script.lock().unwrap().streams.clear();
     }
 }
 
-async fn answer(State(shared): State<Arc<Shared>>, request: Request) -> Response {
+async fn dated_answer(State(shared): State<Arc<Shared>>, request: Request) -> Response {
+    let mut response = answer(&shared, request).await;
+    let seconds = (unix_micros() / 1_000_000).saturating_add_signed(shared.script.lock().unwrap().date_ahead);
+    let date = httpdate::fmt_http_date(UNIX_EPOCH + Duration::from_secs(seconds));
+    response.headers_mut().insert(header::DATE, date.parse().unwrap());
+    response
+}
+
+async fn answer(shared: &Shared, request: Request) -> Response {
     let (parts, body) = request.into_parts();
     let body = axum::body::to_bytes(body, usize::MAX).await.unwrap();
     let path = parts.uri.path().to_owned();
@@ -200,10 +218,14 @@ async fn answer(State(shared): State<Arc<Shared>>, request: Request) -> Response
         Some(topic) if query.contains(topic) => {
             Some(reply(400, "application/json", br#"{"code":400,"message":"unknown topic"}"#.to_vec()))
         }
-        _ => Some(open_stream(&shared)),
+        _ => Some(open_stream(shared)),
     };
-    shared.seen.lock().unwrap().push(Seen { path: path.clone(), query, headers: parts.headers, body });
-    let scripted = next_answer(&shared, &path);
+    let seen = Seen { method: parts.method, path: path.clone(), query, headers: parts.headers, body };
+    shared.seen.lock().unwrap().push(seen.clone());
+    let mut scripted = next_answer(shared, &path);
+    if let Some(Answer::By(make)) = &scripted {
+        scripted = Some(make(&seen));
+    }
     shared.count.send_modify(|count| *count += 1);
     if let Some(response) = response {
         return response;
@@ -219,7 +241,9 @@ async fn answer(State(shared): State<Arc<Shared>>, request: Request) -> Response
             response
         }
         Some(Answer::Never) => std::future::pending().await,
-        None => reply(404, "application/json", br#"{"code":404,"message":"Route not found"}"#.to_vec()),
+        None | Some(Answer::By(_)) => {
+            reply(404, "application/json", br#"{"code":404,"message":"Route not found"}"#.to_vec())
+        }
     }
 }
 
@@ -305,6 +329,39 @@ pub fn head_event(slot: u64, root: &str) -> String {
         "event: head\ndata: {{\"slot\":\"{slot}\",\"block\":\"{root}\",\"state\":\"{root}\",\"epoch_transition\":false,\
          \"previous_duty_dependent_root\":\"{root}\",\"current_duty_dependent_root\":\"{root}\",\"execution_optimistic\":false}}\n\n"
     )
+}
+
+/// A sync report in which these flags are set.
+pub fn report(head: u64, distance: u64, flags: &[&str]) -> Answer {
+    let mut data = serde_json::json!({
+        "head_slot": head.to_string(), "sync_distance": distance.to_string(), "is_syncing": false, "is_optimistic": false, "el_offline": false,
+    });
+    for flag in flags {
+        data[*flag] = true.into();
+    }
+    Answer::Json(200, serde_json::json!({ "data": data }).to_string())
+}
+
+/// The nodes, probed without a pause.
+pub async fn probed(nodes: &[&FakeNode], agreement: usize) -> BeaconNodes {
+    let mut settings = Settings { agreement, ..settings(nodes) };
+    settings.budgets.probe = Duration::from_millis(10);
+    BeaconNodes::connect(&settings, ANYTHING).await.unwrap().0
+}
+
+/// Waits until a node that is [`probed`] has given a sync report from now on, and that was read.
+pub async fn next_report(node: &FakeNode) {
+    node.wait_for(PATH_SYNCING, node.seen(PATH_SYNCING).len() + 3).await;
+}
+
+/// Waits for something that happens in the background.
+pub async fn until(is_so: impl Fn() -> bool) {
+    let looking = async {
+        while !is_so() {
+            tokio::time::sleep(Duration::from_millis(5)).await;
+        }
+    };
+    tokio::time::timeout(Duration::from_secs(120), looking).await.unwrap();
 }
 
 /// A port that nobody listens at, and its address. It is the test's for as long as the socket is.

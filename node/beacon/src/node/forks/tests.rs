@@ -26,6 +26,16 @@ fn config(rows: &[(&str, &str)]) -> BTreeMap<String, String> {
 
 /// What is told when the process started by the first configuration and the nodes `a`, `b`, ... have the others now.
 fn told(started: &[(&str, &str)], nodes: &[&[(&str, &str)]]) -> Vec<ForkNotice> {
+    told_with(1, started, nodes, |_| ())
+}
+
+/// The same when so many must agree, and after `change` to nodes that answer and have no head.
+fn told_with(
+    agreement: usize,
+    started: &[(&str, &str)],
+    nodes: &[&[(&str, &str)]],
+    change: impl Fn(&mut [Told]),
+) -> Vec<ForkNotice> {
     let genesis = BeaconGenesis {
         genesis_time: GENESIS,
         genesis_validators_root: Root::ZERO,
@@ -33,9 +43,15 @@ fn told(started: &[(&str, &str)], nodes: &[&[(&str, &str)]]) -> Vec<ForkNotice> 
     };
     let spec = BeaconSpec::new(&config(started), genesis).unwrap();
     let name = |letter: u8| NodeName::of(&format!("http://{}:1", char::from(letter)).parse().unwrap());
-    let said = |(letter, rows): (u8, &&[(&str, &str)])| (name(letter), Arc::new(schedule(&config(rows))));
-    let nodes: Vec<_> = (b'a'..).zip(nodes).map(said).collect();
-    compare(&spec, &schedule(&config(started)), &nodes)
+    let said = |(letter, rows): (u8, &&[(&str, &str)])| Told {
+        name: name(letter),
+        forks: Arc::new(schedule(&config(rows))),
+        head: None,
+        is_lost: false,
+    };
+    let mut nodes: Vec<_> = (b'a'..).zip(nodes).map(said).collect();
+    change(&mut nodes);
+    compare(&spec, &schedule(&config(started)), &nodes, agreement)
 }
 
 const HEZE: [(&str, &str); 2] = [("HEZE_FORK_EPOCH", "500000"), ("HEZE_FORK_VERSION", "0x08000000")];
@@ -69,7 +85,7 @@ fn forks_without_a_date_are_none() {
 }
 
 #[test]
-fn nodes_that_differ_may_do_so_until_the_fork_begins() {
+fn nodes_with_different_dates_are_urgent_a_day_before() {
     let later = [("FULU_FORK_EPOCH", "400001")];
     let notices = told(&[], &[&[], &later]);
     let [notice] = notices.as_slice() else { panic!("{notices:?}") };
@@ -80,11 +96,54 @@ fn nodes_that_differ_may_do_so_until_the_fork_begins() {
     );
     assert!(notice.forbids(Epoch(400_000)) && !notice.forbids(Epoch(399_999)), "from the earlier date on");
     let begin = GENESIS + 400_000 * 384;
-    assert!(!notice.is_urgent_at(begin - 1) && notice.is_urgent_at(begin));
-    let never = u64::MAX.to_string();
-    let old = [("FULU_FORK_EPOCH", never.as_str())];
-    let notices = told(&[], &[&[], &old]);
+    assert!(!notice.is_urgent_at(begin - DAY - 1) && notice.is_urgent_at(begin - DAY));
+}
+
+const OLD: [(&str, &str); 1] = [("FULU_FORK_EPOCH", "18446744073709551615")];
+const FULU_BEGINS: u64 = GENESIS + 400_000 * 384;
+const FULU_SLOT: u64 = 400_000 * 32;
+
+/// The name of the only problem, whether it forbids duties in the fork, and whether it is urgent a day before.
+fn effect(notices: &[ForkNotice]) -> (&'static str, bool, bool) {
+    let [notice] = notices else { panic!("{notices:?}") };
+    assert!(!notice.forbids(Epoch(399_999)) && !notice.is_urgent_at(FULU_BEGINS - DAY - 1));
+    (notice.problem.name(), notice.forbids(Epoch(400_000)), notice.is_urgent_at(FULU_BEGINS - DAY))
+}
+
+#[test]
+fn a_node_without_the_fork_is_left_out_if_enough_others_have_it() {
+    let notices = told_with(2, &[], &[&OLD, &[], &[]], |_| ());
+    assert_eq!(effect(&notices), ("node_left_out", false, false));
+    assert!(!notices[0].is_urgent_at(FULU_BEGINS + DAY) && notices[0].to_string().contains("http://a:1"));
+    let notices = told_with(2, &[], &[&OLD, &OLD, &[]], |_| ());
+    assert_eq!(effect(&notices), ("nodes_differ", true, true));
     assert!(notices[0].to_string().contains("http://b:1: not scheduled"), "{}", notices[0]);
+}
+
+#[test]
+fn upgraded_nodes_that_are_down_do_not_take_the_fork_back() {
+    let notices = told_with(1, &[], &[&OLD, &[]], |nodes| nodes[1].is_lost = true);
+    assert_eq!(effect(&notices), ("node_left_out", false, true));
+    assert_eq!(effect(&told(&[], &[&OLD, &OLD])), ("changed", true, true));
+}
+
+#[test]
+fn a_fork_that_enough_nodes_got_since_the_start_asks_for_a_restart() {
+    assert_eq!(effect(&told_with(2, &OLD, &[&OLD, &[], &[]], |_| ())), ("changed", true, true));
+    assert_eq!(effect(&told_with(2, &OLD, &[&OLD, &OLD, &[]], |_| ())), ("nodes_differ", true, true));
+}
+
+#[test]
+fn a_fork_without_a_block_is_not_followed_while_the_chain_goes_on_beside_it() {
+    let with_heads = |old: u64, upgraded: u64| {
+        effect(&told_with(1, &[], &[&OLD, &[]], |nodes| {
+            nodes[0].head = Some(Slot(old));
+            nodes[1].head = Some(Slot(upgraded));
+        }))
+    };
+    assert_eq!(with_heads(FULU_SLOT + 31, FULU_SLOT - 1).0, "node_left_out", "the first block may be ours");
+    assert_eq!(with_heads(FULU_SLOT + 32, FULU_SLOT - 1), ("nodes_differ", true, true));
+    assert_eq!(with_heads(FULU_SLOT + 99, FULU_SLOT).0, "node_left_out");
 }
 
 #[test]

@@ -1,0 +1,132 @@
+//! When a node was seen to have reached which slot, and whether that shows the `Date` of its answers to be wrong, as a proxy's may be
+//! (`decisions/0031-clock-offset.md`).
+//!
+//! The moments are kept on the steady clock and turned into wall clock time when they are judged. So they last through empty slots, and
+//! after a step of our clock they speak against our clock at once.
+
+use crate::http::clock_offset::ClockOffset;
+use crate::node::health::SyncState;
+use std::collections::VecDeque;
+use std::time::Instant;
+use types::Slot;
+use types::rules::BeaconSpec;
+
+/// Heads that are kept, and as many sync reports.
+const KEPT: usize = 32;
+/// So many heads in a row must have been on time by our clock, and late by the date.
+const IN_A_ROW: usize = 3;
+/// How long before its slot a node takes a block (`MAXIMUM_GOSSIP_CLOCK_DISPARITY`, consensus-specs).
+const DISPARITY_MICROS: i128 = 500_000;
+/// A date is wrong when it is this far behind what is proven.
+const MARGIN_MICROS: i128 = 500_000;
+/// The steady clock runs fast by at most one part in so many.
+const DRIFT: i128 = 2_000;
+
+/// The node's clock had reached this slot.
+#[derive(Debug, Clone, Copy)]
+struct Sighting {
+    slot: Slot,
+    at: Instant,
+    /// The last moment at which it is known not to have told so.
+    absent_at: Option<Instant>,
+}
+
+/// The newest sightings of one node.
+#[derive(Debug, Clone, Default)]
+pub(crate) struct Sightings {
+    heads: VecDeque<Sighting>,
+    /// Head and distance of a sync report add up to the node's present slot, or to an earlier one.
+    reports: VecDeque<Sighting>,
+}
+
+/// One moment on both of our clocks, and the slots of the chain; all in microseconds.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct Times {
+    steady: Instant,
+    wall: i128,
+    genesis: i128,
+    slot: i128,
+}
+
+impl Times {
+    pub fn new(spec: &BeaconSpec, steady: Instant, unix_micros: u64) -> Self {
+        let micros = |seconds: u64| i128::from(seconds).saturating_mul(1_000_000);
+        let (genesis, slot) = (micros(spec.genesis.genesis_time), micros(spec.seconds_per_slot));
+        Self { steady, wall: unix_micros.into(), genesis, slot }
+    }
+
+    fn age(self, at: Instant) -> i128 {
+        i128::try_from(self.steady.saturating_duration_since(at).as_micros()).unwrap_or(i128::MAX)
+    }
+
+    /// How long after the start of a slot a moment was, by our wall clock as it is set now.
+    fn since_start(self, slot: Slot, at: Instant) -> i128 {
+        let start = self.genesis.saturating_add(self.slot.saturating_mul(slot.0.into()));
+        self.wall.saturating_sub(self.age(at)).saturating_sub(start)
+    }
+
+    /// Whether it may have been within its own slot by our clock. A report tells of a head up to a slot after it came.
+    fn is_on_time(self, seen: &Sighting) -> bool {
+        self.since_start(seen.slot, seen.at) < self.slot.saturating_mul(2)
+            && seen.absent_at.is_none_or(|at| self.since_start(seen.slot, at) < self.slot)
+    }
+
+    /// The most that our clock can be ahead of the node's.
+    fn most_ahead(self, seen: &Sighting) -> i128 {
+        let doubt = DISPARITY_MICROS.saturating_add(self.age(seen.at) / DRIFT);
+        self.since_start(seen.slot, seen.at).saturating_add(doubt)
+    }
+}
+
+impl Sightings {
+    /// An event told of a head.
+    pub fn note_event(&mut self, slot: Slot, at: Instant) {
+        self.note_head(Sighting { slot, at, absent_at: Some(at) });
+    }
+
+    /// A sync report came.
+    pub fn note_report(&mut self, sync: SyncState, asked: Instant, at: Instant) {
+        let absent_at = self.reports.back().and_then(|report| report.absent_at);
+        self.note_head(Sighting { slot: sync.head_slot, at, absent_at });
+        let slot = sync.head_slot.saturating_add(sync.distance);
+        keep(&mut self.reports, Sighting { slot, at, absent_at: Some(asked) });
+    }
+
+    fn note_head(&mut self, head: Sighting) {
+        if self.heads.iter().all(|known| known.slot != head.slot) {
+            keep(&mut self.heads, head);
+        }
+    }
+
+    /// Whether the dates that gave this offset are wrong. Never, unless the sightings also speak for our own clock.
+    pub fn contradict(&self, offset: ClockOffset, times: Times) -> bool {
+        let all = || self.heads.iter().chain(&self.reports);
+        let is_early = |seen: &Sighting| times.since_start(seen.slot, seen.at) < -DISPARITY_MICROS;
+        if all().any(is_early) || !all().any(|seen| times.is_on_time(seen)) {
+            return false;
+        }
+        let (ahead, error) = (i128::from(offset.ahead_micros), i128::from(offset.error_micros));
+        let least_ahead = ahead.saturating_sub(error).saturating_sub(MARGIN_MICROS);
+        if all().any(|seen| least_ahead > times.most_ahead(seen)) {
+            return true;
+        }
+        let least_behind = ahead.saturating_neg().saturating_sub(error);
+        let is_late_by_date = |seen: &Sighting| {
+            let since = |at| times.since_start(seen.slot, at).saturating_add(least_behind);
+            seen.absent_at.is_some_and(|at| since(at) >= times.slot)
+        };
+        let against: Vec<bool> =
+            self.heads.iter().map(|seen| times.is_on_time(seen) && is_late_by_date(seen)).collect();
+        least_behind > times.slot && against.windows(IN_A_ROW).any(|row| !row.contains(&false))
+    }
+}
+
+fn keep(sightings: &mut VecDeque<Sighting>, one: Sighting) {
+    if sightings.len() >= KEPT {
+        sightings.pop_front();
+    }
+    sightings.push_back(one);
+}
+
+#[cfg(test)]
+mod tests;

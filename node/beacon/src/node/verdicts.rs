@@ -1,0 +1,115 @@
+//! What each node has said of the newest blocks: whether its execution client has verified them.
+//!
+//! Only a word about the block itself counts. A node that stops being optimistic may have verified its head or thrown it away as invalid, so
+//! its sync report alone changes nothing here.
+
+use crate::http::event::NodeId;
+use std::collections::VecDeque;
+use std::sync::{Mutex, MutexGuard, PoisonError};
+use tokio::sync::watch;
+use types::{Root, Slot};
+
+/// Blocks remembered of each node, the oldest word leaves first. A node that syncs tells of many, and pushes out only its own.
+const KEPT: usize = 128;
+
+/// What is known of a block.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Validity {
+    /// No node has said anything.
+    Unknown,
+    /// A node has it as optimistic, with this slot (0 if nobody told it), and none has verified it.
+    Optimistic(Slot),
+    /// The execution client of a node has verified it.
+    Verified,
+}
+
+/// The last word of one node about one block.
+#[derive(Debug)]
+struct Word {
+    node: NodeId,
+    root: Root,
+    validity: Validity,
+}
+
+/// The words of all nodes.
+#[derive(Debug, Default)]
+pub(crate) struct Verdicts {
+    words: Mutex<VecDeque<Word>>,
+    /// Changes when there may be something new to learn about optimistic blocks.
+    pub news: watch::Sender<()>,
+}
+
+impl Verdicts {
+    /// Replaces what this node said of this block before.
+    pub fn note(&self, node: NodeId, root: Root, validity: Validity) {
+        let mut words = self.words();
+        words.retain(|word| (word.node, word.root) != (node, root));
+        if words.iter().filter(|word| word.node == node).count() >= KEPT
+            && let Some(oldest) = words.iter().position(|word| word.node == node)
+        {
+            words.remove(oldest);
+        }
+        words.push_back(Word { node, root, validity });
+        if validity != Validity::Verified {
+            self.news.send_replace(());
+        }
+    }
+
+    /// One node that has verified a block outweighs all that have not.
+    pub fn of(&self, root: Root) -> Validity {
+        validity(&self.words(), root)
+    }
+
+    /// The optimistic blocks, the newest first.
+    pub fn optimistic(&self) -> Vec<(Slot, Root)> {
+        let words = self.words();
+        let open = |word: &Word| match validity(&words, word.root) {
+            Validity::Optimistic(slot) => Some((slot, word.root)),
+            Validity::Unknown | Validity::Verified => None,
+        };
+        let mut blocks: Vec<_> =
+            words.iter().filter(|word| word.validity != Validity::Verified).filter_map(open).collect();
+        blocks.sort_unstable_by(|a, b| b.cmp(a));
+        blocks.dedup();
+        blocks
+    }
+
+    fn words(&self) -> MutexGuard<'_, VecDeque<Word>> {
+        // Every word in there is whole between two statements.
+        self.words.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+fn validity(words: &VecDeque<Word>, root: Root) -> Validity {
+    let mut said = words.iter().filter(|word| word.root == root).map(|word| word.validity);
+    if said.clone().any(|validity| validity == Validity::Verified) {
+        return Validity::Verified;
+    }
+    said.next().unwrap_or(Validity::Unknown)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_node_takes_back_its_own_word_and_no_other() {
+        let (verdicts, root, optimistic) = (Verdicts::default(), Root::ZERO, Validity::Optimistic(Slot(7)));
+        verdicts.note(NodeId(0), root, Validity::Verified);
+        verdicts.note(NodeId(1), root, optimistic);
+        assert_eq!((verdicts.of(root), verdicts.optimistic()), (Validity::Verified, vec![]));
+        verdicts.note(NodeId(0), root, optimistic);
+        assert_eq!((verdicts.of(root), verdicts.optimistic()), (optimistic, vec![(Slot(7), root)]));
+    }
+
+    #[test]
+    fn a_node_that_tells_of_many_blocks_pushes_out_only_its_own() {
+        let verdicts = Verdicts::default();
+        let root = |slot: u64| Root::left_padding_from(&slot.to_be_bytes());
+        verdicts.note(NodeId(0), root(0), Validity::Optimistic(Slot(0)));
+        (1..1_000).for_each(|slot| verdicts.note(NodeId(1), root(slot), Validity::Optimistic(Slot(slot))));
+        assert_eq!(verdicts.words().len(), KEPT + 1);
+        assert_eq!(verdicts.of(root(0)), Validity::Optimistic(Slot(0)));
+        assert_eq!(verdicts.of(root(1)), Validity::Unknown);
+    }
+}

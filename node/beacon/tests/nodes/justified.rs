@@ -1,0 +1,77 @@
+//! The justified epoch of several nodes, on which source floors are built.
+
+use crate::support::*;
+use beacon::{BeaconError, BeaconNodes, Settings};
+use std::time::Duration;
+use types::{Epoch, Root};
+
+fn checkpoints(justified: u8, is_optimistic: bool) -> Answer {
+    let point =
+        |epoch: u8| serde_json::json!({ "epoch": epoch.to_string(), "root": Root::repeat_byte(epoch) });
+    let data = serde_json::json!({
+        "previous_justified": point(justified - 1), "current_justified": point(justified), "finalized": point(justified - 1),
+    });
+    Answer::Json(200, serde_json::json!({ "execution_optimistic": is_optimistic, "data": data }).to_string())
+}
+
+async fn node(head: u64, justified: u8, flags: &[&str]) -> FakeNode {
+    let node = FakeNode::start().await;
+    node.on(PATH_SYNCING, report(head, 0, flags));
+    node.on(PATH_FINALITY, checkpoints(justified, false));
+    node
+}
+
+async fn connect(agreement: usize, nodes: &[&FakeNode]) -> BeaconNodes {
+    BeaconNodes::connect(&Settings { agreement, ..settings(nodes) }, ANYTHING).await.unwrap().0
+}
+
+async fn justified(agreement: usize, nodes: &[&FakeNode]) -> Result<u64, BeaconError> {
+    connect(agreement, nodes).await.justified().await.map(Epoch::get)
+}
+
+#[tokio::test]
+async fn a_single_node_on_another_chain_neither_raises_nor_lowers_it() {
+    let (a, b) = (node(100, 10, &[]).await, node(99, 10, &[]).await);
+    for (head, epoch) in [(100, 11), (100, 9), (150, 17)] {
+        let wrong = node(head, epoch, &[]).await;
+        assert_eq!(justified(2, &[&wrong, &a, &b]).await, Ok(10));
+        assert_eq!(connect(2, &[&wrong, &a, &b]).await.finality().await.unwrap().finalized.epoch, Epoch(9));
+    }
+}
+
+#[tokio::test]
+async fn without_agreement_it_is_not_known() {
+    let (a, b) = (node(100, 11, &[]).await, node(100, 10, &[]).await);
+    let error = justified(2, &[&a, &b]).await.unwrap_err().to_string();
+    assert!(error.contains("epoch 11 is that of 1 nodes where 2 must agree"), "{error}");
+    assert!(connect(2, &[&a, &b]).await.finality().await.is_err());
+}
+
+#[tokio::test]
+async fn of_nodes_in_step_the_lowest_counts_and_one_that_is_stuck_does_not() {
+    let (high, low, stuck) = (node(100, 11, &[]).await, node(95, 10, &[]).await, node(40, 3, &[]).await);
+    assert_eq!(justified(1, &[&high, &low, &stuck]).await, Ok(10));
+}
+
+#[tokio::test]
+async fn nodes_that_sync_or_are_optimistic_have_no_word() {
+    let sound = node(100, 10, &[]).await;
+    let racing = node(100, 9, &[]).await;
+    racing.on(PATH_FINALITY, checkpoints(9, true));
+    for other in [node(100, 9, &["is_syncing"]).await, node(200, 9, &["is_optimistic"]).await, racing] {
+        assert_eq!(justified(1, &[&other, &sound]).await, Ok(10));
+        assert!(justified(1, &[&other]).await.is_err());
+    }
+}
+
+#[tokio::test]
+async fn a_node_that_could_make_it_lower_is_waited_for_but_not_for_ever() {
+    let (a, b, failing) = (node(100, 11, &[]).await, node(100, 11, &[]).await, node(100, 10, &[]).await);
+    failing.on(PATH_FINALITY, Answer::Json(503, "{}".into()));
+    assert!(justified(1, &[&a, &failing]).await.is_err());
+    assert_eq!(justified(2, &[&a, &b, &failing]).await, Ok(11), "alone it could not");
+    let mut settings = settings(&[&a, &failing]);
+    settings.budgets.keep_up = Duration::ZERO;
+    let (nodes, _) = BeaconNodes::connect(&settings, ANYTHING).await.unwrap();
+    assert_eq!(nodes.justified().await, Ok(Epoch(11)));
+}
