@@ -185,7 +185,9 @@ impl Transaction<'_> {
     }
 
     fn expire(&mut self, at_most: u64) -> Result<(), EventsError> {
-        let (retention, now) = (self.log.0.retention, unix_millis());
+        let (retention, finalized) = (self.log.0.retention, self.head.finalized.time.saturating_mul(1000));
+        // A clock that is weeks ahead must not erase the log, so it is believed only as far as the chain has come.
+        let now = if finalized == 0 { unix_millis() } else { unix_millis().min(finalized) };
         let expired = self.head.expired.sequence;
         for sequence in
             expired.saturating_add(1)..=self.head.newest.sequence.min(expired.saturating_add(at_most))

@@ -54,6 +54,43 @@ fn nothing_is_readable_before_it_is_durable() {
 }
 
 #[test]
+fn the_log_goes_on_without_a_gap_when_the_disk_works_again() {
+    let journal = Journal::new();
+    journal.append(2);
+    let (before, is_broken) = (journal.all(), journal.db.disk_switch());
+    is_broken.store(true, std::sync::atomic::Ordering::SeqCst);
+    journal.log.report_readiness(None, vec![]).unwrap_err();
+    assert!(journal.log.report_readiness(None, vec![]).is_err(), "what failed does not count as written");
+    assert_eq!(journal.all(), before);
+    is_broken.store(false, std::sync::atomic::Ordering::SeqCst);
+    journal.db.recover().unwrap();
+    journal.log.report_readiness(None, vec![]).unwrap();
+    journal.append(1);
+    let journal = journal.restarted();
+    assert_eq!(journal.kinds(), ["log.test", "log.test", "node.ready", "log.test"]);
+    assert_eq!(journal.all()[..2], before);
+}
+
+#[test]
+fn events_age_no_faster_than_the_chain() {
+    let journal = Journal::keeping(Retention { age: Duration::ZERO, ..EVERYTHING });
+    let finalize = |time| {
+        let finalize = |transaction: &mut crate::log::Transaction<'_>| {
+            transaction.finalize(registry::Finalized { block: 1, time });
+            Ok(())
+        };
+        journal.log.transact(finalize).unwrap();
+    };
+    finalize(1);
+    journal.append(3);
+    std::thread::sleep(Duration::from_millis(2));
+    journal.append(0);
+    assert_eq!(journal.log.status().expired, 0);
+    finalize(u64::from(u32::MAX));
+    assert_eq!(journal.log.status().expired, 3);
+}
+
+#[test]
 fn a_filter_that_no_event_could_meet_is_refused() {
     let types = |text: &str| FilterText { types: text.into(), ..FilterText::default() }.parse();
     assert_eq!(types("Node.*, "), types("node.not_ready,node.ready"));
