@@ -6,6 +6,7 @@
 mod branches;
 mod choice;
 mod finality;
+mod tip;
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -15,6 +16,7 @@ use tokio::sync::{broadcast, watch};
 
 use self::branches::Second;
 use self::choice::Choice;
+use self::tip::TipReader;
 use crate::activity::Activity;
 use crate::clients::Clients;
 use crate::error::RegistryError;
@@ -81,6 +83,7 @@ pub struct Follower {
     finality_asked_at: Option<BlockRef>,
     /// The log has said that finality is not known.
     lacks_finality: bool,
+    tip: TipReader,
 }
 
 /// What was read of the client in use, and verified, while the blocks before it were written.
@@ -122,6 +125,7 @@ impl Follower {
             confirmed: None,
             finality_asked_at: None,
             lacks_finality: false,
+            tip: TipReader::default(),
         }
     }
 
@@ -150,6 +154,7 @@ impl Follower {
             let trouble = match self.connect().await {
                 Ok(choice) => {
                     let trouble = self.follow(&choice).await;
+                    self.tip.leave_client();
                     if matches!(trouble, Trouble::Client(_)) {
                         self.clients.failed(&choice.client.name);
                     }
@@ -188,16 +193,21 @@ impl Follower {
                 Ok(stands_still) => stands_still,
                 Err(trouble) => return trouble,
             };
+            self.read_tip(client);
+            if self.gives_up_tip(client) {
+                self.clients.failed(&name);
+                return Trouble::Elsewhere;
+            }
             if choice.is_second_best && since.elapsed() > self.timing.leave_after {
                 self.clients.forgive();
                 return Trouble::Elsewhere;
             }
-            // It answers and has no new blocks: another client may have some.
+            // It answers and has no new blocks: another client may have some. On a chain with few blocks this is usual.
             if stands_still && !choice.is_second_best && self.clients.count() > 1 {
-                tracing::warn!(client = %name, "the execution client has no new blocks, looking at the others");
+                tracing::info!(client = %name, "no new block for some slots, looking at the other execution clients");
                 return Trouble::Elsewhere;
             }
-            if self.wait(&mut heads).await.is_none() {
+            if self.wait(client, &mut heads).await.is_none() {
                 // It ends with the connection, and also when nobody listened for long, as while the history is read.
                 tokio::time::sleep(self.timing.poll).await;
                 heads = match client.heads().await {
@@ -215,18 +225,27 @@ impl Follower {
         self.lost_since = None;
     }
 
-    /// Waits for a new head or the next poll; `None` when the subscription has ended.
-    async fn wait(&self, heads: &mut Option<Heads>) -> Option<()> {
-        let Some(heads) = heads else {
-            tokio::time::sleep(self.timing.poll).await;
-            return Some(());
-        };
-        // A second reading may end before the next block comes.
-        let is_proven = self.keeper.as_ref().is_some_and(Keeper::is_proven);
-        let pause = if is_proven { self.timing.poll_with_subscription } else { self.timing.poll };
-        tokio::select! {
-            head = heads.next() => head,
-            () = tokio::time::sleep(pause) => Some(()),
+    /// Waits for a new head or the next poll, and publishes the tip when it is read; `None` when the subscription has ended.
+    async fn wait(&mut self, client: &Client, heads: &mut Option<Heads>) -> Option<()> {
+        // A second reading may end before the next block comes, and a reading of the tip may fail.
+        let is_settled = self.keeper.as_ref().is_some_and(Keeper::is_proven) && !self.tip.is_behind();
+        let pause =
+            if heads.is_some() && is_settled { self.timing.poll_with_subscription } else { self.timing.poll };
+        let mut next = std::pin::pin!(async {
+            match heads {
+                Some(heads) => tokio::time::timeout(pause, heads.next()).await.unwrap_or(Some(())),
+                None => {
+                    tokio::time::sleep(pause).await;
+                    Some(())
+                }
+            }
+        });
+        loop {
+            tokio::select! {
+                biased;
+                Some(read) = self.tip.finished() => self.take_tip(client, read),
+                next = &mut next => return next,
+            }
         }
     }
 
@@ -403,6 +422,7 @@ impl Follower {
             })
             .await?;
         self.publish_activity();
+        self.move_tip(head, set.as_deref());
         if let Some(set) = set {
             self.senders.set.send_replace(set);
             self.unpublished = false;

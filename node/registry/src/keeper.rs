@@ -180,6 +180,11 @@ impl Keeper {
         self.shares.ours()
     }
 
+    /// Shares that are ours no more, and could not be disarmed yet.
+    pub(crate) fn not_disarmed(&self) -> impl Iterator<Item = &SharePlace> {
+        self.shares.stale()
+    }
+
     /// The newest events as of the cursor.
     pub(crate) const fn activity(&self) -> &Activity {
         &self.activity

@@ -26,6 +26,7 @@
 //!    what is wrong, and it is tried again, elsewhere if there is another client. The follower ends only with what an operator must decide
 //!    ([`RegistryError`]).
 //! 7. Two nodes at one block have one digest ([`digest`]); nothing in it depends on which operator computes it.
+//! 8. The blocks within the follow distance are read only to tell which of our validators leave in them ([`Tip`]).
 //!
 //! # Deviations from the Go node
 //!
@@ -68,6 +69,7 @@ mod state;
 mod status;
 #[cfg(feature = "strangers")]
 pub mod strangers;
+mod unconfirmed;
 
 pub use activity::{Action, Activity, Entry, Finalized, Repair};
 pub use apply::{Malformed, Outcome};

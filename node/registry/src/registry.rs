@@ -51,7 +51,7 @@ pub struct Timing {
     pub backoff_least: Duration,
     /// At most.
     pub backoff_most: Duration,
-    /// A head older than this is not healthy.
+    /// A head older than this is not healthy. Not below the age at which votes and blocks stop: until then it may be a chain with few blocks.
     pub stale_after: Duration,
     /// A client whose head is older than this is left, if there is another one. Well below the age at which votes and blocks stop.
     pub leave_after: Duration,
@@ -61,18 +61,21 @@ pub struct Timing {
 }
 
 impl Timing {
-    /// The pace of a network: six looks per slot, stale after 25 slots (300 s on public networks), left for another client after 8. A first start proves
-    /// the last 10,000 blocks before it begins with duties: more than a day of a public network, and all there is of a local one.
+    /// The pace of a network: six looks per slot, stale after an epoch and a slot (396 s on public networks) but no fewer than 25 slots, left for
+    /// another client after 8. A first start proves the last 10,000 blocks before it begins with duties:
+    /// more than a day of a public network, and all there is of a local one.
     #[must_use]
     pub fn of(rules: &NetworkRules) -> Self {
         let slot = Duration::from_millis(rules.slot_millis());
+        let stale_slots =
+            u32::try_from(rules.slots_per_epoch()).unwrap_or(u32::MAX).saturating_add(1).max(25);
         Self {
             poll: (slot / 6).clamp(Duration::from_millis(200), Duration::from_secs(2)),
             poll_with_subscription: slot,
             request: Duration::from_secs(10),
             backoff_least: Duration::from_millis(500),
             backoff_most: Duration::from_secs(10),
-            stale_after: slot * 25,
+            stale_after: slot.saturating_mul(stale_slots),
             leave_after: slot * 8,
             proven_first: 10_000,
         }

@@ -62,10 +62,14 @@ impl Shares {
         self.ours = ours;
     }
 
+    /// Those that the vault holds and that are not ours.
+    pub(crate) fn stale(&self) -> impl Iterator<Item = &SharePlace> {
+        self.armed.difference(&self.ours)
+    }
+
     /// Disarms what is not ours. What fails is tried again with the next blocks.
     pub(crate) fn disarm_stale(&mut self) {
-        let is_gone = |place: &&SharePlace| !self.ours.contains(place);
-        let gone: Vec<SharePlace> = self.armed.iter().filter(is_gone).copied().collect();
+        let gone: Vec<SharePlace> = self.stale().copied().collect();
         if gone.is_empty() {
             return;
         }

@@ -40,8 +40,11 @@ pub enum Problem {
         /// Our cursor.
         read: u64,
     },
-    /// No new block for a long time.
-    #[error("execution client {url} has no block younger than {age_seconds} s")]
+    /// No new block for a long time: the client is stalled, or the chain is.
+    #[error(
+        "execution client {url} has no block younger than {age_seconds} s: if the beacon nodes have one, check that client; if not, the chain \
+         has none"
+    )]
     HeadStale {
         /// Without credentials.
         url: String,
@@ -99,7 +102,7 @@ pub struct Completeness {
 pub struct Tip {
     /// When the newest of them was made, in Unix seconds.
     pub block_time: u64,
-    /// Our validators that they remove or liquidate; all of them if they remove our operator.
+    /// Our validators that they remove or liquidate, or all if they remove our operator; also those that left before and are still armed.
     pub leaving: BTreeSet<PublicKeyBytes>,
 }
 
@@ -113,6 +116,8 @@ pub struct RegistryStatus {
     pub block_time: Option<u64>,
     /// What was read after `block`, without a gap. `None` when nothing was.
     pub tip: Option<Arc<Tip>>,
+    /// The number of the tip's last block.
+    pub tip_block: Option<u64>,
     /// The execution client's head, as last seen.
     pub head_block: Option<u64>,
     /// Digest of the state at `block`; computed once the history was read.

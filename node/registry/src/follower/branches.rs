@@ -33,13 +33,14 @@ impl Follower {
             let found = client.header(block.number).await.map_err(|error| lost(client, &error))?;
             return Ok(found.is_some_and(|found| found.hash != block.hash));
         }
-        // None of the blocks that we remember is as old. In one branch so many blocks take longer.
+        // None of the blocks that we remember is as old. In one branch so many blocks take far longer than a head stays healthy.
         let gap = self.cursor().map_or(0, |cursor| cursor.number.saturating_sub(head.number()));
-        Ok(gap > UNDO_BLOCKS && staleness(client, head, self.timing.leave_after).is_none())
+        Ok(gap > UNDO_BLOCKS && staleness(client, head, self.timing.stale_after).is_none())
     }
 
     /// Goes back to the newest block that is still in the chain.
     pub(super) async fn reorganise(&mut self, client: &Client) -> Result<(), Trouble> {
+        self.withdraw_tip();
         let known = self.keeper.as_ref().map(Keeper::known_blocks).unwrap_or_default();
         let Some(header) = client.newest_of(&known).await.map_err(|error| lost(client, &error))? else {
             return self.start_over(client).await;
@@ -59,6 +60,7 @@ impl Follower {
     /// twice, and others that do not answer are waited for until the registry is too old to sign by in any case. Then the new branch is read
     /// beside the present state, which stays until it is read.
     pub(super) async fn start_over(&mut self, client: &Client) -> Result<(), Trouble> {
+        self.withdraw_tip();
         let is_known = !self.diverged.insert(client.name.to_string());
         let lost_since = *self.lost_since.get_or_insert_with(Instant::now);
         let are_all = self.diverged.len() >= self.clients.count();

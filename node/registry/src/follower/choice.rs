@@ -12,23 +12,37 @@ const TOLERATED_BEHIND: u64 = 5;
 
 /// A client, and whether another one would be better.
 pub(super) struct Choice {
-    pub client: Client,
+    pub client: Arc<Client>,
     pub is_second_best: bool,
+}
+
+/// A client that serves our contract.
+struct Tried {
+    client: Arc<Client>,
+    /// Unix seconds of its newest block.
+    head_time: u64,
+    problem: Option<Problem>,
 }
 
 impl Follower {
     /// The first client that can be used. One that has a problem or does not know our blocks comes after the others, and one that failed at the work last.
+    ///
+    /// On a chain with few blocks all heads are old most of the time, so among those with a problem the newest head wins.
     pub(super) async fn connect(&mut self) -> Result<Choice, Trouble> {
         let mut worst = Problem::Starting;
-        let (mut second_best, mut last_resort) = (None, None);
+        let (mut second_best, mut last_resort) = (None::<(Arc<Client>, u64)>, None);
         for place in self.clients.by_failures() {
             match self.try_client(place).await {
-                Ok((client, problem)) => {
+                Ok(Tried { client, head_time, problem }) => {
                     let has_failed = self.clients.has_failed(place);
                     if problem.is_none() && !has_failed && !self.diverged.contains(&*client.name) {
                         return Ok(Choice { client, is_second_best: false });
                     }
-                    if has_failed { &mut last_resort } else { &mut second_best }.get_or_insert(client);
+                    if has_failed {
+                        last_resort.get_or_insert(client);
+                    } else if second_best.as_ref().is_none_or(|(_, newest)| head_time > *newest) {
+                        second_best = Some((client, head_time));
+                    }
                     worst = problem.unwrap_or(worst);
                 }
                 Err(Trouble::Client(problem)) => worst = problem,
@@ -39,12 +53,12 @@ impl Follower {
             // Everybody has failed: from the first again.
             self.clients.forgive();
         }
-        let client = second_best.or(last_resort).ok_or(Trouble::Client(worst))?;
+        let client = second_best.map(|(client, _)| client).or(last_resort).ok_or(Trouble::Client(worst))?;
         Ok(Choice { client, is_second_best: self.clients.count() > 1 })
     }
 
     /// Connects to a client and checks that it serves our contract. A client that is behind comes with that problem.
-    async fn try_client(&mut self, place: usize) -> Result<(Client, Option<Problem>), Trouble> {
+    async fn try_client(&mut self, place: usize) -> Result<Tried, Trouble> {
         let name = self.clients.name(place);
         let failed = |error: CallError| Trouble::Client(unreachable(&name, &error));
         let client = self.clients.connect(place).await.map_err(failed)?;
@@ -84,7 +98,11 @@ impl Follower {
                 }
                 self.has_connected = true;
                 let stands_still = staleness(&client, &newest, self.timing.leave_after);
-                Ok((client, problem.or(stands_still)))
+                Ok(Tried {
+                    client: Arc::new(client),
+                    head_time: newest.timestamp(),
+                    problem: problem.or(stands_still),
+                })
             }
         }
     }

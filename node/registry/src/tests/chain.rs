@@ -45,6 +45,10 @@ impl Chain {
         self.blocks[usize::try_from(number).unwrap()].hash
     }
 
+    pub(super) fn time(&self, number: u64) -> u64 {
+        self.blocks[usize::try_from(number).unwrap()].timestamp
+    }
+
     /// One block with these events.
     pub(super) fn mine(&mut self, events: &[RegistryEvent]) {
         self.mine_logs(events.iter().map(encode).collect());
@@ -68,6 +72,11 @@ impl Chain {
     /// Makes every block older.
     pub(super) fn set_back(&mut self, seconds: u64) {
         self.blocks.iter_mut().for_each(|block| block.timestamp -= seconds);
+    }
+
+    /// Makes every block younger.
+    pub(super) fn set_ahead(&mut self, seconds: u64) {
+        self.blocks.iter_mut().for_each(|block| block.timestamp += seconds);
     }
 
     /// Drops the last `depth` blocks; what is mined next is another branch.

@@ -19,6 +19,7 @@ mod replaying;
 mod server;
 mod snapshots;
 mod standing;
+mod tip;
 
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -106,6 +107,7 @@ enum Asked {
 struct Spy {
     asked: Mutex<Vec<Asked>>,
     failing: AtomicBool,
+    refuses_disarming: AtomicBool,
     mark: Mutex<HistoryMark>,
     /// Since when each share is ours, as it was said at its arming.
     since: Mutex<Vec<Option<u64>>>,
@@ -123,6 +125,7 @@ impl Spy {
         Arc::new(Self {
             asked: Mutex::default(),
             failing: AtomicBool::new(false),
+            refuses_disarming: AtomicBool::new(false),
             mark: Mutex::new(mark),
             since: Mutex::default(),
             claimed: Mutex::default(),
@@ -174,6 +177,9 @@ impl Armer for Spy {
     }
 
     fn disarm(&self, places: &[SharePlace]) -> Result<(), ArmFailed> {
+        if self.refuses_disarming.load(Ordering::SeqCst) {
+            return Err("the share stays armed".into());
+        }
         self.answer(Asked::Disarm(places.to_vec()))
     }
 

@@ -36,6 +36,15 @@ pub(super) struct Script {
     pub pruned_below: u64,
     /// It has headers and no logs: its index is broken, its history is pruned, or its provider limits these calls.
     pub refuses_logs: bool,
+    pub unreadable: Option<Unreadable>,
+}
+
+/// The logs of the newest blocks cannot be had.
+#[derive(Clone, Copy)]
+pub(super) struct Unreadable {
+    pub above: u64,
+    /// The answer does not come; otherwise it is a refusal.
+    pub is_silent: bool,
 }
 
 pub(super) struct Backend {
@@ -58,6 +67,7 @@ impl Backend {
             receipts: false,
             pruned_below: 0,
             refuses_logs: false,
+            unreadable: None,
         };
         let (bell, _) = broadcast::channel(16);
         Arc::new(Self { script: Mutex::new(script), bell, log_calls: AtomicU64::new(0) })
@@ -89,10 +99,20 @@ impl Script {
         if number > self.head() { Value::Null } else { self.chain.header(number) }
     }
 
+    /// Whether these logs are among those that cannot be had.
+    fn withholds(&self, parameters: &Value) -> Option<Unreadable> {
+        let (unreadable, filter) = (self.unreadable?, &parameters[0]);
+        let last = match filter["blockHash"].as_str() {
+            Some(hash) => self.chain.number_of(hash.parse().unwrap())?,
+            None => filter["toBlock"].as_str().unwrap().parse::<U64>().unwrap().to(),
+        };
+        (last > unreadable.above).then_some(unreadable)
+    }
+
     fn logs(&self, parameters: &Value) -> Result<Value, ErrorObjectOwned> {
         let filter = &parameters[0];
         assert_eq!(filter["address"], json!(super::contract()));
-        if self.refuses_logs {
+        if self.refuses_logs || self.withholds(parameters).is_some() {
             return Err(ErrorObjectOwned::owned(-32000, "logs are not available", None::<()>));
         }
         if let Some(hash) = filter["blockHash"].as_str() {
@@ -167,9 +187,13 @@ fn module(backend: Arc<Backend>) -> RpcModule<Arc<Backend>> {
         })
         .unwrap();
     module
-        .register_method("eth_getLogs", |parameters, backend, _| {
+        .register_async_method("eth_getLogs", |parameters, backend, _| async move {
             backend.log_calls.fetch_add(1, Ordering::SeqCst);
-            backend.script().logs(&parameters.parse().unwrap())
+            let parameters: Value = parameters.parse().unwrap();
+            while backend.script().withholds(&parameters).is_some_and(|unreadable| unreadable.is_silent) {
+                tokio::time::sleep(std::time::Duration::from_millis(5)).await;
+            }
+            backend.script().logs(&parameters)
         })
         .unwrap();
     module

@@ -1,0 +1,130 @@
+//! Keeps [`crate::Tip`] up with the head. A task of its own reads the blocks, so that the cursor never waits for them.
+//!
+//! Whoever signs must find a validator that has left either in the tip or disarmed. So the tip loses a block only after that block is applied,
+//! is published before the set that it was made for, and is withdrawn before the cursor goes back.
+
+use std::sync::Arc;
+use std::time::Instant;
+
+use tokio::task::JoinSet;
+
+use super::Follower;
+use crate::execution::{Client, Header};
+use crate::keeper::Keeper;
+use crate::reading::ReadError;
+use crate::set::ValidatorSet;
+use crate::unconfirmed::Unconfirmed;
+
+/// Failures in a row that the log tells of. The first ones are usual: a head is told before its receipts are there.
+const FAILURES_TOLD: u32 = 3;
+
+/// The blocks after a reading, and whether it reached the head.
+type Read = (Unconfirmed, Result<(), ReadError>);
+
+/// What is read above the cursor.
+#[derive(Default)]
+pub(super) struct TipReader {
+    /// Those after the cursor that was published last.
+    blocks: Option<Unconfirmed>,
+    /// The head that belongs to that cursor.
+    head: Option<Header>,
+    /// One at most. Dropped, it ends.
+    reading: JoinSet<Read>,
+    failing: Option<Failing>,
+}
+
+/// Readings that failed in a row, at one client.
+struct Failing {
+    client: Arc<str>,
+    since: Instant,
+    count: u32,
+}
+
+impl TipReader {
+    /// Whether the head is not reached yet.
+    pub(super) fn is_behind(&self) -> bool {
+        self.blocks.as_ref().zip(self.head.as_ref()).is_some_and(|(blocks, head)| blocks.lacks(head))
+    }
+
+    /// What was read stays; a reading on its way ends.
+    pub(super) fn leave_client(&mut self) {
+        (self.head, self.reading) = (None, JoinSet::new());
+    }
+
+    /// Waits for the end of a reading; `None` at once if there is none.
+    pub(super) async fn finished(&mut self) -> Option<Read> {
+        self.reading.join_next().await?.ok()
+    }
+}
+
+impl Follower {
+    /// The cursor has reached its target below this head. `next` is the set that is about to be published, if it has changed.
+    pub(super) fn move_tip(&mut self, head: &Header, next: Option<&ValidatorSet>) {
+        let Some(cursor) = self.cursor() else { return };
+        self.tip.blocks.get_or_insert_with(|| Unconfirmed::after(cursor)).move_to(cursor);
+        self.tip.head = Some(head.clone());
+        let present = Arc::clone(&self.senders.set.borrow());
+        self.publish_tip(next.unwrap_or(&present));
+    }
+
+    /// The cursor is in the chain no more.
+    pub(super) fn withdraw_tip(&mut self) {
+        self.tip = TipReader::default();
+        self.senders.status.send_modify(|status| (status.tip, status.tip_block) = (None, None));
+    }
+
+    /// Begins to read what is missing, unless that is on its way.
+    pub(super) fn read_tip(&mut self, client: &Arc<Client>) {
+        if !self.tip.is_behind() {
+            self.tip.failing = None;
+        } else if let (Some(blocks), Some(head)) = (&self.tip.blocks, &self.tip.head)
+            && self.tip.reading.is_empty()
+        {
+            let (mut blocks, head) = (blocks.clone(), head.clone());
+            let (client, contract) = (Arc::clone(client), self.setup.rules.contract);
+            self.tip.reading.spawn(async move {
+                let outcome = blocks.read(&client, contract, &head).await;
+                (blocks, outcome)
+            });
+        }
+    }
+
+    /// Publishes what a reading has found.
+    pub(super) fn take_tip(&mut self, client: &Client, (mut read, outcome): Read) {
+        let Some(blocks) = &mut self.tip.blocks else { return };
+        read.move_to(blocks.cursor());
+        *blocks = read;
+        let set = Arc::clone(&self.senders.set.borrow());
+        self.publish_tip(&set);
+        let before = self.tip.failing.take().filter(|failing| failing.client == client.name);
+        let Err(error) = outcome else { return };
+        let (since, count) = before.map_or((Instant::now(), 0), |failing| (failing.since, failing.count));
+        let count = count.saturating_add(1);
+        if count == FAILURES_TOLD {
+            tracing::warn!(client = %client.name, %error, "the newest blocks cannot be read: on a chain with few blocks, votes and blocks stop");
+        }
+        self.tip.failing = Some(Failing { client: Arc::clone(&client.name), since, count });
+    }
+
+    /// Whether this client has failed at the tip for so long that another one is to be tried; it is true once.
+    pub(super) fn gives_up_tip(&mut self, client: &Client) -> bool {
+        let (has_others, patience) = (self.clients.count() > 1, self.timing.leave_after);
+        let is_long =
+            |failing: &mut Failing| failing.client == client.name && failing.since.elapsed() > patience;
+        has_others && self.tip.failing.take_if(is_long).is_some()
+    }
+
+    fn publish_tip(&self, set: &ValidatorSet) {
+        let (tip, number) = self.tip.blocks.as_ref().and_then(|blocks| blocks.tip(set)).unzip();
+        let tip = tip.map(|mut tip| {
+            tip.leaving
+                .extend(self.keeper.iter().flat_map(Keeper::not_disarmed).map(|place| place.validator));
+            Arc::new(tip)
+        });
+        self.senders.status.send_if_modified(|status| {
+            let is_other = status.tip != tip || status.tip_block != number;
+            (status.tip, status.tip_block) = (tip, number);
+            is_other
+        });
+    }
+}

@@ -1,0 +1,160 @@
+//! The blocks between cursor and head, and who leaves in them.
+//!
+//! They are read as all others are ([`crate::reading`]), one by one, and each once as long as the chain keeps to their branch.
+
+use std::collections::{BTreeSet, VecDeque};
+use std::sync::Arc;
+
+use contracts_abi::RegistryEvent;
+use types::{Address, OperatorId, PublicKeyBytes};
+
+use crate::execution::{Client, Header, Query, RawLog};
+use crate::reading::{self, Found, ReadError};
+use crate::rows::ValidatorRow;
+use crate::set::{BlockRef, ValidatorSet};
+use crate::status::Tip;
+
+/// A head that is further above the cursor is not read up to. Eight times the follow distance of the public networks.
+const BLOCKS_MOST: u64 = 64;
+
+/// The events that take validators from an operator.
+const DEPARTURES: [&str; 3] = ["ValidatorRemoved", "ClusterLiquidated", "OperatorRemoved"];
+
+/// One of those events.
+#[derive(Debug, PartialEq, Eq, PartialOrd, Ord)]
+enum Departure {
+    /// With its owner: anybody can register and remove the key of another one's validator, to no effect.
+    Validator(Address, Vec<u8>),
+    /// Owner and operators, these in order.
+    Cluster(Address, Vec<u64>),
+    Operator(OperatorId),
+}
+
+impl Departure {
+    fn cluster(owner: Address, mut operators: Vec<u64>) -> Self {
+        operators.sort_unstable();
+        Self::Cluster(owner, operators)
+    }
+
+    /// `None` if the log cannot be decoded.
+    fn of(log: &RawLog) -> Option<Self> {
+        match contracts_abi::decode(&log.topics, &log.data) {
+            Ok(Some(RegistryEvent::ValidatorRemoved { owner, public_key, .. })) => {
+                Some(Self::Validator(owner, public_key))
+            }
+            Ok(Some(RegistryEvent::ClusterLiquidated { owner, operator_ids, .. })) => {
+                Some(Self::cluster(owner, operator_ids))
+            }
+            Ok(Some(RegistryEvent::OperatorRemoved { operator_id })) => {
+                Some(Self::Operator(OperatorId(operator_id)))
+            }
+            Ok(_) | Err(_) => None,
+        }
+    }
+
+    /// Each of these takes the validator from the operator.
+    fn all_of(row: &ValidatorRow, operator: OperatorId) -> [Self; 3] {
+        let operators = row.committee.iter().map(|member| member.operator.get()).collect();
+        [
+            Self::Validator(row.owner, row.key.0.to_vec()),
+            Self::cluster(row.owner, operators),
+            Self::Operator(operator),
+        ]
+    }
+}
+
+struct Block {
+    at: BlockRef,
+    /// Unix seconds.
+    time: u64,
+    /// `None` if one of them cannot be decoded.
+    departures: Option<Vec<Departure>>,
+}
+
+impl Block {
+    fn of(found: &Found) -> Self {
+        let logs = found.blocks.iter().flat_map(|block| &block.logs);
+        let departures: Option<Vec<_>> = logs.map(Departure::of).collect();
+        if departures.is_none() {
+            let block = found.end.number();
+            tracing::warn!(block, "an undecodable registry event: no later block counts until it is applied");
+        }
+        Self { at: found.end.block(), time: found.end.timestamp(), departures }
+    }
+}
+
+/// Blocks after the cursor, each the child of the one before. Cheap to clone.
+#[derive(Clone)]
+pub(crate) struct Unconfirmed {
+    cursor: BlockRef,
+    blocks: VecDeque<Arc<Block>>,
+}
+
+impl Unconfirmed {
+    /// None yet.
+    pub(crate) const fn after(cursor: BlockRef) -> Self {
+        Self { cursor, blocks: VecDeque::new() }
+    }
+
+    pub(crate) const fn cursor(&self) -> BlockRef {
+        self.cursor
+    }
+
+    /// Keeps the blocks that descend from this cursor.
+    pub(crate) fn move_to(&mut self, cursor: BlockRef) {
+        while self.cursor != cursor {
+            self.cursor = self.blocks.pop_front().map_or(cursor, |block| block.at);
+        }
+    }
+
+    /// Whether there is anything to read up to this head.
+    pub(crate) fn lacks(&self, head: &Header) -> bool {
+        let distance = head.number().saturating_sub(self.cursor.number);
+        (1..=BLOCKS_MOST).contains(&distance) && self.blocks.iter().all(|block| block.at != head.block())
+    }
+
+    /// Reads up to the head, and drops blocks that are not of its branch. What was read before an error stays.
+    pub(crate) async fn read(
+        &mut self,
+        client: &Client,
+        contract: Address,
+        head: &Header,
+    ) -> Result<(), ReadError> {
+        let topics = contracts_abi::known_topics().filter(|(_, name)| DEPARTURES.contains(name));
+        let query = Query { contract, topics: vec![topics.map(|(topic, _)| topic).collect()] };
+        self.blocks.retain(|block| block.at.number < head.number() || block.at == head.block());
+        // Back, then forth, and not back again: a client that changes branches meanwhile would be followed to and fro for ever.
+        let mut has_joined = false;
+        while self.lacks(head) {
+            let parent = self.blocks.back().map_or(self.cursor, |block| block.at);
+            let next = parent.number.saturating_add(1);
+            match reading::read(client, &query, Some(parent), next..=next, head).await {
+                Ok(found) => {
+                    self.blocks.push_back(Arc::new(Block::of(&found)));
+                    has_joined = true;
+                }
+                Err(ReadError::Reorganised) if !has_joined && !self.blocks.is_empty() => {
+                    self.blocks.pop_back();
+                }
+                Err(error) => return Err(error),
+            }
+        }
+        Ok(())
+    }
+
+    /// What the blocks mean for the validators of this set, and the number of the last one. They count up to the first that is not
+    /// understood.
+    pub(crate) fn tip(&self, set: &ValidatorSet) -> Option<(Tip, u64)> {
+        let understood = self.blocks.iter().take_while(|block| block.departures.is_some());
+        let last = understood.clone().last()?;
+        let departures: BTreeSet<_> =
+            understood.flat_map(|block| block.departures.iter().flatten()).collect();
+        Some((Tip { block_time: last.time, leaving: leaving(set, &departures) }, last.at.number))
+    }
+}
+
+fn leaving(set: &ValidatorSet, departures: &BTreeSet<&Departure>) -> BTreeSet<PublicKeyBytes> {
+    let Some(own) = set.own_operator.filter(|_| !departures.is_empty()) else { return BTreeSet::new() };
+    let leaves = |row: &ValidatorRow| Departure::all_of(row, own).iter().any(|one| departures.contains(one));
+    set.own_active().filter(|(row, _)| leaves(row)).map(|(row, _)| row.key).collect()
+}
