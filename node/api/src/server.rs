@@ -1,10 +1,30 @@
-//! The listening socket.
+//! The listening socket. Each has two small runtimes of its own: one for its connections and `/livez`, and one for the work of all other requests.
+
+pub mod connections;
+mod hosts;
+mod requests;
+mod threads;
 
 use std::net::SocketAddr;
 use std::sync::Arc;
+use std::time::Duration;
 
+use self::connections::Limits;
+use self::requests::{BODY_TURNS, Requests, TURNS};
+use self::threads::Threads;
 use crate::routes;
 use crate::view::NodeView;
+
+const LIMITS: Limits = Limits {
+    // Behind a proxy or a tunnel all clients have one address.
+    per_address: 256,
+    total: 256,
+    // No usual interval of scrapes, whose next request would cross the close.
+    idle: Duration::from_secs(40),
+    lifetime: Duration::from_secs(600),
+    closing: Duration::from_secs(600),
+};
+const _: () = assert!(TURNS + BODY_TURNS < LIMITS.per_address, "there is room for /livez");
 
 /// Why the server does not run.
 #[derive(Debug, thiserror::Error)]
@@ -30,6 +50,7 @@ pub struct Server {
     listener: tokio::net::TcpListener,
     address: SocketAddr,
     is_for_metrics: bool,
+    allowed_hosts: Vec<String>,
 }
 
 impl Server {
@@ -54,7 +75,13 @@ impl Server {
         let fail = |source| ServerError::Listen { address, section, source };
         let listener = tokio::net::TcpListener::bind(address).await.map_err(fail)?;
         let address = listener.local_addr().map_err(fail)?;
-        Ok(Self { listener, address, is_for_metrics })
+        Ok(Self { listener, address, is_for_metrics, allowed_hosts: Vec::new() })
+    }
+
+    /// Answers only under these host names, `localhost` and addresses. With no name listed it answers under any.
+    #[must_use]
+    pub fn with_allowed_hosts(self, allowed_hosts: Vec<String>) -> Self {
+        Self { allowed_hosts, ..self }
     }
 
     /// Where it listens.
@@ -63,7 +90,7 @@ impl Server {
         self.address
     }
 
-    /// Answers until `stop` is done; requests under way are answered first.
+    /// Answers until `stop` is done; answers under way then have a moment to end.
     ///
     /// # Errors
     /// [`ServerError::Serve`].
@@ -73,9 +100,24 @@ impl Server {
         stop: impl Future<Output = ()> + Send + 'static,
     ) -> Result<(), ServerError> {
         let table = if self.is_for_metrics { routes::monitoring() } else { routes::all() };
-        axum::serve(self.listener, table.into_router(view))
-            .with_graceful_shutdown(stop)
-            .await
-            .map_err(ServerError::Serve)
+        let name = if self.is_for_metrics { "metrics" } else { "api" };
+        let sockets = Threads::start(name).map_err(ServerError::Serve)?;
+        let work = Threads::start(&format!("{name}-work")).map_err(ServerError::Serve)?;
+        let requests =
+            Arc::new(Requests::new(table.into_router(view), self.allowed_hosts, work.handle.clone()));
+        // A socket belongs to the runtime that it was made in.
+        let listener = self.listener.into_std().map_err(ServerError::Serve)?;
+        let served = sockets.handle.spawn(async move {
+            let listener = tokio::net::TcpListener::from_std(listener)?;
+            let session = move |stream, connection: connections::Connection| {
+                let requests = Arc::clone(&requests);
+                connection.serve(stream, move |request, place| Arc::clone(&requests).answer(request, place))
+            };
+            connections::accept(listener, LIMITS, stop, session).await;
+            Ok(())
+        });
+        let served = served.await.unwrap_or_else(|error| Err(std::io::Error::other(error)));
+        tokio::join!(sockets.stop(), work.stop());
+        served.map_err(ServerError::Serve)
     }
 }

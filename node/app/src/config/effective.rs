@@ -128,6 +128,15 @@ fn read(key: &Key, value: &Value, base: &Path) -> Result<(String, ValueKind), Fa
             Ok(()) => Ok((item.to_owned(), item.to_owned())),
             Err(why) => Err(Fault::Entry { text: item.to_owned(), why }),
         }),
+        Kind::Hosts => read_list(value, |position, item| {
+            let name = item.trim().trim_end_matches('.');
+            let fits = |letter: char| letter.is_ascii_alphanumeric() || "-._".contains(letter);
+            if !name.is_empty() && name.chars().all(fits) {
+                Ok((name.to_owned(), name.to_owned()))
+            } else {
+                Err(Fault::Host { position })
+            }
+        }),
         Kind::Records => read_list(value, |position, item| {
             let record = item.trim().to_owned();
             if record.starts_with("enr:") {
@@ -178,7 +187,7 @@ fn with_home(text: &str) -> PathBuf {
 fn read_one(kind: Kind, value: &Value, base: &Path) -> Result<String, Fault> {
     let text = value.clone().into_string().map_err(|_| Fault::NotSingle)?;
     match kind {
-        Kind::Text | Kind::Urls(_) | Kind::Records | Kind::Observed(_) => Ok(text),
+        Kind::Text | Kind::Urls(_) | Kind::Records | Kind::Hosts | Kind::Observed(_) => Ok(text),
         Kind::Word(words) if words.contains(&text.as_str()) => Ok(text),
         Kind::Word(words) => Err(Fault::Word { text, words }),
         Kind::Path if text.is_empty() => Err(Fault::EmptyPath),

@@ -19,6 +19,8 @@ pub enum Kind {
     Urls(&'static [&'static str]),
     /// A list of node records; in variables separated by commas.
     Records,
+    /// A list of host names; in variables separated by commas.
+    Hosts,
     /// A list of what an observer follows; in variables separated by commas.
     Observed(Observed),
 }
@@ -28,7 +30,7 @@ impl Kind {
     #[must_use]
     pub const fn is_list(self) -> bool {
         match self {
-            Self::Urls(_) | Self::Records | Self::Observed(_) => true,
+            Self::Urls(_) | Self::Records | Self::Hosts | Self::Observed(_) => true,
             Self::Text | Self::Word(_) | Self::Path | Self::Number(..) | Self::Ip => false,
         }
     }
@@ -146,6 +148,7 @@ pub const KEYS: &[Key] = &[
     Key::new("p2p.max_peers", Kind::Number(4, 500)).or("60"),
     Key::new("api.listen", Kind::Ip).or("127.0.0.1"),
     Key::new("api.port", PORT).or("16000").flag("api-port"),
+    Key::new("api.allowed_hosts", Kind::Hosts).or(""),
     Key::new("api.token_file", Kind::Path),
     Key::new("metrics.listen", Kind::Ip).or("127.0.0.1"),
     Key::new("metrics.port", PORT),

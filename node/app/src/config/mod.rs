@@ -167,6 +167,8 @@ pub struct ApiSection {
     pub listen: IpAddr,
     /// Port.
     pub port: u16,
+    /// Host names to answer under, besides `localhost` and addresses; any if there is none.
+    pub allowed_hosts: Vec<String>,
     /// File with the bearer token of the routes that change something; they are off without it.
     pub token_file: Option<PathBuf>,
 }

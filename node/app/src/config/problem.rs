@@ -48,6 +48,8 @@ pub(super) enum Fault {
     Url { position: usize, schemes: &'static [&'static str] },
     #[error("[{position}] is no node record: it must start with enr:")]
     Record { position: usize },
+    #[error("[{position}] is no host name: write it as in node.example.org, without scheme or port")]
+    Host { position: usize },
     #[error("has {}: {why}", quoted(.text))]
     Entry { text: String, why: String },
     #[error(

@@ -1,10 +1,10 @@
-//! Limits how many connections or requests are open at once, for each address and in total.
+//! Limits how many requests are open at once, for each address and in total.
 
 use std::collections::HashMap;
 use std::net::IpAddr;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
-use super::rate_limit::network_of;
+use api::connections::network_of;
 
 /// The permits of one kind of resource.
 #[derive(Debug)]

@@ -1,6 +1,5 @@
 //! The HTTPS server of ceremonies: certificates, and limits on the number and lifetime of connections.
 
-use std::convert::Infallible;
 use std::future::Future;
 use std::net::SocketAddr;
 use std::path::Path;
@@ -8,33 +7,26 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::Context;
-use axum::body::Body;
-use hyper::Request;
-use hyper::body::Incoming;
-use hyper::server::conn::http1;
-use hyper::service::service_fn;
-use hyper_util::rt::{TokioIo, TokioTimer};
+use api::connections::{self, Connection, Limits, Place};
 use rustls::ServerConfig;
 use rustls::pki_types::pem::PemObject;
 use rustls::pki_types::{CertificateDer, PrivateKeyDer};
 use tokio::net::{TcpListener, TcpStream};
 use tokio::time::timeout;
 use tokio_rustls::TlsAcceptor;
-use tokio_util::task::TaskTracker;
 
-use super::concurrency::ConcurrencyLimit;
 use super::handler::Handler;
 use crate::exit::usage;
 use crate::text;
 
-/// Connections at once, of one address and of all; a further one is closed.
-const CONNECTIONS_PER_ADDRESS: usize = 128;
-const CONNECTIONS_TOTAL: usize = 256;
-/// How long a connection lasts before it must end with its next answer, and how long that may take. Nobody holds one for ever by not reading answers.
-const CONNECTION_LIFETIME: Duration = Duration::from_secs(600);
-const CLOSE_TIMEOUT: Duration = Duration::from_secs(120);
-/// How long a handshake, and the beginning of a request, may take. Connections that are quiet for as long are closed.
-const IDLE_TIMEOUT: Duration = Duration::from_secs(30);
+/// A handshake may take as long as a connection may be idle.
+const LIMITS: Limits = Limits {
+    per_address: 128,
+    total: 256,
+    idle: Duration::from_secs(30),
+    lifetime: Duration::from_secs(600),
+    closing: Duration::from_secs(120),
+};
 
 /// How often abandoned ceremonies are removed.
 const CLEANUP_INTERVAL: Duration = Duration::from_secs(60);
@@ -99,64 +91,40 @@ impl Server {
 
     /// Answers until `stop` is done; requests under way are answered first.
     pub async fn serve(self, handler: Arc<Handler>, stop: impl Future<Output = ()> + Send) {
-        let limit = ConcurrencyLimit::new(CONNECTIONS_PER_ADDRESS, CONNECTIONS_TOTAL);
-        let (connections, mut stop) = (TaskTracker::new(), std::pin::pin!(stop));
-        let mut cleanup = tokio::time::interval(CLEANUP_INTERVAL);
-        loop {
-            let accepted = tokio::select! {
-                () = &mut stop => break,
-                _ = cleanup.tick() => {
-                    handler.forget_old();
-                    continue;
-                }
-                accepted = self.listener.accept() => accepted,
-            };
-            let (stream, from) = match accepted {
-                Ok(accepted) => accepted,
-                Err(error) => {
-                    // Out of files, as a rule: some will be closed.
-                    tracing::warn!("cannot accept a connection: {error}");
-                    tokio::time::sleep(Duration::from_millis(100)).await;
-                    continue;
-                }
-            };
-            let Some(permit) = limit.take(from.ip()) else { continue };
-            let (tls, handler) = (self.tls.clone(), Arc::clone(&handler));
-            connections.spawn(async move {
-                serve_connection(tls, stream, from, handler).await;
-                drop(permit);
-            });
+        let session =
+            |stream, connection| serve_connection(self.tls.clone(), stream, connection, Arc::clone(&handler));
+        let cleanup = async {
+            loop {
+                handler.forget_old();
+                tokio::time::sleep(CLEANUP_INTERVAL).await;
+            }
+        };
+        tokio::select! {
+            () = connections::accept(self.listener, LIMITS, stop, session) => {}
+            () = cleanup => {}
         }
-        connections.close();
-        let _ = timeout(Duration::from_secs(3), connections.wait()).await;
     }
 }
 
 /// One connection. Whatever goes wrong with it is the other side's to notice.
-async fn serve_connection(tls: TlsAcceptor, stream: TcpStream, from: SocketAddr, handler: Arc<Handler>) {
-    let stream = match timeout(IDLE_TIMEOUT, tls.accept(stream)).await {
+async fn serve_connection(
+    tls: TlsAcceptor,
+    stream: TcpStream,
+    connection: Connection,
+    handler: Arc<Handler>,
+) {
+    let from = connection.from;
+    let stream = match timeout(LIMITS.idle, tls.accept(stream)).await {
         Ok(Ok(stream)) => stream,
         Ok(Err(error)) => return tracing::debug!(%from, "no handshake: {error}"),
         Err(_) => return tracing::debug!(%from, "no handshake in time"),
     };
-    let service = service_fn(move |request: Request<Incoming>| {
-        let answer = Arc::clone(&handler).answer(from.ip(), request.map(Body::new));
-        async move { Ok::<_, Infallible>(answer.await) }
-    });
-    let connection = http1::Builder::new()
-        .timer(TokioTimer::new())
-        .header_read_timeout(IDLE_TIMEOUT)
-        .max_buf_size(64 * 1024)
-        .serve_connection(TokioIo::new(stream), service);
-    let mut connection = std::pin::pin!(connection);
-    let mut served = timeout(CONNECTION_LIFETIME, connection.as_mut()).await;
-    if served.is_err() {
-        connection.as_mut().graceful_shutdown();
-        served = timeout(CLOSE_TIMEOUT, connection).await;
-    }
-    match served {
-        Ok(Ok(())) => {}
-        Ok(Err(error)) => tracing::debug!(%from, "connection ended: {error}"),
-        Err(_) => tracing::debug!(%from, "connection ended: it takes no answers"),
-    }
+    let answer = move |request, place: Place| {
+        let answer = Arc::clone(&handler).answer(from.ip(), request);
+        async move {
+            let _answering = place.answering();
+            answer.await
+        }
+    };
+    connection.serve(stream, answer).await;
 }

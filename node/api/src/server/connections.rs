@@ -1,0 +1,185 @@
+//! HTTP connections within [`Limits`], for every port of the program that serves HTTP.
+//!
+//! **Bound**: a connection beyond the limit takes the place of one that is not being answered, so idle and unfinished connections keep nobody out.
+//! Each has [`MAX_HEAD`] bytes for a request's head. Bodies are for whoever reads them to bound.
+
+mod places;
+mod stall;
+
+use std::convert::Infallible;
+use std::net::SocketAddr;
+use std::pin::{Pin, pin};
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::task::{Context, Poll};
+use std::time::Duration;
+
+use axum::body::{Body, Bytes, HttpBody};
+use axum::extract::Request;
+use axum::http::header;
+use axum::response::Response;
+use hyper::body::{Frame, Incoming, SizeHint};
+use hyper::server::conn::http1;
+use hyper::service::service_fn;
+use hyper_util::rt::{TokioIo, TokioTimer};
+use tokio::io::{AsyncRead, AsyncWrite};
+use tokio::net::{TcpListener, TcpStream};
+use tokio::time::{sleep, timeout};
+use tokio_util::sync::CancellationToken;
+use tracing::{debug, warn};
+
+use self::places::Places;
+pub use self::places::{Answering, Place, network_of};
+use self::stall::StallLimit;
+
+/// Bytes of a request's line and headers: some hundred validator keys in a query.
+pub const MAX_HEAD: usize = 64 * 1024;
+/// How long a stopping server waits for answers under way, and for the last bytes of finished ones.
+const STOP_GRACE: Duration = Duration::from_secs(3);
+const FLUSH_GRACE: Duration = Duration::from_millis(100);
+const ACCEPT_PAUSE: Duration = Duration::from_millis(100);
+
+/// How many connections there may be, and for how long.
+#[derive(Debug, Clone, Copy)]
+pub struct Limits {
+    /// Connections at once from one [network](network_of).
+    pub per_address: usize,
+    /// Connections at once.
+    pub total: usize,
+    /// How long a connection may be without the whole head of a request, and how long its client may read nothing of an answer.
+    pub idle: Duration,
+    /// How long a connection lasts before it must end with its next answer.
+    pub lifetime: Duration,
+    /// How long that answer may take, unless it is an event stream.
+    pub closing: Duration,
+}
+
+/// One accepted connection.
+#[derive(Debug)]
+pub struct Connection {
+    /// The client.
+    pub from: SocketAddr,
+    place: Place,
+    limits: Limits,
+    stop: CancellationToken,
+}
+
+/// Runs a `session` for each connection until `stop` is done. Answers under way then have a moment to end.
+pub async fn accept<F: Future<Output = ()> + Send + 'static>(
+    listener: TcpListener,
+    limits: Limits,
+    stop: impl Future<Output = ()>,
+    session: impl Fn(TcpStream, Connection) -> F,
+) {
+    let (mut places, mut stop, stopping) = (Places::new(limits), pin!(stop), CancellationToken::new());
+    loop {
+        let accepted = tokio::select! {
+            () = &mut stop => break,
+            accepted = listener.accept() => accepted,
+        };
+        match accepted {
+            Ok((stream, from)) => {
+                let stop = stopping.clone();
+                places.admit(from.ip(), |place| session(stream, Connection { from, place, limits, stop }));
+                // Or a burst could push a connection out before its request is read.
+                tokio::task::yield_now().await;
+            }
+            Err(error) => {
+                // Out of files, as a rule: some will be closed.
+                warn!("cannot accept a connection: {error}");
+                sleep(ACCEPT_PAUSE).await;
+            }
+        }
+    }
+    drop(listener);
+    stopping.cancel();
+    if timeout(STOP_GRACE, places.empty()).await.is_err() {
+        debug!("connections are cut off: the server stops");
+    }
+}
+
+impl Connection {
+    /// Serves HTTP on it. `answer` marks the [`Place`] while it works on a request. Whatever goes wrong is the client's to notice.
+    pub async fn serve<F: Future<Output = Response>>(
+        self,
+        stream: impl AsyncRead + AsyncWrite + Unpin,
+        answer: impl Fn(Request, Place) -> F,
+    ) {
+        let Self { from, place, limits, stop } = self;
+        let is_stream = Arc::new(AtomicBool::new(false));
+        let service = service_fn(|request: Request<Incoming>| {
+            let (answer, is_stream) = (answer(request.map(Body::new), place.clone()), Arc::clone(&is_stream));
+            async move {
+                let answer = answer.await;
+                let kind = answer.headers().get(header::CONTENT_TYPE);
+                is_stream.store(kind.is_some_and(|kind| kind == "text/event-stream"), Ordering::Relaxed);
+                Ok::<_, Infallible>(answer)
+            }
+        });
+        let connection = http1::Builder::new()
+            .timer(TokioTimer::new())
+            .header_read_timeout(limits.idle)
+            .max_buf_size(MAX_HEAD)
+            .serve_connection(TokioIo::new(StallLimit::new(stream, limits.idle)), service);
+        let mut connection = pin!(connection);
+        let served = tokio::select! {
+            served = &mut connection => Some(served),
+            _ = timeout(limits.lifetime, stop.cancelled()) => {
+                connection.as_mut().graceful_shutdown();
+                let too_late = async {
+                    sleep(limits.closing).await;
+                    if is_stream.load(Ordering::Relaxed) && place.is_answering() {
+                        std::future::pending::<()>().await;
+                    }
+                };
+                let stopped = async {
+                    stop.cancelled().await;
+                    sleep(if place.is_answering() { STOP_GRACE } else { FLUSH_GRACE }).await;
+                };
+                tokio::select! {
+                    served = &mut connection => Some(served),
+                    () = too_late => None,
+                    () = stopped => None,
+                }
+            }
+        };
+        match served {
+            Some(Ok(())) => {}
+            Some(Err(error)) => debug!(%from, "connection ended: {error}"),
+            None => debug!(%from, "connection ended: its time is over"),
+        }
+    }
+}
+
+/// Keeps `held` until the answer's body has been taken to its end, or is given up.
+pub(super) fn holding(answer: Response, held: impl Send + Unpin + 'static) -> Response {
+    answer.map(|body| Body::new(Holding { body, _held: held }))
+}
+
+struct Holding<T> {
+    body: Body,
+    _held: T,
+}
+
+impl<T: Unpin> HttpBody for Holding<T> {
+    type Data = Bytes;
+    type Error = axum::Error;
+
+    fn poll_frame(
+        mut self: Pin<&mut Self>,
+        context: &mut Context<'_>,
+    ) -> Poll<Option<Result<Frame<Bytes>, axum::Error>>> {
+        Pin::new(&mut self.body).poll_frame(context)
+    }
+
+    fn is_end_stream(&self) -> bool {
+        self.body.is_end_stream()
+    }
+
+    fn size_hint(&self) -> SizeHint {
+        self.body.size_hint()
+    }
+}
+
+#[cfg(test)]
+mod tests;

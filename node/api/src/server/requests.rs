@@ -1,0 +1,103 @@
+//! The way of a request from its connection to its route.
+//!
+//! `/livez` is answered on the thread of the connections. All others wait for a turn, and are worked on elsewhere.
+//!
+//! **Bound**: [`TURNS`] requests and [`BODY_TURNS`] with a body are answered at a time. Together they are fewer than the connections, and one that waits
+//! for its turn gives way to a new connection: there is always room for `/livez`.
+
+use std::io;
+use std::sync::Arc;
+use std::time::Duration;
+
+use axum::Router;
+use axum::body::Body;
+use axum::extract::Request;
+use axum::http::{Method, StatusCode};
+use axum::response::{IntoResponse, Response};
+use futures::{StreamExt, stream};
+use hyper::service::Service;
+use hyper_util::service::TowerToHyperService;
+use tokio::runtime::Handle;
+use tokio::sync::Semaphore;
+use tokio::time::{Instant, timeout_at};
+use tokio_util::task::AbortOnDropHandle;
+
+use super::connections::{Place, holding};
+use super::hosts;
+use crate::http::answer::Refusal;
+
+/// Twice the readers that may follow events.
+pub(super) const TURNS: usize = 128;
+/// Turns of their own: a body takes memory, and one that never comes must not keep other requests waiting.
+pub(super) const BODY_TURNS: usize = 16;
+/// How long a body may take. The routes bound its size.
+const BODY_TIMEOUT: Duration = Duration::from_secs(30);
+
+pub(super) struct Requests {
+    routes: TowerToHyperService<Router>,
+    allowed_hosts: Vec<String>,
+    work: Handle,
+    turns: Arc<Semaphore>,
+    body_turns: Arc<Semaphore>,
+}
+
+impl Requests {
+    pub(super) fn new(router: Router, allowed_hosts: Vec<String>, work: Handle) -> Self {
+        let (turns, body_turns) = (Arc::new(Semaphore::new(TURNS)), Arc::new(Semaphore::new(BODY_TURNS)));
+        Self { routes: TowerToHyperService::new(router), allowed_hosts, work, turns, body_turns }
+    }
+
+    pub(super) async fn answer(self: Arc<Self>, request: Request, place: Place) -> Response {
+        self.try_answer(request, place).await.unwrap_or_else(IntoResponse::into_response)
+    }
+
+    async fn try_answer(&self, request: Request, place: Place) -> Result<Response, Refusal> {
+        hosts::check(&request, &self.allowed_hosts)?;
+        if request.uri().path() == "/livez" {
+            return Ok(self.routes.call(request).await.into_response());
+        }
+        let has_body = request.method() == Method::POST;
+        let turns = Arc::clone(if has_body { &self.body_turns } else { &self.turns });
+        let stopping = || Refusal::new(StatusCode::SERVICE_UNAVAILABLE, "the node is stopping");
+        let turn = turns.acquire_owned().await.map_err(|_| stopping())?;
+        let answering = place.answering();
+        let work = self.routes.call(if has_body { request.map(in_time) } else { request });
+        match AbortOnDropHandle::new(self.work.spawn(work)).await {
+            Ok(answer) => Ok(holding(answer.into_response(), (turn, answering))),
+            Err(error) if error.is_cancelled() => Err(stopping()),
+            Err(_) => Err(Refusal::internal("the request failed: see the node's log")),
+        }
+    }
+}
+
+/// The body, which fails if it has not ended after [`BODY_TIMEOUT`].
+fn in_time(body: Body) -> Body {
+    let deadline = Instant::now() + BODY_TIMEOUT;
+    Body::from_stream(stream::try_unfold(body.into_data_stream(), move |mut pieces| async move {
+        let late =
+            |_| axum::Error::new(io::Error::new(io::ErrorKind::TimedOut, "the body did not come in time"));
+        let piece = timeout_at(deadline, pieces.next()).await.map_err(late)?.transpose()?;
+        Ok::<_, axum::Error>(piece.map(|piece| (piece, pieces)))
+    }))
+}
+
+#[cfg(test)]
+mod tests {
+    use std::convert::Infallible;
+
+    use axum::body::to_bytes;
+
+    use super::*;
+
+    #[tokio::test(start_paused = true)]
+    async fn a_body_that_trickles_fails_at_its_deadline() {
+        let body = |seconds| {
+            in_time(Body::from_stream(stream::iter(0..seconds).then(|_| async {
+                tokio::time::sleep(Duration::from_secs(1)).await;
+                Ok::<_, Infallible>("x")
+            })))
+        };
+        assert_eq!(to_bytes(body(29), 100).await.unwrap().len(), 29);
+        assert!(to_bytes(body(31), 100).await.unwrap_err().to_string().contains("in time"));
+    }
+}
