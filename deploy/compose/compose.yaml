@@ -16,12 +16,14 @@ services:
     <<: *service
     image: localhost/capstan:latest
     pull_policy: never
-    # Exit code 3 needs a person, and a drained node must stay down.
-    restart: on-failure:3
+    # Restarted for as long as it fails with code 1. A drained node stays down, and so does one that needs a person.
+    command: [run, --config, capstan.toml, --stay-down]
+    restart: on-failure
     stop_grace_period: 40s
     read_only: true
     tmpfs: [/tmp]
-    ulimits: { nofile: 65536 }
+    # A core dump would hold the operator key and the shares.
+    ulimits: { nofile: 65536, core: 0 }
     environment:
       CAPSTAN__METRICS__PORT: "15000"
     volumes:

@@ -60,6 +60,9 @@ pub struct RunArgs {
     /// Show the effective configuration with its sources, check what it points to, and exit
     #[arg(long)]
     pub check: bool,
+    /// Exit with 0 in place of 2 and 3: for containers, which are restarted after any other code
+    #[arg(long, conflicts_with = "check")]
+    pub stay_down: bool,
     /// Folder of the databases
     #[arg(long, value_name = "DIR", help_heading = "Settings")]
     pub data_dir: Option<String>,

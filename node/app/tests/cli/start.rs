@@ -3,6 +3,7 @@
 
 mod control;
 mod events;
+mod process;
 mod signer;
 
 use std::io::{BufRead, BufReader, Read, Write};

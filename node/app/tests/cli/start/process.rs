@@ -1,0 +1,63 @@
+//! What a running node shows to its machine: its ports, its memory, its exit code.
+
+use std::io::{Read, Write};
+use std::net::TcpStream;
+
+use super::Node;
+use crate::run::place;
+use crate::support::nowhere;
+
+#[test]
+fn a_node_allows_no_core_dump_and_stops_well_with_unfinished_requests() {
+    let place = place(nowhere());
+    let mut node = Node::start(&place);
+    node.until("beacon node is not ready");
+    let limits = std::fs::read_to_string(format!("/proc/{}/limits", node.process.id())).unwrap();
+    let core = limits.lines().find_map(|line| line.strip_prefix("Max core file size")).unwrap();
+    assert_eq!(core.split_whitespace().collect::<Vec<_>>(), ["0", "0", "bytes"]);
+
+    let mut unfinished = TcpStream::connect((place.address, 26000)).unwrap();
+    unfinished.write_all(b"GET /metrics HTTP/1.1\r\nX: ").unwrap();
+    assert_eq!(node.get("/livez"), r#"{"alive":true}"#);
+    node.stop();
+}
+
+#[test]
+fn the_api_answers_under_the_allowed_hosts_alone() {
+    let place = place(nowhere());
+    let config = std::fs::read_to_string(place.path("capstan.toml")).unwrap();
+    let with = |host: &str| config.replace("[api]", &format!("[api]\nallowed_hosts = [\"{host}\"]"));
+    place.write("capstan.toml", &with("node.example:16000"), 0o600);
+    let (code, said) = Node::start(&place).end();
+    assert!(code == 2 && said.contains("without scheme or port"), "{said}");
+
+    place.write("capstan.toml", &with("node.example"), 0o600);
+    let mut node = Node::start(&place);
+    node.until("beacon node is not ready");
+    for (host, code) in [("node.example", "200"), ("other.example", "403")] {
+        let (mut connection, mut answer) =
+            (TcpStream::connect((place.address, 26000)).unwrap(), String::new());
+        write!(connection, "GET /v1/status HTTP/1.0\r\nHost: {host}\r\n\r\n").unwrap();
+        connection.read_to_string(&mut answer).unwrap();
+        assert_eq!(answer.split(' ').nth(1), Some(code), "{answer}");
+    }
+    node.stop();
+}
+
+#[test]
+fn with_stay_down_only_what_a_restart_may_mend_is_a_failure() {
+    let place = place(nowhere());
+    let end = |config| Node::with(&place, &["run", "--config", config, "--stay-down"]).end();
+    let (code, said) = end("missing.toml");
+    assert!(code == 0 && said.contains("missing.toml") && said.contains("in place of 2"), "{said}");
+
+    let taken = std::net::TcpListener::bind((place.address, 26000)).unwrap();
+    assert_eq!(end("capstan.toml").0, 1);
+    drop(taken);
+
+    let mut first = Node::start(&place);
+    first.until("beacon node is not ready");
+    let (code, said) = end("capstan.toml");
+    assert!(code == 0 && said.contains("in place of 3"), "{said}");
+    first.stop();
+}
