@@ -6,7 +6,7 @@ use beacon::{BeaconNodes, ClockOffset, Expectations, Settings};
 use futures::future::join_all;
 use operator::{ClockState, LIVENESS_FLAGS};
 use tokio::time::{sleep, timeout};
-use types::{NetworkRules, ValidatorIndex};
+use types::{NetworkRules, PublicKeyBytes, ValidatorIndex};
 
 use super::report::{Finding, Grade, millis};
 use crate::commands::CLIENT_TIMEOUT;
@@ -17,6 +17,9 @@ use crate::setup::beacon_settings;
 const EVENT_SLOTS: u64 = 3;
 /// Each second of dated answers halves the error of the clock's offset.
 const CLOCK_SAMPLING: Duration = Duration::from_secs(8);
+/// The public key of the secret 1. Any key does for a question, but some nodes refuse what is no point of the curve.
+const ANY_KEY: &str =
+    "0x97f1d3a73197d7942695638c4fa9ac0fc3688c4f9774b905a14e3a3f171bac586c55e83ff97a1aeffb3af00adb22c6bb";
 const REACH_IT: &str =
     "check that it runs on this network, is synced, and that beacon.urls has its HTTP port";
 
@@ -58,11 +61,17 @@ async fn check_one(url: &str, config: &NodeConfig, rules: &NetworkRules) -> anyh
         Duration::from_micros(status.latency_micros.unwrap_or_default()),
     );
     let liveness = nodes.liveness(rules.epoch_of(head), &[ValidatorIndex(0)]).await;
+    let validators = nodes.validators(&[ANY_KEY.parse::<PublicKeyBytes>()?]).await;
     Ok(vec![
-        Grade::Failed.when(status.optimistic).of(
+        Grade::Failed.when(status.optimistic == Some(true)).of(
             "beacon node",
             format!("{name}: {}, synced to slot {head}", status.version.unwrap_or_default()),
             "its execution client is offline or behind: check that one",
+        ),
+        Grade::Failed.on_error(
+            "beacon validators",
+            validators.map(|_| format!("{name}: answers")),
+            "no duty is fetched without it: let POST or GET /eth/v1/beacon/states/head/validators pass every proxy",
         ),
         Grade::at_most(latency.as_millis(), 100, 1_000).of(
             "beacon latency",
@@ -94,6 +103,8 @@ async fn check_together(config: &NodeConfig, rules: &NetworkRules) -> anyhow::Re
             .map(|what| Grade::Skipped.of(what, "no beacon node answers", REACH_IT))
             .into());
     }
+    // Head events may show a date to be wrong.
+    let _events = nodes.subscribe();
     sleep(CLOCK_SAMPLING).await;
     let fork = |notice: beacon::ForkNotice| {
         Grade::Warning.max(Grade::Failed.when(notice.is_urgent())).of(
@@ -106,7 +117,16 @@ async fn check_together(config: &NodeConfig, rules: &NetworkRules) -> anyhow::Re
     if findings.is_empty() {
         findings.push(Grade::Ok.of("forks", "this version knows every announced fork", ""));
     }
-    findings.push(clock(&nodes.status().nodes.iter().filter_map(|node| node.clock).collect::<Vec<_>>()));
+    let status = nodes.status();
+    findings.extend(status.nodes.iter().filter_map(|node| {
+        let detail = format!("{}: {}", node.name, node.date_problem()?);
+        Some(Grade::Warning.of(
+            "beacon date",
+            detail,
+            "run chrony or systemd-timesyncd on the proxy's machine",
+        ))
+    }));
+    findings.push(clock(&status.nodes.iter().filter_map(|node| node.clock).collect::<Vec<_>>()));
     Ok(findings)
 }
 
@@ -114,7 +134,7 @@ fn clock(offsets: &[ClockOffset]) -> Finding {
     let advice = "check that chrony or systemd-timesyncd runs here and at the beacon nodes (timedatectl)";
     let state = ClockState::default().after(offsets);
     let Some(ahead) = state.ahead_millis else {
-        return Grade::Skipped.of("clock", "too few answers of the beacon nodes have a date", advice);
+        return Grade::Skipped.of("clock", "too few answers of the beacon nodes have a usable date", advice);
     };
     let detail = format!("{ahead:+} ms against the beacon nodes, give or take {} ms", state.error_millis);
     Grade::Warning
