@@ -142,7 +142,7 @@ impl Target {
             ))
         } else if about.has_failed_history {
             SignerError::Unfit(
-                "the signer cannot write its history: check its disk and restart it".to_owned(),
+                "the signer cannot write its history: check its disk; it resumes when that works".to_owned(),
             )
         } else {
             return Ok((about, round_trip));

@@ -10,6 +10,7 @@ mod connection;
 mod error;
 mod health;
 mod pool;
+mod recovery;
 mod server;
 mod service;
 mod shares;

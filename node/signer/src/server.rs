@@ -20,9 +20,10 @@ use tokio::task::{JoinSet, spawn_blocking};
 use tokio::time::timeout;
 use tokio_rustls::TlsAcceptor;
 use tokio_util::sync::CancellationToken;
+use vault::HistoryError;
 
 use crate::service::Service;
-use crate::wire;
+use crate::{recovery, wire};
 
 pub(crate) const HANDSHAKES: usize = 128;
 const CONNECTIONS: usize = 128;
@@ -79,8 +80,19 @@ impl Listener {
         }
     }
 
-    /// Answers until `stop`. A node asks again for an answer that it did not get.
-    pub async fn serve(self, service: Service, stop: CancellationToken) {
+    /// Answers until `stop`. A node asks again for an answer that it did not get. A history that fails is recovered when the disk works again.
+    ///
+    /// # Errors
+    /// The history failed in a way that does not pass.
+    pub async fn serve(self, service: Service, stop: CancellationToken) -> Result<(), HistoryError> {
+        let service = Arc::new(service);
+        tokio::select! {
+            () = self.accept_all(Arc::clone(&service), stop) => Ok(()),
+            error = recovery::run(service) => Err(error),
+        }
+    }
+
+    async fn accept_all(self, service: Arc<Service>, stop: CancellationToken) {
         let server = Arc::new(Server {
             service,
             connections: Semaphore::new(CONNECTIONS),
@@ -152,7 +164,7 @@ impl Listener {
 }
 
 struct Server {
-    service: Service,
+    service: Arc<Service>,
     connections: Semaphore,
     /// How many connections were refused, and when that was last logged.
     refusals: Mutex<(u64, Option<Instant>)>,

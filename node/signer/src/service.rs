@@ -1,7 +1,6 @@
 //! What `capstan signer` answers. A node is authenticated, but may be faulty or in an attacker's hands.
 
 use std::error::Error;
-use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
@@ -38,8 +37,6 @@ pub struct Service {
     instance: u64,
     /// Locked for each decryption.
     failed_decryptions: Mutex<u64>,
-    /// The history failed while shares were loaded, which stops no share.
-    has_failed_load: AtomicBool,
 }
 
 impl Service {
@@ -53,7 +50,6 @@ impl Service {
             signs_exits: true,
             instance: rand::random(),
             failed_decryptions: Mutex::default(),
-            has_failed_load: AtomicBool::new(false),
         }
     }
 
@@ -61,6 +57,14 @@ impl Service {
     #[must_use]
     pub fn without_exits(self) -> Self {
         Self { signs_exits: false, ..self }
+    }
+
+    pub(crate) fn has_failed_history(&self) -> bool {
+        self.vault.failure().is_some() || self.vault.stopped() > 0
+    }
+
+    pub(crate) const fn vault(&self) -> &ServedVault {
+        &self.vault
     }
 
     /// Answers one question of a connection. Blocks.
@@ -118,7 +122,7 @@ impl Service {
             operator: self.key.public_key().fingerprint().into(),
             instance: self.instance,
             unix_millis: unix_millis(),
-            has_failed_history: self.vault.stopped() > 0 || self.has_failed_load.load(Ordering::Relaxed),
+            has_failed_history: self.has_failed_history(),
         }
     }
 
@@ -159,9 +163,7 @@ impl Service {
             ))
         };
         let shares = load.shares.iter().filter_map(open).collect();
-        let loaded = session
-            .load(latest_slot(session, now), shares)
-            .inspect_err(|_| self.has_failed_load.store(true, Ordering::Relaxed))?;
+        let loaded = session.load(latest_slot(session, now), shares)?;
         tracing::info!(
             offered = load.shares.len(),
             taken = loaded.len(),

@@ -4,7 +4,7 @@ use std::net::SocketAddr;
 use std::path::PathBuf;
 use std::sync::Arc;
 
-use anyhow::Context;
+use anyhow::{Context, anyhow};
 use clap::{ArgGroup, Args};
 use signer::{Listener, Service};
 use store::HistoryDb;
@@ -113,6 +113,8 @@ pub async fn run(args: &SignerArgs, out: Output) -> anyhow::Result<()> {
     let operator = types::Root::from(key.public_key().fingerprint());
     tracing::info!(address = listener.address(), network = network.name, %operator, "ready to sign");
     let service = Service::new(key, vault, network);
-    listener.serve(if args.refuse_exits { service.without_exits() } else { service }, stop).await;
-    Ok(())
+    let served =
+        listener.serve(if args.refuse_exits { service.without_exits() } else { service }, stop).await;
+    // Code 1 whatever the cause: the next start tells whether an operator must decide.
+    served.map_err(|error| anyhow!("the signing history cannot recover: {error}"))
 }

@@ -40,7 +40,7 @@ const NODE: Tls<'_> = Tls {
     key: include_str!("../../certificates/node.key"),
     ..SIGNER
 };
-const LONG_AGO: Floor = Floor { source: Epoch(9), target: Epoch(10), slot: Slot(320) };
+const LONG_AGO: Floor = Floor::known(Epoch(9), Epoch(10), Slot(320));
 const GENESIS: u64 = 1_606_824_023;
 const PATIENCE: Duration = Duration::from_secs(60);
 

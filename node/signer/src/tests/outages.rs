@@ -96,7 +96,7 @@ fn a_signer_on_an_old_copy_of_its_history_learns_from_the_node_what_was_signed()
 }
 
 #[test]
-fn a_signer_whose_disk_fails_is_down() {
+fn a_signer_is_down_while_its_disk_fails() {
     let (disk, is_broken) = store::faulty_disk::FaultyDisk::new();
     let served = ServedVault::open(HistoryDb::open_on(disk).unwrap(), 1).unwrap();
     served.session(chain()).unwrap().load(LONG_AGO.slot, vec![(share(1), vault::Marks::default())]).unwrap();
@@ -108,16 +108,41 @@ fn a_signer_whose_disk_fails_is_down() {
     assert_eq!(sign(&vault, vote(19, 20, 1)), Err(Refused::SignerRefused));
     client.maintain();
     assert!(client.status().problem.unwrap().to_string().contains("cannot write its history"));
+    is_broken.store(false, std::sync::atomic::Ordering::SeqCst);
+    until_up(&client);
+    sign(&vault, vote(20, 21, 1)).unwrap();
+}
+
+fn until_up(client: &Client) {
+    let began = std::time::Instant::now();
+    while client.maintain() || client.status().problem.is_some() || client.status().shares_missing > 0 {
+        assert!(began.elapsed() < Duration::from_secs(120), "{:?}", client.status());
+        std::thread::sleep(Duration::from_millis(10));
+    }
+}
+
+#[tokio::test]
+async fn a_signer_ends_when_its_history_cannot_recover() {
+    let folder = tempdir().unwrap();
+    let history = HistoryDb::open(folder.path()).unwrap();
+    history.transact::<(), store::StoreError>(|_| panic!("the engine fails")).unwrap_err();
+    std::fs::remove_file(folder.path().join("history.redb")).unwrap();
+    let listener = Listener::unix(&folder.path().join("socket")).await.unwrap();
+    let serving = listener.serve(service(history, 1), CancellationToken::new());
+    assert!(!tokio::time::timeout(Duration::from_secs(120), serving).await.unwrap().unwrap_err().may_pass());
 }
 
 #[test]
 fn a_signer_whose_disk_fails_while_it_loads_shares_is_down() {
     let (disk, is_broken) = store::faulty_disk::FaultyDisk::new();
-    let signer = Running::over_tls(service(HistoryDb::open_on(disk).unwrap(), 1));
+    let signer = Running::over_tls(service(HistoryDb::open_on(disk).unwrap(), MAX_SERVED_SHARES));
     let client = signer.client();
     client.maintain();
     is_broken.store(true, std::sync::atomic::Ordering::SeqCst);
     node(&client, 1);
     client.maintain();
     assert!(client.status().problem.unwrap().to_string().contains("cannot write its history"));
+    is_broken.store(false, std::sync::atomic::Ordering::SeqCst);
+    until_up(&client);
+    assert_eq!(client.status().shares_loaded, 1);
 }

@@ -1,0 +1,40 @@
+//! Brings the history of `capstan signer` back after the disk has failed.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use tokio::task::spawn_blocking;
+use tokio::time::sleep;
+use vault::HistoryError;
+
+use crate::service::Service;
+
+/// Between two looks at the history.
+const PAUSE: Duration = Duration::from_secs(1);
+
+/// Recovers the history whenever it has failed. Ends only with an error that does not pass.
+pub(crate) async fn run(service: Arc<Service>) -> HistoryError {
+    let mut is_reported = false;
+    loop {
+        sleep(PAUSE).await;
+        if !service.has_failed_history() {
+            continue;
+        }
+        if !std::mem::replace(&mut is_reported, true) {
+            let error = service.vault().failure();
+            tracing::error!(
+                error,
+                "the signing history takes no writes: nothing is signed until the disk works"
+            );
+        }
+        let service = Arc::clone(&service);
+        match spawn_blocking(move || service.vault().recover()).await {
+            Ok(Ok(())) => {
+                tracing::info!("the signing history takes writes again");
+                is_reported = false;
+            }
+            Ok(Err(error)) if !error.may_pass() => return error,
+            Ok(Err(_)) | Err(_) => {}
+        }
+    }
+}
