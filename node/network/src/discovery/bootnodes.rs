@@ -53,7 +53,7 @@ impl Bootnodes {
     pub(super) fn checked(&mut self, one_answers: bool) {
         if !one_answers {
             warn!(
-                "no bootnode answers; they and the known peers are tried on. If the node has no peers, let UDP through the firewall, or add \
+                "no bootnode answers; the node keeps trying. If it has no peers, let UDP through the firewall, or add \
                  the record (`enr:...`) of a running node to p2p.bootnodes"
             );
         } else if self.are_silent {
