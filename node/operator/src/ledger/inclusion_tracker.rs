@@ -1,5 +1,7 @@
 //! Looks at every block of the chain for what came of our duties, and closes their accounts an epoch later.
 //!
+//! A lost proposal does not wait for that: it is told as soon as the chain has gone on without it for [`BURIED`] blocks.
+//!
 //! This is the first thing that is left out under load: blocks are looked at one at a time, and nobody waits for it. A tracker that
 //! falls behind walks back from the newest head; **bound**: [`DEPTH`] blocks. What lies further back is left out and counted, and the
 //! duties whose blocks were not seen say so. The beacon committees of the [`COMMITTEES`] slots that were asked for last are kept.
@@ -10,6 +12,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use beacon::{Aggregate, BeaconNodes, BlockVotes};
+use duty::Warning;
+use journal::{DutyRecord, DutyRole, Outcome};
 use tokio::sync::watch;
 use types::beacon::AttestationElectra;
 use types::preset::{ByPreset, Preset};
@@ -31,6 +35,8 @@ const COMMITTEES: usize = 8;
 const SETTLED: u64 = 2;
 /// The part of a slot that a new head is left alone: its votes begin at that moment, and need the beacon node and the processors.
 const VOTES_FIRST: u64 = 24;
+/// Later blocks that show a proposal to be lost. One is too few: the block that passed over ours may be the one that loses.
+const BURIED: usize = 2;
 
 /// Where blocks come from. What it cannot give is left out.
 pub(crate) trait Blocks: Send + Sync + 'static {
@@ -257,7 +263,7 @@ impl<B: Blocks> InclusionTracker<B> {
         }
     }
 
-    /// Closes what is an epoch old. Returns what is to be written to the journal.
+    /// Marks lost proposals, and closes what is an epoch old. Returns what is to be written to the journal.
     fn tick(&mut self, now: Slot) -> Vec<(Slot, CommitteeId)> {
         let due = now.saturating_sub(self.slots_per_epoch().saturating_add(SETTLED));
         // A clock that was ahead has closed slots whose duties are still to come.
@@ -266,12 +272,51 @@ impl<B: Blocks> InclusionTracker<B> {
         for slot in (next.get()..=due.get()).map(Slot) {
             let (window, slots_per_epoch) = (&self.window, self.slots_per_epoch());
             self.ledger.review(slot, |entry, figures| {
-                inclusion::close(&mut entry.record, window, slots_per_epoch, figures)
+                let is_changed = inclusion::close(&mut entry.record, window, slots_per_epoch, figures);
+                if is_changed && is_lost(&entry.record) {
+                    tell_lost(&entry.record);
+                }
+                is_changed
             });
             self.closed = Some(slot);
         }
+        for slot in (due.next().get()..now.get()).map(Slot).filter(|slot| self.is_buried(*slot)) {
+            self.ledger.review(slot, |entry, _| mark_lost(&mut entry.record));
+        }
         self.ledger.unwritten(now.saturating_sub(SETTLED))
     }
+
+    /// Whether the chain was seen at this slot and for [`BURIED`] blocks after it.
+    fn is_buried(&self, slot: Slot) -> bool {
+        let tip = self.window.tip().unwrap_or(slot);
+        let later = (slot.next().get()..=tip.get()).map(Slot);
+        let mut blocks = later.filter(|later| self.window.has_block_between(*later, later.next()));
+        self.window.covers(slot) && blocks.nth(BURIED - 1).is_some()
+    }
+}
+
+fn is_lost(record: &DutyRecord) -> bool {
+    record.warnings.iter().any(|name| name == Warning::NotCanonical.name())
+}
+
+/// Warns of a block that was handed in and is not in the chain; true if that is news. A reorganisation that brings it back takes the
+/// warning away.
+fn mark_lost(record: &mut DutyRecord) -> bool {
+    let is_news = (record.role, record.outcome) == (DutyRole::Proposer, Outcome::Submitted)
+        && record.included.is_none()
+        && !is_lost(record);
+    if is_news {
+        record.warnings.push(Warning::NotCanonical.name().to_owned());
+        tell_lost(record);
+    }
+    is_news
+}
+
+fn tell_lost(record: &DutyRecord) {
+    tracing::error!(
+        slot = %record.slot, validator = %record.public_key, index = %record.validator_index,
+        "a proposal was lost: the block was handed in and the chain went on without it; `capstan duty` shows when, then look at the relay and the beacon node"
+    );
 }
 
 #[cfg(test)]

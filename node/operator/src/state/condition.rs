@@ -28,7 +28,7 @@ pub enum Condition {
     ShareUnusable,
     /// Its cluster is liquidated.
     Liquidated,
-    /// The beacon chain has not activated it.
+    /// The beacon chain has not activated it, or no beacon node has told about it.
     NotYetActive,
     /// It leaves the beacon chain, or has left it.
     Exiting,
@@ -83,7 +83,7 @@ impl fmt::Display for Unusable {
                 "the registration names a share key that is none; the owner must remove the validator and register it again with a new split of its key",
             ),
             Self::Stopped => f.write_str(
-                "the signing history could not be written, so the share stopped; see the log, then restart the node",
+                "the signing history could not be written, so the share stopped; mend the disk (see the log), and it signs again by itself",
             ),
         }
     }
@@ -98,7 +98,7 @@ pub enum Cause {
     Unusable(Unusable),
     /// Its cluster ran out of funds.
     Liquidated,
-    /// No beacon node was asked about it yet.
+    /// No beacon node has told about it: it may well be active.
     NotAsked,
     /// No deposit was seen.
     UnknownToTheChain,
@@ -160,7 +160,9 @@ impl fmt::Display for Cause {
             Self::Liquidated => {
                 f.write_str("its cluster is liquidated; the owner must reactivate it with a deposit")
             }
-            Self::NotAsked => f.write_str("no beacon node has told yet whether it is active"),
+            Self::NotAsked => f.write_str(
+                "the beacon nodes have not told about it: it may be active, and gets no duties here; if that lasts, `capstan status` has their answer",
+            ),
             Self::UnknownToTheChain => f.write_str("the beacon chain does not know it: no deposit was seen"),
             Self::Pending(None) => f.write_str("it waits for its activation on the beacon chain"),
             Self::Pending(Some(epoch)) => write!(f, "the beacon chain activates it in epoch {epoch}"),
@@ -187,6 +189,20 @@ pub struct Assigned {
     pub committee: CommitteeId,
     /// How it stands, and why.
     pub cause: Cause,
+    /// The beacon chain has slashed it and not released its stake yet. Apart from the cause, which a liquidation or a bad share hides.
+    pub slashed: bool,
+}
+
+impl Assigned {
+    /// The cause in words, with a slashing that it hides.
+    #[must_use]
+    pub fn because(&self) -> String {
+        if self.slashed && self.cause != (Cause::Left { slashed: true }) {
+            format!("it was slashed, and {}", self.cause)
+        } else {
+            self.cause.to_string()
+        }
+    }
 }
 
 /// All validators of this operator by the order of their keys.
@@ -197,8 +213,9 @@ pub(crate) fn survey(
 ) -> Vec<Assigned> {
     let known = statuses.all();
     let entry = |public_key: PublicKeyBytes, committee, cause| {
-        let index = known.get(&public_key).map(|known| known.index);
-        Assigned { public_key, index, committee, cause }
+        let known = known.get(&public_key);
+        let slashed = known.is_some_and(|known| Cause::of_chain(*known) == Cause::Left { slashed: true });
+        Assigned { public_key, index: known.map(|known| known.index), committee, cause, slashed }
     };
     let usable = directory.own_validators().map(|own| {
         let cause = if stopped.contains(&own.share) {
@@ -230,6 +247,15 @@ struct Seen {
     entered: BTreeMap<Condition, u64>,
 }
 
+impl Seen {
+    /// Those that were not known to be slashed at the last look. After a start that is all of them: it may have happened meanwhile.
+    fn newly_slashed<'a>(&self, now: &'a [Assigned]) -> Vec<&'a Assigned> {
+        let was_slashed =
+            |one: &Assigned| self.last.get(&one.public_key).is_some_and(|before| before.slashed);
+        now.iter().filter(|one| one.slashed && !was_slashed(one)).collect()
+    }
+}
+
 /// What was seen of our validators last, and those that were removed since the start.
 ///
 /// **Bound**: one entry for each validator of ours, and [`REMOVED_KEPT`] removed ones.
@@ -240,6 +266,7 @@ impl Conditions {
     /// Compares with the last look, and writes to the log what has changed. `is_removed`: the contract does not know this operator any more.
     pub(crate) fn look(&self, now: Vec<Assigned>, is_removed: bool) {
         let mut seen = self.seen();
+        tell_slashings(&seen.newly_slashed(&now));
         let assigned: HashSet<_> = now.iter().map(|one| one.public_key).collect();
         // Of whom nothing is known yet, nothing is told yet.
         let last_told = |one: Assigned| {
@@ -280,6 +307,22 @@ impl Conditions {
     // The lock is held for plain map operations that do not panic half-way.
     fn seen(&self) -> MutexGuard<'_, Seen> {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+fn tell_slashings(slashed: &[&Assigned]) {
+    for one in slashed.iter().take(TOLD_BY_NAME) {
+        tracing::error!(
+            validator = %one.public_key, index = one.index.map(ValidatorIndex::get), committee = %one.committee,
+            "a validator was slashed: its key may sign elsewhere too, and so may the owner's other keys; tell the owner and the committee now"
+        );
+    }
+    let unnamed = slashed.len().saturating_sub(TOLD_BY_NAME);
+    if unnamed > 0 {
+        tracing::error!(
+            validators = unnamed,
+            "more validators were slashed; `capstan validators` lists them"
+        );
     }
 }
 

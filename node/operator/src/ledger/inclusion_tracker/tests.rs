@@ -278,3 +278,66 @@ fn accounts_are_closed_after_a_clock_that_was_ahead_is_corrected() {
     }
     assert_eq!(warnings(&ledger, 104), "not_checked");
 }
+
+/// A ledger with a proposal in slot 102 that ended like this.
+fn proposed(end: End) -> Arc<Ledger> {
+    let ledger = Arc::new(Ledger::default());
+    ledger.schedule(Epoch(102 / EPOCH), COMMITTEE, &[duty(102, BeaconRole::Proposer)]);
+    ledger.end(Slot(102), VALIDATOR, BeaconRole::Proposer, end);
+    ledger
+}
+
+/// Branch `a` passes over slot 102, and `b` has our block there.
+fn two_branches() -> Vec<Block> {
+    vec![
+        block('a', 101, root('a', 100)),
+        block('a', 103, root('a', 101)),
+        block('a', 105, root('a', 103)),
+        Block { proposer: VALIDATOR, ..block('b', 102, root('a', 101)) },
+        block('b', 106, root('b', 102)),
+        block('b', 107, root('b', 106)),
+    ]
+}
+
+#[tokio::test]
+async fn a_proposal_is_lost_two_blocks_later_and_back_with_its_branch() {
+    let ledger = proposed(End::Submitted);
+    let mut tracker = tracker(&ledger, two_branches(), None);
+    for (branch, slot, expected) in
+        [('a', 101, ""), ('a', 103, ""), ('a', 105, "not_canonical"), ('b', 106, ""), ('b', 107, "")]
+    {
+        tracker.follow(Slot(slot), root(branch, slot)).await;
+        let to_write = tracker.tick(Slot(slot + 1));
+        assert_eq!(warnings(&ledger, 102), expected, "after slot {slot}");
+        assert!(expected.is_empty() || to_write == [(Slot(102), COMMITTEE)]);
+    }
+}
+
+#[tokio::test]
+async fn a_proposal_that_is_reorganised_away_is_lost_and_counted_once() {
+    let ledger = proposed(End::Submitted);
+    let mut tracker = tracker(&ledger, two_branches(), None);
+    for (branch, slot) in [('a', 101), ('b', 102), ('a', 105)] {
+        tracker.follow(Slot(slot), root(branch, slot)).await;
+    }
+    for now in 106..=120 {
+        tracker.tick(Slot(now));
+        assert_eq!(warnings(&ledger, 102), "not_canonical");
+    }
+    assert_eq!(ledger.figures().warned, [((DutyRole::Proposer, "not_canonical".to_owned()), 1)].into());
+}
+
+#[tokio::test]
+async fn no_proposal_is_lost_that_failed_or_whose_slot_was_not_seen() {
+    for (end, heads) in
+        [(End::Failed(duty::FailureReason::NotDecided), &[101, 103, 105][..]), (End::Submitted, &[103, 105])]
+    {
+        let ledger = proposed(end);
+        let mut tracker = tracker(&ledger, two_branches(), None);
+        for slot in heads {
+            tracker.follow(Slot(*slot), root('a', *slot)).await;
+        }
+        tracker.tick(Slot(106));
+        assert_eq!(warnings(&ledger, 102), "");
+    }
+}

@@ -120,3 +120,27 @@ fn nothing_is_told_of_validators_that_no_beacon_node_was_asked_about() {
     assert_eq!(conditions.seen().last.len(), 7);
     assert!(conditions.removed().is_empty());
 }
+
+#[test]
+fn a_slashing_is_news_once_whatever_else_is_wrong_with_the_validator() {
+    let (conditions, statuses) = (Conditions::default(), ValidatorStatuses::default());
+    let look = |chain: &[Validator]| {
+        statuses.add(chain);
+        let now = survey(&directory(), &statuses, &HashSet::new());
+        let news: Vec<_> = conditions.seen().newly_slashed(&now).iter().map(|one| one.public_key).collect();
+        conditions.look(now, false);
+        news
+    };
+    let at_the_start = [
+        known(1, ValidatorStatus::ExitedSlashed),
+        known(3, ValidatorStatus::ActiveExiting),
+        known(4, ValidatorStatus::ExitedUnslashed),
+    ];
+    assert_eq!(look(&at_the_start), [key(1)]);
+    // One that is liquidated, one that is leaving, and one with a bad share: none changes its state.
+    assert_eq!(
+        look(&[2, 3, 7].map(|number| known(number, ValidatorStatus::ActiveSlashed))),
+        [2, 3, 7].map(key)
+    );
+    assert_eq!(look(&[known(3, ValidatorStatus::ExitedSlashed)]), []);
+}
