@@ -7,12 +7,12 @@ use serde_json::Value;
 use types::{Address, CommitteeId, Epoch, OperatorId, PublicKeyBytes, Root, Slot, ValidatorIndex};
 
 macro_rules! facts {
-    ($($kind:literal $variant:ident($data:ty) $meaning:literal)+) => {
+    ($($(#[$attribute:meta])* $kind:literal $variant:ident($data:ty) $meaning:literal)+) => {
         /// What an event says. It serializes as its data.
         #[derive(Serialize)]
         #[serde(untagged)]
         pub(crate) enum Fact {
-            $($variant($data),)+
+            $($(#[$attribute])* $variant($data),)+
         }
 
         /// The types of events.
@@ -47,10 +47,13 @@ facts! {
     "validator.share_unusable" ValidatorShareUnusable(ValidatorChange) "This node's share of a validator cannot sign."
     "validator.exiting" ValidatorExiting(ValidatorChange) "The beacon chain has scheduled a validator's exit."
     "validator.exited" ValidatorExited(ValidatorChange) "A validator has left the beacon chain, or was slashed."
+    "validator.slashed" ValidatorSlashed(ValidatorChange) "The beacon chain has slashed a validator. Somebody must act at once."
     "cluster.runway_low" ClusterRunwayLow(LowRunway) "A cluster's balance lasts less than 30 days, 7 days or 1 day."
     "duty.missed" DutyMissed(MissedDuty) "A duty failed at this node, or its result did not reach the chain."
     "duty.gap" DutyGap(Interruption) "This node does duties again after an interruption. Those that it missed in these slots may have no event."
     "proposal.made" ProposalMade(Duty) "A beacon node accepted a validator's block."
+    #[expect(dead_code, reason = "it is made from the stored duty.missed")]
+    "proposal.missed" ProposalMissed(MissedDuty) "A proposal failed at this node, or its block is not in the chain. It comes with its duty.missed."
     "operator.silent" OperatorSilent(Attendance) "An operator missed its committee's last votes: at least two, over 8 slots or more."
     "operator.back" OperatorBack(Attendance) "A silent operator takes part again."
     "quorum.at_risk" QuorumAtRisk(Quorum) "A committee has no operator to spare, or has too few; again whenever their number changes."
@@ -58,6 +61,7 @@ facts! {
     "fork.ahead" ForkAhead(Fork) "A fork of Ethereum or SSV is scheduled; again if this node cannot follow it."
     "node.not_ready" NodeNotReady(Readiness) "This node cannot do its duties; also after every start."
     "node.ready" NodeReady(Readiness) "This node can do its duties."
+    "journal.outage" JournalOutage(Outage) "The journal took no writes for a time, and takes them again. Events of that time come late."
     "event.reverted" EventReverted(Revision) "An earlier event is no longer in the chain."
     "event.restored" EventRestored(Revision) "A reverted event is in the chain again."
     "registry.repaired" RegistryRepaired(Repair) "Reading the contract's history again corrected the registry: compare your state with the API's."
@@ -135,6 +139,9 @@ pub(crate) struct ValidatorChange {
     pub operators: Vec<OperatorId>,
     /// The cause, for people.
     pub because: String,
+    /// Whether the beacon chain has slashed it. Absent in events that an older version wrote.
+    #[schemars(skip_serializing_if = "std::ops::Not::not")]
+    pub slashed: bool,
 }
 
 #[derive(Serialize, JsonSchema)]
@@ -214,6 +221,20 @@ pub(crate) struct Readiness {
     pub operator: Option<OperatorId>,
     /// What keeps it from its duties, for people.
     pub because: Vec<String>,
+}
+
+#[derive(Serialize, JsonSchema)]
+pub(crate) struct Outage {
+    /// This node's operator; null while it has none.
+    pub operator: Option<OperatorId>,
+    /// When the node noticed that the journal takes no writes.
+    #[schemars(extend("format" = "date-time"))]
+    pub from: String,
+    /// When it took this one.
+    #[schemars(extend("format" = "date-time"))]
+    pub to: String,
+    /// The first failure, for people.
+    pub because: String,
 }
 
 #[derive(Serialize, JsonSchema)]

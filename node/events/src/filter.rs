@@ -90,7 +90,7 @@ impl Filter {
                     && self.concerns(&event.data["data"])
             }
             // These concern all of the node's validators, owners and operators.
-            kind @ ("node.ready" | "node.not_ready" | "fork.ahead") => is_wanted(kind),
+            kind @ ("node.ready" | "node.not_ready" | "fork.ahead" | "journal.outage") => is_wanted(kind),
             kind @ "duty.gap" => is_wanted(kind) || is_wanted("duty.missed"),
             kind => is_wanted(kind) && self.concerns(&event.data),
         }

@@ -6,11 +6,13 @@ mod contract;
 mod duties;
 mod finality;
 mod interruptions;
+mod readiness;
 mod states;
 mod validators;
 
 pub use attendance::{Absences, Vote};
 pub use duties::DutyEvents;
 pub use finality::{OpenProposal, Verdict};
+pub use readiness::ReadinessEvents;
 pub use states::{ClusterRunway, ScheduledFork};
 pub use validators::{OwnValidator, ValidatorState};

@@ -1,5 +1,6 @@
 //! Makes events final when the execution client and a beacon node both say so, and looks up proposals in the finalized chain.
 
+use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use anyhow::{Context, bail, ensure};
@@ -68,7 +69,14 @@ async fn confirm(
             }
         }
     }
-    log.blocking(move |log| log.report_finality(claim, &verdicts)).await?;
+    // The ledger has told of the others. It misses those that a restart or a deep reorganisation took from it.
+    for lost in log.blocking(move |log| log.report_finality(claim, &verdicts)).await? {
+        view.lost_at_finality.fetch_add(1, Ordering::Relaxed);
+        tracing::error!(
+            slot = %lost.slot, index = %lost.validator_index,
+            "a proposal was lost: the finalized chain does not have the block; `capstan duty` shows when it was handed in"
+        );
+    }
     outcome
 }
 

@@ -11,7 +11,7 @@ use std::time::Duration;
 use anyhow::Context;
 use duty::{FailureReason, Warning};
 use events::delivery::{Deliveries, Subscriber};
-use events::sources::DutyEvents;
+use events::sources::{DutyEvents, ReadinessEvents};
 use events::{EventLog, Retention};
 use journal::DutyLog;
 use registry::Registry;
@@ -124,8 +124,9 @@ pub(crate) async fn run(view: Arc<View>, stop: CancellationToken) -> anyhow::Res
         let deliveries = view.events.deliveries.clone();
         runtime.spawn(async move { deliveries.run().await });
         runtime.block_on(async {
-            Box::pin(stop.run_until_cancelled(watcher::run(&view))).await;
-            let _too_slow = tokio::time::timeout(LAST_DELIVERY, report_shutdown(&view)).await;
+            let readiness = ReadinessEvents::default();
+            Box::pin(stop.run_until_cancelled(watcher::run(&view, &readiness))).await;
+            let _too_slow = tokio::time::timeout(LAST_DELIVERY, report_shutdown(&view, &readiness)).await;
         });
         // A name lookup may hang.
         runtime.shutdown_timeout(LAST_DELIVERY);
@@ -135,11 +136,11 @@ pub(crate) async fn run(view: Arc<View>, stop: CancellationToken) -> anyhow::Res
 }
 
 /// Reports that the node stops, and waits until the subscribers that work have that.
-async fn report_shutdown(view: &View) {
+async fn report_shutdown(view: &View, readiness: &ReadinessEvents) {
     let is_due = || {
         view.events.deliveries.status().subscribers.iter().any(|one| one.backlog > 0 && one.problem.is_none())
     };
-    if watcher::report_readiness(view).await.is_ok() {
+    if watcher::report_readiness(view, readiness).await.is_ok() {
         while is_due() {
             tokio::time::sleep(LAST_DELIVERY / 50).await;
         }

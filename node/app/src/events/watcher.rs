@@ -7,7 +7,9 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use api::NodeView;
-use events::sources::{Absences, ClusterRunway, OwnValidator, ScheduledFork, ValidatorState, Vote};
+use events::sources::{
+    Absences, ClusterRunway, OwnValidator, ReadinessEvents, ScheduledFork, ValidatorState, Vote,
+};
 use events::{EventLog, EventsError};
 use operator::{AssignedValidator, Cause};
 use registry::{Activity, Finalized, ValidatorSet};
@@ -44,6 +46,8 @@ struct Survey {
     validators: Vec<AssignedValidator>,
     set: Arc<ValidatorSet>,
     activity: Activity,
+    /// Some share is not armed yet, so nobody is newly called ready.
+    has_waiting: bool,
 }
 
 impl Survey {
@@ -51,16 +55,21 @@ impl Survey {
         Arc::ptr_eq(&self.set, &other.set)
             && Arc::ptr_eq(&self.activity.entries, &other.activity.entries)
             && self.validators == other.validators
+            && self.has_waiting == other.has_waiting
     }
 }
 
-pub(super) async fn run(view: &Arc<View>) {
+pub(super) async fn run(view: &Arc<View>, readiness: &ReadinessEvents) {
     let (claim, claims) = watch::channel(None);
-    tokio::join!(keep_polling(view, claim), finality::run(view, claims));
+    tokio::join!(keep_polling(view, readiness, claim), finality::run(view, claims));
 }
 
 /// `claim` gets the execution client's finalized block once the log has the events up to it.
-async fn keep_polling(view: &Arc<View>, claim: watch::Sender<Option<Finalized>>) {
+async fn keep_polling(
+    view: &Arc<View>,
+    readiness: &ReadinessEvents,
+    claim: watch::Sender<Option<Finalized>>,
+) {
     let (mut watcher, mut has_failed, mut due) = (Watcher::default(), false, Instant::now());
     loop {
         let (shared, now) = (Arc::clone(view), Instant::now());
@@ -71,12 +80,13 @@ async fn keep_polling(view: &Arc<View>, claim: watch::Sender<Option<Finalized>>)
             .unwrap_or_else(|panic| (Err(panic.into()), Watcher::default()));
         claim.send_replace(watcher.reported.as_ref().and_then(|activity| activity.finalized));
         if is_due {
-            done = done.and(report_readiness(view).await.map_err(Into::into));
+            done = done.and(report_readiness(view, readiness).await.map_err(Into::into));
             let known = view.known.load_full().filter(|_| watcher.activity.is_some());
             let slot = known.map(|known| Duration::from_millis(known.clock.rules().network.slot_millis()));
             due = now.checked_add(slot.unwrap_or(PAUSE_AT_START)).unwrap_or(now);
         }
-        if let (Err(error), false) = (&done, has_failed) {
+        // A journal that has stopped says so itself.
+        if let (Err(error), false, None) = (&done, has_failed, view.log.failure()) {
             tracing::error!(%error, "events cannot be written; duties go on");
         }
         has_failed = done.is_err() || (has_failed && !is_due);
@@ -90,9 +100,9 @@ async fn keep_polling(view: &Arc<View>, claim: watch::Sender<Option<Finalized>>)
     }
 }
 
-pub(super) async fn report_readiness(view: &View) -> Result<(), EventsError> {
-    let (operator, obstacles) = view.readiness();
-    view.events.deliveries.log().blocking(move |log| log.report_readiness(operator, obstacles)).await
+pub(super) async fn report_readiness(view: &View, events: &ReadinessEvents) -> Result<(), EventsError> {
+    let ((operator, obstacles), failure, events) = (view.readiness(), view.log.failure(), events.clone());
+    view.events.deliveries.log().blocking(move |log| events.report(log, operator, obstacles, failure)).await
 }
 
 impl Watcher {
@@ -101,6 +111,7 @@ impl Watcher {
         let (log, now) = (view.events.deliveries.log(), known.clock.slot());
         // Before the contract's events are read: a validator is then never ready before it is assigned.
         let overview = view.overview.load_full().filter(|_| self.slots.is_none_or(|(_, last)| last != now));
+        let has_waiting = overview.as_ref().is_some_and(|overview| overview.status().waiting_shares > 0);
         let validators = overview.map(|overview| overview.validators());
         let activity =
             self.activity.get_or_insert_with(|| known.registry.activity()).borrow_and_update().clone();
@@ -109,7 +120,7 @@ impl Watcher {
         self.reported = Some(activity.clone());
         log.report_forks(forks(view, &known))?;
         let Some(validators) = validators else { return Ok(()) };
-        self.report_validators(log, Survey { validators, set, activity })?;
+        self.report_validators(log, Survey { validators, set, activity, has_waiting })?;
         // Finding the clusters takes a pass over all validators of the network.
         let epoch = Some(known.clock.rules().network.epoch_of(now));
         if self.runways_of != epoch {
@@ -123,8 +134,8 @@ impl Watcher {
         if self.surveyed.as_ref().is_some_and(|last| last.is_same(&survey)) {
             return Ok(());
         }
-        let Survey { validators, set, activity } = &survey;
-        let own: Vec<_> = validators.iter().filter_map(|one| own_validator(one, set)).collect();
+        let Survey { validators, set, activity, has_waiting } = &survey;
+        let own: Vec<_> = validators.iter().filter_map(|one| own_validator(one, set, *has_waiting)).collect();
         log.report_validators(set.own_operator, &own, activity)?;
         self.committees = validators.iter().map(|one| one.committee).collect();
         self.surveyed = Some(survey);
@@ -145,8 +156,9 @@ impl Watcher {
     }
 }
 
-fn own_validator(one: &AssignedValidator, set: &ValidatorSet) -> Option<OwnValidator> {
+fn own_validator(one: &AssignedValidator, set: &ValidatorSet, has_waiting: bool) -> Option<OwnValidator> {
     let state = match one.cause {
+        Cause::Active if has_waiting => ValidatorState::Idle,
         Cause::Active => ValidatorState::Ready,
         Cause::Unusable(_) => ValidatorState::ShareUnusable,
         Cause::LeavesIn(_) => ValidatorState::Exiting,
@@ -165,7 +177,8 @@ fn own_validator(one: &AssignedValidator, set: &ValidatorSet) -> Option<OwnValid
         owner: row.owner,
         operators: row.operators(),
         state,
-        because: one.cause.to_string(),
+        because: one.because(),
+        slashed: one.slashed,
     })
 }
 

@@ -42,6 +42,12 @@ impl Committer for DutyEvents {
     }
 }
 
+/// The `proposal.missed` that goes with a proposer's `duty.missed`. It is made from that, as an [`OpenProposal`] stores no other.
+pub(super) fn missed_proposal(duty: Stored) -> Stored {
+    let id = duty.id.replacen("duty-missed", "proposal-missed", 1);
+    Stored { id, kind: "proposal.missed".to_owned(), ..duty }
+}
+
 impl DutyEvents {
     fn report(&self, transaction: &mut Transaction<'_>, record: &DutyRecord) -> Result<(), EventsError> {
         let DutyRecord { slot, role, committee_id, validator_index, .. } = *record;
@@ -72,7 +78,11 @@ impl DutyEvents {
             transaction.set_reverted(&id, missed.is_some())?;
         }
         if let Some(reason) = missed {
-            transaction.append(&self.missed(record, reason)?)?;
+            let missed = self.missed(record, reason)?;
+            transaction.append(&missed)?;
+            if role == DutyRole::Proposer {
+                transaction.append(&missed_proposal(missed))?;
+            }
         }
         Ok(())
     }

@@ -7,6 +7,7 @@ use serde::{Deserialize, Serialize};
 use store::JournalTable;
 use types::{Slot, ValidatorIndex};
 
+use super::duties::missed_proposal;
 use crate::event::{Stored, unix_millis};
 use crate::facts::{Fact, Gap};
 use crate::log::Transaction;
@@ -45,25 +46,29 @@ impl OpenProposal {
         format!("{OPEN}{id}").into_bytes()
     }
 
-    fn close(self, transaction: &mut Transaction<'_>, verdict: Verdict) -> Result<(), EventsError> {
+    /// Returns whether the block is lost, and that was not reported before.
+    fn close(self, transaction: &mut Transaction<'_>, verdict: Verdict) -> Result<bool, EventsError> {
         transaction.remove(JournalTable::States, &Self::key(&self.id));
         match verdict {
             // The ledger may have judged it by a branch that lost.
             Verdict::Canonical => {
                 transaction.set_reverted(&self.missed.id, true)?;
-                transaction.set_reverted(&self.id, false)
+                transaction.set_reverted(&missed_proposal(self.missed).id, true)?;
+                transaction.set_reverted(&self.id, false).map(|()| false)
             }
             Verdict::Orphaned => {
                 transaction.set_reverted(&self.id, true)?;
                 let written = unix_millis();
-                transaction.append(&Stored { time: written / 1000, written, ..self.missed }).map(drop)
+                let missed = Stored { time: written / 1000, written, ..self.missed };
+                transaction.append(&missed)?;
+                transaction.append(&missed_proposal(missed))
             }
             Verdict::Unknown => {
                 let because = format!(
                     "no beacon node says whether the block of slot {} stayed in the chain",
                     self.slot
                 );
-                transaction.report_local(&Fact::LogGap(Gap { left_out: None, because })).map(drop)
+                transaction.report_local(&Fact::LogGap(Gap { left_out: None, because })).map(|_| false)
             }
         }
     }
@@ -82,6 +87,7 @@ impl EventLog {
     }
 
     /// Makes events final, but no proposal that lacks a verdict. The contract must have been reported up to `finalized`.
+    /// Returns the proposals that only now turned out to be lost.
     ///
     /// # Errors
     /// The journal failed; the next call reports what this one could not.
@@ -89,17 +95,20 @@ impl EventLog {
         &self,
         mut finalized: Finalized,
         verdicts: &[(OpenProposal, Verdict)],
-    ) -> Result<(), EventsError> {
+    ) -> Result<Vec<OpenProposal>, EventsError> {
         self.transact(|transaction| {
+            let mut lost = Vec::new();
             for open in self.open_proposals(finalized)? {
                 match verdicts.iter().find(|(judged, _)| judged.id == open.id) {
-                    Some((_, verdict)) => open.close(transaction, *verdict)?,
+                    Some((judged, verdict)) => {
+                        lost.extend(open.close(transaction, *verdict)?.then(|| judged.clone()));
+                    }
                     None => finalized.time = finalized.time.min(open.time.saturating_sub(1)),
                 }
                 transaction.checkpoint()?;
             }
             transaction.finalize(finalized);
-            Ok(())
+            Ok(lost)
         })
     }
 }

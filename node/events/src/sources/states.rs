@@ -9,7 +9,7 @@ use store::JournalTable;
 use types::{Address, CommitteeId, Epoch, OperatorId};
 
 use crate::event::{Stored, rfc3339, unix_millis};
-use crate::facts::{Fact, Fork, LowRunway, Readiness};
+use crate::facts::{Fact, Fork, LowRunway};
 use crate::log::Transaction;
 use crate::{EventLog, EventsError};
 
@@ -69,32 +69,6 @@ impl EventLog {
                 transaction.checkpoint()
             })
         })
-    }
-
-    /// Reports a change of the node's readiness; it is ready without `obstacles`.
-    ///
-    /// # Errors
-    /// The journal failed; the next call reports what this one could not.
-    pub fn report_readiness(
-        &self,
-        operator: Option<OperatorId>,
-        obstacles: Vec<String>,
-    ) -> Result<(), EventsError> {
-        type Reported = (Option<bool>, Option<OperatorId>);
-        self.update_states(
-            "node",
-            [("ready", obstacles)],
-            |transaction, _, because, (was_ready, known): &mut Reported| {
-                // A node that starts has not opened its registry yet.
-                *known = operator.or(*known);
-                let is_ready = because.is_empty();
-                if was_ready.replace(is_ready) != Some(is_ready) {
-                    let fact = if is_ready { Fact::NodeReady } else { Fact::NodeNotReady };
-                    transaction.report_local(&fact(Readiness { operator: *known, because }))?;
-                }
-                Ok(())
-            },
-        )
     }
 
     /// Reports the clusters whose runway has fallen below a threshold.

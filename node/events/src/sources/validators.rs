@@ -1,4 +1,4 @@
-//! Events of this operator's validators: ready, share unusable, exiting, exited.
+//! Events of this operator's validators: ready, share unusable, exiting, exited, slashed.
 //!
 //! Their ids name the contract log that last assigned or reactivated the validator. So all operators agree on them, and a validator that was removed and
 //! registered again while the node was off is reported again. Ready and share unusable become final with that log, and are reverted with it.
@@ -52,12 +52,15 @@ pub struct OwnValidator {
     pub state: ValidatorState,
     /// The cause, for people.
     pub because: String,
+    /// The beacon chain has slashed it, whatever its state is.
+    pub slashed: bool,
 }
 
 impl OwnValidator {
     fn change(&self) -> ValidatorChange {
-        let Self { key: validator, index: validator_index, owner, operators, because, .. } = self.clone();
-        ValidatorChange { validator, validator_index, owner: owner.into(), operators, because }
+        let Self { key: validator, index: validator_index, owner, operators, because, slashed, .. } =
+            self.clone();
+        ValidatorChange { validator, validator_index, owner: owner.into(), operators, because, slashed }
     }
 }
 
@@ -71,6 +74,18 @@ struct Reported {
 }
 
 impl EventLog {
+    /// Reports each slashing once. It stands apart from the states: a validator that is liquidated or has left can be slashed too.
+    fn report_slashings(&self, validators: &[OwnValidator]) -> Result<(), EventsError> {
+        let named = validators.iter().map(|one| (one.key, one));
+        self.update_states("slashed", named, |transaction, key, one, is_reported: &mut bool| {
+            if one.slashed && !std::mem::replace(is_reported, true) {
+                let fact = Fact::ValidatorSlashed(one.change());
+                transaction.append(&Stored::new(self.id(format_args!("{}:{key}", fact.kind())), &fact)?)?;
+            }
+            Ok(())
+        })
+    }
+
     /// Reports the validators whose state has changed. `own` is this node's operator, if it has one.
     ///
     /// # Errors
@@ -81,6 +96,7 @@ impl EventLog {
         validators: &[OwnValidator],
         activity: &Activity,
     ) -> Result<(), EventsError> {
+        self.report_slashings(validators)?;
         let (mut assigned, mut reactivated) = (HashMap::new(), HashMap::new());
         for (place, entry) in activity.entries.iter() {
             if let Action::ValidatorAdded { validator, operators, .. } = &entry.action

@@ -32,6 +32,11 @@ impl Journal {
         Self::keeping(EVERYTHING)
     }
 
+    /// One that takes no writes.
+    pub(crate) fn broken() -> Self {
+        Self::open(tempfile::tempdir().unwrap(), EVERYTHING, |db| db.break_disk().unwrap())
+    }
+
     fn keeping(retention: Retention) -> Self {
         Self::open(tempfile::tempdir().unwrap(), retention, |_| ())
     }

@@ -38,10 +38,14 @@ fn the_finalized_chain_decides_about_a_proposal_after_a_restart() {
     let finalized = Finalized { block: 9, time: u64::MAX };
     for (warnings, verdict, expected) in [
         (vec![], Verdict::Canonical, vec!["proposal.made"]),
-        (vec![], Verdict::Orphaned, vec!["duty.missed"]),
+        (vec![], Verdict::Orphaned, vec!["duty.missed", "proposal.missed"]),
         (vec![], Verdict::Unknown, vec!["proposal.made", "log.gap"]),
-        (vec!["not_canonical".into()], Verdict::Orphaned, vec!["duty.missed"]),
-        (vec!["not_canonical".into()], Verdict::Canonical, vec!["proposal.made", "event.reverted"]),
+        (vec!["not_canonical".into()], Verdict::Orphaned, vec!["duty.missed", "proposal.missed"]),
+        (
+            vec!["not_canonical".into()],
+            Verdict::Canonical,
+            vec!["proposal.made", "event.reverted", "event.reverted"],
+        ),
     ] {
         let (journal, block) =
             (Journal::new(), DutyRecord { warnings, ..record(5, "proposer", "submitted") });
@@ -50,7 +54,8 @@ fn the_finalized_chain_decides_about_a_proposal_after_a_restart() {
         journal.log.report_finality(finalized, &[]).unwrap();
         assert!(final_kinds(&journal).is_empty());
         let open = journal.log.open_proposals(finalized).unwrap().remove(0);
-        journal.log.report_finality(finalized, &[(open, verdict)]).unwrap();
+        let lost = journal.log.report_finality(finalized, &[(open, verdict)]).unwrap();
+        assert_eq!(lost.len(), usize::from(verdict == Verdict::Orphaned && block.warnings.is_empty()));
         duty_log(&journal).write([&block]).unwrap();
         assert_eq!(final_kinds(&journal), expected);
         assert!(journal.log.open_proposals(finalized).unwrap().is_empty());
@@ -74,7 +79,10 @@ fn a_duty_and_its_event_are_one_commit() {
     block.warnings.push("not_canonical".into());
     duties.write([&block]).unwrap();
     duties.write([&block]).unwrap();
-    assert_eq!(journal.kinds(), ["proposal.made", "duty.missed", "event.reverted", "duty.missed"]);
+    assert_eq!(
+        journal.kinds(),
+        ["proposal.made", "duty.missed", "event.reverted", "duty.missed", "proposal.missed"]
+    );
     let missed = &journal.all()[1];
     assert_eq!(missed.id, format!("31337:duty-missed:1:attester:6:{COMMITTEE}:7"));
     assert_eq!(missed.data["reason"], "node_stopped");
@@ -110,6 +118,7 @@ fn validator(state: ValidatorState) -> OwnValidator {
         operators: vec![],
         state,
         because: String::new(),
+        slashed: false,
     }
 }
 
@@ -153,6 +162,38 @@ fn a_validator_is_ready_once_for_each_registration() {
     report(&journal, 1, Exited, &[(12, 12)]);
     let expected = ["ready", "ready", "share_unusable", "ready", "exiting", "exited"];
     assert_eq!(journal.kinds(), expected.map(|kind| format!("validator.{kind}")));
+}
+
+#[test]
+fn a_slashing_is_reported_once_in_whatever_state_it_is_first_seen() {
+    use ValidatorState::{Exited, Idle};
+    for (steps, expected) in [
+        (&[(Exited, true), (Idle, false), (Exited, true)][..], &[("slashed", true), ("exited", true)][..]),
+        (&[(Exited, false), (Exited, true)], &[("exited", false), ("slashed", true)]),
+        (&[(Idle, true)], &[("slashed", true)]),
+    ] {
+        let mut journal = Journal::new();
+        for (state, slashed) in steps {
+            let own = [OwnValidator { slashed: *slashed, ..validator(*state) }];
+            journal.log.report_validators(Some(OperatorId(1)), &own, &activity(&[])).unwrap();
+            journal = journal.restarted();
+        }
+        let found = journal.all().into_iter().map(|event| (event.kind, event.data["slashed"].clone()));
+        let expected = expected.iter().map(|(kind, slashed)| (format!("validator.{kind}"), json!(slashed)));
+        assert_eq!(found.collect::<Vec<_>>(), expected.collect::<Vec<_>>());
+    }
+}
+
+#[test]
+fn a_failed_proposal_has_an_event_of_its_own() {
+    let journal = Journal::new();
+    let failed = |role| DutyRecord { reason: Some("not_decided".into()), ..record(5, role, "failed") };
+    for _ in 0..2 {
+        duty_log(&journal).write(&[failed("attester"), failed("proposer")]).unwrap();
+    }
+    let found = journal.matching(&FilterText { types: "proposal.missed".into(), ..FilterText::default() });
+    assert_eq!((found.len(), &found[0].data["reason"]), (1, &json!("not_decided")));
+    assert_eq!(found[0].id, format!("31337:proposal-missed:1:proposer:5:{COMMITTEE}:7"));
 }
 
 #[test]

@@ -1,0 +1,197 @@
+//! Events of the node's readiness, and of outages of the journal.
+//!
+//! The log lives in the journal, so nobody can be told of an outage while it lasts. What happens meanwhile waits in memory, and is
+//! written with its own time when the journal takes writes again.
+//!
+//! **Bound**: [`WAITING`] changes wait; the oldest leave, and a `log.gap` counts them.
+
+use std::collections::VecDeque;
+use std::sync::{Arc, Mutex, PoisonError};
+
+use types::OperatorId;
+
+use crate::event::{Stored, rfc3339, unix_millis};
+use crate::facts::{Fact, Gap, Outage, Readiness};
+use crate::{EventLog, EventsError};
+
+/// Changes of readiness that wait for the journal.
+const WAITING: usize = 256;
+
+/// Reports the node's readiness, across outages of the journal. Clones share what waits.
+#[derive(Clone, Default)]
+pub struct ReadinessEvents(Arc<Mutex<Unwritten>>);
+
+#[derive(Default)]
+struct Unwritten {
+    /// Since when the journal takes no writes, in Unix milliseconds, and why.
+    outage: Option<(u64, String)>,
+    /// The oldest first. Neighbours differ in whether the node is ready.
+    changes: VecDeque<Seen>,
+    left_out: u64,
+}
+
+/// The node's readiness at a time.
+struct Seen {
+    /// Unix milliseconds.
+    at: u64,
+    operator: Option<OperatorId>,
+    obstacles: Vec<String>,
+}
+
+impl ReadinessEvents {
+    /// Reports a change of the node's readiness; it is ready without `obstacles`. `failure` is why the journal takes no writes.
+    ///
+    /// # Errors
+    /// The journal failed; a later call reports what this one could not.
+    pub fn report(
+        &self,
+        log: &EventLog,
+        operator: Option<OperatorId>,
+        obstacles: Vec<String>,
+        failure: Option<String>,
+    ) -> Result<(), EventsError> {
+        let (mut unwritten, now) = (self.0.lock().unwrap_or_else(PoisonError::into_inner), unix_millis());
+        unwritten.add(Seen { at: now, operator, obstacles });
+        if let Some(because) = failure {
+            unwritten.outage.get_or_insert((now, because));
+        }
+        let done = unwritten.write(log, operator);
+        if let Err(EventsError::Store(error)) = &done {
+            unwritten.outage.get_or_insert_with(|| (now, error.to_string()));
+        }
+        done
+    }
+}
+
+impl Unwritten {
+    fn add(&mut self, seen: Seen) {
+        if self.changes.back().is_some_and(|last| last.obstacles.is_empty() == seen.obstacles.is_empty()) {
+            return;
+        }
+        if self.changes.len() == WAITING {
+            self.changes.pop_front();
+            self.left_out = self.left_out.saturating_add(1);
+        }
+        self.changes.push_back(seen);
+    }
+
+    /// Writes what waits, and forgets each part when it is written.
+    fn write(&mut self, log: &EventLog, operator: Option<OperatorId>) -> Result<(), EventsError> {
+        if let Some((since, because)) = &self.outage {
+            let (from, to) = (rfc3339(since / 1000), rfc3339(unix_millis() / 1000));
+            let fact = Fact::JournalOutage(Outage { operator, from, to, because: because.clone() });
+            // A write that failed may have reached the disk, so each attempt has the same id.
+            let event = Stored::new(log.id(format_args!("{}:{}:{since}", fact.kind(), log.name())), &fact)?;
+            log.transact(|transaction| transaction.append(&event))?;
+            self.outage = None;
+        }
+        if self.left_out > 0 {
+            let because = "readiness changed too often while the journal took no writes".to_owned();
+            let gap = Fact::LogGap(Gap { left_out: Some(self.left_out), because });
+            log.transact(|transaction| transaction.report_local(&gap))?;
+            self.left_out = 0;
+        }
+        while let Some(seen) = self.changes.front() {
+            log.report_seen(seen)?;
+            self.changes.pop_front();
+        }
+        Ok(())
+    }
+}
+
+impl EventLog {
+    /// Reports a change of the node's readiness, and keeps nothing if that fails; [`ReadinessEvents`] does.
+    #[cfg(test)]
+    pub(crate) fn report_readiness(
+        &self,
+        operator: Option<OperatorId>,
+        obstacles: Vec<String>,
+    ) -> Result<(), EventsError> {
+        self.report_seen(&Seen { at: unix_millis(), operator, obstacles })
+    }
+
+    fn report_seen(&self, seen: &Seen) -> Result<(), EventsError> {
+        type Reported = (Option<bool>, Option<OperatorId>);
+        self.update_states(
+            "node",
+            [("ready", seen)],
+            |transaction, _, seen, (was_ready, known): &mut Reported| {
+                // A node that starts has not opened its registry yet.
+                *known = seen.operator.or(*known);
+                let is_ready = seen.obstacles.is_empty();
+                if was_ready.replace(is_ready) != Some(is_ready) {
+                    let fact = if is_ready { Fact::NodeReady } else { Fact::NodeNotReady };
+                    let fact = fact(Readiness { operator: *known, because: seen.obstacles.clone() });
+                    let id = self.id(format_args!("{}:{}:{}", fact.kind(), self.name(), seen.at));
+                    transaction.append_again(Stored { time: seen.at / 1000, ..Stored::new(id, &fact)? })?;
+                }
+                Ok(())
+            },
+        )
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::tests::Journal;
+
+    fn obstacles(is_ready: bool) -> Vec<String> {
+        if is_ready { Vec::new() } else { vec!["no peers".to_owned()] }
+    }
+
+    fn kinds(journal: &Journal) -> Vec<String> {
+        journal.all().into_iter().map(|event| event.kind).collect()
+    }
+
+    #[test]
+    fn an_outage_and_the_changes_in_it_are_reported_after_it() {
+        let (events, journal) = (ReadinessEvents::default(), Journal::new());
+        events.report(&journal.log, None, Vec::new(), None).unwrap();
+        for is_ready in [false, false, true, false] {
+            events.report(&Journal::broken().log, None, obstacles(is_ready), None).unwrap_err();
+        }
+        {
+            let mut unwritten = events.0.lock().unwrap();
+            unwritten.outage.as_mut().unwrap().0 = 1_000;
+            unwritten.changes[0].at = 2_000;
+        }
+        for _ in 0..2 {
+            events.report(&journal.log, Some(OperatorId(3)), Vec::new(), None).unwrap();
+        }
+        let (ready, not) = ("node.ready", "node.not_ready");
+        assert_eq!(kinds(&journal), [ready, "journal.outage", not, ready, not, ready]);
+        let all = journal.all();
+        assert_eq!(
+            (&all[1].data["from"], &all[1].data["operator"]),
+            (&"1970-01-01T00:00:01Z".into(), &3.into())
+        );
+        assert_eq!(all[2].time, "1970-01-01T00:00:02Z");
+    }
+
+    #[test]
+    fn an_outage_that_another_writer_met_is_reported_though_readiness_stays() {
+        let (events, journal) = (ReadinessEvents::default(), Journal::new());
+        for failure in [None, Some("no space left".to_owned()), None] {
+            events.report(&journal.log, None, obstacles(false), failure).unwrap();
+        }
+        assert_eq!(kinds(&journal), ["node.not_ready", "journal.outage"]);
+        assert_eq!(journal.all()[1].data["because"], "no space left");
+    }
+
+    #[test]
+    fn changes_beyond_the_bound_are_counted() {
+        let (events, journal) = (ReadinessEvents::default(), Journal::new());
+        for number in 0..WAITING + 2 {
+            events.0.lock().unwrap().add(Seen {
+                at: 0,
+                operator: None,
+                obstacles: obstacles(number % 2 == 1),
+            });
+        }
+        events.report(&journal.log, None, Vec::new(), None).unwrap();
+        let all = journal.all();
+        assert_eq!((all.len(), &all[0].data["left_out"]), (WAITING + 1, &2.into()));
+        assert_eq!(all[WAITING].kind, "node.ready");
+    }
+}
