@@ -21,6 +21,75 @@ groups:
           summary: "{{ $labels.instance }} cannot do its duties"
           description: "/v1/status says why under not_ready_because, with the part that is at fault."
 
+      # The next four wait for nothing, and rest on gauges: `increase` misses what happened before the first scrape after a start.
+      - alert: CapstanValidatorSlashed
+        expr: capstan_validator_slashed == 1
+        labels: { severity: page }
+        annotations:
+          summary: "The validator {{ $labels.validator }} of {{ $labels.instance }} was slashed"
+          description: "Its key may sign elsewhere too, and so may the owner's other keys. Tell the owner and the other operators now."
+
+      - alert: CapstanProposalFailed
+        expr: capstan_recent_proposals_failed > 0 or increase(capstan_proposals_failed_total[10m]) > 0
+        labels: { severity: page }
+        annotations:
+          summary: "A proposal failed at {{ $labels.instance }}"
+          description: "`capstan duties --failed --role proposer` names the reason and what to do before the next one."
+
+      - alert: CapstanProposalLost
+        expr: capstan_recent_proposals_lost > 0 or increase(capstan_proposals_lost_at_finality_total[10m]) > 0
+        labels: { severity: page }
+        annotations:
+          summary: "A block of {{ $labels.instance }} was handed in and is not in the chain"
+          description: "Search the log for `a proposal was lost`; `capstan duty SLOT` shows when it was handed in. Look at the relay and the beacon node."
+
+      - alert: CapstanJournalFailed
+        expr: capstan_journal_failed > 0
+        labels: { severity: page }
+        annotations:
+          summary: "The journal of {{ $labels.instance }} takes no writes: no event goes out"
+          description: "Duties go on, but the signing history is on the same disk. Free space or mend it; the journal resumes by itself."
+
+      - alert: CapstanHistoryFailed
+        expr: capstan_history_failed > 0
+        for: 1m
+        labels: { severity: page }
+        annotations:
+          summary: "{{ $labels.instance }} signs no votes and blocks: its signing history takes no writes"
+          description: "Free space or mend the disk; `capstan status` has the error. The node tries again in each slot. Never delete the history."
+
+      - alert: CapstanStarved
+        expr: avg_over_time(capstan_starved[30m]) > 0.1
+        for: 10m
+        labels: { severity: ticket }
+        annotations:
+          summary: "{{ $labels.instance }} keeps waiting for the processor"
+          description: "Move other work off the machine, or raise the CPU limit of its container. `capstan doctor` shows which."
+
+      - alert: CapstanBeaconNodeOptimistic
+        expr: capstan_beacon_node_optimistic > 0
+        for: 15m
+        labels: { severity: ticket }
+        annotations:
+          summary: "The beacon node {{ $labels.node }} of {{ $labels.instance }} is optimistic, or its execution client is offline"
+          description: "Its execution client is offline or syncing: mend that."
+
+      - alert: CapstanBeaconNodeWrongDate
+        expr: capstan_beacon_node_wrong_date > 0
+        for: 15m
+        labels: { severity: ticket }
+        annotations:
+          summary: "The answers of the beacon node {{ $labels.node }} of {{ $labels.instance }} carry a wrong date"
+          description: "Set the clock of its machine, or of the proxy before it."
+
+      - alert: CapstanBeaconNodeLeftOut
+        expr: capstan_beacon_node_left_out > 0
+        for: 5m
+        labels: { severity: ticket }
+        annotations:
+          summary: "The beacon node {{ $labels.node }} of {{ $labels.instance }} lacks a fork and is left out"
+          description: "Upgrade it, or take it out of beacon.urls: from the fork on it is no spare."
+
       - alert: CapstanDutiesFail
         expr: >-
           sum by (instance, job) (increase(capstan_duties_ended_total{outcome="failed"}[15m]))
@@ -121,7 +190,7 @@ groups:
         labels: { severity: page }
         annotations:
           summary: "{{ $labels.instance }} signs no votes and blocks: it cannot read the contract"
-          description: "Mend the execution client, or add another one to execution.urls. Signing resumes by itself."
+          description: "`capstan status` tells whether the execution client or the chain lacks blocks. Mend the client, or add another one to execution.urls. Signing resumes by itself."
 
       - alert: CapstanForkAhead
         expr: capstan_fork_problem_begins_seconds - time() < 30 * 86400

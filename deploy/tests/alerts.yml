@@ -21,6 +21,16 @@ tests:
       - { series: 'capstan_operator_participation_percent{job="capstan", instance="a", operator="3"}', values: '97x60' }
       - { series: 'capstan_validators{job="capstan", instance="a", state="ready"}', values: '10x60' }
       - { series: 'capstan_cluster_runway_days{job="capstan", instance="a", owner="0x01", operators="1,2,3,4"}', values: '30x60' }
+      - { series: 'capstan_recent_proposals_failed{job="capstan", instance="a"}', values: '0x60' }
+      - { series: 'capstan_recent_proposals_lost{job="capstan", instance="a"}', values: '0x60' }
+      - { series: 'capstan_proposals_failed_total{job="capstan", instance="a"}', values: '2x60' }
+      - { series: 'capstan_proposals_lost_at_finality_total{job="capstan", instance="a"}', values: '1x60' }
+      - { series: 'capstan_journal_failed{job="capstan", instance="a"}', values: '0x60' }
+      - { series: 'capstan_history_failed{job="capstan", instance="a"}', values: '0x60' }
+      - { series: 'capstan_starved{job="capstan", instance="a"}', values: '0x40 1 0x18' }
+      - { series: 'capstan_beacon_node_optimistic{job="capstan", instance="a", node="one"}', values: '0x60' }
+      - { series: 'capstan_beacon_node_wrong_date{job="capstan", instance="a", node="one"}', values: '0x60' }
+      - { series: 'capstan_beacon_node_left_out{job="capstan", instance="a", node="one"}', values: '0x60' }
       - { series: 'capstan_observer{job="capstan", instance="o"}', values: '1x60' }
       - { series: 'capstan_shares_ready{job="capstan", instance="o"}', values: '0x60' }
       - { series: 'capstan_validators_mine{job="capstan", instance="o"}', values: '10x60' }
@@ -77,6 +87,50 @@ tests:
         exp_samples:
           - { labels: '{alertname="CapstanOperatorMissing", operator="3"}', value: 1 }
           - { labels: '{alertname="CapstanFundsUnread"}', value: 1 }
+
+  - name: what needs a person pages with the first scrape that has it, also the first after a start
+    interval: 1m
+    input_series:
+      - { series: 'capstan_validator_slashed{job="capstan", instance="new", validator="0x01"}', values: '_x20 1' }
+      - { series: 'capstan_recent_proposals_failed{job="capstan", instance="new"}', values: '_x20 1' }
+      - { series: 'capstan_proposals_failed_total{job="capstan", instance="new"}', values: '_x20 1' }
+      - { series: 'capstan_recent_proposals_lost{job="capstan", instance="new"}', values: '_x20 1' }
+      - { series: 'capstan_journal_failed{job="capstan", instance="new"}', values: '_x20 1' }
+      # The records do not tell: the journal is not readable, or the block is older than they are.
+      - { series: 'capstan_recent_proposals_failed{job="capstan", instance="old"}', values: '0x20' }
+      - { series: 'capstan_proposals_failed_total{job="capstan", instance="old"}', values: '0x19 1' }
+      - { series: 'capstan_recent_proposals_lost{job="capstan", instance="old"}', values: '0x20' }
+      - { series: 'capstan_proposals_lost_at_finality_total{job="capstan", instance="old"}', values: '0x19 1' }
+    promql_expr_test:
+      - { expr: 'count(ALERTS)', eval_time: 19m, exp_samples: [] }
+      - expr: 'count by (alertname, instance) (ALERTS{alertstate="firing", severity="page"})'
+        eval_time: 20m
+        exp_samples:
+          - { labels: '{alertname="CapstanValidatorSlashed", instance="new"}', value: 1 }
+          - { labels: '{alertname="CapstanProposalFailed", instance="new"}', value: 1 }
+          - { labels: '{alertname="CapstanProposalLost", instance="new"}', value: 1 }
+          - { labels: '{alertname="CapstanJournalFailed", instance="new"}', value: 1 }
+          - { labels: '{alertname="CapstanProposalFailed", instance="old"}', value: 1 }
+          - { labels: '{alertname="CapstanProposalLost", instance="old"}', value: 1 }
+
+  - name: trouble that CapstanNotReady is too slow for, or does not see
+    interval: 1m
+    input_series:
+      - { series: 'capstan_history_failed{job="capstan", instance="a"}', values: '0x38 1x1' }
+      - { series: 'capstan_starved{job="capstan", instance="a"}', values: '0x9 1x2 0x6 1x2 0x6 1x2 0x7' }
+      - { series: 'capstan_beacon_node_optimistic{job="capstan", instance="a", node="one"}', values: '1x40' }
+      - { series: 'capstan_beacon_node_optimistic{job="capstan", instance="a", node="upgraded"}', values: '0x34 1x5' }
+      - { series: 'capstan_beacon_node_wrong_date{job="capstan", instance="a", node="two"}', values: '1x40' }
+      - { series: 'capstan_beacon_node_left_out{job="capstan", instance="a", node="three"}', values: '1x40' }
+    promql_expr_test:
+      - expr: 'count by (alertname, node) (ALERTS{alertstate="firing"})'
+        eval_time: 40m
+        exp_samples:
+          - { labels: '{alertname="CapstanHistoryFailed"}', value: 1 }
+          - { labels: '{alertname="CapstanStarved"}', value: 1 }
+          - { labels: '{alertname="CapstanBeaconNodeOptimistic", node="one"}', value: 1 }
+          - { labels: '{alertname="CapstanBeaconNodeWrongDate", node="two"}', value: 1 }
+          - { labels: '{alertname="CapstanBeaconNodeLeftOut", node="three"}', value: 1 }
 
   - name: an observer's alerts fire
     interval: 1m

@@ -40,7 +40,7 @@ export interface Status {
   slots_per_epoch?: number;
   operator: { id: number | null };
   registry?: Registry;
-  beacon?: { head_slot?: number | null; syncing?: boolean | null; node?: string | null };
+  beacon?: { head_slot?: number | null; syncing?: boolean | null; optimistic?: boolean | null; node?: string | null };
   validators?: { by_state?: Record<string, number> };
   duties?: { scheduled: number; submitted: number; failed: number; running: number };
   refused?: Record<string, number>;

@@ -209,11 +209,12 @@ function completenessFacts({ completeness, digest, block }) {
 
 /** @param {Status} status @returns {Fact} */
 function beaconFact({ beacon = {}, slot, ready }) {
-  const { head_slot: head, syncing, node } = beacon;
+  const { head_slot: head, syncing, optimistic, node } = beacon;
   const name = "Beacon node";
   const of = node ? ` (${node})` : "";
   // another one may serve
   if (syncing) return { name, text: `syncing${head == null ? "" : `, head at slot ${head}`}${of}`, level: ready ? "watch" : "bad" };
+  if (optimistic) return { name, text: `optimistic: its execution client has not verified its head${of}`, level: ready ? "watch" : "bad" };
   if (head == null) return { name, text: `no head seen yet${of}`, level: "none" };
   const behind = slot - head;
   // the block of the slot that has just begun is not there yet, and now and then one is missed

@@ -51,6 +51,8 @@ pub struct Counters {
     pub validators_removed: u64,
     /// Validators of this node whose share turned out to be unusable.
     pub shares_unusable: u64,
+    /// Proposals that turned out to be lost only in the finalized chain.
+    pub lost_at_finality: u64,
 }
 
 /// How many went each way.

@@ -51,8 +51,9 @@ fn states(label: &'static str, address: Option<&str>, all: &[(&str, bool)]) -> V
 }
 
 fn register_clients(registry: &mut Registry, status: &Status, problems: &Problems) {
-    let is_syncing = status.beacon.syncing == Some(true);
-    let is_synced = status.beacon.syncing == Some(false) && problems.beacon.is_none();
+    // An optimistic node waits for its execution client to catch up.
+    let is_syncing = status.beacon.syncing == Some(true) || status.beacon.optimistic == Some(true);
+    let is_synced = !is_syncing && status.beacon.syncing == Some(false) && problems.beacon.is_none();
     let is_away = !is_syncing && !is_synced;
     let all = [("synced", is_synced), ("syncing", is_syncing), ("unknown", is_away)];
     let mut rows = states("ssv_cl_sync_status", status.beacon.node.as_deref(), &all);
@@ -107,7 +108,9 @@ fn register_validators(registry: &mut Registry, status: &Status) {
         ("attesting", of("ready")),
         ("participating", of("ready")),
         ("active", of("ready")),
-        ("not_activated", of("not_yet_active")),
+        ("not_activated", of("not_yet_active").saturating_sub(count(status.validators.unknown))),
+        ("unknown", count(status.validators.unknown)),
+        ("slashed", count(status.validators.slashed)),
         ("exiting", of("exiting")),
     ];
     let rows = rows.map(|(name, validators)| (vec![("ssv_validator_status", name.to_owned())], validators));

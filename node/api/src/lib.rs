@@ -3,6 +3,7 @@
 //! `routes.rs` lists every route. The OpenAPI document is made from that list: a node serves it at `/openapi.json`, and
 //! `deploy/openapi.json` is a copy. The node is asked through [`NodeView`]. Errors are JSON: `{"error": "what is wrong and what to do"}`.
 
+mod beacon_nodes;
 mod clusters;
 mod committees;
 mod counters;
@@ -14,12 +15,14 @@ mod forks;
 mod go_metrics;
 mod go_node;
 mod go_validators;
+mod health;
 mod http;
 mod metrics;
 mod operators;
 mod page;
 mod peers;
 mod probes;
+mod proposals;
 mod reasons;
 mod routes;
 mod safety;
@@ -32,6 +35,7 @@ mod status;
 mod validators;
 mod view;
 
+pub use beacon_nodes::BeaconNode;
 pub use clusters::{Cluster, Clusters, LOW_RUNWAY_DAYS};
 pub use committees::{Committee, Committees, Member};
 pub use counters::{BeaconRequests, Counters, Counts, Exchanged};
@@ -40,11 +44,12 @@ pub use events::{DeadLetters, Events, Resent, TestEvent, Token};
 pub use forks::Fork;
 pub use go_node::{Identity, Problems};
 pub use go_validators::{OnChain, RegisteredValidator};
+pub use health::{Lag, Results};
 pub use operators::{Operator, Operators};
 pub use peers::{Peer, Peers};
 pub use reasons::{Reason, Reasons};
 pub use safety::{Clock, Doppelganger, RegistrationDifference, RegistryAge, Safety};
-pub use server::{Server, ServerError};
+pub use server::{Server, ServerError, connections};
 pub use signer::Signer;
 pub use slots::{SlotSummary, Slots};
 pub use standby::{Standby, StandbyMachine};

@@ -13,7 +13,8 @@ use crate::series::{by, count, gauge, gauges};
 use crate::status::Status;
 use crate::view::NodeView;
 use crate::{
-    clusters, committees, counters, events, figures, forks, go_metrics, safety, signer, standby, validators,
+    beacon_nodes, clusters, committees, counters, events, figures, forks, go_metrics, health, safety, signer,
+    standby, validators,
 };
 
 const CONTENT_TYPE: &str = "application/openmetrics-text; version=1.0.0; charset=utf-8";
@@ -46,6 +47,7 @@ pub(crate) async fn answer<V: NodeView>(node: Node<V>) -> Result<Metrics, Refusa
         recent.submissions.register(&mut all, &status);
         let registry = all.sub_registry_with_prefix("capstan");
         register_status(registry, &status);
+        recent.proposals.register(registry, &status, &counted);
         validators::register(registry, &view.validators());
         clusters::register(registry, &view.clusters());
         events::register(registry, view.events());
@@ -107,6 +109,8 @@ fn register_status(registry: &mut Registry, status: &Status) {
     for (name, help, value) in single {
         gauge(registry, name, help, value);
     }
+    health::register(registry, status);
+    beacon_nodes::register(registry, &status.beacon.nodes);
     safety::register(registry, &status.safety);
     signer::register(registry, status.signer.as_ref());
     standby::register(registry, status.standby.as_ref());

@@ -5,7 +5,9 @@ use std::collections::BTreeMap;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+use crate::beacon_nodes::BeaconNode;
 use crate::forks::Fork;
+use crate::health::{Lag, Results};
 use crate::safety::Safety;
 use crate::signer::Signer;
 use crate::standby::Standby;
@@ -21,7 +23,7 @@ pub struct Status {
     pub ready: bool,
     /// Why it cannot, in words; empty if it can.
     pub not_ready_because: Vec<String>,
-    /// What keeps single validators from their duties, or leaves the node without any: it is ready all the same.
+    /// What deserves a look and does not count against readiness: single validators, other operators' failures, a spare beacon node.
     #[serde(default)]
     pub notes: Vec<String>,
     /// Whether it is an observer: it has no operator, and its validators are those that it follows.
@@ -39,6 +41,21 @@ pub struct Status {
     pub validators: ValidatorsStatus,
     /// The sums of the ledger since the node started.
     pub duties: Balance,
+    /// How the latest votes went.
+    #[serde(default)]
+    pub results: Results,
+    /// Proposals that failed at this node since it started.
+    #[serde(default)]
+    pub failed_proposals: u64,
+    /// Whether the process gets the processor.
+    #[serde(default)]
+    pub lag: Lag,
+    /// Why the signing history takes no writes, so that no vote and no block is signed; none if it takes them.
+    #[serde(default)]
+    pub history_failure: Option<String>,
+    /// Why the journal takes no writes, so that duty records and events wait; none if it takes them.
+    #[serde(default)]
+    pub journal_failure: Option<String>,
     /// Gossip messages refused since the node started, by the name of the rule.
     #[serde(default)]
     pub refused: BTreeMap<String, u64>,
@@ -132,10 +149,16 @@ pub struct BeaconStatus {
     pub head_slot: Option<u64>,
     /// Whether it says that it is syncing.
     pub syncing: Option<bool>,
+    /// Whether its execution client is offline or has not verified its head.
+    #[serde(default)]
+    pub optimistic: Option<bool>,
     /// The chain, 0x-hex.
     pub genesis_validators_root: Option<String>,
     /// Which node it is.
     pub node: Option<String>,
+    /// Every configured node, that one first.
+    #[serde(default)]
+    pub nodes: Vec<BeaconNode>,
 }
 
 /// The other operators' nodes.
@@ -154,6 +177,18 @@ pub struct ValidatorsStatus {
     pub mine: usize,
     /// Shares that can sign.
     pub ready: usize,
+    /// Shares that cannot be armed yet.
+    #[serde(default)]
+    pub waiting_shares: usize,
+    /// Shares whose marks are above the chain, so that they refuse to vote.
+    #[serde(default)]
+    pub blocked_shares: usize,
+    /// Validators that no beacon node has told about. Their state is `not_yet_active`, though they may be active.
+    #[serde(default)]
+    pub unknown: usize,
+    /// Validators that the beacon chain has slashed.
+    #[serde(default)]
+    pub slashed: usize,
     /// How many are in each state; `/v1/validators` names them.
     #[serde(default)]
     pub by_state: BTreeMap<String, usize>,

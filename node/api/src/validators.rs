@@ -12,7 +12,7 @@ use crate::http::node::Node;
 use crate::http::params::{Params, limit_problem};
 use crate::http::stream::{ListSource, Streamed};
 use crate::http::values::{AnyOf, Value, names_validator};
-use crate::series::{count, gauges};
+use crate::series::{by, count, gauges};
 use crate::view::{NodeView, ViewError};
 
 /// Validators of one answer, without `limit`.
@@ -52,6 +52,17 @@ pub struct Validator {
     /// Whether its cluster is liquidated.
     #[serde(default)]
     pub liquidated: bool,
+    /// Whether the beacon chain has slashed it; no longer once its stake can be withdrawn.
+    #[serde(default)]
+    pub slashed: bool,
+}
+
+impl Validator {
+    /// Whether it is slashed and still assigned to this operator.
+    #[must_use]
+    pub fn is_slashed_here(&self) -> bool {
+        self.slashed && self.state != "removed"
+    }
 }
 
 /// `GET /v1/validators`.
@@ -194,7 +205,7 @@ impl<V> ListSource<V> for Search {
     }
 }
 
-/// How many are in each state, and who is not ready.
+/// How many are in each state, who is not ready, and who is slashed.
 pub(crate) fn register(registry: &mut Registry, all: &[Validator]) {
     let in_state = |state: &str| {
         (vec![("state", state.to_owned())], count(all.iter().filter(|one| one.state == state).count()))
@@ -205,4 +216,7 @@ pub(crate) fn register(registry: &mut Registry, all: &[Validator]) {
         not_ready.map(|one| (vec![("validator", one.public_key.clone()), ("state", one.state.clone())], 1));
     let help = "Validators of this operator that are not ready, the first hundred of them";
     gauges(registry, "validator_not_ready", help, rows);
+    let slashed = all.iter().filter(|one| one.is_slashed_here()).take(NAMED);
+    let help = "Validators of this operator that are slashed, the first hundred of them";
+    gauges(registry, "validator_slashed", help, by("validator", slashed.map(|one| (&one.public_key, 1))));
 }

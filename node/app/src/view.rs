@@ -3,17 +3,20 @@
 //! The API answers from the start on. What is only known once a beacon node told its chain stands in [`Known`]; until then
 //! those answers are empty, the slot is 0, and the status says what is waited for.
 
+mod beacon_nodes;
 mod contract;
 mod counters;
+mod health;
 mod remote_signer;
 pub(crate) mod standby_group;
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
+use std::sync::atomic::AtomicU64;
 
 use api::{
-    Balance, BeaconStatus, Clock, Completeness, Doppelganger, Fork, Identity, NodeView, OperatorStatus, Peer,
-    Peers, PeersStatus, Problems, Reason, Reasons, RegistrationDifference, RegistryStatus, Safety, Status,
+    Balance, Clock, Completeness, Doppelganger, Fork, Identity, NodeView, OperatorStatus, Peer, Peers,
+    PeersStatus, Problems, Reason, Reasons, RegistrationDifference, RegistryStatus, Safety, Status,
     VALIDATOR_STATES, Validator, ValidatorsStatus, ViewError,
 };
 use arc_swap::ArcSwapOption;
@@ -47,6 +50,8 @@ pub struct View {
     pub overview: Arc<ArcSwapOption<Overview>>,
     /// This machine in its standby group, if it has one.
     pub standby: Option<Arc<standby::Member>>,
+    /// Proposals that turned out to be lost only in the finalized chain.
+    pub lost_at_finality: AtomicU64,
     /// Cancelled when the node stops.
     pub stop: CancellationToken,
 }
@@ -136,20 +141,24 @@ impl Known {
 impl View {
     /// The node's operator, and why it is not ready. Cheaper than the whole status, which describes every validator.
     pub(crate) fn readiness(&self) -> (Option<OperatorId>, Vec<String>) {
-        let (known, status) =
-            (self.known.load_full(), self.overview.load_full().map(|overview| overview.status()));
+        let (known, status) = (self.known.load_full(), self.conductor());
         (known.as_deref().and_then(Known::operator), self.obstacles(known.as_deref(), status.as_ref()))
     }
 
-    fn beacon(&self, known: Option<&Known>) -> BeaconStatus {
-        let status = self.beacon.status();
-        let first = status.nodes.first();
-        BeaconStatus {
-            head_slot: status.head_slot().map(Slot::get),
-            syncing: first.and_then(|node| node.syncing),
-            genesis_validators_root: known.map(Known::genesis_validators_root),
-            node: first.map(|node| node.name.to_string()),
-        }
+    /// How the conductor stands, once it runs.
+    fn conductor(&self) -> Option<operator::Status> {
+        let status = self.overview.load_full()?.status();
+        let stands_by = self.standby.as_ref().is_some_and(|member| !member.status().is_active);
+        Some(if stands_by { standby_group::without_stale(status) } else { status })
+    }
+
+    /// The validators, explained with what the conductor knows of their shares.
+    fn described(&self, conductor: &operator::Status) -> Vec<Validator> {
+        let (Some(known), Some(overview)) = (self.known.load_full(), self.overview.load_full()) else {
+            return Vec::new();
+        };
+        let (set, active) = (known.registry.set(), health::active(conductor, known.selection.is_observer()));
+        overview.validators().into_iter().map(|one| validator(one, &set, active.as_deref())).collect()
     }
 
     /// Everything that keeps the node from its duties, the nearest cause first.
@@ -160,15 +169,16 @@ impl View {
                 why.push(obstacle);
             }
         }
+        why.extend(self.log.failure().as_deref().map(health::journal_obstacle));
         why
     }
 
-    /// The obstacles that do not come from a standby group.
+    /// The obstacles that a standby group is told. A dead journal is none: it costs no duty, and the machine that took over might.
     fn own_obstacles(&self, known: Option<&Known>, conductor: Option<&operator::Status>) -> Vec<String> {
         if self.stop.is_cancelled() {
             return vec!["the node is stopping".to_owned()];
         }
-        let mut why: Vec<String> = self.beacon_obstacle().into_iter().collect();
+        let mut why: Vec<String> = beacon_nodes::obstacle(&self.beacon.status()).into_iter().collect();
         why.extend(known.and_then(Known::signer_obstacle));
         let forks = self.beacon.fork_notices();
         why.extend(forks.iter().filter(|fork| fork.is_urgent()).map(ToString::to_string));
@@ -193,31 +203,18 @@ impl View {
         }
         all.into_iter().filter(|(_, count)| *count > 0).collect()
     }
-
-    fn beacon_obstacle(&self) -> Option<String> {
-        let status = self.beacon.status();
-        if status.is_ready() {
-            return None;
-        }
-        let reasons = status
-            .nodes
-            .iter()
-            .filter_map(|node| Some(format!("{}: {}", node.name, node.not_ready_because.as_ref()?)));
-        let reasons = reasons.collect::<Vec<_>>().join("; ");
-        Some(format!(
-            "no beacon node can serve duties ({reasons}): check that one of beacon.urls runs, is reachable and synced"
-        ))
-    }
 }
 
 impl NodeView for View {
     async fn status(&self) -> Status {
-        let (known, conductor) = (self.known.load_full(), self.overview.load_full());
-        let (known, conductor) = (known.as_deref(), conductor.map(|conductor| conductor.status()));
+        let (known, conductor, beacon) = (self.known.load_full(), self.conductor(), self.beacon.status());
+        let known = known.as_deref();
         let why = self.obstacles(known, conductor.as_ref());
-        let validators = self.validators();
+        let validators = conductor.as_ref().map(|conductor| self.described(conductor)).unwrap_or_default();
         let is_at_work = conductor.is_some() && known.is_some_and(|known| known.operator().is_some());
-        let mut notes = readiness::notes(&validators, is_at_work);
+        let mut notes = Vec::from_iter(health::slashing_note(&validators));
+        notes.extend(readiness::notes(&validators, is_at_work));
+        notes.extend(conductor.iter().flat_map(operator::Status::notes).chain(beacon.notes()));
         if conductor
             .as_ref()
             .is_some_and(|conductor| conductor.searching.is_some() && !conductor.searches_in_vain)
@@ -239,13 +236,17 @@ impl NodeView for View {
                 public_key_sha256: self.fingerprint.map(|hash| hex(&hash)).unwrap_or_default(),
             },
             registry: known.map(Known::registry).unwrap_or_default(),
-            beacon: self.beacon(known),
+            beacon: beacon_nodes::status(&beacon, known.map(Known::genesis_validators_root)),
             peers: PeersStatus { connected: known.map(Known::connected).unwrap_or_default() },
             validators: ValidatorsStatus {
                 known: status.known_validators,
                 mine: status.own_validators,
                 ready: status.ready_shares,
                 by_state: by_state(&validators),
+                waiting_shares: status.waiting_shares,
+                blocked_shares: status.blocked_shares,
+                unknown: status.unknown_validators,
+                slashed: validators.iter().filter(|one| one.is_slashed_here()).count(),
             },
             duties: Balance {
                 scheduled: status.balance.scheduled,
@@ -254,6 +255,11 @@ impl NodeView for View {
                 running: status.balance.running,
                 not_selected: status.balance.not_selected,
             },
+            results: health::results(&status.results),
+            failed_proposals: status.failed_proposals,
+            lag: api::Lag { millis: status.lag.millis, is_starved: status.lag.is_starved },
+            history_failure: status.history_failure.clone(),
+            journal_failure: self.log.failure(),
             refused: status.refusals.iter().map(|(rule, count)| ((*rule).to_owned(), *count)).collect(),
             dropped: self.dropped(known, &status),
             safety: safety(&status),
@@ -266,15 +272,7 @@ impl NodeView for View {
     }
 
     fn validators(&self) -> Vec<Validator> {
-        let (Some(known), Some(overview)) = (self.known.load_full(), self.overview.load_full()) else {
-            return Vec::new();
-        };
-        let set = known.registry.set();
-        overview
-            .validators()
-            .into_iter()
-            .map(|one| validator(one, &set, known.selection.is_observer()))
-            .collect()
+        self.conductor().map(|conductor| self.described(&conductor)).unwrap_or_default()
     }
 
     fn registered(&self) -> Box<dyn Iterator<Item = api::RegisteredValidator> + Send> {
@@ -343,7 +341,7 @@ impl NodeView for View {
             !matches!(problem, Problem::Syncing | Problem::FromSnapshot | Problem::Internal { .. })
         };
         Problems {
-            beacon: self.beacon_obstacle(),
+            beacon: beacon_nodes::obstacle(&self.beacon.status()),
             execution: problem.as_ref().filter(is_of_client).map(ToString::to_string),
             registry: problem.as_ref().map(ToString::to_string),
         }
@@ -364,7 +362,8 @@ fn snapshot(origin: &registry::Origin) -> api::Snapshot {
     }
 }
 
-fn validator(one: AssignedValidator, set: &ValidatorSet, is_observer: bool) -> Validator {
+/// `active` replaces the usual words for an active validator.
+fn validator(one: AssignedValidator, set: &ValidatorSet, active: Option<&str>) -> Validator {
     let row =
         set.validator(&one.public_key).filter(|_| one.cause.condition() != operator::Condition::Removed);
     Validator {
@@ -374,15 +373,13 @@ fn validator(one: AssignedValidator, set: &ValidatorSet, is_observer: bool) -> V
             .then_some(one.index.is_some()),
         committee_id: hex(&one.committee.0),
         state: one.cause.condition().name().to_owned(),
-        // An observer opens no share, so it cannot vouch for one.
-        because: if is_observer && one.cause == operator::Cause::Active {
-            "it is active".to_owned()
-        } else {
-            one.cause.to_string()
-        },
+        because: active
+            .filter(|_| one.cause == operator::Cause::Active)
+            .map_or_else(|| one.because(), str::to_owned),
         owner: row.map(|row| hex(row.owner.as_slice())),
         operators: row.map(|row| operator_ids(row)).unwrap_or_default(),
         liquidated: row.is_some_and(|row| row.liquidated),
+        slashed: one.slashed,
     }
 }
 
@@ -412,7 +409,7 @@ fn safety(status: &operator::Status) -> Safety {
     let doppelganger =
         status.observation.map(|open| Doppelganger { under_observation: open.watched, alive: open.alive });
     let registrations_differ = status.disagreements.iter().map(registration_difference).collect();
-    let RegistryAge { seconds, limit_seconds } = status.registry_age;
+    let RegistryAge { seconds, limit_seconds, .. } = status.registry_age;
     let registry = api::RegistryAge { seconds, limit_seconds, is_too_old: status.registry_age.is_too_old() };
     Safety {
         registry,

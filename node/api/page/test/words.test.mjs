@@ -99,6 +99,8 @@ test("what is wrong with the chain, the clock or the contract comes first", () =
   assert.match(first(clock(-700, true)).text, /^700 ms behind the beacon nodes: check/);
   assert.deepEqual([first(clock(-700, true)).level, first(clock(150, false)).level], ["bad", "watch"]);
   assert.equal(first({ beacon: { head_slot: 90 } }).text, "head at slot 90, 10 slots behind");
+  const optimistic = first({ ready: false, beacon: { head_slot: 100, syncing: false, optimistic: true } });
+  assert.deepEqual([optimistic.level, optimistic.text.split(":")[0]], ["bad", "optimistic"]);
   const old = { registry: { block: 5, head_block: 17, blocks_behind: 4 }, safety: { registry: { seconds: 400, limit_seconds: 384, is_too_old: true } } };
   assert.deepEqual(first(old), { name: "Contract", text: "block 5, 7 min old, 4 blocks to go: too old, nothing is signed", level: "bad" });
   assert.equal(first({ forks: [{ detail: "upgrade", is_urgent: false }] }).text, "upgrade");

@@ -12,6 +12,7 @@ use types::Slot;
 use crate::committees::{self, Committees, Tallies};
 use crate::go_metrics::Submissions;
 use crate::http::answer::Refusal;
+use crate::proposals::MissedProposals;
 use crate::view::{NodeView, ViewError};
 
 pub(crate) struct Node<V> {
@@ -25,6 +26,7 @@ pub(crate) struct Node<V> {
 pub(crate) struct Recent {
     pub committees: Committees,
     pub submissions: Submissions,
+    pub proposals: MissedProposals,
 }
 
 impl<V> Clone for Node<V> {
@@ -67,10 +69,12 @@ fn recent_until(view: &impl NodeView, to: Slot) -> Result<Recent, ViewError> {
     let from = to.saturating_sub(committees::SLOTS.saturating_sub(1));
     let newer = to.saturating_sub(committees::SLOTS / 2);
     let (mut tallies, mut submissions) = (Tallies::default(), Submissions::default());
+    let mut proposals = MissedProposals::default();
     for slot in (from.get()..=to.get()).map(Slot) {
         let records = view.duties(slot)?;
         tallies.take(slot, &records, slot > newer);
         submissions.take(&records);
+        proposals.take(&records);
     }
-    Ok(Recent { committees: tallies.answer(from, to), submissions })
+    Ok(Recent { committees: tallies.answer(from, to), submissions, proposals })
 }

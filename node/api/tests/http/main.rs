@@ -2,7 +2,9 @@
 
 #![allow(clippy::unwrap_used, reason = "a test fails by panicking")]
 
+mod bad_day;
 mod contract;
+mod ports;
 mod released;
 
 use std::sync::Arc;

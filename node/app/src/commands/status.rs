@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-use api::{Cluster, Clusters, Completeness, LOW_RUNWAY_DAYS, RegistryStatus, Status};
+use api::{Cluster, Clusters, Completeness, LOW_RUNWAY_DAYS, RegistryStatus, Status, ValidatorsStatus};
 use clap::Args;
 
 use crate::exit::{Exit, reported};
@@ -159,13 +159,42 @@ impl fmt::Display for StatusText<'_> {
         self.0.standby.iter().try_for_each(|standby| write_standby(f, standby))?;
         writeln!(f, "slot        {slot}, beacon head {}", number(beacon.head_slot))?;
         writeln!(f, "peers       {}", peers.connected)?;
-        writeln!(f, "validators  {}, {} can sign", validators.mine, plural(validators.ready, "share"))?;
+        writeln!(f, "validators  {}", ValidatorsText(validators))?;
         writeln!(
             f,
             "duties      {} submitted, {} failed, {} running",
             duties.submitted, duties.failed, duties.running
         )?;
+        let api::Results { judged, failed_here, failed_elsewhere, .. } = &self.0.results;
+        if *failed_here > 0 || *failed_elsewhere > 0 {
+            writeln!(
+                f,
+                "            of the last {judged} votes {failed_here} failed here, {failed_elsewhere} through others"
+            )?;
+        }
+        if self.0.failed_proposals > 0 {
+            writeln!(f, "            {} FAILED", plural(self.0.failed_proposals, "proposal"))?;
+        }
         write!(f, "registry    {}", RegistryText(registry))
+    }
+}
+
+struct ValidatorsText<'a>(&'a ValidatorsStatus);
+
+impl fmt::Display for ValidatorsText<'_> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let ValidatorsStatus { mine, ready, waiting_shares, blocked_shares, unknown, slashed, .. } = *self.0;
+        write!(f, "{mine}, {} can sign", plural(ready.saturating_sub(blocked_shares), "share"))?;
+        let troubles = [
+            (waiting_shares, "not armed yet"),
+            (blocked_shares, "with marks above the chain"),
+            (unknown, "that no beacon node has told about"),
+            (slashed, "SLASHED"),
+        ];
+        troubles
+            .iter()
+            .filter(|(count, _)| *count > 0)
+            .try_for_each(|(count, what)| write!(f, ", {count} {what}"))
     }
 }
 
@@ -238,6 +267,26 @@ mod tests {
         let expected =
             "0xa1 with 1,2: 29 days of runway; no operator to spare; operator 2 took part in 1 of 10 duties";
         assert!(text.contains("2, 1 in need") && text.ends_with(expected), "{text}");
+    }
+
+    #[test]
+    fn shares_that_cannot_sign_and_failures_are_counted_apart() {
+        let well = ValidatorsStatus { mine: 5, ready: 5, ..ValidatorsStatus::default() };
+        assert_eq!(ValidatorsText(&well).to_string(), "5, 5 shares can sign");
+        let status = Status {
+            validators: ValidatorsStatus { blocked_shares: 2, slashed: 1, ..well },
+            results: api::Results { judged: 9, failed_here: 4, ..api::Results::default() },
+            failed_proposals: 1,
+            ..Status::default()
+        };
+        let text = StatusText(&status).to_string();
+        for words in [
+            "5, 3 shares can sign, 2 with marks above the chain, 1 SLASHED",
+            "of the last 9 votes 4 failed here, 0 through others",
+            "1 proposal FAILED",
+        ] {
+            assert!(text.contains(words), "{text}");
+        }
     }
 
     #[test]

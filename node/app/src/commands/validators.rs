@@ -17,8 +17,8 @@ Asks the running node. The states:
   ready            it has duties here
   share_unusable   this operator's share of it cannot sign; the cause says which check failed
   liquidated       its cluster is liquidated
-  not_yet_active   the beacon chain has not activated it; its share can sign
-  exiting          it leaves the beacon chain, or has left it
+  not_yet_active   the beacon chain has not activated it, or no beacon node has told about it
+  exiting          it leaves the beacon chain, has left it, or was slashed
   removed          it was assigned to this operator until lately
 
 Examples:

@@ -1,5 +1,7 @@
 //! What the node's parts have counted, collected for the metrics.
 
+use std::sync::atomic::Ordering;
+
 use api::{BeaconRequests, Counters, Counts, Exchanged};
 use beacon::RequestKind;
 use network::{ByDirection, Traffic};
@@ -44,5 +46,6 @@ pub(super) async fn collect(view: &View) -> Counters {
         events_skipped: contract.skipped,
         validators_removed: entered(Condition::Removed),
         shares_unusable: entered(Condition::ShareUnusable),
+        lost_at_finality: view.lost_at_finality.load(Ordering::Relaxed),
     }
 }

@@ -18,28 +18,17 @@ pub(crate) struct Candidate {
 
 impl Machine for Candidate {
     fn health(&self) -> Option<Health> {
-        let (known, overview) = (self.view.known.load_full()?, self.view.overview.load_full()?);
+        let known = self.view.known.load_full()?;
         // Only the active machine can see that a committee has no quorum, and another one would not bring it back.
-        let status = operator::Status { shortages: Vec::new(), ..overview.status() };
+        let status = operator::Status { shortages: Vec::new(), ..self.view.conductor()? };
         let obstacles = self.view.own_obstacles(Some(&known), Some(&status));
-        let ahead = status.clock.ahead_millis.and_then(|millis| u64::try_from(millis).ok());
         let fitness = if obstacles.is_empty() {
             Fitness::Eligible
-        } else if ahead > Some(known.clock.rules().network.slot_millis()) {
-            // A consensus that it began in a slot to come would silence the whole group until then.
-            Fitness::Barred
-        } else if !self.view.beacon.status().is_ready()
-            || known.connected() == 0
-            || status.registry_age.is_too_old()
-            || status.stopped_shares > 0
-            || known.signer_obstacle().is_some()
-            || status.searches_in_vain
-            || !status.duties_known
-            || status.clock.obstacle().is_some()
-        {
-            Fitness::Unable
         } else {
-            Fitness::Impaired
+            let lacks_a_service = !self.view.beacon.status().is_ready()
+                || known.connected() == 0
+                || known.signer_obstacle().is_some();
+            fitness_with_obstacles(&status, lacks_a_service, known.clock.rules().network.slot_millis())
         };
         Some(Health {
             obstacles,
@@ -56,6 +45,35 @@ impl Machine for Candidate {
         let duties = self.view.overview.load_full().and_then(|overview| overview.duties(slot).ok());
         duties.iter().flatten().any(|duty| duty.outcome == Outcome::Running)
     }
+}
+
+/// Duties that fail, and a starved process, only impair a machine: it hands over to one without obstacles, and takes over again whenever no
+/// machine is better off. The results that a standby is judged by are of its last term, and expire after two epochs.
+fn fitness_with_obstacles(status: &operator::Status, lacks_a_service: bool, slot_millis: u64) -> Fitness {
+    let ahead = status.clock.ahead_millis.and_then(|millis| u64::try_from(millis).ok());
+    let silent_shares = status.waiting_shares.saturating_add(status.blocked_shares);
+    if ahead > Some(slot_millis) {
+        // A consensus that it began in a slot to come would silence the whole group until then.
+        Fitness::Barred
+    } else if lacks_a_service
+        || status.registry_age.is_too_old()
+        || status.stopped_shares > 0
+        || status.history_failure.is_some()
+        || silent_shares > status.own_validators / 2
+        || status.searches_in_vain
+        || !status.duties_known
+        || status.clock.obstacle().is_some()
+    {
+        Fitness::Unable
+    } else {
+        Fitness::Impaired
+    }
+}
+
+/// The status of a machine that stands by. Blocked shares are found by the votes of the chain, which only the active machine asks for. So
+/// that finding expires with the results of its last term, or the machine would never be eligible again.
+pub(super) fn without_stale(status: operator::Status) -> operator::Status {
+    if status.results.judged == 0 { operator::Status { blocked_shares: 0, ..status } } else { status }
 }
 
 pub(super) fn status(member: &Member) -> Standby {
@@ -76,5 +94,41 @@ pub(super) fn status(member: &Member) -> Standby {
         machines,
         takeovers: status.takeovers,
         fenced: status.fenced,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use operator::{Lag, RegistryAge, Results, Status};
+
+    use super::*;
+
+    fn well() -> Status {
+        let registry_age = RegistryAge { seconds: Some(1), limit_seconds: 384, ..RegistryAge::default() };
+        Status { duties_known: true, own_validators: 4, registry_age, ..Status::default() }
+    }
+
+    #[test]
+    fn no_result_bars_a_machine_and_one_that_signs_nothing_is_unable() {
+        let reason = Some(duty::FailureReason::OwnValueRefused);
+        let results = Results { judged: 8, failed_here: 8, reason, ..Results::default() };
+        for (status, expected) in [
+            (Status { results, ..well() }, Fitness::Impaired),
+            (Status { lag: Lag { is_starved: true, ..Lag::default() }, ..well() }, Fitness::Impaired),
+            (Status { waiting_shares: 1, ..well() }, Fitness::Impaired),
+            (Status { waiting_shares: 1, blocked_shares: 2, ..well() }, Fitness::Unable),
+            (Status { history_failure: Some("full".into()), ..well() }, Fitness::Unable),
+        ] {
+            assert_eq!(fitness_with_obstacles(&status, false, 12_000), expected, "{status:?}");
+        }
+    }
+
+    #[test]
+    fn a_machine_that_gave_up_the_lease_over_its_marks_is_eligible_when_its_results_expire() {
+        let after = |judged| {
+            let results = Results { judged, ..Results::default() };
+            without_stale(Status { blocked_shares: 4, results, ..well() }).obstacles(3).len()
+        };
+        assert_eq!([after(8), after(0)], [1, 0]);
     }
 }

@@ -1,0 +1,150 @@
+//! The metrics of a node on a bad day, and of one that has just started.
+
+use api::{BeaconNode, BeaconStatus, Counters, Lag, Results, ValidatorsStatus};
+use journal::DutyRole;
+
+use super::*;
+
+/// In slot 100. Its proposals of slots 30 and 90 failed, that of 95 was lost, and that of 96 is in the chain.
+struct Troubled;
+
+impl NodeView for Troubled {
+    async fn status(&self) -> Status {
+        let node = |name: &str| BeaconNode { name: name.to_owned(), ..BeaconNode::default() };
+        let nodes = vec![
+            BeaconNode { optimistic: Some(true), not_ready_because: Some("optimistic".into()), ..node("a") },
+            BeaconNode { wrong_date_millis: Some(20_000), ..node("b") },
+            BeaconNode { is_left_out_at_fork: true, ..node("c") },
+        ];
+        Status {
+            slot: 100,
+            results: Results {
+                judged: 9,
+                failed_here: 5,
+                failed_elsewhere: 1,
+                reason: None,
+                is_failing: true,
+            },
+            failed_proposals: 2,
+            lag: Lag { millis: 700, is_starved: true },
+            history_failure: Some("full".into()),
+            journal_failure: Some("full".into()),
+            beacon: BeaconStatus {
+                syncing: Some(false),
+                optimistic: Some(true),
+                nodes,
+                ..BeaconStatus::default()
+            },
+            validators: ValidatorsStatus {
+                waiting_shares: 2,
+                blocked_shares: 3,
+                unknown: 4,
+                slashed: 1,
+                by_state: [("not_yet_active".to_owned(), 5)].into(),
+                ..ValidatorsStatus::default()
+            },
+            ..Status::default()
+        }
+    }
+
+    fn validators(&self) -> Vec<Validator> {
+        let validator = |key: &str, state: &str, slashed| Validator {
+            public_key: key.to_owned(),
+            state: state.to_owned(),
+            slashed,
+            ..Validator::default()
+        };
+        vec![
+            validator("0x01", "exiting", true),
+            validator("0x02", "exiting", false),
+            validator("0x03", "removed", true),
+        ]
+    }
+
+    fn duties(&self, slot: Slot) -> Result<Vec<DutyRecord>, ViewError> {
+        let (role, outcome, warnings) = match slot.get() {
+            30 | 90 => (DutyRole::Proposer, Outcome::Failed, vec![]),
+            95 => (DutyRole::Proposer, Outcome::Submitted, vec!["not_canonical".to_owned()]),
+            96 => (DutyRole::Proposer, Outcome::Submitted, vec![]),
+            _ => (DutyRole::Attester, Outcome::Failed, vec![]),
+        };
+        Ok(vec![DutyRecord { role, outcome, warnings, ..record(slot) }])
+    }
+
+    async fn counters(&self) -> Counters {
+        Counters { lost_at_finality: 3, ..Counters::default() }
+    }
+
+    fn reasons(&self) -> Reasons {
+        Reasons::default()
+    }
+
+    fn figures(&self) -> Figures {
+        Figures::default()
+    }
+
+    async fn peers(&self) -> Peers {
+        Peers::default()
+    }
+
+    fn identity(&self) -> Identity {
+        Identity::default()
+    }
+
+    fn problems(&self) -> Problems {
+        Problems::default()
+    }
+}
+
+async fn metrics_with(node: impl NodeView, lines: &[&str]) -> String {
+    let (_, text) = get(format!("{}/metrics", serve(node).await)).await;
+    for line in lines {
+        assert!(text.lines().any(|other| other == *line), "{line} is missing in {text}");
+    }
+    text
+}
+
+#[tokio::test]
+async fn each_trouble_has_its_metric() {
+    let lines = [
+        "capstan_recent_duties{result=\"failed_here\"} 5",
+        "capstan_duties_failing 1",
+        "capstan_lag_milliseconds 700",
+        "capstan_starved 1",
+        "capstan_shares_waiting 2",
+        "capstan_shares_blocked 3",
+        "capstan_validators_unknown 4",
+        "capstan_validators_slashed 1",
+        "capstan_validator_slashed{validator=\"0x01\"} 1",
+        "capstan_history_failed 1",
+        "capstan_journal_failed 1",
+        "capstan_recent_proposals_failed 1",
+        "capstan_recent_proposals_lost 1",
+        "capstan_proposals_failed_total 2",
+        "capstan_proposals_lost_at_finality_total 3",
+        "capstan_beacon_node_ready{node=\"a\"} 0",
+        "capstan_beacon_node_optimistic{node=\"a\"} 1",
+        "capstan_beacon_node_wrong_date{node=\"b\"} 1",
+        "capstan_beacon_node_left_out{node=\"c\"} 1",
+        "ssv_cl_sync_status{ssv_cl_sync_status=\"synced\"} 0",
+        "ssv_cl_sync_status{ssv_cl_sync_status=\"syncing\"} 1",
+        "ssv_validator_validators_per_status{ssv_validator_status=\"not_activated\"} 1",
+        "ssv_validator_validators_per_status{ssv_validator_status=\"unknown\"} 4",
+    ];
+    let text = metrics_with(Troubled, &lines).await;
+    assert_eq!(text.matches("capstan_validator_slashed{").count(), 1);
+    assert_eq!(text.matches("capstan_beacon_node_optimistic{").count(), 1, "not known is not 0");
+}
+
+#[tokio::test]
+async fn what_pages_is_a_series_before_it_happens() {
+    let lines = [
+        "capstan_proposals_failed_total 0",
+        "capstan_proposals_lost_at_finality_total 0",
+        "capstan_recent_proposals_failed 0",
+        "capstan_recent_proposals_lost 0",
+        "capstan_validators_slashed 0",
+        "capstan_journal_failed 0",
+    ];
+    metrics_with(Node, &lines).await;
+}

@@ -1,0 +1,42 @@
+//! What the node shows of its beacon nodes.
+
+use api::{BeaconNode, BeaconStatus};
+use types::Slot;
+
+pub(super) fn status(all: &beacon::Status, genesis_validators_root: Option<String>) -> BeaconStatus {
+    let first = all.nodes.first();
+    let node = |node: &beacon::NodeStatus| BeaconNode {
+        name: node.name.to_string(),
+        not_ready_because: node.not_ready_because.clone(),
+        optimistic: node.optimistic,
+        wrong_date_millis: node.wrong_date.map(|offset| offset.ahead_micros / 1_000),
+        is_left_out_at_fork: node.outdated.is_some(),
+    };
+    BeaconStatus {
+        head_slot: all.head_slot().map(Slot::get),
+        syncing: first.and_then(|node| node.syncing),
+        optimistic: first.and_then(|node| node.optimistic),
+        genesis_validators_root,
+        node: first.map(|node| node.name.to_string()),
+        nodes: all.nodes.iter().map(node).collect(),
+    }
+}
+
+pub(super) fn obstacle(all: &beacon::Status) -> Option<String> {
+    if all.is_ready() {
+        return None;
+    }
+    let reasons = all
+        .nodes
+        .iter()
+        .filter_map(|node| Some(format!("{}: {}", node.name, node.not_ready_because.as_ref()?)));
+    let reasons = reasons.collect::<Vec<_>>().join("; ");
+    Some(match all.agreement {
+        0 | 1 => format!(
+            "no beacon node can serve duties ({reasons}): check that one of beacon.urls runs, is reachable and synced"
+        ),
+        needed => format!(
+            "too few beacon nodes can serve duties ({reasons}): check that {needed} of beacon.urls (beacon.agreement) run, are reachable and synced"
+        ),
+    })
+}

@@ -1,0 +1,86 @@
+//! What the node shows of its results, its journal and its shares.
+
+use api::Validator;
+
+use crate::words::plural;
+
+pub(super) fn results(results: &operator::Results) -> api::Results {
+    api::Results {
+        judged: results.judged,
+        failed_here: results.failed_here,
+        failed_elsewhere: results.failed_elsewhere,
+        reason: results.reason.map(|reason| reason.name().to_owned()),
+        is_failing: results.is_failing(),
+    }
+}
+
+pub(super) fn journal_obstacle(failure: &str) -> String {
+    format!(
+        "the journal takes no writes ({failure}): duties go on, but their records wait and no event goes out; free space or mend the \
+         disk, and it resumes by itself"
+    )
+}
+
+/// What to say of an active validator, where this node cannot vouch for its share. The conductor only counts the shares that cannot sign.
+pub(super) fn active(conductor: &operator::Status, is_observer: bool) -> Option<String> {
+    let silent = conductor.waiting_shares.saturating_add(conductor.blocked_shares);
+    if is_observer {
+        Some("it is active".to_owned())
+    } else if conductor.history_failure.is_some() || silent >= conductor.own_validators {
+        Some("it is active, but no share of this node signs now: `capstan status` says why".to_owned())
+    } else {
+        let shares = plural(silent, "share");
+        (silent > 0).then(|| format!("it is active, but {shares} of this node cannot sign now, perhaps its own: `capstan status` says why"))
+    }
+}
+
+pub(super) fn slashing_note(validators: &[Validator]) -> Option<String> {
+    let mut slashed = validators.iter().filter(|one| one.is_slashed_here());
+    let first = &slashed.next()?.public_key;
+    let more = match slashed.count() {
+        0 => String::new(),
+        more => format!(" and {more} more"),
+    };
+    Some(format!(
+        "slashed: {first}{more}; the owner's keys may sign elsewhere too, so tell the owner and the committee"
+    ))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_share_is_vouched_for_only_while_all_can_sign() {
+        let well = || operator::Status { own_validators: 3, ..operator::Status::default() };
+        assert_eq!((active(&well(), false), active(&well(), true).as_deref()), (None, Some("it is active")));
+        for (status, words) in [
+            (operator::Status { waiting_shares: 1, ..well() }, "1 share of this node cannot sign"),
+            (operator::Status { blocked_shares: 3, ..well() }, "no share of this node signs"),
+            (
+                operator::Status { history_failure: Some("full".into()), ..well() },
+                "no share of this node signs",
+            ),
+        ] {
+            assert!(active(&status, false).unwrap().contains(words), "{words}");
+        }
+    }
+
+    #[test]
+    fn a_slashing_is_a_note_until_the_validator_is_removed() {
+        let one = |key: &str, state: &str, slashed| Validator {
+            public_key: key.to_owned(),
+            state: state.to_owned(),
+            slashed,
+            ..Validator::default()
+        };
+        let all = [
+            one("0x01", "removed", true),
+            one("0x02", "exiting", false),
+            one("0x03", "exiting", true),
+            one("0x04", "liquidated", true),
+        ];
+        assert_eq!(slashing_note(&all[..2]), None);
+        assert!(slashing_note(&all).unwrap().starts_with("slashed: 0x03 and 1 more;"));
+    }
+}
