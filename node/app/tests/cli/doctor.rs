@@ -21,6 +21,7 @@ fn problems_are_graded_and_come_with_advice() {
         ("beacon liveness", "warning"),
         ("forks", "warning"),
         ("registration", "skipped"),
+        ("lag", "skipped"),
         ("reachable", "skipped"),
     ] {
         let found = finding(&report, what);

@@ -9,7 +9,14 @@ use crate::chain::Registry;
 use crate::commands::CLIENT_TIMEOUT;
 use crate::output::Output;
 
-pub(super) async fn check(url: &Url, rules: &NetworkRules) -> Vec<Finding> {
+/// Slots since the chain's last block, as the running node's beacon nodes tell; 0 unless one of them is fit to tell.
+pub(super) fn empty_slots(status: &api::Status) -> u64 {
+    let is_told = status.beacon.nodes.iter().any(|node| node.not_ready_because.is_none());
+    status.beacon.head_slot.filter(|_| is_told).map_or(0, |head| status.slot.saturating_sub(head))
+}
+
+/// A client is not to blame for `empty_slots`, in which the chain had no block.
+pub(super) async fn check(url: &Url, rules: &NetworkRules, empty_slots: u64) -> Vec<Finding> {
     let client = match Probe::connect(url, rules, CLIENT_TIMEOUT).await {
         Ok(client) => client,
         Err(error) => {
@@ -19,7 +26,8 @@ pub(super) async fn check(url: &Url, rules: &NetworkRules) -> Vec<Finding> {
     };
     let Probe { name, behind, head, head_time, latency, .. } = &client;
     let (age, timing) = ((operator::unix_millis() / 1_000).saturating_sub(*head_time), Timing::of(rules));
-    let sync = Grade::at_most(age, timing.leave_after.as_secs(), timing.stale_after.as_secs())
+    let late = age.saturating_sub(empty_slots.saturating_mul(rules.seconds_per_slot));
+    let sync = Grade::at_most(late, timing.leave_after.as_secs(), timing.stale_after.as_secs())
         .max(Grade::Warning.when(*behind > 0));
     let history = client.read_first_block(rules).await;
     let has_receipts = client.has_receipts().await;
@@ -27,7 +35,7 @@ pub(super) async fn check(url: &Url, rules: &NetworkRules) -> Vec<Finding> {
         sync.of(
             "execution client",
             format!("{name}: block {head}, {age} s old, {behind} left to sync"),
-            "let it sync, and check the beacon node that drives it",
+            "unless the chain itself lacks blocks, let it sync, and check the beacon node that drives it",
         ),
         Grade::at_most(latency.as_millis(), 500, 5_000).of(
             "execution latency",
@@ -85,4 +93,19 @@ pub(super) async fn registration(
         }
     }
     Grade::Skipped.of(what, problem, "get an execution client to answer")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_a_beacon_node_that_is_ready_excuses_an_old_head() {
+        let with = |not_ready_because| {
+            let nodes = vec![api::BeaconNode { not_ready_because, ..api::BeaconNode::default() }];
+            let beacon = api::BeaconStatus { head_slot: Some(80), nodes, ..api::BeaconStatus::default() };
+            empty_slots(&api::Status { slot: 100, beacon, ..api::Status::default() })
+        };
+        assert_eq!([with(None), with(Some("syncing".to_owned()))], [20, 0]);
+    }
 }

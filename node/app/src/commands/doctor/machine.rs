@@ -1,10 +1,11 @@
-//! Disk, memory and open files.
+//! Disk, memory and open files, and with them the processor.
 
 use std::os::unix::fs::FileExt;
 use std::path::Path;
 use std::time::{Duration, Instant};
 use std::{fs, io};
 
+use super::processor;
 use super::report::{Finding, Grade, millis};
 use crate::commands::check;
 use crate::control::Process;
@@ -16,6 +17,7 @@ const WRITES: u64 = 15;
 pub(super) fn check(data_dir: &Path, node: Option<Process>) -> Vec<Finding> {
     let disk = check::nearest_folder(data_dir);
     let untested = |what, error: io::Error| Grade::Skipped.of(what, error, "run this as the node's user");
+    let read = |path: &str| fs::read_to_string(path).unwrap_or_default();
     vec![
         Grade::Failed.on_error(
             "data folder",
@@ -24,7 +26,8 @@ pub(super) fn check(data_dir: &Path, node: Option<Process>) -> Vec<Finding> {
         ),
         disk_speed(disk).unwrap_or_else(|error| untested("disk speed", error)),
         disk_space(disk).unwrap_or_else(|error| untested("disk space", error)),
-        memory(|path| fs::read_to_string(path).unwrap_or_default()),
+        memory(read),
+        processor::check(read),
         open_files(node),
     ]
 }

@@ -3,7 +3,9 @@
 mod beacon_node;
 mod execution;
 mod machine;
+mod node;
 mod peers;
+mod processor;
 mod report;
 mod signer;
 mod standby;
@@ -28,14 +30,15 @@ use crate::output::Output;
 use crate::setup::{execution_urls, operator_public_key, rules};
 
 /// The checks that only a running node can answer.
-const NEED_THE_NODE: [&str; 3] = ["peers", "committees", "reachable"];
+const NEED_THE_NODE: [&str; 4] = ["lag", "peers", "committees", "reachable"];
 
 /// `capstan doctor`
 #[derive(Debug, Args)]
 #[command(after_long_help = "\
-Grades disk, memory, open files, keys, execution clients, beacon nodes, forks, clock and the
-registration, and says what to do about each problem. With the node running also peers, committees
-and whether others can reach it. Run it as the node's user; it changes nothing.
+Grades disk, memory, processor, open files, keys, execution clients, beacon nodes, forks, clock and
+the registration, and says what to do about each problem. With the node running also its readiness,
+its lag, peers, committees and whether others can reach it: a node that is not ready fails, with its
+own reasons. Run it as the node's user; it changes nothing.
 
 Example:
   capstan doctor --config capstan.toml
@@ -83,17 +86,21 @@ pub async fn run(args: &DoctorArgs, out: Output) -> anyhow::Result<()> {
     );
     let key = key.ok().flatten();
 
-    out.note("testing the clients; this takes a few slots");
-    let clients = join_all(urls.iter().map(|url| execution::check(url, &rules)));
-    let (clients, beacon_nodes) = tokio::join!(clients, beacon_node::check(&config, &rules));
-    checks.extend(clients.into_iter().flatten().chain(beacon_nodes));
-
     let node = Source::configured(&config)?;
     // Another operator's node may have this port.
     let is_ours = |status: &api::Status| {
         key.as_ref()
             .is_none_or(|key| status.operator.public_key_sha256.ends_with(&hex::encode(key.fingerprint())))
     };
+
+    out.note("testing the clients; this takes a few slots");
+    let clients = async {
+        let empty_slots = node.status().await.ok().filter(is_ours).as_ref().map_or(0, execution::empty_slots);
+        join_all(urls.iter().map(|url| execution::check(url, &rules, empty_slots))).await
+    };
+    let (clients, beacon_nodes) = tokio::join!(clients, beacon_node::check(&config, &rules));
+    checks.extend(clients.into_iter().flatten().chain(beacon_nodes));
+
     let status = node.status().await.ok().filter(is_ours);
     if let Some(key) = &key {
         checks.extend(standby::check(&config.standby, &rules, key, status.as_ref()).await);
@@ -101,10 +108,11 @@ pub async fn run(args: &DoctorArgs, out: Output) -> anyhow::Result<()> {
         let running_as = status.as_ref().and_then(|status| status.operator.id);
         checks.push(execution::registration(&urls, &rules, &key.to_base64(), running_as, out).await);
     }
+    checks.extend(status.iter().flat_map(node::check));
     checks.extend(match &status {
         Some(status) => peers::check(&node, status, &config.p2p)
             .await
-            .unwrap_or_else(|error| vec![Grade::Failed.of("node", error, "see its log")]),
+            .unwrap_or_else(|error| vec![Grade::Failed.of("peers", error, "see the node's log")]),
         None if is_running => without_api(&config),
         None => without_node(&config),
     });
@@ -124,7 +132,7 @@ fn without_api(config: &NodeConfig) -> Vec<Finding> {
     let silent = Grade::Failed.of(
         "node",
         format!("it runs, but its API does not answer for this operator at {address}"),
-        "restart the node if [api] or the key has changed since its start; otherwise see its log",
+        "restart the node if [api] or the key has changed since its start; otherwise it may be starved: see `processor` above, and its log",
     );
     let skipped =
         |what| Grade::Skipped.of(what, "only the node's API knows", "run this again when it answers");

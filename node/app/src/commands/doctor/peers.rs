@@ -15,17 +15,10 @@ const OPEN_PORTS: &str = "open and forward p2p.tcp_port and p2p.udp_port, check 
 pub(super) async fn check(node: &Source, status: &Status, p2p: &P2pSection) -> anyhow::Result<Vec<Finding>> {
     let Peers { peers } = node.ask("/v1/peers").await?;
     let Committees { committees, .. } = node.ask("/v1/committees").await?;
-    let state = if status.ready { "ready".to_owned() } else { status.not_ready_because.join("; ") };
     let connected = || peers.iter().filter(|peer| peer.state == "connected");
     let meshed = || connected().filter(|peer| !peer.mesh.is_empty());
-    let mut findings = vec![
-        Grade::Failed.when(!status.ready).of(
-            "node",
-            state,
-            "mend what it names; `capstan status` shows the progress of a first start",
-        ),
-        Grade::Warning.when(connected().count() < 3).of("peers", versions(connected()), OPEN_PORTS),
-    ];
+    let mut findings =
+        vec![Grade::Warning.when(connected().count() < 3).of("peers", versions(connected()), OPEN_PORTS)];
     if status.validators.mine > 0 {
         let detail = format!("on the committees' subnets: {}", versions(meshed()));
         findings.push(Grade::at_least(meshed().count(), 3, 1).of("committee peers", detail, OPEN_PORTS));

@@ -1,0 +1,72 @@
+//! Whether work on this machine waits for the processor.
+//!
+//! It only warns: the node may have a higher priority than what waits. Whether the node itself starves is its `lag`.
+
+use super::report::{Finding, Grade};
+
+pub(super) const ADVICE: &str = "duties wait for the processor: move other work off this machine, or raise the CPU limit of the container or unit";
+/// The share of time in which work waits, in percent, that a machine with room to spare stays below.
+const BUSY_PERCENT: f64 = 25.0;
+/// The share of scheduling periods in which a container may hit its limit, in percent.
+const THROTTLED_PERCENT: u64 = 10;
+
+/// `read` gives the text of a file, or nothing.
+pub(super) fn check(read: impl Fn(&str) -> String) -> Finding {
+    let pressure = pressure(&read("/proc/pressure/cpu"))
+        .map(|percent| (percent > BUSY_PERCENT, format!("work waits for it {percent:.0} % of the time")));
+    // The second is the place under cgroup v1.
+    let throttling = ["/sys/fs/cgroup/cpu.stat", "/sys/fs/cgroup/cpu/cpu.stat"]
+        .into_iter()
+        .find_map(|path| throttled(&read(path)))
+        .map(|percent| {
+            (
+                percent > THROTTLED_PERCENT,
+                format!("the container hit its limit in {percent} % of its periods"),
+            )
+        });
+    let (is_short, details): (Vec<_>, Vec<_>) = pressure.into_iter().chain(throttling).unzip();
+    if details.is_empty() {
+        return Grade::Skipped.of(
+            "processor",
+            "this system does not tell",
+            "see the check `lag` while the node runs",
+        );
+    }
+    Grade::Warning.when(is_short.contains(&true)).of("processor", details.join("; "), ADVICE)
+}
+
+/// The higher of the last ten seconds and the last minute.
+fn pressure(text: &str) -> Option<f64> {
+    let fields = text.lines().find_map(|line| line.strip_prefix("some "))?.split_whitespace();
+    let averages =
+        fields.filter_map(|field| field.strip_prefix("avg10=").or_else(|| field.strip_prefix("avg60=")));
+    averages.filter_map(|percent| percent.parse().ok()).reduce(f64::max)
+}
+
+/// `None` without a limit.
+fn throttled(stat: &str) -> Option<u64> {
+    let field = |name| stat.lines().find_map(|line| line.strip_prefix(name)?.trim().parse::<u64>().ok());
+    field("nr_throttled ")?.saturating_mul(100).checked_div(field("nr_periods ")?)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn pressure_or_throttling_warns_and_silence_is_not_ok() {
+        let idle =
+            "some avg10=1.00 avg60=2.00 avg300=90.00 total=7\nfull avg10=0.00 avg60=0.00 avg300=0.00 total=0";
+        let busy = "some avg10=3.00 avg60=71.50 avg300=9.00 total=7";
+        for (pressure, stat, expected) in [
+            (idle, "nr_periods 0\nnr_throttled 0", Grade::Ok),
+            (idle, "nr_periods 200\nnr_throttled 2", Grade::Ok),
+            (busy, "", Grade::Warning),
+            ("", "usage_usec 5\nnr_periods 200\nnr_throttled 90", Grade::Warning),
+            ("", "", Grade::Skipped),
+        ] {
+            let found = check(|path| if path.contains("pressure") { pressure } else { stat }.to_owned());
+            assert_eq!(found.grade, expected, "{found:?}");
+        }
+    }
+}
