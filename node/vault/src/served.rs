@@ -121,13 +121,13 @@ impl Session {
         let network = &self.chain().network;
         let epoch = network.epoch_of(now);
         let mut loads = self.loads.lock().unwrap_or_else(PoisonError::into_inner);
-        let mut taken = Vec::new();
+        let (mut taken, mut room) = (Vec::new(), loads.room);
         for (share, claimed) in shares {
             let claimed = if loads.shares.contains(&share.share) { Marks::default() } else { claimed };
             let row = self.vault.marks_row(&share.share)?;
             if row.is_none() {
-                let Some(left) = loads.room.checked_sub(1) else { continue };
-                loads.room = left;
+                let Some(left) = room.checked_sub(1) else { continue };
+                room = left;
             }
             // No honest mark is higher, and a higher one would silence the share for good.
             let mut floor = Floor::known(
@@ -142,6 +142,7 @@ impl Session {
         }
         let loaded: Vec<Signer> = taken.iter().map(|(share, _)| share.signer()).collect();
         self.vault.arm_each(taken, Arming::Anew)?;
+        loads.room = room;
         // The latest word on a share's validator counts: the signer cannot check it, and the marks belong to the share.
         for signer in &loaded {
             self.vault.keys.release_others(*signer);

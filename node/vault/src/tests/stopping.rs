@@ -65,3 +65,16 @@ fn consensus_does_not_begin_on_a_history_that_cannot_be_written() {
     broken.store(false, Ordering::SeqCst);
     assert!(vault.begin_consensus(&committee, Slot(5)).is_err());
 }
+
+#[test]
+fn a_signer_loses_no_room_to_a_load_that_failed() {
+    let (disk, broken) = FaultyDisk::new();
+    let served = crate::ServedVault::open(HistoryDb::open_on(disk).unwrap(), 1).unwrap();
+    let session = served.session(chain(7)).unwrap();
+    let load = || session.load(LATE, vec![(share(1), crate::Marks::default())]);
+    broken.store(true, Ordering::SeqCst);
+    assert!(load().is_err());
+    broken.store(false, Ordering::SeqCst);
+    served.recover().unwrap();
+    assert_eq!(load().unwrap(), [signer(1)]);
+}
