@@ -20,7 +20,7 @@ use vault::interchange::{self, Interchange, ShareAccount};
 use super::CLIENT_TIMEOUT;
 use super::node_args::NodeArgs;
 use crate::config::Loaded;
-use crate::databases::{note_migration, unopened};
+use crate::databases::{note_migration, refuse_lost_history, unopened};
 use crate::exit::usage;
 use crate::files::{create_folder, write_new_secret};
 use crate::output::Output;
@@ -30,6 +30,9 @@ use crate::{parse_errors, text};
 
 /// No document is longer: the whole history of some ten thousand keys fits.
 const MAX_DOCUMENT: u64 = 1024 * 1024 * 1024;
+
+const LOST_HISTORY_REMEDY: &str = "put the newest copy of `history.redb` there, or run `capstan restore`, and import then; only if there is \
+    neither copy nor backup, and no other copy of this operator is running, move `registry` and `history.lock` away and import again";
 
 /// `capstan history ...`
 #[derive(Debug, Subcommand)]
@@ -130,6 +133,11 @@ fn not_usable(error: StoreError, folder: &Path) -> anyhow::Error {
 /// The history to import into, created if the node has not run yet. With a configuration, a new one is bound to the beacon nodes' chain.
 async fn open_or_create(folder: &Path, config: Option<Loaded>, out: Output) -> anyhow::Result<HistoryDb> {
     create_folder(folder)?;
+    // As at a start: moving the registry away too is how an operator decides for a new history.
+    let has = |name| folder.join(name).symlink_metadata().is_ok();
+    if has(DatabaseFile::Registry.name()) && !has("history.redb") {
+        refuse_lost_history(folder, LOST_HISTORY_REMEDY)?;
+    }
     let db = HistoryDb::open(folder)
         .inspect(|db| note_migration(db.was_migrated(), DatabaseFile::History, folder, out))
         .map_err(|error| not_usable(error, folder))?;

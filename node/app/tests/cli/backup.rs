@@ -41,6 +41,53 @@ fn an_empty_machine_gets_everything_but_the_password_and_a_newer_history_is_kept
     assert!(refused.code == 3 && refused.stderr.contains("another operator"), "{}", refused.stderr);
 }
 
+/// Gives the folder a registry with a share that was armed in the history as it is now.
+pub fn bind_registry(folder: &std::path::Path) {
+    let history = store::HistoryDb::open(folder).unwrap();
+    let mut batch = store::Batch::new();
+    let mark = [&history.id().0[..], &history.generation().0.to_le_bytes()].concat();
+    batch.put(store::RegistryTable::Binding, "history", mark);
+    batch.put(store::RegistryTable::Shares, [1; 48], []);
+    store::RegistryDb::open(folder).unwrap().commit(batch).unwrap();
+    store::JournalDb::open(folder).unwrap();
+}
+
+#[test]
+fn a_history_that_is_not_the_registrys_is_neither_saved_nor_begun_anew() {
+    let place = place(nowhere());
+    let (data, history) = (place.path("data"), place.path("data/history.redb"));
+    signed(&place.path("other"), 7, &[20, 21, 22]);
+    signed(&data, 7, &[20]);
+    fs::copy(&history, place.path("older.redb")).unwrap();
+    signed(&data, 7, &[21]);
+    bind_registry(&data);
+    place.json(&["backup", "--data-dir", "data", "--out", "good.tar"]);
+    place.json(&["history", "export", "--data-dir", "data", "--out", "history.json"]);
+    let refuses = |args: &[&str], cause: &str| {
+        let ended = place.run(args);
+        let said = ended.stdout + &ended.stderr;
+        assert!(
+            ended.code == 3 && said.contains(cause) && said.contains("capstan restore"),
+            "{args:?}: {said}"
+        );
+    };
+    let backup = ["backup", "--data-dir", "data", "--out", "bad.tar"];
+    for (copy, cause) in [("older.redb", "is older"), ("other/history.redb", "is another one")] {
+        fs::remove_file(data.join("history.lock")).unwrap();
+        fs::copy(place.path(copy), &history).unwrap();
+        refuses(&backup, cause);
+    }
+    fs::remove_file(&history).unwrap();
+    fs::remove_file(data.join("history.lock")).unwrap();
+    refuses(&["history", "import", "history.json", "--data-dir", "data"], "history is missing");
+    refuses(&["run", "--config", "capstan.toml"], "history is missing");
+    refuses(&backup, "is missing");
+    assert!(!history.exists() && !place.path("bad.tar").exists());
+
+    place.json(&["restore", "good.tar", "--data-dir", "data"]);
+    place.json(&["backup", "--data-dir", "data", "--out", "restored.tar"]);
+}
+
 #[test]
 fn a_damaged_backup_and_one_of_another_chain_are_refused() {
     let place = Place::new();

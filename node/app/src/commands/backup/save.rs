@@ -7,13 +7,16 @@ use std::path::{Path, PathBuf};
 
 use anyhow::Context;
 use clap::Args;
+use registry::HistoryMark;
 use serde::Serialize;
-use store::{JournalTable, RegistryTable, SledFile, StoreError, Table};
+use store::{FileId, Generation, HistoryDb, JournalTable, RegistryTable, SledFile, StoreError, Table};
 use tempfile::NamedTempFile;
 use vault::HistoryBackup;
 
 use super::archive::{Archive, Writer};
-use super::{CONFIG, HISTORY, JOURNAL, OPERATOR_KEY, exists, saved_files, unsaved_files, work_folder};
+use super::{
+    CONFIG, HISTORY, JOURNAL, OPERATOR_KEY, REGISTRY, exists, saved_files, unsaved_files, work_folder,
+};
 use crate::commands::history;
 use crate::commands::node_args::NodeArgs;
 use crate::control::Request;
@@ -21,7 +24,7 @@ use crate::control::client::Control;
 use crate::exit::{decide, usage};
 use crate::output::Output;
 use crate::words::plural;
-use crate::{files, operator_key};
+use crate::{databases, files, operator_key};
 
 /// How the name of a work folder begins.
 const WORK_PREFIX: &str = ".capstan-backup-";
@@ -55,7 +58,7 @@ struct Saved<'a> {
 /// Runs the command.
 ///
 /// # Errors
-/// The history or a key cannot be read, or the file cannot be written.
+/// The history or a key cannot be read, the history is not the registry's, or the file cannot be written.
 pub fn run(args: &BackupArgs, out: Output) -> anyhow::Result<()> {
     let (folder, config) = args.node.resolve()?;
     files::refuse_existing(&args.out)?;
@@ -85,13 +88,23 @@ pub fn run(args: &BackupArgs, out: Output) -> anyhow::Result<()> {
 
     // The history comes last: it must know every share and exit that the saved registry has read.
     let mut contents = Vec::new();
-    contents.extend(add_database::<JournalTable>(&mut writer, &folder, work.path(), out)?);
-    contents.extend(add_database::<RegistryTable>(&mut writer, &folder, work.path(), out)?);
-    let history = match Control::find(&folder)? {
-        Some(mut node) => node.ask(&Request::History)?,
-        None if has_history => Some(HistoryBackup::of(&history::open(&folder, out)?)?),
-        None => None,
+    contents.extend(add_database::<JournalTable>(&mut writer, &folder, work.path(), out)?.map(|_| JOURNAL));
+    let registry = add_database::<RegistryTable>(&mut writer, &folder, work.path(), out)?;
+    contents.extend(registry.as_ref().map(|_| REGISTRY));
+    let bound = registry.as_ref().map(databases::bound_history).transpose()?.flatten();
+    let (history, last_commit) = match Control::find(&folder)? {
+        Some(mut node) => (node.ask(&Request::History)?, HistoryDb::witnessed(&folder)),
+        None if has_history => {
+            let db = history::open(&folder, out)?;
+            (Some(HistoryBackup::of(&db)?), Some((db.id(), db.generation())))
+        }
+        None => (None, None),
     };
+    if let Some(bound) = bound
+        && let Some(cause) = mismatch(bound, history.is_some(), last_commit)
+    {
+        return Err(decide(format!("the signing history in {} {cause}", folder.display())));
+    }
     if let Some(history) = &history {
         writer.add(HISTORY, Cursor::new(serde_json::to_vec(history)?))?;
         contents.push(HISTORY);
@@ -132,17 +145,42 @@ pub fn run(args: &BackupArgs, out: Output) -> anyhow::Result<()> {
     out.result(&saved, &saved)
 }
 
-/// Adds a verified copy and returns its name. A node can do without these databases, so damage does not stop the backup of the rest.
+/// Why the history is not the one that the registry's shares were armed in, and what to do. A backup of it would push good ones out of a rotation.
+fn mismatch(
+    bound: HistoryMark,
+    has_history: bool,
+    last_commit: Option<(FileId, Generation)>,
+) -> Option<String> {
+    let cause = match last_commit {
+        _ if !has_history => "is missing".to_owned(),
+        None => {
+            return Some(
+                "cannot be checked, since `history.lock` is gone or unreadable: restart the node".to_owned(),
+            );
+        }
+        Some((id, _)) if id != bound.id => "is another one than the shares were armed in".to_owned(),
+        Some((_, found)) if found < bound.generation => format!(
+            "is older (commit {}) than the one the shares were armed in (commit {})",
+            found.0, bound.generation.0
+        ),
+        Some(_) => return None,
+    };
+    Some(format!(
+        "{cause}: no backup was written. Keep the earlier backups; stop the node, and put the newest copy of `history.redb` there or run `capstan restore`"
+    ))
+}
+
+/// Adds a verified copy and returns it. A node can do without these databases, so damage does not stop the backup of the rest.
 fn add_database<T: Table + Ord>(
     writer: &mut Writer<impl Write>,
     folder: &Path,
     work: &Path,
     out: Output,
-) -> anyhow::Result<Option<&'static str>> {
+) -> anyhow::Result<Option<SledFile<T>>> {
     let name = T::LINEAGE.file.name();
     match SledFile::<T>::open_copy(folder, work) {
-        Ok(_held_open) => {
-            writer.add_folder(work, Path::new(name)).context("cannot write the backup").map(|()| Some(name))
+        Ok(copy) => {
+            writer.add_folder(work, Path::new(name)).context("cannot write the backup").map(|()| Some(copy))
         }
         Err(StoreError::Missing { .. }) => Ok(None),
         Err(StoreError::Damaged { detail, .. }) => {

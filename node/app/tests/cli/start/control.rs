@@ -8,6 +8,25 @@ fn command(place: &Place, args: &[&str]) -> Ended {
 }
 
 #[test]
+fn a_running_node_is_backed_up_only_with_the_history_of_its_registry() {
+    let place = place(nowhere());
+    crate::backup::bind_registry(&place.path("data"));
+    let back_up = |file| {
+        let mut node = Node::start(&place);
+        node.until("beacon node is not ready");
+        let ended = command(&place, &["backup", "--out", file]);
+        signal("-TERM", node.process.id());
+        node.end();
+        ended
+    };
+    assert_eq!(back_up("good.tar").code, 0);
+    drop(store::HistoryDb::open(&place.path("other")).unwrap());
+    std::fs::copy(place.path("other/history.redb"), place.path("data/history.redb")).unwrap();
+    let refused = back_up("bad.tar");
+    assert!(refused.code == 3 && refused.stderr.contains("is another one"), "{}", refused.stderr);
+}
+
+#[test]
 fn a_reload_changes_all_or_nothing() {
     let (first, second) = (node::start(), node::start());
     let place = place_with(&first, nowhere());
