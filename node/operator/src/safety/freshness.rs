@@ -1,29 +1,90 @@
 //! Whether the registry is recent enough to sign by.
 //!
 //! A validator can move to other operators in any block of the execution chain. An operator that does not hear of it would go on signing
-//! for it beside the new ones, and two whole signatures for one duty are evidence for a slashing. So a vote or a block is signed only
-//! while its slot begins at most a limit after the last block of the contract that was read. The operators that a validator moves to
-//! wait longer than that before their first signature (`vault::floor`): a limit of one epoch keeps the two apart.
+//! for it beside the new ones, and two whole signatures for one duty are evidence for a slashing. The operators that a validator moves to in
+//! epoch `r` begin in `r + 2` (`vault::floor`), so a vote or a block is signed only if one of two things rules out a removal before the
+//! previous epoch:
 //!
-//! What counts is the time of blocks and slots, never this machine's clock: a clock that is wrong shifts the slots that are signed for as
-//! it shifts the age.
+//! * *The cursor:* the slot begins at most a limit, an epoch, after the last block that was applied.
+//! * *The tip:* the later blocks that were read do not take the validator away, and the slot begins at most the limit after the last of them.
+//!   They may be replaced unnoticed, as far back as the follow distance in slots. So the slot must also be no later than the epoch after
+//!   that point.
+//!
+//! Decision 0044 has the argument. What counts is the time of blocks and slots, never this machine's clock: a clock that is wrong shifts the
+//! slots that are signed for as it shifts the age.
 
 use std::sync::Arc;
 use std::time::Duration;
 
-use registry::RegistryStatus;
+use registry::{Problem, RegistryStatus, Tip};
 use tokio::sync::watch;
 use types::{PublicKeyBytes, Slot};
 
 use crate::clock::SlotClock;
 
-/// How old the registry is, and how old it may be.
+/// Slots that the limit must leave beyond the follow distance: that of a block to be proposed, and two without a block before it.
+const LEAST_ROOM: u64 = 3;
+
+/// What a registry that is too old waits for.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub enum Awaited {
+    /// The contract is not read to its head.
+    #[default]
+    History,
+    /// The execution client fails, syncs or is behind what was read.
+    Client,
+    /// Our own database or vault.
+    Storage,
+    /// The execution client has newer blocks, which are not read.
+    Tip,
+    /// The network's follow distance leaves no room in the limit.
+    Settings,
+    /// The execution client answers, and lacks a block that a beacon node has.
+    StalledClient,
+    /// Neither the execution client nor a beacon node has a newer block.
+    Block,
+    /// The execution client has no newer block, and no beacon node tells whether there is one.
+    BlockOrClient,
+}
+
+impl Awaited {
+    const fn advice(self) -> &'static str {
+        match self {
+            Self::History => "it is still being read; wait",
+            Self::Client => {
+                "the execution client fails or is behind; mend it, or add another one to execution.urls"
+            }
+            Self::Storage => "this node cannot store what it reads; see the log",
+            Self::Tip => {
+                "the execution client's newest blocks are not read; if this lasts, see the log, or add another client to execution.urls"
+            }
+            Self::Settings => {
+                "the follow distance does not fit into the limit; lower follow_distance in the network file, or raise the limit"
+            }
+            Self::StalledClient => {
+                "the execution client is stalled, as a beacon node has a newer block; mend it, or add another one to execution.urls"
+            }
+            Self::Block => {
+                "the chain has no newer block, by the execution client and the beacon nodes alike; signing resumes with the next one"
+            }
+            Self::BlockOrClient => {
+                "the execution client answers and has no newer block; if a beacon node has one, that client is stalled, and if not, signing \
+                 resumes with the chain's next block"
+            }
+        }
+    }
+}
+
+/// How old the registry is, and how old it may be, for validators that do not leave.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct RegistryAge {
     /// Seconds from the last block that was read to the start of the current slot; `None` until the contract was read to its head.
     pub seconds: Option<u64>,
-    /// Beyond this no vote and no block is signed.
+    /// Beyond this no vote and no block is signed. After a block that is early in its epoch it is less than the setting, by the follow
+    /// distance at most.
     pub limit_seconds: u64,
+    /// Why it is no younger.
+    pub awaited: Awaited,
 }
 
 impl RegistryAge {
@@ -39,17 +100,20 @@ impl RegistryAge {
         let limit = self.limit_seconds;
         let age = match self.seconds {
             _ if !self.is_too_old() => return None,
-            Some(seconds) => {
-                format!("the last block that was read of the contract's chain is {seconds} s old")
-            }
+            Some(seconds) => format!(
+                "the last block that was read of the contract's chain is {seconds} s old, more than {limit} s (safety.registry_max_age_s)"
+            ),
             None => "the contract is not read to its head".to_owned(),
         };
         Some(format!(
-            "{age}, and a validator may have other operators by now: no vote and no block is signed until one of execution.urls has \
-             told of a block that is not older than {limit} s (safety.registry_max_age_s)"
+            "{age}, so no vote and no block is signed, as a validator may have other operators by now: {}",
+            self.awaited.advice()
         ))
     }
 }
+
+/// Tells the slot of the newest block that a beacon node knows.
+type NewestBlock = Arc<dyn Fn() -> Option<Slot> + Send + Sync>;
 
 /// Tells whether the registry is recent enough for a slot.
 #[derive(Clone)]
@@ -57,6 +121,7 @@ pub struct Freshness {
     clock: Arc<SlotClock>,
     registry: watch::Receiver<RegistryStatus>,
     limit: Duration,
+    newest_block: NewestBlock,
 }
 
 impl Freshness {
@@ -69,37 +134,134 @@ impl Freshness {
     ) -> Self {
         let network = &clock.rules().network;
         let epoch = Duration::from_millis(network.slot_millis().saturating_mul(network.slots_per_epoch()));
-        Self { registry, limit: limit.unwrap_or(epoch), clock }
+        Self { registry, limit: limit.unwrap_or(epoch), clock, newest_block: Arc::new(|| None) }
     }
 
-    /// Whether votes and blocks of this slot may be signed.
+    /// With the slot of the beacon nodes' newest block, which tells a stalled client from a chain without blocks. Only messages use it.
+    #[must_use]
+    pub fn with_newest_block(self, newest_block: impl Fn() -> Option<Slot> + Send + Sync + 'static) -> Self {
+        Self { newest_block: Arc::new(newest_block), ..self }
+    }
+
+    /// Whether votes and blocks of this slot may be signed for every validator.
     #[must_use]
     pub fn covers(&self, slot: Slot) -> bool {
-        !self.age_at(slot).is_too_old()
+        self.reach(&self.registry.borrow(), |tip| tip.leaving.is_empty()).covers(slot)
     }
 
     /// Whether a vote or block of this validator in this slot may be signed.
     #[must_use]
-    pub fn covers_validator(&self, slot: Slot, _validator: &PublicKeyBytes) -> bool {
-        self.covers(slot)
+    pub fn covers_validator(&self, slot: Slot, validator: &PublicKeyBytes) -> bool {
+        self.reach(&self.registry.borrow(), |tip| !tip.leaving.contains(validator)).covers(slot)
     }
 
     /// How old the registry is in the current slot.
     #[must_use]
     pub fn age(&self) -> RegistryAge {
-        self.age_at(self.clock.slot())
+        self.age_in(self.clock.slot())
+    }
+
+    fn age_in(&self, slot: Slot) -> RegistryAge {
+        let status = self.registry.borrow().clone();
+        let reach = self.reach(&status, |_| true);
+        RegistryAge { awaited: self.awaited(&status, reach.read), ..reach.age_at(slot) }
+    }
+
+    /// By the cursor, and by the tip if that counts.
+    fn reach(&self, status: &RegistryStatus, counts: impl FnOnce(&Tip) -> bool) -> Reach<'_> {
+        let limit = self.limit.as_secs();
+        let by_cursor = Reach { clock: &self.clock, read: status.block_time, limit };
+        let (Some(cursor), Some(tip)) = (status.block_time, status.tip.as_deref().filter(|tip| counts(tip)))
+        else {
+            return by_cursor;
+        };
+        let read = cursor.max(tip.block_time);
+        let until = cursor.saturating_add(limit).max(self.covered_by_tip(tip.block_time));
+        match until.checked_sub(read) {
+            Some(limit) => Reach { read: Some(read), limit, ..by_cursor },
+            // A follow distance of more than an epoch: the tip does not even cover its own slot.
+            None => by_cursor,
+        }
+    }
+
+    /// The latest start of a slot that a tip of this time covers, in Unix seconds.
+    fn covered_by_tip(&self, time: u64) -> u64 {
+        let (network, limit) = (&self.clock.rules().network, self.limit.as_secs());
+        let settled = self.slot_of(time).saturating_sub(network.follow_distance);
+        let last = network.last_slot(network.epoch_of(settled).next());
+        // Who sets a limit above an epoch has accepted an overlap of that length.
+        let accepted = limit.saturating_sub(self.seconds_of(network.slots_per_epoch()));
+        time.saturating_add(limit).min(start_of(&self.clock, last).saturating_add(accepted))
+    }
+
+    fn awaited(&self, status: &RegistryStatus, read: Option<u64>) -> Awaited {
+        let distance = self.clock.rules().network.follow_distance;
+        match (&status.problem, read) {
+            (Some(Problem::Internal { .. }), _) => Awaited::Storage,
+            (
+                Some(
+                    Problem::Unreachable { .. }
+                    | Problem::ClientSyncing { .. }
+                    | Problem::ClientBehind { .. }
+                    | Problem::Inconsistent { .. }
+                    | Problem::NotUsable { .. },
+                ),
+                _,
+            ) => Awaited::Client,
+            (Some(Problem::Starting | Problem::Syncing | Problem::FromSnapshot), _) | (_, None) => {
+                Awaited::History
+            }
+            _ if self.seconds_of(distance.saturating_add(LEAST_ROOM)) > self.limit.as_secs() => {
+                Awaited::Settings
+            }
+            _ if status.tip_block.or(status.block.map(|block| block.number)) < status.head_block => {
+                Awaited::Tip
+            }
+            (None | Some(Problem::HeadStale { .. }), Some(read)) => match (self.newest_block)() {
+                Some(newest) if newest > self.slot_of(read) => Awaited::StalledClient,
+                Some(_) => Awaited::Block,
+                None => Awaited::BlockOrClient,
+            },
+        }
+    }
+
+    /// The slot of a block of this time; the first one before genesis.
+    fn slot_of(&self, time: u64) -> Slot {
+        self.clock.rules().slot_at(time.saturating_mul(1_000)).unwrap_or(Slot(0))
+    }
+
+    fn seconds_of(&self, slots: u64) -> u64 {
+        slots.saturating_mul(self.clock.rules().network.slot_millis()).div_ceil(1_000)
+    }
+}
+
+/// In Unix seconds, rounded up, so that a part of a second is not overlooked.
+fn start_of(clock: &SlotClock, slot: Slot) -> u64 {
+    clock.start_of(slot).div_ceil(1_000)
+}
+
+/// How far what was read reaches.
+struct Reach<'a> {
+    clock: &'a SlotClock,
+    /// Unix seconds of the last block.
+    read: Option<u64>,
+    /// Seconds after it.
+    limit: u64,
+}
+
+impl Reach<'_> {
+    fn covers(&self, slot: Slot) -> bool {
+        !self.age_at(slot).is_too_old()
     }
 
     fn age_at(&self, slot: Slot) -> RegistryAge {
-        let read = self.registry.borrow().block_time;
-        // Rounded up, so that a part of a second is not overlooked.
-        let start = self.clock.start_of(slot).div_ceil(1_000);
-        RegistryAge {
-            seconds: read.map(|read| start.saturating_sub(read)),
-            limit_seconds: self.limit.as_secs(),
-        }
+        let seconds = self.read.map(|read| start_of(self.clock, slot).saturating_sub(read));
+        RegistryAge { seconds, limit_seconds: self.limit, ..RegistryAge::default() }
     }
 }
+
+#[cfg(test)]
+mod tip_tests;
 
 #[cfg(test)]
 pub(crate) mod tests {
@@ -112,17 +274,7 @@ pub(crate) mod tests {
         rules: &Arc<ChainRules>,
         block_time: Option<u64>,
     ) -> (watch::Sender<RegistryStatus>, Freshness) {
-        let status = RegistryStatus {
-            block: None,
-            block_time,
-            tip: None,
-            head_block: None,
-            digest: None,
-            endpoint: None,
-            skipped: 0,
-            problem: None,
-        };
-        let (sender, registry) = watch::channel(status);
+        let (sender, registry) = watch::channel(RegistryStatus { block_time, ..RegistryStatus::default() });
         (sender, Freshness::new(Arc::new(SlotClock::new(Arc::clone(rules))), registry, None))
     }
 

@@ -1,0 +1,241 @@
+//! The rule for the tip: against the floor of the next operators, against the rule for the cursor, and on chains with few blocks.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use rand::rngs::StdRng;
+use rand::{Rng as _, SeedableRng as _};
+use registry::BlockRef;
+use types::rules::{BeaconGenesis, BeaconSpec};
+use types::{ChainRules, Epoch, NetworkRules, Root};
+use vault::Floor;
+
+use super::*;
+
+const SLOT: u64 = 12;
+const GENESIS: u64 = 1_700_000_000;
+const STAYS: PublicKeyBytes = PublicKeyBytes([1; 48]);
+const LEAVES: PublicKeyBytes = PublicKeyBytes([2; 48]);
+
+/// Presets and follow distances.
+const NETWORKS: [(&str, u64); 8] = [
+    ("mainnet", 1),
+    ("mainnet", 8),
+    ("mainnet", 29),
+    ("mainnet", 40),
+    ("minimal", 2),
+    ("minimal", 5),
+    ("minimal", 8),
+    ("minimal", 20),
+];
+
+struct Node {
+    registry: watch::Sender<RegistryStatus>,
+    freshness: Freshness,
+    network: Arc<NetworkRules>,
+    epoch: u64,
+}
+
+const fn time(slot: u64) -> u64 {
+    GENESIS + slot * SLOT
+}
+
+impl Node {
+    /// With a limit of so many slots.
+    fn new(preset: &str, distance: u64, limit: Option<u64>) -> Self {
+        let network = Arc::new(
+            NetworkRules::from_toml(&format!(
+                "name = \"local\"\npreset = \"{preset}\"\nchain_id = 1\ndeploy_block = 1\nfollow_distance = {distance}\n\
+                 contract = \"0x5FbDB2315678afecb367f032d93F642f64180aa3\"\nseconds_per_slot = {SLOT}\n[domains]\nalan = \"0x00000402\"\n"
+            ))
+            .unwrap(),
+        );
+        let text = |key: &str, value: &str| (key.to_owned(), value.to_owned());
+        let mut config = BTreeMap::from([text("PRESET_BASE", preset), text("SECONDS_PER_SLOT", "12")]);
+        for (number, fork) in (1..).zip(["ALTAIR", "BELLATRIX", "CAPELLA", "DENEB", "ELECTRA"]) {
+            config.insert(format!("{fork}_FORK_VERSION"), format!("0x0{number}000000"));
+        }
+        let genesis = BeaconGenesis {
+            genesis_time: GENESIS,
+            genesis_validators_root: Root::repeat_byte(9),
+            genesis_fork_version: "0x00000000".parse().unwrap(),
+        };
+        let beacon = Arc::new(BeaconSpec::new(&config, genesis).unwrap());
+        let clock = SlotClock::new(Arc::new(ChainRules::new(Arc::clone(&network), beacon).unwrap()));
+        let (registry, statuses) = watch::channel(RegistryStatus::default());
+        let limit = limit.map(|slots| Duration::from_secs(slots * SLOT));
+        let freshness = Freshness::new(Arc::new(clock), statuses, limit);
+        Self { registry, freshness, epoch: network.slots_per_epoch(), network }
+    }
+
+    /// Cursor and tip are blocks of these slots, and the tip is the head.
+    fn read(&self, cursor: u64, tip: u64) {
+        let head = Some(100 + self.network.follow_distance);
+        self.registry.send_replace(RegistryStatus {
+            block: Some(BlockRef { number: 100, hash: Root::ZERO }),
+            block_time: Some(time(cursor)),
+            tip: Some(Arc::new(Tip { block_time: time(tip), leaving: BTreeSet::from([LEAVES]) })),
+            tip_block: head,
+            head_block: head,
+            ..RegistryStatus::default()
+        });
+    }
+
+    fn covers(&self, slot: u64) -> bool {
+        self.freshness.covers_validator(Slot(slot), &STAYS)
+    }
+
+    fn last_covered(&self, validator: &PublicKeyBytes) -> u64 {
+        let slots = 0..24 * self.epoch;
+        slots.rev().find(|slot| self.freshness.covers_validator(Slot(*slot), validator)).unwrap()
+    }
+
+    /// Every place of the tip in an epoch, with every cursor from a full chain to one of four empty epochs.
+    fn readings(&self) -> impl Iterator<Item = (u64, u64)> + use<> {
+        let (epoch, distance) = (self.epoch, self.network.follow_distance);
+        let cursors = move |tip| (0..4 * epoch).map(move |empty| (tip - distance - empty, tip));
+        (10 * epoch..11 * epoch).flat_map(cursors)
+    }
+
+    /// Whether operators who were given the validator in a slot, and applied that at once, sign nothing for this one.
+    fn next_operators_wait(&self, moved: u64, slot: u64) -> bool {
+        let floor = Floor::assigned(&self.network, Epoch(moved / self.epoch), Slot(moved), Some(Epoch(0)));
+        Slot(slot) <= floor.slot && Epoch(slot / self.epoch) <= floor.target
+    }
+}
+
+#[test]
+fn the_next_operators_wait_for_whatever_is_signed_by_the_tip() {
+    for (preset, distance) in NETWORKS {
+        let node = Node::new(preset, distance, None);
+        for (cursor, tip) in node.readings() {
+            node.read(cursor, tip);
+            // In a block that was not read yet, or on a branch that has replaced the last slots.
+            let last = node.last_covered(&STAYS);
+            for moved in tip - distance..tip + 2 * node.epoch {
+                assert!(node.next_operators_wait(moved, last), "{preset} {distance}: {cursor} {tip} {moved}");
+            }
+            // In any block of the tip.
+            let last = node.last_covered(&LEAVES);
+            assert_eq!(last, cursor + node.epoch, "the cursor alone covers who leaves");
+            assert!((cursor..=tip).all(|moved| node.next_operators_wait(moved, last)));
+        }
+    }
+}
+
+#[test]
+fn the_tip_reaches_no_later_epoch_than_the_cursor_of_a_full_chain_and_takes_no_slot_away() {
+    for (preset, distance) in NETWORKS {
+        for epochs in [1, 3] {
+            let epoch = Node::new(preset, distance, None).epoch;
+            let (limit, accepted) = (epochs * epoch, (epochs - 1) * epoch);
+            let node = Node::new(preset, distance, Some(limit));
+            for (cursor, tip) in node.readings() {
+                node.read(cursor, tip);
+                let last = node.last_covered(&STAYS);
+                let by_full_chain = tip - distance + limit;
+                assert!((last - accepted) / epoch <= (by_full_chain - accepted) / epoch);
+                assert!((cursor + limit..=tip + limit).contains(&last));
+                assert!(distance > limit || last >= by_full_chain, "{preset} {distance}: {cursor} {tip}");
+            }
+        }
+    }
+}
+
+#[test]
+fn a_limit_below_an_epoch_holds_for_the_tip_too() {
+    let node = Node::new("mainnet", 8, Some(12));
+    for (cursor, tip) in node.readings() {
+        node.read(cursor, tip);
+        assert_eq!(node.last_covered(&STAYS), tip + 12);
+    }
+}
+
+#[test]
+fn the_age_is_too_old_exactly_where_nothing_is_signed() {
+    for (preset, distance) in NETWORKS {
+        let node = Node::new(preset, distance, None);
+        for (cursor, tip) in node.readings() {
+            node.read(cursor, tip);
+            for slot in tip..tip + 2 * node.epoch {
+                let age = node.freshness.age_in(Slot(slot));
+                assert_eq!(age.is_too_old(), !node.covers(slot));
+                assert!(age.is_too_old() || age.seconds == Some((slot - tip) * SLOT));
+            }
+        }
+    }
+}
+
+#[test]
+fn a_tip_counts_neither_without_a_cursor_nor_for_all_while_one_leaves() {
+    let node = Node::new("mainnet", 8, None);
+    node.read(280, 340);
+    assert!(node.covers(341) && !node.freshness.covers(Slot(341)));
+    let tip = Tip { block_time: time(340), leaving: BTreeSet::new() };
+    node.registry.send_modify(|status| status.tip = Some(Arc::new(tip)));
+    assert!(node.freshness.covers(Slot(341)));
+    node.registry.send_modify(|status| status.block_time = None);
+    assert!(!node.covers(341));
+}
+
+/// Of a thousand slots, those that are covered before their own block is there.
+fn covered_per_mille(node: &Node, blocks: &[u64]) -> u64 {
+    let distance = usize::try_from(node.network.follow_distance).unwrap();
+    let (mut covered, mut slots) = (0, 0);
+    for window in blocks.windows(distance + 2) {
+        let (tip, next) = (window[distance], window[distance + 1]);
+        node.read(window[0], tip);
+        covered += (tip + 1..=next).map(|slot| u64::from(node.covers(slot))).sum::<u64>();
+        slots += next - tip;
+    }
+    covered * 1_000 / slots
+}
+
+#[test]
+fn a_chain_with_four_to_eight_blocks_an_epoch_is_signed_for() {
+    let (node, mut random) = (Node::new("mainnet", 8, None), StdRng::seed_from_u64(44));
+    for per_epoch in 4..=8 {
+        let blocks: Vec<u64> = (0..64_000).filter(|_| random.random_ratio(per_epoch, 32)).collect();
+        let covered = covered_per_mille(&node, &blocks);
+        println!("{per_epoch} blocks in 32 slots: {covered} of 1000 slots");
+        assert!(covered >= 950, "{per_epoch} blocks in 32 slots: {covered} of 1000 slots");
+    }
+}
+
+#[test]
+fn epochs_as_short_as_the_follow_distance_need_a_longer_limit_and_are_told_so() {
+    let full: Vec<u64> = (0..809).collect();
+    let node = Node::new("minimal", 8, None);
+    assert_eq!(covered_per_mille(&node, &full), 875, "no block for the first slot of an epoch");
+    node.read(71, 79);
+    let problem = node.freshness.age_in(Slot(80)).problem().unwrap();
+    assert!(problem.contains("lower follow_distance"), "{problem}");
+
+    let thin: Vec<u64> = (0..800).step_by(3).collect();
+    for node in [Node::new("minimal", 5, None), Node::new("minimal", 8, Some(8 + LEAST_ROOM))] {
+        assert_eq!([&full, &thin].map(|blocks| covered_per_mille(&node, blocks)), [1_000; 2]);
+    }
+}
+
+#[test]
+fn the_message_blames_the_execution_client_only_where_it_is_at_fault() {
+    let node = Node::new("mainnet", 8, None);
+    let told = |newest: Option<u64>, change: &dyn Fn(&mut RegistryStatus)| {
+        node.read(280, 340);
+        node.registry.send_modify(change);
+        let age = node.freshness.clone().with_newest_block(move || newest.map(Slot)).age_in(Slot(380));
+        (age.awaited, age.problem().unwrap().contains("execution.urls"))
+    };
+    let stale = Problem::HeadStale { url: String::new(), age_seconds: 480 };
+    for problem in [None, Some(stale)] {
+        let answers = |status: &mut RegistryStatus| status.problem.clone_from(&problem);
+        assert_eq!(told(Some(340), &answers), (Awaited::Block, false));
+        assert_eq!(told(Some(379), &answers), (Awaited::StalledClient, true));
+        assert_eq!(told(None, &answers), (Awaited::BlockOrClient, false));
+    }
+    let away = Problem::Unreachable { url: String::new(), reason: String::new() };
+    assert_eq!(told(Some(340), &|status| status.problem = Some(away.clone())), (Awaited::Client, true));
+    let disk = Problem::Internal { reason: String::new() };
+    assert_eq!(told(Some(379), &|status| status.problem = Some(disk.clone())), (Awaited::Storage, false));
+    assert_eq!(told(Some(379), &|status| status.head_block = Some(109)), (Awaited::Tip, true));
+    assert_eq!(told(Some(379), &|status| status.block_time = None), (Awaited::History, false));
+}
