@@ -91,12 +91,15 @@ impl Known {
     }
 }
 
-/// Blocks that should have been read at `now` (Unix seconds) and are not. A client that is away tells no head, so the time is counted then.
+/// Blocks that should have been read at `now` (Unix seconds) and are not. A client that is away tells no head, so the time is counted then:
+/// from the newest block that was read, as the blocks before it may be many slots apart.
 pub(super) fn blocks_behind(status: &RegistryStatus, rules: &NetworkRules, now: u64) -> u64 {
     let read = status.block.map_or(rules.deploy_block, |block| block.number);
     let by_head = status.head_block.unwrap_or(0).saturating_sub(read);
-    let age = status.block_time.filter(|_| !status.is_healthy()).map_or(0, |time| now.saturating_sub(time));
-    let by_time = age.checked_div(rules.seconds_per_slot).unwrap_or(0);
+    let newest = status.tip.as_ref().map(|tip| tip.block_time).or(status.block_time);
+    let age = newest.filter(|_| !status.is_healthy()).map_or(0, |time| now.saturating_sub(time));
+    let in_tip = status.tip_block.unwrap_or(0).saturating_sub(read);
+    let by_time = age.checked_div(rules.seconds_per_slot).unwrap_or(0).saturating_add(in_tip);
     let syncing = if let Some(Problem::ClientSyncing { behind, .. }) = status.problem { behind } else { 0 };
     by_head.max(by_time).saturating_sub(rules.follow_distance).max(syncing)
 }
@@ -117,5 +120,21 @@ mod tests {
         assert_eq!(blocks_behind(&status, &rules, 96), 0);
         status.problem = Some(Problem::Unreachable { url: String::new(), reason: String::new() });
         assert_eq!(blocks_behind(&status, &rules, (rules.follow_distance + 10) * 12), 10);
+    }
+
+    #[test]
+    fn empty_slots_before_the_head_are_no_lag() {
+        let rules = crate::networks::by_name_or_file("mainnet").unwrap();
+        let (head, head_time) = (100 + rules.follow_distance, 60 * 12);
+        let status = RegistryStatus {
+            block: Some(registry::BlockRef { number: 100, hash: types::Root::ZERO }),
+            block_time: Some(0),
+            tip: Some(Arc::new(registry::Tip { block_time: head_time, ..registry::Tip::default() })),
+            tip_block: Some(head),
+            head_block: Some(head),
+            problem: Some(Problem::Unreachable { url: String::new(), reason: String::new() }),
+            ..RegistryStatus::default()
+        };
+        assert_eq!(blocks_behind(&status, &rules, head_time + 2 * 12), 2);
     }
 }
