@@ -3,6 +3,7 @@
 
 mod control;
 mod events;
+mod journal;
 mod process;
 mod signer;
 
@@ -37,7 +38,10 @@ impl<'a> Node<'a> {
     }
 
     fn with(place: &'a Place, args: &[&str]) -> Self {
-        let mut command = place.command(args);
+        Self::of(place, place.command(args))
+    }
+
+    fn of(place: &'a Place, mut command: Command) -> Self {
         let mut process = command.stderr(Stdio::piped()).spawn().unwrap();
         let lines = BufReader::new(process.stderr.take().unwrap());
         let (alive, ended) = mpsc::sync_channel::<()>(0);
