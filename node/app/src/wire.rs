@@ -77,6 +77,7 @@ async fn start_tasks(
     let journal = Arc::new(journal);
     let socket = Socket::bind(&setup.config.data_dir);
     let server = Server::bind((setup.config.api.listen, setup.config.api.port).into()).await?;
+    let server = server.with_allowed_hosts(setup.config.api.allowed_hosts.clone());
     tracing::info!(address = %server.address(), "answering");
     let beacon = BeaconNodes::start(&setup.beacon(), setup.expectations(chain))?;
 
@@ -90,6 +91,7 @@ async fn start_tasks(
         known: ArcSwapOption::empty(),
         overview: Arc::clone(&overview),
         standby: member.clone(),
+        lost_at_finality: 0.into(),
         stop: stop.clone(),
     });
     let mut servers = vec![("api", server)];
@@ -137,14 +139,14 @@ async fn start_tasks(
         return Ok(());
     }
     if let Some((_, vault)) = &signing {
-        let prepare = crate::takeover::prepare(vault, &beacon, &justified, &chain);
+        let prepare = crate::takeover::prepare(vault);
         let Some(prepared) = stop.run_until_cancelled(prepare).await else { return Ok(()) };
         prepared?;
     }
     let nodes = beacon.clone();
     let witness = move || ChainWitness::of(&nodes.status());
     let signing = signing.map(|(key, vault)| {
-        let armory = Armory::new(Arc::clone(&vault), clock.clone(), justified.clone(), witness);
+        let armory = Armory::new(Arc::clone(&vault), clock.clone(), justified, witness);
         (key, vault, Arc::new(armory))
     });
     let decryptor: Arc<dyn ShareOpener> = match (signer.clone(), setup.operator_key.clone()) {
@@ -189,13 +191,13 @@ async fn start_tasks(
             Ok(())
         }
     });
-    tasks.open("justified epoch", STOP_TIMEOUT, |stop| {
-        let (beacon, chain) = (beacon.clone(), Arc::clone(&chain));
-        async move {
-            let _ = stop.run_until_cancelled(justified.follow(beacon, chain)).await;
-            Ok(())
-        }
-    });
+    if let Some((_, _, armory)) = &signing {
+        let follow = Arc::clone(armory).follow(beacon.clone());
+        tasks.open("signing history", STOP_TIMEOUT, |stop| async move {
+            // As text, for exit code 1: the next start verifies the file, and tells whether a person must choose.
+            stop.run_until_cancelled(follow).await.map_or(Ok(()), |error| Err(anyhow::anyhow!("{error}")))
+        });
+    }
     tasks.open("network", STOP_TIMEOUT, |stop| {
         let network = network.clone();
         async move {
