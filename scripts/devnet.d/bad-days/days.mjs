@@ -85,10 +85,12 @@ export const DAYS = {
     return [lasting("forgotten-fallback", [first, second], from, fork - from, fork)];
   },
   "wrong-date": ({ from, first, second, numbers, blockEvery }) => [
+    // A node that has seen right dates takes earlier ones for those of a cache, so it is started on the wrong ones.
+    restart([first, second], from),
     // A registry that stands still at the registration is too old an epoch after it.
-    lasting("wrong-date", [first, second], from, LEAD_SLOTS + Math.max(EPOCH_SLOTS, (FOLLOW_DISTANCE + 1) * blockEvery), numbers.date_seconds),
+    lasting("wrong-date", [first, second], from, RESTART_SLOTS + Math.max(EPOCH_SLOTS, (FOLLOW_DISTANCE + 1) * blockEvery), numbers.date_seconds),
     // The commands take some slots, and the transaction waits for a block.
-    passing("registration", [], from + LEAD_SLOTS, LEAD_SLOTS + blockEvery),
+    passing("registration", [], from + RESTART_SLOTS, LEAD_SLOTS + blockEvery),
   ],
   "failed-writes": ({ from, first, second, numbers }) => [passing("failed-writes", [first, second], from, numbers.failed_write_slots)],
   "full-disk": ({ from, first, second, numbers: { full_disk_slots: slots } }) => [
