@@ -19,7 +19,7 @@ use crate::{StoreError, page_cache, presence};
 
 /// Between two looks at the disk.
 const PAUSE: Duration = Duration::from_secs(1);
-/// Opening reads every row. After each one that fails the pause before the next doubles, up to this.
+/// Opening reads every row. After each one that fails, or helps only briefly, the pause before the next doubles, up to this.
 const LONGEST_PAUSE: Duration = Duration::from_secs(60);
 /// The same for a file that was found damaged. It is looked at again, since a bad disk can make a sound file seem so.
 const PAUSE_AFTER_DAMAGE: Duration = Duration::from_secs(600);
@@ -102,9 +102,17 @@ impl Mender {
 
     pub(super) fn start(shared: &Arc<Shared>, calls: Receiver<Call>) -> io::Result<JoinHandle<()>> {
         let shared = Arc::downgrade(shared);
-        thread::Builder::new()
-            .name("journal-mender".to_owned())
-            .spawn(move || while matches!(calls.recv(), Ok(Call::Stopped)) && mend(&shared, &calls) {})
+        thread::Builder::new().name("journal-mender".to_owned()).spawn(move || {
+            let (mut pause, mut mended) = (PAUSE, None::<Instant>);
+            while matches!(calls.recv(), Ok(Call::Stopped)) {
+                let is_relapse = mended.is_some_and(|at| at.elapsed() < LONGEST_PAUSE);
+                pause = if is_relapse { longer(pause) } else { PAUSE };
+                if !mend(&shared, &calls, pause) {
+                    break;
+                }
+                mended = Some(Instant::now());
+            }
+        })
     }
 
     pub(super) fn wake(&self) {
@@ -119,8 +127,8 @@ impl Mender {
 }
 
 /// Tries until the file works. False if it is closed meanwhile.
-fn mend(shared: &Weak<Shared>, calls: &Receiver<Call>) -> bool {
-    let (mut pause, mut is_reported) = (PAUSE, false);
+fn mend(shared: &Weak<Shared>, calls: &Receiver<Call>, mut pause: Duration) -> bool {
+    let mut is_reported = false;
     while waits(calls, pause) {
         let Some(shared) = shared.upgrade() else { break };
         if shared.probe().is_err() {
@@ -128,7 +136,7 @@ fn mend(shared: &Weak<Shared>, calls: &Receiver<Call>) -> bool {
         }
         match shared.recover() {
             Ok(()) => return true,
-            Err(error) if error.may_pass() => pause = pause.saturating_mul(2).min(LONGEST_PAUSE),
+            Err(error) if error.may_pass() => pause = longer(pause),
             Err(error) => {
                 if !std::mem::replace(&mut is_reported, true) {
                     tracing::error!(%error, "the {} cannot recover by itself; duties go on", shared.lineage.file);
@@ -138,6 +146,10 @@ fn mend(shared: &Weak<Shared>, calls: &Receiver<Call>) -> bool {
         }
     }
     false
+}
+
+fn longer(pause: Duration) -> Duration {
+    pause.saturating_mul(2).min(LONGEST_PAUSE)
 }
 
 /// Lets `pause` pass. False if the file is closed meanwhile.
