@@ -135,7 +135,7 @@ async fn a_signer_ends_when_its_history_cannot_recover() {
 #[test]
 fn a_signer_whose_disk_fails_while_it_loads_shares_is_down() {
     let (disk, is_broken) = store::faulty_disk::FaultyDisk::new();
-    let signer = Running::over_tls(service(HistoryDb::open_on(disk).unwrap(), MAX_SERVED_SHARES));
+    let signer = Running::over_tls(service(HistoryDb::open_on(disk).unwrap(), 1));
     let client = signer.client();
     client.maintain();
     is_broken.store(true, std::sync::atomic::Ordering::SeqCst);
