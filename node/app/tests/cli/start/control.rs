@@ -175,12 +175,12 @@ fn an_import_of_the_future_is_refused_at_the_first_start() {
 }
 
 #[test]
-fn a_restored_node_waits_for_its_beacon_node_and_a_lost_history_fails_the_backup() {
+fn a_restored_node_starts_while_its_beacon_node_syncs_and_a_lost_history_fails_the_backup() {
     let place = imported(1);
     assert_eq!(command(&place, &["backup", "--out", "saved.tar"]).code, 0);
     assert_eq!(command(&place, &["restore", "saved.tar"]).code, 0);
     let mut node = Node::start(&place);
-    node.until("waits for a synced beacon node");
+    node.until("listening for other operators");
     node.stop();
     std::fs::remove_file(place.path("data/history.redb")).unwrap();
     assert_eq!(command(&place, &["backup", "--out", "empty.tar"]).code, 3);
