@@ -31,7 +31,7 @@ fn main() -> Result<()> {
         println!("cargo::rerun-if-changed=../{name}/src");
         for source in sources(&Path::new("..").join(name).join("src"))? {
             let file = source.strip_prefix("..")?;
-            let mut text = as_module(&fs::read_to_string(&source)?, name, imports);
+            let mut text = as_module(&fs::read_to_string(&source)?, &format!("product::{name}"), imports);
             edited += edit(file, &mut text)?;
             let target = out.join(file);
             fs::create_dir_all(target.parent().unwrap_or(&out))?;
@@ -39,6 +39,14 @@ fn main() -> Result<()> {
         }
         modules += &format!("#[path = {:?}]\npub mod {name};\n", out.join(name).join("src/lib.rs"));
     }
+    // What `beacon` makes of wrong dates needs no connection, so it runs here too.
+    let file = Path::new("beacon/src/node/sightings.rs");
+    println!("cargo::rerun-if-changed=../{}", file.display());
+    let text = fs::read_to_string(Path::new("..").join(file))?;
+    let mut text = as_module(&text, "doubles::beacon::inside", "");
+    edited += edit(file, &mut text)?;
+    fs::write(out.join("sightings.rs"), text)?;
+    modules += &format!("#[path = {:?}]\npub mod sightings;\n", out.join("sightings.rs"));
     if edited != edits::PROBES.len() + edits::DEFECTS.len() {
         return Err("node/simulator/src/edits.rs names a file that no longer exists".into());
     }
@@ -58,9 +66,10 @@ fn sources(folder: &Path) -> Result<Vec<PathBuf>> {
     Ok(found)
 }
 
-fn as_module(text: &str, name: &str, imports: &str) -> String {
+/// `root` is what `crate` means in the text.
+fn as_module(text: &str, root: &str, imports: &str) -> String {
     let text = text
-        .replace("crate::", &format!("crate::product::{name}::"))
+        .replace("crate::", &format!("crate::{root}::"))
         .replace("cfg(test)", "cfg(false)")
         .replace("#![deny(", "#![allow(")
         // These exist for the randomly keyed hasher only.

@@ -22,7 +22,7 @@ const SEEDS: u64 = 1_500;
 const DEFECT_SEEDS: u64 = 10_000;
 
 /// Harm that another invariant or another safeguard normally stops first: the defects, what they lead to, and the only invariant that is checked.
-const COMBINATIONS: [(&[&str], &str, Invariant); 3] = [
+const COMBINATIONS: [(&[&str], &str, Invariant); 5] = [
     (&["operator-signature-unchecked"], "two decisions", Invariant::Agreement),
     (
         &["speaks-again-after-restart", "works-in-used-slots"],
@@ -34,6 +34,37 @@ const COMBINATIONS: [(&[&str], &str, Invariant); 3] = [
         "two blocks in a slot",
         Invariant::NoSlashing,
     ),
+    (&["far-record-honoured", "works-beyond-the-horizon"], "silent after a clock step", Invariant::Liveness),
+    (&["arming-by-dates-alone", "wrong-date-believed"], "no share is armed", Invariant::Liveness),
+];
+
+/// Words that a scenario must have to show a defect. The search leaves out the other seeds, which saves most of its time.
+const NEEDS: [(&str, &[&str]); 25] = [
+    ("replays-hold-an-exit-back", &["Exit", "Replay", "Partition"]),
+    ("vote-not-submitted-again", &["BeaconFailing"]),
+    ("exits-repeated-together", &["validator: 0, kind: Exit"]),
+    ("old-registry-signs", &["RegistryStalled"]),
+    ("works-in-used-slots", &["Clock"]),
+    ("speaks-again-after-restart", &["Clock"]),
+    ("floor-by-a-slow-clock", &["Clock", "Restore"]),
+    ("signs-by-a-fast-clock", &["Clock", "Restore"]),
+    ("floor-without-the-next-block", &["Clock", "Restore"]),
+    ("age-from-the-cursor", &["EveryEpoch"]),
+    ("leaving-validator-signs", &["EveryEpoch", "RegistryStalled"]),
+    ("plain-source-stored", &["JustifiedRefused"]),
+    ("optimistic-head-signed", &["BeaconMisled"]),
+    ("far-record-honoured", &["ClockStep"]),
+    ("works-beyond-the-horizon", &["ClockStep"]),
+    ("wrong-date-believed", &["WrongDate"]),
+    ("arming-by-dates-alone", &["WrongDate"]),
+    ("waiting-share-holds-registry", &["ClockStep"]),
+    ("no-recovery", &["DiskFailing"]),
+    ("shares-stay-stopped", &["DiskFailing"]),
+    ("signer-does-not-recover", &["SignerDiskFailing"]),
+    ("unknown-validators-ignored", &["ValidatorsRefused"]),
+    ("ready-despite-results", &["DataRefused"]),
+    ("fence-not-asked", &["Standby"]),
+    ("shared-rows-not-merged", &["Standby"]),
 ];
 
 pub fn all(search: Search, fixtures: &Path) -> Result<()> {
@@ -198,16 +229,25 @@ pub fn defects(search: Search) -> Result<()> {
     let combined = COMBINATIONS.into_iter().map(|(names, rule, invariant)| (names, rule, Some(invariant)));
     for (names, rule, only) in single.chain(combined) {
         let inject = |names| only.into_iter().fold(Injection::of(names), Injection::checking_only);
-        let mut found = Search { injection: inject(names), keep_going: false, ..search }.run(0..DEFECT_SEEDS);
-        let Some((seed, violation)) = found.violations.pop_first() else {
+        let search = Search { injection: inject(names), keep_going: false, ..search };
+        let needs = NEEDS.iter().find(|(name, _)| *name == names[0]).map_or(&[][..], |(_, words)| words);
+        let may_show = |seed: &u64| {
+            let text = format!("{:?}", Scenario::of_seed(*seed));
+            needs.iter().all(|word| text.contains(word))
+        };
+        let first_from = |seed| search.run((seed..DEFECT_SEEDS).filter(may_show)).violations.pop_first();
+        let mut found = first_from(0);
+        // A seed that fails without the first defect too does not show that defect.
+        while let Some((seed, _)) = found
+            && history::run(&Scenario::of_seed(seed), inject(&names[1..])).violation.is_some()
+        {
+            ensure!(names.len() > 1, "seed {seed} fails without {} too", names[0]);
+            found = first_from(seed + 1);
+        }
+        let Some((seed, violation)) = found else {
             missed.push(names);
             continue;
         };
-        ensure!(
-            history::run(&Scenario::of_seed(seed), inject(&names[1..])).violation.is_none(),
-            "seed {seed} fails without {} too",
-            names[0]
-        );
         let alone = if only.is_some() { ", checked alone" } else { "" };
         println!("| `{}` | {rule} | {seed} | {:?}{alone} |", names.join("` + `"), violation.invariant);
     }

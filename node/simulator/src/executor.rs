@@ -10,7 +10,7 @@ use std::task::{Context, Poll, Wake, Waker};
 
 use crate::dice::Dice;
 
-/// A simulated machine, by its place in the world. Twins are two hosts of one operator.
+/// A simulated machine, by its place in the world. Twins, and the machines of a standby group, are two hosts of one operator.
 pub type Host = usize;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -52,6 +52,8 @@ struct State {
     /// By moment, then in the order in which they were set.
     timers: BTreeMap<(u64, u64), Timer>,
     timers_set: u64,
+    /// Until when hosts get no time.
+    frozen: BTreeMap<Host, u64>,
 }
 
 thread_local! {
@@ -126,16 +128,28 @@ pub fn kill<T>(host: Host, process: T) {
     }
 }
 
+/// No task of the current host runs before this moment.
+pub fn freeze_until(moment: u64) {
+    STATE.with_borrow_mut(|state| {
+        let until = state.frozen.entry(host()).or_default();
+        *until = moment.max(*until);
+    });
+}
+
+/// Looks at a host at a moment before which no event is left. That is no event itself.
+pub fn look_at<T>(host: Host, moment: u64, look: impl FnOnce() -> T) -> T {
+    NOW.set(moment.max(now()));
+    HOST.set(host);
+    look()
+}
+
 /// Does something to a host at a moment of true time, whether it runs then or not.
 pub fn at(moment: u64, host: Host, action: impl FnOnce() + 'static) {
     set(moment, Timer::Act(host, Box::new(action)));
 }
 
 fn set(moment: u64, timer: Timer) {
-    STATE.with_borrow_mut(|state| {
-        state.timers_set += 1;
-        state.timers.insert((moment.max(now()), state.timers_set), timer);
-    });
+    STATE.with_borrow_mut(|state| state.set(moment, timer));
 }
 
 /// Waits for a moment of true time.
@@ -178,6 +192,11 @@ pub fn step(end: u64) -> bool {
 }
 
 impl State {
+    fn set(&mut self, moment: u64, timer: Timer) {
+        self.timers_set += 1;
+        self.timers.insert((moment.max(now()), self.timers_set), timer);
+    }
+
     fn next_task(&mut self) -> Option<(TaskId, Work, bool)> {
         // tokio's `watch` wakes its receivers in an order that no seed controls.
         self.woken.sort_unstable();
@@ -190,7 +209,9 @@ impl State {
             let id = self.ready.swap_remove(draw_index(self.ready.len()));
             let task = &mut self.tasks[id.0];
             task.is_ready = false;
-            if let Some(work) = task.work.take() {
+            if let Some(&until) = self.frozen.get(&task.host).filter(|until| now() < **until) {
+                self.set(until, Timer::Wake(Arc::new(id).into()));
+            } else if let Some(work) = task.work.take() {
                 HOST.set(task.host);
                 return Some((id, work, task.is_aborted));
             }

@@ -8,10 +8,10 @@ use futures::FutureExt;
 
 use crate::executor::{self, host, now};
 use crate::injection::{INJECTION, Injection};
-use crate::invariants::{Invariant, VIOLATION, Violation, ledger, liveness, require, violate};
+use crate::invariants::{Invariant, VIOLATION, Violation, ledger, liveness, readiness, require, violate};
 use crate::keys;
 use crate::report::Totals;
-use crate::scenario::{Choice, SLOT_MS, Scenario};
+use crate::scenario::{Choice, SLOT_MS, SLOTS_PER_EPOCH, Scenario};
 use crate::world::{self, WORLD, World, process};
 
 /// A history with more events than this for each slot and host has a task that spins.
@@ -50,10 +50,20 @@ pub fn run(scenario: &Scenario, injection: Injection) -> History {
     IS_RUNNING.set(true);
     let _recorded = panic::catch_unwind(AssertUnwindSafe(|| {
         process::schedule();
-        run_until(slots, hosts, &mut events);
+        for slot in 0..slots {
+            let moment = slot * SLOT_MS + readiness::LOOK_MS;
+            run_until(moment, hosts, &mut events);
+            if VIOLATION.with_borrow(Option::is_some) {
+                return;
+            }
+            let must_be_ready = slot + 1 == slots && scenario.has(Choice::EveryEpoch);
+            (0..hosts)
+                .for_each(|host| executor::look_at(host, moment * 1_000, || readiness::look(must_be_ready)));
+        }
+        run_until(slots * SLOT_MS, hosts, &mut events);
         world::with(|world| check_nodes(world));
         for more in (1..=EXIT_SLOTS).take_while(|_| world::with(|world| liveness::awaits_exit(world))) {
-            run_until(slots + more, hosts, &mut events);
+            run_until((slots + more) * SLOT_MS, hosts, &mut events);
         }
         world::with(|world| {
             check_nodes(world);
@@ -69,10 +79,11 @@ pub fn run(scenario: &Scenario, injection: Injection) -> History {
     History { violation: VIOLATION.take(), totals }
 }
 
-fn run_until(slots: u64, hosts: usize, events: &mut u64) {
-    while VIOLATION.with_borrow(Option::is_none) && executor::step(slots * SLOT_MS * 1_000) {
+fn run_until(ms: u64, hosts: usize, events: &mut u64) {
+    let most = MAX_EVENTS * ms.div_ceil(SLOT_MS).max(SLOTS_PER_EPOCH) * hosts as u64;
+    while VIOLATION.with_borrow(Option::is_none) && executor::step(ms * 1_000) {
         *events += 1;
-        require!(*events < MAX_EVENTS * slots * hosts as u64, Invariant::Liveness, "a task spins");
+        require!(*events < most, Invariant::Liveness, "a task spins");
         if world::with(after_event) {
             process::kill();
         } else if world::with(World::check_second_copy) {

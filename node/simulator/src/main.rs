@@ -40,6 +40,7 @@ use tracing_subscriber::fmt::format::Writer;
 
 use crate::edits::DEFECTS;
 use crate::injection::Injection;
+use crate::scenario::Scenario;
 use crate::search::Search;
 
 /// Runs whole committees on a virtual clock, with faults and traitors, and checks safety and liveness.
@@ -52,6 +53,9 @@ struct Arguments {
     /// Run the scenario in a file, and print the log of all nodes
     #[arg(long, group = "mode", value_name = "FILE")]
     replay: Option<PathBuf>,
+    /// Print the scenario of a seed, as a fixture has it
+    #[arg(long, group = "mode", value_name = "SEED")]
+    scenario: Option<u64>,
     /// Inject each defect in turn, and print the first seed that finds it
     #[arg(long, group = "mode")]
     defects: bool,
@@ -59,11 +63,11 @@ struct Arguments {
     #[arg(long, group = "mode")]
     check: bool,
     /// Run the seeds or the file with this defect; may be repeated
-    #[arg(long, value_name = "DEFECT", conflicts_with_all = ["defects", "check"])]
+    #[arg(long, value_name = "DEFECT", conflicts_with_all = ["scenario", "defects", "check"])]
     #[arg(value_parser = PossibleValuesParser::new(DEFECTS.iter().map(|defect| defect.name)))]
     inject: Vec<String>,
     /// Run all seeds, and list every one that fails
-    #[arg(long, conflicts_with_all = ["replay", "defects", "check"])]
+    #[arg(long, conflicts_with_all = ["replay", "scenario", "defects", "check"])]
     keep_going: bool,
     /// [default: one for each core]
     #[arg(long)]
@@ -91,6 +95,10 @@ fn main() -> ExitCode {
 }
 
 fn run(arguments: Arguments) -> Result<()> {
+    if let Some(seed) = arguments.scenario {
+        print!("{}", fixture::text(&Scenario::of_seed(seed))?);
+        return Ok(());
+    }
     history::record_panics();
     let defects: Vec<_> = arguments.inject.iter().map(String::as_str).collect();
     let search = Search {

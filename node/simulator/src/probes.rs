@@ -1,14 +1,17 @@
 //! What the product's code calls once [`crate::edits`] are put in.
 
 use types::beacon::{AttestationData, BeaconBlockHeader};
+use types::preset::ByPreset::Minimal;
 use types::{
-    BeaconDomainType, MessageId, QbftMessage, Root, RunnerRole, SignedSsvMessage, SsvMessage, TreeHash,
+    BeaconDomainType, ChainRules, MessageId, QbftMessage, Root, RunnerRole, SignedSsvMessage, SsvMessage,
+    TreeHash,
 };
 
 use crate::injection::INJECTION;
 use crate::invariants::slashing::Slashable;
 use crate::invariants::{Invariant, require};
 use crate::keys::Key;
+use crate::product::vault::{Message, Object};
 use crate::world::gossip::consensus_step;
 use crate::world::{self, World};
 
@@ -44,6 +47,7 @@ pub fn vote_requested(data: &AttestationData) {
             .signatures
             .objects
             .insert(root, Slashable::Vote { source: data.source.epoch.0, target: data.target.epoch.0 });
+        world.note_head(root, data.beacon_block_root);
     });
 }
 
@@ -51,15 +55,51 @@ pub fn block_requested(header: &BeaconBlockHeader) {
     if_honest(|world| {
         let root = world.signing_root(header.tree_hash_root(), BeaconDomainType::Proposer, header.slot);
         world.signatures.objects.insert(root, Slashable::Block { slot: header.slot.0 });
+        world.note_head(root, header.parent_root);
     });
 }
 
-/// The signing root of something that nobody can be slashed for.
-pub fn harmless_requested(root: Root) {
-    if_honest(|world| _ = world.signatures.harmless.insert(root));
+/// The signing root of a sync committee message for this head.
+pub fn sync_requested(root: Root, head: Root) {
+    if_honest(|world| {
+        world.signatures.harmless.insert(root);
+        world.note_head(root, head);
+    });
+}
+
+/// The signing root of anything else that nobody can be slashed for.
+pub fn object_requested(root: Root, object: &Object) {
+    let head = if let Object::PayloadAttestation(data) = object {
+        data.beacon_block_root
+    } else if let Object::AggregateElectra(any) = object
+        && let Minimal(one) = &**any
+    {
+        one.aggregate.data.beacon_block_root
+    } else if let Object::AggregateGloas(any) = object
+        && let Minimal(one) = &**any
+    {
+        one.aggregate.data.beacon_block_root
+    } else if let Object::Contribution(any) = object
+        && let Minimal(one) = &**any
+    {
+        one.contribution.beacon_block_root
+    } else {
+        Root::ZERO
+    };
+    sync_requested(root, head);
+}
+
+/// A remote signer is asked. Its votes and blocks pass the probes of the vault.
+pub fn signer_asked(message: &Message, chain: &ChainRules) {
+    match message {
+        Message::Sync(_, head) => sync_requested(message.signing_root(chain), *head),
+        Message::Object(_, object) => object_requested(message.signing_root(chain), object),
+        Message::Vote(_) | Message::Block(_) => {}
+    }
 }
 
 pub fn share_signed(share: &Key, root: Root) {
+    if_honest(|world| world.check_head(root));
     if_honest(|world| world.check_signature(share, root));
 }
 

@@ -9,7 +9,7 @@ use anyhow::Result;
 
 use crate::invariants::exemption::{self, Exemption};
 use crate::invariants::liveness;
-use crate::scenario::{Choice, Committee, Kind, SLOT_MS};
+use crate::scenario::{Choice, Committee, Kind, SLOT_MS, SLOTS_PER_EPOCH};
 use crate::theory;
 use crate::world::World;
 
@@ -30,6 +30,12 @@ pub struct Totals {
     exempt: u64,
     real_cryptography: u64,
     real_database: u64,
+    bad_days: u64,
+    /// Histories that lived through 100 epochs or more.
+    long: u64,
+    standby: u64,
+    takeovers: u64,
+    remote_signer: u64,
     sizes: BTreeMap<u64, u64>,
     by_latency: Table,
     by_loss: Table,
@@ -76,11 +82,16 @@ impl Totals {
             exemptions: world.exemptions.iter().map(|exemption| (*exemption, 1)).collect(),
             real_cryptography: scenario.has(Choice::RealCryptography).into(),
             real_database: scenario.has(Choice::RealDatabase).into(),
+            bad_days: scenario.has(Choice::EveryEpoch).into(),
+            long: (scenario.slots() >= 100 * SLOTS_PER_EPOCH).into(),
+            standby: scenario.has(Choice::Standby).into(),
+            takeovers: world.etcd.takeovers,
+            remote_signer: scenario.has(Choice::RemoteSigner).into(),
             sizes: [(scenario.size, 1)].into(),
             ..Self::default()
         };
         add_all(&mut totals.submitted, world.on_chain.iter().map(|(kind, ..)| (*kind, 1)));
-        if scenario.incidents.is_empty() {
+        if scenario.incidents.is_empty() && !scenario.has(Choice::EveryEpoch) {
             totals.note_first_attestation(world);
         }
         totals
@@ -112,6 +123,11 @@ impl Totals {
         self.exempt += other.exempt;
         self.real_cryptography += other.real_cryptography;
         self.real_database += other.real_database;
+        self.bad_days += other.bad_days;
+        self.long += other.long;
+        self.standby += other.standby;
+        self.takeovers += other.takeovers;
+        self.remote_signer += other.remote_signer;
         add_all(&mut self.submitted, other.submitted);
         add_all(&mut self.exemptions, other.exemptions);
         add_all(&mut self.sizes, other.sizes);
@@ -128,6 +144,10 @@ impl Totals {
         println!(
             "by size: {:?}; {} with real cryptography, {} with the real database",
             self.sizes, self.real_cryptography, self.real_database
+        );
+        println!(
+            "{} with bad days: {} of 100 epochs or more, {} with a standby group ({} takeovers), {} with a remote signer",
+            self.bad_days, self.long, self.standby, self.takeovers, self.remote_signer
         );
         println!("{} duties had to complete; on the chain: {:?}", self.required, self.submitted);
         println!(

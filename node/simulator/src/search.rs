@@ -1,7 +1,6 @@
-//! Runs a range of seeds on several threads.
+//! Runs seeds on several threads.
 
 use std::collections::BTreeMap;
-use std::ops::Range;
 use std::sync::{Mutex, PoisonError};
 
 use crate::history;
@@ -26,7 +25,7 @@ pub struct Found {
 }
 
 impl Search {
-    pub fn run(self, seeds: Range<u64>) -> Found {
+    pub fn run(self, seeds: impl Iterator<Item = u64> + Send) -> Found {
         let shared = Mutex::new((seeds, Found::default()));
         let lock = || shared.lock().unwrap_or_else(PoisonError::into_inner);
         let next = || {

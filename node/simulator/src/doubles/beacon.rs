@@ -13,12 +13,31 @@ use types::{
     Address, BeaconFork, CommitteeIndex, Epoch, PublicKeyBytes, Root, SignatureBytes, Slot, ValidatorIndex,
 };
 
+use super::tokio::time::Instant;
 use crate::executor::{self, draw, now, sleep_until};
 use crate::scenario::{Fault, SLOT_MS};
 use crate::world::submissions::Submitted;
 use crate::world::{self, World, blocks};
 
 type Answer<T> = Result<T, BeaconError>;
+
+/// The private names that [`crate::product::sightings`] takes from its crate.
+pub mod inside {
+    pub mod http {
+        pub mod clock_offset {
+            pub use ::beacon::ClockOffset;
+        }
+    }
+
+    pub mod node {
+        pub mod health {
+            pub struct SyncState {
+                pub head_slot: types::Slot,
+                pub distance: u64,
+            }
+        }
+    }
+}
 
 pub fn unix_micros() -> u64 {
     world::with(|world| world.wall_clock())
@@ -72,6 +91,17 @@ async fn ask<T>(question: impl FnOnce(&mut World) -> T) -> Answer<T> {
     world::with(|world| if world.suffers(Fault::BeaconFailing) { unavailable() } else { Ok(question(world)) })
 }
 
+/// As [`ask`], for a question that the node refuses while it has one of these faults.
+async fn ask_unless<T>(refusals: &[Fault], question: impl FnOnce(&mut World) -> T) -> Answer<T> {
+    let is_refused = |world: &World| refusals.iter().any(|fault| world.suffers(*fault));
+    ask(|world| if is_refused(world) { unavailable() } else { Ok(question(world)) }).await?
+}
+
+/// For what names a head. The client of beacon nodes takes none of that from an optimistic node.
+async fn ask_verified<T>(question: impl FnOnce(&mut World) -> T) -> Answer<T> {
+    ask_unless(&[Fault::BeaconOptimistic], question).await
+}
+
 async fn submit(objects: &[impl Submitted]) -> Answer<Submission> {
     ask(|world| objects.iter().for_each(|object| world.submit(object))).await?;
     Ok(Submission { refused: Vec::new() })
@@ -82,6 +112,7 @@ pub struct BeaconNodes(watch::Receiver<u64>);
 
 impl BeaconNodes {
     pub fn new() -> Self {
+        world::with(World::report_sync);
         Self(watch::channel(0).1)
     }
 
@@ -95,7 +126,13 @@ impl BeaconNodes {
             let head_ms = world::with(|world| world.scenario.head_ms);
             for slot in now() / 1_000 / SLOT_MS + 1.. {
                 sleep_until((slot * SLOT_MS + head_ms) * 1_000).await;
-                if let Ok(Some(head)) = ask(|world| world.head_event()).await {
+                let news = |world: &mut World| {
+                    let head = world.head_event();
+                    head.iter().for_each(|head| world.here().sightings.note_event(head.slot, Instant::now()));
+                    world.report_sync();
+                    head
+                };
+                if let Ok(Some(head)) = ask(news).await {
                     let kind = EventKind::Head(head);
                     let _ = events.try_send(BeaconEvent {
                         node: NodeId(0),
@@ -109,7 +146,30 @@ impl BeaconNodes {
     }
 
     pub async fn validators(&self, keys: &[PublicKeyBytes]) -> Answer<Vec<Validator>> {
-        ask(|world| world.validators(keys)).await
+        ask_unless(&[Fault::ValidatorsRefused], |world| {
+            world.here().readiness.knows_validators = true;
+            world.validators(keys)
+        })
+        .await
+    }
+
+    /// A node that starts has its answer at once: a start is one event.
+    pub async fn justified(&self) -> Answer<Epoch> {
+        const REFUSALS: [Fault; 3] = [Fault::JustifiedRefused, Fault::BeaconOptimistic, Fault::BeaconFailing];
+        if world::with(|world| world.here().process.is_some()) {
+            return ask_unless(&REFUSALS, |world| world.justified()).await;
+        }
+        world::with(|world| {
+            if REFUSALS.iter().any(|fault| world.suffers(*fault)) {
+                unavailable()
+            } else {
+                Ok(world.justified())
+            }
+        })
+    }
+
+    pub fn is_unverified(&self, block: Root) -> bool {
+        world::with(|world| world.is_unverified(block))
     }
 
     pub async fn attester_duties(&self, epoch: Epoch, of: &[ValidatorIndex]) -> Answer<AttesterDuties> {
@@ -138,11 +198,12 @@ impl BeaconNodes {
         _: CommitteeIndex,
         _: Option<NodeId>,
     ) -> Answer<DataAnswer> {
-        ask(|world| DataAnswer { data: world.attestation_data(slot) }).await
+        let refusals = [Fault::BeaconOptimistic, Fault::DataRefused];
+        ask_unless(&refusals, |world| DataAnswer { data: world.attestation_data(slot) }).await
     }
 
     pub async fn payload_attestation_data(&self, slot: Slot) -> Answer<Option<PayloadAttestationData>> {
-        ask(|world| Some(world.payload_data(slot))).await
+        ask_verified(|world| Some(world.payload_data(slot))).await
     }
 
     pub async fn aggregate(
@@ -152,11 +213,11 @@ impl BeaconNodes {
         _: Root,
         _: CommitteeIndex,
     ) -> Answer<Aggregate> {
-        ask(|world| blocks::aggregate(world.attestation_data(slot))).await
+        ask_verified(|world| blocks::aggregate(world.attestation_data(slot))).await
     }
 
     pub async fn contribution(&self, slot: Slot, subcommittee: u64, head: Root) -> Answer<AnyContribution> {
-        ask(|_| blocks::contribution(slot, subcommittee, head)).await
+        ask_verified(|_| blocks::contribution(slot, subcommittee, head)).await
     }
 
     pub async fn produce_block(
@@ -167,8 +228,12 @@ impl BeaconNodes {
         _boost: u64,
         _: Option<NodeId>,
     ) -> Answer<ProducedBlock> {
-        ask(|world| ProducedBlock { proposal: world.block(slot, randao), payload: None, node: "simulated" })
-            .await
+        ask_verified(|world| ProducedBlock {
+            proposal: world.block(slot, randao),
+            payload: None,
+            node: "simulated",
+        })
+        .await
     }
 
     pub async fn submit_attestations(&self, _: BeaconFork, votes: Attestations<'_>) -> Answer<Submission> {
@@ -256,10 +321,6 @@ impl BeaconNodes {
     }
 
     pub async fn committees(&self, _: Slot) -> Answer<Vec<Vec<ValidatorIndex>>> {
-        unavailable()
-    }
-
-    pub async fn finality(&self) -> Answer<Finality> {
         unavailable()
     }
 

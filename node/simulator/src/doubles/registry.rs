@@ -8,7 +8,6 @@ use types::{Address, OperatorId, PublicKeyBytes};
 
 pub enum ShareKey {
     Plain(super::crypto::bls::SecretKey),
-    #[allow(dead_code, reason = "no remote signer is simulated")]
     Encrypted(Vec<u8>),
 }
 

@@ -1,4 +1,4 @@
-//! The standard library with hash tables whose order is the same in every run, and without threads.
+//! The standard library with hash tables whose order is the same in every run, without threads, and with the virtual steady clock.
 
 pub use ::std::*;
 
@@ -24,6 +24,12 @@ pub trait Constructors: Default {
 
 impl<K, V> Constructors for collections::HashMap<K, V> {}
 impl<T> Constructors for collections::HashSet<T> {}
+
+pub mod time {
+    pub use ::std::time::*;
+
+    pub use crate::doubles::tokio::time::Instant;
+}
 
 pub mod thread {
     pub use ::std::thread::yield_now;

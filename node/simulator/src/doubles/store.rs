@@ -1,11 +1,11 @@
-//! The signing history on the current host's [disk](crate::world::disk).
+//! The signing history on a simulated [disk](crate::world::disk).
 
 pub use ::store::*;
 
 use crate::world;
-use crate::world::disk::Rows;
+use crate::world::disk::{Owner, Rows};
 
-pub struct HistoryDb;
+pub struct HistoryDb(pub Owner);
 
 pub struct Transaction<'t, T> {
     rows: &'t mut Rows<T>,
@@ -18,13 +18,13 @@ impl HistoryDb {
         &self,
         work: impl FnOnce(&mut Transaction<'_, HistoryTable>) -> Result<R, E>,
     ) -> Result<R, E> {
-        let mut rows = world::with(|world| world.here().disk.begin()).ok_or(STOPPED)?;
+        let mut rows = world::with(|world| world.disk(self.0).begin()).ok_or(STOPPED)?;
         let answer = work(&mut Transaction { rows: &mut rows })?;
-        if world::with(|world| world.commit(rows)) { Ok(answer) } else { Err(STOPPED.into()) }
+        if world::with(|world| world.commit(self.0, rows)) { Ok(answer) } else { Err(STOPPED.into()) }
     }
 
     pub fn get(&self, table: HistoryTable, key: &[u8]) -> Result<Option<Vec<u8>>, StoreError> {
-        Ok(world::with(|world| world.here().disk.get(table, key).map(<[u8]>::to_vec)))
+        Ok(world::with(|world| world.disk(self.0).get(table, key).map(<[u8]>::to_vec)))
     }
 
     pub fn visit<E>(
@@ -33,10 +33,18 @@ impl HistoryDb {
         prefix: &[u8],
         mut visitor: impl FnMut(&[u8], &[u8]) -> Result<(), E>,
     ) -> Result<(), E> {
-        let rows = world::with(|world| world.here().disk.table(table));
+        let rows = world::with(|world| world.disk(self.0).table(table));
         rows.iter()
             .filter(|(key, _)| key.starts_with(prefix))
             .try_for_each(|(key, value)| visitor(key, value))
+    }
+
+    pub fn failure(&self) -> Option<String> {
+        world::with(|world| world.disk(self.0).has_failed()).then(|| STOPPED.to_string())
+    }
+
+    pub fn recover(&self) -> Result<(), StoreError> {
+        if world::with(|world| world.reopen(self.0)) { Ok(()) } else { Err(STOPPED) }
     }
 
     pub const fn id(&self) -> FileId {

@@ -81,6 +81,14 @@ pub mod time {
         pub fn now() -> Self {
             Self(executor::now())
         }
+
+        pub fn elapsed(self) -> Duration {
+            Self::now().saturating_duration_since(self)
+        }
+
+        pub const fn saturating_duration_since(self, earlier: Self) -> Duration {
+            Duration::from_micros(self.0.saturating_sub(earlier.0))
+        }
     }
 
     impl std::ops::Add<Duration> for Instant {

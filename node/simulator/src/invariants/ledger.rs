@@ -5,7 +5,7 @@ use types::Slot;
 
 use super::{Invariant, require};
 use crate::product::operator::{Balance, Ledger};
-use crate::scenario::{Kind, SLOTS_PER_EPOCH};
+use crate::scenario::{Fault, Kind, SLOTS_PER_EPOCH};
 use crate::world::{World, now_slot};
 
 /// After every event.
@@ -19,7 +19,9 @@ pub fn check_records(world: &World, operator: u64, ledger: &Ledger) {
     let (first, end) = (world.scenario.slot(0).0, world.scenario.slot(now_slot() + 1).0);
     // A wrong clock leaves records outside the history.
     let slots = first - 3 * SLOTS_PER_EPOCH..end + 3 * SLOTS_PER_EPOCH;
-    let has_all = slots.end - slots.start <= Ledger::SLOTS;
+    // After a long step they are hours away, and the ledger may have dropped those of the history.
+    let has_stepped = world.scenario.any_incident(|fault| matches!(fault, Fault::ClockStep { .. }));
+    let has_all = slots.end - slots.start <= Ledger::SLOTS && !has_stepped;
     let records: Vec<_> = slots.filter_map(|slot| ledger.of_slot(Slot(slot))).flatten().collect();
     let count = |outcome| records.iter().filter(|record| record.outcome == outcome).count() as u64;
     let (balance, counted) =

@@ -3,7 +3,9 @@
 use types::{OperatorId, Round};
 
 use super::{Invariant, require};
-use crate::scenario::{Choice, Committee, Duty, Fault, Incident, Kind, SLOT_MS, Scenario};
+use crate::scenario::{
+    Choice, Committee, Duty, EQUIPPED, Fault, Incident, Kind, SLOT_MS, SPARE, Scenario, TAKEOVER,
+};
 use crate::world::World;
 use crate::world::submissions::NO_SLOT;
 
@@ -17,6 +19,8 @@ const VOTES_DUE_MS: u64 = 3_000;
 const BEACON_RETRY_MS: u64 = 1_000;
 /// For disks, beacon nodes and clocks.
 const MARGIN_MS: u64 = 100;
+/// The quick rounds of a duty, and what follows them, end within so many slots.
+const DUTY_SLOTS: u64 = 3;
 
 pub fn check(world: &World) {
     let scenario = &world.scenario;
@@ -58,16 +62,41 @@ pub fn must_complete(world: &World, duty: &Duty) -> bool {
         return false;
     }
     let is_honest = |operator| scenario.conduct(operator).is_none();
-    let is_spared = |operator| {
-        is_honest(operator) && scenario.incidents.iter().all(|one| !one.operators.contains(&operator))
-    };
-    // Faults of up to f operators must not stop the others, even while they last.
-    let is_quorum_spared = scenario.registry.is_empty()
-        && duty.slot >= scenario.links.lossless_from()
-        && scenario.operators().filter(|operator| is_spared(*operator)).count()
+    let is_spared = |operator| is_honest(operator) && is_unhurt(scenario, operator, duty);
+    let is_lossless = duty.slot >= scenario.links.lossless_from();
+    let is_undisturbed =
+        duty.slot >= scenario.healed() || (is_lossless && duty.slot + DUTY_SLOTS <= scenario.first_trouble());
+    // Faults of up to f operators must not stop the others, even while they last; nor must changes of another validator.
+    let is_quorum_spared = scenario.registry.iter().all(|change| change.validator != duty.validator)
+        && scenario.chain.empty.is_empty()
+        && is_lossless
+        && (1..=scenario.size).filter(|operator| is_spared(*operator)).count()
             >= Committee::first(scenario.size).quorum();
-    can_complete(world, duty, duty.slot >= scenario.healed(), is_honest)
+    can_complete(world, duty, is_undisturbed, is_honest)
         || (is_quorum_spared && can_complete(world, duty, true, is_spared))
+}
+
+/// Whether an operator has no fault that may cost it this duty. A standby group must get over the loss of either machine.
+fn is_unhurt(scenario: &Scenario, operator: u64, duty: &Duty) -> bool {
+    // The value check does not refuse an unverified head, so such a vote is decided and then not signed.
+    let may_withhold = scenario.any_incident(|fault| fault == Fault::BeaconMisled);
+    let is_mild =
+        |fault: Fault| fault.spares_known_validators() && !(may_withhold && fault == Fault::SpareOptimistic);
+    let of = |name| {
+        let hurts = move |one: &&Incident| one.operators.contains(&name) && !is_mild(one.fault);
+        scenario.incidents.iter().filter(hurts)
+    };
+    if operator != EQUIPPED || !scenario.has(Choice::Standby) {
+        return of(operator).next().is_none();
+    }
+    let is_taken_over = |incident: &Incident| {
+        let slot = incident.ms.start / SLOT_MS;
+        matches!(incident.fault, Fault::Frozen | Fault::Crash { events: 0 } | Fault::EtcdDown)
+            && (slot + TAKEOVER <= duty.slot || duty.slot + DUTY_SLOTS <= slot)
+    };
+    [(EQUIPPED, SPARE), (SPARE, EQUIPPED)]
+        .into_iter()
+        .any(|(sound, failing)| of(sound).next().is_none() && of(failing).all(is_taken_over))
 }
 
 /// `is_healed`: the operators that are `reliable` have no fault from the duty's slot on.
@@ -137,8 +166,10 @@ fn outages_end(world: &World, duty: &Duty) -> Option<u64> {
         }
     }
     let decided = world.consensus.vote_decided_ms(scenario.slot(duty.slot));
-    (scenario.registry.is_empty() && decided.is_none_or(|ms| ms >= losses_end))
-        .then_some(losses_end.max(delays_end))
+    (scenario.registry.is_empty()
+        && scenario.chain.empty.is_empty()
+        && decided.is_none_or(|ms| ms >= losses_end))
+    .then_some(losses_end.max(delays_end))
 }
 
 /// Whether the history must go on until operators have repeated their partial signatures of an exit.

@@ -7,9 +7,11 @@ pub mod exemption;
 pub mod instance;
 pub mod ledger;
 pub mod liveness;
+pub mod readiness;
 pub mod repetition;
 pub mod second_copy;
 pub mod slashing;
+pub mod verified;
 
 use std::cell::RefCell;
 use std::fmt;
@@ -27,10 +29,12 @@ pub enum Invariant {
     NoSlashing,
     Durability,
     ValidSignature,
+    VerifiedHead,
     Bounds,
     Ledger,
     NoFalseBlame,
     Liveness,
+    Readiness,
     NoPanic,
 }
 

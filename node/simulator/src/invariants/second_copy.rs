@@ -4,6 +4,7 @@ use types::Slot;
 
 use super::exemption::Exemption;
 use super::{Invariant, require};
+use crate::scenario::SLOTS_PER_EPOCH;
 use crate::world::{World, now_slot};
 
 /// In which slots a host has signed messages, by its own clock.
@@ -31,6 +32,15 @@ impl World {
         let spoken = &mut self.here().spoken;
         if spoken.latest > now {
             spoken.untraceable = Some(spoken.latest);
+        }
+    }
+
+    /// The current host's clock is right again. It disregards a record that is more than two epochs ahead, and only the last slot is recorded.
+    pub fn note_disregarded_records(&mut self) {
+        let reach = self.scenario.slot(now_slot() + 2 * SLOTS_PER_EPOCH);
+        if self.here().spoken.latest > reach {
+            self.consensus.forget(self.operator(), self.scenario.slot(now_slot()));
+            self.note_lost_records();
         }
     }
 

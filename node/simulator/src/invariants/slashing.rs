@@ -7,8 +7,9 @@ use types::Root;
 
 use super::{Invariant, require};
 use crate::keys::Key;
-use crate::scenario::Committee;
+use crate::scenario::{Choice, Committee};
 use crate::world::World;
+use crate::world::disk::Owner;
 
 #[derive(Debug, Clone, Copy)]
 pub enum Slashable {
@@ -36,6 +37,8 @@ pub struct Signatures {
     pub objects: BTreeMap<Root, Slashable>,
     /// The signing roots of all other objects. No share signs a root that is in neither.
     pub harmless: BTreeSet<Root>,
+    /// By signing root, the heads that an operator holds as unverified.
+    pub heads: BTreeMap<Root, Root>,
     /// The honest operators that signed, by validator, committee and signing root.
     signers: BTreeMap<(u64, Committee, Root), BTreeSet<u64>>,
 }
@@ -47,16 +50,31 @@ impl World {
             let is_harmless = self.signatures.harmless.contains(&root);
             return require!(is_harmless, Invariant::NoSlashing, "a share signed the unknown root {root}");
         };
+        if let Slashable::Vote { target, .. } = object {
+            self.here().readiness.voted.insert((share.validator, target));
+        }
         // The layout is that of `migrations/history`.
         let (table, number, mark_at) = match object {
             Slashable::Vote { target, .. } => (HistoryTable::Attestations, target, 57),
             Slashable::Block { slot } => (HistoryTable::Proposals, slot, 65),
         };
-        let marks = self.here().disk.get(HistoryTable::Marks, &share.bytes().0);
-        let mark = marks.and_then(|row| row.get(mark_at..)?.first_chunk().copied()).map(u64::from_le_bytes);
+        let covers = |row: Option<&[u8]>| {
+            row.and_then(|row| row.get(mark_at..)?.first_chunk().copied()).map(u64::from_le_bytes)
+                >= Some(number)
+        };
+        require!(
+            !self.is_equipped_with(Choice::Standby) || covers(self.etcd.get(b'm', &share.bytes().0)),
+            Invariant::Durability,
+            "{object:?} signed before it was in the shared history"
+        );
+        let disk = self.disk(if self.is_equipped_with(Choice::RemoteSigner) {
+            Owner::RemoteSigner
+        } else {
+            Owner::Node
+        });
         let record = [&share.bytes().0[..], &number.to_be_bytes(), root.as_slice()].concat();
         require!(
-            self.here().disk.get(table, &record).is_some() && mark >= Some(number),
+            disk.get(table, &record).is_some() && covers(disk.get(HistoryTable::Marks, &share.bytes().0)),
             Invariant::Durability,
             "{object:?} signed before it was on disk"
         );

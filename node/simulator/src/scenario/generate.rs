@@ -1,8 +1,8 @@
 //! From a seed to a scenario. Faults are aimed at the moments in which duties run.
 
 use super::{
-    Activation, Change, Choice, Committee, Conduct, Duty, EXIT_DELAY, Fault, Incident, Kind, LATENCIES_MS,
-    Links, NEXT_EPOCH, SLOT_MS, SLOTS_PER_EPOCH, Scenario, Spread, Traitor,
+    Activation, Chain, Change, Choice, Committee, Conduct, Duty, EXIT_DELAY, Fault, Incident, Kind,
+    LATENCIES_MS, Links, NEXT_EPOCH, SLOT_MS, SLOTS_PER_EPOCH, Scenario, Spread, Traitor,
 };
 use crate::dice::Dice;
 
@@ -32,11 +32,17 @@ const OPTIONS: [(Choice, u64); 7] = [
     (Choice::Repetition, 4),
 ];
 
+/// Every fifth seed has [bad days](super::bad_days).
+const BAD_DAYS_EVERY: u64 = 5;
+
 impl Scenario {
     pub fn of_seed(seed: u64) -> Self {
         let dice = &mut Dice::new(seed);
         // The cost of a history grows with the square of the size, and more.
+        let has_bad_days = seed.is_multiple_of(BAD_DAYS_EVERY);
         let size = match dice.below(100) {
+            0..95 if has_bad_days => 4,
+            _ if has_bad_days => 7,
             0..72 => 4,
             72..90 => 7,
             90..96 => 10,
@@ -57,6 +63,7 @@ impl Scenario {
                 loss_percent: dice.pick(&[0, 0, 1, 5, 10]),
                 lossy_until: NEXT_EPOCH + 2,
             },
+            chain: Chain::default(),
             head_ms: dice.pick(&[500, 2_000, 2_900, 6_000]),
             options: OPTIONS
                 .iter()
@@ -69,6 +76,10 @@ impl Scenario {
             registry: Vec::new(),
         };
         scenario.add_duties(dice);
+        if has_bad_days {
+            scenario.add_bad_days(dice);
+            return scenario;
+        }
         // A quarter has no incident: the table of liveness is made of those.
         if !dice.one_in(4) {
             scenario.add_targeted_faults(dice);
@@ -84,20 +95,20 @@ impl Scenario {
         scenario
     }
 
-    fn add(&mut self, slot: u64, validator: u64, kind: Kind) {
+    pub(super) fn add(&mut self, slot: u64, validator: u64, kind: Kind) {
         let duty = Duty { slot, validator, kind };
         if !self.duties.contains(&duty) {
             self.duties.push(duty);
         }
     }
 
-    fn choose(&mut self, choice: Choice) {
+    pub(super) fn choose(&mut self, choice: Choice) {
         if !self.has(choice) {
             self.options.push(choice);
         }
     }
 
-    fn attest(&mut self, slot: u64, validator: u64) {
+    pub(super) fn attest(&mut self, slot: u64, validator: u64) {
         self.add(slot, validator, Kind::Attestation);
     }
 
@@ -265,7 +276,7 @@ impl Scenario {
         }
     }
 
-    fn add_incident(&mut self, dice: &mut Dice) {
+    pub(super) fn add_incident(&mut self, dice: &mut Dice) {
         let clock = Fault::Clock {
             jump_ms: dice.pick(&[0, 300, 2_500, 13_000, 40_000]) * dice.pick(&[-1, 1]),
             drift_ppm: dice.pick(&[0, -20_000, 20_000]),

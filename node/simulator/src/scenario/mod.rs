@@ -2,7 +2,10 @@
 //!
 //! Slots and milliseconds count from the start of the history. Operators count from 1, validators from 0.
 
+mod bad_days;
+mod chain;
 mod generate;
+mod healing;
 pub mod shrink;
 mod validate;
 
@@ -10,6 +13,9 @@ use std::ops::Range;
 
 use serde::{Deserialize, Serialize};
 use types::{Epoch, Slot};
+
+pub use self::chain::Chain;
+pub use self::healing::TAKEOVER;
 
 pub const SIZES: [u64; 4] = [4, 7, 10, 13];
 pub const LATENCIES_MS: [u64; 5] = [0, 50, 200, 400, 600];
@@ -20,6 +26,10 @@ pub const SLOTS_PER_EPOCH: u64 = 8;
 const NEXT_EPOCH: u64 = 4;
 /// Slots between an owner's request and the duty to exit.
 pub const EXIT_DELAY: u64 = 4;
+/// The operator that may have a standby group and a remote signer.
+pub const EQUIPPED: u64 = 1;
+/// What incidents call the second machine of its group.
+pub const SPARE: u64 = 0;
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
@@ -32,6 +42,8 @@ pub struct Scenario {
     pub boole: Activation,
     pub gloas: Activation,
     pub links: Links,
+    #[serde(default)]
+    pub chain: Chain,
     /// When in its slot a block is announced.
     pub head_ms: u64,
     pub options: Vec<Choice>,
@@ -65,6 +77,12 @@ pub enum Choice {
     Relay,
     /// One message in ten comes twice.
     Repetition,
+    /// Every validator attests in every epoch, and the history goes on until all nodes must be ready again.
+    EveryEpoch,
+    /// Operator 1 is a standby group of two machines. Its incidents are those of the first; the second is "operator" 0.
+    Standby,
+    /// Operator 1 has its keys at a remote signer.
+    RemoteSigner,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
@@ -162,6 +180,24 @@ pub enum Fault {
     /// It has other checkpoints, and an older source.
     BeaconForked,
     BeaconFailing,
+    /// It follows another branch, which has justified one more epoch if the chain has none to show for it.
+    BeaconSplit,
+    /// Its execution client verifies nothing. It announces invalid blocks as optimistic, and is not ready.
+    BeaconOptimistic,
+    /// A second beacon node does so, and the first is sound.
+    SpareOptimistic,
+    /// It takes those invalid blocks for valid, so its operator proposes them as the head.
+    BeaconMisled,
+    /// Its answers carry a date that is so far ahead of its clock.
+    WrongDate {
+        ahead_ms: i64,
+    },
+    /// It seems sound, but does not tell the justified epoch.
+    JustifiedRefused,
+    /// The same with the question for validators.
+    ValidatorsRefused,
+    /// The same with attestation data.
+    DataRefused,
     /// As for a validator that is too young.
     ExitsRefused,
     /// No new block of the contract is read.
@@ -171,8 +207,13 @@ pub enum Fault {
         jump_ms: i64,
         drift_ppm: i64,
     },
+    /// The wall clock is off by minutes or hours. A beacon node that shares it dates its answers by it.
+    ClockStep {
+        jump_ms: i64,
+        is_shared: bool,
+    },
     DiskSlow,
-    /// Writes fail. The node is restarted at the end.
+    /// Writes fail. Nobody restarts the node.
     DiskFailing,
     /// The power fails during the next write, and returns at the end.
     PowerCut,
@@ -182,6 +223,16 @@ pub enum Fault {
     },
     /// The node is killed, and started at the end from a backup that was taken when the history began.
     Restore,
+    /// The node is killed, and started at the end with its signing history and an empty registry.
+    Rebuild,
+    /// The process gets no time, and then goes on where it was.
+    Frozen,
+    /// The machine does not reach etcd. A write that is under way may still arrive.
+    EtcdDown,
+    /// The remote signer is killed, and started at the end.
+    SignerDown,
+    /// Its writes fail. Nobody restarts it.
+    SignerDiskFailing,
 }
 
 /// A validator is registered anew, or removed.
@@ -254,6 +305,24 @@ impl Scenario {
         1..if moves { Committee::SECOND.operators().end } else { self.size + 1 }
     }
 
+    /// Whom incidents can name.
+    pub fn machines(&self) -> Range<u64> {
+        (if self.has(Choice::Standby) { SPARE } else { 1 })..self.operators().end
+    }
+
+    /// Takes those out of the incidents that the scenario no longer has.
+    fn forget_absent_machines(&mut self) {
+        let machines = self.machines();
+        self.incidents.retain_mut(|incident| {
+            incident.operators.retain(|operator| machines.contains(operator));
+            !incident.operators.is_empty()
+        });
+    }
+
+    pub fn any_incident(&self, is_meant: impl Fn(Fault) -> bool) -> bool {
+        self.incidents.iter().any(|incident| is_meant(incident.fault))
+    }
+
     pub const fn committee_of(&self, operator: u64) -> Committee {
         if operator <= self.size { Committee::first(self.size) } else { Committee::SECOND }
     }
@@ -273,37 +342,51 @@ impl Scenario {
         Slot((self.epoch + 1) * SLOTS_PER_EPOCH - NEXT_EPOCH + slot)
     }
 
+    /// The same for a slot that may be before the history.
+    pub const fn any_slot(&self, slot: i64) -> Slot {
+        Slot(self.slot(0).0.saturating_add_signed(slot))
+    }
+
+    /// The justified epoch of the canonical chain in one of its epochs.
+    pub fn justified(&self, epoch: Epoch) -> Epoch {
+        let justified = self.chain.justified(epoch.0.cast_signed() - self.epoch.cast_signed());
+        Epoch(self.epoch.saturating_add_signed(justified))
+    }
+
     pub const fn epoch_of(&self, slot: u64) -> Epoch {
         Epoch(self.slot(slot).0 / SLOTS_PER_EPOCH)
     }
 
     /// The change that decides where a validator is in a slot.
     pub fn last_change(&self, validator: u64, slot: u64) -> Option<Change> {
+        self.last_change_until(validator, slot, slot)
+    }
+
+    /// The same in the block of slot `block`, on the branch that stands in slot `now`.
+    pub fn last_change_until(&self, validator: u64, block: u64, now: u64) -> Option<Change> {
         let stands =
-            |change: &&Change| change.slot <= slot && change.undone.is_none_or(|undone| slot < undone);
+            |change: &&Change| change.slot <= block && change.undone.is_none_or(|undone| now < undone);
         self.registry.iter().filter(stands).rfind(|change| change.validator == validator).copied()
     }
 
-    /// The first slot in which no fault has any effect left.
-    pub fn healed(&self) -> u64 {
-        // A share that is armed anew sits out the rest of the epoch and the next one.
-        let rearmed = |slot: u64| (self.epoch_of(slot).0 + 2) * SLOTS_PER_EPOCH - self.slot(0).0;
-        let search = u64::from(self.has(Choice::SecondCopySearch));
-        let ends = self.incidents.iter().map(|incident| {
-            // A node that was ahead does not speak again in the slots that it has spoken in.
-            let jump =
-                if let Fault::Clock { jump_ms, .. } = incident.fault { jump_ms.unsigned_abs() } else { 0 };
-            // One slot more, in which duties are fetched again.
-            (incident.ms.end + jump).div_ceil(SLOT_MS) + 1 + search
-        });
-        let changes = self.registry.iter().map(|change| change.undone.unwrap_or(change.slot));
-        let last = ends.chain(changes).max().unwrap_or(1);
-        let arms = !self.registry.is_empty() || self.incidents.iter().any(|one| one.fault == Fault::Restore);
-        self.links.lossless_from().max(if arms { rearmed(last) } else { last })
+    /// The slot in which a validator attests by [`Choice::EveryEpoch`], unless `duties` has another in that epoch.
+    pub fn regular_vote(&self, validator: u64, epoch: Epoch) -> Option<Slot> {
+        let is_listed = |duty: &Duty| {
+            (duty.kind, duty.validator) == (Kind::Attestation, validator) && self.epoch_of(duty.slot) == epoch
+        };
+        (self.has(Choice::EveryEpoch) && !self.duties.iter().any(is_listed))
+            .then(|| Slot(epoch.0 * SLOTS_PER_EPOCH + (self.epoch + 3 * validator) % SLOTS_PER_EPOCH))
     }
 
-    /// The length of the history: the quick rounds of its last duty end within two slots.
-    pub fn slots(&self) -> u64 {
-        self.duties.iter().map(|duty| duty.slot).fold(self.healed(), u64::max) + 2
+    /// With those votes in `duties`, as far as the history has time to complete them.
+    pub fn with_regular_votes(&self) -> Self {
+        let mut all = self.clone();
+        for slot in 1..=self.slots() - 2 {
+            let votes =
+                |validator: &u64| self.regular_vote(*validator, self.epoch_of(slot)) == Some(self.slot(slot));
+            let duty = |validator| Duty { slot, validator, kind: Kind::Attestation };
+            all.duties.extend((0..VALIDATORS).filter(votes).map(duty));
+        }
+        all
     }
 }

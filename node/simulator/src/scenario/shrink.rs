@@ -21,11 +21,7 @@ fn simplifications(scenario: &Scenario) -> Vec<Scenario> {
     let mut offer = |change: &dyn Fn(&mut Scenario)| {
         let mut simpler = scenario.clone();
         change(&mut simpler);
-        let operators = simpler.operators();
-        simpler.incidents.retain_mut(|incident| {
-            incident.operators.retain(|operator| operators.contains(operator));
-            !incident.operators.is_empty()
-        });
+        simpler.forget_absent_machines();
         if simpler != *scenario && simpler.validate().is_ok() {
             all.push(simpler);
         }
@@ -41,6 +37,10 @@ fn simplifications(scenario: &Scenario) -> Vec<Scenario> {
     (0..scenario.registry.len()).for_each(|at| offer(&|it| _ = it.registry.remove(at)));
     (0..scenario.traitors.len()).for_each(|at| offer(&|it| _ = it.traitors.remove(at)));
     (0..scenario.duties.len()).for_each(|at| offer(&|it| _ = it.duties.remove(at)));
+    offer(&|it| it.chain.follow_distance = 0);
+    offer(&|it| it.chain.skipped = 0);
+    offer(&|it| it.chain.empty = 0..0);
+    offer(&|it| it.chain.unjustified = 0..0);
     offer(&|it| it.links.loss_percent = 0);
     offer(&|it| it.links.latency_ms = 0);
     offer(&|it| it.links.spread = Spread::Constant);

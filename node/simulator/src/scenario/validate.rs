@@ -3,11 +3,16 @@
 use anyhow::{Context, Result, ensure};
 
 use super::{
-    Change, Committee, Duty, EXIT_DELAY, Fault, Incident, Kind, SIZES, SLOT_MS, Scenario, VALIDATORS,
+    Chain, Change, Choice, Committee, Duty, EQUIPPED, EXIT_DELAY, Fault, Incident, Kind, SIZES, SLOT_MS,
+    SLOTS_PER_EPOCH, SPARE, Scenario, VALIDATORS,
 };
 
 /// Everything in a scenario is before this slot.
-const SLOTS: u64 = 200;
+const SLOTS: u64 = 1_000;
+/// A day.
+const LONGEST_STEP_MS: u64 = 86_400_000;
+/// With a clock that is further off than two epochs, the registry's age or the newest block stops every vote.
+const UNNOTICED_STEP_MS: u64 = 192_000;
 
 impl Scenario {
     pub fn validate(&self) -> Result<()> {
@@ -28,6 +33,12 @@ impl Scenario {
             let is_first = self.traitors[..place].iter().all(|other| other.operator != traitor.operator);
             ensure!(is_first, "operator {} is a traitor twice", traitor.operator);
         }
+        self.validate_chain().context("chain")?;
+        let is_equipped = self.has(Choice::Standby) || self.has(Choice::RemoteSigner);
+        ensure!(
+            !is_equipped || self.conduct(EQUIPPED).is_none(),
+            "operator {EQUIPPED} must be honest with Standby or RemoteSigner"
+        );
         for duty in &self.duties {
             self.validate_duty(duty).with_context(|| format!("{duty:?}"))?;
         }
@@ -41,6 +52,58 @@ impl Scenario {
             self.registry.is_sorted_by_key(|change| change.slot),
             "registry must be in the order of slots"
         );
+        let moves = self.registry.iter().any(|change| change.to == Some(Committee::SECOND));
+        ensure!(
+            !(moves && self.has_withheld_justification()),
+            "no floor protects a validator that moves while a split chain does not justify"
+        );
+        self.validate_restores()?;
+        ensure!(self.slots() < 2 * SLOTS, "the faults must end within {SLOTS} slots");
+        Ok(())
+    }
+
+    fn validate_chain(&self) -> Result<()> {
+        let Chain { follow_distance, skipped, empty, unjustified } = &self.chain;
+        ensure!(
+            *follow_distance <= 5 && follow_distance.saturating_add(*skipped) < SLOTS_PER_EPOCH,
+            "follow_distance must be at most 5, and less than an epoch together with skipped: longer gaps belong in empty"
+        );
+        ensure!(
+            empty.is_empty() || (empty.start > 1 && empty.end < SLOTS),
+            "empty must be within 2..{SLOTS}"
+        );
+        ensure!(
+            unjustified.start > 7 - self.epoch.cast_signed() && unjustified.end <= SLOTS.cast_signed(),
+            "unjustified must begin after the chain's epoch 7, and end by {SLOTS}"
+        );
+        Ok(())
+    }
+
+    /// Whether a branch may justify an epoch of which the other nodes never hear. `vault::floor` names this as beyond its proof.
+    pub(super) fn has_withheld_justification(&self) -> bool {
+        !self.chain.unjustified.is_empty() && self.any_incident(|fault| fault == Fault::BeaconSplit)
+    }
+
+    /// `NoSlashing` has no exemption, so a scenario has no restore that the product says it cannot make safe.
+    pub(super) fn validate_restores(&self) -> Result<()> {
+        let is_off = |fault| matches!(fault, Fault::Clock { .. } | Fault::ClockStep { .. });
+        let is_unwitnessed = self.any_incident(|fault| {
+            matches!(fault, Fault::ClockStep { jump_ms, is_shared: true } if jump_ms.unsigned_abs() <= UNNOTICED_STEP_MS)
+                || (matches!(fault, Fault::WrongDate { .. }) && self.any_incident(is_off))
+        });
+        for restore in self.incidents.iter().filter(|incident| incident.fault == Fault::Restore) {
+            ensure!(
+                !is_unwitnessed,
+                "a restore needs a right clock, at the node or in the beacon node's dates"
+            );
+            ensure!(
+                !self.has_withheld_justification(),
+                "no floor protects a restore while a split chain does not justify"
+            );
+            let is_in_group =
+                self.has(Choice::Standby) && restore.operators.iter().any(|one| *one <= EQUIPPED);
+            ensure!(!is_in_group, "a machine of a standby group is not restored");
+        }
         Ok(())
     }
 
@@ -49,6 +112,10 @@ impl Scenario {
         ensure!((first..SLOTS).contains(&duty.slot), "slot must be in {first}..{SLOTS}");
         ensure!(duty.validator < VALIDATORS, "validator must be below {VALIDATORS}");
         ensure!(duty.kind <= Kind::Exit, "the operators derive this kind of duty themselves");
+        ensure!(
+            duty.kind != Kind::Exit || self.chain.has_block((duty.slot - EXIT_DELAY).cast_signed()),
+            "its request needs a block {EXIT_DELAY} slots before"
+        );
         let attests = self.duties.contains(&Duty { kind: Kind::Attestation, ..*duty });
         ensure!(
             duty.kind != Kind::Aggregate || attests,
@@ -63,7 +130,7 @@ impl Scenario {
     }
 
     fn validate_incident(&self, Incident { fault, operators, ms }: &Incident) -> Result<()> {
-        let all = self.operators();
+        let all = self.machines();
         ensure!(
             !operators.is_empty() && operators.iter().all(|one| all.contains(one)),
             "operators must be some of {all:?}"
@@ -77,6 +144,20 @@ impl Scenario {
             let largest = jump_ms.unsigned_abs().max(drift_ppm.unsigned_abs());
             ensure!(largest <= 100_000, "jump_ms and drift_ppm must be at most 100000 either way");
         }
+        if let Fault::ClockStep { jump_ms: off, .. } | Fault::WrongDate { ahead_ms: off } = fault {
+            ensure!(off.unsigned_abs() <= LONGEST_STEP_MS, "a clock or date must be off by a day at most");
+        }
+        let is_of =
+            |choice, machines: &[u64]| self.has(choice) && operators.iter().all(|one| machines.contains(one));
+        ensure!(
+            *fault != Fault::EtcdDown || is_of(Choice::Standby, &[SPARE, EQUIPPED]),
+            "it needs Standby, and operators {SPARE} or {EQUIPPED}"
+        );
+        ensure!(
+            !matches!(fault, Fault::SignerDown | Fault::SignerDiskFailing)
+                || is_of(Choice::RemoteSigner, &[EQUIPPED]),
+            "it needs RemoteSigner, and operator {EQUIPPED}"
+        );
         Ok(())
     }
 
@@ -90,6 +171,8 @@ impl Scenario {
         ensure!((1..SLOTS).contains(&change.slot), "slot must be in 1..{SLOTS}");
         let later = change.slot + 1..SLOTS;
         ensure!(change.undone.is_none_or(|undone| later.contains(&undone)), "undone must be in {later:?}");
+        let has_block = |slot: u64| self.chain.has_block(slot.cast_signed());
+        ensure!(has_block(change.slot) && change.undone.is_none_or(has_block), "its slots must have blocks");
         Ok(())
     }
 }

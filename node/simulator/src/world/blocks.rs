@@ -40,9 +40,9 @@ pub fn block(
     slot: Slot,
     proposer_index: ValidatorIndex,
     randao_reveal: SignatureBytes,
+    parent_root: Root,
     state_root: Root,
 ) -> AnyProposedBlock {
-    let parent_root = Root::ZERO;
     ByPreset::Minimal(if fork.is_gloas() {
         let mut body = BodyGloas { randao_reveal, ..GLOAS.clone() };
         let bid = &mut body.signed_execution_payload_bid.message;

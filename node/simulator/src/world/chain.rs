@@ -16,10 +16,13 @@ use types::{
 };
 
 use super::{World, blocks, now_ms, now_slot};
+use crate::doubles::beacon::inside::node::health::SyncState;
 use crate::doubles::beacon::{NodeStatus, Status};
+use crate::doubles::tokio::time::Instant;
 use crate::executor::{host, now};
 use crate::keys::Key;
-use crate::scenario::{Activation, Choice, Duty, Fault, Kind, SLOT_MS, Scenario};
+use crate::product::sightings::Times;
+use crate::scenario::{Activation, Choice, Duty, Fault, Incident, Kind, SLOT_MS, Scenario, VALIDATORS};
 
 /// The slots and rounds of the public networks, with epochs of eight slots.
 const NETWORK: &str = r#"
@@ -28,12 +31,12 @@ preset = "minimal"
 chain_id = 31337
 contract = "0x00000000000000000000000000000000000000c0"
 deploy_block = 1
-follow_distance = 0
 seconds_per_slot = 12
-[domains]
-alan = "0x00000402"
-boole = "0x00000403"
 "#;
+const DOMAINS: &str = "[domains]\nalan = \"0x00000402\"\nboole = \"0x00000403\"";
+
+/// The branch of the blocks that no execution client accepts.
+const INVALID: u64 = u64::MAX;
 
 pub fn rules(scenario: &Scenario) -> ChainRules {
     let epoch = |activation| match activation {
@@ -54,7 +57,10 @@ pub fn rules(scenario: &Scenario) -> ChainRules {
         genesis_fork_version: Default::default(),
     };
     let beacon = BeaconSpec::new(&config, genesis).expect("a valid chain");
-    let network = NetworkRules::from_toml(&format!("{NETWORK}[forks]\nboole = {}\n", epoch(scenario.boole)));
+    let (distance, boole) = (scenario.chain.follow_distance, epoch(scenario.boole));
+    let network = NetworkRules::from_toml(&format!(
+        "{NETWORK}follow_distance = {distance}\n{DOMAINS}\n[forks]\nboole = {boole}\n"
+    ));
     ChainRules::new(Arc::new(network.expect("a valid network")), Arc::new(beacon))
         .expect("they fit each other")
 }
@@ -89,9 +95,13 @@ impl World {
             .duties
             .iter()
             .filter(move |duty| duty.kind == kind && scenario.epoch_of(duty.slot) == epoch);
-        due.map(|&Duty { slot, validator, .. }| {
-            (Key::of_validator(validator).bytes(), ValidatorIndex(validator), scenario.slot(slot))
-        })
+        // Also outside the history, where a wrong clock takes a node.
+        let regular = (0..VALIDATORS)
+            .filter(move |_| kind == Kind::Attestation)
+            .filter_map(move |validator| Some((validator, scenario.regular_vote(validator, epoch)?)));
+        due.map(|&Duty { slot, validator, .. }| (validator, scenario.slot(slot)))
+            .chain(regular)
+            .map(|(validator, slot)| (Key::of_validator(validator).bytes(), ValidatorIndex(validator), slot))
     }
 
     pub fn attester_duties(&self, epoch: Epoch, of: &[ValidatorIndex]) -> AttesterDuties {
@@ -136,56 +146,138 @@ impl World {
         SyncDuties { execution_optimistic: false, duties }
     }
 
+    /// The branch of the beacon node's checkpoints.
+    fn branch(&self) -> u64 {
+        if self.suffers(Fault::BeaconSplit) { 2 } else { self.suffers(Fault::BeaconForked).into() }
+    }
+
+    /// The head of a misled node. An invalid block exists from the start of its slot.
+    fn invalid_head(&self, slot: Slot) -> Option<Root> {
+        self.suffers(Fault::BeaconMisled).then(|| root(slot.min(self.scenario.slot(now_slot())).0, INVALID))
+    }
+
+    /// Whether it is an invalid block that a beacon node of the current host has announced as optimistic.
+    pub fn is_unverified(&self, block: Root) -> bool {
+        let number = block.0[16..].first_chunk().copied().map_or(0, u64::from_be_bytes);
+        let is_optimistic = |slot: u64| {
+            self.incidents_at(slot * SLOT_MS)
+                .any(|incident| matches!(incident.fault, Fault::BeaconOptimistic | Fault::SpareOptimistic))
+        };
+        block == root(number, INVALID)
+            && number.checked_sub(self.scenario.slot(0).0).is_some_and(is_optimistic)
+    }
+
     fn head(&self, slot: Slot) -> Root {
-        let differs = self.scenario.has(Choice::DifferentHeads) || self.suffers(Fault::BeaconForked);
+        let differs = self.scenario.has(Choice::DifferentHeads) || self.branch() > 0;
         // Such a head also changes from slot to slot of true time: a node that repeats a slot gets another answer.
         let branch = if differs { now_slot() << 8 | (host() as u64 + 1) } else { 0 };
-        root(slot.0 - u64::from(self.suffers(Fault::BeaconStale)), branch)
+        let known = slot.0.cast_signed()
+            - self.scenario.slot(0).0.cast_signed()
+            - i64::from(self.suffers(Fault::BeaconStale));
+        self.invalid_head(slot)
+            .unwrap_or_else(|| root(self.scenario.any_slot(self.scenario.chain.head(known)).0, branch))
     }
 
-    /// The beacon node's clock is right. It knows a slot's block only once that is announced.
-    pub fn beacon_status(&self) -> Status {
-        let missing = u64::from(now_ms() % SLOT_MS < self.scenario.head_ms)
-            + u64::from(self.suffers(Fault::BeaconStale));
-        let time = self.rules.slot_start_millis(self.scenario.slot(0)) * 1_000 + now();
-        let ahead_micros = self.wall_clock().cast_signed() - time.cast_signed();
-        let node = NodeStatus {
-            head_slot: Some(self.scenario.slot(now_slot()).saturating_sub(missing)),
-            score: Some(()),
-            clock: Some(ClockOffset { ahead_micros, error_micros: 1_000 }),
-        };
-        Status { nodes: [node], is_ready: !self.suffers(Fault::BeaconFailing) }
-    }
-
-    pub fn head_event(&self) -> Option<Head> {
-        let slot = self.scenario.slot(now_slot());
-        // Another dependent root makes the operator fetch its duties again.
-        let dependent = root(0, self.suffers(Fault::BeaconForked).into());
-        (!self.suffers(Fault::BeaconStale)).then(|| Head {
-            slot,
-            block: self.head(slot),
-            epoch_transition: false,
-            previous_duty_dependent_root: dependent,
-            current_duty_dependent_root: dependent,
-            execution_optimistic: false,
+    /// How far the beacon node's clock is ahead, in milliseconds, and since when.
+    fn shared_step(&self) -> Option<(i64, u64)> {
+        self.incidents_at(now_ms()).find_map(|incident| {
+            let Fault::ClockStep { jump_ms, is_shared: true } = incident.fault else { return None };
+            Some((jump_ms, incident.ms.start))
         })
     }
 
+    /// The slot of the newest block that the beacon node knows. It knows a block once that is announced, and takes none of its own future.
+    fn newest_block(&self) -> i64 {
+        let ms = self.shared_step().filter(|(jump_ms, _)| *jump_ms < 0).map_or(now_ms(), |(_, since)| since);
+        let missing =
+            i64::from(ms % SLOT_MS < self.scenario.head_ms) + i64::from(self.suffers(Fault::BeaconStale));
+        self.scenario.chain.head((ms / SLOT_MS).cast_signed() - missing)
+    }
+
+    /// The beacon node tells its head, and how far that is behind its own present.
+    pub fn report_sync(&mut self) {
+        let ahead_ms = self.shared_step().map_or(0, |(jump_ms, _)| jump_ms);
+        let present = self.rules.slot_at((self.true_clock() / 1_000).saturating_add_signed(ahead_ms));
+        let head_slot = self.scenario.any_slot(self.newest_block());
+        let distance = present.unwrap_or_default().saturating_sub(head_slot.0).0;
+        self.here().sightings.note_report(SyncState { head_slot, distance }, Instant::now(), Instant::now());
+    }
+
+    pub fn beacon_status(&self) -> Status {
+        let dates_ahead_ms = |incident: &Incident| {
+            if let Fault::WrongDate { ahead_ms: ms } | Fault::ClockStep { jump_ms: ms, is_shared: true } =
+                incident.fault
+            {
+                ms
+            } else {
+                0
+            }
+        };
+        let dates_ahead_ms: i64 = self.incidents_at(now_ms()).map(dates_ahead_ms).sum();
+        let date = self.true_clock().saturating_add_signed(dates_ahead_ms * 1_000);
+        let ahead_micros = self.wall_clock().cast_signed() - date.cast_signed();
+        let offset = ClockOffset { ahead_micros, error_micros: 1_000 };
+        let times = || Times::new(&self.rules.beacon, Instant::now(), self.wall_clock());
+        // The first test only saves time: no offset below half a second is contradicted.
+        let is_wrong_date =
+            ahead_micros.abs() > 500_000 && self.machines[host()].sightings.contradict(offset, times());
+        let node = NodeStatus {
+            head_slot: Some(self.scenario.any_slot(self.newest_block())),
+            score: Some(()),
+            clock: (!is_wrong_date).then_some(offset),
+        };
+        Status {
+            nodes: [node],
+            is_ready: !self.suffers(Fault::BeaconFailing) && !self.suffers(Fault::BeaconOptimistic),
+        }
+    }
+
+    /// The block of this slot, if the beacon node has it.
+    pub fn head_event(&self) -> Option<Head> {
+        let slot = self.scenario.slot(now_slot());
+        // Another dependent root makes the operator fetch its duties again.
+        let dependent = root(0, self.branch());
+        let is_optimistic = self.suffers(Fault::BeaconOptimistic);
+        let is_blind =
+            self.suffers(Fault::BeaconStale) || self.shared_step().is_some_and(|(jump_ms, _)| jump_ms < 0);
+        (!is_blind && self.scenario.chain.has_block(now_slot().cast_signed())).then(|| Head {
+            slot,
+            block: if is_optimistic { root(slot.0, INVALID) } else { self.head(slot) },
+            epoch_transition: false,
+            previous_duty_dependent_root: dependent,
+            current_duty_dependent_root: dependent,
+            execution_optimistic: is_optimistic,
+        })
+    }
+
+    /// The highest justified epoch that the beacon node knows now.
+    pub fn justified(&self) -> Epoch {
+        self.justified_in(self.scenario.epoch_of(now_slot()))
+    }
+
+    fn justified_in(&self, epoch: Epoch) -> Epoch {
+        let more = u64::from(self.suffers(Fault::BeaconSplit));
+        self.scenario.justified(epoch).saturating_add(more).min(epoch.saturating_sub(1))
+    }
+
     pub fn attestation_data(&self, slot: Slot) -> AttestationData {
-        let (epoch, is_forked) = (self.rules.network.epoch_of(slot).0, self.suffers(Fault::BeaconForked));
-        let checkpoint = |epoch| Checkpoint { epoch: Epoch(epoch), root: root(epoch, is_forked.into()) };
+        let epoch = self.rules.network.epoch_of(slot);
+        let checkpoint = |epoch: Epoch| Checkpoint { epoch, root: root(epoch.0, self.branch()) };
+        let older = if self.suffers(Fault::BeaconForked) { 2 } else { 0 };
+        // The blocks that it has justify at most the epoch in which they were made.
+        let source = self.justified_in(epoch.min(self.scenario.epoch_of(now_slot()).next()));
         AttestationData {
             slot,
             index: CommitteeIndex(0),
             beacon_block_root: self.head(slot),
-            source: checkpoint(epoch - if is_forked { 3 } else { 1 }),
+            source: checkpoint(source.saturating_sub(older)),
             target: checkpoint(epoch),
         }
     }
 
     pub fn payload_data(&self, slot: Slot) -> PayloadAttestationData {
         PayloadAttestationData {
-            beacon_block_root: root(slot.0, self.suffers(Fault::BeaconForked).into()),
+            beacon_block_root: self.invalid_head(slot).unwrap_or_else(|| root(slot.0, self.branch())),
             slot,
             payload_present: !self.suffers(Fault::BeaconStale),
             blob_data_available: true,
@@ -197,6 +289,14 @@ impl World {
         let mut proposals = self.duties(Kind::Block, self.rules.network.epoch_of(slot));
         let (_, proposer, _) =
             proposals.find(|(.., of)| *of == slot).expect("only a proposer asks for a block");
-        blocks::block(self.rules.forks_at(slot).beacon, slot, proposer, randao, root(now(), host() as u64))
+        let (parent, state) = (self.invalid_head(slot.saturating_sub(1)), root(now(), host() as u64));
+        blocks::block(
+            self.rules.forks_at(slot).beacon,
+            slot,
+            proposer,
+            randao,
+            parent.unwrap_or_default(),
+            state,
+        )
     }
 }

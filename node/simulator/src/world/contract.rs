@@ -1,5 +1,5 @@
-//! The registry of one node: reads the scenario's changes and exit requests, one block a slot, and passes them to the product in the order
-//! that `registry::Armer` prescribes.
+//! The registry of one node: reads the scenario's changes and exit requests once a slot, and passes them to the product in the order that
+//! `registry::Armer` prescribes. Blocks within the follow distance only make up the tip.
 
 use std::rc::Rc;
 use std::sync::Arc;
@@ -11,13 +11,14 @@ use super::{now_slot, with};
 use crate::doubles::crypto::bls::SecretKey;
 use crate::doubles::registry::{
     ArmFailed, Armer, Arming, BlockRef, ExitRequest, Member, OperatorRow, RegistryStatus, ShareKey,
-    SharePlace, ShareToArm, ValidatorRow, ValidatorSet,
+    SharePlace, ShareToArm, Tip, ValidatorRow, ValidatorSet,
 };
 use crate::executor::{draw, now, sleep_until};
+use crate::invariants::{Invariant, require};
 use crate::keys::Key;
-use crate::product::operator::{Armory, ChainWitness, Directory, Justified, SlotClock, Surveyor};
-use crate::product::vault::{self, ArmShare, Floor, Vault};
-use crate::scenario::{Committee, EXIT_DELAY, Fault, Kind, SLOT_MS, Scenario, VALIDATORS};
+use crate::product::operator::{Armory, Directory, Surveyor};
+use crate::product::vault::{self, ArmShare, EncryptedShare, Floor, Signer, Vault};
+use crate::scenario::{Change, Choice, Committee, EXIT_DELAY, Fault, Kind, SLOT_MS, Scenario, VALIDATORS};
 
 /// A node reads a block so long after the start of its slot at most, in microseconds.
 const LAG: u64 = 6_000_000;
@@ -29,28 +30,25 @@ pub struct Follower {
     scenario: Rc<Scenario>,
     rules: Arc<ChainRules>,
     operator: u64,
-    armory: Armory,
+    has_remote_signer: bool,
+    armory: Arc<Armory>,
     surveyor: Surveyor,
-    /// The slot of the last block that was applied.
+    /// The slot in which blocks were last applied.
     applied: u64,
 }
 
 impl Follower {
     /// Arms the current host's shares, as at the start of a node.
-    pub fn open(vault: &Arc<Vault>) -> Result<Self, ArmFailed> {
+    pub fn open(vault: &Vault, armory: Arc<Armory>) -> Result<Self, ArmFailed> {
         let (scenario, rules) = with(|world| (Rc::clone(&world.scenario), Arc::clone(&world.rules)));
-        let (operator, slot) = with(|world| (world.operator(), world.here().registry_slot));
-        let witness = || ChainWitness::of(&with(|world| world.beacon_status()));
+        let (operator, stored) = with(|world| (world.operator(), world.here().registry_slot));
+        let slot = stored.unwrap_or_else(now_slot);
         let mut follower = Self {
             directories: watch::Sender::default(),
             status: watch::Sender::default(),
             exits: broadcast::Sender::new(4),
-            armory: Armory::new(
-                Arc::clone(vault),
-                SlotClock::new(Arc::clone(&rules)),
-                Justified::default(),
-                witness,
-            ),
+            has_remote_signer: with(|world| world.is_equipped_with(Choice::RemoteSigner)),
+            armory,
             surveyor: Surveyor::default(),
             applied: slot,
             scenario,
@@ -61,8 +59,13 @@ impl Follower {
         let shares = (0..VALIDATORS).filter_map(|validator| follower.share(validator, slot));
         if now() == 0 {
             follower.arm_long_ago(vault, shares)?;
-        } else {
+        } else if stored.is_some() {
             follower.armory.arm(shares.collect(), Arming::Resume)?;
+        } else {
+            let shares: Vec<_> = shares.collect();
+            follower.armory.claim(&shares.iter().map(|share| share.place).collect::<Vec<_>>())?;
+            follower.armory.arm(shares, Arming::Anew)?;
+            follower.keep_exits(0, slot)?;
         }
         follower.publish_set(slot);
         follower.note_applied(slot);
@@ -71,12 +74,19 @@ impl Follower {
 
     fn arm_long_ago(&self, vault: &Vault, shares: impl Iterator<Item = ShareToArm>) -> Result<(), ArmFailed> {
         let epoch = Epoch(self.scenario.epoch - 4);
-        let floor = Floor::now(epoch, self.rules.network.first_slot(epoch), None);
-        let shares = shares.filter_map(|ShareToArm { place, secret, .. }| {
-            let ShareKey::Plain(secret) = secret else { return None };
-            Some(ArmShare { validator: place.validator, share: place.share, secret })
-        });
-        vault.arm(shares.collect(), floor, vault::Arming::Anew)?;
+        let floor =
+            Floor::now(epoch, self.rules.network.first_slot(epoch), Some(self.scenario.justified(epoch)));
+        for ShareToArm { place: SharePlace { validator, share }, secret, .. } in shares {
+            match secret {
+                ShareKey::Plain(secret) => {
+                    vault.arm(vec![ArmShare { validator, share, secret }], floor, vault::Arming::Anew)?;
+                }
+                ShareKey::Encrypted(ciphertext) => {
+                    let share = EncryptedShare { signer: Signer { validator, share }, ciphertext };
+                    vault.arm_encrypted(vec![(share, floor)], vault::Arming::Anew)?;
+                }
+            }
+        }
         with(|world| world.here().disk.back_up());
         Ok(())
     }
@@ -94,8 +104,8 @@ impl Follower {
 
     fn apply(&mut self, slot: u64) -> Result<(), ArmFailed> {
         for validator in 0..VALIDATORS {
-            let change = self.scenario.last_change(validator, slot);
-            if change == self.scenario.last_change(validator, self.applied) {
+            let change = self.last_change(validator, slot);
+            if change == self.last_change(validator, self.applied) {
                 continue;
             }
             if let Some(ShareToArm { place, .. }) = self.share(validator, self.applied) {
@@ -104,35 +114,71 @@ impl Follower {
             }
             if let Some(share) = self.share(validator, slot) {
                 // No block gives the share that a reorganisation brings back.
-                let since = share.since.filter(|_| change.is_some_and(|change| change.slot > self.applied));
+                let is_new = change.is_some_and(|change| change.slot > self.cursor(self.applied));
+                let since = share.since.filter(|_| is_new);
                 self.armory.claim(&[share.place])?;
-                self.armory.arm(vec![ShareToArm { since, ..share }], Arming::Anew)?;
+                let armed = self.armory.arm(vec![ShareToArm { since, ..share }], Arming::Anew);
+                // Only a block of the node's future, or a share without a block, leaves no floor to store.
+                let may_fail =
+                    with(|world| world.here().disk.has_failed() || world.wall_clock() < world.true_clock());
+                require!(
+                    armed.is_ok() || may_fail || since.is_none(),
+                    Invariant::Liveness,
+                    "a share that cannot be armed holds the registry: {armed:?}"
+                );
+                armed?;
             }
             self.publish_set(slot);
         }
+        self.keep_exits(self.applied, slot)?;
+        self.note_applied(slot);
+        Ok(())
+    }
+
+    /// Hands on the requests in the blocks that have passed the follow distance between two slots.
+    fn keep_exits(&self, before: u64, slot: u64) -> Result<(), ArmFailed> {
         for exit in self.scenario.duties.iter().filter(|duty| duty.kind == Kind::Exit) {
             let asked = exit.slot - EXIT_DELAY;
-            if (self.applied + 1..=slot).contains(&asked)
+            if (self.cursor(before) + 1..=self.cursor(slot)).contains(&asked)
                 && let Some(ShareToArm { place, .. }) = self.share(exit.validator, slot)
             {
                 let request = ExitRequest {
                     validator: place.validator,
                     own: true,
                     block: block(asked),
-                    timestamp: self.time(asked),
+                    timestamp: self.time(asked.cast_signed()),
                 };
                 self.armory.keep_exits(&[request])?;
                 let _ = self.exits.send(request);
             }
         }
-        self.note_applied(slot);
         Ok(())
     }
 
     fn note_applied(&mut self, slot: u64) {
         self.applied = slot;
-        with(|world| world.here().registry_slot = slot);
-        self.status.send_modify(|status| status.block_time = Some(self.time(slot)));
+        with(|world| world.here().registry_slot = Some(slot));
+        let chain = &self.scenario.chain;
+        let (head, cursor) = (chain.head(slot.cast_signed()), chain.cursor(slot.cast_signed()));
+        // Each change begins with a removal.
+        let leaves = |validator: &u64| {
+            self.scenario.last_change(*validator, slot) != self.last_change(*validator, slot)
+                && self.share(*validator, slot).is_some()
+        };
+        let leaving = (0..VALIDATORS).filter(leaves).map(|validator| Key::of_validator(validator).bytes());
+        let tip = (head > cursor)
+            .then(|| Arc::new(Tip { block_time: self.time(head), leaving: leaving.collect() }));
+        self.status.send_modify(|status| (status.block_time, status.tip) = (Some(self.time(cursor)), tip));
+    }
+
+    /// The slot of the last block that is applied in `slot`, or 0 for one before the history.
+    fn cursor(&self, slot: u64) -> u64 {
+        self.scenario.chain.cursor(slot.cast_signed()).max(0).unsigned_abs()
+    }
+
+    /// The last change of a validator that is applied in `slot`.
+    fn last_change(&self, validator: u64, slot: u64) -> Option<Change> {
+        self.scenario.last_change_until(validator, self.cursor(slot), slot)
     }
 
     fn publish_set(&mut self, slot: u64) {
@@ -150,7 +196,7 @@ impl Follower {
             Some((key, Arc::new(ValidatorRow { key, owner: Address::ZERO, committee, liquidated: false })))
         };
         let set = ValidatorSet {
-            block: block(slot),
+            block: block(self.cursor(slot)),
             own_operator: Some(OperatorId(self.operator)),
             operators: self.scenario.operators().map(operator).collect(),
             validators: (0..VALIDATORS).filter_map(validator).collect(),
@@ -159,8 +205,7 @@ impl Follower {
     }
 
     fn committee(&self, validator: u64, slot: u64) -> Option<Committee> {
-        self.scenario
-            .last_change(validator, slot)
+        self.last_change(validator, slot)
             .map_or(Some(Committee::first(self.scenario.size)), |change| change.to)
     }
 
@@ -171,13 +216,20 @@ impl Follower {
         let key = Key::of_share(validator, committee, self.operator);
         let place = SharePlace { validator: Key::of_validator(validator).bytes(), share: key.bytes() };
         // A share from before the history dates from time 0.
-        let since = self.scenario.last_change(validator, slot).map_or(0, |change| self.time(change.slot));
-        Some(ShareToArm { place, secret: ShareKey::Plain(SecretKey(key)), since: Some(since) })
+        let since =
+            self.last_change(validator, slot).map_or(0, |change| self.time(change.slot.cast_signed()));
+        // The simulated signer finds a secret by its public key.
+        let secret = if self.has_remote_signer {
+            ShareKey::Encrypted(Vec::new())
+        } else {
+            ShareKey::Plain(SecretKey(key))
+        };
+        Some(ShareToArm { place, secret, since: Some(since) })
     }
 
     /// Unix seconds.
-    fn time(&self, slot: u64) -> u64 {
-        self.rules.slot_start_millis(self.scenario.slot(slot)) / 1_000
+    fn time(&self, slot: i64) -> u64 {
+        self.rules.slot_start_millis(self.scenario.any_slot(slot)) / 1_000
     }
 }
 

@@ -1,5 +1,5 @@
 //! A host's signing history, by the promises of `store`: an acknowledged commit survives, a failed one survives whole or not at all, and
-//! nothing is written after it until the next start.
+//! nothing is written after it until the file is opened anew.
 //!
 //! With [`Choice::RealDatabase`] the real database is held to these promises on a device that tears writes.
 
@@ -17,6 +17,14 @@ use crate::scenario::{Choice, Fault, Scenario};
 
 /// Values by table and key.
 pub type Rows<T = HistoryTable> = BTreeMap<(T, Rc<[u8]>), Rc<[u8]>>;
+
+/// Whose disk.
+#[derive(Clone, Copy)]
+pub enum Owner {
+    /// The current host's.
+    Node,
+    RemoteSigner,
+}
 
 pub struct Disk {
     durable: Rows,
@@ -63,19 +71,40 @@ impl Disk {
         let (in_doubt, mut dice) = (self.in_doubt.take(), Dice::new(draw(u64::MAX)));
         if let Some((device, _dead)) = self.real.take() {
             let found = read(&self.real.insert(open(device.cut_power(&mut dice))).1);
-            let is_whole = found == self.durable || in_doubt.as_ref() == Some(&found);
-            require!(is_whole, Invariant::Durability, "the database lost a commit, or kept a part of one");
-            self.durable = found;
+            self.take_whole(found, in_doubt.as_ref());
         } else if let Some(rows) = in_doubt.filter(|_| dice.one_in(2)) {
             self.durable = rows;
         }
     }
 
+    /// Opens the history anew after a failed commit, within its process.
+    fn reopen(&mut self, fails: bool) {
+        if let Some((device, database)) = &self.real {
+            device.fail_to_sync(fails);
+            let opened = database.recover();
+            require!(
+                opened.as_ref().map_or_else(|error| fails && error.may_pass(), |()| !fails),
+                Invariant::Durability,
+                "a recovery ended with {opened:?}; the disk failed: {fails}"
+            );
+            if opened.is_ok() {
+                let (found, in_doubt) = (read(database), self.in_doubt.take());
+                self.take_whole(found, in_doubt.as_ref());
+            }
+        } else if !fails {
+            self.recover();
+        }
+    }
+
+    fn take_whole(&mut self, found: Rows, in_doubt: Option<&Rows>) {
+        let is_whole = found == self.durable || in_doubt == Some(&found);
+        require!(is_whole, Invariant::Durability, "the database lost a commit, or kept a part of one");
+        self.durable = found;
+    }
+
     fn write(&mut self, rows: Rows, fails: bool) {
         if let Some((device, database)) = &self.real {
-            if fails {
-                device.fail_to_sync();
-            }
+            device.fail_to_sync(fails);
             let written = database.transact(|transaction| {
                 for (table, key) in self.durable.keys().filter(|name| !rows.contains_key(name)) {
                     transaction.remove(*table, key)?;
@@ -115,18 +144,40 @@ fn read(database: &HistoryDb) -> Rows {
 }
 
 impl World {
-    /// Commits on the current host; whether it is acknowledged.
-    pub fn commit(&mut self, rows: Rows) -> bool {
-        if rows == self.here().disk.durable {
+    pub fn disk(&mut self, owner: Owner) -> &mut Disk {
+        match owner {
+            Owner::Node => &mut self.here().disk,
+            Owner::RemoteSigner => &mut self.signer.as_mut().expect("the scenario has a remote signer").disk,
+        }
+    }
+
+    fn fails_writes(&self, owner: Owner) -> bool {
+        match owner {
+            Owner::Node => self.suffers(Fault::PowerCut) || self.suffers(Fault::DiskFailing),
+            Owner::RemoteSigner => self.signer_suffers(Fault::SignerDiskFailing),
+        }
+    }
+
+    /// Whether the commit is acknowledged.
+    pub fn commit(&mut self, owner: Owner, rows: Rows) -> bool {
+        if rows == self.disk(owner).durable {
             return true;
         }
-        let loses_power = self.suffers(Fault::PowerCut);
-        let fails = loses_power || self.suffers(Fault::DiskFailing);
-        self.here().disk.write(rows, fails);
-        if loses_power {
+        let fails = self.fails_writes(owner);
+        self.disk(owner).write(rows, fails);
+        if matches!(owner, Owner::Node) && self.suffers(Fault::PowerCut) {
             self.here().events_left = Some(0);
         }
         !fails
+    }
+
+    /// Opens a history anew if it has failed; whether it takes writes now.
+    pub fn reopen(&mut self, owner: Owner) -> bool {
+        if self.disk(owner).has_failed() {
+            let fails = self.fails_writes(owner);
+            self.disk(owner).reopen(fails);
+        }
+        !self.disk(owner).has_failed()
     }
 
     /// How long the next access takes, in microseconds.

@@ -143,7 +143,7 @@ impl World {
         }
         let mut departure = now();
         for incident in &self.scenario.incidents {
-            let hits = |host: Host| incident.hits(self.machines[host].operator, now_ms());
+            let hits = |host: Host| incident.hits(self.machines[host].name, now_ms());
             match (incident.fault, hits(delivery.from), hits(to)) {
                 (Fault::Partition | Fault::Mute, true, false)
                 | (Fault::Partition | Fault::Deaf, false, true) => return None,

@@ -7,8 +7,10 @@ pub mod chain;
 pub mod contract;
 pub mod disk;
 pub mod gossip;
+pub mod group;
 pub mod process;
 mod sectors;
+pub mod signer;
 pub mod submissions;
 pub mod traitors;
 
@@ -24,8 +26,9 @@ use types::{ChainRules, Slot};
 use crate::doubles::journal::DutyLog;
 use crate::executor::{draw, host, now};
 use crate::invariants::exemption::Exemption;
-use crate::invariants::{consensus, repetition, second_copy, slashing};
-use crate::scenario::{Conduct, Fault, Kind, SLOT_MS, Scenario};
+use crate::invariants::{consensus, readiness, repetition, second_copy, slashing};
+use crate::product::sightings::Sightings;
+use crate::scenario::{Choice, Conduct, EQUIPPED, Fault, Incident, Kind, SLOT_MS, SPARE, Scenario};
 
 /// Clocks without an incident are so far apart at most, in microseconds.
 const CLOCK_SPREAD: u64 = 30_000;
@@ -43,6 +46,8 @@ pub struct World {
     pub rules: Arc<ChainRules>,
     pub machines: Vec<Machine>,
     pub gossip: gossip::Gossip,
+    pub etcd: group::Etcd,
+    pub signer: Option<signer::Signer>,
     /// The kind, validator and slot of each object that an honest operator submitted.
     pub on_chain: BTreeSet<(Kind, u64, Slot)>,
     pub consensus: consensus::Transcript,
@@ -56,6 +61,8 @@ pub struct World {
 /// One host.
 pub struct Machine {
     pub operator: u64,
+    /// What incidents call it.
+    pub name: u64,
     /// `None` if it is honest.
     pub conduct: Option<Conduct>,
     pub process: Option<process::Process>,
@@ -64,10 +71,13 @@ pub struct Machine {
     pub topics: Vec<Topic>,
     pub peer_memory: repetition::PeerMemory,
     pub spoken: second_copy::Spoken,
+    pub readiness: readiness::Record,
+    /// When its process saw the beacon node reach which slot.
+    pub sightings: Sightings,
     pub disk: disk::Disk,
     journal: DutyLog,
-    /// The slot of the last block of the contract that it applied.
-    registry_slot: u64,
+    /// The slot in which it last read the contract; `None` with an empty registry.
+    pub registry_slot: Option<u64>,
     /// Its disk holds the backup, which `capstan restore` is still to take in.
     awaits_restore: bool,
     /// What its wall clock showed when the history began.
@@ -79,25 +89,31 @@ impl World {
         let rules = Arc::new(chain::rules(scenario));
         let twins =
             scenario.operators().filter(|operator| scenario.conduct(*operator) == Some(Conduct::Twins));
-        let machine = |operator| Machine {
-            operator,
-            conduct: scenario.conduct(operator),
+        let spare = scenario.has(Choice::Standby).then_some(SPARE);
+        let machine = |name: u64| Machine {
+            operator: if name == SPARE { EQUIPPED } else { name },
+            name,
+            conduct: scenario.conduct(name),
             process: None,
             events_left: None,
             topics: Vec::new(),
             peer_memory: repetition::PeerMemory::default(),
             spoken: second_copy::Spoken::default(),
+            readiness: readiness::Record::default(),
+            sightings: Sightings::default(),
             disk: disk::Disk::new(scenario),
             journal: DutyLog::default(),
-            registry_slot: 0,
+            registry_slot: Some(0),
             awaits_restore: false,
             clock_start: rules.slot_start_millis(scenario.slot(0)) * 1_000 + draw(CLOCK_SPREAD),
         };
         Self {
-            scenario: Rc::new(scenario.clone()),
-            machines: scenario.operators().chain(twins).map(machine).collect(),
+            scenario: Rc::new(scenario.with_regular_votes()),
+            machines: scenario.operators().chain(twins).chain(spare).map(machine).collect(),
             rules,
             gossip: gossip::Gossip::default(),
+            etcd: group::Etcd::default(),
+            signer: scenario.has(Choice::RemoteSigner).then(|| signer::Signer::new(scenario)),
             on_chain: BTreeSet::new(),
             consensus: consensus::Transcript::default(),
             signatures: slashing::Signatures::default(),
@@ -115,23 +131,39 @@ impl World {
         self.machines[host()].operator
     }
 
+    /// Whether the current host is a machine of the operator that may have this equipment, and has it.
+    pub fn is_equipped_with(&self, choice: Choice) -> bool {
+        self.operator() == EQUIPPED && self.scenario.has(choice)
+    }
+
+    /// The current host's incidents at a moment.
+    pub fn incidents_at(&self, ms: u64) -> impl Iterator<Item = &Incident> {
+        let name = self.machines[host()].name;
+        self.scenario.incidents.iter().filter(move |incident| incident.hits(name, ms))
+    }
+
     /// Whether the current host has this fault now.
     pub fn suffers(&self, fault: Fault) -> bool {
-        self.scenario.incidents.iter().any(|one| one.fault == fault && one.hits(self.operator(), now_ms()))
+        self.incidents_at(now_ms()).any(|incident| incident.fault == fault)
     }
 
     /// The current host's time, in microseconds since 1970.
     pub fn wall_clock(&self) -> u64 {
         let mut time = self.machines[host()].clock_start + now();
-        for incident in &self.scenario.incidents {
-            if let Fault::Clock { jump_ms, drift_ppm } = incident.fault
-                && incident.hits(self.operator(), now_ms())
-            {
+        for incident in self.incidents_at(now_ms()) {
+            if let Fault::Clock { jump_ms, drift_ppm } = incident.fault {
                 let since = (now() - incident.ms.start * 1_000).cast_signed();
                 time = time.saturating_add_signed(jump_ms * 1_000 + since * drift_ppm / 1_000_000);
+            } else if let Fault::ClockStep { jump_ms, .. } = incident.fault {
+                time = time.saturating_add_signed(jump_ms * 1_000);
             }
         }
         time
+    }
+
+    /// True time, in microseconds since 1970.
+    pub fn true_clock(&self) -> u64 {
+        self.rules.slot_start_millis(self.scenario.slot(0)) * 1_000 + now()
     }
 }
 

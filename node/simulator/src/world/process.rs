@@ -3,18 +3,24 @@
 use std::rc::Rc;
 use std::sync::Arc;
 
+use futures::FutureExt;
 use tokio::sync::{broadcast, mpsc, watch};
 use types::OperatorId;
 
 use super::contract::Follower;
-use super::{gossip, now_slot, with};
+use super::disk::Owner;
+use super::group::Member;
+use super::signer::{Client, Signer};
+use super::{World, gossip, now_slot, with};
 use crate::doubles::beacon::BeaconNodes;
 use crate::doubles::crypto::rsa::OperatorPrivateKey;
 use crate::doubles::network::{EVENT_QUEUE, NetworkEvent, NetworkHandle};
 use crate::doubles::store::HistoryDb;
 use crate::executor::{self, host};
+use crate::invariants::{Invariant, violate};
 use crate::product::operator::{
-    Conductor, CryptoPool, Identity, Ledger, Parts, Proposals, Safety, SecondCopy,
+    Armory, ChainWitness, Conductor, CryptoPool, Identity, Justified, Ledger, OperatorKey, Parts, Proposals,
+    Safety, SecondCopy, SlotClock,
 };
 use crate::product::vault::{HistoryBackup, Vault};
 use crate::scenario::{Choice, Conduct, Fault, Incident};
@@ -24,6 +30,7 @@ pub struct Process {
     pub ledger: Arc<Ledger>,
     pub second_copy: watch::Receiver<Option<SecondCopy>>,
     pub inbox: mpsc::Sender<NetworkEvent>,
+    pub remote_signer: Option<Arc<Client>>,
 }
 
 /// Sets the times at which each host starts and is killed.
@@ -35,7 +42,7 @@ pub fn schedule() {
                 executor::at(0, host, gossip::replay_harmful);
             }
             for incident in
-                world.scenario.incidents.iter().filter(|one| one.operators.contains(&machine.operator))
+                world.scenario.incidents.iter().filter(|one| one.operators.contains(&machine.name))
             {
                 schedule_incident(host, incident);
             }
@@ -52,19 +59,28 @@ fn schedule_incident(host: executor::Host, Incident { fault, ms, .. }: &Incident
             kill();
             with(|world| {
                 world.here().disk.restore();
-                world.here().registry_slot = 0;
+                world.here().registry_slot = Some(0);
                 world.here().awaits_restore = true;
             });
         });
-    } else if *fault == Fault::DiskFailing {
-        executor::at(until, host, kill);
+    } else if *fault == Fault::Rebuild {
+        executor::at(from, host, || {
+            kill();
+            with(|world| world.here().registry_slot = None);
+        });
+    } else if matches!(fault, Fault::ClockStep { jump_ms, .. } if *jump_ms > 0) {
+        return executor::at(until, host, || with(World::note_disregarded_records));
+    } else if *fault == Fault::Frozen {
+        return executor::at(from, host, move || executor::freeze_until(until));
+    } else if *fault == Fault::SignerDown {
+        return executor::at(from, host, || with(|world| world.signer.iter_mut().for_each(Signer::kill)));
     } else if *fault != Fault::PowerCut {
         return;
     }
     executor::at(until, host, start);
 }
 
-/// Starts the node unless it runs. While its disk fails or its clock is in doubt, it tries again every second.
+/// Starts the node unless it runs. A start that fails ends the process, which its service manager starts again after a second.
 pub fn start() {
     let is_down = with(|world| {
         world.here().events_left = None;
@@ -85,25 +101,40 @@ pub fn start() {
 fn wire() -> Option<Process> {
     let (scenario, rules) = with(|world| (Rc::clone(&world.scenario), Arc::clone(&world.rules)));
     let (operator, log) = with(|world| (world.operator(), world.here().journal.clone()));
+    let history = HistoryDb(Owner::Node);
     if with(|world| world.here().awaits_restore) {
-        HistoryBackup::of(&HistoryDb).ok()?.restore(&HistoryDb).ok()?;
+        HistoryBackup::of(&history).ok()?.restore(&history).ok()?;
         with(|world| {
             world.here().awaits_restore = false;
             world.note_lost_records();
             world.consensus.forget(world.operator(), world.scenario.slot(now_slot()));
         });
     }
-    let vault = Arc::new(Vault::open(HistoryDb, Arc::clone(&rules)).ok()?);
-    let follower = Follower::open(&vault).ok()?;
+    let member = with(|world| world.is_equipped_with(Choice::Standby)).then(Arc::<Member>::default);
+    let remote_signer =
+        with(|world| world.is_equipped_with(Choice::RemoteSigner)).then(Arc::<Client>::default);
+    let vault =
+        Vault::open_fenced(history, Arc::clone(&rules), member.clone().map(|member| member as _)).ok()?;
+    let vault = Arc::new(vault.with_remote(remote_signer.clone().map(|client| client as _)));
+    let key = remote_signer
+        .clone()
+        .map_or_else(|| Arc::new(OperatorPrivateKey(operator)).into(), |client| OperatorKey::Remote(client));
+    let (beacon, justified, clock) =
+        (BeaconNodes::new(), Justified::default(), SlotClock::new(Arc::clone(&rules)));
+    justified.refresh(&beacon).now_or_never().expect("a node that starts has its answer at once");
+    let witness = || ChainWitness::of(&with(|world| world.beacon_status()));
+    let armory = Arc::new(Armory::new(Arc::clone(&vault), clock.clone(), justified, witness));
+    let follower = Follower::open(&vault, Arc::clone(&armory)).ok()?;
     let (inbox, events) = mpsc::channel(EVENT_QUEUE);
     // At the start of the history the nodes are taken to have been at work for long.
     let second_copy = scenario.has(Choice::SecondCopySearch) && executor::now() > 0;
     let conductor = Conductor::start(Parts {
         rules,
-        identity: Identity::new(OperatorId(operator), Arc::new(OperatorPrivateKey(operator))),
+        identity: Identity::new(OperatorId(operator), key)
+            .with_lease(member.clone().map(|member| member as _)),
         pool: CryptoPool::start().ok()?,
-        beacon: BeaconNodes::new(),
-        vault,
+        beacon: beacon.clone(),
+        vault: Arc::clone(&vault),
         network: NetworkHandle::new(),
         events,
         stranger: None,
@@ -117,11 +148,24 @@ fn wire() -> Option<Process> {
     })
     .ok()?;
     executor::spawn(follower.run());
+    // Every failure of a simulated disk passes, so nothing may end the process.
+    executor::spawn(
+        Arc::clone(&armory)
+            .follow(beacon)
+            .map(|error| violate(Invariant::Liveness, format!("the node gave up: {error}"))),
+    );
+    if let Some(member) = member {
+        executor::spawn(member.elect(vault, armory, clock));
+    }
+    if let Some(client) = &remote_signer {
+        executor::spawn(Arc::clone(client).maintain());
+    }
     Some(Process {
         ledger: Arc::clone(&conductor.overview().ledger),
         second_copy: conductor.second_copy(),
         conductor,
         inbox,
+        remote_signer,
     })
 }
 
@@ -135,6 +179,8 @@ pub fn kill() {
         machine.events_left = None;
         machine.topics.clear();
         machine.peer_memory = Default::default();
+        machine.readiness = Default::default();
+        machine.sightings = Default::default();
         machine.disk.recover();
         if machine.conduct == Some(Conduct::LyingDisk) {
             machine.disk.restore();

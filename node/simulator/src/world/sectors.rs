@@ -21,8 +21,8 @@ struct State {
 }
 
 impl Device {
-    pub fn fail_to_sync(&self) {
-        self.state().fails_to_sync = true;
+    pub fn fail_to_sync(&self, fails: bool) {
+        self.state().fails_to_sync = fails;
     }
 
     /// What is left after a power cut. This device is empty afterwards, so whoever still has it changes nothing.

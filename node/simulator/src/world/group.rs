@@ -1,0 +1,203 @@
+//! A standby group: etcd, and what the `standby` crate makes of it for the product's [`Fence`] and [`Lease`].
+//!
+//! The election is simpler than the product's: whoever finds the lease free takes it, and nobody hands it to a fitter machine.
+
+use std::collections::BTreeMap;
+use std::pin::Pin;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+
+use super::{World, now_ms, with};
+use crate::doubles::tokio::task::spawn_blocking;
+use crate::executor::{Host, draw, host, now, sleep_until};
+use crate::product::operator::{Armory, Lease, SlotClaim, SlotClock};
+use crate::product::vault::Vault;
+use crate::product::vault::group::{self, Fence, Position, SharedRow};
+use crate::scenario::{Fault, Incident, SLOT_MS};
+
+const LEASE_MS: u64 = 6_000;
+const POLL_MS: u64 = 1_000;
+/// The longest round trip to etcd, in microseconds.
+const ROUND_TRIP: u64 = 5_000;
+/// As in `standby`: a claim that is further ahead was made under a wrong clock.
+const CLAIM_REACH: u64 = 2;
+/// As in `standby`: a machine is not active for so long after its clock has jumped.
+const CLOCK_SETTLING_MS: u64 = 2 * SLOT_MS;
+/// As in `standby`: after a longer pause into a new epoch the marks are raised to the present.
+const SHORT_PAUSE: u64 = 3;
+
+/// Linearizable and durable, as the product assumes.
+pub struct Etcd {
+    position: Position,
+    claim: Option<SlotClaim>,
+    rows: BTreeMap<Vec<u8>, Vec<u8>>,
+    /// Who has the lease, and until when in milliseconds.
+    lease: Option<(Host, u64)>,
+    /// Terms after the first.
+    pub takeovers: u64,
+}
+
+impl Default for Etcd {
+    fn default() -> Self {
+        let position = Position { group: 1, term: 0, sequence: 0 };
+        Self { position, claim: None, rows: BTreeMap::new(), lease: None, takeovers: 0 }
+    }
+}
+
+impl Etcd {
+    /// A shared row: the first byte of its key names the table.
+    pub fn get(&self, table: u8, key: &[u8]) -> Option<&[u8]> {
+        self.rows.get(&[&[table], key].concat()).map(Vec::as_slice)
+    }
+
+    fn rows(&self) -> Vec<SharedRow> {
+        self.rows.iter().map(|(key, value)| SharedRow { key: key.clone(), value: value.clone() }).collect()
+    }
+
+    /// Stores rows and a claim if nobody has written since `last`.
+    fn write(&mut self, last: Position, rows: Vec<SharedRow>, claim: Option<SlotClaim>) -> Option<Position> {
+        (self.position == last).then(|| {
+            self.rows.extend(rows.into_iter().map(|row| (row.key, row.value)));
+            self.claim = claim.or(self.claim);
+            self.position.sequence += 1;
+            self.position
+        })
+    }
+
+    /// Renews the current host's lease, unless it has expired.
+    fn renew(&mut self) -> bool {
+        let own = self.lease.as_mut().filter(|(holder, until)| *holder == host() && now_ms() < *until);
+        own.map(|(_, until)| *until = now_ms() + LEASE_MS).is_some()
+    }
+
+    /// Gives a free lease to the current host, and fences every earlier holder.
+    fn begin_term(&mut self) -> Option<Position> {
+        self.lease.is_none_or(|(_, until)| until <= now_ms()).then(|| {
+            self.takeovers += u64::from(self.position.term > 0);
+            self.lease = Some((host(), now_ms() + LEASE_MS));
+            self.position.term += 1;
+            self.position.sequence += 1;
+            self.position
+        })
+    }
+}
+
+impl World {
+    fn clock_has_jumped(&self) -> bool {
+        let is_recent = |ms: u64| (ms..ms + CLOCK_SETTLING_MS).contains(&now_ms());
+        self.scenario.incidents.iter().any(|Incident { fault, operators, ms }| {
+            matches!(fault, Fault::Clock { jump_ms, .. } | Fault::ClockStep { jump_ms, .. } if jump_ms.unsigned_abs() > 1_000)
+                && operators.contains(&self.machines[host()].name)
+                && (is_recent(ms.start) || is_recent(ms.end))
+        })
+    }
+}
+
+/// One process in the group.
+#[derive(Default)]
+pub struct Member(Mutex<Known>);
+
+#[derive(Default)]
+struct Known {
+    /// Its last write, while it believes that it holds a term.
+    term: Option<Position>,
+    claim: Option<SlotClaim>,
+}
+
+impl Member {
+    fn known(&self) -> MutexGuard<'_, Known> {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Anything but a confirmed write ends the term.
+    fn write(&self, rows: Vec<SharedRow>, claim: Option<SlotClaim>) -> Option<Position> {
+        let mut known = self.known();
+        let last = known.term?;
+        known.term = with(|world| {
+            let is_cut_off = world.suffers(Fault::EtcdDown);
+            let arrives = !is_cut_off || draw(2) == 0;
+            arrives.then(|| world.etcd.write(last, rows, claim)).flatten().filter(|_| !is_cut_off)
+        });
+        known.term
+    }
+
+    /// Keeps the lease or takes a free one, for as long as the process runs.
+    pub async fn elect(self: Arc<Self>, vault: Arc<Vault>, armory: Arc<Armory>, clock: SlotClock) {
+        // The first machine has the lease when the history begins.
+        sleep_until(now() + if host() == 0 { 0 } else { POLL_MS * 500 }).await;
+        loop {
+            let is_barred = with(|world| world.suffers(Fault::EtcdDown) || world.clock_has_jumped());
+            let is_active = self.known().term.is_some() && !is_barred && with(|world| world.etcd.renew());
+            if !is_active {
+                self.known().term = None;
+                if !is_barred {
+                    self.known().claim = with(|world| world.etcd.claim);
+                    self.take_over(&vault, &armory, &clock).await;
+                }
+            }
+            sleep_until(now() + POLL_MS * 1_000).await;
+        }
+    }
+
+    /// The process can be frozen or killed between any two steps.
+    async fn take_over(&self, vault: &Arc<Vault>, armory: &Armory, clock: &SlotClock) -> Option<()> {
+        let position = with(|world| world.etcd.begin_term())?;
+        let (slot, network) = (clock.slot(), &clock.rules().network);
+        let claim = with(|world| world.etcd.claim);
+        let has_paused = claim.is_some_and(|last| {
+            slot > last.slot.saturating_add(SHORT_PAUSE)
+                && network.epoch_of(last.slot) != network.epoch_of(slot)
+        });
+        if has_paused {
+            armory.raise_to_present().ok()?;
+        }
+        sleep_until(now() + draw(ROUND_TRIP)).await;
+        let (rows, chain) =
+            (with(|world| world.etcd.rows()), clock.rules().beacon.genesis.genesis_validators_root);
+        let merging = Arc::clone(vault);
+        spawn_blocking(move || group::merge(merging.history(), chain, position, &rows)).await.ok()?.ok()?;
+        *self.known() = Known { term: Some(position), claim };
+        if has_paused {
+            self.write(group::rows(vault.history()).ok()?, None)?;
+        }
+        tracing::info!(term = position.term, "this machine is active");
+        Some(())
+    }
+}
+
+impl Fence for Member {
+    fn record(&self, position: Position, rows: Vec<SharedRow>) -> Option<Position> {
+        let is_of_term = self.known().term.is_some_and(|last| last.term == position.term);
+        is_of_term.then(|| self.write(rows, None))?
+    }
+}
+
+impl Lease for Member {
+    fn is_held(&self) -> bool {
+        self.known().term.is_some() && !with(|world| world.clock_has_jumped())
+    }
+
+    fn last_claim(&self) -> Option<SlotClaim> {
+        self.known().claim
+    }
+
+    fn claim(&self, claim: SlotClaim) -> Pin<Box<dyn Future<Output = bool> + Send + '_>> {
+        Box::pin(async move {
+            let reach = claim.slot..=claim.slot.saturating_add(CLAIM_REACH);
+            if !self.is_held() || self.last_claim().is_some_and(|last| reach.contains(&last.slot)) {
+                return false;
+            }
+            sleep_until(now() + draw(ROUND_TRIP)).await;
+            let is_granted = self.write(Vec::new(), Some(claim)).is_some();
+            if is_granted {
+                self.known().claim = Some(claim);
+            }
+            is_granted
+        })
+    }
+
+    fn tick(&self) {}
+
+    fn heard_committee(&self, _: types::Slot) {}
+
+    fn heard_second_copy(&self) {}
+}
