@@ -4,6 +4,7 @@
 //! writing them. An engine that is opened anew would take them for durable and build on them. So [`Disk::repeat_failed`] writes them again first.
 
 use std::collections::BTreeSet;
+use std::fs::File;
 use std::io;
 use std::ops::Bound;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -11,12 +12,16 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use redb::{BackendError, StorageBackend};
 
 const PAGE: u64 = 4096;
+/// Space that is kept beyond the end of the file: the records of thousands of votes.
+const SPARE: u64 = 1 << 20;
 
 /// A handle to the disk; each engine gets a clone.
 #[derive(Clone, Debug)]
 pub(super) struct Disk {
     backend: Arc<dyn StorageBackend>,
     pending: Arc<Mutex<Pending>>,
+    /// The file behind the backend, if there is one.
+    file: Option<Arc<File>>,
 }
 
 /// Pages by number, so the size of the file bounds them.
@@ -32,7 +37,27 @@ struct Pending {
 
 impl Disk {
     pub(super) fn new(backend: impl StorageBackend) -> Self {
-        Self { backend: Arc::new(backend), pending: Arc::default() }
+        Self { backend: Arc::new(backend), pending: Arc::default(), file: None }
+    }
+
+    /// Keeps space for the whole of this file. The engine grows it by holes, and on a full disk the first write into one would stop all signing.
+    pub(super) fn reserving(self, file: File) -> Self {
+        let disk = Self { file: Some(Arc::new(file)), ..self };
+        disk.reserve(disk.backend.len().unwrap_or(0));
+        disk
+    }
+
+    fn reserve(&self, len: u64) {
+        // Only a precaution: the disk may be full already, or its file system may not know this.
+        #[cfg(target_os = "linux")]
+        if let Some(file) = &self.file {
+            let _ = rustix::fs::fallocate(
+                &**file,
+                rustix::fs::FallocateFlags::KEEP_SIZE,
+                0,
+                len.saturating_add(SPARE),
+            );
+        }
     }
 
     /// Repeats what the disk has refused, and changes no byte that can be read. It costs as much as the failed commit did, however large the
@@ -73,7 +98,9 @@ impl StorageBackend for Disk {
     }
 
     fn set_len(&self, len: u64) -> io::Result<()> {
-        self.backend.set_len(len).inspect_err(|_| self.pending().refused_len = len)
+        self.backend.set_len(len).inspect_err(|_| self.pending().refused_len = len)?;
+        self.reserve(len);
+        Ok(())
     }
 
     fn sync_data(&self) -> io::Result<()> {

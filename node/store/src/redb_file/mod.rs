@@ -87,7 +87,8 @@ fn open_created(path: PathBuf, file: DatabaseFile, lock: FileLock) -> Result<(Di
     page_cache::forget(&handle);
     let backend =
         FileBackend::new(handle.try_clone().map_err(failed)?).map_err(|error| open_failed(file, error))?;
-    Ok((Disk::new(backend), Place { path, handle, inode: (found.dev(), found.ino()), lock }))
+    let disk = Disk::new(backend).reserving(handle.try_clone().map_err(failed)?);
+    Ok((disk, Place { path, handle, inode: (found.dev(), found.ino()), lock }))
 }
 
 impl<T: Table> RedbFile<T> {

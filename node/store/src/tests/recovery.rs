@@ -267,3 +267,17 @@ fn a_journal_that_is_damaged_or_gone_is_not_begun_anew() {
     assert!(matches!(db.recover(), Err(StoreError::Missing { .. })));
     assert!(!folder.path().join("journal").exists());
 }
+
+#[cfg(target_os = "linux")]
+#[test]
+fn a_history_has_no_holes_that_a_full_disk_would_refuse() {
+    use std::os::unix::fs::MetadataExt;
+    let folder = tempfile::tempdir().unwrap();
+    let db = HistoryDb::open(folder.path()).unwrap();
+    db.transact(|rows| {
+        (0..600_u32).try_for_each(|key| rows.put(HistoryTable::Marks, &key.to_be_bytes(), &[1; 4000]))
+    })
+    .unwrap();
+    let file = fs::metadata(folder.path().join("history.redb")).unwrap();
+    assert!(file.blocks() * 512 > file.len(), "{} blocks for {} bytes", file.blocks(), file.len());
+}
