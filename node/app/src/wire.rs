@@ -146,7 +146,8 @@ async fn start_tasks(
     let nodes = beacon.clone();
     let witness = move || ChainWitness::of(&nodes.status());
     let signing = signing.map(|(key, vault)| {
-        let armory = Armory::new(Arc::clone(&vault), clock.clone(), justified, witness);
+        let armory = Armory::new(Arc::clone(&vault), clock.clone(), justified, witness)
+            .with_registry_max_age(setup.safety().registry_max_age);
         (key, vault, Arc::new(armory))
     });
     let decryptor: Arc<dyn ShareOpener> = match (signer.clone(), setup.operator_key.clone()) {

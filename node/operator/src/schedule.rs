@@ -232,7 +232,10 @@ impl Schedule {
     /// far ahead: nobody would listen, and the record of it would keep this node silent until then.
     pub(crate) async fn prepare(&mut self, slot: Slot) -> Vec<(Mailbox, RunId)> {
         let (mut votes, epoch) = (Vec::new(), self.epoch_of(slot));
-        if !self.context.signer.horizon().includes(slot) {
+        let signer = &self.context.signer;
+        // Beacon nodes on this machine share its clock. Then only the lack of blocks shows it, and nothing slashable may be signed anyway.
+        let is_invented = !signer.is_witnessed(slot) && self.context.freshness.age().is_too_old();
+        if is_invented || !signer.horizon().includes(slot) {
             return votes;
         }
         let forks = self.context.beacon.fork_notices();

@@ -123,7 +123,7 @@ impl Floor {
 mod tests {
     use types::{Epoch, NetworkRules, Slot};
 
-    use super::Floor;
+    use super::{Certainty, Floor, Marks};
     use crate::rules::{attestation, is_slashable_pair};
 
     /// The marks that a share is held to: what is stored of the floor, and what stays open.

@@ -51,6 +51,8 @@ pub struct Armory {
     clock: SlotClock,
     justified: Justified,
     witness: Box<dyn Fn() -> ChainWitness + Send + Sync>,
+    /// Slots without a block after which the clock is in doubt.
+    gap: u64,
 }
 
 impl Armory {
@@ -62,7 +64,14 @@ impl Armory {
         justified: Justified,
         witness: impl Fn() -> ChainWitness + Send + Sync + 'static,
     ) -> Self {
-        Self { vault, clock, justified, witness: Box::new(witness) }
+        Self { vault, clock, justified, witness: Box::new(witness), gap: 0 }
+    }
+
+    /// Where votes are signed for longer than an epoch without a block (`safety.registry_max_age_s`), shares are armed for as long.
+    #[must_use]
+    pub fn with_registry_max_age(self, age: Option<Duration>) -> Self {
+        let millis = age.map_or(0, |age| u64::try_from(age.as_millis()).unwrap_or(u64::MAX));
+        Self { gap: millis.checked_div(self.clock.rules().network.slot_millis()).unwrap_or(0), ..self }
     }
 
     /// Keeps the justified epoch up to date and [looks](Self::look), once a slot. Ends only when the history has failed in a way that cannot pass.
@@ -125,7 +134,7 @@ impl Armory {
 
     /// The current slot, if it is certain enough. `last_block` is the time of the newest block that gives us a share.
     fn present(&self, last_block: Option<u64>) -> Result<Slot, ClockDoubt> {
-        current_slot(self.clock.rules(), unix_millis(), last_block, &(self.witness)())
+        current_slot(self.clock.rules(), unix_millis(), last_block, &(self.witness)(), self.gap)
     }
 
     /// The floor of a share that waits until the clock is certain. None where its waiting period could not be stored without the clock.

@@ -15,7 +15,7 @@ use types::{ChainRules, Slot};
 
 use crate::safety::clock_offset::ClockState;
 
-/// Epochs without any block before the clock is doubted. A share that is armed by a clock that is ahead by less is late by no more than that.
+/// Epochs by which the chain may be said to be ahead of our clock, and at most be without any block, before the time is in doubt.
 const TOLERATED_EPOCHS: u64 = 8;
 
 /// What was recorded of a slot further ahead is disregarded, so no wrong clock or beacon node silences a node for longer.
@@ -124,7 +124,8 @@ impl SigningHorizon {
 }
 
 /// The current slot, by our clock (`now`, Unix milliseconds) and by those who know better. `last_block` is when the newest execution block was made that
-/// something is done for, in Unix seconds.
+/// something is done for, in Unix seconds. `gap` is how many slots the chain may be without a block, an epoch at least: a share that is armed by a
+/// clock that is ahead by less is late by no more than that.
 ///
 /// # Errors
 /// Our clock may be ahead, or is far behind what it is told.
@@ -133,6 +134,7 @@ pub(crate) fn current_slot(
     now: u64,
     last_block: Option<u64>,
     witness: &ChainWitness,
+    gap: u64,
 ) -> Result<Slot, ClockDoubt> {
     let head = witness.newest_block.ok_or(ClockDoubt::NoWitness)?;
     let slot_at = |millis| rules.slot_at(millis).unwrap_or(Slot(0));
@@ -147,7 +149,7 @@ pub(crate) fn current_slot(
     let dated = dated_slot(rules, now, witness);
     let (ours, latest) = (slot_at(now), dated.max(head).max(given));
     let tolerated = TOLERATED_EPOCHS.saturating_mul(rules.network.slots_per_epoch());
-    if latest > head.saturating_add(tolerated) {
+    if latest > head.saturating_add(gap.max(rules.network.slots_per_epoch()).min(tolerated)) {
         return Err(ClockDoubt::Ahead { now: latest, block: head });
     }
     // One node that is wrong must not silence a share until that slot has come.

@@ -10,12 +10,12 @@ fn slot(now: u64, given: Option<u64>, head: Option<u64>, ahead: Option<i64>) -> 
     let witness =
         ChainWitness { newest_block: head.map(Slot), clocks: ahead.map(offset).into_iter().collect() };
     let time_of = |slot: u64| GENESIS + slot * 12;
-    current_slot(&rules, time_of(now) * 1_000, given.map(time_of), &witness).map(Slot::get)
+    current_slot(&rules, time_of(now) * 1_000, given.map(time_of), &witness, 0).map(Slot::get)
 }
 
 #[test]
 fn a_clock_is_relied_on_near_the_newest_block() {
-    for now in [1_000, 1_001, 1_000 + 8 * 32] {
+    for now in [1_000, 1_001, 1_032] {
         assert_eq!(slot(now, Some(900), Some(1_000), Some(-11_000)), Ok(now));
     }
     assert_eq!(slot(0, None, Some(0), None), Ok(0), "a chain that begins");
@@ -81,6 +81,22 @@ fn a_clock_that_is_ahead_signs_no_further_than_a_floor_would_cover() {
     assert_eq!(horizon(1_023, 2), (1_023, 1_024));
     assert_eq!(horizon(1_020, 30), (1_023, 1_022));
     assert_eq!(horizon(1_024, 3_600), (1_024, 1_024), "the dates are wrong");
+}
+
+/// A beacon node on this machine has the same clock, so only its blocks can tell.
+#[test]
+fn an_epoch_without_a_block_puts_the_clock_in_doubt_unless_the_operator_allows_more() {
+    assert_eq!(
+        slot(1_033, None, Some(1_000), Some(0)),
+        Err(ClockDoubt::Ahead { now: Slot(1_033), block: Slot(1_000) })
+    );
+    let (rules, witness) = (
+        crate::schedule::plan::tests::chain(),
+        ChainWitness { newest_block: Some(Slot(1_000)), clocks: Vec::new() },
+    );
+    let is_sure =
+        |now| current_slot(&rules, rules.slot_start_millis(Slot(now)), None, &witness, u64::MAX).is_ok();
+    assert!(is_sure(1_000 + 8 * 32) && !is_sure(1_001 + 8 * 32));
 }
 
 #[test]
