@@ -147,9 +147,7 @@ impl View {
 
     /// How the conductor stands, once it runs.
     fn conductor(&self) -> Option<operator::Status> {
-        let status = self.overview.load_full()?.status();
-        let stands_by = self.standby.as_ref().is_some_and(|member| !member.status().is_active);
-        Some(if stands_by { standby_group::without_stale(status) } else { status })
+        self.overview.load_full().map(|overview| overview.status())
     }
 
     /// The validators, explained with what the conductor knows of their shares.

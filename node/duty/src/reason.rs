@@ -324,7 +324,7 @@ impl FailureReason {
                 "The leader had not heard enough partial signatures for this validator in time. If it happens often, look for operators that are named as late."
             }
             Self::SigningRefused => {
-                "Look in the log of that slot. If the disk failed, repair it and start the node again. If the vote was refused, make sure that no second node runs this operator's key."
+                "Look in the log of that slot. If the disk failed, repair it: signing resumes by itself. If the vote was refused, make sure that no second node runs this operator's key."
             }
             Self::SubmissionRefused => {
                 "Look at what the beacon node said. One that is behind, or on another fork, refuses what is right."

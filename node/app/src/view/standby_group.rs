@@ -70,12 +70,6 @@ fn fitness_with_obstacles(status: &operator::Status, lacks_a_service: bool, slot
     }
 }
 
-/// The status of a machine that stands by. Blocked shares are found by the votes of the chain, which only the active machine asks for. So
-/// that finding expires with the results of its last term, or the machine would never be eligible again.
-pub(super) fn without_stale(status: operator::Status) -> operator::Status {
-    if status.results.judged == 0 { operator::Status { blocked_shares: 0, ..status } } else { status }
-}
-
 pub(super) fn status(member: &Member) -> Standby {
     let status = member.status();
     let machine = |one: &MachineReport| StandbyMachine {
@@ -121,14 +115,5 @@ mod tests {
         ] {
             assert_eq!(fitness_with_obstacles(&status, false, 12_000), expected, "{status:?}");
         }
-    }
-
-    #[test]
-    fn a_machine_that_gave_up_the_lease_over_its_marks_is_eligible_when_its_results_expire() {
-        let after = |judged| {
-            let results = Results { judged, ..Results::default() };
-            without_stale(Status { blocked_shares: 4, results, ..well() }).obstacles(3).len()
-        };
-        assert_eq!([after(8), after(0)], [1, 0]);
     }
 }

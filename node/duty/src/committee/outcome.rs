@@ -46,7 +46,8 @@ impl CommitteeRunner {
             return stuck;
         }
         match (&self.view, &self.decision) {
-            (None, None) if !self.consensus.is_started() => FailureReason::NoAttestationData,
+            // Also if consensus began on an earlier answer: as a leader this operator had nothing to propose.
+            (None, None) => FailureReason::NoAttestationData,
             (_, None) if self.consensus.saw_proposal() => FailureReason::NotDecided,
             (_, None) => FailureReason::NoProposal,
             (_, Some(_)) if open.bad_parts => FailureReason::PartialSignaturesInvalid,

@@ -49,7 +49,8 @@ impl Overview {
         }
     }
 
-    /// Before the first vote of an epoch its source is not known, so what was found in the last one holds.
+    /// Before the first vote of an epoch its source is not known, so what was found in the last one holds. It does not hold longer: a machine that
+    /// stands by asks for no votes, and must become eligible again.
     async fn blocked_shares(&self, context: &Context) -> usize {
         let (epoch, directory) = (self.clock.epoch(), self.directory.load_full());
         let attests = |key| self.statuses.get(key).is_some_and(|validator| validator.attests_in(epoch));
@@ -57,7 +58,8 @@ impl Overview {
         let shares: Vec<_> = voting.map(|own| own.share).collect();
         let (source, count) = (context.views.source_in(epoch), shares.len());
         let blocked = context.signer.share_marks(shares).await.blocked(source, epoch);
-        if source.is_some() { blocked } else { blocked.max(self.findings.load().blocked_shares.min(count)) }
+        let holds = source.is_none() && context.views.source_in(epoch.saturating_sub(1)).is_some();
+        if holds { blocked.max(self.findings.load().blocked_shares.min(count)) } else { blocked }
     }
 
     async fn silent_until(&self, context: &Context, used: &UsedSlots) -> Option<Slot> {
