@@ -237,10 +237,19 @@ impl BeaconNodes {
         self.heads().slot_of(block)
     }
 
-    /// Whether a node has announced this block as optimistic, and none has verified it.
+    /// Whether a node has announced this block as optimistic, and none has verified it. While the only nodes that have a head are optimistic, so is every
+    /// block that none has told of: a node that syncs sends no events.
     #[must_use]
     pub fn is_unverified(&self, root: Root) -> bool {
-        matches!(self.supervision().verdicts.of(root), Validity::Optimistic(_))
+        match self.supervision().verdicts.of(root) {
+            Validity::Verified => false,
+            Validity::Optimistic(_) => true,
+            Validity::Unknown => {
+                let nodes = self.all();
+                nodes.iter().any(|node| node.health().is_optimistic())
+                    && nodes.iter().all(|node| node.health().verified_head().is_none())
+            }
+        }
     }
 
     pub(crate) fn heads(&self) -> &Arc<Heads> {

@@ -60,22 +60,22 @@ impl BeaconNodes {
         earliest.ok_or_else(|| self.undecided(poll, which))
     }
 
-    /// The lowest justified epoch that as many nodes in step have as must agree: no attestation data of theirs has an older source.
+    /// The justified epoch that as many nodes in step have as must agree, if no other has as many. It becomes a source floor: one that is too high
+    /// silences a share, and one that is too low lets it surround an earlier vote.
     ///
     /// # Errors
-    /// It is not known: too few nodes are synced and verified, they do not agree, or one that could make it lower has not answered.
+    /// It is not known: too few nodes are synced and verified, they do not agree, or one that could dispute it has not answered.
     pub async fn justified(&self) -> Result<Epoch, BeaconError> {
         let (poll, which) = (self.poll().await?, |finality: &Finality| finality.current_justified);
         let (needed, counted) = (self.agreement(), poll.count(which));
         let epochs =
             || counted.iter().map(|(_, finality, voices)| (finality.current_justified.epoch, *voices));
-        let lowest = epochs().filter(|(_, voices)| *voices >= needed).map(|(epoch, _)| epoch).min();
-        let is_certain = |lowest: &Epoch| {
-            let below = epochs().filter(|(epoch, _)| epoch < lowest).map(|(_, voices)| voices).max();
-            below.unwrap_or(0).saturating_add(poll.awaited) < needed
+        let agreed = epochs().find(|(_, voices)| *voices >= needed).map(|(epoch, _)| epoch);
+        let is_certain = |agreed: &Epoch| {
+            let rival = epochs().filter(|(epoch, _)| epoch != agreed).map(|(_, voices)| voices).max();
+            rival.unwrap_or(0).saturating_add(poll.awaited) < needed
         };
-        let known = lowest.filter(is_certain);
-        known.ok_or_else(|| self.undecided(poll, which))
+        agreed.filter(is_certain).ok_or_else(|| self.undecided(poll, which))
     }
 
     /// Asks all nodes in step. One that has failed for an epoch is not hoped for any more.
@@ -126,12 +126,14 @@ impl BeaconNodes {
     }
 
     fn undecided(&self, poll: Poll, which: fn(&Finality) -> Checkpoint) -> BeaconError {
-        let needed = self.agreement();
-        let disputed = poll.count(which).into_iter().filter(|(_, _, voices)| *voices < needed).map(
-            |(node, finality, voices)| {
+        let (needed, counted) = (self.agreement(), poll.count(which));
+        // Where several checkpoints have enough nodes each, all must come to agree.
+        let is_split = poll.failures.is_empty() && counted.iter().any(|(_, _, voices)| *voices >= needed);
+        let needed = if is_split { counted.len() } else { needed };
+        let disputed =
+            counted.into_iter().filter(|(_, _, voices)| *voices < needed).map(|(node, finality, voices)| {
                 (node, CallError::Disputed { epoch: which(&finality).epoch, voices, needed })
-            },
-        );
+            });
         let attempts = poll.failures.into_iter().chain(disputed).collect();
         BeaconError::AllFailed { call: CALL, budget: self.budget(CALL).total, attempts }
     }

@@ -291,12 +291,14 @@ fn words(fork: Option<&Scheduled>) -> String {
     fork.map_or_else(|| "not scheduled".to_owned(), ToString::to_string)
 }
 
-/// Whether the chain seems to go on without a fork: those `having` it have no block in it, and `others` are an epoch beyond its start.
+/// Whether the chain seems to go on without a fork: `others` are more than those `having` it and have a block after its start, or they are an epoch
+/// beyond it and those having it have no block in it.
 fn is_passed_by(spec: &BeaconSpec, epoch: Epoch, having: &[&Told], others: &[&Told]) -> bool {
     let slots = spec.preset.slots_per_epoch();
     let first = Slot(epoch.0.saturating_mul(slots));
-    having.iter().all(|node| node.head < Some(first))
-        && others.iter().any(|node| node.head >= Some(first.saturating_add(slots)))
+    let has_reached = |nodes: &[&Told], slot| nodes.iter().any(|node| node.head >= Some(slot));
+    (others.len() > having.len() && has_reached(others, first))
+        || (!has_reached(having, first) && has_reached(others, first.saturating_add(slots)))
 }
 
 /// When an epoch begins, in Unix seconds.

@@ -127,3 +127,18 @@ async fn the_old_node_does_not_take_over_when_the_upgraded_one_is_down() {
     let problem = nodes.fork_notices().remove(0).problem;
     assert!(matches!(problem, ForkProblem::NodeLeftOut { is_short: true, .. }), "no restart: {problem:?}");
 }
+
+#[tokio::test]
+async fn one_node_with_a_fork_does_not_outweigh_two_that_go_on_without_it() {
+    let genesis = genesis();
+    for (head, is_forbidden) in [(15, false), (16, true)] {
+        let [a, b] = [with_fulu_at(NEVER, genesis).await, with_fulu_at(NEVER, genesis).await];
+        let alone = with_fulu_at(2, genesis).await;
+        alone.on(PATH_SYNCING, report(16, 0, &[]));
+        for node in [&a, &b] {
+            node.on(PATH_SYNCING, report(head, 0, &[]));
+        }
+        let notices = probed(&[&a, &b, &alone], 1).await.fork_notices();
+        assert_eq!(notices[0].forbids(Epoch(2)), is_forbidden, "{notices:?}");
+    }
+}

@@ -48,9 +48,13 @@ async fn without_agreement_it_is_not_known() {
 }
 
 #[tokio::test]
-async fn of_nodes_in_step_the_lowest_counts_and_one_that_is_stuck_does_not() {
+async fn a_spare_on_a_minority_fork_makes_it_unknown_and_one_that_is_stuck_has_no_word() {
     let (high, low, stuck) = (node(100, 11, &[]).await, node(95, 10, &[]).await, node(40, 3, &[]).await);
-    assert_eq!(justified(1, &[&high, &low, &stuck]).await, Ok(10));
+    for nodes in [[&high, &low], [&low, &high]] {
+        let error = justified(1, &nodes).await.unwrap_err().to_string();
+        assert!(error.contains("epoch 10 is that of 1 nodes where 2 must agree"), "{error}");
+    }
+    assert_eq!(justified(1, &[&high, &stuck]).await, Ok(11));
 }
 
 #[tokio::test]
@@ -65,7 +69,7 @@ async fn nodes_that_sync_or_are_optimistic_have_no_word() {
 }
 
 #[tokio::test]
-async fn a_node_that_could_make_it_lower_is_waited_for_but_not_for_ever() {
+async fn a_node_that_could_dispute_it_is_waited_for_but_not_for_ever() {
     let (a, b, failing) = (node(100, 11, &[]).await, node(100, 11, &[]).await, node(100, 10, &[]).await);
     failing.on(PATH_FINALITY, Answer::Json(503, "{}".into()));
     assert!(justified(1, &[&a, &failing]).await.is_err());

@@ -293,3 +293,10 @@ async fn an_offline_execution_client_ends_readiness_unless_verified_blocks_still
     next_report(&node).await;
     assert!(!nodes.status().is_ready());
 }
+
+#[tokio::test]
+async fn with_only_optimistic_nodes_a_block_that_none_has_told_of_is_unverified() {
+    let (syncing, sound) = (at(18, NEW, &["is_optimistic", "is_syncing"]).await, at(17, OLD, &[]).await);
+    assert!(probed(&[&syncing], 1).await.is_unverified(NEW));
+    assert!(!probed(&[&syncing, &sound], 1).await.is_unverified(NEW), "a sound node may merely be slow");
+}
