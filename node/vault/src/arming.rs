@@ -118,8 +118,7 @@ impl Vault {
         Ok(true)
     }
 
-    /// Raises the marks of every armed share to this floor. The others get a floor when they are armed. An open source binds only shares whose
-    /// own floor is open: the others keep the source that they have.
+    /// Raises the marks of every armed share to this floor. The others get a floor when they are armed.
     ///
     /// # Errors
     /// A failure of the history.
@@ -132,12 +131,17 @@ impl Vault {
                 let Some(row) = tables.marks(share)?.filter(|row| row.armed || open.is_some()) else {
                     continue;
                 };
-                if let Some(Floor { certainty, .. }) = open {
+                let certainty = open.map_or(floor.certainty, |open| open.certainty);
+                if certainty != Certainty::Known {
                     self.keys.floors.open(*share, Floor { certainty, ..floor });
                 }
-                let marks = floor.raise(Some(row.marks));
-                if marks != row.marks {
-                    tables.set_marks(share, &MarksRow { marks, ..row })?;
+                let raised = MarksRow {
+                    armed: certainty == Certainty::Known,
+                    marks: floor.raise(Some(row.marks)),
+                    ..row
+                };
+                if raised != row {
+                    tables.set_marks(share, &raised)?;
                 }
             }
             Ok(())

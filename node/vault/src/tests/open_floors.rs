@@ -117,3 +117,13 @@ fn a_share_that_was_disarmed_is_not_armed_by_a_late_answer() {
     vault.settle(None, Some(Epoch(10))).unwrap();
     assert!(!vault.are_armed(&[signer(1).share]).unwrap());
 }
+
+#[test]
+fn a_takeover_without_the_justified_epoch_surrounds_no_vote_made_elsewhere() {
+    let folder = tempfile::tempdir().unwrap();
+    let vault = super::armed(folder.path(), 1);
+    vault.raise_all(unknown()).unwrap();
+    assert!(!permits(&vault, 10, 121));
+    vault.settle(None, Some(Epoch(118))).unwrap();
+    assert!(!permits(&vault, 10, 121) && permits(&vault, 118, 121));
+}
