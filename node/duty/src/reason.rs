@@ -253,7 +253,7 @@ impl FailureReason {
                 "This validator may be running elsewhere too, so this node watched and did not sign."
             }
             Self::RegistryTooOld => {
-                "This node had not read the contract for too long: the validator may have other operators by now, so this node did not sign."
+                "This node had not read the contract for too long, or a block that is not applied yet takes the validator away: it may have other operators by now, so this node did not sign."
             }
             Self::HeadUnverified => {
                 "The committee decided on a block that no execution client of this node has verified, so this node did not sign."

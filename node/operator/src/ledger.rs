@@ -253,19 +253,14 @@ impl Ledger {
         }
     }
 
-    /// The other operators that a committee's vote is still waiting for.
-    pub(crate) fn awaited(&self, slot: Slot, committee: CommitteeId) -> Vec<OperatorId> {
+    /// One of the records of a committee's vote.
+    pub(crate) fn vote_of(&self, slot: Slot, committee: CommitteeId) -> Option<DutyRecord> {
         let inner = self.lock();
         let is_vote = |entry: &&Entry| {
-            entry.record.committee_id == committee && matches!(entry.record.role, DutyRole::Attester | DutyRole::SyncCommittee)
+            entry.record.committee_id == committee
+                && matches!(entry.record.role, DutyRole::Attester | DutyRole::SyncCommittee)
         };
-        let Some(entry) = inner.slots.get(&slot).into_iter().flatten().find(is_vote) else { return Vec::new() };
-        let DutyRecord { operators, heard, micros, .. } = inner.full_record(entry);
-        let has_spoken = |operator: &OperatorId| match micros.decided {
-            Some(_) => heard.post_signatures.contains_key(operator),
-            None => heard.any_of(*operator),
-        };
-        operators.into_iter().filter(|operator| Some(*operator) != self.own && !has_spoken(operator)).collect()
+        inner.slots.get(&slot)?.iter().find(is_vote).map(|entry| inner.full_record(entry))
     }
 
     /// Blocks that this operator was to propose, and that failed, since the node started.

@@ -78,11 +78,13 @@ pub struct Status {
     pub open_sources: usize,
     /// Shares whose marks are ahead of the chain, so that they refuse its votes.
     pub blocked_shares: usize,
+    /// No share votes for the rest of this epoch: the history is new, restored or long unused, or the registry was rebuilt.
+    pub sits_out: bool,
     /// Validators of which it is not known whether they have duties.
     pub unknown_validators: usize,
     /// Why the last question for our validators failed.
     pub validators_failure: Option<String>,
-    /// A kind of duty besides attestations that no beacon node gives.
+    /// A kind of duty that no beacon node gives.
     pub unknown_duties: Option<&'static str>,
     /// The slot up to which this operator is silent, because it spoke in it under a clock that was ahead.
     pub silent_until: Option<Slot>,
@@ -151,6 +153,7 @@ impl Overview {
             waiting_shares: signer.map_or(0, |signer| signer.waiting()),
             open_sources: signer.map_or(0, |signer| signer.open_sources()),
             blocked_shares: findings.blocked_shares,
+            sits_out: findings.sits_out == Some(epoch),
             unknown_validators,
             validators_failure,
             unknown_duties: findings.unknown_duties,

@@ -14,3 +14,4 @@ pub(crate) mod registration_mismatch;
 pub(crate) mod results;
 pub(crate) mod second_copy;
 pub(crate) mod used_slots;
+pub(crate) mod waits;

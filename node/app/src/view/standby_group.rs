@@ -19,8 +19,9 @@ pub(crate) struct Candidate {
 impl Machine for Candidate {
     fn health(&self) -> Option<Health> {
         let known = self.view.known.load_full()?;
-        // Only the active machine can see that a committee has no quorum, and another one would not bring it back.
-        let status = operator::Status { shortages: Vec::new(), ..self.view.conductor()? };
+        // Only the active machine can see that a committee has no quorum, and another one would not bring it back. Nor may another one vote in an
+        // epoch that this one sits out for safety.
+        let status = operator::Status { shortages: Vec::new(), sits_out: false, ..self.view.conductor()? };
         let obstacles = self.view.own_obstacles(Some(&known), Some(&status));
         let fitness = if obstacles.is_empty() {
             Fitness::Eligible
@@ -48,7 +49,7 @@ impl Machine for Candidate {
 }
 
 /// Duties that fail, and a starved process, only impair a machine: it hands over to one without obstacles, and takes over again whenever no
-/// machine is better off. The results that a standby is judged by are of its last term, and expire after two epochs.
+/// machine is better off. The results that a standby is judged by are of its last term, and expire after five slots.
 fn fitness_with_obstacles(status: &operator::Status, lacks_a_service: bool, slot_millis: u64) -> Fitness {
     let ahead = status.clock.ahead_millis.and_then(|millis| u64::try_from(millis).ok());
     let silent_shares = status.waiting_shares.saturating_add(status.blocked_shares);

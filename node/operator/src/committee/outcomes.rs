@@ -1,7 +1,8 @@
 //! What a committee tells of its duties that fail: one line in the log for all validators of a duty, and a verdict on each vote.
 
 use duty::{End, FailureReason};
-use types::{CommitteeId, RunnerRole, Slot, ValidatorIndex};
+use journal::DutyRecord;
+use types::{CommitteeId, OperatorId, RunnerRole, Slot, Thresholds, ValidatorIndex};
 
 use crate::committee::context::Context;
 use crate::safety::results::Failure;
@@ -41,15 +42,41 @@ impl Context {
             | End::Failed(
                 FailureReason::Doppelganger | FailureReason::CommitteeLeft | FailureReason::NodeStopped,
             ) => return,
+            // The registry is recent, so it is the validator that leaves.
+            End::Failed(FailureReason::RegistryTooOld) if !self.freshness.age().is_too_old() => return,
             End::Submitted => None,
-            End::Failed(reason) if reason.is_own() || self.guards.lag().is_strained => {
-                Some(Failure::own(reason))
-            }
-            End::Failed(reason) => {
-                Some(Failure { reason, is_own: false, missing: self.ledger.awaited(slot, committee) })
-            }
+            End::Failed(reason) => Some(self.failure(reason, self.ledger.vote_of(slot, committee))),
         };
         self.guards.results.note(slot, committee, failure);
+    }
+
+    /// Whose fault it is.
+    fn failure(&self, reason: FailureReason, vote: Option<DutyRecord>) -> Failure {
+        let Some(DutyRecord { operators, leader, heard, micros, .. }) = vote else {
+            return Failure::own(reason);
+        };
+        let is_other = |operator: &OperatorId| *operator != self.identity.id;
+        let is_of_the_head =
+            matches!(reason, FailureReason::SubmissionRefused | FailureReason::HeadUnverified);
+        if let Some(leader) = leader.filter(|leader| is_of_the_head && is_other(leader)) {
+            let tolerated = operators.len().saturating_sub(Thresholds::of_size(operators.len()).quorum_len());
+            return Failure {
+                reason,
+                is_own: false,
+                missing: vec![leader],
+                tolerated_leaders: Some(tolerated),
+            };
+        }
+        if reason.is_own() || self.guards.lag().is_strained || self.signer.is_slow() {
+            return Failure::own(reason);
+        }
+        let has_spoken = |operator: &OperatorId| match micros.decided {
+            Some(_) => heard.post_signatures.contains_key(operator),
+            None => heard.any_of(*operator),
+        };
+        let missing =
+            operators.into_iter().filter(|operator| is_other(operator) && !has_spoken(operator)).collect();
+        Failure { reason, is_own: false, missing, tolerated_leaders: None }
     }
 }
 

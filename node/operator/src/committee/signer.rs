@@ -1,6 +1,6 @@
 //! The vault as the conductor uses it: off the I/O threads, because it waits for the disk and computes.
 
-use std::collections::{HashMap, HashSet};
+use std::collections::{BTreeSet, HashMap, HashSet};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -17,10 +17,14 @@ use crate::pool::{CryptoPool, Priority};
 use crate::safety::clock_check::{self, ChainWitness, REACH_EPOCHS, SigningHorizon};
 use crate::safety::doppelganger::{Watch, guarded};
 use crate::safety::freshness::Freshness;
+use crate::safety::waits::Waits;
 
 /// How often in a slot, and how many times, a vote looks whether its head is verified by now: for a third of a slot.
 const LOOKS_A_SLOT: u64 = 120;
 const LOOKS: u64 = LOOKS_A_SLOT / 3;
+
+/// The part of a slot beyond which the history or the signer is slow: 1 s at 12 s. A vote waits for them three times.
+const SLOW: u64 = 12;
 
 /// What shares had signed at one moment; nothing is permitted to a share that is not in it.
 #[derive(Debug, Default)]
@@ -32,11 +36,11 @@ impl ShareMarks {
         self.0.get(&share).is_some_and(|marks| marks.target < target)
     }
 
-    /// How many of the shares cannot sign a vote with this source, or none in the waiting period after this epoch.
+    /// How many of the shares cannot sign this epoch's vote for its source, or any vote for longer than a waiting period.
     pub(crate) fn blocked(&self, source: Option<Epoch>, epoch: Epoch) -> usize {
         let is_blocked = |marks: &&Marks| {
             marks.target > epoch.saturating_add(REACH_EPOCHS)
-                || source.is_some_and(|source| marks.source > source)
+                || (marks.target < epoch && source.is_some_and(|source| marks.source > source))
         };
         self.0.values().filter(is_blocked).count()
     }
@@ -62,17 +66,14 @@ pub(crate) struct Signer {
     beacon: Option<BeaconNodes>,
     /// Where signatures that can wait are made; none if a remote signer makes them.
     pool: Option<CryptoPool>,
+    /// How long writes of the history take, with whatever else a signature waits for.
+    waits: Waits,
 }
 
 impl Signer {
     /// `watch` says which validators are under observation, `freshness` whether the registry is recent enough to sign by.
-    pub(crate) const fn new(
-        vault: Arc<Vault>,
-        clock: Arc<SlotClock>,
-        watch: Watch,
-        freshness: Freshness,
-    ) -> Self {
-        Self { vault, clock, watch, freshness, beacon: None, pool: None }
+    pub(crate) fn new(vault: Arc<Vault>, clock: Arc<SlotClock>, watch: Watch, freshness: Freshness) -> Self {
+        Self { vault, clock, watch, freshness, beacon: None, pool: None, waits: Waits::default() }
     }
 
     /// Signs nothing slashable for a time that these beacon nodes know to be in the future, and nothing for a head that they have not verified.
@@ -109,15 +110,15 @@ impl Signer {
         self.beacon.as_ref().is_some_and(|beacon| beacon.is_unverified(head))
     }
 
-    /// Whether the head of a decided vote stays unverified. An optimistic node may tell of a block a moment before a healthy one has verified it.
+    /// Whether the head or the target of a decided vote stays unverified. An optimistic node may tell of a block a moment before a healthy one has verified it.
     async fn stays_unverified(&self, request: &SignRequest) -> bool {
-        let head = |task: &SigningTask| match task.object {
-            SigningObject::Attestation(data) => data.beacon_block_root,
-            SigningObject::SyncMessage(block) => block,
+        let blocks = |task: &SigningTask| match task.object {
+            SigningObject::Attestation(data) => [data.beacon_block_root, data.target.root],
+            SigningObject::SyncMessage(block) => [block; 2],
         };
-        let Some(head) = request.tasks.first().map(head) else { return false };
+        let blocks: BTreeSet<_> = request.tasks.iter().flat_map(blocks).collect();
         for _ in 0..LOOKS {
-            if !self.is_unverified(head) {
+            if !blocks.iter().any(|block| self.is_unverified(*block)) {
                 return false;
             }
             tokio::time::sleep(Duration::from_millis(
@@ -135,7 +136,7 @@ impl Signer {
         speakers: Vec<(CommitteeId, RunnerRole)>,
         slot: Slot,
     ) -> Vec<Consensus> {
-        let (vault, reach) = (Arc::clone(&self.vault), self.reach());
+        let (vault, reach, _wait) = (Arc::clone(&self.vault), self.reach(), self.waits.begin());
         let begun =
             tokio::task::spawn_blocking(move || vault.begin_consensus_within(&speakers, slot, reach)).await;
         match begun {
@@ -167,7 +168,7 @@ impl Signer {
 
     /// See [`Vault::record_slot`]. After a failure the history refuses every write until it has recovered, so no consensus begins and nothing slashable is signed.
     pub(crate) async fn record_slot(&self, slot: Slot, reach: u64) {
-        let vault = Arc::clone(&self.vault);
+        let (vault, _wait) = (Arc::clone(&self.vault), self.waits.begin());
         if let Ok(Err(error)) = tokio::task::spawn_blocking(move || vault.record_slot(slot, reach)).await {
             tracing::error!(%error, "the signing history cannot be written");
         }
@@ -220,7 +221,19 @@ impl Signer {
 
     /// Why the history takes no writes at the moment.
     pub(crate) fn failure(&self) -> Option<String> {
-        self.vault.failure()
+        self.vault.failure().or_else(|| self.hang())
+    }
+
+    /// Tells of a write that has not ended for a slot. A disk that hangs reports no error.
+    pub(crate) fn hang(&self) -> Option<String> {
+        let waited = self.waits.oldest();
+        (waited > Duration::from_millis(self.clock.rules().network.slot_millis()))
+            .then(|| format!("a write to the signing history hangs since {} s", waited.as_secs()))
+    }
+
+    /// Whether recording and signing take so long that they explain a late vote.
+    pub(crate) fn is_slow(&self) -> bool {
+        self.waits.longest() > Duration::from_millis(self.clock.rules().network.slot_millis() / SLOW)
     }
 
     /// Shares that stopped because their record could not be written.
@@ -235,7 +248,7 @@ impl Signer {
         request: SignRequest,
     ) -> Vec<Signed> {
         let is_unverified = self.stays_unverified(&request).await;
-        let (vault, now) = (Arc::clone(&self.vault), self.horizon().votes);
+        let (vault, now, _wait) = (Arc::clone(&self.vault), self.horizon().votes, self.waits.begin());
         let (request, withheld) = self.withhold_votes(request, &signers, is_unverified);
         let work = move || sign(&vault, now, &signers, &request);
         let mut signed = tokio::task::spawn_blocking(work).await.unwrap_or_default();

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use types::Slot;
+use types::{Epoch, Slot};
 
 use super::Overview;
 use crate::committee::context::Context;
@@ -13,22 +13,30 @@ use crate::safety::used_slots::UsedSlots;
 pub(crate) struct Findings {
     /// Shares whose marks are ahead of the chain.
     pub blocked_shares: usize,
+    /// The epoch in which no share votes, because all got a floor in it.
+    pub sits_out: Option<Epoch>,
     /// The last slot of the future in which this operator has spoken.
     pub silent_until: Option<Slot>,
-    /// The duties besides attestations that were not known at two looks in a row.
+    /// A kind of duty that was not known at two looks in a row.
     pub unknown_duties: Option<&'static str>,
 }
 
 impl Overview {
     /// Runs for ever.
     pub(crate) async fn check_up(self: Arc<Self>, context: Arc<Context>, used: UsedSlots) {
-        let mut was_unknown = false;
+        let (mut was_unknown, mut was_hanging) = (false, false);
         loop {
             // In the middle of a slot its vote is over as a rule, and the duties of a new epoch have come.
             self.clock.sleep_into_next_slot().await;
+            let hang = context.signer.hang();
+            if let Some(hang) = hang.as_ref().filter(|_| !was_hanging) {
+                tracing::error!("{hang}: check the disk");
+            }
+            was_hanging = hang.is_some();
             let unknown = self.unknown_duties();
             let findings = Findings {
                 blocked_shares: self.blocked_shares(&context).await,
+                sits_out: self.sits_out(&context).await.or(self.findings.load().sits_out),
                 silent_until: self.silent_until(&context, &used).await,
                 unknown_duties: unknown.filter(|_| was_unknown),
             };
@@ -39,8 +47,11 @@ impl Overview {
 
     fn unknown_duties(&self) -> Option<&'static str> {
         let epoch = self.clock.epoch();
-        if self.statuses.own(&self.directory.load(), |validator| validator.attests_in(epoch)).is_empty() {
+        let active = self.statuses.own(&self.directory.load(), |validator| validator.attests_in(epoch));
+        if active.is_empty() {
             None
+        } else if !self.duty_cache.has_a_vote_for_each(epoch, &active) {
+            Some("attester")
         } else if !self.duty_cache.has_proposers(epoch) {
             Some("proposer")
         } else {
@@ -60,6 +71,25 @@ impl Overview {
         let blocked = context.signer.share_marks(shares).await.blocked(source, epoch);
         let holds = source.is_none() && context.views.source_in(epoch.saturating_sub(1)).is_some();
         if holds { blocked.max(self.findings.load().blocked_shares.min(count)) } else { blocked }
+    }
+
+    /// The current epoch, if the history forbids every vote that is still to come in it. The waiting period of a new validator, which forbids
+    /// blocks too, is no fault: its whole committee waits.
+    async fn sits_out(&self, context: &Context) -> Option<Epoch> {
+        let (now, directory) = (self.clock.slot(), self.directory.load_full());
+        let network = &self.clock.rules().network;
+        let epoch = network.epoch_of(now);
+        let coming =
+            self.duty_cache.votes(epoch).into_iter().filter(|duty| duty.slot > now && epoch > Epoch(0));
+        let shares: Vec<_> = coming.filter_map(|duty| Some(directory.own(&duty.public_key)?.share)).collect();
+        let marks = context.signer.share_marks(shares.clone()).await;
+        let is_not_new = |share: &_| marks.highest_block(*share) < network.last_slot(epoch);
+        // A slot that has begun meanwhile may have had its vote.
+        let is_certain = self.clock.slot() == now;
+        (is_certain
+            && shares.iter().any(is_not_new)
+            && !shares.iter().any(|share| marks.may_vote(*share, epoch)))
+        .then_some(epoch)
     }
 
     async fn silent_until(&self, context: &Context, used: &UsedSlots) -> Option<Slot> {

@@ -64,7 +64,7 @@ impl Status {
         if self.open_sources > 0 {
             let count = self.open_sources;
             notes.push(format!(
-                "justified epoch not known: until a synced beacon node answers finality_checkpoints, {count} new shares vote only on a chain that justifies"
+                "justified epoch not known: until the synced beacon nodes answer finality_checkpoints and agree, {count} new shares vote only on a chain that justifies"
             ));
         }
         if let (Some(failure), 0) = (&self.validators_failure, self.unknown_validators) {
@@ -86,21 +86,26 @@ impl Status {
         let mut why = Vec::new();
         if self.stopped_shares > 0 || self.history_failure.is_some() {
             let cause = self.history_failure.as_deref().unwrap_or("see the log");
-            why.push(format!(
-                "the signing history could not be written, {} shares stopped ({cause}): mend the disk, and signing resumes by itself",
-                self.stopped_shares
-            ));
+            why.push(format!("the signing history could not be written ({cause}): mend the disk, and signing resumes by itself"));
         }
         if let count @ 1.. = self.waiting_shares {
             why.push(format!(
                 "{count} shares wait to be armed: this machine's clock and the beacon nodes disagree about the time; check that both are synced"
             ));
         }
-        if let count @ 1.. = self.blocked_shares {
+        if (1..=self.open_sources).contains(&self.blocked_shares) {
+            why.push(format!(
+                "justified epoch not known: {} shares cannot vote on this chain until the synced beacon nodes answer finality_checkpoints and agree",
+                self.blocked_shares
+            ));
+        } else if let count @ 1.. = self.blocked_shares {
             why.push(format!(
                 "the signing history is ahead of the chain: {count} shares have a source or target mark that the chain's votes do not reach; \
                  check that the beacon node follows the right chain, then see \"Marks ahead of the chain\" in GUARDS.md"
             ));
+        }
+        if self.sits_out {
+            why.push("the shares were armed anew and vote from the next epoch on, in case they have voted elsewhere in this one: wait".to_owned());
         }
         why
     }
@@ -123,7 +128,7 @@ impl Status {
         let advice = if reason.is_own() {
             format!("{} {}", reason.meaning(), reason.advice())
         } else {
-            "This machine was overloaded: give the node more processor.".to_owned()
+            "This node was slow: check its processor, the disk of its signing history, and its signer if it has one.".to_owned()
         };
         Some(format!(
             "duties fail at this node: {failed} of the last {judged} votes failed or were late, most often for {reason}. {advice}"
@@ -155,7 +160,7 @@ mod tests {
         let refused = Some("405 Method Not Allowed".to_owned());
         for (status, words) in [
             (Status { results: failing(FailureReason::OwnValueRefused), ..ready() }, "4 of the last 8 votes"),
-            (Status { results: failing(FailureReason::NotDecided), ..ready() }, "was overloaded"),
+            (Status { results: failing(FailureReason::NotDecided), ..ready() }, "was slow"),
             (
                 Status { lag: Lag { millis: 900, is_strained: true, is_starved: true }, ..ready() },
                 "waits 900 ms",
@@ -163,6 +168,8 @@ mod tests {
             (Status { unknown_validators: 2, validators_failure: refused, ..ready() }, "405"),
             (Status { unknown_duties: Some("proposer"), ..ready() }, "proposer duties are not known"),
             (Status { blocked_shares: 2, ..ready() }, "ahead of the chain"),
+            (Status { blocked_shares: 2, open_sources: 2, ..ready() }, "justified epoch not known"),
+            (Status { sits_out: true, ..ready() }, "vote from the next epoch on"),
             (Status { waiting_shares: 1, ..ready() }, "wait to be armed"),
             (Status { history_failure: Some("No space left".to_owned()), ..ready() }, "No space left"),
             (Status { silent_until: Some(Slot(77)), searches_in_vain: true, ..ready() }, "until slot 77"),

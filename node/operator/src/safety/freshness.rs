@@ -65,7 +65,8 @@ impl Awaited {
                 "the execution client is stalled, as a beacon node has a newer block; mend it, or add another one to execution.urls"
             }
             Self::Block => {
-                "the chain has no newer block, by the execution client and the beacon nodes alike; signing resumes with the next one"
+                "the chain has no newer block, by the execution client and the beacon nodes alike: it has halted, or they are cut off. Check their \
+                 peers; signing resumes with the next block"
             }
             Self::BlockOrClient => {
                 "the execution client answers and has no newer block; if a beacon node has one, that client is stalled, and if not, signing \

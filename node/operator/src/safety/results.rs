@@ -28,11 +28,14 @@ pub(crate) struct Failure {
     pub is_own: bool,
     /// The operators that it waited for.
     pub missing: Vec<OperatorId>,
+    /// Where another operator led and our beacon nodes did not take its head: how many such leaders the committee tolerates. With more of them it
+    /// is our beacon nodes that are wrong.
+    pub tolerated_leaders: Option<usize>,
 }
 
 impl Failure {
     pub(crate) const fn own(reason: FailureReason) -> Self {
-        Self { reason, is_own: true, missing: Vec::new() }
+        Self { reason, is_own: true, missing: Vec::new(), tolerated_leaders: None }
     }
 }
 
@@ -81,16 +84,24 @@ impl ResultWatch {
         }
     }
 
+    /// Forgets what is not recent, on a machine that stands by: no good vote will come to outweigh it, and the active machine may be worse off.
+    pub(crate) fn stand_by(&self, now: Slot) {
+        self.lock().retain(|slot, _| slot.saturating_add(RECENT) >= now);
+    }
+
     /// The results in slot `now`. Whoever has an active validator votes within two epochs, so older ones say nothing.
     pub(crate) fn at(&self, now: Slot, slots_per_epoch: u64) -> Results {
         let mut all = self.lock();
         // A later slot was judged by a clock that has been set back since.
         all.retain(|slot, _| (now.saturating_sub(slots_per_epoch.saturating_mul(2))..=now).contains(slot));
         let judged = count(all.values().flat_map(BTreeMap::values));
-        let failures = |is_own: bool| {
-            let of_slots =
-                all.iter().flat_map(|(slot, votes)| votes.values().flatten().map(|failure| (*slot, failure)));
-            of_slots.filter(|(_, failure)| failure.is_own == is_own).collect::<Vec<_>>()
+        let failures = |are_own: bool| {
+            let votes = all.iter().flat_map(|(slot, votes)| votes.iter().map(move |vote| (*slot, vote)));
+            let failures =
+                votes.filter_map(|(slot, (committee, failure))| Some((slot, committee, failure.as_ref()?)));
+            let wanted =
+                failures.filter(|(_, committee, failure)| is_own(&all, committee, failure) == are_own);
+            wanted.map(|(slot, _, failure)| (slot, failure)).collect::<Vec<_>>()
         };
         let reason = |failures: &[(Slot, &Failure)]| {
             let slots: BTreeSet<_> = failures.iter().map(|(slot, _)| *slot).collect();
@@ -119,6 +130,15 @@ impl ResultWatch {
     }
 }
 
+/// Whether a failure of a committee's vote is this node's, in the light of the others.
+fn is_own(all: &Verdicts, committee: &CommitteeId, failure: &Failure) -> bool {
+    let Some(tolerated) = failure.tolerated_leaders else { return failure.is_own };
+    let others = all.values().filter_map(|votes| votes.get(committee)?.as_ref());
+    let leaders: BTreeSet<_> =
+        others.filter(|other| other.tolerated_leaders.is_some()).flat_map(|other| &other.missing).collect();
+    leaders.len() > tolerated
+}
+
 fn count<T>(all: impl Iterator<Item = T>) -> u64 {
     u64::try_from(all.count()).unwrap_or(u64::MAX)
 }
@@ -143,6 +163,7 @@ mod tests {
                 reason,
                 is_own: reason.is_own(),
                 missing: vec![OperatorId(3)],
+                tolerated_leaders: None,
             });
             watch.note(Slot(slot), COMMITTEE, failure);
         }
@@ -175,10 +196,35 @@ mod tests {
     }
 
     #[test]
+    fn a_machine_that_stands_by_is_soon_eligible_again() {
+        let watch = watch([(100, Some(OwnValueRefused)), (101, Some(OwnValueRefused))]);
+        watch.stand_by(Slot(104));
+        assert!(watch.at(Slot(104), 32).is_failing());
+        watch.stand_by(Slot(105));
+        assert!(!watch.at(Slot(105), 32).is_failing());
+    }
+
+    #[test]
     fn failures_of_others_are_named_and_leave_the_node_ready() {
         let results = watch((100..108).map(|slot| (slot, Some(NotDecided)))).at(Slot(109), 32);
         assert!(!results.is_failing());
         assert_eq!((results.reason_elsewhere, results.missing), (Some(NotDecided), vec![OperatorId(3)]));
+    }
+
+    #[test]
+    fn one_leader_with_a_head_that_nobody_has_is_named_and_all_leaders_are_not() {
+        let led_by = |leader| Failure {
+            reason: FailureReason::SubmissionRefused,
+            is_own: false,
+            missing: vec![OperatorId(leader)],
+            tolerated_leaders: Some(1),
+        };
+        let watch = watch((100..108).map(|slot| (slot, None)));
+        [103, 107].into_iter().for_each(|slot| watch.note(Slot(slot), COMMITTEE, Some(led_by(4))));
+        let results = watch.at(Slot(108), 32);
+        assert_eq!((results.is_failing(), results.missing), (false, vec![OperatorId(4)]));
+        watch.note(Slot(106), COMMITTEE, Some(led_by(3)));
+        assert!(watch.at(Slot(108), 32).is_failing());
     }
 
     #[test]

@@ -120,6 +120,7 @@ impl Schedule {
 
     /// Drops what the active machine has begun, so that a takeover does not send it again.
     async fn stand_by(&mut self, slot: Slot, recent: Option<SlotClaim>) {
+        self.context.guards.results.stand_by(slot);
         if recent.is_some_and(|claim| claim.slot == slot && (claim.is_alone || self.newcomer.is_none())) {
             let snapshot = self.snapshot();
             self.plan_changes(slot, &snapshot);

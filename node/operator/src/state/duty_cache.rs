@@ -193,6 +193,11 @@ impl DutyCache {
         duties.filter(|duty| duty.slot == slot).copied().collect()
     }
 
+    /// Whether each of these validators has an attestation in the epoch, as every active one must.
+    pub(crate) fn has_a_vote_for_each(&self, epoch: Epoch, active: &BTreeSet<ValidatorIndex>) -> bool {
+        active.is_subset(&self.votes(epoch).iter().map(|duty| duty.validator_index).collect())
+    }
+
     /// Whether anything is known of the sync committee of a period.
     pub(crate) fn knows_period(&self, period: u64) -> bool {
         self.read().periods.contains_key(&period)

@@ -375,8 +375,12 @@ impl DutyFetcher {
 
     async fn attester_page(&self, epoch: Epoch) -> Result<(), BeaconError> {
         let asked = self.statuses.own(&self.directory.load(), |validator| validator.attests_in(epoch));
-        if asked.is_empty() || self.duty_cache.has_epoch(epoch, &asked) {
+        let is_known = self.duty_cache.has_epoch(epoch, &asked);
+        if asked.is_empty() || (is_known && self.duty_cache.has_a_vote_for_each(epoch, &asked)) {
             return Ok(());
+        }
+        if is_known {
+            tracing::warn!(%epoch, "the beacon node gave no attester duty for an active validator; asking again");
         }
         let indices: Vec<_> = asked.iter().copied().collect();
         let duties = self.beacon.attester_duties(epoch, &indices).await?;

@@ -25,7 +25,8 @@ fn a_clock_is_relied_on_near_the_newest_block() {
 fn who_is_behind_believes_the_chain() {
     assert_eq!(slot(936, None, Some(1_000), None), Ok(1_000));
     assert_eq!(slot(936, Some(1_002), Some(1_000), None), Ok(1_002), "the block that gives a share");
-    assert_eq!(slot(936, None, Some(930), Some(-64 * 12_000)), Ok(1_000), "the beacon nodes' clocks");
+    assert_eq!(slot(936, None, Some(970), Some(-64 * 12_000)), Ok(1_000), "the beacon nodes' clocks");
+    assert!(slot(936, None, Some(930), Some(-64 * 12_000)).is_err(), "unless no block bears them out");
     assert_eq!(slot(1_023, None, Some(1_023), Some(-11_999)), Ok(1_024), "also by less than a slot");
 }
 
