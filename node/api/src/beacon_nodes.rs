@@ -24,8 +24,21 @@ pub struct BeaconNode {
 
 /// The same as metrics. What is not known is left out.
 pub(crate) fn register(registry: &mut Registry, nodes: &[BeaconNode]) {
+    // Nodes behind one proxy have one name, and rows with equal labels would be added up.
+    let label = |place: usize, node: &BeaconNode| match nodes
+        .iter()
+        .take(place)
+        .filter(|other| other.name == node.name)
+        .count()
+    {
+        0 => node.name.clone(),
+        before => format!("{} ({})", node.name, before.saturating_add(1)),
+    };
     let mut flag = |name, help, of: fn(&BeaconNode) -> Option<bool>| {
-        let rows = nodes.iter().filter_map(|node| Some((&node.name, u64::from(of(node)?))));
+        let rows = nodes
+            .iter()
+            .enumerate()
+            .filter_map(|(place, node)| Some((label(place, node), u64::from(of(node)?))));
         gauges(registry, name, help, by("node", rows));
     };
     flag("beacon_node_ready", "Whether a beacon node can serve duties", |node| {
@@ -42,4 +55,24 @@ pub(crate) fn register(registry: &mut Registry, nodes: &[BeaconNode]) {
         "Whether a beacon node lacks a fork, and is not asked from that fork on",
         |node| Some(node.is_left_out_at_fork),
     );
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn two_nodes_behind_one_proxy_have_a_series_each() {
+        let (mut registry, mut text) = (Registry::default(), String::new());
+        register(
+            &mut registry,
+            &vec![BeaconNode { name: "http://proxy".to_owned(), ..BeaconNode::default() }; 2],
+        );
+        prometheus_client::encoding::text::encode(&mut text, &registry).unwrap();
+        assert!(
+            text.contains("ready{node=\"http://proxy\"} 1")
+                && text.contains("ready{node=\"http://proxy (2)\"} 1"),
+            "{text}"
+        );
+    }
 }

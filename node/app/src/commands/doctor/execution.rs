@@ -15,7 +15,7 @@ pub(super) fn empty_slots(status: &api::Status) -> u64 {
     status.beacon.head_slot.filter(|_| is_told).map_or(0, |head| status.slot.saturating_sub(head))
 }
 
-/// A client is not to blame for `empty_slots`, in which the chain had no block.
+/// A client is not failed for `empty_slots`, in which the chain had no block. They still warn: a beacon node that is cut off stalls its client too.
 pub(super) async fn check(url: &Url, rules: &NetworkRules, empty_slots: u64) -> Vec<Finding> {
     let client = match Probe::connect(url, rules, CLIENT_TIMEOUT).await {
         Ok(client) => client,
@@ -28,7 +28,7 @@ pub(super) async fn check(url: &Url, rules: &NetworkRules, empty_slots: u64) -> 
     let (age, timing) = ((operator::unix_millis() / 1_000).saturating_sub(*head_time), Timing::of(rules));
     let late = age.saturating_sub(empty_slots.saturating_mul(rules.seconds_per_slot));
     let sync = Grade::at_most(late, timing.leave_after.as_secs(), timing.stale_after.as_secs())
-        .max(Grade::Warning.when(*behind > 0));
+        .max(Grade::Warning.when(*behind > 0 || age > timing.leave_after.as_secs()));
     let history = client.read_first_block(rules).await;
     let has_receipts = client.has_receipts().await;
     vec![
