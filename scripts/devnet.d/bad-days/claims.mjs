@@ -5,6 +5,7 @@ import { examples, inPercent, percent, span } from "../judge/report.mjs";
 import { epochOf } from "../lib/beacon-api.mjs";
 import { valueOrNew } from "../lib/maps.mjs";
 import { inWindow, slotsOf } from "../lib/window.mjs";
+import { isOfTheDisk } from "./days.mjs";
 import { LEAST_SHARE, accountPossible, judgeReadiness } from "./judge.mjs";
 import { OWN_VALIDATORS, joinersOf, lostSlots } from "./schedule.mjs";
 /** @import { Network } from "../judge/network.mjs" */
@@ -21,9 +22,6 @@ export const VOTE_SLOTS = 2;
 const MOST_FLAWS_SHOWN = 8;
 /** Faults that show only in what they spoil, which is counted. @type {Kind[]} */
 const COUNTED = ["finality-refused", "spare-optimistic", "optimistic", "forgotten-fallback", "wrong-date", "failed-writes", "full-disk", "post-refused", "validators-refused", "starved"];
-
-/** @param {Fault} fault */
-const isOfTheDisk = ({ kind }) => kind === "failed-writes" || kind === "full-disk";
 
 /**
  * Keys of the votes that were handed in in time, and that the beacon node itself told of or has in a block.

@@ -1,5 +1,6 @@
 // The bad days: which faults each is made of, whom they strike and when.
 import { range } from "../lib/plans.mjs";
+import { inWindow } from "../lib/window.mjs";
 
 /** Of the mainnet preset, whatever the preset of the program that reads this. */
 export const EPOCH_SLOTS = 32;
@@ -27,7 +28,7 @@ export const NUMBERS = {
 /** @typedef {Record<keyof typeof NUMBERS, number>} Numbers */
 
 /**
- * @typedef {"down" | "thin" | "unjustified" | "rebuilt" | "finality-refused" | "spare-optimistic" | "optimistic" | "clock-ahead" | "forgotten-fallback"
+ * @typedef {"down" | "cannot-start" | "thin" | "unjustified" | "rebuilt" | "finality-refused" | "spare-optimistic" | "optimistic" | "clock-ahead" | "forgotten-fallback"
  *   | "wrong-date" | "registration" | "failed-writes" | "full-disk" | "registry-unwritten" | "post-refused" | "validators-refused" | "starved"} Kind
  */
 
@@ -101,6 +102,23 @@ export const DAYS = {
   "validators-refused": ({ from, first, numbers }) => [restart([first], from), passing("validators-refused", [first], from, numbers.unknown_slots)],
   starved: ({ from, first, numbers }) => [passing("starved", [first], from, numbers.starved_slots)],
 };
+
+/** @param {Fault} fault */
+export const isOfTheDisk = ({ kind }) => kind === "failed-writes" || kind === "full-disk";
+
+/**
+ * What days at once add to each other: a node that is started on a disk that takes no writes cannot open its registry, and ends with code 1 until it can.
+ * @param {Fault[]} faults
+ * @returns {Fault[]}
+ */
+export function failedStarts(faults) {
+  return faults.filter(isOfTheDisk).flatMap((disk) =>
+    faults
+      .filter(({ kind, to }) => kind === "down" && inWindow(disk, to + 1))
+      .map(({ operators, to }) => passing("cannot-start", operators.filter((operator) => disk.operators.includes(operator)), to + 1, disk.to - to + 1))
+      .filter(({ operators }) => operators.length > 0),
+  );
+}
 
 /** Every day once, two pairs among them, in an order that waits little for the beginnings of epochs. */
 export const DEFAULT_DAYS =

@@ -27,6 +27,7 @@ export const DELAYS = {
 /** @type {Record<Kind, Effect>} */
 export const EFFECTS = {
   down: { stops: true, isSilent: true, isSearched: true },
+  "cannot-start": { stops: true, isSilent: true, isSearched: true },
   thin: {},
   unjustified: {},
   // Shares that are armed anew vote from the next epoch on.
@@ -84,7 +85,7 @@ export const isPossible = (faults, slot) => countStruck(faults.filter((fault) =>
  */
 export function expectedOf(faults, operator, slot) {
   const own = faults.filter((fault) => fault.operators.includes(operator) && mayShow(fault, slot));
-  const stops = own.filter(({ kind }) => kind === "down");
+  const stops = own.filter(({ kind }) => kind === "down" || kind === "cannot-start");
   if (stops.length > 0) return { mayBeDown: stops.some(({ to }) => slot <= to + DELAYS.answer) };
   /** @type {(some: Fault[], what: "reason" | "note") => RegExp[]} */
   const patterns = (some, what) => some.flatMap(({ kind }) => EFFECTS[kind][what] ?? []);

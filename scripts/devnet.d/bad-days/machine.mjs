@@ -7,6 +7,7 @@ import { packageDir } from "../lib/layout.mjs";
 import { sleep, waitFor } from "../lib/wait.mjs";
 import { inWindow } from "../lib/window.mjs";
 import { operatorName } from "../setup/operators.mjs";
+import { isOfTheDisk } from "./days.mjs";
 import { StandIn } from "./stand-in.mjs";
 /** @import { Network } from "../judge/network.mjs" */
 /** @import { Layout } from "../lib/layout.mjs" */
@@ -14,8 +15,6 @@ import { StandIn } from "./stand-in.mjs";
 
 /** Faults that are a further beacon node. The others strike the first one. @type {Kind[]} */
 const FURTHER_NODES = ["spare-optimistic", "forgotten-fallback"];
-/** Faults of `disk.c`. @type {Kind[]} */
-const OF_THE_DISK = ["failed-writes", "full-disk"];
 /** `RestartSec` of the service unit, in slots of the public networks. */
 const RESTART_SLOTS = 5 / 12;
 /** A starved process stands still for longer than a slot, and then runs for a moment; in slots. */
@@ -129,7 +128,7 @@ export class Machine {
 
   /** @param {Fault} fault */
   #begin(fault) {
-    if (OF_THE_DISK.includes(fault.kind)) writeFileSync(this.#path(fault.kind), "");
+    if (isOfTheDisk(fault)) writeFileSync(this.#path(fault.kind), "");
     if (fault.kind === "clock-ahead") this.#setClock(fault.amount ?? 0);
     if (fault.kind === "starved") void this.#starve(fault);
   }
@@ -138,7 +137,7 @@ export class Machine {
   #end(fault) {
     if (fault.kind === "clock-ahead") this.#setClock(0);
     if (fault.kind === "starved") this.#signal("SIGCONT");
-    if (!OF_THE_DISK.includes(fault.kind)) return;
+    if (!isOfTheDisk(fault)) return;
     this.#struck.set(fault, statSync(this.#path(fault.kind)).size);
     rmSync(this.#path(fault.kind));
   }
@@ -183,7 +182,7 @@ export class Machine {
   #environment() {
     const { LD_PRELOAD: faketime, ...clock } = clockFromFile(this.#path("clock"));
     const disk = { DISK_BROKEN: this.#path("failed-writes"), DISK_FULL: this.#path("full-disk"), DISK_SPARED: this.#path("data", "history.redb") };
-    const libraries = this.#faults.flatMap(({ kind }) => (kind === "clock-ahead" ? faketime : OF_THE_DISK.includes(kind) ? this.#diskLibrary : []));
+    const libraries = this.#faults.flatMap((fault) => (fault.kind === "clock-ahead" ? faketime : isOfTheDisk(fault) ? this.#diskLibrary : []));
     return { ...clock, ...disk, LD_PRELOAD: [...new Set(libraries)].join(" ") };
   }
 

@@ -1,7 +1,7 @@
 // From the settings to the slots of every day and fault, and to the network that they need.
 import { createHash } from "node:crypto";
 import { inWindow, slotsOf } from "../lib/window.mjs";
-import { BOOTNODE, COMMITTEE, DAYS, DEFAULT_DAYS, EPOCH_SLOTS, FOLLOW_DISTANCE, NUMBERS } from "./days.mjs";
+import { BOOTNODE, COMMITTEE, DAYS, DEFAULT_DAYS, EPOCH_SLOTS, FOLLOW_DISTANCE, NUMBERS, failedStarts } from "./days.mjs";
 import { EFFECTS, lastSlotOf } from "./expected.mjs";
 /** @import { Plan } from "../lib/types.mjs" */
 /** @import { Fault, Numbers } from "./days.mjs" */
@@ -68,6 +68,7 @@ function shuffled(items, seed, purpose) {
 function dayOf(names, { from, cast: [first, second, away], numbers }) {
   const blockEvery = names.includes("thin-chain") ? numbers.block_every : 1;
   const planned = names.flatMap((name) => DAYS[name]({ from, first, second, numbers, blockEvery }));
+  planned.push(...failedStarts(planned));
   const proofFrom = 1 + Math.max(...planned.map(lastSlotOf));
   const end = proofFrom + numbers.proof_slots - 1;
   const faults = planned.map((fault) => (fault.isLasting ? { ...fault, to: end } : fault));

@@ -74,6 +74,12 @@ test("votes are impossible only while two operators are stopped or recover", () 
   assert.deepEqual(impossible(fault("starved", [2], 10, 19), fault("optimistic", [2], 10, 19), fault("down", [1], 0, 60), fault("full-disk", [3, 4], 0, 60)), []);
 });
 
+test("a start on a full disk fails until there is space, and a full disk alone stops nothing", () => {
+  const failing = (days) => readSchedule({ CAPSTAN_BAD_DAYS: days }).faults.filter(({ kind }) => kind === "cannot-start").map(({ operators, from, to }) => [operators, from, to]);
+  assert.deepEqual(failing("full-disk+bootnodes-down"), [[[2], 38, 52], [[3], 47, 52]]);
+  assert.deepEqual(failing("full-disk,bootnodes-down"), []);
+});
+
 test("95 of 100 possible votes are enough, 94 are not, and neither are none of none", () => {
   const faults = [fault("failed-writes", [2, 3], 100, 110)];
   const duties = slots(0, 110).flatMap((slot) => [{ slot, validator: slot % 64 }, { slot, validator: 500 }]);
