@@ -28,6 +28,7 @@ use crate::committee::context::Context;
 use crate::committee::fetch::{fetch, observe};
 use crate::committee::patience::can_wait;
 use crate::committee::run::{Run, RunId, warn};
+use crate::committee::signer::{Answer, SignJob};
 use crate::committee::submit::{submit, submit_votes};
 use crate::ledger::scope::Scope;
 use crate::pool::Priority;
@@ -301,6 +302,9 @@ impl Interpreter {
     fn sign(&self, run: &Run, request: ShareRequest) {
         let (context, signers, slot) = (Arc::clone(&self.context), Arc::clone(&run.signers), run.id.slot);
         let (is_sign_only, can_wait) = (run.is_sign_only(), can_wait(run.id.role(), request.stage));
+        let exit = (run.id.role() == RunnerRole::VoluntaryExit)
+            .then(|| vault::PendingExit { slot, validator: run.id.message_id.validator_key() });
+        let mailbox = self.mailbox.clone();
         self.answer_later(run.id, async move {
             let stage = request.stage;
             let duties: Vec<_> =
@@ -310,7 +314,11 @@ impl Interpreter {
             } else {
                 Vec::new()
             };
-            let signatures = context.sign((signers, request), can_wait).await;
+            let job = (signers, request);
+            let signatures = match exit {
+                Some(exit) => sign_exit(&context, &mailbox, exit, job, can_wait).await,
+                None => context.sign(job, can_wait).await,
+            };
             for ((validator, role), signature) in duties.into_iter().zip(&signatures) {
                 if let (Some(warning), Some(role)) = (signature.err().and_then(Withheld::warning), role) {
                     context.ledger.note_one(slot, (validator, role), |record| warn(record, warning));
@@ -373,6 +381,27 @@ async fn own_view(context: &Context, shares: &[PublicKeyBytes], slot: Slot, vote
     let head = vote.beacon.block_root;
     let slot_block = (context.beacon.slot_of(head) == Some(slot)).then_some(head);
     OwnView { slot_block, ..OwnView::new(vote, context.signer.watermarks(shares).await) }
+}
+
+/// An exit never expires, and a share that waits, a failed history and a remote signer's outage all pass. So a refused one is tried again in every
+/// epoch, while it is requested and the committee's task runs.
+async fn sign_exit(
+    context: &Context,
+    mailbox: &WeakSender<CommitteeEvent>,
+    exit: vault::PendingExit,
+    job: SignJob,
+    can_wait: bool,
+) -> Vec<Answer> {
+    let network = &context.clock.rules().network;
+    let epoch = Duration::from_millis(network.slot_millis().saturating_mul(network.slots_per_epoch()));
+    loop {
+        let signatures = context.sign(job.clone(), can_wait).await;
+        let is_wanted = context.exits.is_pending(exit) && mailbox.strong_count() > 0;
+        if !is_wanted || signatures.iter().all(Result::is_ok) {
+            return signatures;
+        }
+        tokio::time::sleep(epoch).await;
+    }
 }
 
 /// Brings an answer to the machine of a duty. The committee's task is gone when the node stops.
