@@ -14,7 +14,7 @@ use crate::edits::DEFECTS;
 use crate::injection::Injection;
 use crate::invariants::Invariant;
 use crate::scenario::{Change, Choice, Kind, Scenario};
-use crate::search::Search;
+use crate::search::{Search, seeds_with};
 use crate::{executor, fixture, history, theory};
 
 const SEEDS: u64 = 1_500;
@@ -22,7 +22,7 @@ const SEEDS: u64 = 1_500;
 const DEFECT_SEEDS: u64 = 10_000;
 
 /// Harm that another invariant or another safeguard normally stops first: the defects, what they lead to, and the only invariant that is checked.
-const COMBINATIONS: [(&[&str], &str, Invariant); 5] = [
+const COMBINATIONS: [(&[&str], &str, Invariant); 6] = [
     (&["operator-signature-unchecked"], "two decisions", Invariant::Agreement),
     (
         &["speaks-again-after-restart", "works-in-used-slots"],
@@ -34,26 +34,38 @@ const COMBINATIONS: [(&[&str], &str, Invariant); 5] = [
         "two blocks in a slot",
         Invariant::NoSlashing,
     ),
-    (&["far-record-honoured", "works-beyond-the-horizon"], "silent after a clock step", Invariant::Liveness),
+    (
+        &["far-record-honoured", "works-in-invented-slots"],
+        "silent after a shared clock step",
+        Invariant::Liveness,
+    ),
+    (
+        &["works-beyond-the-horizon", "far-record-honoured", "works-in-invented-slots"],
+        "silent after a clock step",
+        Invariant::Liveness,
+    ),
     (&["arming-by-dates-alone", "wrong-date-believed"], "no share is armed", Invariant::Liveness),
 ];
 
 /// Words that a scenario must have to show a defect. The search leaves out the other seeds, which saves most of its time.
-const NEEDS: [(&str, &[&str]); 25] = [
+const NEEDS: [(&str, &[&str]); 29] = [
     ("replays-hold-an-exit-back", &["Exit", "Replay", "Partition"]),
     ("vote-not-submitted-again", &["BeaconFailing"]),
-    ("exits-repeated-together", &["validator: 0, kind: Exit"]),
+    ("exits-repeated-together", &[r#""Exit","slot":5,"validator":0"#]),
     ("old-registry-signs", &["RegistryStalled"]),
-    ("works-in-used-slots", &["Clock"]),
-    ("speaks-again-after-restart", &["Clock"]),
-    ("floor-by-a-slow-clock", &["Clock", "Restore"]),
-    ("signs-by-a-fast-clock", &["Clock", "Restore"]),
-    ("floor-without-the-next-block", &["Clock", "Restore"]),
+    ("works-in-used-slots", &["drift_ppm"]),
+    ("speaks-again-after-restart", &["drift_ppm"]),
+    ("floor-by-a-slow-clock", &["drift_ppm", "Restore"]),
+    ("signs-by-a-fast-clock", &["drift_ppm", "Restore"]),
+    ("floor-without-the-next-block", &["drift_ppm", "Restore"]),
     ("age-from-the-cursor", &["EveryEpoch"]),
-    ("leaving-validator-signs", &["EveryEpoch", "RegistryStalled"]),
+    ("block-mark-not-raised", &["Block", "drift_ppm"]),
     ("plain-source-stored", &["JustifiedRefused"]),
     ("optimistic-head-signed", &["BeaconMisled"]),
-    ("far-record-honoured", &["ClockStep"]),
+    ("far-record-honoured", &[r#""is_shared":true"#]),
+    ("works-in-invented-slots", &[r#""is_shared":true"#]),
+    ("floor-by-a-shared-clock", &[r#""is_shared":true,"jump_ms":300000"#]),
+    ("missing-data-blamed-on-others", &["DataRefused"]),
     ("works-beyond-the-horizon", &["ClockStep"]),
     ("wrong-date-believed", &["WrongDate"]),
     ("arming-by-dates-alone", &["WrongDate"]),
@@ -63,6 +75,7 @@ const NEEDS: [(&str, &[&str]); 25] = [
     ("signer-does-not-recover", &["SignerDiskFailing"]),
     ("unknown-validators-ignored", &["ValidatorsRefused"]),
     ("ready-despite-results", &["DataRefused"]),
+    ("refused-exit-not-signed-again", &["Exit", "SignerDown"]),
     ("fence-not-asked", &["Standby"]),
     ("shared-rows-not-merged", &["Standby"]),
 ];
@@ -231,11 +244,7 @@ pub fn defects(search: Search) -> Result<()> {
         let inject = |names| only.into_iter().fold(Injection::of(names), Injection::checking_only);
         let search = Search { injection: inject(names), keep_going: false, ..search };
         let needs = NEEDS.iter().find(|(name, _)| *name == names[0]).map_or(&[][..], |(_, words)| words);
-        let may_show = |seed: &u64| {
-            let text = format!("{:?}", Scenario::of_seed(*seed));
-            needs.iter().all(|word| text.contains(word))
-        };
-        let first_from = |seed| search.run((seed..DEFECT_SEEDS).filter(may_show)).violations.pop_first();
+        let first_from = |seed| search.run(seeds_with(seed..DEFECT_SEEDS, needs)).violations.pop_first();
         let mut found = first_from(0);
         // A seed that fails without the first defect too does not show that defect.
         while let Some((seed, _)) = found

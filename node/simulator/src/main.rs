@@ -33,7 +33,7 @@ use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 use std::time::Instant;
 
-use anyhow::{Result, bail};
+use anyhow::{Result, bail, ensure};
 use clap::builder::PossibleValuesParser;
 use clap::{ArgGroup, Parser};
 use tracing_subscriber::fmt::format::Writer;
@@ -41,7 +41,7 @@ use tracing_subscriber::fmt::format::Writer;
 use crate::edits::DEFECTS;
 use crate::injection::Injection;
 use crate::scenario::Scenario;
-use crate::search::Search;
+use crate::search::{Search, seeds_with};
 
 /// Runs whole committees on a virtual clock, with faults and traitors, and checks safety and liveness.
 #[derive(Parser)]
@@ -66,6 +66,9 @@ struct Arguments {
     #[arg(long, value_name = "DEFECT", conflicts_with_all = ["scenario", "defects", "check"])]
     #[arg(value_parser = PossibleValuesParser::new(DEFECTS.iter().map(|defect| defect.name)))]
     inject: Vec<String>,
+    /// Run only the seeds whose scenario has this word, such as Standby; may be repeated
+    #[arg(long, value_name = "WORD", conflicts_with_all = ["replay", "scenario", "defects", "check"])]
+    with: Vec<String>,
     /// Run all seeds, and list every one that fails
     #[arg(long, conflicts_with_all = ["replay", "scenario", "defects", "check"])]
     keep_going: bool,
@@ -110,16 +113,25 @@ fn run(arguments: Arguments) -> Result<()> {
         keep_going: arguments.keep_going,
     };
     match (arguments.seeds, arguments.replay) {
-        (Some(seeds), _) => run_seeds(search, seeds, &arguments.fixtures, &defects),
+        (Some(seeds), _) => {
+            let words: Vec<_> = arguments.with.iter().map(String::as_str).collect();
+            run_seeds(search, seeds_with(seeds, &words), &arguments.fixtures, &defects)
+        }
         (_, Some(file)) => replay(&file, search.injection),
         _ if arguments.defects => check::defects(search),
         _ => check::all(search, &arguments.fixtures),
     }
 }
 
-fn run_seeds(search: Search, seeds: Range<u64>, fixtures: &Path, defects: &[&str]) -> Result<()> {
+fn run_seeds(
+    search: Search,
+    seeds: impl Iterator<Item = u64> + Send,
+    fixtures: &Path,
+    defects: &[&str],
+) -> Result<()> {
     let began = Instant::now();
     let found = search.run(seeds);
+    ensure!(found.totals.histories > 0, "no scenario of these seeds has the words of --with");
     found.totals.print(began.elapsed());
     println!("{} violations", found.violations.len());
     found.violations.iter().for_each(|(seed, violation)| println!("seed {seed}: {violation}"));

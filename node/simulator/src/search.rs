@@ -1,13 +1,14 @@
 //! Runs seeds on several threads.
 
 use std::collections::BTreeMap;
+use std::ops::Range;
 use std::sync::{Mutex, PoisonError};
 
-use crate::history;
 use crate::injection::Injection;
 use crate::invariants::{Invariant, Violation};
 use crate::report::Totals;
 use crate::scenario::{Scenario, shrink};
+use crate::{fixture, history};
 
 #[derive(Clone, Copy)]
 pub struct Search {
@@ -22,6 +23,15 @@ pub struct Found {
     pub totals: Totals,
     /// By seed. Seeds are begun in order, so the first one does not depend on the threads.
     pub violations: BTreeMap<u64, Violation>,
+}
+
+/// The seeds whose scenarios have all of these words in their files.
+pub fn seeds_with(seeds: Range<u64>, words: &[&str]) -> impl Iterator<Item = u64> + Send {
+    seeds.filter(move |seed| {
+        words.is_empty()
+            || fixture::text(&Scenario::of_seed(*seed))
+                .is_ok_and(|text| words.iter().all(|word| text.contains(word)))
+    })
 }
 
 impl Search {

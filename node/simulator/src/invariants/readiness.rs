@@ -1,6 +1,6 @@
 //! A node does not say "ready" while it cannot do its duties for a cause of its own, and says it again once it can.
 //!
-//! What a node can do is judged from its faults, its disk and its signatures, never from its status. Each node is looked at late in every slot.
+//! What a node can do is judged from its faults, its disk and its signatures. Each node is looked at late in every slot.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -9,7 +9,6 @@ use store::HistoryTable;
 use types::Epoch;
 
 use super::{Invariant, require};
-use crate::executor::host;
 use crate::keys::Key;
 use crate::scenario::{Choice, Duty, Fault, Incident, Kind, SLOT_MS, SLOTS_PER_EPOCH, VALIDATORS};
 use crate::world::{self, World, now_ms, now_slot};
@@ -20,7 +19,7 @@ pub const LOOK_MS: u64 = 11_000;
 const DELAY: u64 = 2;
 /// So many votes in a row are no bad luck.
 const MISSED_VOTES: u64 = 2;
-/// Slots after its start or an absence in which a node takes on no votes yet.
+/// Slots after it was started or frozen in which a node takes on no votes yet.
 const START: u64 = 3;
 
 /// Why a node cannot do its duties.
@@ -51,7 +50,7 @@ pub struct Record {
     pub voted: BTreeSet<(u64, u64)>,
     /// Votes that its marks allowed before their slots.
     due: Vec<Duty>,
-    /// The latest slots with such votes that it has missed for a cause of its own.
+    /// The latest slots with such votes that it has missed for a cause of its own, while it said "ready".
     missed: u64,
     /// Since which slot each cause has held.
     causes: BTreeMap<Cause, u64>,
@@ -63,20 +62,11 @@ pub fn look(must_be_ready: bool) {
     if !world::with(|world| world.here().conduct.is_none() && world.here().process.is_some()) {
         return;
     }
-    let overdue = world::with(World::overdue_cause);
-    if overdue.is_some() || must_be_ready {
-        let obstacles = obstacles();
-        require!(
-            overdue.is_none() || !obstacles.is_empty(),
-            Invariant::Readiness,
-            "ready in spite of {overdue:?}"
-        );
-        require!(
-            !must_be_ready || obstacles.is_empty(),
-            Invariant::Readiness,
-            "not ready again: {obstacles:?}"
-        );
-    }
+    let obstacles = obstacles();
+    let is_ready = obstacles.is_empty();
+    let overdue = world::with(|world| world.overdue_cause(is_ready));
+    require!(!is_ready || overdue.is_none(), Invariant::Readiness, "ready in spite of {overdue:?}");
+    require!(is_ready || !must_be_ready, Invariant::Readiness, "not ready again: {obstacles:?}");
 }
 
 /// As `app` adds them up.
@@ -94,8 +84,8 @@ fn obstacles() -> Vec<String> {
 
 impl World {
     /// A cause that has held for longer than its delay.
-    fn overdue_cause(&mut self) -> Option<Cause> {
-        self.count_missed_votes();
+    fn overdue_cause(&mut self, is_ready: bool) -> Option<Cause> {
+        self.count_missed_votes(is_ready);
         let found = if self.suffers(Fault::Frozen) { Vec::new() } else { self.causes() };
         let slot = now_slot();
         let causes = &mut self.here().readiness.causes;
@@ -157,20 +147,16 @@ impl World {
     }
 
     /// Judges the votes of the last slot, and notes those of the next. The machines of a group share their votes, so neither is judged.
-    fn count_missed_votes(&mut self) {
+    fn count_missed_votes(&mut self, is_ready: bool) {
         let (scenario, slot) = (std::rc::Rc::clone(&self.scenario), now_slot());
-        // Such a node does not come to the votes at all, so they can tell it nothing.
-        let is_away = self.scenario.incidents.iter().any(|one| {
-            matches!(one.fault, Fault::Frozen | Fault::Clock { .. } | Fault::ClockStep { .. })
-                && one.operators.contains(&self.machines[host()].name)
-                && (one.ms.start..one.ms.end + SLOT_MS).contains(&now_ms())
-        });
+        let is_frozen = self.suffers(Fault::Frozen);
         let record = &mut self.here().readiness;
-        if is_away {
-            (record.looks, record.missed, record.due) = (0, 0, Vec::new());
+        record.looks = if is_frozen { 0 } else { record.looks + 1 };
+        if !is_ready || record.looks <= START {
+            (record.missed, record.due) = (0, Vec::new());
+            return;
         }
-        record.looks += 1;
-        if record.looks <= START || self.is_equipped_with(Choice::Standby) {
+        if self.is_equipped_with(Choice::Standby) {
             return;
         }
         let over: Vec<_> = self.here().readiness.due.extract_if(.., |duty| duty.slot < slot).collect();

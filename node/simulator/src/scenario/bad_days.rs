@@ -180,6 +180,11 @@ impl Scenario {
                     ms.clone(),
                 );
                 self.depend_on_equipped();
+                if dice.one_in(4) {
+                    let asked = self.chain.next_block((start / SLOT_MS).saturating_sub(EXIT_DELAY) + 1);
+                    self.duties.retain(|duty| duty.kind != Kind::Exit);
+                    self.add(asked + EXIT_DELAY, 2, Kind::Exit);
+                }
                 if dice.one_in(2) {
                     self.arm_during(dice, &[EQUIPPED], ms);
                 }

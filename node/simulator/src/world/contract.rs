@@ -1,6 +1,7 @@
 //! The registry of one node: reads the scenario's changes and exit requests once a slot, and passes them to the product in the order that
 //! `registry::Armer` prescribes. Blocks within the follow distance only make up the tip.
 
+use std::collections::BTreeSet;
 use std::rc::Rc;
 use std::sync::Arc;
 
@@ -35,6 +36,8 @@ pub struct Follower {
     surveyor: Surveyor,
     /// The slot in which blocks were last applied.
     applied: u64,
+    /// Validators whose change was begun and has failed. A reorganisation does not take back what it did to the vault.
+    unsettled: BTreeSet<u64>,
 }
 
 impl Follower {
@@ -51,6 +54,7 @@ impl Follower {
             armory,
             surveyor: Surveyor::default(),
             applied: slot,
+            unsettled: BTreeSet::new(),
             scenario,
             rules,
             operator,
@@ -105,9 +109,10 @@ impl Follower {
     fn apply(&mut self, slot: u64) -> Result<(), ArmFailed> {
         for validator in 0..VALIDATORS {
             let change = self.last_change(validator, slot);
-            if change == self.last_change(validator, self.applied) {
+            if change == self.last_change(validator, self.applied) && !self.unsettled.contains(&validator) {
                 continue;
             }
+            self.unsettled.insert(validator);
             if let Some(ShareToArm { place, .. }) = self.share(validator, self.applied) {
                 self.armory.disarm(&[place])?;
                 self.armory.remove_exits(&[place.validator])?;
@@ -131,6 +136,7 @@ impl Follower {
             self.publish_set(slot);
         }
         self.keep_exits(self.applied, slot)?;
+        self.unsettled.clear();
         self.note_applied(slot);
         Ok(())
     }
