@@ -3,7 +3,7 @@
 
 /** That of the public networks, in blocks. */
 export const FOLLOW_DISTANCE = 8;
-/** Of the mainnet preset. The registry may be an epoch old, and 8 blocks never fit into the minimal preset's 8 slots. */
+/** Of the mainnet preset. The registry's allowed age, an epoch, must exceed the follow distance. */
 const EPOCH_SLOTS = 32;
 /** So many empty slots come in a row, around the beginning of an epoch: its checkpoint is an older block then. */
 const ROW = 4;

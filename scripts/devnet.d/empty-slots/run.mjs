@@ -76,7 +76,9 @@ function claimFresh(net, looks) {
   const epochSeconds = (SLOTS_PER_EPOCH * net.slotMillis) / 1000;
   const ages = looks.flatMap(({ slot, statuses }) => statuses.flatMap((status) => (status ? { slot, ...status.safety.registry } : [])));
   const unknown = looks.filter(({ statuses }) => statuses.includes(null));
-  const bad = new Set([...unknown, ...ages.filter((age) => age.is_too_old || age.limit_seconds !== epochSeconds)].map(({ slot }) => slot));
+  // After a block early in its epoch the limit is shorter, by the follow distance at most.
+  const isDefault = (/** @type {number} */ limit) => limit <= epochSeconds && limit >= epochSeconds - (FOLLOW_DISTANCE * net.slotMillis) / 1000;
+  const bad = new Set([...unknown, ...ages.filter((age) => age.is_too_old || !isDefault(age.limit_seconds))].map(({ slot }) => slot));
   net.report.check(
     "no operator's registry is ever too old, by the default limit of an epoch",
     ages.length > 0 && bad.size === 0,
