@@ -1,18 +1,23 @@
 // What monitoring sees: a real Prometheus scrapes the operators and an observer while one thing after the other goes wrong, until every alert has fired.
 // CAPSTAN_SSV_STACK may name a checkout of ssvlabs/ssv-stack: its dashboard and alert rules are then judged too.
-import { readdirSync } from "node:fs";
+import { readdirSync, rmSync, writeFileSync } from "node:fs";
 import path from "node:path";
 import { liquidate, send, topUp, wordCalldata } from "../all-duties/calls.mjs";
 import { registerGarbled } from "../all-duties/statuses.mjs";
+import { buildDiskLibrary } from "../bad-days/machine.mjs";
+import { StandIn } from "../bad-days/stand-in.mjs";
 import { subscribe } from "../events/subscribers.mjs";
 import { startWithWrongClock } from "../lib/faketime.mjs";
 import { request } from "../lib/http.mjs";
 import { repository } from "../lib/layout.mjs";
 import { STATUSES, range } from "../lib/plans.mjs";
-import { waitFor } from "../lib/wait.mjs";
+import { sleep, waitFor } from "../lib/wait.mjs";
+import { operatorName } from "../setup/operators.mjs";
 import { OBSERVER, claimSameLedger, startObserverNode } from "./observer-node.mjs";
 import { startOddBeacon } from "./odd-beacon.mjs";
 import { Prometheus } from "./prometheus.mjs";
+import { slash } from "./slashing.mjs";
+/** @import { Fault } from "../bad-days/days.mjs" */
 /** @import { Network } from "../judge/network.mjs" */
 /** @import { Plan } from "../lib/types.mjs" */
 
@@ -77,6 +82,34 @@ class Run {
     await claimSameLedger(net, { operator: 1, cluster: FUNDED, slots: { first: 16, last: 27 }, outcome: "submitted" });
   }
 
+  async badDay() {
+    const { net } = this;
+    const operator = 5;
+    net.report.section("beacon nodes with a wrong date, an optimistic head and an old fork; a disk that fails; a starved process");
+    /** @type {Pick<Fault, "kind" | "amount">[]} */
+    const faults = [{ kind: "wrong-date", amount: 20 }, { kind: "spare-optimistic" }, { kind: "forgotten-fallback", amount: 1 }];
+    const nodes = await Promise.all(faults.map(() => new StandIn(net.layout.beaconUrl).listen()));
+    const enter = async () => nodes.forEach((node, at) => node.enter(net.slot, [{ ...faults[at], operators: [operator], from: 0, to: Infinity }]));
+    const broken = net.layout.path("operators", "broken");
+    try {
+      await Promise.all([enter(), net.stopOperator(operator)]);
+      net.startOperator(operator, { env: { CAPSTAN__BEACON__URLS: nodes.map(({ url }) => url).join(), LD_PRELOAD: await buildDiskLibrary(net.layout), DISK_BROKEN: broken } });
+      await this.claimAlerts({ CapstanBeaconNodeWrongDate: operator, CapstanBeaconNodeOptimistic: operator, CapstanBeaconNodeLeftOut: operator }, enter);
+      writeFileSync(broken, "");
+      await this.claimAlerts({ CapstanJournalFailed: operator, CapstanHistoryFailed: operator }, enter);
+      rmSync(broken);
+      await this.claimAlerts({ CapstanStarved: operator }, async () => {
+        net.processes.signal(operatorName(operator), "SIGSTOP");
+        await sleep(net.slotMillis / 2);
+        net.processes.signal(operatorName(operator), "SIGCONT");
+      });
+      await net.stopOperator(operator);
+    } finally {
+      for (const node of nodes) node.close();
+    }
+    await net.restart(operator);
+  }
+
   async funds() {
     const { net } = this;
     net.report.section("a garbled share, a liquidated cluster, and one with little runway");
@@ -118,7 +151,7 @@ class Run {
     await net.stopOperator(3);
     net.startOperator(3, { env: { CAPSTAN__BEACON__URLS: await startOddBeacon(net.layout.beaconUrl, "tells of no duties"), CAPSTAN__PROPOSALS__BUILDER: "false" } });
     const first = net.slot + 1;
-    await this.claimAlerts({ CapstanForkAhead: 3, CapstanNoDuties: 3, CapstanNotReady: 1, CapstanDutiesFail: OBSERVER, CapstanCommitteeWithoutQuorum: OBSERVER, CapstanOperatorMissing: 1, SSVValidatorPerformance: null });
+    await this.claimAlerts({ CapstanForkAhead: 3, CapstanNoDuties: 3, CapstanNotReady: 1, CapstanProposalFailed: 1, CapstanDutiesFail: OBSERVER, CapstanCommitteeWithoutQuorum: OBSERVER, CapstanOperatorMissing: 1, SSVValidatorPerformance: null });
     await net.reach(first + 18);
     await claimSameLedger(net, { operator: 1, cluster: FUNDED, slots: { first, last: first + 7 }, outcome: "failed" });
   }
@@ -142,10 +175,11 @@ class Run {
 
   async swallowed() {
     const { net } = this;
-    net.report.section("a quorum is back, with beacon nodes that pass no vote on");
+    net.report.section("a quorum is back, with beacon nodes that pass no vote and no block on; a validator is slashed");
     await Promise.all([1, 2, 3].map((operator) => net.stopOperator(operator)));
-    for (const operator of [1, 3, 4]) net.startOperator(operator, { env: { CAPSTAN__BEACON__URLS: await startOddBeacon(net.layout.beaconUrlsOf(operator)[0], "swallows votes") } });
-    await this.claimAlerts({ CapstanNotIncluded: OBSERVER });
+    for (const operator of [1, 3, 4]) net.startOperator(operator, { env: { CAPSTAN__BEACON__URLS: await startOddBeacon(net.layout.beaconUrlsOf(operator)[0], "swallows votes and blocks") } });
+    await slash(net, FUNDED.last);
+    await this.claimAlerts({ CapstanNotIncluded: OBSERVER, CapstanProposalLost: 1, CapstanValidatorSlashed: 1 });
   }
 
   async subscribers() {
@@ -177,6 +211,7 @@ export async function runMonitoring(net) {
   const run = new Run(net);
   await run.well();
   await run.subscribers();
+  await run.badDay();
   await run.funds();
   await run.oneDead();
   await run.noQuorum();
