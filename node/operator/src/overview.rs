@@ -88,6 +88,8 @@ pub struct Status {
     pub unknown_duties: Option<&'static str>,
     /// The slot up to which this operator is silent, because it spoke in it under a clock that was ahead.
     pub silent_until: Option<Slot>,
+    /// The slot of the beacon nodes' newest blocks, if our clock is more than a slot behind it. Their dates do not show that when they share the clock.
+    pub chain_ahead: Option<Slot>,
     /// Why the signing history takes no writes.
     pub history_failure: Option<String>,
     /// Proposals that failed since the node started.
@@ -158,6 +160,7 @@ impl Overview {
             validators_failure,
             unknown_duties: findings.unknown_duties,
             silent_until: findings.silent_until.filter(|until| *until >= slot),
+            chain_ahead: findings.reached.filter(|reached| *reached > slot.next()),
             history_failure: signer.and_then(|signer| signer.failure()),
             failed_proposals: self.ledger.failed_proposals(),
         }

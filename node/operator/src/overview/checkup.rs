@@ -17,6 +17,8 @@ pub(crate) struct Findings {
     pub sits_out: Option<Epoch>,
     /// The last slot of the future in which this operator has spoken.
     pub silent_until: Option<Slot>,
+    /// The slot of a block that every beacon node has reached.
+    pub reached: Option<Slot>,
     /// A kind of duty that was not known at two looks in a row.
     pub unknown_duties: Option<&'static str>,
 }
@@ -38,6 +40,7 @@ impl Overview {
                 blocked_shares: self.blocked_shares(&context).await,
                 sits_out: self.sits_out(&context).await.or(self.findings.load().sits_out),
                 silent_until: self.silent_until(&context, &used).await,
+                reached: context.beacon.status().nodes.iter().filter_map(|node| node.head_slot).min(),
                 unknown_duties: unknown.filter(|_| was_unknown),
             };
             was_unknown = unknown.is_some();

@@ -27,7 +27,7 @@ impl Status {
                 why.push(format!("no beacon node tells which validators show life: {LIVENESS_FLAGS}"));
             }
         }
-        why.extend(self.clock.obstacle());
+        why.extend(self.clock.obstacle().or_else(|| self.behind_the_chain()));
         why.extend(self.silent_until.map(|slot| {
             format!("silent until slot {slot}: this operator has spoken in it under a clock that was ahead; check that time synchronisation runs, and wait")
         }));
@@ -80,6 +80,12 @@ impl Status {
         let unnamed = self.shortages.len().saturating_sub(NAMED);
         let more = (unnamed > 0).then(|| format!("{unnamed} more committees have no quorum"));
         self.shortages.iter().take(NAMED).map(Shortage::to_string).chain(more)
+    }
+
+    fn behind_the_chain(&self) -> Option<String> {
+        self.chain_ahead.map(|slot| {
+            format!("this machine's clock is behind the chain, which has a block of slot {slot}: check that time synchronisation runs")
+        })
     }
 
     fn obstacles_of_shares(&self) -> Vec<String> {
@@ -172,6 +178,7 @@ mod tests {
             (Status { sits_out: true, ..ready() }, "vote from the next epoch on"),
             (Status { waiting_shares: 1, ..ready() }, "wait to be armed"),
             (Status { history_failure: Some("No space left".to_owned()), ..ready() }, "No space left"),
+            (Status { chain_ahead: Some(Slot(78)), ..ready() }, "behind the chain"),
             (Status { silent_until: Some(Slot(77)), searches_in_vain: true, ..ready() }, "until slot 77"),
         ] {
             let why = status.obstacles(3);
