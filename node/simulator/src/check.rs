@@ -194,7 +194,9 @@ fn lower_bound() -> Result<()> {
 /// This defect needs one duty and one failing disk.
 fn shrinking(search: Search) -> Result<()> {
     let search = Search { injection: Injection::of(&["speaks-after-failed-write"]), ..search };
-    let (seed, violation) = search.run(0..DEFECT_SEEDS).violations.pop_first().context("nothing fails")?;
+    // Regular votes are no listed duties, so a scenario that has them would shrink to none.
+    let listed = (0..DEFECT_SEEDS).filter(|seed| !Scenario::of_seed(*seed).has(Choice::EveryEpoch));
+    let (seed, violation) = search.run(listed).violations.pop_first().context("nothing fails")?;
     let small = fixture::parse(&fixture::text(&search.shrink(seed, violation.invariant))?)?;
     ensure!(
         small.duties.len() == 1 && small.incidents.len() == 1 && small.traitors.is_empty(),
