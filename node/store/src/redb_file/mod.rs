@@ -252,9 +252,10 @@ impl<T: Table> RedbFile<T> {
         Ok(rows)
     }
 
-    /// Number of the last commit.
+    /// Number of the last commit. Waits for one that is under way, by which a standby group notices a disk that hangs.
     #[must_use]
     pub fn generation(&self) -> Generation {
+        let _writing = self.writing();
         self.state.head().generation
     }
 
