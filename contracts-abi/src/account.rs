@@ -44,7 +44,7 @@ impl Signer {
     /// # Errors
     /// The signing library failed.
     pub fn sign_text(&self, text: &str) -> Result<[u8; 65], SignError> {
-        let signature = self.wallet().sign_hash(hash_message(text)).map_err(|_| SignError::Failed)?;
+        let signature = self.sign_hash(hash_message(text), 27)?;
         Ok((&signature).into())
     }
 }

@@ -3,10 +3,11 @@
 use std::fmt;
 
 use alloy_primitives::{Address, B256, U256, keccak256};
+use ethers_core::k256::ecdsa::SigningKey;
 use ethers_core::types::transaction::eip2718::TypedTransaction;
-use ethers_core::types::{Eip1559TransactionRequest, NameOrAddress, Signature, TransactionRequest};
+use ethers_core::types::{Eip1559TransactionRequest, H256, NameOrAddress, Signature, TransactionRequest};
 use ethers_core::utils::rlp::Rlp;
-use ethers_signers::{LocalWallet, Signer as _};
+use ethers_core::utils::secret_key_to_address;
 
 use crate::call::Call;
 use crate::convert::{from_ethers_address, to_ethers_address, to_ethers_u256};
@@ -66,15 +67,20 @@ impl Transaction {
             s: fields.val_at(v + 2).ok()?,
         };
         // Any other `v` is for another chain, and the library does not check it before it calculates with it.
-        let even = match self.fees {
-            Fees::Legacy { .. } => self.chain_id.checked_mul(2)?.checked_add(35)?,
-            Fees::Dynamic { .. } => 0,
-        };
+        let even = self.even_v()?;
         let typed = typed(self);
         let is_ours = matches!(signature.v.checked_sub(even), Some(0 | 1))
             && signature.verify(typed.sighash(), to_ethers_address(account)).is_ok()
             && *typed.rlp_signed(&signature) == *raw;
         is_ours.then(|| SignedTransaction { hash: keccak256(raw), raw: raw.to_vec() })
+    }
+
+    /// The `v` of a signature whose recovery id is 0; `None` for a chain id that EIP-155 cannot hold.
+    fn even_v(&self) -> Option<u64> {
+        match self.fees {
+            Fees::Legacy { .. } => self.chain_id.checked_mul(2)?.checked_add(35),
+            Fees::Dynamic { .. } => Some(0),
+        }
     }
 }
 
@@ -90,7 +96,7 @@ pub enum SignError {
 }
 
 /// An account's secret key. The key is wiped from memory when this is dropped.
-pub struct Signer(LocalWallet);
+pub struct Signer(SigningKey);
 
 impl fmt::Debug for Signer {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
@@ -102,17 +108,22 @@ impl Signer {
     /// # Errors
     /// The bytes are zero or not below the group order.
     pub fn from_key(key: &[u8; 32]) -> Result<Self, SignError> {
-        LocalWallet::from_bytes(key).map(Self).map_err(|_| SignError::NotAKey)
+        SigningKey::from_slice(key).map(Self).map_err(|_| SignError::NotAKey)
     }
 
     /// The account.
     #[must_use]
     pub fn address(&self) -> Address {
-        from_ethers_address(self.0.address())
+        from_ethers_address(secret_key_to_address(&self.0))
     }
 
-    pub(crate) const fn wallet(&self) -> &LocalWallet {
-        &self.0
+    /// Signs a hash, with the low `s` of EIP-2. `v` is `even_v` plus the recovery id.
+    pub(crate) fn sign_hash(&self, hash: H256, even_v: u64) -> Result<Signature, SignError> {
+        let (signature, id) =
+            self.0.sign_prehash_recoverable(hash.as_bytes()).map_err(|_| SignError::Failed)?;
+        let (r, s) = signature.split_bytes();
+        let [r, s] = [r, s].map(|bytes| ethers_core::types::U256::from_big_endian(&bytes));
+        Ok(Signature { r, s, v: even_v.checked_add(u64::from(id.to_byte())).ok_or(SignError::Failed)? })
     }
 
     /// Signs for the chain that the transaction names.
@@ -121,7 +132,7 @@ impl Signer {
     /// The signing library failed.
     pub fn sign(&self, transaction: &Transaction) -> Result<SignedTransaction, SignError> {
         let typed = typed(transaction);
-        let signature = self.0.sign_transaction_sync(&typed).map_err(|_| SignError::Failed)?;
+        let signature = self.sign_hash(typed.sighash(), transaction.even_v().ok_or(SignError::Failed)?)?;
         let raw = typed.rlp_signed(&signature).to_vec();
         Ok(SignedTransaction { hash: keccak256(&raw), raw })
     }
