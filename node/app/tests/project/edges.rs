@@ -35,7 +35,6 @@ fn table() -> BTreeMap<&'static str, Vec<&'static str>> {
         ("vault", vec!["types", "crypto", "store"]),
         ("registry", vec!["contracts-abi", "types", "crypto", "store"]),
         ("beacon", vec!["types"]),
-        ("futures-timer", vec![]),
         ("network", vec!["types"]),
         ("journal", vec!["types", "store"]),
         ("events", vec!["types", "store", "registry", "journal"]),

@@ -7,13 +7,11 @@ use libp2p::PeerId;
 
 use super::params::{HEARTBEAT_MILLIS, HISTORY_LENGTH};
 
-/// Between an answer and the next ping, which may be late by [`LATE`]: so it comes back before the last one expires.
+/// Between an answer and the next ping: so it comes back before the last one expires.
 pub(crate) const PING_INTERVAL: Duration = Duration::from_secs(2);
-/// Long timers end together, at full seconds (`futures-timer`).
-const LATE: Duration = Duration::from_secs(1);
 /// How long a timely pong counts: as long as messages are kept.
 const VALID_FOR: Duration = Duration::from_millis(HISTORY_LENGTH as u64 * HEARTBEAT_MILLIS);
-const _: () = assert!(PING_INTERVAL.as_millis() + LATE.as_millis() < VALID_FOR.as_millis());
+const _: () = assert!(PING_INTERVAL.as_millis() < VALID_FOR.as_millis());
 /// A ping that took longer says nothing: our request would come too late as well.
 const SLOWEST: Duration = Duration::from_millis(2 * HEARTBEAT_MILLIS);
 /// A peer that answered pings and then none for so long is gone, whatever its connection says. The library reports timed-out pings only in
