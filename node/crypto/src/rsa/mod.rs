@@ -7,7 +7,6 @@
 //! means PKCS#1. That text, 459 bytes, is what messages carry, and its base64, 612 characters, is what the contract
 //! registers. Operators are compared by it, so it is reproduced exactly.
 
-mod der;
 mod pem;
 mod private_key;
 mod pss;

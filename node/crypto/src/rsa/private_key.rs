@@ -1,19 +1,27 @@
 //! The operator's private key.
 
 use super::public_key::sha256;
-use super::{MODULUS_BITS, OperatorPublicKey, RSA_LEN, RsaError, der, pem};
+use super::{MODULUS_BITS, OperatorPublicKey, RSA_LEN, RsaError, pem};
 use aws_lc_rs::digest;
 use aws_lc_rs::encoding::{AsDer, Pkcs8V1Der};
 use aws_lc_rs::rsa::{KeySize, Pkcs1PrivateDecryptingKey, PrivateDecryptingKey};
 use aws_lc_rs::signature::{KeyPair as _, RSA_PKCS1_SHA256, RsaKeyPair};
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
+use pkcs8::der::Encode as _;
+use pkcs8::der::asn1::AnyRef;
+use pkcs8::{AlgorithmIdentifierRef, ObjectIdentifier, PrivateKeyInfo};
 use zeroize::Zeroizing;
 
 /// The label of a private key in the form all SSV clients read.
 const PKCS1_LABEL: &str = "RSA PRIVATE KEY";
 /// The label that other tools write.
 const PKCS8_LABEL: &str = "PRIVATE KEY";
+/// The algorithm that PKCS#8 names for an RSA key.
+const RSA_ENCRYPTION: AlgorithmIdentifierRef<'static> = AlgorithmIdentifierRef {
+    oid: ObjectIdentifier::new_unwrap("1.2.840.113549.1.1.1"),
+    parameters: Some(AnyRef::NULL),
+};
 
 /// An operator's RSA-2048 private key. No `Debug`, no `Clone`; what holds key bytes is wiped on drop.
 pub struct OperatorPrivateKey {
@@ -56,8 +64,9 @@ impl OperatorPrivateKey {
         Self::from_pem(str::from_utf8(&pem).map_err(|_| RsaError::Pem)?)
     }
 
-    fn from_pkcs8(pkcs8: &[u8]) -> Result<Self, RsaError> {
-        Self::from_pkcs1(der::pkcs1_of_pkcs8(pkcs8)?)
+    fn from_pkcs8(der: &[u8]) -> Result<Self, RsaError> {
+        let info = PrivateKeyInfo::try_from(der).ok().filter(|info| info.algorithm == RSA_ENCRYPTION);
+        Self::from_pkcs1(Zeroizing::new(info.ok_or(RsaError::Key)?.private_key.to_vec()))
     }
 
     fn from_pkcs1(pkcs1: Zeroizing<Vec<u8>>) -> Result<Self, RsaError> {
@@ -67,7 +76,8 @@ impl OperatorPrivateKey {
             return Err(RsaError::Size(bits));
         }
         let public = OperatorPublicKey::from_der(signing.public_key().as_ref())?;
-        let decrypting = PrivateDecryptingKey::from_pkcs8(&der::pkcs8_of_pkcs1(&pkcs1))
+        let der = PrivateKeyInfo::new(RSA_ENCRYPTION, &pkcs1).to_der().map_err(|_| RsaError::Key)?;
+        let decrypting = PrivateDecryptingKey::from_pkcs8(&Zeroizing::new(der))
             .map_err(|_| RsaError::Key)
             .and_then(|key| Pkcs1PrivateDecryptingKey::new(key).map_err(|_| RsaError::Key))?;
         Ok(Self { signing, decrypting, public, pkcs1 })
