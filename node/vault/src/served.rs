@@ -26,6 +26,7 @@ pub struct ServedVault {
     keys: Arc<KeyRing>,
     /// Locked while shares are loaded.
     loads: Arc<Mutex<Loads>>,
+    plain_blst: bool,
 }
 
 struct Loads {
@@ -52,7 +53,13 @@ impl ServedVault {
         }
         let room = limit.saturating_sub(history::shares(&history)?.len());
         let loads = Arc::new(Mutex::new(Loads { room, shares: HashSet::new() }));
-        Ok(Self { history: Arc::new(history), keys: Arc::default(), loads })
+        Ok(Self { history: Arc::new(history), keys: Arc::default(), loads, plain_blst: false })
+    }
+
+    /// As [`Vault::with_plain_blst`].
+    #[must_use]
+    pub fn with_plain_blst(self, plain_blst: bool) -> Self {
+        Self { plain_blst, ..self }
     }
 
     /// Begins to serve a node. The first one binds the history to its chain and genesis time.
@@ -67,7 +74,7 @@ impl ServedVault {
         })?;
         let (history, keys) = (Arc::clone(&self.history), Arc::clone(&self.keys));
         Ok(Session {
-            vault: Vault { history, keys, chain, fence: None, remote: None },
+            vault: Vault { history, keys, chain, fence: None, remote: None, plain_blst: self.plain_blst },
             loads: Arc::clone(&self.loads),
         })
     }
@@ -177,6 +184,6 @@ impl Session {
                 secret: root.and_then(|_| self.vault.keys.secret(&signer)),
             }
         };
-        sign::sign(&requests.iter().map(job).collect::<Vec<_>>())
+        sign::sign(&requests.iter().map(job).collect::<Vec<_>>(), self.vault.plain_blst)
     }
 }

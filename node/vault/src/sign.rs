@@ -34,7 +34,7 @@ const SHARED_ROOTS: usize = 4;
 const SHARED_KEYS: usize = 3;
 
 /// Makes the signatures, in the order of the jobs.
-pub(crate) fn sign(jobs: &[Job]) -> Vec<Result<Signed, Refused>> {
+pub(crate) fn sign(jobs: &[Job], plain_blst: bool) -> Vec<Result<Signed, Refused>> {
     let mut by_root: BTreeMap<Root, Vec<(usize, &SecretKey)>> = BTreeMap::new();
     for (index, job) in jobs.iter().enumerate() {
         if let Ok(secret) = &job.secret {
@@ -44,7 +44,9 @@ pub(crate) fn sign(jobs: &[Job]) -> Vec<Result<Signed, Refused>> {
     let mut made: BTreeMap<usize, SignatureBytes> = BTreeMap::new();
     let is_shared = by_root.len() <= SHARED_ROOTS;
     for (root, group) in by_root {
-        let signatures = if is_shared || group.len() >= SHARED_KEYS {
+        let signatures = if !plain_blst && (is_shared || group.len() >= SHARED_KEYS) {
+            #[cfg(test)]
+            crate::tests::SHARED_BATCHES.with(|count| count.set(count.get() + 1));
             bls::sign_many(&HashedRoot::shared(root), group.iter().map(|(_, secret)| *secret))
         } else {
             group.iter().map(|(_, secret)| bls::sign(secret, root)).collect()

@@ -47,6 +47,7 @@ pub struct Vault {
     pub(crate) chain: Arc<ChainRules>,
     pub(crate) fence: Option<Arc<dyn Fence>>,
     pub(crate) remote: Option<Arc<dyn Remote>>,
+    pub(crate) plain_blst: bool,
 }
 
 impl Vault {
@@ -76,7 +77,20 @@ impl Vault {
             }
             tables.set_clock(ChainClock::of(&chain))
         })?;
-        Ok(Self { history: Arc::new(history), keys: Arc::default(), chain, fence, remote: None })
+        Ok(Self {
+            history: Arc::new(history),
+            keys: Arc::default(),
+            chain,
+            fence,
+            remote: None,
+            plain_blst: false,
+        })
+    }
+
+    /// With `true`, `blst` makes every signature alone: the same bytes, more slowly, and no share passes through our own arithmetic.
+    #[must_use]
+    pub fn with_plain_blst(self, plain_blst: bool) -> Self {
+        Self { plain_blst, ..self }
     }
 
     /// Asks for permits to sign votes, in the order of the requests. Those that are granted are recorded, all in one transaction,
@@ -148,7 +162,7 @@ impl Vault {
             return permits.into_iter().map(signed).collect();
         }
         let job = |permit: Permit| self.job(permit.signer(), permit.root());
-        sign::sign(&permits.into_iter().map(job).collect::<Vec<_>>())
+        sign::sign(&permits.into_iter().map(job).collect::<Vec<_>>(), self.plain_blst)
     }
 
     /// Signs the sync committee messages of one slot and head block, in the order of the signers. They cannot be slashed
@@ -166,7 +180,7 @@ impl Vault {
         }
         let root = message.signing_root(&self.chain);
         let jobs: Vec<Job> = signers.iter().map(|signer| self.job(*signer, root)).collect();
-        sign::sign(&jobs)
+        sign::sign(&jobs, self.plain_blst)
     }
 
     /// Signs objects that cannot be slashed for, in the order of the requests; all that share a root share its hash to the curve.
@@ -189,7 +203,7 @@ impl Vault {
             }
             job
         };
-        sign::sign(&requests.iter().map(job).collect::<Vec<_>>())
+        sign::sign(&requests.iter().map(job).collect::<Vec<_>>(), self.plain_blst)
     }
 
     /// Records that this node begins consensus of committees at `slot`, in one transaction, before it says anything. Answers

@@ -23,6 +23,11 @@ use types::{Checkpoint, CommitteeIndex, Epoch, PublicKeyBytes, Root, Slot};
 
 use crate::{ArmShare, Arming, AttestationRequest, Floor, Signer, Vault};
 
+thread_local! {
+    /// Batches that went through our own arithmetic. The signatures do not show it.
+    pub(crate) static SHARED_BATCHES: std::cell::Cell<usize> = const { std::cell::Cell::new(0) };
+}
+
 /// The main network on a chain with this genesis validators root.
 fn chain(root: u8) -> Arc<ChainRules> {
     chain_with(Root::repeat_byte(root), &[])

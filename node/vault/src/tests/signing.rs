@@ -19,6 +19,19 @@ fn expected(number: u8, object: Root, kind: BeaconDomainType) -> Signed {
 }
 
 #[test]
+fn plain_blst_makes_the_same_signatures_without_our_arithmetic() {
+    let sign = |plain_blst| {
+        let folder = tempfile::tempdir().unwrap();
+        let vault = armed(folder.path(), 3).with_plain_blst(plain_blst);
+        let mut signed = vault.sign_many(permits(&vault, &[1, 2, 3].map(|number| vote(number, 9, 11, 1))));
+        signed.extend(vault.sign_sync_messages(LATE, Root::ZERO, &[1, 2, 3].map(signer)));
+        (signed.into_iter().map(Result::unwrap).collect::<Vec<_>>(), super::SHARED_BATCHES.take())
+    };
+    let (signed, batches) = sign(false);
+    assert_eq!((batches, sign(true)), (2, (signed, 0)));
+}
+
+#[test]
 fn votes_are_signed_in_order_under_the_attester_domain() {
     let folder = tempfile::tempdir().unwrap();
     let vault = armed(folder.path(), 5);
