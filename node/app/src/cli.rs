@@ -16,6 +16,7 @@ use crate::commands::events::{self, EventsArgs};
 use crate::commands::examples;
 use crate::commands::history::{self, HistoryCommand};
 use crate::commands::import::{self, ImportCommand};
+use crate::commands::manual::{self, CompletionsArgs, ManpagesArgs};
 use crate::commands::network_key::{self, NetworkKeyCommand};
 use crate::commands::operator_key::{self, OperatorKeyCommand};
 use crate::commands::operator_manage::{self, ManageCommand};
@@ -122,6 +123,10 @@ pub enum Command {
     /// The contract's state as this node knows it: digest, comparison, snapshot
     #[command(subcommand)]
     Registry(RegistryCommand),
+    /// Print the completion script for a shell
+    Completions(CompletionsArgs),
+    /// Write a manual page for every command
+    Manpages(ManpagesArgs),
 }
 
 /// `capstan operator ...`
@@ -217,6 +222,8 @@ impl Cli {
             Command::Events(args) => block_on(events::run(&args, out)),
             Command::History(command) => block_on(history::run(command, out)),
             Command::Registry(command) => block_on(registry::run(command, out)),
+            Command::Completions(args) => manual::completions(&args, out),
+            Command::Manpages(args) => manual::manpages(&args, out),
         }
     }
 }

@@ -15,6 +15,7 @@ pub mod events;
 pub(crate) mod examples;
 pub mod history;
 pub mod import;
+pub mod manual;
 pub mod network_key;
 pub mod node_args;
 pub mod operator_key;
