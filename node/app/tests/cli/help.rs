@@ -3,11 +3,12 @@
 use std::collections::BTreeSet;
 use std::fs;
 use std::path::Path;
+use std::process::Command;
 
 use app::cli::Cli;
 use clap::CommandFactory;
 
-use crate::support::Place;
+use crate::support::{Ended, Place};
 
 /// The words that lead to every command, the binary itself first.
 fn pages() -> Vec<Vec<String>> {
@@ -60,6 +61,32 @@ fn every_leaf_teaches_with_an_example() {
         assert!(!is_leaf || shown.contains("Example"), "{words:?} has no example");
         let long = shown.lines().find(|line| line.chars().count() > 100 && !line.starts_with("Usage:"));
         assert_eq!(long, None, "{words:?}");
+    }
+}
+
+#[test]
+fn every_command_has_a_manual_page_whose_examples_keep_their_lines() {
+    let place = Place::new();
+    assert_eq!(place.json(&["manpages", "--out", "man/man1"])["pages"], pages().len());
+    assert_eq!(fs::read_dir(place.path("man/man1")).unwrap().count(), pages().len());
+    let page = fs::read_to_string(place.path("man/man1/capstan-operator-key-new.1")).unwrap();
+    assert!(page.contains(r"\-\-password\-file") && page.contains("\n.SH NOTES\n.nf\n"), "{page}");
+    let refused = place.run(&["manpages", "--out", "man/man1/capstan.1"]);
+    assert!(refused.code == 1 && refused.stderr.contains("(--out)"), "{}", refused.stderr);
+}
+
+#[test]
+fn bash_completes_commands_and_options() {
+    let place = Place::new();
+    place.write("script", &place.run(&["completions", "bash"]).stdout, 0o600);
+    let press_tab = r#"source "$0"; COMP_WORDS=("$@"); COMP_CWORD=$(($# - 1))
+        _capstan capstan "${@: -1}" "${@: -2:1}"; echo "${COMPREPLY[@]}""#;
+    for (line, word) in
+        [("capstan doc", "doctor\n"), ("capstan account fee-recipient --calld", "--calldata\n")]
+    {
+        let mut bash = Command::new("bash");
+        bash.args(["-c", press_tab]).arg(place.path("script")).args(line.split(' '));
+        assert_eq!(Ended::of(bash.output().unwrap()).stdout, word);
     }
 }
 
