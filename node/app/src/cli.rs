@@ -1,7 +1,9 @@
 //! The command tree.
 
 use anyhow::Context;
+use clap::error::{ContextKind, ContextValue};
 use clap::{Parser, Subcommand};
+use common::redact::{HIDDEN, may_hold_url};
 
 use crate::chain::bulk::Work;
 use crate::commands::account::{self, AccountCommand};
@@ -226,6 +228,21 @@ impl Cli {
             Command::Manpages(args) => manual::manpages(&args, out),
         }
     }
+}
+
+/// Hides a rejected argument that may be a URL. It is malformed or misplaced, so no part of it is known to be harmless.
+pub(crate) fn usage_error(mut error: clap::Error) -> clap::Error {
+    let takes_url = error.get(ContextKind::InvalidArg).is_some_and(|flag| flag.to_string().contains("URL>"));
+    for kind in [ContextKind::InvalidValue, ContextKind::InvalidArg, ContextKind::InvalidSubcommand] {
+        let Some(ContextValue::String(text)) = error.get(kind) else { continue };
+        let is_url_value = takes_url && kind == ContextKind::InvalidValue && !text.is_empty();
+        if is_url_value || may_hold_url(text) {
+            error.insert(kind, ContextValue::String(HIDDEN.to_owned()));
+            // Tips quote the argument.
+            error.remove(ContextKind::Suggested);
+        }
+    }
+    error
 }
 
 /// Runs an async command on a single-threaded runtime.

@@ -10,6 +10,8 @@
 use std::error::Error;
 use std::{fmt, io};
 
+use common::text::NotText;
+use common::{Unusable, files};
 use journal::LogError;
 use registry::{RegistryError, SnapshotError};
 use store::StoreError;
@@ -19,7 +21,6 @@ use vault::{ArmError, HistoryError};
 
 use crate::chain;
 use crate::chain::keyshares::file::FileError;
-use crate::text::NotText;
 
 /// The code a process ends with.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -66,7 +67,9 @@ fn classify<E: ExitClass>(cause: &(dyn Error + 'static)) -> Option<Option<Exit>>
 }
 
 /// Every type that has a class.
-const CLASSIFIERS: [Classifier; 16] = [
+const CLASSIFIERS: &[Classifier] = &[
+    classify::<Unusable>,
+    classify::<files::FileError>,
     classify::<ExitError>,
     classify::<StoreError>,
     classify::<HistoryError>,
@@ -104,6 +107,18 @@ fn configuration(cause: &(dyn Error + 'static)) -> Option<Exit> {
         matches!(kind, Some(io::ErrorKind::AddrInUse | io::ErrorKind::AddrNotAvailable))
     });
     Some(if is_address_not_free { Exit::Failed } else { Exit::Usage })
+}
+
+impl ExitClass for Unusable {
+    fn exit(&self) -> Option<Exit> {
+        Some(Exit::Usage)
+    }
+}
+
+impl ExitClass for files::FileError {
+    fn exit(&self) -> Option<Exit> {
+        matches!(self, Self::Unusable(_)).then_some(Exit::Usage)
+    }
 }
 
 impl ExitClass for StoreError {
@@ -322,7 +337,7 @@ mod tests {
     #[test]
     fn a_file_that_holds_something_else_must_be_mended_and_a_missing_one_may_come() {
         let folder = tempfile::tempdir().unwrap();
-        let read = |path: &std::path::Path| Exit::of(&crate::files::read_secret(path).err().unwrap());
+        let read = |path: &std::path::Path| Exit::of(&files::read_secret(path).err().unwrap().into());
         assert_eq!(read(&folder.path().join("missing")), Exit::Failed);
         assert_eq!(read(folder.path()), Exit::Usage);
         std::fs::write(folder.path().join("latin"), b"K\xf6ln").unwrap();

@@ -4,13 +4,14 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
 use anyhow::Context;
+use common::parse_errors;
+use common::text;
 use crypto::keystore::KeystoreError;
 use crypto::rsa::RsaError;
 use serde::de::IgnoredAny;
 
 use crate::exit::usage;
 use crate::output::Output;
-use crate::{parse_errors, text};
 
 /// Keystores in one run: what a keyshares file and a patient person can bear.
 const MAX_KEYSTORES: usize = 10_000;

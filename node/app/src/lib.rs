@@ -6,7 +6,6 @@
 //!   [`lifecycle`] stops them.
 
 mod accounting;
-mod address;
 pub mod chain;
 pub mod cli;
 pub mod commands;
@@ -17,32 +16,27 @@ pub mod dkg;
 mod dumps;
 mod events;
 pub mod exit;
-pub mod files;
-mod hex_key;
 mod keystores;
 pub mod ledger;
 pub mod lifecycle;
 mod lock_wait;
 pub mod logging;
 mod network_key;
-pub mod networks;
 mod observer_task;
 mod operator_key;
 mod operator_task;
 pub mod output;
-mod parse_errors;
 pub mod password;
 mod readiness;
-mod redact;
 mod remote_signer;
 mod schedule_change;
 pub mod setup;
 mod standby_group;
 mod takeover;
-pub mod text;
 pub mod view;
 pub mod wire;
-mod words;
+
+pub use common::{files, networks, text};
 
 use std::process::ExitCode;
 
@@ -62,7 +56,7 @@ pub fn main() -> ExitCode {
     }
     // Two crates bring a TLS provider each; the process must choose one before anyone opens a connection.
     let installed = rustls::crypto::aws_lc_rs::default_provider().install_default();
-    let cli = Cli::try_parse().unwrap_or_else(|error| redact::usage_error(error).exit());
+    let cli = Cli::try_parse().unwrap_or_else(|error| cli::usage_error(error).exit());
     let out = Output::new(cli.json);
     let stays_down = matches!(&cli.command, Command::Run(args) if args.stay_down);
     let result = match installed {

@@ -3,12 +3,12 @@
 use std::path::Path;
 
 use anyhow::Context;
+use common::files::{read_secret, write_new_secret};
+use common::hex_key;
 use network::NetworkKey;
 use zeroize::Zeroizing;
 
 use crate::exit::usage;
-use crate::files::{read_secret, write_new_secret};
-use crate::hex_key;
 
 /// Makes a key and writes it to a new file.
 ///

@@ -3,10 +3,10 @@
 use std::path::Path;
 
 use anyhow::Context;
+use common::files::read_secret;
 use crypto::keystore::{OperatorKeyFile, Password};
 use crypto::rsa::OperatorPrivateKey;
 
-use crate::files::read_secret;
 use crate::keystores::unreadable;
 use crate::output::Output;
 use crate::password;

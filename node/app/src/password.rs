@@ -4,11 +4,11 @@ use std::io::{self, IsTerminal};
 use std::path::Path;
 
 use anyhow::Context;
+use common::files::read_secret;
 use crypto::keystore::Password;
 use zeroize::Zeroizing;
 
 use crate::exit::usage;
-use crate::files::read_secret;
 use crate::output::Output;
 
 /// The shortest password that a new key file is written with, in characters.

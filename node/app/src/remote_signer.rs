@@ -5,6 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::Context;
+use common::text;
 use crypto::rsa::OperatorPrivateKey;
 use operator::OperatorKey;
 use signer::{Client, Endpoint, RemoteSigner, SignerError, Target, Tls, TlsError, Web3Api, Web3Signer};
@@ -16,7 +17,6 @@ use types::{ChainRules, NetworkRules};
 use crate::config::NodeConfig;
 use crate::exit::{decide, usage};
 use crate::setup::stated_public_key;
-use crate::text;
 
 /// Between two checks of the signer: an outage lasts this much longer for the node.
 const CHECK_INTERVAL: Duration = Duration::from_millis(250);

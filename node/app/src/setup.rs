@@ -4,6 +4,8 @@ use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
+use common::files;
+use common::networks::{by_name_or_file, from_file};
 use crypto::rsa::{OperatorPrivateKey, OperatorPublicKey};
 use network::NetworkKey;
 use tokio_util::sync::CancellationToken;
@@ -12,9 +14,8 @@ use url::Url;
 
 use crate::config::{MAX_GRAFFITI, NodeConfig, SafetySection};
 use crate::exit::usage;
-use crate::networks::{by_name_or_file, from_file};
 use crate::output::Output;
-use crate::{files, network_key, operator_key};
+use crate::{network_key, operator_key};
 
 /// The peers that are kept for the next start, in the data folder.
 const PEERS_FILE: &str = "peers.txt";
@@ -126,10 +127,10 @@ impl Setup {
 /// # Errors
 /// The network is unknown, or its file cannot be used.
 pub fn rules(config: &NodeConfig) -> anyhow::Result<NetworkRules> {
-    match (&config.network.file, &config.network.name) {
+    Ok(match (&config.network.file, &config.network.name) {
         (Some(file), _) => from_file(file),
         (None, name) => by_name_or_file(name.as_deref().unwrap_or_default()),
-    }
+    }?)
 }
 
 /// Checks `safety.registry_max_age_s` against the network. Returns a warning if the value is dangerous.

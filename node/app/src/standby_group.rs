@@ -4,6 +4,7 @@ use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
+use common::text;
 use crypto::rsa::OperatorPublicKey;
 use standby::{Etcd, Group, Member, StandbyError, Tls};
 use types::NetworkRules;
@@ -13,7 +14,6 @@ use zeroize::Zeroizing;
 use crate::config::StandbySection;
 use crate::exit::{decide, usage};
 use crate::setup::Setup;
-use crate::text;
 
 /// etcd grants no shorter lease by default.
 const SHORTEST_LEASE_S: u64 = 2;

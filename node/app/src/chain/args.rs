@@ -5,6 +5,8 @@ use std::time::Duration;
 
 use alloy_primitives::{Address, U256};
 use clap::{ArgGroup, Args};
+use common::address;
+use common::networks;
 use types::{COMMITTEE_SIZES, OperatorId};
 
 use super::amount::{Amount, Money};
@@ -12,7 +14,6 @@ use super::error::ChainError;
 use super::funds::Funds;
 use super::registry::Registry;
 use crate::exit::usage;
-use crate::{address, networks};
 
 /// Which registry, and through which execution client.
 #[derive(Debug, Clone, Args)]

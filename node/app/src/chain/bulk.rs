@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 use std::fmt;
 
 use anyhow::Context;
+use common::words::{by_count, listed, plural};
 use contracts_abi::ClusterRef;
 use serde::Serialize;
 use types::{OperatorId, PublicKeyBytes};
@@ -13,7 +14,6 @@ use super::error::ChainError;
 use super::history::History;
 use super::outcome::Outcome;
 use super::registry::Registry;
-use crate::words::{by_count, listed, plural};
 
 /// The most gas that one transaction may use (EIP-7825).
 const TRANSACTION_GAS_CAP: u64 = 1 << 24;

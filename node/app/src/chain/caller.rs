@@ -5,6 +5,7 @@ use std::path::PathBuf;
 
 use alloy_primitives::{Address, U256};
 use anyhow::{Context, ensure};
+use common::files::write_new_secret;
 use contracts_abi::{Call, RegistryEvent, token};
 use serde::Serialize;
 use serde_json::Value;
@@ -21,7 +22,6 @@ use super::sender::{Mined, Sender};
 use super::token::lacks_approval;
 use super::wallet::Wallet;
 use crate::exit::usage;
-use crate::files::write_new_secret;
 use crate::output::{Output, Progress};
 
 /// A call that is to be made.
@@ -277,10 +277,8 @@ impl<'a> Caller<'a> {
     /// The file system refuses.
     pub fn finish(self) -> anyhow::Result<()> {
         let Mode::Safe { files, batches } = &self.mode else { return Ok(()) };
-        files
-            .iter()
-            .zip(batches)
-            .try_for_each(|(file, batch)| write_new_secret(file, format!("{batch:#}\n").as_bytes()))
+        let write = |(file, batch): (&PathBuf, _)| write_new_secret(file, format!("{batch:#}\n").as_bytes());
+        Ok(files.iter().zip(batches).try_for_each(write)?)
     }
 
     /// Makes a command's only call and prints the result.

@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use alloy_primitives::{Address, B256};
+use common::words::plural;
 use contracts_abi::{Cluster, ClusterRef, RegistryEvent, cluster_id, topic, topics_with_cluster};
 use crypto::rsa::OperatorPublicKey;
 use types::{OperatorId, PublicKeyBytes};
@@ -14,7 +15,6 @@ use super::keyshares::Item;
 use super::nonce;
 use super::registry::{Found, Proof, Registry};
 use crate::output::Output;
-use crate::words::plural;
 
 /// How long blocks are checked for omitted registrations before shares are made. Nothing is paid for yet.
 const CHECK_BEFORE_SHARES: Duration = Duration::from_secs(60);

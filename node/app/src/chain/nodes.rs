@@ -8,13 +8,13 @@ use std::time::Duration;
 use alloy_primitives::Address;
 use anyhow::{Context, ensure};
 use clap::Args;
+use common::words::{by_count, listed};
 use reqwest::{Client, Url, redirect};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use types::{OperatorId, PublicKeyBytes};
 
 use super::registry::Registry;
-use crate::words::{by_count, listed};
 
 const TIMEOUT: Duration = Duration::from_secs(10);
 const MAX_ANSWER_BYTES: usize = 4 * 1024 * 1024;

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use alloy_primitives::{Address, U256};
+use common::words::plural;
 use contracts_abi::view::accounting::{self, Books};
 use contracts_abi::{Cluster, ClusterRef};
 use types::OperatorId;
@@ -11,7 +12,6 @@ use super::amount::Money;
 use super::error::ChainError;
 use super::funds::Funds;
 use super::registry::Registry;
-use crate::words::plural;
 
 /// Why v2 takes no payment for a cluster from before the upgrade.
 pub const NOT_MIGRATED: &str =

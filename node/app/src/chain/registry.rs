@@ -5,6 +5,7 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use alloy_primitives::{Address, U256};
+use common::words::plural;
 use contracts_abi::{Fault, Generation, view};
 use futures::{StreamExt, TryStreamExt, stream};
 use registry::ContractLogs;
@@ -16,7 +17,6 @@ use super::eth::{Log, Topics};
 use super::logs;
 use super::rpc::{REQUEST_TIMEOUT, Rpc};
 use crate::output::Output;
-use crate::words::plural;
 
 /// Views that are under way at the same time.
 pub(super) const VIEWS_AT_ONCE: usize = 8;

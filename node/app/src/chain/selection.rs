@@ -5,10 +5,10 @@ use std::path::PathBuf;
 
 use alloy_primitives::Address;
 use clap::Args;
+use common::address;
 use types::PublicKeyBytes;
 
 use super::keyshares::{Item, Keyshares};
-use crate::address;
 use crate::exit::usage;
 
 /// Which validators.

@@ -3,11 +3,11 @@
 use std::path::Path;
 
 use anyhow::Context;
+use common::files::read_secret;
+use common::hex_key;
 use contracts_abi::Signer;
 
 use crate::exit::usage;
-use crate::files::read_secret;
-use crate::hex_key;
 
 /// Reads the key; what was read is wiped from memory afterwards.
 ///

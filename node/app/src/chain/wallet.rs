@@ -4,6 +4,7 @@ use std::path::Path;
 
 use alloy_primitives::{Address, Bytes, U64, U128};
 use anyhow::Context;
+use common::files::read_secret;
 use contracts_abi::{Fees, SignedTransaction, Signer, Transaction};
 use crypto::keystore::decrypt_account_key;
 use jsonrpsee::rpc_params;
@@ -15,7 +16,6 @@ use super::error::{ChainError, describe};
 use super::rpc::Rpc;
 use super::{eth, signer_key};
 use crate::exit::usage;
-use crate::files::read_secret;
 use crate::keystores::unreadable;
 use crate::output::Output;
 use crate::password;

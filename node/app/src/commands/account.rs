@@ -2,11 +2,11 @@
 
 use alloy_primitives::Address;
 use clap::Subcommand;
+use common::address;
 use contracts_abi::call::validator;
 use contracts_abi::token;
 
 use super::staking_help as help;
-use crate::address;
 use crate::chain::args::CallArgs;
 use crate::chain::{Action, Amount, Asset, Caller};
 use crate::exit::usage;

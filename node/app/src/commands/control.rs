@@ -1,13 +1,13 @@
 //! `capstan reload` and `capstan drain`.
 
 use clap::{Args, value_parser};
+use common::words::plural;
 
 use super::node_args::NodeArgs;
 use crate::control::client::Control;
 use crate::control::reload::Reloaded;
 use crate::control::{Drained, Request};
 use crate::output::Output;
-use crate::words::plural;
 
 /// `capstan reload`
 #[derive(Debug, Args)]

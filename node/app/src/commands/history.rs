@@ -11,6 +11,10 @@ use std::sync::Arc;
 use anyhow::Context;
 use beacon::{BeaconNodes, Expectations};
 use clap::{Args, Subcommand};
+use common::files::{create_folder, write_new_secret};
+use common::parse_errors;
+use common::text;
+use common::words::{by_count, plural};
 use serde::Serialize;
 use store::{DatabaseFile, HistoryDb, StoreError};
 use types::ChainRules;
@@ -22,11 +26,8 @@ use super::node_args::NodeArgs;
 use crate::config::Loaded;
 use crate::databases::{note_migration, refuse_lost_history, unopened};
 use crate::exit::usage;
-use crate::files::{create_folder, write_new_secret};
 use crate::output::Output;
 use crate::setup::{beacon_settings, rules};
-use crate::words::{by_count, plural};
-use crate::{parse_errors, text};
 
 /// No document is longer: the whole history of some ten thousand keys fits.
 const MAX_DOCUMENT: u64 = 1024 * 1024 * 1024;

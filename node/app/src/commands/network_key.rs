@@ -4,12 +4,12 @@ use std::net::IpAddr;
 use std::path::{Path, PathBuf};
 
 use clap::{Args, Subcommand};
+use common::networks::by_name_or_file;
 use network::{RecordContent, SubnetBits};
 use serde::Serialize;
 use types::Epoch;
 
 use crate::network_key::{create, read};
-use crate::networks::by_name_or_file;
 use crate::output::Output;
 
 /// `capstan network key ...`

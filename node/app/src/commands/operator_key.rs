@@ -4,11 +4,11 @@ use std::path::{Path, PathBuf};
 
 use anyhow::Context;
 use clap::{Args, Subcommand};
+use common::files::write_new_secret;
 use crypto::keystore::encrypt_operator_key;
 use crypto::rsa::{OperatorPrivateKey, OperatorPublicKey};
 use serde::Serialize;
 
-use crate::files::write_new_secret;
 use crate::operator_key::parse;
 use crate::output::Output;
 use crate::password;

@@ -3,17 +3,17 @@
 use alloy_primitives::Address;
 use anyhow::ensure;
 use clap::{Args, Subcommand};
+use common::address;
+use common::words::{listed, plural};
 use contracts_abi::call::operator;
 use contracts_abi::view::accounting::Books;
 use types::OperatorId;
 
 use super::staking_help as help;
-use crate::address;
 use crate::chain::args::CallArgs;
 use crate::chain::{Action, Amount, Asset, Caller, Registry};
 use crate::exit::usage;
 use crate::output::Output;
-use crate::words::{listed, plural};
 
 /// The calls of `capstan operator ...`
 #[derive(Debug, Subcommand)]

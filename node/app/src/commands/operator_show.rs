@@ -5,6 +5,7 @@ use std::fmt;
 
 use alloy_primitives::Address;
 use clap::Args;
+use common::words::by_count;
 use serde::Serialize;
 use types::OperatorId;
 
@@ -12,7 +13,6 @@ use crate::chain::args::ChainArgs;
 use crate::chain::keyshares::time::iso8601;
 use crate::chain::{Asset, Money};
 use crate::output::Output;
-use crate::words::by_count;
 
 /// `capstan operator show`
 #[derive(Debug, Args)]

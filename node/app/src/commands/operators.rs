@@ -6,10 +6,10 @@ use std::fmt;
 
 use alloy_primitives::Address;
 use clap::{Args, ValueEnum};
+use common::address;
 use serde::Serialize;
 use types::OperatorId;
 
-use crate::address;
 use crate::chain::args::ChainArgs;
 use crate::chain::nodes::{Activity, Answer, ListenerArgs};
 use crate::chain::{Amount, Asset, Money, OperatorTerms, Registry};

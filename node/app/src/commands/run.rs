@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use anyhow::Context;
 use clap::Args;
+use common::networks;
 use tokio::signal::unix::{SignalKind, signal};
 
 use super::check;
@@ -12,7 +13,6 @@ use crate::config::{Flag, Layers, load};
 use crate::control::reload::Reloader;
 use crate::lifecycle::stop_on_signals;
 use crate::logging;
-use crate::networks;
 use crate::output::Output;
 use crate::setup::Setup;
 use crate::wire;

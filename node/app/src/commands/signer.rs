@@ -6,6 +6,8 @@ use std::sync::Arc;
 
 use anyhow::{Context, anyhow};
 use clap::{ArgGroup, Args};
+use common::files;
+use common::networks;
 use signer::{Listener, Service};
 use store::HistoryDb;
 use vault::{MAX_SERVED_SHARES, ServedVault};
@@ -14,7 +16,7 @@ use crate::config::{LogFormat, LogSection};
 use crate::exit::usage;
 use crate::lifecycle::stop_on_signals;
 use crate::output::Output;
-use crate::{databases, files, logging, networks, operator_key, remote_signer};
+use crate::{databases, logging, operator_key, remote_signer};
 
 /// `capstan signer`
 #[derive(Debug, Args)]

@@ -1,6 +1,7 @@
 //! `capstan standby`: founds and dissolves a standby group.
 
 use clap::Subcommand;
+use common::words::plural;
 use serde_json::json;
 use standby::Group;
 use store::{DatabaseFile, HistoryDb, StoreError};
@@ -12,7 +13,6 @@ use crate::exit::{decide, usage};
 use crate::output::Output;
 use crate::setup::{operator_public_key, rules};
 use crate::standby_group::{group, with_exit_code};
-use crate::words::plural;
 
 /// `capstan standby ...`
 #[derive(Debug, Subcommand)]

@@ -4,11 +4,11 @@ use std::fmt;
 
 use api::{Cluster, Clusters, Completeness, LOW_RUNWAY_DAYS, RegistryStatus, Status, ValidatorsStatus};
 use clap::Args;
+use common::words::{by_count, listed, plural};
 
 use crate::exit::{Exit, reported};
 use crate::ledger::source::{PlaceArgs, Source};
 use crate::output::Output;
-use crate::words::{by_count, listed, plural};
 
 /// `capstan status`
 #[derive(Debug, Args)]

@@ -7,6 +7,7 @@ use std::path::PathBuf;
 use alloy_primitives::{Address, U256};
 use anyhow::{Context, anyhow, bail, ensure};
 use clap::Args;
+use common::words::{by_count, listed, plural};
 use contracts_abi::call::validator::{Assignment, bulk_register, register};
 use contracts_abi::view::accounting::asset_type_call;
 use contracts_abi::{Call, Cluster, ClusterRef, Generation};
@@ -20,7 +21,6 @@ use crate::chain::keyshares::batches::batches;
 use crate::chain::keyshares::{Item, Keyshares};
 use crate::chain::{Action, Caller, ChainError, Proof, Quote, Registry, nonce};
 use crate::output::Output;
-use crate::words::{by_count, listed, plural};
 
 /// A balance covers a registration only if it also lasts while the transaction waits for its block.
 const RESERVE_BLOCKS: u64 = 32;

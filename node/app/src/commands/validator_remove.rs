@@ -6,6 +6,7 @@ use std::fmt;
 use alloy_primitives::Address;
 use anyhow::{Context, ensure};
 use clap::Args;
+use common::words::{listed, plural};
 use contracts_abi::call::validator;
 use contracts_abi::{Call, ClusterRef};
 use serde::Serialize;
@@ -17,7 +18,6 @@ use crate::chain::history::History;
 use crate::chain::selection::{Selected, SelectionArgs};
 use crate::chain::{Action, Caller, ChainError, Outcome, Proof, Registry};
 use crate::output::Output;
-use crate::words::{listed, plural};
 
 /// Validators in one transaction, as the public tools limit it.
 const MAX_VALIDATORS: usize = 500;

@@ -8,11 +8,13 @@ use std::sync::{Mutex, PoisonError};
 use alloy_primitives::Address;
 use anyhow::{Context, anyhow, bail};
 use clap::Args;
+use common::address;
+use common::files::read_secret;
+use common::words::{by_count, plural};
 use crypto::keystore::{Password, ValidatorKeystore};
 use serde::Serialize;
 use types::{OperatorId, PublicKeyBytes};
 
-use crate::address;
 use crate::chain::args::{ChainArgs, committee};
 use crate::chain::history::History;
 use crate::chain::keyshares::Item;
@@ -21,11 +23,9 @@ use crate::chain::keyshares::file::VERSION;
 use crate::chain::keyshares::split::Committee;
 use crate::chain::{Registry, nonce};
 use crate::exit::usage;
-use crate::files::read_secret;
 use crate::keystores::{keystore_files, unreadable};
 use crate::output::{Output, Progress};
 use crate::password;
-use crate::words::{by_count, plural};
 
 /// Split validator keys among operators
 #[derive(Debug, Args)]

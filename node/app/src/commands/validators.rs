@@ -5,10 +5,10 @@ use std::fmt;
 use api::VALIDATOR_STATES;
 use clap::Args;
 use clap::builder::PossibleValuesParser;
+use common::words::{listed, plural};
 
 use crate::ledger::source::{PlaceArgs, Source};
 use crate::output::Output;
-use crate::words::{listed, plural};
 
 /// `capstan validators`
 #[derive(Debug, Args)]

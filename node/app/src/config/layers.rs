@@ -3,6 +3,9 @@
 use std::ffi::OsString;
 use std::path::{Path, PathBuf};
 
+use common::parse_errors;
+use common::redact;
+use common::text;
 use config::{ConfigError, FileFormat, Format, Map, Source, Value, ValueKind};
 
 use super::NodeConfig;
@@ -11,7 +14,6 @@ use super::keys::{KEYS, Key, PREFIX};
 use super::problem::Problem;
 use super::relations;
 use crate::exit::usage;
-use crate::{parse_errors, redact, text};
 
 /// No configuration file is longer, in bytes.
 const MAX_FILE: u64 = 1024 * 1024;

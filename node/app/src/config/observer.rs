@@ -56,7 +56,7 @@ impl ObserverSection {
 }
 
 fn owner(text: &str) -> Result<Address, String> {
-    crate::address::parse(text.trim())
+    common::address::parse(text.trim())
 }
 
 fn operator(text: &str) -> Result<OperatorId, String> {

@@ -1,7 +1,8 @@
 //! What can be wrong with a configuration. Every problem is told with its key, where the value is from, and what belongs there.
 
+use common::redact::{plain, quoted};
+
 use super::keys::Key;
-use crate::redact::{plain, quoted};
 
 /// One thing that is wrong.
 #[derive(Debug, Clone, thiserror::Error)]

@@ -12,10 +12,11 @@ pub const MAX_GRAFFITI: usize = 32;
 const MAX_URLS: usize = 16;
 
 /// Parts of the node, as log lines name them.
-pub(super) const PARTS: [&str; 18] = [
+pub(super) const PARTS: [&str; 19] = [
     "api",
     "app",
     "beacon",
+    "common",
     "crypto",
     "dkg",
     "duty",

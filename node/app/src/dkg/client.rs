@@ -7,6 +7,7 @@ use std::time::{Duration, Instant};
 use ::dkg::committee::{Committee, Member};
 use ::dkg::initiator::{Answer, Answers};
 use anyhow::Context;
+use common::text;
 use futures::future::join_all;
 use reqwest::{Client, StatusCode};
 use serde::Deserialize;
@@ -16,7 +17,6 @@ use url::Url;
 
 use super::trust;
 use crate::exit::usage;
-use crate::text;
 
 /// An operator of the reference answers after up to twenty seconds.
 const TIMEOUT: Duration = Duration::from_secs(30);

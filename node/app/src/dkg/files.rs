@@ -9,6 +9,7 @@ use ::dkg::output::Validator;
 use ::dkg::proof::SignedProof;
 use ::dkg::terms::{Deposit, DepositError};
 use anyhow::Context;
+use common::files::create_folder;
 use crypto::rsa::{OperatorPublicKey, RSA_LEN};
 use operator::unix_millis;
 use rand::RngCore;
@@ -18,7 +19,6 @@ use types::{OperatorId, PublicKeyBytes};
 use crate::chain::keyshares::file::{Data, OperatorEntry, Payload};
 use crate::chain::keyshares::verify::VerifyError;
 use crate::chain::keyshares::{Item, Keyshares, layout, time};
-use crate::files::create_folder;
 
 /// Name of the file of deposits.
 pub const DEPOSITS: &str = "deposit_data.json";

@@ -8,6 +8,7 @@ use std::time::Duration;
 
 use anyhow::Context;
 use api::connections::{self, Connection, Limits, Place};
+use common::text;
 use rustls::ServerConfig;
 use rustls::pki_types::pem::PemObject;
 use rustls::pki_types::{CertificateDer, PrivateKeyDer};
@@ -17,7 +18,6 @@ use tokio_rustls::TlsAcceptor;
 
 use super::handler::Handler;
 use crate::exit::usage;
-use crate::text;
 
 /// A handshake may take as long as a connection may be idle.
 const LIMITS: Limits = Limits {

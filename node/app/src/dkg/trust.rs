@@ -4,6 +4,7 @@ use std::path::Path;
 use std::sync::Arc;
 
 use anyhow::Context;
+use common::text;
 use rustls::client::danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier};
 use rustls::client::{WebPkiServerVerifier, verify_server_name};
 use rustls::pki_types::pem::PemObject;
@@ -14,7 +15,6 @@ use rustls::{
 };
 
 use crate::exit::usage;
-use crate::text;
 
 /// Checks the certificates of operators.
 ///

@@ -9,6 +9,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::Context;
+use common::files;
 use duty::{FailureReason, Warning};
 use events::delivery::{Deliveries, Subscriber};
 use events::sources::{DutyEvents, ReadinessEvents};
@@ -23,7 +24,6 @@ use zeroize::Zeroizing;
 
 use crate::config::NodeConfig;
 use crate::exit::usage;
-use crate::files;
 use crate::view::View;
 
 const MIN_TOKEN: usize = 16;
@@ -88,7 +88,8 @@ impl EventSettings {
 }
 
 fn secret(path: &Path) -> anyhow::Result<Zeroizing<String>> {
-    let file = files::read_secret(path).map_err(|error| usage(format!("{error:#}")))?;
+    let file =
+        files::read_secret(path).map_err(|error| usage(format!("{:#}", anyhow::Error::from(error))))?;
     if file.is_exposed() {
         tracing::warn!(file = %path.display(), "other users can read this secret: chmod 600 it");
     }

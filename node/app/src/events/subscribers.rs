@@ -5,6 +5,8 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use anyhow::{Context, bail, ensure};
+use common::parse_errors;
+use common::text;
 use events::FilterText;
 use events::delivery::{AddressPolicy, Nats, NatsLogin, SigningKey, Subscriber, Target, Webhook};
 use serde::Deserialize;
@@ -12,7 +14,6 @@ use url::Url;
 
 use super::secret;
 use crate::exit::usage;
-use crate::{parse_errors, text};
 
 const MAX_FILE: u64 = 1024 * 1024;
 const MAX_SUBSCRIBERS: usize = 16;

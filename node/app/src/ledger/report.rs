@@ -4,6 +4,7 @@
 
 use std::fmt::{self, Display};
 
+use common::words::{list, named};
 use duty::{DutyPhase, FailureReason, Warning};
 use journal::{DutyRecord, DutyRole, Outcome, StartCause};
 use serde::Serialize;
@@ -11,7 +12,6 @@ use types::{OperatorId, Slot};
 
 use super::account::{Account, Late, Missing, Step};
 use super::words::{duties, duty, operators, seconds};
-use crate::words::{list, named};
 
 /// A slot's duties.
 #[derive(Debug, Serialize)]

@@ -1,9 +1,8 @@
 //! Formatting of times, and the names of operators and of duties.
 
+use common::words::{by_count, named};
 use journal::DutyRole;
 use types::OperatorId;
-
-use crate::words::{by_count, named};
 
 /// A moment or a length, in seconds.
 pub(super) fn seconds(micros: u64) -> String {
@@ -39,7 +38,7 @@ pub(super) const fn duty(role: DutyRole) -> &'static str {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::words::list;
+    use common::words::list;
 
     #[test]
     fn numbers_and_lists_read_as_people_write_them() {

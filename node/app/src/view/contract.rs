@@ -110,7 +110,7 @@ mod tests {
 
     #[test]
     fn the_follow_distance_is_no_lag_and_an_outage_is_one() {
-        let rules = crate::networks::by_name_or_file("mainnet").unwrap();
+        let rules = common::networks::by_name_or_file("mainnet").unwrap();
         let mut status = RegistryStatus {
             block: Some(registry::BlockRef { number: 100, hash: types::Root::ZERO }),
             head_block: Some(100 + rules.follow_distance),
@@ -124,7 +124,7 @@ mod tests {
 
     #[test]
     fn empty_slots_before_the_head_are_no_lag() {
-        let rules = crate::networks::by_name_or_file("mainnet").unwrap();
+        let rules = common::networks::by_name_or_file("mainnet").unwrap();
         let (head, head_time) = (100 + rules.follow_distance, 60 * 12);
         let status = RegistryStatus {
             block: Some(registry::BlockRef { number: 100, hash: types::Root::ZERO }),

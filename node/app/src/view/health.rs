@@ -1,8 +1,7 @@
 //! What the node shows of its results, its journal and its shares.
 
 use api::Validator;
-
-use crate::words::plural;
+use common::words::plural;
 
 pub(super) fn results(results: &operator::Results) -> api::Results {
     api::Results {

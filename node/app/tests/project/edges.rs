@@ -3,12 +3,13 @@
 //! `cargo metadata` is asked what depends on what; the table below says what may. A crate that is not in the table fails the
 //! test, so that a new room gets its line here first.
 
-use cargo_metadata::{DependencyKind, Metadata, MetadataCommand, Package};
 use std::collections::{BTreeMap, BTreeSet};
+
+use cargo_metadata::{DependencyKind, Metadata, MetadataCommand, Package};
 
 const WORDS: &[&str] = &["contracts-abi", "types"];
 const RULES: &[&str] = &["crypto", "qbft", "duty", "validation", "dkg"];
-const ROOMS: &[&str] = &["store", "vault", "registry", "beacon", "network", "journal", "events"];
+const ROOMS: &[&str] = &["common", "store", "vault", "registry", "beacon", "network", "journal", "events"];
 /// Never in the release tree: only dev-dependencies of `app` and each other may name them.
 const SIDE: &[&str] = &["testkit", "simulator", "conformance", "bench", "fuzz", "feature-set"];
 
@@ -31,6 +32,7 @@ fn table() -> BTreeMap<&'static str, Vec<&'static str>> {
         ("duty", vec!["types", "crypto", "qbft"]),
         ("validation", vec!["types"]),
         ("dkg", vec!["types", "crypto"]),
+        ("common", vec!["types"]),
         ("store", vec!["types", "migrations"]),
         ("vault", vec!["types", "crypto", "store"]),
         ("registry", vec!["contracts-abi", "types", "crypto", "store"]),

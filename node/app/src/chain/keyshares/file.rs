@@ -4,12 +4,13 @@ use std::path::{Path, PathBuf};
 use std::{fs, io};
 
 use alloy_primitives::{Address, Bytes};
+use common::files::write_new_secret;
+use common::parse_errors;
+use common::text;
 use serde::{Deserialize, Serialize, Serializer};
 use types::{OperatorId, PublicKeyBytes};
 
 use super::time;
-use crate::files::write_new_secret;
-use crate::{parse_errors, text};
 
 /// The version that is written unless another is asked for.
 pub const VERSION: &str = "v1.2.0";
@@ -154,7 +155,7 @@ impl Keyshares {
     pub fn write(&self, path: &Path) -> anyhow::Result<()> {
         let mut text = serde_json::to_vec_pretty(self)?;
         text.push(b'\n');
-        write_new_secret(path, &text)
+        Ok(write_new_secret(path, &text)?)
     }
 }
 

@@ -17,7 +17,7 @@ async fn funds_follow_a_cluster_that_changes_and_what_cannot_be_read_holds_nothi
         world.registry().await.block_number().await.unwrap()
     };
     let (client, rules) =
-        (world.registry().await, crate::networks::from_file(&world.path("network.toml")).unwrap());
+        (world.registry().await, common::networks::from_file(&world.path("network.toml")).unwrap());
     let (real, unknown) = ((account(1), vec![1, 2, 3, 4]), (Address::ZERO, vec![1, 2, 3, 4]));
     let accounts = Accounting::default();
     let read_at = || accounts.cluster(&real).funds.map(|(block, _)| block);

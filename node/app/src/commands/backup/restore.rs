@@ -6,6 +6,9 @@ use std::{fmt, fs};
 
 use anyhow::Context;
 use clap::Args;
+use common::files;
+use common::text;
+use common::words::{by_count, plural};
 use crypto::keystore::OperatorKeyFile;
 use serde::Serialize;
 use store::{DatabaseFile, HistoryDb, JournalDb, StoreError};
@@ -19,8 +22,7 @@ use crate::commands::node_args::NodeArgs;
 use crate::config::Loaded;
 use crate::exit::{decide, usage};
 use crate::output::Output;
-use crate::words::{by_count, plural};
-use crate::{databases, files, operator_key, text};
+use crate::{databases, operator_key};
 
 /// How the name of a work folder begins. A restore deletes such folders, so nothing else may be named like this.
 const WORK_PREFIX: &str = ".capstan-restore-";

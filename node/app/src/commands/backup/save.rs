@@ -7,6 +7,8 @@ use std::path::{Path, PathBuf};
 
 use anyhow::Context;
 use clap::Args;
+use common::files;
+use common::words::plural;
 use registry::HistoryMark;
 use serde::Serialize;
 use store::{FileId, Generation, HistoryDb, JournalTable, RegistryTable, SledFile, StoreError, Table};
@@ -23,8 +25,7 @@ use crate::control::Request;
 use crate::control::client::Control;
 use crate::exit::{decide, usage};
 use crate::output::Output;
-use crate::words::plural;
-use crate::{databases, files, operator_key};
+use crate::{databases, operator_key};
 
 /// How the name of a work folder begins.
 const WORK_PREFIX: &str = ".capstan-backup-";

@@ -3,18 +3,18 @@
 use alloy_primitives::{Address, B256, U256};
 use anyhow::{bail, ensure};
 use clap::{ArgGroup, Args, Subcommand};
+use common::address;
+use common::words::{by_count, listed, plural};
 use contracts_abi::call::cluster;
 use contracts_abi::view::accounting::Books;
 use contracts_abi::{ClusterRef, Generation};
 use types::OperatorId;
 
 use super::help;
-use crate::address;
 use crate::chain::args::{CallArgs, FundingArgs, committee};
 use crate::chain::history::History;
 use crate::chain::{Action, Amount, Caller, Funds, Money, Proof, Registry};
 use crate::output::Output;
-use crate::words::{by_count, listed, plural};
 
 #[derive(Debug, Subcommand)]
 pub enum CallCommand {

@@ -4,10 +4,11 @@ use std::fmt;
 
 use alloy_primitives::Address;
 use clap::Args;
+use common::address;
+use common::words::{by_count, listed, plural};
 use serde::Serialize;
 use types::OperatorId;
 
-use crate::address;
 use crate::chain::args::{ChainArgs, committee};
 use crate::chain::history::History;
 use crate::chain::nodes::{Answer, ListenerArgs};
@@ -15,7 +16,6 @@ use crate::chain::{Money, Proof, Quote};
 use crate::commands::operators::OperatorList;
 use crate::exit::{Exit, reported};
 use crate::output::Output;
-use crate::words::{by_count, listed, plural};
 
 #[derive(Debug, Args)]
 pub struct CheckArgs {

@@ -4,13 +4,13 @@ use std::fmt;
 
 use alloy_primitives::Address;
 use clap::Args;
+use common::address;
+use common::words::{listed, plural};
 use serde::Serialize;
 
-use crate::address;
 use crate::chain::args::ChainArgs;
 use crate::chain::{Asset, Money};
 use crate::output::Output;
-use crate::words::{listed, plural};
 
 #[derive(Debug, Args)]
 pub struct ListArgs {

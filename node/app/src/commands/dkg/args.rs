@@ -7,10 +7,11 @@ use ::dkg::terms::{Terms, chain_of};
 use alloy_primitives::Address;
 use anyhow::Context;
 use clap::Args;
+use common::address;
+use common::networks;
 use crypto::rsa::OperatorPrivateKey;
 use types::{ForkVersion, NetworkRules, OperatorId};
 
-use crate::address;
 use crate::chain::Registry;
 use crate::chain::history::History;
 use crate::dkg::client::{self, Entry, Operators, Trust};
@@ -18,7 +19,6 @@ use crate::dkg::files;
 use crate::dkg::initiator::Initiator;
 use crate::dkg::{VERSION, version};
 use crate::exit::usage;
-use crate::networks;
 use crate::output::Output;
 
 /// Which operators, and how to reach them.

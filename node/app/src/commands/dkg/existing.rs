@@ -10,6 +10,7 @@ use ::dkg::terms::Terms;
 use alloy_primitives::{Address, Bytes};
 use anyhow::{Context, bail};
 use clap::Args;
+use common::text;
 use serde::Serialize;
 use types::{Encode, OperatorId};
 
@@ -19,7 +20,6 @@ use crate::chain::args::committee;
 use crate::chain::{nonce, signer_key};
 use crate::exit::usage;
 use crate::output::Output;
-use crate::text;
 
 /// The largest file of proofs that is read: a hundred validators of 13 operators have 2 MB.
 const MAX_PROOFS: u64 = 64 * 1024 * 1024;

@@ -11,6 +11,7 @@ use std::path::{Path, PathBuf};
 
 use alloy_primitives::Address;
 use clap::Subcommand;
+use common::words::{by_count, plural};
 use serde::Serialize;
 use types::{OperatorId, PublicKeyBytes};
 
@@ -18,7 +19,6 @@ use crate::commands::examples;
 use crate::dkg::files::{self, KEYSHARES, ValidatorFiles};
 use crate::dkg::initiator::{Initiator, Results};
 use crate::output::Output;
-use crate::words::{by_count, plural};
 
 /// `capstan dkg ...`
 #[derive(Debug, Subcommand)]

@@ -8,6 +8,7 @@ use ::dkg::envelope::Signer;
 use ::dkg::operator::Operator;
 use ::dkg::terms::chain_of;
 use clap::Args;
+use common::networks;
 use types::OperatorId;
 
 use crate::chain::accounts::Accounts;
@@ -17,7 +18,7 @@ use crate::dkg::server::{Server, tls};
 use crate::dkg::{VERSION, version};
 use crate::lifecycle::stop_on_signals;
 use crate::output::Output;
-use crate::{logging, networks, operator_key};
+use crate::{logging, operator_key};
 
 /// `capstan dkg operator`
 #[derive(Debug, Args)]

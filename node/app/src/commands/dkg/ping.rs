@@ -7,6 +7,7 @@ use ::dkg::initiator::read_pong;
 use ::dkg::message::limits;
 use anyhow::bail;
 use clap::Args;
+use common::words::by_count;
 use futures::future::join_all;
 use serde::Serialize;
 use types::OperatorId;
@@ -14,7 +15,6 @@ use types::OperatorId;
 use crate::dkg::client::{self, Operators, Trust};
 use crate::exit::{Exit, reported};
 use crate::output::Output;
-use crate::words::by_count;
 
 /// `capstan dkg ping`
 #[derive(Debug, Args)]

@@ -4,11 +4,11 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
 
 use api::{Committee, Committees, Peer, Peers, Status};
+use common::words::{by_count, plural};
 
 use super::report::{Finding, Grade};
 use crate::config::P2pSection;
 use crate::ledger::source::Source;
-use crate::words::{by_count, plural};
 
 const OPEN_PORTS: &str = "open and forward p2p.tcp_port and p2p.udp_port, check p2p.external_address, and try again in ten minutes";
 

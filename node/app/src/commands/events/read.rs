@@ -6,13 +6,13 @@ use std::time::Duration;
 
 use anyhow::Context;
 use clap::Args;
+use common::text;
 use events::{Cursor, Event, EventLog, FilterText, Page, Start};
 use reqwest::Method;
 
 use crate::exit::usage;
 use crate::ledger::source::{PlaceArgs, Refused, Source};
 use crate::output::Output;
-use crate::text;
 
 const PAGE: usize = 1_000;
 /// Below the time that a node has for an answer.

@@ -9,6 +9,10 @@ use std::path::{Path, PathBuf, absolute};
 
 use anyhow::Context;
 use clap::{Args, Subcommand};
+use common::files;
+use common::hex_key;
+use common::networks;
+use common::text;
 use crypto::keystore::OperatorKeyFile;
 use serde::Serialize;
 use toml::Table;
@@ -18,8 +22,8 @@ use self::source::GoSettings;
 use self::translate::set;
 use crate::config::{Layers, load};
 use crate::exit::usage;
+use crate::operator_key;
 use crate::output::Output;
-use crate::{files, hex_key, networks, operator_key, text};
 
 const MAX_FILE: u64 = 64 * 1024;
 
@@ -210,7 +214,10 @@ impl Plan<'_> {
             .retain(|(path, content)| !files::read_secret(path).is_ok_and(|there| there.text == *content));
         self.files.iter().try_for_each(|(path, _)| files::refuse_existing(path))?;
         self.args.data_dir.iter().try_for_each(|folder| files::create_folder(folder))?;
-        self.files.iter().try_for_each(|(path, content)| files::write_new_secret(path, content.as_bytes()))
+        Ok(self
+            .files
+            .iter()
+            .try_for_each(|(path, content)| files::write_new_secret(path, content.as_bytes()))?)
     }
 }
 

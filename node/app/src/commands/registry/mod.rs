@@ -8,13 +8,13 @@ mod verify;
 use std::path::PathBuf;
 
 use clap::{Args, Subcommand};
+use common::words::plural;
 use registry::Snapshot;
 use serde::Serialize;
 
 use crate::commands::node_args::load_config;
 use crate::exit::usage;
 use crate::output::Output;
-use crate::words::plural;
 
 /// `capstan registry ...`
 #[derive(Debug, Subcommand)]

@@ -3,6 +3,7 @@
 use std::path::PathBuf;
 
 use clap::Args;
+use common::files::create_folder;
 use registry::SnapshotError;
 use serde::Serialize;
 
@@ -10,7 +11,6 @@ use super::Shown;
 use super::verify::read_file;
 use crate::commands::node_args::load_config;
 use crate::exit::usage;
-use crate::files::create_folder;
 use crate::output::Output;
 use crate::setup::{key_text, operator_public_key, rules};
 

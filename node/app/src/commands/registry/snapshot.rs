@@ -3,10 +3,10 @@
 use std::path::PathBuf;
 
 use clap::Args;
+use common::files::write_new_secret;
 use serde::Serialize;
 
 use super::{Place, Shown};
-use crate::files::write_new_secret;
 use crate::output::Output;
 
 /// `capstan registry snapshot`

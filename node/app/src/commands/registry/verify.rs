@@ -7,6 +7,8 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Context, ensure};
 use clap::Args;
+use common::networks;
+use common::words::{by_count, plural};
 use registry::{Difference, Differences, Snapshot};
 use serde::Serialize;
 use types::NetworkRules;
@@ -15,10 +17,8 @@ use url::Url;
 use super::Place;
 use crate::commands::node_args::load_config;
 use crate::exit::{Exit, reported, usage};
-use crate::networks;
 use crate::output::Output;
 use crate::setup;
-use crate::words::{by_count, plural};
 
 /// `capstan registry verify`
 #[derive(Debug, Args)]

@@ -6,6 +6,8 @@ use std::path::PathBuf;
 use alloy_primitives::{Address, U256};
 use anyhow::{Context, bail, ensure};
 use clap::Args;
+use common::address;
+use common::text;
 use dkg::terms::{Deposit, chain_of};
 use types::{ForkVersion, PublicKeyBytes};
 
@@ -14,7 +16,6 @@ use crate::chain::Asset;
 use crate::chain::nodes::Answer;
 use crate::exit::usage;
 use crate::output::Output;
-use crate::{address, text};
 
 /// The largest file that is read: some 80,000 deposits.
 const MAX_FILE_BYTES: u64 = 64 * 1024 * 1024;

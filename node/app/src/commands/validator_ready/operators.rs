@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use anyhow::{Context, ensure};
+use common::words::plural;
 use futures::future::join_all;
 use types::{OperatorId, PublicKeyBytes};
 
@@ -10,7 +11,6 @@ use super::ValidatorReadyArgs;
 use super::report::{Candidate, Verdict};
 use crate::chain::Registry;
 use crate::chain::nodes::{Activity, Answer, Node, NodeStatus, NodeValidator};
-use crate::words::plural;
 
 /// Blocks that a node may lag beyond the follow distance: it polls, and its execution client is not ours.
 const LAG_BLOCKS: u64 = 8;

@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use alloy_primitives::Address;
 use anyhow::{Context, ensure};
+use common::words::{listed, plural};
 use types::{OperatorId, PublicKeyBytes};
 
 use super::report::{Candidate, Verdict};
@@ -15,7 +16,6 @@ use crate::chain::nodes::Answer;
 use crate::chain::selection::Selected;
 use crate::chain::{ChainError, Funds, Proof, Registry};
 use crate::output::Output;
-use crate::words::{listed, plural};
 
 /// Examines validators of one owner.
 pub async fn check(

@@ -4,12 +4,12 @@ use std::collections::BTreeMap;
 use std::fmt;
 
 use alloy_primitives::Address;
+use common::words::by_count;
 use serde::Serialize;
 use types::text::printable;
 use types::{OperatorId, PublicKeyBytes};
 
 use crate::chain::nodes::Answer;
-use crate::words::by_count;
 
 /// Validators that the text names under one fault. JSON has all.
 const NAMED: usize = 3;

@@ -4,7 +4,7 @@ use std::path::Path;
 
 use types::{NetworkRules, RulesError};
 
-use crate::exit::usage;
+use crate::Unusable;
 use crate::{parse_errors, redact, text};
 
 /// No network file is longer, in bytes.
@@ -13,17 +13,17 @@ const MAX_NETWORK_FILE: u64 = 1024 * 1024;
 /// The rules of a built-in network, or of the network file at that path.
 ///
 /// # Errors
-/// Neither exists, or the file cannot be used (exit code 2).
-pub fn by_name_or_file(text: &str) -> anyhow::Result<NetworkRules> {
+/// Neither exists, or the file cannot be used.
+pub fn by_name_or_file(text: &str) -> Result<NetworkRules, Unusable> {
     if let Some(name) = built_in(text) {
-        return Ok(NetworkRules::builtin(name)?);
+        return NetworkRules::builtin(name).map_err(|error| Unusable(error.to_string()));
     }
     let path = Path::new(text);
     if path.is_file() {
         return from_file(path);
     }
     let known: Vec<&str> = NetworkRules::builtin_names().collect();
-    Err(usage(format!(
+    Err(Unusable(format!(
         "{} is neither a network file nor one of the built-in networks: {}",
         redact::plain(text),
         known.join(", ")
@@ -39,24 +39,23 @@ pub fn built_in(text: &str) -> Option<&'static str> {
 /// The rules in a network file.
 ///
 /// # Errors
-/// The file cannot be read or used (exit code 2).
-pub fn from_file(path: &Path) -> anyhow::Result<NetworkRules> {
+/// The file cannot be read or used.
+pub fn from_file(path: &Path) -> Result<NetworkRules, Unusable> {
     let text = text::read(path, MAX_NETWORK_FILE)
-        .map_err(|error| usage(format!("cannot read network file {}: {error}", path.display())))?;
+        .map_err(|error| Unusable(format!("cannot read network file {}: {error}", path.display())))?;
     NetworkRules::from_toml(&text).map_err(|error| {
         let shown = path.display();
         if let RulesError::File(why) = &error {
             let why = parse_errors::toml(&text, &redact::toml_error(why));
-            return usage(format!("network file {shown} cannot be read: {why}"));
+            return Unusable(format!("network file {shown} cannot be read: {why}"));
         }
-        anyhow::Error::new(error).context(format!("network file {shown}"))
+        Unusable(format!("network file {shown}: {error}"))
     })
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::exit::Exit;
 
     #[test]
     fn a_url_is_not_quoted() {
@@ -73,7 +72,6 @@ mod tests {
     fn a_name_that_is_nothing_lists_what_there_is() {
         let error = by_name_or_file("mainet").unwrap_err();
         assert!(error.to_string().contains("mainnet, "), "{error}");
-        assert_eq!(Exit::of(&error), Exit::Usage);
         assert_eq!(by_name_or_file("mainnet").unwrap().chain_id, 1);
     }
 }

@@ -3,22 +3,22 @@
 use std::fmt::Display;
 
 /// `1 validator`, `2 validators`.
-pub(crate) fn plural<N: Display + Copy + PartialEq + From<u8>>(count: N, noun: &str) -> String {
+pub fn plural<N: Display + Copy + PartialEq + From<u8>>(count: N, noun: &str) -> String {
     format!("{count} {noun}{}", by_count(count, "", "s"))
 }
 
 /// The wording that agrees with a count, where more than a noun's ending changes.
-pub(crate) fn by_count<'a, N: Copy + PartialEq + From<u8>>(count: N, one: &'a str, many: &'a str) -> &'a str {
+pub fn by_count<'a, N: Copy + PartialEq + From<u8>>(count: N, one: &'a str, many: &'a str) -> &'a str {
     if count == N::from(1) { one } else { many }
 }
 
 /// A list as the command line takes it.
-pub(crate) fn listed(items: &[impl ToString]) -> String {
+pub fn listed(items: &[impl ToString]) -> String {
     items.iter().map(ToString::to_string).collect::<Vec<_>>().join(",")
 }
 
 /// `1`, `1 and 2`, `1, 2 and 3`.
-pub(crate) fn list<T: ToString>(items: impl IntoIterator<Item = T>) -> String {
+pub fn list<T: ToString>(items: impl IntoIterator<Item = T>) -> String {
     let mut words: Vec<String> = items.into_iter().map(|item| item.to_string()).collect();
     match words.pop() {
         None => String::new(),
@@ -28,7 +28,7 @@ pub(crate) fn list<T: ToString>(items: impl IntoIterator<Item = T>) -> String {
 }
 
 /// `validator 3`, `validators 1, 2 and 3`.
-pub(crate) fn named<T: ToString>(noun: &str, items: impl IntoIterator<Item = T>) -> String {
+pub fn named<T: ToString>(noun: &str, items: impl IntoIterator<Item = T>) -> String {
     let items: Vec<T> = items.into_iter().collect();
     let ending = by_count(items.len(), "", "s");
     format!("{noun}{ending} {}", list(items))

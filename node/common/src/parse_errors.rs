@@ -78,7 +78,7 @@ fn odd_letter(text: &str, line: usize) -> Option<String> {
 }
 
 /// The words of a parser without the texts of the file that it repeats.
-pub(crate) fn without_content(words: &str) -> String {
+pub fn without_content(words: &str) -> String {
     let repeated = |(start, end, instead): (&str, &str, &str)| {
         let ((before, _), (_, after)) = words.split_once(start).zip(words.rsplit_once(end))?;
         Some(format!("{before}{instead}, expected{after}"))

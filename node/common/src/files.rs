@@ -1,49 +1,85 @@
 //! Files with secrets: written whole or not at all, readable by their owner only, never over another file.
 
-use std::fs::{self, File, OpenOptions};
+use std::fs::{self, File};
 use std::io::{self, Write};
-use std::os::unix::fs::{DirBuilderExt, MetadataExt, OpenOptionsExt};
+use std::os::unix::fs::{DirBuilderExt, MetadataExt};
 use std::path::{Path, PathBuf};
 
-use anyhow::Context;
+use tempfile::NamedTempFile;
 use zeroize::Zeroizing;
 
-use crate::exit::usage;
 use crate::text;
 
 /// No key, password or network file is longer; what is longer is another file.
 const MAX_SECRET_FILE: u64 = 1024 * 1024;
+
+/// Why a file cannot be read or written.
+#[derive(Debug, thiserror::Error)]
+pub enum FileError {
+    /// Its user must name another, or change it.
+    #[error("{0}")]
+    Unusable(String),
+    /// The system refused.
+    #[error("{what}")]
+    Io {
+        /// What was tried, and what to check.
+        what: String,
+        /// The system's answer.
+        source: io::Error,
+    },
+}
 
 /// Writes a new file with mode 0600. It appears under its name only when all of it is on disk; a file that is there already is
 /// kept and is an error.
 ///
 /// # Errors
 /// The name is taken, or the file system refuses.
-pub fn write_new_secret(path: &Path, content: &[u8]) -> anyhow::Result<()> {
+pub fn write_new_secret(path: &Path, content: &[u8]) -> Result<(), FileError> {
     refuse_existing(path)?;
-    let folder = folder_of(path);
-    let beside = beside(path)?;
-    let written = write_synced(&beside, content).and_then(|()| publish(&beside, path));
-    // The name beside is ours alone; when it is gone already there is nothing to remove.
-    let _ = fs::remove_file(&beside);
-    match written {
-        Err(error) if error.kind() == io::ErrorKind::AlreadyExists => return Err(taken(path)),
-        other => other.with_context(|| {
-            format!("cannot write {}: check the folder and its permissions", path.display())
-        })?,
-    }
-    let synced = File::open(&folder).and_then(|folder| folder.sync_all());
-    synced.with_context(|| format!("cannot sync the folder of {}", path.display()))
+    let written = NamedTempFile::new_in(folder_of(path)).and_then(|mut draft| {
+        draft.write_all(content)?;
+        publish_new(draft.path(), path)
+    });
+    written.map_err(|source| {
+        let what = format!("cannot write {}: check the folder and its permissions", path.display());
+        if source.kind() == io::ErrorKind::AlreadyExists {
+            taken(path)
+        } else {
+            FileError::Io { what, source }
+        }
+    })
+}
+
+/// Gives a finished file or folder its name, durably, unless the name is taken. Both are on one file system. A file may keep its old name too.
+///
+/// # Errors
+/// The name is taken ([`io::ErrorKind::AlreadyExists`]), or the file system refuses.
+pub fn publish_new(draft: &Path, path: &Path) -> io::Result<()> {
+    // A link never replaces anything. Folders have none, and neither have some file systems.
+    publish(draft, path, |draft, path| match fs::hard_link(draft, path) {
+        Err(error) if error.kind() != io::ErrorKind::AlreadyExists => match path.symlink_metadata() {
+            Ok(_) => Err(io::ErrorKind::AlreadyExists.into()),
+            Err(error) if error.kind() == io::ErrorKind::NotFound => fs::rename(draft, path),
+            Err(error) => Err(error),
+        },
+        other => other,
+    })
+}
+
+fn publish(draft: &Path, path: &Path, name: fn(&Path, &Path) -> io::Result<()>) -> io::Result<()> {
+    File::open(draft)?.sync_all()?;
+    name(draft, path)?;
+    File::open(folder_of(path))?.sync_all()
 }
 
 /// Makes a folder that only its owner may enter; one that is there already stays as it is.
 ///
 /// # Errors
 /// The file system refuses.
-pub fn create_folder(path: &Path) -> anyhow::Result<()> {
-    let made = fs::DirBuilder::new().recursive(true).mode(0o700).create(path);
-    made.with_context(|| {
-        format!("cannot make the folder {}: check the path and its permissions", path.display())
+pub fn create_folder(path: &Path) -> Result<(), FileError> {
+    fs::DirBuilder::new().recursive(true).mode(0o700).create(path).map_err(|source| {
+        let what = format!("cannot make the folder {}: check the path and its permissions", path.display());
+        FileError::Io { what, source }
     })
 }
 
@@ -51,10 +87,10 @@ pub fn create_folder(path: &Path) -> anyhow::Result<()> {
 ///
 /// # Errors
 /// It is not there, cannot be read, is no small file, or no text.
-pub fn read_secret(path: &Path) -> anyhow::Result<SecretFile> {
-    let unreadable = || format!("cannot read {}", path.display());
-    let text = text::read(path, MAX_SECRET_FILE).with_context(unreadable)?;
-    let mode = fs::metadata(path).with_context(unreadable)?.mode() & 0o777;
+pub fn read_secret(path: &Path) -> Result<SecretFile, FileError> {
+    let unreadable = |source| FileError::Io { what: format!("cannot read {}", path.display()), source };
+    let text = text::read(path, MAX_SECRET_FILE).map_err(unreadable)?;
+    let mode = fs::metadata(path).map_err(unreadable)?.mode() & 0o777;
     Ok(SecretFile { text, mode })
 }
 
@@ -74,58 +110,32 @@ impl SecretFile {
     }
 }
 
-/// An error if there is something under this name.
-pub(crate) fn refuse_existing(path: &Path) -> anyhow::Result<()> {
+/// Refuses a name that is taken.
+///
+/// # Errors
+/// There is something under this name.
+pub fn refuse_existing(path: &Path) -> Result<(), FileError> {
     if path.symlink_metadata().is_ok() { Err(taken(path)) } else { Ok(()) }
 }
 
-fn taken(path: &Path) -> anyhow::Error {
-    usage(format!(
-        "{} is there already and is not overwritten: give another name, or move it away",
-        path.display()
+fn taken(path: &Path) -> FileError {
+    let shown = path.display();
+    FileError::Unusable(format!(
+        "{shown} is there already and is not overwritten: give another name, or move it away"
     ))
 }
 
-pub(crate) fn folder_of(path: &Path) -> PathBuf {
+/// The folder that a file is in.
+pub fn folder_of(path: &Path) -> PathBuf {
     match path.parent() {
         Some(parent) if !parent.as_os_str().is_empty() => parent.to_owned(),
         _ => PathBuf::from("."),
     }
 }
 
-/// A name beside `path` that nobody else uses.
-fn beside(path: &Path) -> anyhow::Result<PathBuf> {
-    let Some(name) = path.file_name() else {
-        return Err(usage(format!("{} is not the name of a file", path.display())));
-    };
-    let mut hidden = std::ffi::OsString::from(".");
-    hidden.push(name);
-    hidden.push(format!(".{}", std::process::id()));
-    Ok(folder_of(path).join(hidden))
-}
-
-fn write_synced(path: &Path, content: &[u8]) -> io::Result<()> {
-    let mut file = OpenOptions::new().write(true).create_new(true).mode(0o600).open(path)?;
-    file.write_all(content)?;
-    file.sync_all()
-}
-
-/// Gives the file its name, unless the name was taken meanwhile. A file system without hard links gets a rename.
-fn publish(beside: &Path, path: &Path) -> io::Result<()> {
-    match fs::hard_link(beside, path) {
-        Err(error) if error.kind() != io::ErrorKind::AlreadyExists => match path.symlink_metadata() {
-            Ok(_) => Err(io::ErrorKind::AlreadyExists.into()),
-            Err(error) if error.kind() == io::ErrorKind::NotFound => fs::rename(beside, path),
-            Err(error) => Err(error),
-        },
-        other => other,
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::exit::Exit;
 
     #[test]
     fn a_new_secret_is_for_its_owner_only_and_nothing_is_overwritten() {
@@ -135,7 +145,7 @@ mod tests {
         let file = read_secret(&path).unwrap();
         assert_eq!((file.text.as_str(), file.mode, file.is_exposed()), ("one", 0o600, false));
         let error = write_new_secret(&path, b"two").unwrap_err();
-        assert_eq!(Exit::of(&error), Exit::Usage);
+        assert!(matches!(error, FileError::Unusable(_)), "{error}");
         assert_eq!(read_secret(&path).unwrap().text.as_str(), "one");
         let names: Vec<_> =
             fs::read_dir(folder.path()).unwrap().map(|entry| entry.unwrap().file_name()).collect();
