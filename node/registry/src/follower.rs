@@ -12,6 +12,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
+use common::Backoff;
 use tokio::sync::{broadcast, watch};
 
 use self::branches::Second;
@@ -65,7 +66,7 @@ pub struct Follower {
     clients: Clients,
     timing: Timing,
     senders: Senders,
-    backoff: Duration,
+    backoff: Backoff,
     /// A client passed every check once; from then on a client that does not is passed over.
     has_connected: bool,
     /// The history was read to its end in this process.
@@ -113,7 +114,7 @@ impl Follower {
             clients,
             timing,
             senders,
-            backoff: timing.backoff_least,
+            backoff: Backoff::new(timing.backoff_least, timing.backoff_most),
             has_connected: false,
             live: false,
             unpublished: false,
@@ -172,8 +173,7 @@ impl Follower {
                 }
                 Trouble::Internal(error) => self.recover(error).await?,
             }
-            tokio::time::sleep(self.backoff).await;
-            self.backoff = self.backoff.saturating_mul(2).min(self.timing.backoff_most);
+            tokio::time::sleep(self.backoff.failed()).await;
         }
     }
 
@@ -318,7 +318,7 @@ impl Follower {
         };
         match found {
             Ok(Some(Verified { range, nonces: verified })) => {
-                self.backoff = self.timing.backoff_least;
+                self.backoff.reset();
                 let after = range.end;
                 let next = after.number.saturating_add(1);
                 let nonces = nonces.after(&range);

@@ -4,6 +4,7 @@ use std::cell::Cell;
 use std::time::Duration;
 
 use alloy_primitives::{Address, B256};
+use common::Backoff;
 use contracts_abi::{Call, RegistryEvent, Revert, Transaction};
 use tokio::time::{Instant, sleep};
 
@@ -208,16 +209,16 @@ impl<'a> Sender<'a> {
         mut unanswered: Option<&[u8]>,
         wait: Duration,
     ) -> Result<Receipt, ChainError> {
-        let (began, mut pause) = (Instant::now(), POLL);
+        let (began, mut pause) = (Instant::now(), Backoff::new(POLL, MAX_POLL));
         loop {
             let last = match self.registry.rpc.receipt(hash).await {
                 Ok(Some(receipt)) => return Ok(receipt),
                 Ok(None) => {
-                    pause = POLL;
+                    pause.reset();
                     None
                 }
                 Err(error) => {
-                    pause = pause.saturating_mul(2).min(MAX_POLL);
+                    pause.failed();
                     Some(Box::new(error))
                 }
             };
@@ -230,7 +231,7 @@ impl<'a> Sender<'a> {
             {
                 unanswered = None;
             }
-            sleep(pause.min(left)).await;
+            sleep(pause.pause().min(left)).await;
         }
     }
 

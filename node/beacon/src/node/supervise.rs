@@ -22,6 +22,7 @@ use crate::node::health::{Identity, SyncState};
 use crate::node::settings::Settings;
 use crate::node::state;
 use crate::node::verdicts::Verdicts;
+use common::Backoff;
 use std::sync::{Arc, Mutex, PoisonError};
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep};
@@ -208,7 +209,7 @@ pub(crate) async fn supervise(supervision: Arc<Supervision>, node: Arc<Node>) {
     let mut seen = Seen::Nothing;
     let mut verified_at: Option<Instant> = None;
     let budgets = &supervision.budgets;
-    let mut recheck = budgets.events_pause;
+    let mut recheck = Backoff::new(budgets.events_pause, budgets.probe);
     loop {
         // A node that is left out is back as soon as it is upgraded.
         let stale = verified_at.is_none_or(|at| at.elapsed() >= budgets.reverify)
@@ -234,8 +235,10 @@ pub(crate) async fn supervise(supervision: Arc<Supervision>, node: Arc<Node>) {
             let health = node.health();
             (health.is_syncing(), health.is_optimistic())
         };
-        let pause = if is_optimistic && !is_syncing { recheck.min(budgets.probe) } else { budgets.probe };
-        recheck = if is_optimistic { pause.saturating_mul(2) } else { budgets.events_pause };
+        if !is_optimistic {
+            recheck.reset();
+        }
+        let pause = if is_optimistic && !is_syncing { recheck.failed() } else { budgets.probe };
         let trouble = async {
             if is_syncing {
                 sleep(budgets.retry).await;

@@ -3,6 +3,7 @@
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use common::Backoff;
 use futures::FutureExt as _;
 use store::JournalTable;
 use tokio::sync::watch;
@@ -77,9 +78,9 @@ impl Worker<'_> {
             if let Err(error) = Box::pin(self.step()).await {
                 self.set_status(Some(error.to_string()));
                 self.connection = None;
-                let pause = self.subscriber.retry.saturating_mul(2_u32.saturating_pow(self.failures));
+                let pause = Backoff::new(self.subscriber.retry, LONGEST_PAUSE).after(self.failures).pause();
                 self.failures = self.failures.saturating_add(1);
-                let _elapsed = tokio::time::timeout(pause.min(LONGEST_PAUSE), self.replaced()).await;
+                let _elapsed = tokio::time::timeout(pause, self.replaced()).await;
             }
         }
     }

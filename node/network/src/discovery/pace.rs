@@ -2,6 +2,8 @@
 
 use std::time::Duration;
 
+use common::Backoff;
+
 /// While subnets lack peers and queries bring nodes that nobody knew.
 const SHORTEST: Duration = Duration::from_secs(5);
 /// While subnets have enough peers, or nobody new is found: a small network has no more nodes.
@@ -12,12 +14,12 @@ const LONGEST: Duration = Duration::from_secs(30);
 pub(super) struct Pace {
     lacks_peers: bool,
     peers: usize,
-    pause: Duration,
+    pauses: Backoff,
 }
 
 impl Pace {
     pub(super) const fn new() -> Self {
-        Self { lacks_peers: true, peers: 0, pause: SHORTEST }
+        Self { lacks_peers: true, peers: 0, pauses: Backoff::new(SHORTEST, LONGEST) }
     }
 
     /// Takes note of the connected peers, and of whether subnets of ours lack some. Says whether the next query comes sooner now.
@@ -26,7 +28,7 @@ impl Pace {
         (self.lacks_peers, self.peers) = (lacks_peers, peers);
         match (lacks_peers, lacked_peers) {
             (false, _) => {
-                self.pause = LONGEST;
+                self.pauses = self.pauses.after(u32::MAX);
                 false
             }
             (true, true) if peers >= before && peers > 0 => false,
@@ -36,25 +38,21 @@ impl Pace {
 
     /// A node was found that nobody knew, or a peer was lost. Says whether the next query comes sooner now.
     pub(super) fn hurry(&mut self) -> bool {
-        let is_sooner = self.lacks_peers && self.pause > SHORTEST;
+        let is_sooner = self.lacks_peers && self.pause() > SHORTEST;
         if is_sooner {
-            self.pause = SHORTEST;
+            self.pauses.reset();
         }
         is_sooner
     }
 
     /// The pause after the query that has just ended. The next one is twice as long unless somebody new is found.
     pub(super) fn next(&mut self) -> Duration {
-        let pause = self.pause;
         // Whoever is alone goes on asking: its bootnodes may just be starting.
-        if self.peers > 0 {
-            self.pause = pause.saturating_mul(2).min(LONGEST);
-        }
-        pause
+        if self.peers > 0 { self.pauses.failed() } else { self.pause() }
     }
 
-    pub(super) const fn pause(&self) -> Duration {
-        self.pause
+    pub(super) fn pause(&self) -> Duration {
+        self.pauses.pause()
     }
 }
 

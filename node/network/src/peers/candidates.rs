@@ -11,6 +11,7 @@ use std::collections::HashMap;
 use std::num::NonZeroUsize;
 use std::time::{Duration, Instant};
 
+use common::Backoff;
 use libp2p::{Multiaddr, PeerId};
 use lru::LruCache;
 
@@ -22,8 +23,6 @@ const LIFETIME: Duration = Duration::from_secs(30 * 60);
 const FIRST_WAIT: Duration = Duration::from_secs(2);
 const LONGEST_WAIT: Duration = Duration::from_secs(5 * 60);
 const LONGEST_NEEDED_WAIT: Duration = Duration::from_secs(30);
-/// Doublings after which every wait is at its longest.
-const MAX_DOUBLINGS: u32 = 8;
 
 /// A node as discovery describes it.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -129,7 +128,7 @@ impl Candidates {
         if let Some(candidate) = self.known(peer) {
             let soon = bootnode || needed(candidate.subnets);
             let longest = if soon { LONGEST_NEEDED_WAIT } else { LONGEST_WAIT };
-            let wait = FIRST_WAIT.saturating_mul(1 << candidate.failures.min(MAX_DOUBLINGS)).min(longest);
+            let wait = Backoff::new(FIRST_WAIT, longest).after(candidate.failures).pause();
             candidate.failures = candidate.failures.saturating_add(1);
             candidate.not_before = now + wait;
         }

@@ -8,6 +8,7 @@ use std::io::{self, Read, Write};
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
+use common::Backoff;
 use discv5::Enr;
 use tokio::task::{JoinSet, spawn_blocking};
 use tracing::warn;
@@ -17,8 +18,7 @@ use super::kept::{Kept, KeptPeers, MAX_KEPT};
 /// No more is read: a line has some 400 bytes at most.
 const MAX_BYTES: u64 = 128 * 1024;
 /// The pause after a write doubles: the first peers are saved at once, and the coming and going of later ones seldom.
-const FIRST_PAUSE: Duration = Duration::from_secs(1);
-const LONGEST_PAUSE: Duration = Duration::from_secs(5 * 60);
+const PAUSES: Backoff = Backoff::new(Duration::from_secs(1), Duration::from_secs(5 * 60));
 /// How long a stopping node waits for the disk.
 const LAST_WRITE: Duration = Duration::from_secs(2);
 
@@ -30,7 +30,7 @@ pub(crate) struct PeersFile {
     written: u64,
     is_failing: bool,
     not_before: Instant,
-    pause: Duration,
+    pauses: Backoff,
 }
 
 impl PeersFile {
@@ -53,7 +53,7 @@ impl PeersFile {
             warn!(file = %path.display(), lines, "known peers are left out: damaged, or of another network; the file is written anew");
         }
         let (write, not_before) = (JoinSet::new(), Instant::now());
-        (Self { path, write, written: 0, is_failing: false, not_before, pause: FIRST_PAUSE }, kept)
+        (Self { path, write, written: 0, is_failing: false, not_before, pauses: PAUSES }, kept)
     }
 
     /// Begins a write if one is due. Never waits.
@@ -62,8 +62,7 @@ impl PeersFile {
             self.note(outcome);
         }
         if self.write.is_empty() && self.not_before <= now && self.begin(kept) {
-            self.not_before = now + self.pause;
-            self.pause = self.pause.saturating_mul(2).min(LONGEST_PAUSE);
+            self.not_before = now + self.pauses.failed();
         }
     }
 
@@ -165,7 +164,7 @@ mod tests {
         file.finish().await;
         assert_eq!(PeersFile::open(path.clone(), |_| true).await.1, earlier.all());
 
-        file.save_if_due(&later, now + FIRST_PAUSE);
+        file.save_if_due(&later, now + PAUSES.pause());
         file.finish().await;
         assert_eq!(PeersFile::open(path, |_| true).await.1, later.all());
     }

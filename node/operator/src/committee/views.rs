@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use arc_swap::ArcSwapOption;
 use beacon::{BeaconNodes, NodeId};
+use common::Backoff;
 use duty::Vote;
 use types::beacon::AttestationData;
 use types::{BeaconVote, CommitteeIndex, Epoch, Slot};
@@ -65,7 +66,7 @@ impl Views {
     pub(crate) async fn data(&self, slot: Slot, head_source: Option<NodeId>) -> Option<AttestationData> {
         let rules = self.clock.rules();
         let last = slot.saturating_add(rules.network.slots_per_epoch());
-        let mut pause = RETRY_AT_FIRST;
+        let (mut backoff, mut least) = (Backoff::new(RETRY_AT_FIRST, RETRY_AT_MOST), Duration::ZERO);
         while unix_millis() < self.clock.start_of(last) {
             match self.beacon.attestation_data(slot, CommitteeIndex(0), head_source).await {
                 Ok(answer) => {
@@ -74,10 +75,9 @@ impl Views {
                 }
                 Err(error) => tracing::debug!(%slot, %error, "no attestation data yet"),
             }
-            tokio::time::sleep(pause).await;
-            pause = pause.saturating_mul(2).min(RETRY_AT_MOST);
+            tokio::time::sleep(backoff.failed().max(least)).await;
             if self.clock.slot() >= slot.saturating_add(URGENT_SLOTS) {
-                pause = pause.max(Duration::from_millis(rules.network.slot_millis() / 2));
+                least = Duration::from_millis(rules.network.slot_millis() / 2);
                 while !self.beacon.status().is_ready() && unix_millis() < self.clock.start_of(last) {
                     tokio::time::sleep(RETRY_AT_MOST).await;
                 }
