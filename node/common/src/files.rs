@@ -1,4 +1,4 @@
-//! Files with secrets: written whole or not at all, readable by their owner only, never over another file.
+//! Files that appear whole or not at all, and who may read those with secrets.
 
 use std::fs::{self, File};
 use std::io::{self, Write};
@@ -48,6 +48,25 @@ pub fn write_new_secret(path: &Path, content: &[u8]) -> Result<(), FileError> {
             FileError::Io { what, source }
         }
     })
+}
+
+/// Replaces a file in one step: the earlier content stays until all of the new one is on disk. One writer at a time.
+///
+/// # Errors
+/// The file system refuses.
+pub fn replace(path: &Path, content: &[u8]) -> io::Result<()> {
+    // Always the same name, so that crashes do not pile up drafts.
+    let draft = path.with_added_extension("new");
+    fs::write(&draft, content)?;
+    publish_over(&draft, path)
+}
+
+/// As [`publish_new`], but in place of a file of that name.
+///
+/// # Errors
+/// The file system refuses.
+pub fn publish_over(draft: &Path, path: &Path) -> io::Result<()> {
+    publish(draft, path, |draft, path| fs::rename(draft, path))
 }
 
 /// Gives a finished file or folder its name, durably, unless the name is taken. Both are on one file system. A file may keep its old name too.
@@ -157,6 +176,17 @@ mod tests {
         let file = tempfile::NamedTempFile::new().unwrap();
         let error = create_folder(&file.path().join("ceremonies")).unwrap_err().to_string();
         assert!(error.contains("ceremonies") && !error.contains("data_dir"), "{error}");
+    }
+
+    #[test]
+    fn files_are_replaced_and_folders_never() {
+        let folder = tempfile::tempdir().unwrap();
+        let [file, draft, place] = ["file", "draft", "place"].map(|name| folder.path().join(name));
+        ["one", "two"].iter().for_each(|text| replace(&file, text.as_bytes()).unwrap());
+        assert_eq!(fs::read_to_string(&file).unwrap(), "two");
+        let publish = || fs::create_dir(&draft).and_then(|()| publish_new(&draft, &place));
+        publish().unwrap();
+        assert_eq!(publish().unwrap_err().kind(), io::ErrorKind::AlreadyExists);
     }
 
     #[test]

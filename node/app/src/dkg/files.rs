@@ -9,7 +9,7 @@ use ::dkg::output::Validator;
 use ::dkg::proof::SignedProof;
 use ::dkg::terms::{Deposit, DepositError};
 use anyhow::Context;
-use common::files::create_folder;
+use common::files::{create_folder, publish_new};
 use crypto::rsa::{OperatorPublicKey, RSA_LEN};
 use operator::unix_millis;
 use rand::RngCore;
@@ -156,11 +156,7 @@ pub fn write(parent: &Path, made: &[ValidatorFiles], suffix: &str) -> anyhow::Re
     let moment = time::iso8601(unix_millis()).trim_end_matches('Z').replace('T', "--").replace(':', "-");
     let name = format!("ceremony-{moment}{suffix}");
     let (hidden, folder) = (parent.join(format!(".{name}")), parent.join(&name));
-    let written = write_all(&hidden, made).and_then(|()| {
-        anyhow::ensure!(!folder.exists(), "{} is there already", folder.display());
-        fs::rename(&hidden, &folder)?;
-        Ok(File::open(parent)?.sync_all()?)
-    });
+    let written = write_all(&hidden, made).and_then(|()| Ok(publish_new(&hidden, &folder)?));
     if written.is_err() {
         // What cannot be removed either has a name that says what it is.
         let _ = fs::remove_dir_all(&hidden);
@@ -183,7 +179,7 @@ fn write_all(folder: &Path, made: &[ValidatorFiles]) -> anyhow::Result<()> {
         let proofs: Vec<_> = made.iter().map(|one| &one.proofs).collect();
         write_three(folder, &deposits, &shares, &proofs)?;
     }
-    Ok(File::open(folder)?.sync_all()?)
+    Ok(())
 }
 
 fn write_three(

@@ -4,7 +4,7 @@
 //! task, for one write at a time.
 
 use std::fs::{self, File};
-use std::io::{self, Read, Write};
+use std::io::{self, Read};
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
@@ -126,11 +126,7 @@ fn read(path: &Path) -> io::Result<Vec<Option<Kept>>> {
 fn write(path: &Path, all: &[Kept]) -> io::Result<()> {
     let text: String =
         all.iter().map(|kept| format!("{} {}\n", kept.seen, kept.record.to_base64())).collect();
-    let beside = path.with_added_extension("new");
-    let mut file = File::create(&beside)?;
-    file.write_all(text.as_bytes())?;
-    file.sync_all()?;
-    fs::rename(beside, path)
+    common::files::replace(path, text.as_bytes())
 }
 
 #[cfg(test)]

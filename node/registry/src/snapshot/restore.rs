@@ -46,10 +46,7 @@ impl Snapshot {
         fs::create_dir(&staging)?;
         let made = self.make(&staging, rules, own_text, BlockRef { number: self.block, hash });
         let put = made.and_then(|()| {
-            let made = staging.join(DatabaseFile::Registry.name());
-            fs::File::open(&made)?.sync_all()?;
-            fs::rename(made, &place)?;
-            Ok(fs::File::open(data)?.sync_all()?)
+            Ok(common::files::publish_new(&staging.join(DatabaseFile::Registry.name()), &place)?)
         });
         remove(&staging)?;
         put

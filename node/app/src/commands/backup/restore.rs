@@ -154,7 +154,7 @@ impl Restored {
     fn databases(&mut self, archive: &Archive, folder: &Path, out: Output) -> anyhow::Result<()> {
         let shown = folder.display();
         files::create_folder(folder)?;
-        let claimed = claim(folder)?;
+        let _claimed = claim(folder)?;
         let work = work_folder(folder, WORK_PREFIX)?;
         let work = work.path();
         if fs::metadata(work)?.uid() == 0 && fs::metadata(folder)?.uid() != 0 {
@@ -192,12 +192,12 @@ impl Restored {
         }
         for name in unpacked {
             for file in [format!("{name}.lock"), name.to_owned()] {
-                fs::rename(work.join(&file), folder.join(&file))
+                files::publish_over(&work.join(&file), &folder.join(&file))
                     .with_context(|| format!("cannot write {file} in {shown}"))?;
             }
             self.written.push(folder.join(name));
         }
-        Ok(claimed.sync_all()?)
+        Ok(fs::File::open(folder)?.sync_all()?)
     }
 
     fn history(

@@ -132,10 +132,8 @@ pub fn run(args: &BackupArgs, out: Output) -> anyhow::Result<()> {
     }
 
     let file = writer.finish()?;
-    file.as_file().sync_all()?;
     Archive::open(file.path()).context("the backup does not read back: try again")?;
-    file.persist_noclobber(&args.out)?;
-    File::open(beside)?.sync_all()?;
+    files::publish_new(file.path(), &args.out)?;
     let shares = history.as_ref().map_or(0, HistoryBackup::shares);
     let saved = Saved {
         file: &args.out,

@@ -7,7 +7,7 @@ use std::time::Duration;
 use anyhow::Context;
 use clap::Args;
 use common::text;
-use events::{Cursor, Event, EventLog, FilterText, Page, Start};
+use events::{Event, EventLog, FilterText, Page, Start};
 use reqwest::Method;
 
 use crate::exit::usage;
@@ -132,7 +132,8 @@ async fn print_pages(
             printed => printed?,
         }
         if let Some(file) = args.cursor_file.as_deref().filter(|_| start != Start::After(page.next)) {
-            store_cursor(file, page.next).with_context(|| format!("cannot write {}", file.display()))?;
+            common::files::replace(file, format!("{}\n", page.next).as_bytes())
+                .with_context(|| format!("cannot write {}", file.display()))?;
         }
         start = Start::After(page.next);
         if !page.more && !args.follow {
@@ -163,13 +164,4 @@ fn load_cursor(file: &Path) -> anyhow::Result<Option<Start>> {
         .map(str::parse::<Start>)
         .transpose()
         .map_err(|error| refused(error.0))
-}
-
-/// Replaces the file in one step.
-fn store_cursor(file: &Path, cursor: Cursor) -> io::Result<()> {
-    let new = file.with_added_extension("new");
-    let mut written = std::fs::File::create(&new)?;
-    writeln!(written, "{cursor}")?;
-    written.sync_data()?;
-    std::fs::rename(new, file)
 }
