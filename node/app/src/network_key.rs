@@ -3,12 +3,10 @@
 use std::path::Path;
 
 use anyhow::Context;
-use common::files::{read_secret, write_new_secret};
+use common::files::{Secret, read_secret, write_new_secret};
 use common::hex_key;
 use network::NetworkKey;
 use zeroize::Zeroizing;
-
-use crate::exit::usage;
 
 /// Makes a key and writes it to a new file.
 ///
@@ -24,15 +22,10 @@ pub fn create(path: &Path) -> anyhow::Result<NetworkKey> {
 /// Reads a key file.
 ///
 /// # Errors
-/// It cannot be read, is readable by others, or holds no key.
+/// It cannot be read, is open to every user, or holds no key.
 pub fn read(path: &Path) -> anyhow::Result<NetworkKey> {
     let file = read_secret(path)?;
-    if file.is_exposed() {
-        let (path, mode) = (path.display(), file.mode);
-        return Err(usage(format!(
-            "network key file {path} can be used by others (mode {mode:o}): chmod 600 {path}"
-        )));
-    }
+    file.check_mode(path, Secret::NetworkKey)?.inspect(|warning| tracing::warn!("{warning}"));
     let bytes = hex_key::parse(&file.text).map_err(|why| {
         anyhow::anyhow!(
             "network key file {}: {why}. Without the file, the next start makes a new key",

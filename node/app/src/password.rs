@@ -4,7 +4,7 @@ use std::io::{self, IsTerminal};
 use std::path::Path;
 
 use anyhow::Context;
-use common::files::read_secret;
+use common::files::{Secret, read_secret};
 use crypto::keystore::Password;
 use zeroize::Zeroizing;
 
@@ -20,12 +20,8 @@ const SHORTEST: usize = 8;
 /// The file cannot be read, or holds no password.
 pub fn from_file(path: &Path, out: Output) -> anyhow::Result<Password> {
     let file = read_secret(path)?;
-    if file.is_exposed() {
-        out.note(format_args!(
-            "warning: {} can be read by others (mode {:o}): chmod 600 it",
-            path.display(),
-            file.mode
-        ));
+    if let Some(warning) = file.check_mode(path, Secret::Password)? {
+        out.note(format_args!("warning: {warning}"));
     }
     let password =
         Password::from_file_text(&file.text).with_context(|| format!("password file {}", path.display()))?;

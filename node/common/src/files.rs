@@ -113,6 +113,17 @@ pub fn read_secret(path: &Path) -> Result<SecretFile, FileError> {
     Ok(SecretFile { text, mode })
 }
 
+/// What a file holds, which decides who besides its owner may have access.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Secret {
+    /// It moves money: nobody.
+    AccountKey,
+    /// Its group, with a warning: Kubernetes gives the group all files of a volume at each start of a pod.
+    NetworkKey,
+    /// A password or token: anybody, with a warning. Containers mount secrets like that.
+    Password,
+}
+
 /// The content of a file with a secret. Wiped on drop.
 pub struct SecretFile {
     /// What it says.
@@ -126,6 +137,26 @@ impl SecretFile {
     #[must_use]
     pub const fn is_exposed(&self) -> bool {
         self.mode & 0o077 != 0
+    }
+
+    /// Holds the mode of the file at `path` against what its kind of secret allows. Returns the warning that is due, if any.
+    ///
+    /// # Errors
+    /// [`FileError::Unusable`]: it must not be used like this.
+    pub fn check_mode(&self, path: &Path, secret: Secret) -> Result<Option<String>, FileError> {
+        let (path, mode) = (path.display(), self.mode);
+        let words = format!("{path} can be read by others (mode {mode:o}): chmod 600 {path}");
+        match secret {
+            Secret::AccountKey if self.is_exposed() => {
+                Err(FileError::Unusable(format!("signer key file {words}")))
+            }
+            Secret::NetworkKey if mode & 0o007 != 0 => {
+                Err(FileError::Unusable(format!("network key file {words}")))
+            }
+            Secret::AccountKey | Secret::NetworkKey | Secret::Password => {
+                Ok(self.is_exposed().then_some(words))
+            }
+        }
     }
 }
 
@@ -204,6 +235,15 @@ mod tests {
         fs::write(&path, "secret").unwrap();
         fs::set_permissions(&path, fs::Permissions::from_mode(0o640)).unwrap();
         assert!(read_secret(&path).unwrap().is_exposed());
+        for (mode, refused) in
+            [(0o600, [false; 3]), (0o660, [true, false, false]), (0o604, [true, true, false])]
+        {
+            let file = SecretFile { text: String::new().into(), mode };
+            let found = [Secret::AccountKey, Secret::NetworkKey, Secret::Password]
+                .map(|secret| file.check_mode(&path, secret));
+            assert_eq!(found.each_ref().map(Result::is_err), refused, "{mode:o}");
+            assert!(found.iter().flatten().all(|warning| warning.is_some() == (mode != 0o600)), "{mode:o}");
+        }
         assert!(read_secret(folder.path()).is_err());
     }
 }

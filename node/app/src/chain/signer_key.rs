@@ -3,7 +3,7 @@
 use std::path::Path;
 
 use anyhow::Context;
-use common::files::read_secret;
+use common::files::{Secret, read_secret};
 use common::hex_key;
 use contracts_abi::Signer;
 
@@ -16,12 +16,7 @@ use crate::exit::usage;
 pub fn read(path: &Path) -> anyhow::Result<Signer> {
     let file = read_secret(path).context("signer key file")?;
     let shown = path.display();
-    if file.is_exposed() {
-        let mode = file.mode;
-        return Err(usage(format!(
-            "signer key file {shown} has mode {mode:o}, others can read it: chmod 600 it"
-        )));
-    }
+    file.check_mode(path, Secret::AccountKey)?;
     let key = hex_key::parse(&file.text).map_err(|why| usage(format!("signer key file {shown}: {why}")))?;
     Signer::from_key(&key).map_err(|error| usage(format!("signer key file {shown}: {error}")))
 }

@@ -90,9 +90,7 @@ impl EventSettings {
 fn secret(path: &Path) -> anyhow::Result<Zeroizing<String>> {
     let file =
         files::read_secret(path).map_err(|error| usage(format!("{:#}", anyhow::Error::from(error))))?;
-    if file.is_exposed() {
-        tracing::warn!(file = %path.display(), "other users can read this secret: chmod 600 it");
-    }
+    file.check_mode(path, files::Secret::Password)?.inspect(|warning| tracing::warn!("{warning}"));
     Ok(Zeroizing::new(file.text.trim().to_owned()))
 }
 
