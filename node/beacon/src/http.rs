@@ -17,7 +17,8 @@ pub(crate) mod sse;
 use crate::http::address::Address;
 use crate::http::clock_offset::{ClockOffset, Exchange, OffsetEstimate, unix_micros};
 use crate::http::error::{CallError, ItemFailure, SettingsError};
-use bytes::{Bytes, BytesMut};
+use bytes::Bytes;
+use common::http::BodyError;
 use reqwest::header::{ACCEPT, CONTENT_TYPE, DATE, HeaderMap, HeaderName, HeaderValue};
 use reqwest::{Client, Method, RequestBuilder, Response, StatusCode};
 use serde::Deserialize;
@@ -164,19 +165,14 @@ impl Http {
     /// A pool for the node at `base`; nothing is opened yet.
     ///
     /// # Errors
-    /// The TLS provider of the process is missing, or the client cannot be built.
+    /// The client cannot be built.
     pub fn new(base: &Url, connect: Duration, idle: Duration) -> Result<Self, SettingsError> {
-        if rustls::crypto::CryptoProvider::get_default().is_none() {
-            return Err(SettingsError::Client("no TLS provider is installed in this process".into()));
-        }
-        let client = Client::builder()
+        let client = common::http::client()
+            .map_err(|error| SettingsError::Client(error.0))?
             .connect_timeout(connect)
             .pool_idle_timeout(idle)
             .tcp_nodelay(true)
             .tcp_keepalive(Duration::from_secs(15))
-            .no_proxy()
-            .redirect(reqwest::redirect::Policy::none())
-            .user_agent(concat!("capstan/", env!("CARGO_PKG_VERSION")))
             .build()
             .map_err(|error| SettingsError::Client(root_cause(&error)))?;
         Ok(Self {
@@ -304,15 +300,11 @@ fn text<'a>(headers: &'a HeaderMap, name: &HeaderName) -> Option<&'a str> {
 }
 
 /// Reads a body of at most `limit` bytes.
-async fn read_body(mut response: Response, limit: usize) -> Result<Bytes, CallError> {
-    let mut body = BytesMut::new();
-    while let Some(chunk) = response.chunk().await.map_err(|error| transport(&error))? {
-        if body.len().saturating_add(chunk.len()) > limit {
-            return Err(CallError::TooLarge { limit });
-        }
-        body.extend_from_slice(&chunk);
-    }
-    Ok(body.freeze())
+async fn read_body(response: Response, limit: usize) -> Result<Bytes, CallError> {
+    common::http::body(response, limit).await.map(Bytes::from).map_err(|error| match error {
+        BodyError::TooLarge(limit) => CallError::TooLarge { limit },
+        BodyError::Broken(error) => transport(&error),
+    })
 }
 
 /// Turns an unsuccessful response into its reason.
@@ -386,13 +378,8 @@ pub(crate) fn transport(error: &reqwest::Error) -> CallError {
     }
 }
 
-/// The innermost reason: "connection refused" instead of "error sending request".
-fn root_cause(error: &dyn std::error::Error) -> String {
-    let mut cause = error;
-    while let Some(inner) = cause.source() {
-        cause = inner;
-    }
-    shorten(&cause.to_string())
+fn root_cause(error: &reqwest::Error) -> String {
+    shorten(&common::http::cause(error))
 }
 
 #[cfg(test)]

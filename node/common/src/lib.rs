@@ -4,13 +4,19 @@ pub mod address;
 mod backoff;
 pub mod files;
 pub mod hex_key;
+#[cfg(feature = "client")]
+pub mod http;
 pub mod networks;
 pub mod parse_errors;
 pub mod redact;
+mod safe_url;
 pub mod text;
+#[cfg(feature = "client")]
+pub mod tls;
 pub mod words;
 
 pub use backoff::Backoff;
+pub use safe_url::SafeUrl;
 
 /// An argument, a setting or a file that its user must correct: trying again does not help. The message names the cause and the remedy.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]

@@ -6,7 +6,9 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Duration;
 
 use base64::prelude::{BASE64_STANDARD, Engine as _};
-use reqwest::{Certificate, Client, Identity, redirect};
+use common::tls::{self, Trust};
+use common::{SafeUrl, http};
+use reqwest::Client;
 use serde::de::{DeserializeOwned, Error as _, IgnoredAny};
 use serde::{Deserialize, Deserializer};
 use serde_json::{Value, json};
@@ -24,7 +26,7 @@ const MAX_REFUSAL: usize = 200;
 /// Certificates for https, as PEM.
 #[derive(Clone, Copy, Default)]
 pub struct Tls<'a> {
-    /// The only authorities to trust; the system's when absent.
+    /// The only authorities to trust; the public ones and the system's when absent.
     pub authorities: Option<&'a str>,
     /// This machine's certificate and its key.
     pub identity: Option<&'a str>,
@@ -33,7 +35,7 @@ pub struct Tls<'a> {
 /// The members of one etcd.
 pub struct Etcd {
     client: Client,
-    urls: Vec<Url>,
+    urls: Vec<SafeUrl>,
     preferred: AtomicUsize,
 }
 
@@ -115,35 +117,24 @@ pub(crate) fn delete_prefix(prefix: &[u8]) -> Value {
     json!({ "request_delete_range": { "key": encoded(prefix), "range_end": end_of(prefix) } })
 }
 
-/// The innermost cause: the outer ones only repeat the address.
-fn cause(error: reqwest::Error) -> String {
-    let error = error.without_url();
-    let chain = std::iter::successors(Some(&error as &dyn std::error::Error), |error| error.source());
-    chain.last().map(ToString::to_string).unwrap_or_default()
-}
-
 impl Etcd {
     /// A client that gives each member `timeout` to answer.
     ///
     /// # Errors
     /// [`StandbyError::Tls`].
     pub fn new(urls: Vec<Url>, tls: Tls<'_>, timeout: Duration) -> Result<Self, StandbyError> {
-        let unusable = |error| StandbyError::Tls(cause(error));
-        let mut client =
-            Client::builder().timeout(timeout).no_proxy().http1_only().redirect(redirect::Policy::none());
-        if let Some(pem) = tls.authorities {
-            let authorities = Certificate::from_pem_bundle(pem.as_bytes()).map_err(unusable)?;
-            if authorities.is_empty() {
-                return Err(StandbyError::Tls("standby.ca_file holds no PEM certificate".to_owned()));
-            }
-            client = authorities
-                .into_iter()
-                .fold(client.tls_built_in_root_certs(false), |client, one| client.add_root_certificate(one));
-        }
-        if let Some(pem) = tls.identity {
-            client = client.identity(Identity::from_pem(pem.as_bytes()).map_err(unusable)?);
-        }
-        Ok(Self { client: client.build().map_err(unusable)?, urls, preferred: AtomicUsize::new(0) })
+        let trust = tls.authorities.map_or(Trust::Usual, Trust::Only);
+        let unusable = |key: &str, why: String| StandbyError::Tls(format!("standby.{key}: {why}"));
+        tls::config(trust, None).map_err(|error| unusable("ca_file", error.0))?;
+        let tls =
+            tls::config(trust, tls.identity).map_err(|error| unusable("cert_file and key_file", error.0))?;
+        let client = http::client_with(Some(tls)).timeout(timeout).http1_only().build();
+        let client = client.map_err(|error| StandbyError::Tls(http::cause(&error)))?;
+        Ok(Self {
+            client,
+            urls: urls.into_iter().map(SafeUrl::from).collect(),
+            preferred: AtomicUsize::new(0),
+        })
     }
 
     /// The keys under `prefix`, beginning at `from`, that were written in revision `since` or later.
@@ -186,26 +177,26 @@ impl Etcd {
                     self.preferred.store(place, Ordering::Relaxed);
                     return Ok(answer);
                 }
-                Err(why) => failures.push(format!("{}: {why}", url.origin().ascii_serialization())),
+                Err(why) => failures.push(format!("{url}: {why}")),
             }
         }
         Err(StandbyError::Etcd(failures.join("; ")))
     }
 
-    async fn ask<T: DeserializeOwned>(&self, url: &Url, path: &str, request: &Value) -> Result<T, String> {
-        let address = format!("{}/v3/{path}", url.as_str().trim_end_matches('/'));
-        let mut response = self.client.post(address).json(request).send().await.map_err(cause)?;
-        let mut body = Vec::new();
-        while let Some(chunk) = response.chunk().await.map_err(cause)? {
-            if body.len().saturating_add(chunk.len()) > MAX_ANSWER {
-                return Err("the answer is too long".to_owned());
-            }
-            body.extend_from_slice(&chunk);
-        }
-        let answer = response.status().is_success().then(|| serde_json::from_slice(&body).ok());
+    async fn ask<T: DeserializeOwned>(
+        &self,
+        url: &SafeUrl,
+        path: &str,
+        request: &Value,
+    ) -> Result<T, String> {
+        let request = self.client.post(url.expose_with(&format!("v3/{path}"))).json(request);
+        let response = request.send().await.map_err(|error| http::cause(&error))?;
+        let status = response.status();
+        let body = http::body(response, MAX_ANSWER).await.map_err(|error| error.to_string())?;
+        let answer = status.is_success().then(|| serde_json::from_slice(&body).ok());
         answer.flatten().ok_or_else(|| {
             let text = types::text::printable(&String::from_utf8_lossy(&body), "", MAX_REFUSAL);
-            format!("status {}, {text}", response.status().as_u16())
+            format!("status {}, {text}", status.as_u16())
         })
     }
 }

@@ -224,10 +224,9 @@ fn read_list(
 /// Scheme, host and port; the rest may be an access token. `None` for what is no address of these schemes.
 fn show_url(text: &str, schemes: &[&str]) -> Option<String> {
     let url = Url::parse(text).ok()?;
-    let host = url.host_str().filter(|host| !host.is_empty() && schemes.contains(&url.scheme()))?;
-    let port = url.port().map(|port| format!(":{port}")).unwrap_or_default();
+    url.host_str().filter(|host| !host.is_empty() && schemes.contains(&url.scheme()))?;
     let rest = if matches!(url.path(), "" | "/") && url.query().is_none() { "" } else { "/..." };
-    Some(format!("{}://{host}{port}{rest}", url.scheme()))
+    Some(format!("{}{rest}", common::SafeUrl::from(url)))
 }
 
 /// The key that was probably meant.

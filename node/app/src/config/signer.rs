@@ -3,7 +3,7 @@
 use std::path::PathBuf;
 
 use serde::Deserialize;
-use url::{Host, Url};
+use url::Url;
 
 use super::NodeConfig;
 use super::problem::Fault;
@@ -95,13 +95,8 @@ pub(super) fn faults(config: &NodeConfig) -> Vec<(&'static str, Fault)> {
 
 /// Shares are sent to web3signer with their passwords, and the address is shown in the status.
 fn is_private(url: &Url) -> bool {
-    let is_local = url.host().is_some_and(|host| match host {
-        Host::Domain(name) => name == "localhost",
-        Host::Ipv4(address) => address.is_loopback(),
-        Host::Ipv6(address) => address.is_loopback(),
-    });
     let is_plain = url.username().is_empty() && url.password().is_none() && url.query().is_none();
-    is_plain && (url.scheme() == "https" || (url.scheme() == "http" && is_local))
+    is_plain && (url.scheme() == "https" || (url.scheme() == "http" && common::http::is_local(url)))
 }
 
 #[cfg(test)]

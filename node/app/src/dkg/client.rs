@@ -7,6 +7,7 @@ use std::time::{Duration, Instant};
 use ::dkg::committee::{Committee, Member};
 use ::dkg::initiator::{Answer, Answers};
 use anyhow::Context;
+use common::http::{self, BodyError};
 use common::text;
 use futures::future::join_all;
 use reqwest::{Client, StatusCode};
@@ -15,7 +16,6 @@ use tokio::time::sleep;
 use types::OperatorId;
 use url::Url;
 
-use super::trust;
 use crate::exit::usage;
 
 /// An operator of the reference answers after up to twenty seconds.
@@ -29,6 +29,8 @@ const MAX_FILE: u64 = 16 * 1024 * 1024;
 /// The operators with their addresses, and the client that reaches them.
 pub struct Operators {
     client: Client,
+    /// For operators on other machines, with the variable that sets the proxy.
+    proxied: Option<(&'static str, Client)>,
     known: BTreeMap<OperatorId, (Member, Url)>,
 }
 
@@ -91,15 +93,15 @@ impl Operators {
                 return Err(usage(format!("operator {} is there twice", entry.id)));
             }
         }
-        let tls = trust::client(trust.ca_file)?;
-        // An operator that sends us elsewhere is not the one that was meant.
-        let client = Client::builder().timeout(TIMEOUT).redirect(reqwest::redirect::Policy::none());
-        let client = if trust.insecure {
-            client.danger_accept_invalid_certs(true)
-        } else {
-            client.use_preconfigured_tls(tls)
-        };
-        Ok(Self { client: client.build().context("no HTTPS client can be made")?, known })
+        let tls = Some(common::tls::client(trust.ca_file)?).filter(|_| !trust.insecure);
+        let client = || http::client_with(tls.clone()).timeout(TIMEOUT);
+        let unmade = |error| usage(format!("no HTTPS client can be made: {}", http::cause(&error)));
+        let proxy = known.values().find_map(|(_, url)| http::proxy_for(url));
+        let proxied = proxy
+            .map(|(name, proxy)| Ok((name, client().proxy(proxy).build()?)))
+            .transpose()
+            .map_err(unmade)?;
+        Ok(Self { client: client().build().map_err(unmade)?, proxied, known })
     }
 
     /// The committee of these operators.
@@ -146,12 +148,16 @@ impl Operators {
         let Some((_, url)) = self.known.get(&id) else {
             return Answer::Silent("its address is not given".to_owned());
         };
+        let proxied = self.proxied.as_ref().filter(|_| !http::is_local(url));
+        let client = proxied.map_or(&self.client, |(_, client)| client);
+        let hint = proxied
+            .map(|(name, _)| format!(" ({name} sets a proxy; list the host in NO_PROXY to go without)"));
         let url = format!("{}/{path}", url.as_str().trim_end_matches('/'));
         let began = Instant::now();
         loop {
             let request = match &body {
-                Some(body) => self.client.post(&url).body(body.clone()),
-                None => self.client.get(&url),
+                Some(body) => client.post(&url).body(body.clone()),
+                None => client.get(&url),
             };
             match exchange(request, limit).await {
                 Ok((StatusCode::TOO_MANY_REQUESTS, _)) if began.elapsed() < RETRY_FOR => {
@@ -159,23 +165,22 @@ impl Operators {
                 }
                 Ok((status, body)) if status.is_success() => return Answer::Body(body),
                 Ok((_, body)) => return Answer::Refused(body),
-                Err(why) => return Answer::Silent(why),
+                Err(why) => return Answer::Silent(why + hint.as_deref().unwrap_or_default()),
             }
         }
     }
 }
 
 async fn exchange(request: reqwest::RequestBuilder, limit: usize) -> Result<(StatusCode, Vec<u8>), String> {
-    let mut response = request.send().await.map_err(|error| explain(&error))?;
+    let response = request.send().await.map_err(|error| explain(&error))?;
     let status = response.status();
-    let mut body = Vec::new();
-    while let Some(chunk) = response.chunk().await.map_err(|error| explain(&error))? {
-        if body.len().saturating_add(chunk.len()) > limit {
-            return Err(format!("it sends more than the {limit} bytes that an answer can have"));
+    match http::body(response, limit).await {
+        Ok(body) => Ok((status, body)),
+        Err(BodyError::TooLarge(_)) => {
+            Err(format!("it sends more than the {limit} bytes that an answer can have"))
         }
-        body.extend_from_slice(&chunk);
+        Err(BodyError::Broken(error)) => Err(explain(&error)),
     }
-    Ok((status, body))
 }
 
 /// The innermost reason; the outer ones repeat the address.
@@ -183,8 +188,7 @@ fn explain(error: &reqwest::Error) -> String {
     if error.is_timeout() {
         return format!("no answer within {} s", TIMEOUT.as_secs());
     }
-    let causes = std::iter::successors(Some(error as &dyn std::error::Error), |cause| cause.source());
-    let reason = causes.last().map_or_else(String::new, ToString::to_string);
+    let reason = http::cause(error);
     let hint = if reason.contains("certificate") || reason.contains("UnknownIssuer") {
         " (--ca-file takes those of more authorities, or the operator's own)"
     } else {

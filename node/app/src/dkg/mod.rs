@@ -9,12 +9,12 @@ pub mod initiator;
 mod rate_limit;
 mod replay_cache;
 pub mod server;
-pub mod trust;
 
 #[cfg(test)]
 pub(crate) mod tests;
 
 use ::dkg::message::Version;
+pub use common::tls as trust;
 
 /// The version that `ssv-dkg` announces today. Both sides refuse any other than their own.
 pub const VERSION: &str = "v3.1.0";

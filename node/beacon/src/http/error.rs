@@ -376,12 +376,7 @@ pub struct NodeName(std::sync::Arc<str>);
 
 impl NodeName {
     pub(crate) fn of(url: &url::Url) -> Self {
-        let host = url.host_str().unwrap_or("");
-        let name = match url.port() {
-            Some(port) => format!("{}://{host}:{port}", url.scheme()),
-            None => format!("{}://{host}", url.scheme()),
-        };
-        Self(name.into())
+        Self(common::SafeUrl::from(url.clone()).to_string().into())
     }
 
     /// The name as text.

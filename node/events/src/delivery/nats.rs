@@ -38,7 +38,7 @@ pub struct Nats {
     pub subject: String,
     /// How to log in.
     pub login: Option<NatsLogin>,
-    /// Certificates to trust in place of the system's.
+    /// Certificates to trust in place of the public authorities and the system's.
     pub ca_file: Option<PathBuf>,
     /// For connecting, and for each answer.
     pub timeout: Duration,
@@ -78,9 +78,11 @@ impl Nats {
                 ConnectOptions::with_user_and_password(user.clone(), password.to_string())
             }
         };
-        if let Some(file) = &self.ca_file {
-            options = options.add_root_certificates(file.clone()).require_tls(true);
-        }
+        options = match &self.ca_file {
+            // With settings of ours the library reads the system's store all the same, and fails on a file that it cannot read.
+            Some(file) => options.add_root_certificates(file.clone()).require_tls(true),
+            None => options.tls_client_config(common::tls::client(None).map_err(unavailable)?),
+        };
         // The worker reconnects. A client that kept trying would deliver its buffered message at any later time.
         let options = options
             .name("capstan")

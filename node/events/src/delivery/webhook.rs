@@ -1,11 +1,11 @@
 //! One signed POST for each event.
 
-use std::error::Error;
 use std::sync::Arc;
 use std::time::Duration;
 
+use common::{SafeUrl, http};
+use reqwest::Client;
 use reqwest::header::CONTENT_TYPE;
-use reqwest::{Client, redirect};
 use url::{Host, Url};
 
 use super::{AddressPolicy, Failure, SigningKey};
@@ -14,14 +14,14 @@ use crate::event::{MEDIA_TYPE, unix_millis};
 
 /// A receiver of webhooks.
 pub struct Webhook {
-    url: Url,
+    url: SafeUrl,
     /// More than one while the secret is being changed.
     keys: Vec<SigningKey>,
     client: Client,
 }
 
 impl Webhook {
-    /// Checks what can be checked without the network. The process must have a TLS provider.
+    /// Checks what can be checked without the network.
     ///
     /// # Errors
     /// The address is not allowed, or there is no key.
@@ -43,15 +43,10 @@ impl Webhook {
             Some(Host::Ipv6(address)) => policy.check(address.into())?,
             Some(Host::Domain(_)) | None => {}
         }
-        // A proxy or a redirect would reach addresses that nobody checked.
-        let client = Client::builder()
-            .no_proxy()
-            .redirect(redirect::Policy::none())
-            .dns_resolver(Arc::new(policy))
-            .timeout(timeout)
-            .user_agent(concat!("capstan/", env!("CARGO_PKG_VERSION")))
-            .build();
-        Ok(Self { url, keys, client: client.map_err(|error| Invalid(cause(error)))? })
+        // It uses no proxy and follows no redirect, which would reach addresses that nobody checked.
+        let client = http::client().map_err(|error| Invalid(error.0))?;
+        let client = client.dns_resolver(Arc::new(policy)).timeout(timeout).build();
+        Ok(Self { url: url.into(), keys, client: client.map_err(|error| Invalid(http::cause(&error)))? })
     }
 
     /// Only the status counts. The body of the answer is never read: it could be endless.
@@ -60,7 +55,7 @@ impl Webhook {
         let signatures: Vec<String> = self.keys.iter().map(|key| key.sign(id, timestamp, &body)).collect();
         let request = self
             .client
-            .post(self.url.clone())
+            .post(self.url.expose().clone())
             .header(CONTENT_TYPE, MEDIA_TYPE)
             .header("webhook-id", id)
             .header("webhook-timestamp", timestamp)
@@ -69,9 +64,9 @@ impl Webhook {
         let status = match request.send().await {
             Ok(answer) => answer.status(),
             Err(error) if error.is_connect() || error.is_timeout() => {
-                return Err(Failure::Unavailable(cause(error)));
+                return Err(Failure::Unavailable(http::cause(&error)));
             }
-            Err(error) => return Err(Failure::Refused(cause(error))),
+            Err(error) => return Err(Failure::Refused(http::cause(&error))),
         };
         match status.as_u16() {
             200..300 => Ok(()),
@@ -82,11 +77,4 @@ impl Webhook {
             _ => Err(Failure::Refused(format!("it answered {status}"))),
         }
     }
-}
-
-/// The innermost cause, without the URL, whose path may hold a token.
-fn cause(error: reqwest::Error) -> String {
-    let error: &dyn Error = &error.without_url();
-    let innermost = std::iter::successors(Some(error), |error| (*error).source()).last();
-    format!("{:.200}", innermost.unwrap_or(error).to_string())
 }

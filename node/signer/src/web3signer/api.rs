@@ -1,12 +1,12 @@
 //! The HTTP calls of web3signer: its signing API, and the standard key manager API.
 
 use std::collections::BTreeSet;
-use std::error::Error;
 use std::time::{Duration, Instant};
 
 use bytes::Bytes;
+use common::http::{self, BodyError};
 use reqwest::header::{ACCEPT, CONTENT_TYPE};
-use reqwest::{Method, RequestBuilder, StatusCode, redirect};
+use reqwest::{Method, RequestBuilder, StatusCode};
 use rustls::ClientConfig;
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
@@ -49,14 +49,9 @@ impl Web3Api {
     /// # Errors
     /// The HTTP client cannot be made.
     pub fn new(url: &Url, tls: Option<&ClientConfig>, timeout: Duration) -> Result<Self, SignerError> {
-        let mut http = reqwest::Client::builder()
-            .timeout(timeout)
-            .no_proxy()
-            .http1_only()
-            .redirect(redirect::Policy::none());
-        if let Some(tls) = tls {
-            http = http.use_preconfigured_tls(tls.clone());
-        }
+        let tls = tls.cloned().map_or_else(|| common::tls::client(None), Ok);
+        let tls = tls.map_err(|error| SignerError::Unreachable(error.0))?;
+        let http = http::client_with(Some(tls)).timeout(timeout).http1_only();
         Ok(Self { http: http.build()?, url: url.as_str().trim_end_matches('/').to_owned() })
     }
 
@@ -142,15 +137,13 @@ impl Web3Api {
 }
 
 async fn send(request: RequestBuilder) -> Result<(StatusCode, Vec<u8>), SignerError> {
-    let mut response = request.send().await?;
-    let mut body = Vec::new();
-    while let Some(chunk) = response.chunk().await? {
-        if body.len() + chunk.len() > MAX_ANSWER {
-            return Err(SignerError::Malformed);
-        }
-        body.extend_from_slice(&chunk);
+    let response = request.send().await?;
+    let status = response.status();
+    match http::body(response, MAX_ANSWER).await {
+        Ok(body) => Ok((status, body)),
+        Err(BodyError::TooLarge(_)) => Err(SignerError::Malformed),
+        Err(BodyError::Broken(error)) => Err(error.into()),
     }
-    Ok((response.status(), body))
 }
 
 async fn manage<T: DeserializeOwned>(request: RequestBuilder) -> Result<Vec<T>, SignerError> {
@@ -181,7 +174,6 @@ fn parse<T: DeserializeOwned>(answer: &[u8]) -> Result<T, SignerError> {
 
 impl From<reqwest::Error> for SignerError {
     fn from(error: reqwest::Error) -> Self {
-        let innermost = std::iter::successors(error.source(), |cause| (*cause).source()).last();
-        Self::Unreachable(innermost.map_or_else(|| error.to_string(), ToString::to_string))
+        Self::Unreachable(http::cause(&error))
     }
 }

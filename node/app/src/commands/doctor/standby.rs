@@ -24,7 +24,7 @@ pub(super) async fn check(
     let ask = async |url: &String| {
         let found =
             probe(&StandbySection { etcd_urls: vec![url.clone()], ..section.clone() }, rules, key).await?;
-        anyhow::Ok(format!("{}: {found}", Url::parse(url)?.origin().ascii_serialization()))
+        anyhow::Ok(format!("{}: {found}", common::SafeUrl::from(Url::parse(url)?)))
     };
     let answers = join_all(section.etcd_urls.iter().map(ask)).await;
     let (members, grade) =

@@ -1,0 +1,83 @@
+//! How every HTTP client is set up, and how answers are read.
+//!
+//! A client speaks to the configured address alone: it follows no redirect and uses no proxy. Company machines and Docker set proxy
+//! variables for every program, and those know nothing of a beacon node next door. Only [`proxy_for`] opens a way to strangers' servers.
+
+use std::error::Error;
+
+use reqwest::{ClientBuilder, Response, redirect};
+use rustls::ClientConfig;
+use url::{Host, Url};
+
+use crate::{Unusable, tls};
+
+/// Why a body was not read.
+#[derive(Debug, thiserror::Error)]
+pub enum BodyError {
+    /// It has more bytes than this.
+    #[error("the answer is larger than {0} bytes")]
+    TooLarge(usize),
+    /// The connection failed.
+    #[error("{}", cause(.0))]
+    Broken(reqwest::Error),
+}
+
+/// A client that trusts [the usual authorities](tls::Trust::Usual), and speaks HTTP/2 where a TLS server does.
+///
+/// # Errors
+/// TLS cannot be set up.
+pub fn client() -> Result<ClientBuilder, Unusable> {
+    let mut tls = tls::client(None)?;
+    tls.alpn_protocols = vec![b"h2".to_vec(), b"http/1.1".to_vec()];
+    Ok(client_with(Some(tls)))
+}
+
+/// A client with these TLS settings; without any, it takes every certificate.
+pub fn client_with(tls: Option<ClientConfig>) -> ClientBuilder {
+    let agent = concat!("capstan/", env!("CARGO_PKG_VERSION"));
+    let client = ClientBuilder::new().no_proxy().redirect(redirect::Policy::none()).user_agent(agent);
+    match tls {
+        Some(tls) => client.use_preconfigured_tls(tls),
+        None => client.danger_accept_invalid_certs(true),
+    }
+}
+
+/// The proxy that the environment sets for an `https` address on the internet, and the variable that names it. This machine is reached directly,
+/// and so are the hosts in `NO_PROXY`.
+pub fn proxy_for(url: &Url) -> Option<(&'static str, reqwest::Proxy)> {
+    let set = |name| Some((name, std::env::var(name).ok().filter(|value| !value.is_empty())?));
+    let (name, address) =
+        ["HTTPS_PROXY", "https_proxy", "ALL_PROXY", "all_proxy"].into_iter().find_map(set)?;
+    let proxy = reqwest::Proxy::https(address).ok()?.no_proxy(reqwest::NoProxy::from_env());
+    (!is_local(url)).then_some((name, proxy))
+}
+
+/// Whether an address is this machine's loopback.
+pub fn is_local(url: &Url) -> bool {
+    url.host().is_some_and(|host| match host {
+        Host::Domain(name) => name == "localhost",
+        Host::Ipv4(address) => address.is_loopback(),
+        Host::Ipv6(address) => address.is_loopback(),
+    })
+}
+
+/// Reads a body of at most `limit` bytes.
+///
+/// # Errors
+/// [`BodyError`]
+pub async fn body(mut response: Response, limit: usize) -> Result<Vec<u8>, BodyError> {
+    let mut body = Vec::new();
+    while let Some(chunk) = response.chunk().await.map_err(|error| BodyError::Broken(error.without_url()))? {
+        if body.len().saturating_add(chunk.len()) > limit {
+            return Err(BodyError::TooLarge(limit));
+        }
+        body.extend_from_slice(&chunk);
+    }
+    Ok(body)
+}
+
+/// The innermost reason, such as "connection refused". The outer ones repeat the URL, which may hold a key.
+pub fn cause(error: &reqwest::Error) -> String {
+    let innermost = std::iter::successors(error.source(), |cause| (*cause).source()).last();
+    innermost.map_or_else(|| "the request failed".to_owned(), |cause| format!("{:.200}", cause.to_string()))
+}

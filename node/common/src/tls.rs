@@ -1,0 +1,172 @@
+//! Which servers a client trusts: the public authorities, those of this machine, and those in a file.
+//!
+//! The public authorities are built in, so that a container image needs no certificate store. No process-wide TLS provider is needed.
+
+use std::path::Path;
+use std::sync::{Arc, LazyLock};
+
+use rustls::client::danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier};
+use rustls::client::{WebPkiServerVerifier, verify_server_name};
+use rustls::crypto::aws_lc_rs::default_provider;
+use rustls::pki_types::pem::PemObject;
+use rustls::pki_types::{CertificateDer, PrivateKeyDer, ServerName, UnixTime};
+use rustls::server::ParsedCertificate;
+use rustls::{
+    CertificateError, ClientConfig, DigitallySignedStruct, Error, OtherError, RootCertStore, SignatureScheme,
+};
+
+use crate::{Unusable, text};
+
+/// Read once: a machine has some hundred, and connections are made again and again.
+static ROOTS: LazyLock<RootCertStore> = LazyLock::new(|| {
+    let mut roots = RootCertStore { roots: webpki_roots::TLS_SERVER_ROOTS.to_vec() };
+    // Machines have some that cannot be read, and do without them.
+    roots.add_parsable_certificates(rustls_native_certs::load_native_certs().certs);
+    roots
+});
+
+/// Whom a client trusts. Certificates are in PEM, and may be those of authorities or of the servers themselves.
+#[derive(Debug, Clone, Copy, Default)]
+pub enum Trust<'a> {
+    /// The public authorities and those of this machine.
+    #[default]
+    Usual,
+    /// These too.
+    Also(&'a str),
+    /// These alone.
+    Only(&'a str),
+}
+
+/// Checks the certificates of servers.
+///
+/// Many sign their own. By the habit of `openssl req -x509`, which the containers of `ssv-dkg` have too, such a certificate calls itself
+/// an authority, and authorities are no servers to the library. One that was given as it is may be both, when everything else about it is right.
+#[derive(Debug)]
+struct Verifier {
+    authorities: Arc<WebPkiServerVerifier>,
+    given: Vec<CertificateDer<'static>>,
+}
+
+/// A client's side of TLS. `identity` is its own certificate and key in PEM, for servers that ask for one.
+///
+/// # Errors
+/// The certificates or the key cannot be used.
+pub fn config(trust: Trust<'_>, identity: Option<&str>) -> Result<ClientConfig, Unusable> {
+    let builder = ClientConfig::builder_with_provider(Arc::new(default_provider()));
+    let builder = builder.with_safe_default_protocol_versions().map_err(unusable)?;
+    let builder = builder.dangerous().with_custom_certificate_verifier(Arc::new(Verifier::new(trust)?));
+    let Some(pem) = identity else { return Ok(builder.with_no_client_auth()) };
+    let key = PrivateKeyDer::from_pem_slice(pem.as_bytes()).map_err(|_| unusable("no secret key in PEM"))?;
+    builder.with_client_auth_cert(certificates(pem)?, key).map_err(unusable)
+}
+
+/// The same without an identity, trusting the certificates in a file too.
+///
+/// # Errors
+/// The file cannot be read, or holds no certificate that can be used.
+pub fn client(file: Option<&Path>) -> Result<ClientConfig, Unusable> {
+    let Some(path) = file else { return config(Trust::Usual, None) };
+    let made = text::read_pem(path).map_err(unusable).and_then(|pem| config(Trust::Also(&pem), None));
+    made.map_err(|why| Unusable(format!("{} holds no certificates that can be used: {why}", path.display())))
+}
+
+fn certificates(pem: &str) -> Result<Vec<CertificateDer<'static>>, Unusable> {
+    let all: Vec<_> =
+        CertificateDer::pem_slice_iter(pem.as_bytes()).collect::<Result<_, _>>().map_err(unusable)?;
+    if all.is_empty() { Err(unusable("no PEM certificate")) } else { Ok(all) }
+}
+
+fn unusable(why: impl std::fmt::Display) -> Unusable {
+    Unusable(why.to_string())
+}
+
+impl Verifier {
+    fn new(trust: Trust<'_>) -> Result<Self, Unusable> {
+        let (mut roots, given) = match trust {
+            Trust::Usual => (ROOTS.clone(), Vec::new()),
+            Trust::Also(pem) => (ROOTS.clone(), certificates(pem)?),
+            Trust::Only(pem) => (RootCertStore::empty(), certificates(pem)?),
+        };
+        given.iter().try_for_each(|certificate| roots.add(certificate.clone())).map_err(unusable)?;
+        let authorities =
+            WebPkiServerVerifier::builder_with_provider(Arc::new(roots), Arc::new(default_provider()));
+        Ok(Self { authorities: authorities.build().map_err(unusable)?, given })
+    }
+}
+
+/// Whether nothing is wrong with a certificate but that it calls itself an authority. That is looked at after the dates.
+fn is_authority(error: &Error) -> bool {
+    let Error::InvalidCertificate(CertificateError::Other(OtherError(cause))) = error else { return false };
+    cause.to_string() == "CaUsedAsEndEntity"
+}
+
+impl ServerCertVerifier for Verifier {
+    fn verify_server_cert(
+        &self,
+        end_entity: &CertificateDer<'_>,
+        intermediates: &[CertificateDer<'_>],
+        server_name: &ServerName<'_>,
+        ocsp_response: &[u8],
+        now: UnixTime,
+    ) -> Result<ServerCertVerified, Error> {
+        let verified =
+            self.authorities.verify_server_cert(end_entity, intermediates, server_name, ocsp_response, now);
+        match verified {
+            Err(error) if is_authority(&error) => {
+                if !self.given.contains(end_entity) {
+                    return Err(CertificateError::UnknownIssuer.into());
+                }
+                verify_server_name(&ParsedCertificate::try_from(end_entity)?, server_name)?;
+                Ok(ServerCertVerified::assertion())
+            }
+            other => other,
+        }
+    }
+
+    fn verify_tls12_signature(
+        &self,
+        message: &[u8],
+        certificate: &CertificateDer<'_>,
+        signature: &DigitallySignedStruct,
+    ) -> Result<HandshakeSignatureValid, Error> {
+        self.authorities.verify_tls12_signature(message, certificate, signature)
+    }
+
+    fn verify_tls13_signature(
+        &self,
+        message: &[u8],
+        certificate: &CertificateDer<'_>,
+        signature: &DigitallySignedStruct,
+    ) -> Result<HandshakeSignatureValid, Error> {
+        self.authorities.verify_tls13_signature(message, certificate, signature)
+    }
+
+    fn supported_verify_schemes(&self) -> Vec<SignatureScheme> {
+        self.authorities.supported_verify_schemes()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::time::Duration;
+
+    use super::*;
+
+    const OWN: &str = include_str!("../../app/tests/cli/certificates/own.pem");
+    const OTHER: &str = include_str!("../../app/tests/cli/certificates/authority.pem");
+
+    /// As `openssl req -x509` makes it, for 127.0.0.1, until 2126.
+    #[test]
+    fn a_server_is_believed_with_the_certificate_that_was_given_under_its_name_and_in_its_time() {
+        let own = certificates(OWN).unwrap().remove(0);
+        let is_believed = |given: &str, name: &'static str, year: u64| {
+            let now = UnixTime::since_unix_epoch(Duration::from_secs((year - 1970) * 31_556_952));
+            let name = ServerName::try_from(name).unwrap();
+            Verifier::new(Trust::Only(given)).unwrap().verify_server_cert(&own, &[], &name, &[], now).is_ok()
+        };
+        assert!(is_believed(OWN, "127.0.0.1", 2030));
+        assert!(!is_believed(OTHER, "127.0.0.1", 2030));
+        assert!(!is_believed(OWN, "127.0.0.2", 2030));
+        assert!(!is_believed(OWN, "127.0.0.1", 2020) && !is_believed(OWN, "127.0.0.1", 2130));
+    }
+}
