@@ -10,6 +10,7 @@ use std::sync::Arc;
 
 use alloy_primitives::U256;
 use contracts_abi::RegistryEvent;
+use execution::BlockRef;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use store::{Batch, RegistryDb, RegistryTable};
@@ -18,7 +19,6 @@ use types::{Address, OperatorId, PublicKeyBytes, Root};
 use crate::apply::{Malformed, Outcome};
 use crate::db::LogPlace;
 use crate::error::RegistryError;
-use crate::set::BlockRef;
 use crate::state::changes;
 
 /// Events that are kept.

@@ -4,7 +4,6 @@
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
-use std::time::Instant;
 
 use types::Root;
 use types::timings::Timings;
@@ -24,20 +23,23 @@ pub struct Counts {
 pub(crate) type Tally = BTreeMap<(Root, bool), u64>;
 
 /// Shared [`Counts`].
-#[derive(Clone, Default)]
-pub(crate) struct Counter(Arc<Mutex<Counts>>);
+#[derive(Clone)]
+pub(crate) struct Counter {
+    events: Arc<Mutex<Counts>>,
+    requests: execution::Counter,
+}
 
 impl Counter {
+    pub(crate) fn new(requests: execution::Counter) -> Self {
+        Self { events: Arc::default(), requests }
+    }
+
     fn lock(&self) -> MutexGuard<'_, Counts> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+        self.events.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     pub(crate) fn counts(&self) -> Counts {
-        self.lock().clone()
-    }
-
-    pub(crate) fn request(&self, method: &'static str, began: Instant) {
-        self.lock().requests.entry(method).or_default().observe(began.elapsed());
+        Counts { requests: self.requests.requests(), ..self.lock().clone() }
     }
 
     pub(crate) fn events(&self, tally: &Tally) {

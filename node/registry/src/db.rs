@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use execution::BlockRef;
 use ssz::{Decode, Encode};
 use ssz_derive::{Decode, Encode};
 use store::{Batch, RegistryDb, RegistryTable};
@@ -11,7 +12,6 @@ use types::{Address, OperatorId, PublicKeyBytes, Root};
 use crate::apply::Malformed;
 use crate::error::RegistryError;
 use crate::rows::{OperatorRow, OwnerRow, ShareRow, ValidatorRow};
-use crate::set::BlockRef;
 use crate::state::{Change, Changed, State};
 
 /// What is needed to take one block back.

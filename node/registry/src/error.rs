@@ -2,7 +2,6 @@
 
 use store::{Generation, StoreError};
 use types::Address;
-use url::Url;
 
 use crate::ports::ArmFailed;
 
@@ -98,17 +97,6 @@ pub enum RegistryError {
     /// A worker thread died.
     #[error("the registry's worker ended unexpectedly: this is a defect, please report it with the log")]
     Worker,
-}
-
-/// Whether there are URLs, and of a kind that can be used.
-pub(crate) fn check_urls(urls: &[Url]) -> Result<(), RegistryError> {
-    if urls.is_empty() {
-        return Err(RegistryError::Urls("at least one is needed"));
-    }
-    if !urls.iter().all(|url| matches!(url.scheme(), "http" | "https" | "ws" | "wss")) {
-        return Err(RegistryError::Urls("they begin with http://, https://, ws:// or wss://"));
-    }
-    Ok(())
 }
 
 impl RegistryError {

@@ -2,15 +2,12 @@
 
 use std::ops::RangeInclusive;
 
+use execution::BlockRef;
+use execution::reading::{self, FoundBlock, ReadError, WINDOW};
+use execution::{Client, Header, Query, RawLog};
 use types::Address;
 
-use crate::execution::{Client, Header, Query, RawLog};
 use crate::keeper::{EventAt, EventBlock, Range};
-use crate::reading::{self, FoundBlock, ReadError};
-use crate::set::BlockRef;
-
-/// Blocks that are proven together, at most.
-pub(crate) const WINDOW: u64 = 2000;
 
 /// Reads the first blocks of a range, or all of them. `parent` is the block before the first, if it was read; `head` is the newest block, as it was
 /// seen a moment ago. Blocks up to `unproven` are read from the client's index, without a proof that nothing is missing.

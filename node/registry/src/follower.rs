@@ -13,22 +13,25 @@ use std::sync::Arc;
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
 use common::Backoff;
+use execution::BlockRef;
+use execution::Clients;
+use execution::reading::ReadError;
+use execution::reading::WINDOW;
+use execution::{CallError, Client, Header, Heads};
 use tokio::sync::{broadcast, watch};
 
 use self::branches::Second;
 use self::choice::Choice;
 use self::tip::TipReader;
 use crate::activity::Activity;
-use crate::clients::Clients;
+use crate::counts::Counter;
 use crate::error::RegistryError;
-use crate::execution::{CallError, Client, Header, Heads};
-use crate::fetch::{self, WINDOW};
+use crate::fetch;
 use crate::keeper::{Keeper, KeeperError, KeeperSetup, Range, Report};
 use crate::proofs::{NextNonces, OwnerNonces};
-use crate::reading::ReadError;
 use crate::registry::Timing;
 use crate::second_reading::SecondReading;
-use crate::set::{BlockRef, ExitRequest, RecipientChange, ValidatorSet};
+use crate::set::{ExitRequest, RecipientChange, ValidatorSet};
 use crate::status::{Completeness, Problem, RegistryStatus};
 
 /// The channels that the follower publishes to.
@@ -66,6 +69,7 @@ pub struct Follower {
     clients: Clients,
     timing: Timing,
     senders: Senders,
+    pub(crate) counter: Counter,
     backoff: Backoff,
     /// A client passed every check once; from then on a client that does not is passed over.
     has_connected: bool,
@@ -111,6 +115,7 @@ impl Follower {
         Self {
             setup,
             keeper: Some(keeper),
+            counter: Counter::new(clients.counter.clone()),
             clients,
             timing,
             senders,
@@ -367,7 +372,7 @@ impl Follower {
 
     fn note(&mut self, report: &Report) {
         self.unpublished |= report.changed;
-        self.clients.counter.events(&report.tally);
+        self.counter.events(&report.tally);
         self.skipped = self.skipped.saturating_add(report.skipped);
         let (cursor, skipped, live) = (self.cursor(), self.skipped, self.live);
         let proven = self.keeper.as_ref().filter(|keeper| keeper.is_proven()).and_then(Keeper::cursor);

@@ -24,6 +24,7 @@ use std::path::PathBuf;
 use std::sync::Arc;
 
 use contracts_abi::RegistryEvent;
+use execution::BlockRef;
 use store::{Batch, RegistryDb};
 use types::rules::NetworkRules;
 use types::{PublicKeyBytes, Root};
@@ -39,7 +40,7 @@ use crate::faults;
 use crate::origin::{self, Milestone, Origin};
 use crate::ports::{Armer, ShareKey, ShareOpener, SharePlace, ShareToArm};
 use crate::proofs::{NextNonces, OwnerNonces};
-use crate::set::{BlockRef, ExitRequest, RecipientChange, ValidatorSet, places};
+use crate::set::{ExitRequest, RecipientChange, ValidatorSet, places};
 use crate::shares::Shares;
 use crate::state::{Change, State};
 

@@ -14,7 +14,7 @@
 //!
 //! 1. Every node derives the same operators, validators, owners and nonces from the same log: [`apply`] follows the published
 //!    order of checks, and what it refuses has a reason ([`Malformed`]) and the same effect as at every other node.
-//! 2. No answer of an execution client is believed to be complete: [`reading`] holds it against the chain, and what is missing is read from the
+//! 2. No answer of an execution client is believed to be complete: [`execution::reading`] holds it against the chain, and what is missing is read from the
 //!    block itself, or from another client. A registry that was stored without this proof is read a second time, beside the one in use.
 //! 3. Rows and block cursor change in one commit. A range of blocks that fails in any way leaves no trace of it.
 //! 4. A share is armed durably before the set that contains its validator is published; see [`Armer`].
@@ -42,13 +42,10 @@ mod activity;
 mod apply;
 mod binding;
 mod blob;
-mod clients;
-mod contract_logs;
 mod counts;
 mod db;
 mod digest;
 mod error;
-mod execution;
 mod faults;
 mod fetch;
 mod follower;
@@ -58,7 +55,6 @@ mod origin;
 mod ports;
 mod probe;
 mod proofs;
-mod reading;
 mod registry;
 mod rows;
 mod second_reading;
@@ -75,11 +71,10 @@ pub use activity::{Action, Activity, Entry, Finalized, Repair};
 pub use apply::{Malformed, Outcome};
 pub use binding::unbind_history;
 pub use blob::{SHARES_PREFIX_LEN, ShareBlob};
-pub use contract_logs::{CompleteLogs, ContractLog, ContractLogs, LogsError, Progress};
 pub use counts::Counts;
 pub use db::LogPlace;
 pub use error::RegistryError;
-pub use execution::refusal;
+pub use execution::{BlockRef, CompleteLogs, ContractLog, ContractLogs, LogsError, Progress, refusal};
 pub use faults::ShareFault;
 pub use follower::Follower;
 pub use keeper::UNDO_BLOCKS;
@@ -91,7 +86,7 @@ pub use ports::{
 pub use probe::{Probe, ProbeError};
 pub use registry::{Registry, RegistryConfig, Timing};
 pub use rows::{Member, OperatorRow, OwnerRow, ValidatorRow};
-pub use set::{BlockRef, ExitRequest, OwnShare, RecipientChange, ValidatorSet};
+pub use set::{ExitRequest, OwnShare, RecipientChange, ValidatorSet};
 pub use snapshot::{Difference, Differences, RegistryName, Snapshot, SnapshotError};
 pub use status::{Completeness, Problem, RegistryStatus, Tip};
 

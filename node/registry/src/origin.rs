@@ -5,11 +5,11 @@
 //! be told from all registrations before (`node/decisions/0051`). So nothing is signed by it. The contract's history is read beside it
 //! ([`crate::second_reading`]), as quickly as on any first start, and takes its place; then it is read once more, held against the headers.
 
+use execution::BlockRef;
 use store::{Batch, RegistryDb, RegistryTable};
 use types::Root;
 
 use crate::error::RegistryError;
-use crate::set::BlockRef;
 
 /// Row of the binding table: number, hash and digest of the snapshot's block, and what was found out about it.
 const ORIGIN: &[u8] = b"snapshot";

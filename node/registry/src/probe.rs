@@ -2,13 +2,13 @@
 
 use std::time::{Duration, Instant};
 
+use execution::Clients;
+use execution::reading;
+use execution::{CallError, Client, Has, Query};
 use types::rules::NetworkRules;
 use url::Url;
 
-use crate::clients::Clients;
 use crate::error::RegistryError;
-use crate::execution::{CallError, Client, Has, Query};
-use crate::reading;
 
 /// Why a client failed the test.
 #[derive(Debug, thiserror::Error)]

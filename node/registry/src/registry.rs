@@ -4,14 +4,14 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
+use execution::Clients;
 use tokio::sync::{broadcast, watch};
 use types::rules::NetworkRules;
 use url::Url;
 
 use crate::activity::Activity;
-use crate::clients::Clients;
 use crate::counts::{Counter, Counts};
-use crate::error::{RegistryError, check_urls};
+use crate::error::RegistryError;
 use crate::follower::{Follower, Senders};
 use crate::keeper::{Keeper, KeeperSetup};
 use crate::ports::{Armer, ShareOpener};
@@ -105,7 +105,7 @@ impl Registry {
         decryptor: Arc<dyn ShareOpener>,
         armer: Arc<dyn Armer>,
     ) -> Result<(Self, Follower), RegistryError> {
-        check_urls(&config.urls)?;
+        execution::check_urls(&config.urls).map_err(RegistryError::Urls)?;
         let clients = Clients::new(&config.urls, config.timing.request);
         let setup = KeeperSetup {
             folder: config.folder,
@@ -136,9 +136,19 @@ impl Registry {
             exits: exits.clone(),
             recipients: recipients.clone(),
         };
-        let counter = clients.counter.clone();
         let follower = Follower::new(setup, keeper, clients, config.timing, senders);
-        Ok((Self { set, status, completeness, exits, recipients, counter, activity }, follower))
+        Ok((
+            Self {
+                set,
+                status,
+                completeness,
+                exits,
+                recipients,
+                counter: follower.counter.clone(),
+                activity,
+            },
+            follower,
+        ))
     }
 
     /// The present set.

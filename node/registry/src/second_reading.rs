@@ -10,16 +10,17 @@ use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
+use execution::BlockRef;
+use execution::Clients;
+use execution::reading::ReadError;
+use execution::{CallError, Client, Header};
 use types::PublicKeyBytes;
 
-use crate::clients::Clients;
 use crate::error::RegistryError;
-use crate::execution::{CallError, Client, Header};
 use crate::fetch;
 use crate::keeper::{Keeper, KeeperError, KeeperSetup, Other};
 use crate::ports::{ArmFailed, Armer, Arming, HistoryMark, SharePlace, ShareToArm};
-use crate::reading::ReadError;
-use crate::set::{BlockRef, ExitRequest};
+use crate::set::ExitRequest;
 
 /// Blocks below the head that are left for the end: they may still be reorganised.
 const LEFT_FOR_THE_END: u64 = 64;

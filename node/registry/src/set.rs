@@ -3,33 +3,13 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use execution::BlockRef;
 use types::{Address, CommitteeId, OperatorId, PublicKeyBytes, Root};
 
 use crate::faults::ShareFault;
 use crate::ports::SharePlace;
 use crate::rows::{OperatorRow, OwnerRow, ValidatorRow};
 use crate::state::State;
-
-/// A block of the execution chain.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
-pub struct BlockRef {
-    /// Its number.
-    pub number: u64,
-    /// Its hash.
-    pub hash: Root,
-}
-
-impl BlockRef {
-    /// As it is stored: the number (little-endian), then the hash.
-    pub(crate) fn to_bytes(self) -> Vec<u8> {
-        [&self.number.to_le_bytes()[..], self.hash.as_slice()].concat()
-    }
-
-    pub(crate) fn from_bytes(bytes: &[u8]) -> Option<Self> {
-        let (number, hash) = bytes.split_first_chunk::<8>()?;
-        Some(Self { number: u64::from_le_bytes(*number), hash: Root::try_from(hash).ok()? })
-    }
-}
 
 /// Our share of a validator.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

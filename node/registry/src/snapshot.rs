@@ -13,6 +13,7 @@ mod restore;
 use std::fmt;
 use std::path::Path;
 
+use execution::BlockRef;
 use store::{RegistryDb, RegistryTable};
 use types::rules::NetworkRules;
 use types::{Address, Root};
@@ -22,7 +23,6 @@ use crate::db;
 use crate::digest::RowsDigest;
 use crate::error::RegistryError;
 use crate::keeper::UNDO_BLOCKS;
-use crate::set::BlockRef;
 use crate::state::State;
 
 pub use compare::{Difference, Differences};

@@ -3,10 +3,10 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
+use execution::BlockRef;
 use types::{PublicKeyBytes, Root};
 
 use crate::origin::Origin;
-use crate::set::BlockRef;
 
 /// What keeps the registry from following the chain.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]

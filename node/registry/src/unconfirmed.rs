@@ -1,17 +1,18 @@
 //! The blocks between cursor and head, and who leaves in them.
 //!
-//! They are read as all others are ([`crate::reading`]), one by one, and each once as long as the chain keeps to their branch.
+//! They are read as all others are ([`execution::reading`]), one by one, and each once as long as the chain keeps to their branch.
 
 use std::collections::{BTreeSet, VecDeque};
 use std::sync::Arc;
 
 use contracts_abi::RegistryEvent;
+use execution::BlockRef;
+use execution::reading::{self, Found, ReadError};
+use execution::{Client, Header, Query, RawLog};
 use types::{Address, OperatorId, PublicKeyBytes};
 
-use crate::execution::{Client, Header, Query, RawLog};
-use crate::reading::{self, Found, ReadError};
 use crate::rows::ValidatorRow;
-use crate::set::{BlockRef, ValidatorSet};
+use crate::set::ValidatorSet;
 use crate::status::Tip;
 
 /// A head that is further above the cursor is not read up to. Eight times the follow distance of the public networks.

@@ -12,7 +12,7 @@ pub const MAX_GRAFFITI: usize = 32;
 const MAX_URLS: usize = 16;
 
 /// Parts of the node, as log lines name them.
-pub(super) const PARTS: [&str; 19] = [
+pub(super) const PARTS: [&str; 20] = [
     "api",
     "app",
     "beacon",
@@ -21,6 +21,7 @@ pub(super) const PARTS: [&str; 19] = [
     "dkg",
     "duty",
     "events",
+    "execution",
     "journal",
     "network",
     "operator",

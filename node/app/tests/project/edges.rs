@@ -9,7 +9,8 @@ use cargo_metadata::{DependencyKind, Metadata, MetadataCommand, Package};
 
 const WORDS: &[&str] = &["contracts-abi", "types"];
 const RULES: &[&str] = &["crypto", "qbft", "duty", "validation", "dkg"];
-const ROOMS: &[&str] = &["common", "store", "vault", "registry", "beacon", "network", "journal", "events"];
+const ROOMS: &[&str] =
+    &["common", "store", "vault", "execution", "registry", "beacon", "network", "journal", "events"];
 /// Never in the release tree: only dev-dependencies of `app` and each other may name them.
 const SIDE: &[&str] = &["testkit", "simulator", "conformance", "bench", "fuzz", "feature-set"];
 
@@ -35,7 +36,8 @@ fn table() -> BTreeMap<&'static str, Vec<&'static str>> {
         ("common", vec!["types"]),
         ("store", vec!["types", "migrations"]),
         ("vault", vec!["types", "crypto", "store"]),
-        ("registry", vec!["common", "contracts-abi", "types", "crypto", "store"]),
+        ("execution", vec!["common", "types"]),
+        ("registry", vec!["common", "execution", "contracts-abi", "types", "crypto", "store"]),
         ("beacon", vec!["common", "types"]),
         ("network", vec!["common", "types"]),
         ("journal", vec!["types", "store"]),

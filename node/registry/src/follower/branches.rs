@@ -2,11 +2,11 @@
 
 use std::time::{Duration, Instant};
 
+use execution::{Client, Header};
 use tokio::task::JoinSet;
 
 use super::{Follower, Trouble, lost, read_trouble, staleness};
 use crate::error::RegistryError;
-use crate::execution::{Client, Header};
 use crate::keeper::{Difference, Keeper, KeeperSetup, UNDO_BLOCKS};
 use crate::origin::{Finding, Milestone, Origin};
 use crate::second_reading::{SecondError, SecondReading};

@@ -2,9 +2,10 @@
 
 use std::sync::Arc;
 
+use execution::{CallError, Client};
+
 use super::{Follower, Trouble, staleness, unreachable};
 use crate::error::RegistryError;
-use crate::execution::{CallError, Client};
 use crate::status::Problem;
 
 /// A client that is further behind than this, by its own account, is used only when there is no other.

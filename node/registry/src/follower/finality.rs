@@ -1,9 +1,10 @@
 //! How far the branch that was read is finalized. Only the event log needs it, so no failure here counts against a client.
 
+use execution::BlockRef;
+use execution::{CallError, Client};
+
 use super::Follower;
 use crate::activity::Finalized;
-use crate::execution::{CallError, Client};
-use crate::set::BlockRef;
 
 /// Blocks between two questions. The answer changes once an epoch.
 const ASK_EVERY: u64 = 8;

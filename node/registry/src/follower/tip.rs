@@ -6,12 +6,12 @@
 use std::sync::Arc;
 use std::time::Instant;
 
+use execution::reading::ReadError;
+use execution::{Client, Header};
 use tokio::task::JoinSet;
 
 use super::Follower;
-use crate::execution::{Client, Header};
 use crate::keeper::Keeper;
-use crate::reading::ReadError;
 use crate::set::ValidatorSet;
 use crate::unconfirmed::Unconfirmed;
 

@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
+use execution::BlockRef;
 use store::{Batch, RegistryTable};
 use types::PublicKeyBytes;
 
@@ -16,7 +17,7 @@ use crate::faults::ShareFault;
 use crate::origin::{self, Milestone};
 use crate::ports::{Arming, SharePlace, ShareToArm};
 use crate::rows::ShareRow;
-use crate::set::{BlockRef, ExitRequest};
+use crate::set::ExitRequest;
 use crate::state::{Change, Changed};
 
 impl Keeper {

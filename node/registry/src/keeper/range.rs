@@ -1,13 +1,14 @@
 //! The input and output of the keeper.
 
 use contracts_abi::RegistryEvent;
+use execution::BlockRef;
 use store::StoreError;
 use types::Root;
 
 use crate::counts::Tally;
 use crate::error::RegistryError;
 use crate::ports::ArmFailed;
-use crate::set::{BlockRef, ExitRequest, RecipientChange};
+use crate::set::{ExitRequest, RecipientChange};
 
 /// A block that holds logs of the contract, decoded, in log order.
 #[derive(Debug)]

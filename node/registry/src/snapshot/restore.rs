@@ -4,6 +4,7 @@ use std::fs;
 use std::io;
 use std::path::Path;
 
+use execution::BlockRef;
 use store::{Batch, DatabaseFile, RegistryDb};
 use types::rules::NetworkRules;
 
@@ -12,7 +13,6 @@ use crate::binding;
 use crate::db::{self, UndoBlock};
 use crate::origin::{self, Finding, Milestone, Origin};
 use crate::second_reading::SecondReading;
-use crate::set::BlockRef;
 use crate::state::{Change, Changed};
 
 /// Rows in one commit.

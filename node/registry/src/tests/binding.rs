@@ -2,13 +2,13 @@
 
 use std::path::Path;
 
+use execution::BlockRef;
 use types::Root;
 
 use super::keeping::setup;
 use super::*;
 use crate::error::RegistryError;
 use crate::keeper::{EventAt, EventBlock, Keeper, KeeperSetup, Range};
-use crate::set::BlockRef;
 
 /// Writes operators and one validator with our share.
 fn written(folder: &Path, spy: &Arc<Spy>) {

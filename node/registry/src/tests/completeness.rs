@@ -2,14 +2,15 @@
 
 use std::sync::atomic::Ordering;
 
+use execution::BlockRef;
+
 use super::chain::Chain;
 use super::following::{Node, timing};
 use super::keeping::setup;
 use super::server::{Backend, Running};
 use super::*;
-use crate::contract_logs::{ContractLogs, LogsError};
+use execution::{ContractLogs, LogsError};
 use crate::keeper::{Keeper, Range};
-use crate::set::BlockRef;
 use crate::status::Problem;
 
 /// Two validators, the second in a block far below the head.

@@ -3,13 +3,14 @@
 use std::path::Path;
 
 use contracts_abi::RegistryEvent;
+use execution::BlockRef;
 use types::Root;
 
 use super::*;
 use crate::keeper::{
     EventAt, EventBlock, Keeper, KeeperError, KeeperSetup, Range, SKIPPED_KEPT, UNDO_BLOCKS,
 };
-use crate::set::{BlockRef, RecipientChange};
+use crate::set::RecipientChange;
 
 pub(super) fn setup(folder: &Path, own: u64, armer: &Arc<Spy>) -> KeeperSetup {
     KeeperSetup {

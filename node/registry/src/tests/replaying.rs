@@ -3,10 +3,11 @@
 use std::time::Instant;
 
 use contracts_abi::{Cluster, RegistryEvent};
+use execution::BlockRef;
 
 use super::*;
 use crate::apply::{Judge, Outcome, apply};
-use crate::set::{BlockRef, ValidatorSet};
+use crate::set::ValidatorSet;
 use crate::state::State;
 
 const HISTORY: u32 = 50_000;

@@ -4,18 +4,19 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
+use common::SafeUrl;
 use tokio::sync::watch;
 use url::Url;
 
-use crate::counts::Counter;
-use crate::execution::{CallError, Client, Limits, redacted};
+use crate::Counter;
+use crate::{CallError, Client, Limits};
 
 /// Failures that are remembered of a client.
 const FAILURES_MOST: u32 = 8;
 
 #[derive(Clone)]
 struct Endpoint {
-    url: Url,
+    url: SafeUrl,
     name: Arc<str>,
     limits: Arc<Limits>,
     /// Failures since its last success.
@@ -24,35 +25,51 @@ struct Endpoint {
 
 /// The configured clients. A clone has failures of its own; what the clients take is learnt together.
 #[derive(Clone)]
-pub(crate) struct Clients {
+pub struct Clients {
     endpoints: Vec<Endpoint>,
     timeout: Duration,
+    /// Counts the requests to all of them.
     pub counter: Counter,
     /// Addresses that replace these while the node runs.
     pub changes: Option<watch::Receiver<Vec<Url>>>,
 }
 
+/// Whether there are URLs, and of a kind that can be used.
+///
+/// # Errors
+/// What is wrong with them.
+pub fn check_urls(urls: &[Url]) -> Result<(), &'static str> {
+    if urls.is_empty() {
+        return Err("at least one is needed");
+    }
+    if !urls.iter().all(|url| matches!(url.scheme(), "http" | "https" | "ws" | "wss")) {
+        return Err("they begin with http://, https://, ws:// or wss://");
+    }
+    Ok(())
+}
+
 impl Clients {
-    pub(crate) fn new(urls: &[Url], timeout: Duration) -> Self {
+    /// Nothing is asked yet; `timeout` is for one call.
+    pub fn new(urls: &[Url], timeout: Duration) -> Self {
         let mut seen: BTreeMap<String, u32> = BTreeMap::new();
         let endpoints = urls.iter().map(|url| {
-            let shown = redacted(url);
+            let shown = SafeUrl::from(url.clone()).to_string();
             let count = seen.entry(shown.clone()).or_default();
             *count = count.saturating_add(1);
             // Two paths of one host are two clients, and paths are not shown.
             let name = if *count > 1 { format!("{shown} ({count})") } else { shown };
-            Endpoint { url: url.clone(), name: name.into(), limits: Arc::default(), failures: 0 }
+            Endpoint { url: url.clone().into(), name: name.into(), limits: Arc::default(), failures: 0 }
         });
         Self { endpoints: endpoints.collect(), timeout, counter: Counter::default(), changes: None }
     }
 
     /// Whether other clients are configured by now.
-    pub(crate) fn are_outdated(&self) -> bool {
+    pub fn are_outdated(&self) -> bool {
         self.changes.as_ref().is_some_and(|changes| changes.has_changed().unwrap_or(false))
     }
 
     /// Takes over the clients that are configured now; true if they changed.
-    pub(crate) fn update(&mut self) -> bool {
+    pub fn update(&mut self) -> bool {
         let are_outdated = self.are_outdated();
         if let Some(changes) = self.changes.as_mut().filter(|_| are_outdated) {
             self.endpoints = Self::new(&changes.borrow_and_update(), self.timeout).endpoints;
@@ -60,27 +77,29 @@ impl Clients {
         are_outdated
     }
 
-    pub(crate) const fn count(&self) -> usize {
+    /// How many there are.
+    pub const fn count(&self) -> usize {
         self.endpoints.len()
     }
 
     /// Places of the clients: who failed least comes first, then who was configured first.
-    pub(crate) fn by_failures(&self) -> Vec<usize> {
+    pub fn by_failures(&self) -> Vec<usize> {
         let mut places: Vec<usize> = (0..self.endpoints.len()).collect();
         places.sort_by_key(|place| self.endpoints.get(*place).map(|endpoint| endpoint.failures));
         places
     }
 
     /// What the client at a place is called in messages.
-    pub(crate) fn name(&self, place: usize) -> Arc<str> {
+    pub fn name(&self, place: usize) -> Arc<str> {
         self.endpoints.get(place).map_or_else(|| Arc::from(""), |endpoint| Arc::clone(&endpoint.name))
     }
 
-    pub(crate) async fn connect(&self, place: usize) -> Result<Client, CallError> {
+    /// Connects to the client at a place.
+    pub async fn connect(&self, place: usize) -> Result<Client, CallError> {
         let endpoint = self.endpoints.get(place);
         let endpoint = endpoint.ok_or_else(|| CallError::Lost("it is not configured".to_owned()))?;
         let (name, limits) = (Arc::clone(&endpoint.name), Arc::clone(&endpoint.limits));
-        Client::connect(&endpoint.url, name, limits, self.counter.clone(), self.timeout).await
+        Client::connect(endpoint.url.expose(), name, limits, self.counter.clone(), self.timeout).await
     }
 
     fn endpoint(&mut self, name: &str) -> Option<&mut Endpoint> {
@@ -88,7 +107,7 @@ impl Clients {
     }
 
     /// It passed the checks of a new connection, and failed afterwards.
-    pub(crate) fn failed(&mut self, name: &str) {
+    pub fn failed(&mut self, name: &str) {
         if let Some(endpoint) = self.endpoint(name) {
             endpoint.failures = endpoint.failures.saturating_add(1).min(FAILURES_MOST);
         }
@@ -99,17 +118,17 @@ impl Clients {
     }
 
     /// Whether it has failed since its last success.
-    pub(crate) fn has_failed(&self, place: usize) -> bool {
+    pub fn has_failed(&self, place: usize) -> bool {
         self.endpoints.get(place).is_some_and(|endpoint| endpoint.failures > 0)
     }
 
     /// Resets all failure counts.
-    pub(crate) fn forgive(&mut self) {
+    pub fn forgive(&mut self) {
         self.endpoints.iter_mut().for_each(|endpoint| endpoint.failures = 0);
     }
 
     /// Resets the failure count of a client that succeeded.
-    pub(crate) fn worked(&mut self, name: &str) {
+    pub fn worked(&mut self, name: &str) {
         if let Some(endpoint) = self.endpoint(name) {
             endpoint.failures = 0;
         }

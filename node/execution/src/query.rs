@@ -4,14 +4,15 @@ use alloy_primitives::{Bloom, BloomInput};
 use serde_json::{Value, json};
 use types::{Address, Root};
 
-use super::wire::RawLog;
+use crate::wire::RawLog;
 
 /// Bits set in a filter below which it is believed: one in a hundred blocks without logs of the contract looks as if it had some.
 const SPARSE_BITS: u32 = 440;
 
 /// Which logs of the contract are asked for.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct Query {
+pub struct Query {
+    /// The contract.
     pub contract: Address,
     /// At each place one of these; an empty list means any. As in `eth_getLogs`.
     pub topics: Vec<Vec<Root>>,
@@ -19,11 +20,11 @@ pub(crate) struct Query {
 
 impl Query {
     /// Every log of a contract.
-    pub(crate) const fn all(contract: Address) -> Self {
+    pub const fn all(contract: Address) -> Self {
         Self { contract, topics: Vec::new() }
     }
 
-    pub(super) fn filter(&self) -> Value {
+    pub(crate) fn filter(&self) -> Value {
         let mut filter = json!({ "address": self.contract });
         if !self.topics.is_empty() {
             let place = |topics: &Vec<Root>| if topics.is_empty() { Value::Null } else { json!(topics) };
@@ -33,7 +34,7 @@ impl Query {
     }
 
     /// Whether a log is one of those.
-    pub(crate) fn takes(&self, log: &RawLog) -> bool {
+    pub fn takes(&self, log: &RawLog) -> bool {
         let fits = |(place, topics): (usize, &Vec<Root>)| {
             topics.is_empty() || log.topics.get(place).is_some_and(|topic| topics.contains(topic))
         };
@@ -42,7 +43,7 @@ impl Query {
 
     /// False when a block with this filter certainly holds none of them. A sparse filter is hardly ever wrong about the contract, so its word on
     /// the topics is not needed: the fewer bits a hole has to hide behind the better.
-    pub(crate) fn may_be_in(&self, bloom: &Bloom) -> bool {
+    pub fn may_be_in(&self, bloom: &Bloom) -> bool {
         let holds = |bytes: &[u8]| bloom.contains_input(BloomInput::Raw(bytes));
         let mut places = self.topics.iter().filter(|topics| !topics.is_empty());
         holds(self.contract.as_slice())

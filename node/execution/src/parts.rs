@@ -6,12 +6,12 @@ use alloy_primitives::U64;
 use futures::{StreamExt as _, TryStreamExt as _, stream};
 use jsonrpsee::rpc_params;
 
-use super::client::Client;
-use super::error::CallError;
-use super::limits::{Has, Kind};
-use super::query::Query;
-use super::wire::{Header, RawLog};
-use crate::set::BlockRef;
+use crate::BlockRef;
+use crate::client::Client;
+use crate::error::CallError;
+use crate::limits::{Has, Kind};
+use crate::query::Query;
+use crate::wire::{Header, RawLog};
 
 /// Questions on their way at once.
 pub(crate) const AT_ONCE: usize = 4;
@@ -36,7 +36,7 @@ const fn length(from: u64, to: u64) -> u64 {
 
 impl Client {
     /// The headers of these blocks, in their order.
-    pub(crate) async fn headers(&self, numbers: RangeInclusive<u64>) -> Result<Vec<Header>, CallError> {
+    pub async fn headers(&self, numbers: RangeInclusive<u64>) -> Result<Vec<Header>, CallError> {
         if numbers.start() < numbers.end() && self.limits.headers() == Has::Unknown {
             self.try_bare_headers(*numbers.start()).await?;
         }
@@ -82,7 +82,7 @@ impl Client {
     }
 
     /// The newest of these blocks, newest first, that is in the client's chain.
-    pub(crate) async fn newest_of(&self, blocks: &[BlockRef]) -> Result<Option<Header>, CallError> {
+    pub async fn newest_of(&self, blocks: &[BlockRef]) -> Result<Option<Header>, CallError> {
         let mut left = blocks;
         while !left.is_empty() {
             let size = usize::try_from(self.limits.now(Kind::Calls)).unwrap_or(usize::MAX).min(left.len());
@@ -101,7 +101,7 @@ impl Client {
     }
 
     /// The logs of these blocks, in no order.
-    pub(crate) async fn all_logs(
+    pub async fn all_logs(
         &self,
         query: &Query,
         numbers: RangeInclusive<u64>,
@@ -127,7 +127,7 @@ impl Client {
     }
 
     /// The logs of single blocks, in the order of their hashes.
-    pub(crate) async fn logs_of_each(
+    pub async fn logs_of_each(
         &self,
         query: &Query,
         mut blocks: &[types::Root],

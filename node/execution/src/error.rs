@@ -3,7 +3,7 @@
 use jsonrpsee::core::client::Error as RpcError;
 use jsonrpsee::http_client::transport::Error as HttpError;
 
-use super::refusal::refusal;
+use crate::refusal::refusal;
 
 /// JSON-RPC: there is no such method.
 const METHOD_NOT_FOUND: i32 = -32601;
@@ -13,7 +13,7 @@ const TOO_MANY_REQUESTS: u16 = 429;
 
 /// Why a call failed.
 #[derive(Clone, Debug, thiserror::Error)]
-pub(crate) enum CallError {
+pub enum CallError {
     /// The client answered with an error.
     #[error("it answered with error {code}: {message}")]
     Refused {
@@ -45,7 +45,7 @@ pub(crate) enum CallError {
 impl CallError {
     /// Whether less at once may be answered. Providers refuse what is too much in every way there is: by an error, under any status, or by
     /// silence.
-    pub(crate) const fn is_too_much(&self) -> bool {
+    pub const fn is_too_much(&self) -> bool {
         match self {
             Self::Refused { code, .. } => *code != HISTORY_PRUNED,
             Self::Status(_) | Self::Timeout | Self::Unreadable(_) => true,
@@ -54,7 +54,7 @@ impl CallError {
     }
 
     /// Whether the client does not know the method. Some say so in words of their own.
-    pub(crate) fn is_unknown_method(&self) -> bool {
+    pub fn is_unknown_method(&self) -> bool {
         let Self::Refused { code, message } = self else { return false };
         let message = message.to_lowercase();
         *code == METHOD_NOT_FOUND
@@ -63,7 +63,7 @@ impl CallError {
                 .any(|words| message.contains(words))
     }
 
-    pub(super) fn of_answer(code: i32, message: &str) -> Self {
+    pub(crate) fn of_answer(code: i32, message: &str) -> Self {
         let lower = message.to_lowercase();
         let is_rate = ["too many requests", "rate limit", "request rate", "per second"]
             .iter()

@@ -22,10 +22,16 @@ use alloy_primitives::Bloom;
 use futures::{StreamExt as _, TryStreamExt as _, future, stream};
 use types::Root;
 
-use crate::execution::{AT_ONCE, CallError, Client, Has, Header, Kind, Query, RawLog, is_sparse};
-use crate::set::BlockRef;
+use crate::BlockRef;
+use crate::limits::Kind;
+use crate::parts::AT_ONCE;
+use crate::query::is_sparse;
+use crate::{CallError, Client, Has, Header, Query, RawLog};
 
-pub(crate) use indexed::read_index;
+pub use indexed::read_index;
+
+/// Blocks that are proven together, at most.
+pub const WINDOW: u64 = 2000;
 
 /// In a range as short as this receipts are always read: near the head, an index may not have the newest blocks yet.
 const SHORT: usize = 4;
@@ -35,7 +41,8 @@ const RECENT: u64 = 64;
 
 /// Why nothing was read.
 #[derive(Debug, thiserror::Error)]
-pub(crate) enum ReadError {
+pub enum ReadError {
+    /// A call failed.
     #[error(transparent)]
     Call(#[from] CallError),
     /// The block before the first is not in this chain any more.
@@ -55,7 +62,8 @@ fn inconsistent(reason: impl Into<String>) -> ReadError {
 
 /// A block with logs.
 #[derive(Debug)]
-pub(crate) struct FoundBlock {
+pub struct FoundBlock {
+    /// The block.
     pub block: BlockRef,
     /// Unix seconds.
     pub timestamp: u64,
@@ -65,7 +73,7 @@ pub(crate) struct FoundBlock {
 
 /// What a range of blocks holds.
 #[derive(Debug)]
-pub(crate) struct Found {
+pub struct Found {
     /// The blocks with logs.
     pub blocks: Vec<FoundBlock>,
     /// The last block.
@@ -79,7 +87,7 @@ type Logs = BTreeMap<(u64, u64), RawLog>;
 
 /// Reads the first blocks of a range, as many as this client was seen to answer for. `parent` is the block before the first, if it was read;
 /// `head` is the newest block as it was seen a moment ago.
-pub(crate) async fn read(
+pub async fn read(
     client: &Client,
     query: &Query,
     parent: Option<BlockRef>,

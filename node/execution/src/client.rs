@@ -1,7 +1,8 @@
 //! One connection to one execution client.
 
+use std::collections::BTreeMap;
 use std::fmt::Debug;
-use std::sync::Arc;
+use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
 use alloy_primitives::{Bytes, U64};
@@ -13,14 +14,14 @@ use jsonrpsee::rpc_params;
 use jsonrpsee::ws_client::{WsClient, WsClientBuilder};
 use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
+use types::timings::Timings;
 use types::{Address, Root};
 use url::Url;
 
-use super::error::CallError;
-use super::limits::Limits;
-use super::query::Query;
-use super::wire::{Header, RawLog, Receipt, SyncProgress};
-use crate::counts::Counter;
+use crate::error::CallError;
+use crate::limits::Limits;
+use crate::query::Query;
+use crate::wire::{Header, RawLog, Receipt, SyncProgress};
 
 /// The largest answer that is read, bytes: the logs of a range.
 const MAX_RESPONSE_BYTES: u32 = 64 * 1024 * 1024;
@@ -30,10 +31,24 @@ const HEADS_WAITING: usize = 256;
 const THROTTLE_PAUSE: Duration = Duration::from_millis(250);
 const THROTTLE_ATTEMPTS: u32 = 7;
 
-/// A URL without user, password, path and query, any of which may hold a key.
-pub(crate) fn redacted(url: &Url) -> String {
-    let port = url.port().map_or_else(String::new, |port| format!(":{port}"));
-    format!("{}://{}{port}", url.scheme(), url.host_str().unwrap_or_default())
+/// Durations of requests by JSON-RPC method, shared among clients. A batch is one request.
+#[derive(Clone, Default)]
+pub struct Counter(Arc<Mutex<BTreeMap<&'static str, Timings>>>);
+
+impl Counter {
+    /// Those since the process began.
+    pub fn requests(&self) -> BTreeMap<&'static str, Timings> {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner).clone()
+    }
+
+    fn request(&self, method: &'static str, began: Instant) {
+        self.0
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner)
+            .entry(method)
+            .or_default()
+            .observe(began.elapsed());
+    }
 }
 
 enum Transport {
@@ -42,11 +57,11 @@ enum Transport {
 }
 
 /// A subscription to new heads. It only signals that there is one.
-pub(crate) struct Heads(Subscription<Value>);
+pub struct Heads(Subscription<Value>);
 
 impl Heads {
     /// Waits for a new head; `None` when the subscription ended.
-    pub(crate) async fn next(&mut self) -> Option<()> {
+    pub async fn next(&mut self) -> Option<()> {
         self.0.next().await?.ok().map(|_| ())
     }
 }
@@ -74,7 +89,7 @@ impl Backoff {
 }
 
 /// A connected client.
-pub(crate) struct Client {
+pub struct Client {
     transport: Transport,
     /// For messages.
     pub name: Arc<str>,
@@ -85,7 +100,7 @@ pub(crate) struct Client {
 
 impl Client {
     /// Connects; over HTTP the first call does.
-    pub(crate) async fn connect(
+    pub async fn connect(
         url: &Url,
         name: Arc<str>,
         limits: Arc<Limits>,
@@ -128,7 +143,7 @@ impl Client {
     }
 
     /// Many calls of one method in one request; the answers stand in the order of the questions.
-    pub(super) async fn batch<R: DeserializeOwned + Debug + Send + 'static>(
+    pub(crate) async fn batch<R: DeserializeOwned + Debug + Send + 'static>(
         &self,
         method: &'static str,
         questions: Vec<ArrayParams>,
@@ -172,13 +187,13 @@ impl Client {
     }
 
     /// The chain it serves.
-    pub(crate) async fn chain_id(&self) -> Result<u64, CallError> {
+    pub async fn chain_id(&self) -> Result<u64, CallError> {
         let id: U64 = self.call("eth_chainId", rpc_params![]).await?;
         Ok(id.to())
     }
 
     /// Blocks it is behind, by its own account.
-    pub(crate) async fn behind(&self) -> Result<u64, CallError> {
+    pub async fn behind(&self) -> Result<u64, CallError> {
         let answer: Value = self.call("eth_syncing", rpc_params![]).await?;
         if answer == Value::Bool(false) {
             return Ok(0);
@@ -189,29 +204,29 @@ impl Client {
     }
 
     /// Whether there is code at an address.
-    pub(crate) async fn has_code(&self, address: Address) -> Result<bool, CallError> {
+    pub async fn has_code(&self, address: Address) -> Result<bool, CallError> {
         let code: Bytes = self.call("eth_getCode", rpc_params![address, "latest"]).await?;
         Ok(!code.is_empty())
     }
 
     /// The newest block.
-    pub(crate) async fn head(&self) -> Result<Header, CallError> {
+    pub async fn head(&self) -> Result<Header, CallError> {
         let header: Option<Header> = self.call("eth_getBlockByNumber", rpc_params!["latest", false]).await?;
         header.ok_or_else(|| CallError::Unreadable("it has no newest block".to_owned()))
     }
 
     /// The newest finalized block; `None` when there is none yet.
-    pub(crate) async fn finalized(&self) -> Result<Option<Header>, CallError> {
+    pub async fn finalized(&self) -> Result<Option<Header>, CallError> {
         self.call("eth_getBlockByNumber", rpc_params!["finalized", false]).await
     }
 
     /// A block by number; `None` when there is none yet.
-    pub(crate) async fn header(&self, number: u64) -> Result<Option<Header>, CallError> {
+    pub async fn header(&self, number: u64) -> Result<Option<Header>, CallError> {
         self.call("eth_getBlockByNumber", rpc_params![U64::from(number), false]).await
     }
 
     /// The contract's logs of blocks `from` to `to` that have one of the topics at each place; no topics mean any.
-    pub(crate) async fn logs(&self, query: &Query, from: u64, to: u64) -> Result<Vec<RawLog>, CallError> {
+    pub async fn logs(&self, query: &Query, from: u64, to: u64) -> Result<Vec<RawLog>, CallError> {
         let mut filter = query.filter();
         filter["fromBlock"] = json!(U64::from(from));
         filter["toBlock"] = json!(U64::from(to));
@@ -233,12 +248,12 @@ impl Client {
     }
 
     /// The receipts of a block; `None` or an empty list when it has none (any more).
-    pub(crate) async fn receipts(&self, number: u64) -> Result<Option<Vec<Receipt>>, CallError> {
+    pub async fn receipts(&self, number: u64) -> Result<Option<Vec<Receipt>>, CallError> {
         self.call("eth_getBlockReceipts", rpc_params![U64::from(number)]).await
     }
 
     /// Subscribes to new heads; `None` where the client has no subscriptions.
-    pub(crate) async fn heads(&self) -> Result<Option<Heads>, CallError> {
+    pub async fn heads(&self) -> Result<Option<Heads>, CallError> {
         let Transport::Ws(client) = &self.transport else { return Ok(None) };
         match client.subscribe("eth_subscribe", rpc_params!["newHeads"], "eth_unsubscribe").await {
             Ok(heads) => Ok(Some(Heads(heads))),
@@ -252,17 +267,5 @@ impl Client {
                 Ok(None)
             }
         }
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::redacted;
-
-    #[test]
-    fn a_url_is_shown_without_its_secrets() {
-        let shown = |url: &str| redacted(&url.parse().unwrap());
-        assert_eq!(shown("https://user:word@node.example/v3/0123456789abcdef?key=1"), "https://node.example");
-        assert_eq!(shown("ws://127.0.0.1:8546"), "ws://127.0.0.1:8546");
     }
 }

@@ -1,6 +1,6 @@
 //! Old blocks as a client's index has them: for a first start on a long history, whose headers take an hour or more to read.
 //!
-//! Nothing proves that these logs are complete, so the same blocks are read once more afterwards ([`crate::second_reading`]). What is found out here already is
+//! Nothing proves that these logs are complete, so the same blocks are read once more afterwards. What is found out here already is
 //! a client that pruned its receipts: it would answer as if the contract had never said anything.
 
 use std::ops::RangeInclusive;
@@ -8,7 +8,8 @@ use std::ops::RangeInclusive;
 use futures::future;
 
 use super::{Found, FoundBlock, ReadError, by_block, inconsistent, learn, prove_receipts};
-use crate::execution::{Client, Kind, Query, RawLog};
+use crate::limits::Kind;
+use crate::{Client, Query, RawLog};
 
 /// As many times the blocks that are read as one with their headers.
 const WIDER: u64 = 10;
@@ -16,7 +17,7 @@ const WIDER: u64 = 10;
 const SAMPLE: u64 = 16;
 
 /// Reads the first blocks of a range, as many as this client was seen to answer for.
-pub(crate) async fn read_index(
+pub async fn read_index(
     client: &Client,
     query: &Query,
     numbers: RangeInclusive<u64>,

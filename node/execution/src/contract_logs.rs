@@ -8,12 +8,10 @@ use types::rules::NetworkRules;
 use types::{Address, Root};
 use url::Url;
 
-use crate::clients::Clients;
-use crate::error::{RegistryError, check_urls};
-use crate::execution::{CallError, Client, Query};
-use crate::fetch::WINDOW;
-use crate::reading::{self, FoundBlock, ReadError};
-use crate::set::BlockRef;
+use crate::BlockRef;
+use crate::clients::{Clients, check_urls};
+use crate::reading::{self, FoundBlock, ReadError, WINDOW};
+use crate::{CallError, Client, Query};
 
 /// How often each client may fail in a row before the reading is given up.
 const ATTEMPTS: u32 = 3;
@@ -60,8 +58,8 @@ pub struct Progress {
 #[derive(Debug, thiserror::Error)]
 pub enum LogsError {
     /// No URL that can be used.
-    #[error(transparent)]
-    Urls(RegistryError),
+    #[error("`execution.urls`: {0}")]
+    Urls(&'static str),
     /// No client gave a complete answer.
     #[error("execution client {url}: {reason}")]
     Client {

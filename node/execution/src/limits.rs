@@ -86,10 +86,13 @@ pub(crate) enum Kind {
 
 /// Whether a client has a method.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub(crate) enum Has {
+pub enum Has {
+    /// It was not asked yet.
     #[default]
     Unknown,
+    /// It has.
     Yes,
+    /// It has not.
     No,
 }
 
@@ -104,7 +107,7 @@ struct Learnt {
 
 /// What is known of one client.
 #[derive(Debug)]
-pub(crate) struct Limits(Mutex<Learnt>);
+pub struct Limits(Mutex<Learnt>);
 
 impl Default for Limits {
     fn default() -> Self {
@@ -156,7 +159,7 @@ impl Limits {
     }
 
     /// Whether it gives the receipts of a block.
-    pub(crate) fn receipts(&self) -> Has {
+    pub fn receipts(&self) -> Has {
         self.learnt().receipts
     }
 

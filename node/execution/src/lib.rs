@@ -1,0 +1,27 @@
+//! An execution client, spoken to in JSON-RPC over HTTP or WebSocket.
+//!
+//! `eth_subscribe("newHeads")` only wakes the follower: what is in a block is always asked for, since no subscription can begin in the past or
+//! tells what it lost. Where a client does not have it, or has no `eth_getHeaderByNumber` or `eth_getBlockReceipts`, it is used without.
+//!
+//! [`Client`] waits out rate limits and learns how much a server takes at once. [`reading`] holds logs against the blocks, for the node;
+//! [`ContractLogs`] does so for those who keep no database.
+
+mod client;
+mod clients;
+mod contract_logs;
+mod error;
+mod limits;
+mod parts;
+mod query;
+pub mod reading;
+mod refusal;
+mod wire;
+
+pub use client::{Client, Counter, Heads};
+pub use clients::{Clients, check_urls};
+pub use contract_logs::{CompleteLogs, ContractLog, ContractLogs, LogsError, Progress};
+pub use error::CallError;
+pub use limits::{Has, Limits};
+pub use query::Query;
+pub use refusal::refusal;
+pub use wire::{BlockRef, Header, RawLog, Receipt};
