@@ -6,6 +6,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
 use alloy_primitives::{Bytes, U64};
+use common::{Backoff, tls};
 use jsonrpsee::core::client::{BatchResponse, ClientT, Subscription, SubscriptionClientT};
 use jsonrpsee::core::params::{ArrayParams, BatchRequestBuilder};
 use jsonrpsee::core::traits::ToRpcParams;
@@ -23,12 +24,12 @@ use crate::limits::Limits;
 use crate::query::Query;
 use crate::wire::{Header, RawLog, Receipt, SyncProgress};
 
-/// The largest answer that is read, bytes: the logs of a range.
-const MAX_RESPONSE_BYTES: u32 = 64 * 1024 * 1024;
+/// The largest answer that is read, bytes: 20,000 logs of a registration have about 80 MB.
+const MAX_RESPONSE_BYTES: u32 = 128 * 1024 * 1024;
 /// New heads that may wait unread; beyond it the subscription ends, which is noticed and answered by a reconnect.
 const HEADS_WAITING: usize = 256;
 /// Pause after "too many requests", doubled each time, and how often it is waited before the client is given up: half a minute in all.
-const THROTTLE_PAUSE: Duration = Duration::from_millis(250);
+const THROTTLE_PAUSES: Backoff = Backoff::new(Duration::from_millis(250), Duration::MAX);
 const THROTTLE_ATTEMPTS: u32 = 7;
 
 /// Durations of requests by JSON-RPC method, shared among clients. A batch is one request.
@@ -66,26 +67,13 @@ impl Heads {
     }
 }
 
-/// Exponential backoff while a client limits our request rate.
-struct Backoff {
-    attempts: u32,
-    pause: Duration,
-}
-
-impl Default for Backoff {
-    fn default() -> Self {
-        Self { attempts: THROTTLE_ATTEMPTS, pause: THROTTLE_PAUSE }
+/// Waits before the next attempt; false, at once, when none is left.
+async fn waits(backoff: &mut Backoff) -> bool {
+    let has_attempts = backoff.failures() < THROTTLE_ATTEMPTS;
+    if has_attempts {
+        tokio::time::sleep(backoff.failed()).await;
     }
-}
-
-impl Backoff {
-    /// Waits before the next attempt; false, at once, when none is left.
-    async fn wait(&mut self) -> bool {
-        let Some(attempts) = self.attempts.checked_sub(1) else { return false };
-        tokio::time::sleep(self.pause).await;
-        *self = Self { attempts, pause: self.pause.saturating_mul(2) };
-        true
-    }
+    has_attempts
 }
 
 /// A connected client.
@@ -107,27 +95,32 @@ impl Client {
         counter: Counter,
         timeout: Duration,
     ) -> Result<Self, CallError> {
+        let tls = tls::client(None).map_err(|error| CallError::Lost(error.0))?;
         let transport = if matches!(url.scheme(), "ws" | "wss") {
             let builder = WsClientBuilder::default()
+                .with_custom_cert_store(tls)
                 .request_timeout(timeout)
                 .connection_timeout(timeout)
                 .max_response_size(MAX_RESPONSE_BYTES)
                 .max_buffer_capacity_per_subscription(HEADS_WAITING);
             Transport::Ws(builder.build(url.as_str()).await?)
         } else {
-            let builder =
-                HttpClientBuilder::default().request_timeout(timeout).max_response_size(MAX_RESPONSE_BYTES);
+            let builder = HttpClientBuilder::default()
+                .with_custom_cert_store(tls)
+                .request_timeout(timeout)
+                .max_response_size(MAX_RESPONSE_BYTES);
             Transport::Http(builder.build(url.as_str())?)
         };
         Ok(Self { transport, name, limits, counter })
     }
 
-    async fn call<R: DeserializeOwned>(
+    /// Calls any method, and waits out rate limits.
+    pub async fn call<R: DeserializeOwned>(
         &self,
         method: &'static str,
         parameters: impl ToRpcParams + Clone + Send,
     ) -> Result<R, CallError> {
-        let mut backoff = Backoff::default();
+        let mut backoff = THROTTLE_PAUSES;
         loop {
             let began = Instant::now();
             let answer = match &self.transport {
@@ -136,7 +129,7 @@ impl Client {
             };
             self.counter.request(method, began);
             match answer.map_err(CallError::from) {
-                Err(CallError::Throttled) if backoff.wait().await => {}
+                Err(CallError::Throttled) if waits(&mut backoff).await => {}
                 answer => return answer,
             }
         }
@@ -151,13 +144,13 @@ impl Client {
         if let [question] = questions.as_slice() {
             return Ok(vec![self.call(method, question.clone()).await?]);
         }
-        let mut backoff = Backoff::default();
+        let mut backoff = THROTTLE_PAUSES;
         loop {
             let began = Instant::now();
             let answers = self.batch_once(method, &questions).await;
             self.counter.request(method, began);
             match answers {
-                Err(CallError::Throttled) if backoff.wait().await => {}
+                Err(CallError::Throttled) if waits(&mut backoff).await => {}
                 answer => return answer,
             }
         }
@@ -181,9 +174,7 @@ impl Client {
             return Err(CallError::Unreadable("it left out answers".to_owned()));
         }
         let answers = answers.into_iter();
-        answers
-            .map(|answer| answer.map_err(|error| CallError::of_answer(error.code(), error.message())))
-            .collect()
+        answers.map(|answer| answer.map_err(|error| CallError::of_answer(&error))).collect()
     }
 
     /// The chain it serves.
@@ -259,7 +250,7 @@ impl Client {
             Ok(heads) => Ok(Some(Heads(heads))),
             Err(error) => {
                 let error = CallError::from(error);
-                if matches!(error, CallError::Lost(_)) {
+                if matches!(error, CallError::Lost(_) | CallError::NotServed(_)) {
                     return Err(error);
                 }
                 // Some say that they have none, some say nothing.

@@ -11,7 +11,7 @@ use url::Url;
 use crate::BlockRef;
 use crate::clients::{Clients, check_urls};
 use crate::reading::{self, FoundBlock, ReadError, WINDOW};
-use crate::{CallError, Client, Query};
+use crate::{CallError, Client, Query, RawLog};
 
 /// How often each client may fail in a row before the reading is given up.
 const ATTEMPTS: u32 = 3;
@@ -29,6 +29,12 @@ pub struct ContractLog {
     pub topics: Vec<Root>,
     /// Its data.
     pub data: Bytes,
+}
+
+impl From<RawLog> for ContractLog {
+    fn from(log: RawLog) -> Self {
+        Self { block: log.block(), index: log.place().1, topics: log.topics, data: log.data }
+    }
 }
 
 /// Every log that was asked for, up to a block.
@@ -168,13 +174,8 @@ impl ContractLogs {
             }
             let last = head.number().min(first.saturating_add(WINDOW.saturating_sub(1)));
             let part = reading::read(&client, query, found.end, first..=last, &head).await?;
-            for FoundBlock { block, logs, .. } in part.blocks {
-                found.logs.extend(logs.into_iter().map(|log| ContractLog {
-                    block,
-                    index: log.place().1,
-                    topics: log.topics,
-                    data: log.data,
-                }));
+            for FoundBlock { logs, .. } in part.blocks {
+                found.logs.extend(logs.into_iter().map(ContractLog::from));
             }
             found.holes.extend(part.holes);
             (found.end, found.time) = (Some(part.end.block()), part.end.timestamp());

@@ -1,7 +1,9 @@
 //! Why a call failed, and what may help: less at once, more time, or another client.
 
 use jsonrpsee::core::client::Error as RpcError;
+use jsonrpsee::core::http_helpers::HttpError as BodyError;
 use jsonrpsee::http_client::transport::Error as HttpError;
+use jsonrpsee::types::ErrorObject;
 
 use crate::refusal::refusal;
 
@@ -9,6 +11,8 @@ use crate::refusal::refusal;
 const METHOD_NOT_FOUND: i32 = -32601;
 /// Geth: the block is older than the history it keeps. Fewer such blocks are as old.
 const HISTORY_PRUNED: i32 = 4444;
+/// Geth and most others: the call was reverted.
+const REVERTED: i32 = 3;
 const TOO_MANY_REQUESTS: u16 = 429;
 
 /// Why a call failed.
@@ -21,6 +25,8 @@ pub enum CallError {
         code: i32,
         /// Its words.
         message: String,
+        /// What the contract said, if the call was reverted.
+        revert: Option<Vec<u8>>,
     },
     /// The client, or what stands before it, answered with an HTTP status alone.
     #[error("it answered with HTTP status {0}")]
@@ -37,6 +43,9 @@ pub enum CallError {
     /// The answer does not fit the question, or another answer; asked again it usually does.
     #[error("{0}")]
     Contradiction(String),
+    /// Something else is at the address, or it lets nobody in: what it answered, and what to do.
+    #[error("{0}")]
+    NotServed(String),
     /// No connection.
     #[error("{0}")]
     Lost(String),
@@ -49,13 +58,13 @@ impl CallError {
         match self {
             Self::Refused { code, .. } => *code != HISTORY_PRUNED,
             Self::Status(_) | Self::Timeout | Self::Unreadable(_) => true,
-            Self::Throttled | Self::Contradiction(_) | Self::Lost(_) => false,
+            Self::Throttled | Self::Contradiction(_) | Self::NotServed(_) | Self::Lost(_) => false,
         }
     }
 
     /// Whether the client does not know the method. Some say so in words of their own.
     pub fn is_unknown_method(&self) -> bool {
-        let Self::Refused { code, message } = self else { return false };
+        let Self::Refused { code, message, .. } = self else { return false };
         let message = message.to_lowercase();
         *code == METHOD_NOT_FOUND
             || ["unsupported method", "not supported", "does not exist", "not available", "disabled"]
@@ -63,22 +72,24 @@ impl CallError {
                 .any(|words| message.contains(words))
     }
 
-    pub(crate) fn of_answer(code: i32, message: &str) -> Self {
+    pub(crate) fn of_answer(answer: &ErrorObject<'_>) -> Self {
+        let (code, message, revert) = (answer.code(), answer.message(), revert_of(answer));
         let lower = message.to_lowercase();
         let is_rate = ["too many requests", "rate limit", "request rate", "per second"]
             .iter()
             .any(|words| lower.contains(words));
-        if code == i32::from(TOO_MANY_REQUESTS) || is_rate {
+        // A contract can revert with any words.
+        if revert.is_none() && (code == i32::from(TOO_MANY_REQUESTS) || is_rate) {
             return Self::Throttled;
         }
-        Self::Refused { code, message: message.to_owned() }
+        Self::Refused { code, message: message.to_owned(), revert }
     }
 }
 
 impl From<RpcError> for CallError {
     fn from(error: RpcError) -> Self {
         if let Some(why) = refusal(&error) {
-            return Self::Lost(why);
+            return Self::NotServed(why);
         }
         if let RpcError::Transport(cause) = &error
             && let Some(HttpError::Rejected { status_code }) = cause.downcast_ref()
@@ -89,8 +100,14 @@ impl From<RpcError> for CallError {
                 Self::Status(*status_code)
             };
         }
+        if let RpcError::Transport(cause) = &error
+            && let Some(HttpError::Http(body @ (BodyError::TooLarge | BodyError::Malformed))) =
+                cause.downcast_ref()
+        {
+            return Self::Unreadable(body.to_string());
+        }
         match error {
-            RpcError::Call(error) => Self::of_answer(error.code(), error.message()),
+            RpcError::Call(error) => Self::of_answer(&error),
             RpcError::RequestTimeout => Self::Timeout,
             RpcError::ParseError(error) => Self::Unreadable(error.to_string()),
             error @ RpcError::InvalidRequestId(_) => Self::Unreadable(error.to_string()),
@@ -106,6 +123,14 @@ impl From<RpcError> for CallError {
     }
 }
 
+/// The data of a revert, where the error is one: hex text, which some clients wrap in an object.
+fn revert_of(error: &ErrorObject<'_>) -> Option<Vec<u8>> {
+    let data = error.data().and_then(|data| serde_json::from_str::<serde_json::Value>(data.get()).ok());
+    let text = data.as_ref().and_then(|data| data.as_str().or_else(|| data.get("data")?.as_str()));
+    let bytes = text.and_then(|text| alloy_primitives::hex::decode(text.strip_prefix("0x")?).ok());
+    bytes.or_else(|| (error.code() == REVERTED || error.message().contains("revert")).then(Vec::new))
+}
+
 /// An error with its causes: the first one alone mostly says "transport".
 fn in_full(error: &dyn std::error::Error) -> String {
     let mut text = error.to_string();
@@ -119,4 +144,51 @@ fn in_full(error: &dyn std::error::Error) -> String {
         next = cause.source();
     }
     text
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::{Value, json};
+
+    use super::*;
+
+    fn answered(code: i32, message: &str, data: Value) -> CallError {
+        RpcError::Call(ErrorObject::owned(code, message.to_owned(), Some(data))).into()
+    }
+
+    #[test]
+    fn the_reason_of_a_revert_is_found_wherever_clients_put_it() {
+        for (code, message, data, expected) in [
+            (3, "execution reverted", json!("0x961e"), Some(vec![0x96, 0x1e])),
+            (-32000, "reverted", json!({ "data": "0x961e" }), Some(vec![0x96, 0x1e])),
+            (3, "execution reverted: rate limit", Value::Null, Some(Vec::new())),
+            (-32000, "nonce too low", Value::Null, None),
+        ] {
+            let error = answered(code, message, data);
+            assert!(matches!(&error, CallError::Refused { revert, .. } if *revert == expected), "{error:?}");
+        }
+    }
+
+    #[test]
+    fn a_rate_limit_is_known_by_every_wording() {
+        for words in [
+            "Rate limit reached",
+            "too many requests",
+            "request rate exceeded",
+            "at most 10 calls per second",
+        ] {
+            assert!(matches!(answered(-32005, words, Value::Null), CallError::Throttled), "{words}");
+        }
+    }
+
+    /// Providers say "too much" in every way there is.
+    #[test]
+    fn less_is_asked_for_however_a_request_is_refused() {
+        let is_too_much = |error: HttpError| CallError::from(RpcError::Transport(error.into())).is_too_much();
+        let status = |status_code| is_too_much(HttpError::Rejected { status_code });
+        assert_eq!([400, 413, 422, 500, 502, 504].map(status), [true; 6]);
+        assert_eq!([401, 403, 404, 429].map(status), [false; 4]);
+        assert!(is_too_much(HttpError::Http(BodyError::TooLarge)));
+        assert!(CallError::from(RpcError::RequestTimeout).is_too_much());
+    }
 }

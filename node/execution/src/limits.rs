@@ -122,6 +122,13 @@ impl Default for Limits {
 }
 
 impl Limits {
+    /// For questions about a few accounts, whose answers are short: many providers take 10,000 blocks.
+    pub fn for_few_logs() -> Self {
+        let limits = Self::default();
+        limits.learnt().blocks = Size::new(10_000, 10_000);
+        limits
+    }
+
     fn learnt(&self) -> MutexGuard<'_, Learnt> {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }

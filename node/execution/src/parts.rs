@@ -50,7 +50,12 @@ impl Client {
     async fn try_bare_headers(&self, number: u64) -> Result<(), CallError> {
         let question = vec![rpc_params![U64::from(number)]];
         match self.batch::<Option<Header>>(WITHOUT_TRANSACTIONS, question).await {
-            Err(error @ (CallError::Lost(_) | CallError::Throttled | CallError::Timeout)) => Err(error),
+            Err(
+                error @ (CallError::Lost(_)
+                | CallError::NotServed(_)
+                | CallError::Throttled
+                | CallError::Timeout),
+            ) => Err(error),
             answer => {
                 let has = answer.is_ok_and(|headers| headers.into_iter().flatten().next().is_some());
                 self.limits.note_headers(has);
@@ -112,6 +117,7 @@ impl Client {
         Ok(found.into_iter().flatten().collect())
     }
 
+    /// The same one request after the other, for as long as it takes.
     async fn logs_of(&self, query: &Query, numbers: RangeInclusive<u64>) -> Result<Vec<RawLog>, CallError> {
         let (mut from, last) = numbers.into_inner();
         let mut logs = Vec::new();
@@ -157,7 +163,7 @@ impl Client {
                 false
             }
             // An answer that was too much for a server in between may end the connection: over the next one less is asked for.
-            Err(CallError::Lost(_)) => {
+            Err(CallError::Lost(_) | CallError::NotServed(_)) => {
                 self.limits.refused(kind, size);
                 true
             }

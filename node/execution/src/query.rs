@@ -24,7 +24,8 @@ impl Query {
         Self { contract, topics: Vec::new() }
     }
 
-    pub(crate) fn filter(&self) -> Value {
+    /// As `eth_getLogs` takes it, without the blocks.
+    pub fn filter(&self) -> Value {
         let mut filter = json!({ "address": self.contract });
         if !self.topics.is_empty() {
             let place = |topics: &Vec<Root>| if topics.is_empty() { Value::Null } else { json!(topics) };

@@ -2,8 +2,7 @@
 
 use alloy_primitives::{Address, B256};
 use contracts_abi::Revert;
-use jsonrpsee::core::{ClientError, http_helpers};
-use jsonrpsee::http_client::transport::Error as HttpError;
+use execution::CallError;
 use types::{OperatorId, PublicKeyBytes};
 
 /// Why a contract command failed.
@@ -19,8 +18,7 @@ pub enum ChainError {
     },
     /// No answer, or none that makes sense.
     #[error(
-        "no usable answer from the execution client at {url} to {method}: {}. {} (--execution-url; execution.urls in the configuration)",
-        describe(.cause),
+        "no usable answer from the execution client at {url} to {method}: {cause}. {} (--execution-url; execution.urls in the configuration)",
         advice(.cause)
     )]
     Unreachable {
@@ -29,7 +27,7 @@ pub enum ChainError {
         /// What was asked.
         method: &'static str,
         /// What happened. It is not the error's source, which would be printed again after the advice.
-        cause: Box<ClientError>,
+        cause: CallError,
     },
     /// Something else is at the address, or it lets nobody in.
     #[error(
@@ -193,7 +191,7 @@ pub enum ChainError {
     #[error(
         "what the registry logged cannot be read completely: {0}. Give a client that keeps all receipts with --execution-url"
     )]
-    Logs(#[from] registry::LogsError),
+    Logs(#[from] execution::LogsError),
     /// The chain knows no such operator.
     #[error("operator {id} is not registered on this network: check the ids")]
     UnknownOperator {
@@ -214,31 +212,7 @@ pub enum ChainError {
     },
 }
 
-const TOO_MANY_REQUESTS: u16 = 429;
-
 impl ChainError {
-    /// Whether a smaller request may succeed. Clients and providers refuse a large one with a JSON-RPC error, any HTTP status, or a
-    /// timeout.
-    pub(super) fn is_too_much(&self) -> bool {
-        let Self::Unreachable { cause, .. } = self else { return matches!(self, Self::Refused { .. }) };
-        match transport(cause) {
-            Some(HttpError::Rejected { .. }) => true,
-            Some(HttpError::Http(body)) => matches!(body, http_helpers::HttpError::TooLarge),
-            _ => matches!(**cause, ClientError::RequestTimeout),
-        }
-    }
-
-    /// Whether the client rate-limited the request.
-    pub(super) fn is_throttled(&self) -> bool {
-        if let Self::Unreachable { cause, .. } = self {
-            return matches!(transport(cause), Some(HttpError::Rejected { status_code: TOO_MANY_REQUESTS }));
-        }
-        let Self::Refused { code, message, .. } = self else { return false };
-        let message = message.to_lowercase();
-        *code == i32::from(TOO_MANY_REQUESTS)
-            || ["too many requests", "rate limit"].iter().any(|words| message.contains(words))
-    }
-
     /// Whether a person must decide something (wrong network, wrong contract, a second payment) before the command can work:
     /// exit code 3 instead of 1.
     #[must_use]
@@ -273,32 +247,15 @@ impl ChainError {
     }
 }
 
-/// The innermost cause: the outer ones only name the layers of the HTTP client.
-pub(super) fn describe(error: &ClientError) -> String {
-    let innermost = anyhow::Chain::new(error).next_back().map(ToString::to_string).unwrap_or_default();
-    if is_unreadable(error) { format!("the answer cannot be parsed ({innermost})") } else { innermost }
-}
-
-fn advice(error: &ClientError) -> &'static str {
-    if is_unreadable(error) {
-        return "Check that this is the JSON-RPC address of an execution client";
-    }
-    match transport(error) {
-        Some(HttpError::Rejected { .. } | HttpError::Http(http_helpers::HttpError::TooLarge)) => {
-            "Try again later, or use another client"
+const fn advice(cause: &CallError) -> &'static str {
+    match cause {
+        CallError::Unreadable(_) => "Check that this is the JSON-RPC address of an execution client",
+        CallError::Status(_)
+        | CallError::Throttled
+        | CallError::Refused { .. }
+        | CallError::Contradiction(_) => "Try again later, or use another client",
+        CallError::Timeout | CallError::NotServed(_) | CallError::Lost(_) => {
+            "Check that it is running, or use another client"
         }
-        _ => "Check that it is running, or use another client",
     }
-}
-
-/// Whether something answered, but not with JSON-RPC or not with the expected result.
-fn is_unreadable(error: &ClientError) -> bool {
-    matches!(error, ClientError::ParseError(_) | ClientError::InvalidRequestId(_))
-        || matches!(transport(error), Some(HttpError::Http(http_helpers::HttpError::Malformed)))
-}
-
-/// What went wrong below JSON-RPC, over HTTP.
-fn transport(error: &ClientError) -> Option<&HttpError> {
-    let ClientError::Transport(cause) = error else { return None };
-    cause.downcast_ref()
 }

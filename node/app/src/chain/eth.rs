@@ -2,6 +2,7 @@
 
 use alloy_primitives::{Address, B256, Bytes, U64, U128, U256};
 use contracts_abi::{Call, RegistryEvent, decode};
+use execution::{ContractLog, Query, RawLog};
 use jsonrpsee::core::params::ArrayParams;
 use jsonrpsee::rpc_params;
 use serde::Deserialize;
@@ -10,19 +11,6 @@ use serde_json::json;
 use super::error::ChainError;
 use super::rpc::Rpc;
 
-/// A log of the registry.
-#[derive(Debug, Clone, Deserialize)]
-#[serde(rename_all = "camelCase")]
-pub struct Log {
-    pub block_number: U64,
-    pub log_index: U64,
-    pub topics: Vec<B256>,
-    pub data: Bytes,
-    /// Taken back by a reorganisation.
-    #[serde(default)]
-    pub removed: bool,
-}
-
 /// What a mined transaction did.
 #[derive(Debug, Clone, Deserialize)]
 #[serde(rename_all = "camelCase")]
@@ -30,32 +18,12 @@ pub struct Receipt {
     pub status: U64,
     pub block_hash: B256,
     pub block_number: U64,
-    pub logs: Vec<Log>,
+    pub logs: Vec<RawLog>,
 }
 
-impl From<registry::ContractLog> for Log {
-    fn from(log: registry::ContractLog) -> Self {
-        let registry::ContractLog { block, index, topics, data } = log;
-        Self {
-            block_number: U64::from(block.number),
-            log_index: U64::from(index),
-            topics,
-            data,
-            removed: false,
-        }
-    }
-}
-
-impl Log {
-    /// The registry's event in it. What does not decode has no effect anywhere, so it does not count here either.
-    pub fn event(&self) -> Option<RegistryEvent> {
-        decode(&self.topics, &self.data).ok().flatten()
-    }
-
-    /// Block and index: the order of the chain.
-    pub fn place(&self) -> (u64, u64) {
-        (self.block_number.to(), self.log_index.to())
-    }
+/// The registry's event in a log. What does not decode has no effect anywhere, so it does not count here either.
+pub fn event(log: &ContractLog) -> Option<RegistryEvent> {
+    decode(&log.topics, &log.data).ok().flatten()
 }
 
 /// The fields of a block header that are used.
@@ -84,23 +52,10 @@ impl Rpc {
         self.ask("eth_getCode", rpc_params![address, "latest"]).await
     }
 
-    /// Logs of one contract in a range of blocks, both ends included.
-    pub async fn logs(
-        &self,
-        of: Address,
-        topics: &Topics,
-        from: u64,
-        to: u64,
-    ) -> Result<Vec<Log>, ChainError> {
-        let (from, to) = (U64::from(from), U64::from(to));
-        let filter = json!({ "address": of, "topics": topics, "fromBlock": from, "toBlock": to });
-        self.ask("eth_getLogs", rpc_params![filter]).await
-    }
-
-    /// The same up to the head of whichever client answers.
-    pub async fn logs_from(&self, of: Address, topics: &Topics, from: u64) -> Result<Vec<Log>, ChainError> {
-        let filter =
-            json!({ "address": of, "topics": topics, "fromBlock": U64::from(from), "toBlock": "latest" });
+    /// The logs from a block up to the head of whichever client answers.
+    pub async fn logs_from(&self, query: &Query, from: u64) -> Result<Vec<RawLog>, ChainError> {
+        let mut filter = query.filter();
+        (filter["fromBlock"], filter["toBlock"]) = (json!(U64::from(from)), json!("latest"));
         self.ask("eth_getLogs", rpc_params![filter]).await
     }
 

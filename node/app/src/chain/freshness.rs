@@ -6,12 +6,12 @@ use std::time::Duration;
 
 use alloy_primitives::Address;
 use contracts_abi::topic;
+use execution::Query;
 use types::OperatorId;
 
 use super::caller::Caller;
 use super::error::ChainError;
 use super::history::History;
-use super::logs;
 use super::registry::{Proof, Registry};
 use crate::output::Output;
 
@@ -62,11 +62,13 @@ impl Registry {
     /// A Safe's calls do not show in its transaction count, so the logs are asked once more.
     async fn has_registered_after(&self, owner: Address, block: u64) -> Result<bool, ChainError> {
         let topics = vec![topic("ValidatorAdded").into_iter().collect(), vec![owner.into_word()]];
-        let head = self.rpc.block_number().await?;
-        let fetch = async |from, to| self.rpc.logs(self.address, &topics, from, to).await;
-        let mut found = logs::all(fetch, block.saturating_add(1)..=head, drop).await?;
-        found.extend(self.rpc.logs_from(self.address, &topics, head).await?);
-        Ok(found.iter().any(|log| !log.removed && log.place().0 > block))
+        let (query, head) = (Query { contract: self.address, topics }, self.rpc.block_number().await?);
+        let mut is_found = false;
+        self.rpc
+            .each_log(&query, block.saturating_add(1)..=head, |_, logs| is_found |= !logs.is_empty())
+            .await?;
+        let newest = self.rpc.logs_from(&query, head).await?;
+        Ok(is_found || newest.iter().any(|log| !log.removed && log.block().number > block))
     }
 
     /// A client that lags in all its answers shows only by the clock. It is no error, since test chains stand still.

@@ -6,11 +6,11 @@ use std::ops::RangeInclusive;
 use alloy_primitives::{Address, U256};
 use contracts_abi::view::accounting::{self, Books};
 use contracts_abi::{ClusterRef, Generation, topics_with_cluster};
+use execution::{ContractLog, Query};
 use serde::Serialize;
 
 use super::error::ChainError;
-use super::eth::Log;
-use super::logs;
+use super::eth::event;
 use super::registry::Registry;
 
 /// Owners in one log filter. Geth takes 1,000 values for a topic.
@@ -152,16 +152,14 @@ impl Registry {
         let mut latest = BTreeMap::new();
         for owners in owners.chunks(OWNERS_AT_ONCE) {
             let topics = vec![topics_with_cluster(), owners.iter().map(Address::into_word).collect()];
-            let keep = |_, mut logs: Vec<Log>| {
-                logs.sort_by_key(Log::place);
-                for event in logs.iter().filter_map(Log::event) {
+            let keep = |_, logs: Vec<ContractLog>| {
+                for event in logs.iter().filter_map(event) {
                     latest.extend(
                         event.cluster().map(|(owner, ids, cluster)| ((owner, ids.to_vec()), cluster)),
                     );
                 }
             };
-            logs::each(|from, to| self.rpc.logs(self.address, &topics, from, to), blocks.clone(), keep)
-                .await?;
+            self.rpc.each_log(&Query { contract: self.address, topics }, blocks.clone(), keep).await?;
         }
         let named = |((owner, operator_ids), cluster)| (owner, ClusterRef { operator_ids, cluster });
         Ok(latest.into_iter().map(named).collect())

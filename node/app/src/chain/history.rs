@@ -10,7 +10,7 @@ use crypto::rsa::OperatorPublicKey;
 use types::{OperatorId, PublicKeyBytes};
 
 use super::error::ChainError;
-use super::eth::Log;
+use super::eth::event;
 use super::keyshares::Item;
 use super::nonce;
 use super::registry::{Found, Proof, Registry};
@@ -52,7 +52,7 @@ impl History {
         }
         registry.warn_of_old_head(out).await?;
         let Found { logs, unchecked, last_block } = registry.logs(&vec![kinds, about], proof, out).await?;
-        let decoded = |log: &Log| Some((log.block_number.to::<u64>(), log.event()?));
+        let decoded = |log: &execution::ContractLog| Some((log.block.number, event(log)?));
         let (blocks, events) = logs.iter().filter_map(decoded).unzip();
         Ok(Self { owner, events, blocks, unchecked_blocks: unchecked, last_block })
     }

@@ -18,7 +18,8 @@ impl Registry {
     ) -> Result<Option<OperatorTerms>, ChainError> {
         let added = self.logs(&vec![topic("OperatorAdded").into_iter().collect()], Proof::None, out).await?;
         for log in added.logs {
-            if let Some(RegistryEvent::OperatorAdded { operator_id, public_key, .. }) = log.event()
+            if let Some(RegistryEvent::OperatorAdded { operator_id, public_key, .. }) =
+                super::eth::event(&log)
                 && public_key[..] == *text.as_bytes()
             {
                 return self.operator_terms(OperatorId(operator_id)).await.map(Some);

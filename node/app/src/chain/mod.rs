@@ -22,7 +22,6 @@ mod gas;
 pub mod history;
 mod key_lookup;
 pub mod keyshares;
-mod logs;
 pub mod nodes;
 pub mod nonce;
 mod operators;

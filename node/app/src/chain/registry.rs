@@ -7,14 +7,12 @@ use std::time::{Duration, Instant};
 use alloy_primitives::{Address, U256};
 use common::words::plural;
 use contracts_abi::{Fault, Generation, view};
+use execution::{ContractLog, ContractLogs, Query};
 use futures::{StreamExt, TryStreamExt, stream};
-use registry::ContractLogs;
 use types::{NetworkRules, PublicKeyBytes};
-use url::Url;
 
 use super::error::ChainError;
-use super::eth::{Log, Topics};
-use super::logs;
+use super::eth::Topics;
 use super::rpc::{REQUEST_TIMEOUT, Rpc};
 use crate::output::Output;
 
@@ -47,7 +45,7 @@ impl Proof {
 /// Logs of the registry.
 pub(super) struct Found {
     /// In the order of the chain.
-    pub logs: Vec<Log>,
+    pub logs: Vec<ContractLog>,
     /// Blocks whose logs were not verified.
     pub unchecked: u64,
     /// The last block that was read.
@@ -63,7 +61,6 @@ pub struct Registry {
     pub chain_id: u64,
     /// Which calls it takes.
     pub generation: Generation,
-    url: Url,
     pub(crate) rules: Arc<NetworkRules>,
 }
 
@@ -83,8 +80,7 @@ impl Registry {
             return Err(ChainError::NoContract { address, chain_id: found });
         }
         let generation = generation(&rpc, address).await?;
-        let url = url.parse().map_err(|_| ChainError::Url { url: "(no address)".to_owned() })?;
-        Ok(Self { rpc, address, chain_id: found, generation, url, rules: Arc::new(network.clone()) })
+        Ok(Self { rpc, address, chain_id: found, generation, rules: Arc::new(network.clone()) })
     }
 
     /// For each of these validators, whether `owner` has it registered now.
@@ -129,12 +125,16 @@ impl Registry {
     pub(super) async fn logs(&self, topics: &Topics, proof: Proof, out: Output) -> Result<Found, ChainError> {
         let (first, latest) = (self.rules.deploy_block, self.rpc.block_number().await?);
         let total = latest.saturating_sub(first);
-        let mut logs = BTreeMap::new();
+        let (mut logs, placed) = (BTreeMap::new(), |log: ContractLog| ((log.block.number, log.index), log));
         if proof != Proof::Whole {
-            let fetch = async |from, to| self.rpc.logs(self.address, topics, from, to).await;
-            let read = delayed_progress(out, "reading the registry's events", total);
-            let listed = logs::all(fetch, first..=latest, read).await?;
-            logs.extend(listed.into_iter().map(|log| (log.place(), log)));
+            let mut read = delayed_progress(out, "reading the registry's events", total);
+            let take = |done, listed: Vec<_>| {
+                logs.extend(listed.into_iter().map(placed));
+                read(done);
+            };
+            self.rpc
+                .each_log(&Query { contract: self.address, topics: topics.clone() }, first..=latest, take)
+                .await?;
         }
         let mut checked_to = None;
         if proof != Proof::None {
@@ -143,9 +143,12 @@ impl Registry {
                 "reading the registry's events and verifying them against the blocks",
                 total,
             );
-            let progress = |read: registry::Progress| checked(read.block.saturating_sub(first));
-            let mut complete =
-                ContractLogs::new(std::slice::from_ref(&self.url), Arc::clone(&self.rules), REQUEST_TIMEOUT)?;
+            let progress = |read: execution::Progress| checked(read.block.saturating_sub(first));
+            let mut complete = ContractLogs::new(
+                std::slice::from_ref(self.rpc.url.expose()),
+                Arc::clone(&self.rules),
+                REQUEST_TIMEOUT,
+            )?;
             let found = complete.read_within(proof.time_limit(), topics, progress).await?;
             if !found.holes.is_empty() {
                 out.note(format_args!(
@@ -154,7 +157,7 @@ impl Registry {
 plural(found.holes.len(), "block")
                 ));
             }
-            logs.extend(found.logs.into_iter().map(Log::from).map(|log| (log.place(), log)));
+            logs.extend(found.logs.into_iter().map(placed));
             checked_to = found.end.map(|end| end.number);
         }
         let next = checked_to.map_or(first, |block| block.saturating_add(1));

@@ -9,7 +9,7 @@ use contracts_abi::{Call, RegistryEvent, Revert, Transaction};
 use tokio::time::{Instant, sleep};
 
 use super::error::ChainError;
-use super::eth::{Log, Receipt};
+use super::eth::{Receipt, event};
 use super::gas::GasCeilings;
 use super::registry::Registry;
 use super::wallet::Wallet;
@@ -198,7 +198,7 @@ impl<'a> Sender<'a> {
         if receipt.status.is_zero() {
             return Err(ChainError::Failed { hash, reason: self.reason(sent, block).await });
         }
-        let events = receipt.logs.iter().filter_map(Log::event).collect();
+        let events = receipt.logs.into_iter().filter_map(|log| event(&log.into())).collect();
         Ok(Mined { hash, block, block_hash: receipt.block_hash, events })
     }
 

@@ -12,7 +12,7 @@ use serde::Deserialize;
 use serde_json::json;
 
 use super::args::SendArgs;
-use super::error::{ChainError, describe};
+use super::error::ChainError;
 use super::rpc::Rpc;
 use super::{eth, signer_key};
 use crate::exit::usage;
@@ -118,7 +118,7 @@ fn of_the_signer(error: ChainError) -> ChainError {
             "--signer-url must start with http://, https://, ws:// or wss://".to_owned()
         }
         ChainError::Unreachable { url, method, cause } => {
-            format!("no usable answer from {url} to {method}: {}. Check --signer-url", describe(&cause))
+            format!("no usable answer from {url} to {method}: {cause}. Check --signer-url")
         }
         ChainError::NotServed { url, .. } => {
             format!("{url} serves no JSON-RPC, or denies access. Check --signer-url")
