@@ -3,7 +3,7 @@
 use store::{Generation, StoreError};
 use types::Address;
 
-use crate::ports::ArmFailed;
+use crate::state::ports::ArmFailed;
 
 /// Why the registry cannot start or go on.
 #[derive(Debug, thiserror::Error)]

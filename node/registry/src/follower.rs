@@ -6,7 +6,12 @@
 mod branches;
 mod choice;
 mod finality;
+pub(crate) mod handle;
+pub(crate) mod probe;
+pub(crate) mod second_reading;
+pub(crate) mod status;
 mod tip;
+pub(crate) mod unconfirmed;
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -23,16 +28,16 @@ use tokio::sync::{broadcast, watch};
 use self::branches::Second;
 use self::choice::Choice;
 use self::tip::TipReader;
-use crate::activity::Activity;
-use crate::counts::Counter;
 use crate::error::RegistryError;
-use crate::fetch;
+use crate::follower::handle::Timing;
+use crate::follower::second_reading::SecondReading;
+use crate::follower::status::{Completeness, Problem, RegistryStatus};
+use crate::keeper::counts::Counter;
+use crate::keeper::fetch;
+use crate::keeper::proofs::{NextNonces, OwnerNonces};
 use crate::keeper::{Keeper, KeeperError, KeeperSetup, Range, Report};
-use crate::proofs::{NextNonces, OwnerNonces};
-use crate::registry::Timing;
-use crate::second_reading::SecondReading;
-use crate::set::{ExitRequest, RecipientChange, ValidatorSet};
-use crate::status::{Completeness, Problem, RegistryStatus};
+use crate::state::set::{ExitRequest, RecipientChange, ValidatorSet};
+use crate::storage::activity::Activity;
 
 /// The channels that the follower publishes to.
 pub(crate) struct Senders {

@@ -16,6 +16,9 @@
 
 mod change_over;
 mod commit;
+pub(crate) mod counts;
+pub(crate) mod fetch;
+pub(crate) mod proofs;
 mod range;
 mod work;
 
@@ -30,19 +33,19 @@ use types::rules::NetworkRules;
 use types::{PublicKeyBytes, Root};
 
 use self::work::Work;
-use crate::activity::{Action, Activity, Entry};
-use crate::apply::{Judge, Malformed, Outcome, apply};
-use crate::binding;
-use crate::db::{self, LogPlace, UndoBlock};
-use crate::digest::RowsDigest;
 use crate::error::RegistryError;
-use crate::faults;
-use crate::origin::{self, Milestone, Origin};
-use crate::ports::{Armer, ShareKey, ShareOpener, SharePlace, ShareToArm};
-use crate::proofs::{NextNonces, OwnerNonces};
-use crate::set::{ExitRequest, RecipientChange, ValidatorSet, places};
-use crate::shares::Shares;
+use crate::keeper::proofs::{NextNonces, OwnerNonces};
+use crate::state::apply::{Judge, Malformed, Outcome, apply};
+use crate::state::digest::RowsDigest;
+use crate::state::faults;
+use crate::state::ports::{Armer, ShareKey, ShareOpener, SharePlace, ShareToArm};
+use crate::state::set::{ExitRequest, RecipientChange, ValidatorSet, places};
+use crate::state::shares::Shares;
 use crate::state::{Change, State};
+use crate::storage::activity::{Action, Activity, Entry};
+use crate::storage::binding;
+use crate::storage::db::{self, LogPlace, UndoBlock};
+use crate::storage::origin::{self, Milestone, Origin};
 
 pub(crate) use change_over::{Difference, Other};
 pub(crate) use range::{EventAt, EventBlock, KeeperError, Range, Report};

@@ -12,7 +12,7 @@
 //!
 //! # Rules
 //!
-//! 1. Every node derives the same operators, validators, owners and nonces from the same log: [`apply`] follows the published
+//! 1. Every node derives the same operators, validators, owners and nonces from the same log: `apply` follows the published
 //!    order of checks, and what it refuses has a reason ([`Malformed`]) and the same effect as at every other node.
 //! 2. No answer of an execution client is believed to be complete: [`execution::reading`] holds it against the chain, and what is missing is read from the
 //!    block itself, or from another client. A registry that was stored without this proof is read a second time, beside the one in use.
@@ -25,7 +25,7 @@
 //! 6. Trouble outside (client down, slow, behind, inconsistent, pruned, on another chain) degrades: the last set stays, the status says
 //!    what is wrong, and it is tried again, elsewhere if there is another client. The follower ends only with what an operator must decide
 //!    ([`RegistryError`]).
-//! 7. Two nodes at one block have one digest ([`digest`]); nothing in it depends on which operator computes it.
+//! 7. Two nodes at one block have one digest (`digest`); nothing in it depends on which operator computes it.
 //! 8. The blocks within the follow distance are read only to tell which of our validators leave in them ([`Tip`]).
 //!
 //! # Deviations from the Go node
@@ -38,57 +38,37 @@
 //!   when it is read.
 //! * Contract address and chain id are stored and compared, not the network's name alone.
 
-mod activity;
-mod apply;
-mod binding;
-mod blob;
-mod counts;
-mod db;
-mod digest;
 mod error;
-mod faults;
-mod fetch;
 mod follower;
 mod keeper;
-mod nobody;
-mod origin;
-mod ports;
-mod probe;
-mod proofs;
-mod registry;
-mod rows;
-mod second_reading;
-mod set;
-mod shares;
 mod snapshot;
 mod state;
-mod status;
+mod storage;
 #[cfg(feature = "strangers")]
 pub mod strangers;
-mod unconfirmed;
 
-pub use activity::{Action, Activity, Entry, Finalized, Repair};
-pub use apply::{Malformed, Outcome};
-pub use binding::unbind_history;
-pub use blob::{SHARES_PREFIX_LEN, ShareBlob};
-pub use counts::Counts;
-pub use db::LogPlace;
 pub use error::RegistryError;
 pub use execution::{BlockRef, CompleteLogs, ContractLog, ContractLogs, LogsError, Progress, refusal};
-pub use faults::ShareFault;
 pub use follower::Follower;
+pub use follower::handle::{Registry, RegistryConfig, Timing};
+pub use follower::probe::{Probe, ProbeError};
+pub use follower::status::{Completeness, Problem, RegistryStatus, Tip};
 pub use keeper::UNDO_BLOCKS;
-pub use nobody::Nobody;
-pub use origin::{Finding, Milestone, Origin};
-pub use ports::{
+pub use keeper::counts::Counts;
+pub use snapshot::{Difference, Differences, RegistryName, Snapshot, SnapshotError};
+pub use state::apply::{Malformed, Outcome};
+pub use state::blob::{SHARES_PREFIX_LEN, ShareBlob};
+pub use state::faults::ShareFault;
+pub use state::nobody::Nobody;
+pub use state::ports::{
     ArmFailed, Armer, Arming, HistoryMark, ShareDecryptor, ShareKey, ShareOpener, SharePlace, ShareToArm,
 };
-pub use probe::{Probe, ProbeError};
-pub use registry::{Registry, RegistryConfig, Timing};
-pub use rows::{Member, OperatorRow, OwnerRow, ValidatorRow};
-pub use set::{ExitRequest, OwnShare, RecipientChange, ValidatorSet};
-pub use snapshot::{Difference, Differences, RegistryName, Snapshot, SnapshotError};
-pub use status::{Completeness, Problem, RegistryStatus, Tip};
+pub use state::rows::{Member, OperatorRow, OwnerRow, ValidatorRow};
+pub use state::set::{ExitRequest, OwnShare, RecipientChange, ValidatorSet};
+pub use storage::activity::{Action, Activity, Entry, Finalized, Repair};
+pub use storage::binding::unbind_history;
+pub use storage::db::LogPlace;
+pub use storage::origin::{Finding, Milestone, Origin};
 
 #[cfg(test)]
 mod tests;

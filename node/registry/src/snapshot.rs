@@ -18,12 +18,12 @@ use store::{RegistryDb, RegistryTable};
 use types::rules::NetworkRules;
 use types::{Address, Root};
 
-use crate::binding;
-use crate::db;
-use crate::digest::RowsDigest;
 use crate::error::RegistryError;
 use crate::keeper::UNDO_BLOCKS;
 use crate::state::State;
+use crate::state::digest::RowsDigest;
+use crate::storage::binding;
+use crate::storage::db;
 
 pub use compare::{Difference, Differences};
 pub use error::SnapshotError;

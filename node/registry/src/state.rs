@@ -3,13 +3,23 @@
 //! Maps are shared with the published sets and copied when they change (`Arc::make_mut`), so publishing is free and the first
 //! change after it costs one copy of the map it touches; every other change takes logarithmic time.
 
+pub(crate) mod apply;
+pub(crate) mod blob;
+pub(crate) mod digest;
+pub(crate) mod faults;
+pub(crate) mod nobody;
+pub(crate) mod ports;
+pub(crate) mod rows;
+pub(crate) mod set;
+pub(crate) mod shares;
+
 use std::collections::hash_map::Entry;
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::sync::Arc;
 
 use types::{Address, OperatorId, PublicKeyBytes, Root};
 
-use crate::rows::{OperatorRow, OwnerRow, ShareRow, ValidatorRow};
+use crate::state::rows::{OperatorRow, OwnerRow, ShareRow, ValidatorRow};
 
 /// Operators, validators, our shares and owners at one block.
 #[derive(Clone, Debug, Default)]

@@ -5,8 +5,8 @@ use std::sync::Arc;
 use contracts_abi::RegistryEvent;
 use types::{Address, PublicKeyBytes, Root, SignatureBytes};
 
-use crate::apply::{Judge, apply};
-use crate::digest::RowsDigest;
+use crate::state::apply::{Judge, apply};
+use crate::state::digest::RowsDigest;
 use crate::state::{Change, State};
 use crate::{Nobody, ValidatorRow};
 

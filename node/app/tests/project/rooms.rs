@@ -21,6 +21,9 @@ const OPERATOR: Floors = &[
     &["observer"],
 ];
 
+const REGISTRY: Floors =
+    &[&["state"], &["error"], &["storage"], &["keeper"], &["follower"], &["snapshot", "strangers"]];
+
 const BEACON: Floors = &[&["http"], &["node"], &["ask"], &["nodes"], &["api"]];
 
 fn sources(folder: &Path, found: &mut Vec<PathBuf>) {
@@ -78,6 +81,11 @@ fn hold(crate_name: &str, floors: Floors) {
 #[test]
 fn the_rooms_of_operator_use_those_beneath_them() {
     hold("operator", OPERATOR);
+}
+
+#[test]
+fn the_rooms_of_registry_use_those_beneath_them() {
+    hold("registry", REGISTRY);
 }
 
 #[test]

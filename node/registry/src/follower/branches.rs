@@ -7,10 +7,10 @@ use tokio::task::JoinSet;
 
 use super::{Follower, Trouble, lost, read_trouble, staleness};
 use crate::error::RegistryError;
+use crate::follower::second_reading::{SecondError, SecondReading};
+use crate::follower::status::Problem;
 use crate::keeper::{Difference, Keeper, KeeperSetup, UNDO_BLOCKS};
-use crate::origin::{Finding, Milestone, Origin};
-use crate::second_reading::{SecondError, SecondReading};
-use crate::status::Problem;
+use crate::storage::origin::{Finding, Milestone, Origin};
 
 /// A second reading.
 pub(super) enum Second {

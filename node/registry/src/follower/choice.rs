@@ -6,7 +6,7 @@ use execution::{CallError, Client};
 
 use super::{Follower, Trouble, staleness, unreachable};
 use crate::error::RegistryError;
-use crate::status::Problem;
+use crate::follower::status::Problem;
 
 /// A client that is further behind than this, by its own account, is used only when there is no other.
 const TOLERATED_BEHIND: u64 = 5;

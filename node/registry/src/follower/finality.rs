@@ -4,7 +4,7 @@ use execution::BlockRef;
 use execution::{CallError, Client};
 
 use super::Follower;
-use crate::activity::Finalized;
+use crate::storage::activity::Finalized;
 
 /// Blocks between two questions. The answer changes once an epoch.
 const ASK_EVERY: u64 = 8;

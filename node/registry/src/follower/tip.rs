@@ -11,9 +11,9 @@ use execution::{Client, Header};
 use tokio::task::JoinSet;
 
 use super::Follower;
+use crate::follower::unconfirmed::Unconfirmed;
 use crate::keeper::Keeper;
-use crate::set::ValidatorSet;
-use crate::unconfirmed::Unconfirmed;
+use crate::state::set::ValidatorSet;
 
 /// Failures in a row that the log tells of. The first ones are usual: a head is told before its receipts are there.
 const FAILURES_TOLD: u32 = 3;

@@ -6,9 +6,9 @@ use types::PublicKeyBytes;
 
 use super::work::Work;
 use super::{Keeper, KeeperError, Report};
-use crate::activity::Repair;
-use crate::db;
 use crate::state::{Change, Changed, changes};
+use crate::storage::activity::Repair;
+use crate::storage::db;
 
 /// Another reading of the chain.
 pub(crate) struct Other<'a> {

@@ -9,16 +9,16 @@ use types::PublicKeyBytes;
 
 use super::work::{Work, lost_share, returned};
 use super::{Keeper, KeeperError, SKIPPED_KEPT, UNDO_BLOCKS};
-use crate::binding;
-use crate::db::{self, UndoBlock};
-use crate::digest::RowsDigest;
 use crate::error::RegistryError;
-use crate::faults::ShareFault;
-use crate::origin::{self, Milestone};
-use crate::ports::{Arming, SharePlace, ShareToArm};
-use crate::rows::ShareRow;
-use crate::set::ExitRequest;
+use crate::state::digest::RowsDigest;
+use crate::state::faults::ShareFault;
+use crate::state::ports::{Arming, SharePlace, ShareToArm};
+use crate::state::rows::ShareRow;
+use crate::state::set::ExitRequest;
 use crate::state::{Change, Changed};
+use crate::storage::binding;
+use crate::storage::db::{self, UndoBlock};
+use crate::storage::origin::{self, Milestone};
 
 impl Keeper {
     /// Arms, cancels and keeps exits, commits, disarms.

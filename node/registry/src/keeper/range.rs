@@ -5,10 +5,10 @@ use execution::BlockRef;
 use store::StoreError;
 use types::Root;
 
-use crate::counts::Tally;
 use crate::error::RegistryError;
-use crate::ports::ArmFailed;
-use crate::set::{ExitRequest, RecipientChange};
+use crate::keeper::counts::Tally;
+use crate::state::ports::ArmFailed;
+use crate::state::set::{ExitRequest, RecipientChange};
 
 /// A block that holds logs of the contract, decoded, in log order.
 #[derive(Debug)]

@@ -6,12 +6,12 @@ use std::sync::Arc;
 use types::{PublicKeyBytes, Root};
 
 use super::Report;
-use crate::activity::{Activity, Entry};
-use crate::apply::Malformed;
-use crate::db::{LogPlace, UndoBlock};
-use crate::origin::{Milestone, Origin};
-use crate::ports::{ShareKey, SharePlace};
+use crate::state::apply::Malformed;
+use crate::state::ports::{ShareKey, SharePlace};
 use crate::state::{Change, Changed};
+use crate::storage::activity::{Activity, Entry};
+use crate::storage::db::{LogPlace, UndoBlock};
+use crate::storage::origin::{Milestone, Origin};
 
 /// What a range of blocks has done so far.
 #[derive(Default)]

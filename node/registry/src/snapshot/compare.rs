@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use types::{Address, OperatorId, PublicKeyBytes};
 
 use super::Snapshot;
-use crate::rows::{OperatorRow, OwnerRow, ValidatorRow};
+use crate::state::rows::{OperatorRow, OwnerRow, ValidatorRow};
 use crate::state::{Changed, changes};
 
 /// One entry that is not the same in both.

@@ -10,9 +10,9 @@ use url::Url;
 use super::copy::TemporaryFolder;
 use super::{Snapshot, SnapshotError};
 use crate::error::RegistryError;
-use crate::nobody::Nobody;
-use crate::registry::{Registry, RegistryConfig, Timing};
-use crate::status::RegistryStatus;
+use crate::follower::handle::{Registry, RegistryConfig, Timing};
+use crate::follower::status::RegistryStatus;
+use crate::state::nobody::Nobody;
 
 /// Clients that tell nothing new for so long are given up.
 const PATIENCE: Duration = Duration::from_secs(60);

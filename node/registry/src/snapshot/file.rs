@@ -21,7 +21,7 @@ use ssz::{Decode, Encode};
 use types::{Address, COMMITTEE_SIZES, Root};
 
 use super::{RegistryName, Snapshot, SnapshotError};
-use crate::rows::{OperatorRow, OwnerRow, ValidatorRow};
+use crate::state::rows::{OperatorRow, OwnerRow, ValidatorRow};
 use crate::state::{Change, Changed, State};
 
 const MAGIC: &[u8; 19] = b"capstan registry 1\n";

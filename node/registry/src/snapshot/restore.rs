@@ -1,4 +1,4 @@
-//! A registry that begins from a snapshot; [`crate::origin`] tells what it is good for.
+//! A registry that begins from a snapshot; [`crate::storage::origin`] tells what it is good for.
 
 use std::fs;
 use std::io;
@@ -9,11 +9,11 @@ use store::{Batch, DatabaseFile, RegistryDb};
 use types::rules::NetworkRules;
 
 use super::{RegistryName, Snapshot, SnapshotError};
-use crate::binding;
-use crate::db::{self, UndoBlock};
-use crate::origin::{self, Finding, Milestone, Origin};
-use crate::second_reading::SecondReading;
+use crate::follower::second_reading::SecondReading;
 use crate::state::{Change, Changed};
+use crate::storage::binding;
+use crate::storage::db::{self, UndoBlock};
+use crate::storage::origin::{self, Finding, Milestone, Origin};
 
 /// Rows in one commit.
 const AT_ONCE: usize = 10_000;

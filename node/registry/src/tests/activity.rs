@@ -7,9 +7,9 @@ use super::following::Node;
 use super::keeping::{at, events, setup, with_one_validator};
 use super::server::{Backend, Running};
 use super::*;
-use crate::activity::{Action, Activity, KEPT};
-use crate::db::LogPlace;
 use crate::keeper::{Keeper, Other};
+use crate::storage::activity::{Action, Activity, KEPT};
+use crate::storage::db::LogPlace;
 
 /// The places after the four operators.
 fn places(activity: &Activity) -> Vec<(u64, u64)> {

@@ -5,8 +5,8 @@ use crypto::owner_nonce;
 use types::{Address, OperatorId};
 
 use super::*;
-use crate::apply::{Judge, Malformed, Outcome, apply};
 use crate::state::State;
+use crate::state::apply::{Judge, Malformed, Outcome, apply};
 
 /// A state and the operator whose view it is.
 struct World {
@@ -172,7 +172,7 @@ fn a_share_that_does_not_open_is_malformed_for_its_operator_alone() {
 
     let mut other = World { own: 2, ..World::new() };
     assert_eq!(other.tell(&event), Outcome::Applied);
-    let digest = |world: &World| crate::digest::RowsDigest::of(&world.state).at(7);
+    let digest = |world: &World| crate::state::digest::RowsDigest::of(&world.state).at(7);
     assert_eq!(digest(&concerned), digest(&other));
 
     // A share of another key than the registered one is not usable either.

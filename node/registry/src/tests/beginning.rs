@@ -7,10 +7,10 @@ use super::following::{Node, timing};
 use super::keeping::with_one_validator;
 use super::server::{Backend, Running};
 use super::*;
-use crate::origin::Finding;
-use crate::registry::Timing;
+use crate::follower::handle::Timing;
+use crate::follower::status::{Problem, RegistryStatus};
 use crate::snapshot::{Snapshot, SnapshotError};
-use crate::status::{Problem, RegistryStatus};
+use crate::storage::origin::Finding;
 
 /// Three validators of the first owner, the last of which has left, far below the head.
 fn chain() -> Chain {

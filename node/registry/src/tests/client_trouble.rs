@@ -5,8 +5,8 @@ use super::following::{Node, timing};
 use super::server::{Backend, Running};
 use super::*;
 use crate::error::RegistryError;
-use crate::registry::{Registry, RegistryConfig};
-use crate::status::Problem;
+use crate::follower::handle::{Registry, RegistryConfig};
+use crate::follower::status::Problem;
 
 fn chain() -> Chain {
     let mut chain = Chain::new();
@@ -120,7 +120,8 @@ async fn a_client_that_stands_still_is_left_for_one_that_goes_on() {
     let (halted, alive) = (Backend::new(chain()), Backend::new(chain()));
     let (first, second) = (Running::start(&halted).await, Running::start(&alive).await);
     let folder = tempfile::tempdir().unwrap();
-    let timing = crate::registry::Timing { leave_after: std::time::Duration::from_secs(600), ..timing() };
+    let timing =
+        crate::follower::handle::Timing { leave_after: std::time::Duration::from_secs(600), ..timing() };
     let urls = vec![first.http(), second.http()];
     let node = Node::start_with(folder.path(), 1, urls, &Spy::new(), rules(), timing);
     assert_eq!(node.at_head(&halted).await.endpoint, Some(format!("http://{}", first.address)));

@@ -9,9 +9,9 @@ use super::following::{Node, timing};
 use super::keeping::setup;
 use super::server::{Backend, Running};
 use super::*;
-use execution::{ContractLogs, LogsError};
+use crate::follower::status::Problem;
 use crate::keeper::{Keeper, Range};
-use crate::status::Problem;
+use execution::{ContractLogs, LogsError};
 
 /// Two validators, the second in a block far below the head.
 pub(super) fn chain() -> Chain {

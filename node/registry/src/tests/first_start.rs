@@ -6,9 +6,9 @@ use super::following::{Node, timing};
 use super::keeping::{events, setup};
 use super::server::{Backend, Running};
 use super::*;
+use crate::follower::handle::Timing;
+use crate::follower::status::Problem;
 use crate::keeper::{Keeper, Range};
-use crate::registry::Timing;
-use crate::status::Problem;
 
 /// Only the last 20 of some 240 blocks are proven before the duties begin.
 fn start(folder: &std::path::Path, server: &Running, spy: &Arc<Spy>) -> Node {

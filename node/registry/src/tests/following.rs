@@ -16,8 +16,8 @@ use super::server::{Backend, Running};
 use super::*;
 use crate::error::RegistryError;
 use crate::follower::Follower;
-use crate::registry::{Registry, RegistryConfig, Timing};
-use crate::status::RegistryStatus;
+use crate::follower::handle::{Registry, RegistryConfig, Timing};
+use crate::follower::status::RegistryStatus;
 
 /// Quick enough for a test; nothing is asserted about it.
 pub(super) fn timing() -> Timing {

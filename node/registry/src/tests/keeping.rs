@@ -10,7 +10,7 @@ use super::*;
 use crate::keeper::{
     EventAt, EventBlock, Keeper, KeeperError, KeeperSetup, Range, SKIPPED_KEPT, UNDO_BLOCKS,
 };
-use crate::set::RecipientChange;
+use crate::state::set::RecipientChange;
 
 pub(super) fn setup(folder: &Path, own: u64, armer: &Arc<Spy>) -> KeeperSetup {
     KeeperSetup {
@@ -379,6 +379,6 @@ fn skipped_events_of_one_range_are_bounded_on_disk() {
     let mut keeper = Keeper::open(&setup(folder.path(), 1, &Spy::new())).unwrap();
     keeper.apply(&block(1, vec![None; SKIPPED_KEPT + 3])).unwrap();
     drop(keeper);
-    let kept = crate::db::load_skipped(&store::RegistryDb::open(folder.path()).unwrap()).unwrap();
+    let kept = crate::storage::db::load_skipped(&store::RegistryDb::open(folder.path()).unwrap()).unwrap();
     assert_eq!((kept.len(), kept[0].index), (SKIPPED_KEPT, 3));
 }

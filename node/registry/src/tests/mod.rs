@@ -37,8 +37,8 @@ use self::events::{
     FOUR, contract, exit, key, liquidation, operator_added, operator_text, owner, reactivation, registration,
     removal, share_bytes, share_secret,
 };
-use crate::ports::{ArmFailed, Armer, Arming, HistoryMark, ShareDecryptor, SharePlace, ShareToArm};
-use crate::set::ExitRequest;
+use crate::state::ports::{ArmFailed, Armer, Arming, HistoryMark, ShareDecryptor, SharePlace, ShareToArm};
+use crate::state::set::ExitRequest;
 
 fn place(validator: u8, operator: u64) -> SharePlace {
     SharePlace { validator: key(validator), share: share_secret(validator, operator).public_key().to_bytes() }

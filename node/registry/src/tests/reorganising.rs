@@ -4,7 +4,7 @@ use super::chain::Chain;
 use super::following::Node;
 use super::server::{Backend, Running};
 use super::*;
-use crate::status::Problem;
+use crate::follower::status::Problem;
 
 /// Operators, one validator, and some empty blocks.
 fn chain() -> Chain {

@@ -6,9 +6,9 @@ use contracts_abi::{Cluster, RegistryEvent};
 use execution::BlockRef;
 
 use super::*;
-use crate::apply::{Judge, Outcome, apply};
-use crate::set::ValidatorSet;
 use crate::state::State;
+use crate::state::apply::{Judge, Outcome, apply};
+use crate::state::set::ValidatorSet;
 
 const HISTORY: u32 = 50_000;
 

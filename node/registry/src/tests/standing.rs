@@ -4,8 +4,8 @@ use contracts_abi::RegistryEvent;
 
 use super::keeping::{at, events, setup, with_one_validator};
 use super::*;
-use crate::faults::ShareFault;
 use crate::keeper::Keeper;
+use crate::state::faults::ShareFault;
 
 /// Shares of our operator that do not open, are the key of another share, or belong to another validator.
 #[test]

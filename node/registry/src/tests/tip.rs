@@ -9,8 +9,8 @@ use super::chain::Chain;
 use super::following::{Node, timing};
 use super::server::{Backend, Running, Unreadable};
 use super::*;
-use crate::registry::Timing;
-use crate::status::RegistryStatus;
+use crate::follower::handle::Timing;
+use crate::follower::status::RegistryStatus;
 
 const DISTANCE: u64 = 8;
 const OTHERS: [u64; 4] = [1, 2, 3, 5];

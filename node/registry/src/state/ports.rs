@@ -5,8 +5,8 @@ use crypto::rsa::{OperatorPrivateKey, ShareError};
 use store::{FileId, Generation};
 use types::PublicKeyBytes;
 
-use crate::faults::ShareFault;
-use crate::set::ExitRequest;
+use crate::state::faults::ShareFault;
+use crate::state::set::ExitRequest;
 
 /// Opens our own shares. A pure call: the same bytes give the same answer.
 pub trait ShareDecryptor: ShareOpener {

@@ -6,10 +6,10 @@ use std::sync::Arc;
 use execution::BlockRef;
 use types::{Address, CommitteeId, OperatorId, PublicKeyBytes, Root};
 
-use crate::faults::ShareFault;
-use crate::ports::SharePlace;
-use crate::rows::{OperatorRow, OwnerRow, ValidatorRow};
 use crate::state::State;
+use crate::state::faults::ShareFault;
+use crate::state::ports::SharePlace;
+use crate::state::rows::{OperatorRow, OwnerRow, ValidatorRow};
 
 /// Our share of a validator.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -119,7 +119,7 @@ impl ValidatorSet {
 
 fn own_shares(state: &State, own: Option<OperatorId>) -> BTreeMap<PublicKeyBytes, OwnShare> {
     let Some(own) = own else { return BTreeMap::new() };
-    let share = |(validator, row): (&PublicKeyBytes, &Arc<crate::rows::ShareRow>)| {
+    let share = |(validator, row): (&PublicKeyBytes, &Arc<crate::state::rows::ShareRow>)| {
         let key = state.validators.get(validator)?.share_of(own)?;
         Some((*validator, OwnShare { key, usable: row.usable }))
     };

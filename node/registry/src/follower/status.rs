@@ -6,7 +6,7 @@ use std::sync::Arc;
 use execution::BlockRef;
 use types::{PublicKeyBytes, Root};
 
-use crate::origin::Origin;
+use crate::storage::origin::Origin;
 
 /// What keeps the registry from following the chain.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]

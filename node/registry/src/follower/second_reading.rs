@@ -1,7 +1,7 @@
 //! A second reading of the contract's history, beside the state in use.
 //!
 //! Three things ask for one: a history that was read without being held against the headers, a chain that went another way
-//! further back than can be undone, and a registry that began from a snapshot ([`crate::origin`]). In all of them the present state stays in use, with the
+//! further back than can be undone, and a registry that began from a snapshot ([`crate::storage::origin`]). In all of them the present state stays in use, with the
 //! duties there are, while the history is read from its first block into a database of its own (folder `registry.check`), and one commit takes over what came of it ([`Keeper::change_over`]).
 //! A restart goes on where it stopped.
 
@@ -17,10 +17,10 @@ use execution::{CallError, Client, Header};
 use types::PublicKeyBytes;
 
 use crate::error::RegistryError;
-use crate::fetch;
+use crate::keeper::fetch;
 use crate::keeper::{Keeper, KeeperError, KeeperSetup, Other};
-use crate::ports::{ArmFailed, Armer, Arming, HistoryMark, SharePlace, ShareToArm};
-use crate::set::ExitRequest;
+use crate::state::ports::{ArmFailed, Armer, Arming, HistoryMark, SharePlace, ShareToArm};
+use crate::state::set::ExitRequest;
 
 /// Blocks below the head that are left for the end: they may still be reorganised.
 const LEFT_FOR_THE_END: u64 = 64;

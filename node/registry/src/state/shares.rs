@@ -6,7 +6,7 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use crate::ports::{ArmFailed, Armer, Arming, SharePlace, ShareToArm};
+use crate::state::ports::{ArmFailed, Armer, Arming, SharePlace, ShareToArm};
 
 pub(crate) struct Shares {
     armer: Arc<dyn Armer>,

@@ -11,9 +11,9 @@ use execution::reading::{self, Found, ReadError};
 use execution::{Client, Header, Query, RawLog};
 use types::{Address, OperatorId, PublicKeyBytes};
 
-use crate::rows::ValidatorRow;
-use crate::set::ValidatorSet;
-use crate::status::Tip;
+use crate::follower::status::Tip;
+use crate::state::rows::ValidatorRow;
+use crate::state::set::ValidatorSet;
 
 /// A head that is further above the cursor is not read up to. Eight times the follow distance of the public networks.
 const BLOCKS_MOST: u64 = 64;

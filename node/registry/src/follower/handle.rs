@@ -9,14 +9,14 @@ use tokio::sync::{broadcast, watch};
 use types::rules::NetworkRules;
 use url::Url;
 
-use crate::activity::Activity;
-use crate::counts::{Counter, Counts};
 use crate::error::RegistryError;
+use crate::follower::status::{Completeness, RegistryStatus};
 use crate::follower::{Follower, Senders};
+use crate::keeper::counts::{Counter, Counts};
 use crate::keeper::{Keeper, KeeperSetup};
-use crate::ports::{Armer, ShareOpener};
-use crate::set::{ExitRequest, RecipientChange, ValidatorSet};
-use crate::status::{Completeness, RegistryStatus};
+use crate::state::ports::{Armer, ShareOpener};
+use crate::state::set::{ExitRequest, RecipientChange, ValidatorSet};
+use crate::storage::activity::Activity;
 
 /// Exit requests that may wait unread; a reader that falls behind is told how many it lost.
 const EXITS_WAITING: usize = 1024;

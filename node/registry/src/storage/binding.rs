@@ -5,7 +5,7 @@ use store::{Batch, FileId, Generation, RegistryDb, RegistryTable};
 use types::rules::NetworkRules;
 
 use crate::error::RegistryError;
-use crate::ports::HistoryMark;
+use crate::state::ports::HistoryMark;
 
 pub(crate) const NETWORK: &[u8] = b"network";
 pub(crate) const CHAIN_ID: &[u8] = b"chain_id";

@@ -5,8 +5,8 @@ use std::sync::Arc;
 use crypto::rsa::ShareError;
 use types::OperatorId;
 
-use crate::ports::ShareOpener;
 use crate::state::State;
+use crate::state::ports::ShareOpener;
 
 /// The check that our own share of a validator does not pass.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
@@ -41,7 +41,7 @@ impl From<ShareError> for ShareFault {
 /// Finds out again what the rows on disk do not say: why a share is not usable.
 pub(crate) fn explain(state: &mut State, own: Option<OperatorId>, decryptor: &dyn ShareOpener) {
     let Some(own) = own else { return };
-    let is_open = |(_, row): &(_, &Arc<crate::rows::ShareRow>)| !row.usable && row.fault.is_none();
+    let is_open = |(_, row): &(_, &Arc<crate::state::rows::ShareRow>)| !row.usable && row.fault.is_none();
     let open: Vec<_> = state.shares.iter().filter(is_open).map(|(key, _)| *key).collect();
     for validator in open {
         let Some(key) = state.validators.get(&validator).and_then(|row| row.share_of(own)) else { continue };

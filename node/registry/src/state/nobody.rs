@@ -5,8 +5,8 @@ use crypto::rsa::ShareError;
 use store::{FileId, Generation};
 use types::PublicKeyBytes;
 
-use crate::ports::{ArmFailed, Armer, Arming, HistoryMark, ShareDecryptor, SharePlace, ShareToArm};
-use crate::set::ExitRequest;
+use crate::state::ports::{ArmFailed, Armer, Arming, HistoryMark, ShareDecryptor, SharePlace, ShareToArm};
+use crate::state::set::ExitRequest;
 
 /// Decrypts no share and arms none.
 #[derive(Debug, Clone, Copy)]

@@ -4,7 +4,7 @@
 use ssz_derive::{Decode, Encode};
 use types::{Address, CommitteeId, OperatorId, PublicKeyBytes};
 
-use crate::faults::ShareFault;
+use crate::state::faults::ShareFault;
 
 /// A registered operator.
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
@@ -77,7 +77,7 @@ pub(crate) struct ShareRow {
     pub usable: bool,
     /// As registered.
     pub ciphertext: Vec<u8>,
-    /// Why it is not usable. Not on disk: it follows from the ciphertext ([`crate::faults::explain`]).
+    /// Why it is not usable. Not on disk: it follows from the ciphertext ([`crate::state::faults::explain`]).
     #[ssz(skip_serializing, skip_deserializing)]
     pub fault: Option<ShareFault>,
 }

@@ -3,7 +3,7 @@
 //! Whoever made a snapshot is not believed. Its state tells who the other operators and their validators are, and is followed from its block on. It
 //! gives this operator no share, and neither does a block after it: whether a share belongs to the validator it is registered for can only
 //! be told from all registrations before (`node/decisions/0051`). So nothing is signed by it. The contract's history is read beside it
-//! ([`crate::second_reading`]), as quickly as on any first start, and takes its place; then it is read once more, held against the headers.
+//! ([`crate::follower::second_reading`]), as quickly as on any first start, and takes its place; then it is read once more, held against the headers.
 
 use execution::BlockRef;
 use store::{Batch, RegistryDb, RegistryTable};

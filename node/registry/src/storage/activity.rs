@@ -16,10 +16,10 @@ use serde::{Deserialize, Serialize};
 use store::{Batch, RegistryDb, RegistryTable};
 use types::{Address, OperatorId, PublicKeyBytes, Root};
 
-use crate::apply::{Malformed, Outcome};
-use crate::db::LogPlace;
 use crate::error::RegistryError;
+use crate::state::apply::{Malformed, Outcome};
 use crate::state::changes;
+use crate::storage::db::LogPlace;
 
 /// Events that are kept.
 pub(crate) const KEPT: usize = 20_000;

@@ -10,9 +10,9 @@ use std::sync::Arc;
 use contracts_abi::RegistryEvent;
 use types::{Address, COMMITTEE_SIZES, OperatorId, PublicKeyBytes, SignatureBytes};
 
-use crate::blob::ShareBlob;
-use crate::ports::{ArmFailed, ShareKey, ShareOpener, SharePlace};
-use crate::rows::{Member, OperatorRow, OwnerRow, ShareRow, ValidatorRow};
+use crate::state::blob::ShareBlob;
+use crate::state::ports::{ArmFailed, ShareKey, ShareOpener, SharePlace};
+use crate::state::rows::{Member, OperatorRow, OwnerRow, ShareRow, ValidatorRow};
 use crate::state::{Change, Changed, State, cluster_of};
 
 /// Why an event was skipped. The numbers stand in the database.

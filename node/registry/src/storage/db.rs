@@ -9,9 +9,9 @@ use ssz_derive::{Decode, Encode};
 use store::{Batch, RegistryDb, RegistryTable};
 use types::{Address, OperatorId, PublicKeyBytes, Root};
 
-use crate::apply::Malformed;
 use crate::error::RegistryError;
-use crate::rows::{OperatorRow, OwnerRow, ShareRow, ValidatorRow};
+use crate::state::apply::Malformed;
+use crate::state::rows::{OperatorRow, OwnerRow, ShareRow, ValidatorRow};
 use crate::state::{Change, Changed, State};
 
 /// What is needed to take one block back.

@@ -12,10 +12,10 @@ use crypto::bls::{self, PublicKey, Signature, SignedBy};
 use crypto::owner_nonce;
 use types::{Address, PublicKeyBytes, Root, SignatureBytes};
 
-use crate::blob::SHARES_PREFIX_LEN;
 use crate::keeper::Range;
-use crate::rows::OwnerRow;
 use crate::state::State;
+use crate::state::blob::SHARES_PREFIX_LEN;
+use crate::state::rows::OwnerRow;
 
 /// Claims that are worth a thread.
 const LEAST_PART: usize = 16;

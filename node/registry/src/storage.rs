@@ -1,0 +1,6 @@
+//! What the registry keeps in its database.
+
+pub(crate) mod activity;
+pub(crate) mod binding;
+pub(crate) mod db;
+pub(crate) mod origin;
