@@ -13,6 +13,7 @@ use std::{fmt, io};
 use common::text::NotText;
 use common::{Unusable, files};
 use journal::LogError;
+use keyshares::file::FileError;
 use registry::{RegistryError, SnapshotError};
 use store::StoreError;
 use types::RulesError;
@@ -20,7 +21,6 @@ use vault::interchange::ImportError;
 use vault::{ArmError, HistoryError};
 
 use crate::chain;
-use crate::chain::keyshares::file::FileError;
 
 /// The code a process ends with.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

@@ -11,6 +11,7 @@ pub mod parse_errors;
 pub mod redact;
 mod safe_url;
 pub mod text;
+pub mod time;
 #[cfg(feature = "client")]
 pub mod tls;
 pub mod words;

@@ -6,10 +6,10 @@
 use std::fs;
 use std::path::Path;
 
+use ::keyshares::file::FileError;
+use ::keyshares::verify::VerifyError;
+use ::keyshares::{Item, Keyshares};
 use anyhow::{Result, ensure};
-use app::chain::keyshares::file::FileError;
-use app::chain::keyshares::verify::VerifyError;
-use app::chain::keyshares::{Item, Keyshares};
 
 use crate::published;
 use crate::refused::{self, Refused};

@@ -1,7 +1,6 @@
 //! An event, as it is stored and as subscribers see it.
 
-use std::time::{SystemTime, UNIX_EPOCH};
-
+pub(crate) use common::time::unix_millis;
 use registry::Finalized;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -116,11 +115,6 @@ impl Stored {
             data: self.data,
         }
     }
-}
-
-pub(crate) fn unix_millis() -> u64 {
-    let since = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
-    u64::try_from(since.as_millis()).unwrap_or(u64::MAX)
 }
 
 /// Times beyond the year 9999 are written as its end.

@@ -7,6 +7,7 @@ use alloy_primitives::{Address, U256};
 use anyhow::{Context, ensure};
 use common::files::write_new_secret;
 use contracts_abi::{Call, RegistryEvent, token};
+use keyshares::batches;
 use serde::Serialize;
 use serde_json::Value;
 
@@ -14,7 +15,6 @@ use super::args::SendArgs;
 use super::error::ChainError;
 use super::funds::Asset;
 use super::gas::GasCeilings;
-use super::keyshares::batches;
 use super::outcome::{Outcome, ShownCall};
 use super::registry::Registry;
 use super::safe;
@@ -239,7 +239,7 @@ impl<'a> Caller<'a> {
                 let guard =
                     guard.map(|calldata| (self.registry.address, Call { calldata, value: U256::ZERO }));
                 let calls: Vec<_> = guard.into_iter().chain(approval).chain([(to, call)]).collect();
-                batches.push(safe::batch(chain_id, self.account, &what, &calls, operator::unix_millis()));
+                batches.push(safe::batch(chain_id, self.account, &what, &calls, common::time::unix_millis()));
                 Outcome::Written { safe_batch }
             }
         };

@@ -73,7 +73,7 @@ impl Registry {
 
     /// A client that lags in all its answers shows only by the clock. It is no error, since test chains stand still.
     pub(super) async fn warn_of_old_head(&self, out: Output) -> Result<(), ChainError> {
-        let minutes = (operator::unix_millis() / 1000).saturating_sub(self.rpc.head_time().await?) / 60;
+        let minutes = (common::time::unix_millis() / 1000).saturating_sub(self.rpc.head_time().await?) / 60;
         if minutes >= OLD_HEAD_MINUTES {
             out.note(format_args!(
                 "warning: the execution client's latest block is {minutes} minutes old. If the client is not in sync, do not use this result"

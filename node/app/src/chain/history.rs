@@ -7,12 +7,12 @@ use alloy_primitives::{Address, B256};
 use common::words::plural;
 use contracts_abi::{Cluster, ClusterRef, RegistryEvent, cluster_id, topic, topics_with_cluster};
 use crypto::rsa::OperatorPublicKey;
+pub use keyshares::split::RegisteredOperator;
+use keyshares::{Item, nonce};
 use types::{OperatorId, PublicKeyBytes};
 
 use super::error::ChainError;
 use super::eth::event;
-use super::keyshares::Item;
-use super::nonce;
 use super::registry::{Found, Proof, Registry};
 use crate::output::Output;
 
@@ -165,25 +165,6 @@ impl Registration<'_> {
     #[must_use]
     pub fn is_of(&self, item: &Item) -> bool {
         self.operators == item.payload.operator_ids && self.shares == &item.payload.shares_data[..]
-    }
-}
-
-/// An operator as the chain knows it.
-#[derive(Debug, Clone)]
-pub struct RegisteredOperator {
-    /// Its id.
-    pub id: OperatorId,
-    /// Its public key.
-    pub key: OperatorPublicKey,
-    /// The key as it was registered: base64 of PEM. Other tools compare operators by this text.
-    pub text: String,
-}
-
-impl RegisteredOperator {
-    /// Whether this text is its key, in whatever wrapping.
-    #[must_use]
-    pub fn has_key(&self, text: &str) -> bool {
-        text == self.text || OperatorPublicKey::from_base64(text).is_ok_and(|key| key == self.key)
     }
 }
 

@@ -6,9 +6,9 @@ use std::path::PathBuf;
 use alloy_primitives::Address;
 use clap::Args;
 use common::address;
+use keyshares::{Item, Keyshares};
 use types::PublicKeyBytes;
 
-use super::keyshares::{Item, Keyshares};
 use crate::exit::usage;
 
 /// Which validators.

@@ -5,12 +5,12 @@ use std::fmt;
 
 use alloy_primitives::Address;
 use clap::Args;
+use common::time::iso8601;
 use common::words::by_count;
 use serde::Serialize;
 use types::OperatorId;
 
 use crate::chain::args::ChainArgs;
-use crate::chain::keyshares::time::iso8601;
 use crate::chain::{Asset, Money};
 use crate::output::Output;
 

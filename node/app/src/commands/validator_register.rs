@@ -11,14 +11,14 @@ use common::words::{by_count, listed, plural};
 use contracts_abi::call::validator::{Assignment, bulk_register, register};
 use contracts_abi::view::accounting::asset_type_call;
 use contracts_abi::{Call, Cluster, ClusterRef, Generation};
+use keyshares::batches::batches;
+use keyshares::{Item, Keyshares};
 use serde::Serialize;
 use types::OperatorId;
 
 use crate::chain::args::{ChainArgs, FundingArgs, SendArgs};
 use crate::chain::bulk::{Batch, Bulk, Work};
 use crate::chain::history::History;
-use crate::chain::keyshares::batches::batches;
-use crate::chain::keyshares::{Item, Keyshares};
 use crate::chain::{Action, Caller, ChainError, Proof, Quote, Registry, nonce};
 use crate::output::Output;
 

@@ -12,15 +12,15 @@ use common::address;
 use common::files::read_secret;
 use common::words::{by_count, plural};
 use crypto::keystore::{Password, ValidatorKeystore};
+use keyshares::Item;
+use keyshares::batches::{self, BatchFile};
+use keyshares::file::VERSION;
+use keyshares::split::Committee;
 use serde::Serialize;
 use types::{OperatorId, PublicKeyBytes};
 
 use crate::chain::args::{ChainArgs, committee};
 use crate::chain::history::History;
-use crate::chain::keyshares::Item;
-use crate::chain::keyshares::batches::{self, BatchFile};
-use crate::chain::keyshares::file::VERSION;
-use crate::chain::keyshares::split::Committee;
 use crate::chain::{Registry, nonce};
 use crate::exit::usage;
 use crate::keystores::{keystore_files, unreadable};
@@ -179,7 +179,7 @@ pub async fn split(args: &ValidatorSplitArgs, out: Output) -> anyhow::Result<Val
         operators: item.payload.operator_ids.clone(),
     });
     let validators = validators.collect();
-    let batches = batches::write(items, &args.file_version, operator::unix_millis(), &args.out, &parts)?;
+    let batches = batches::write(items, &args.file_version, common::time::unix_millis(), &args.out, &parts)?;
     let file = args.out.clone();
     Ok(ValidatorsSplit {
         file,

@@ -12,7 +12,7 @@ pub const MAX_GRAFFITI: usize = 32;
 const MAX_URLS: usize = 16;
 
 /// Parts of the node, as log lines name them.
-pub(super) const PARTS: [&str; 20] = [
+pub(super) const PARTS: [&str; 21] = [
     "api",
     "app",
     "beacon",
@@ -23,6 +23,7 @@ pub(super) const PARTS: [&str; 20] = [
     "events",
     "execution",
     "journal",
+    "keyshares",
     "network",
     "operator",
     "qbft",

@@ -10,15 +10,15 @@ use ::dkg::proof::SignedProof;
 use ::dkg::terms::{Deposit, DepositError};
 use anyhow::Context;
 use common::files::{create_folder, publish_new};
+use common::time;
+use common::time::unix_millis;
 use crypto::rsa::{OperatorPublicKey, RSA_LEN};
-use operator::unix_millis;
+use keyshares::file::{Data, OperatorEntry, Payload};
+use keyshares::verify::VerifyError;
+use keyshares::{Item, Keyshares, layout};
 use rand::RngCore;
 use serde::Serialize;
 use types::{OperatorId, PublicKeyBytes};
-
-use crate::chain::keyshares::file::{Data, OperatorEntry, Payload};
-use crate::chain::keyshares::verify::VerifyError;
-use crate::chain::keyshares::{Item, Keyshares, layout, time};
 
 /// Name of the file of deposits.
 pub const DEPOSITS: &str = "deposit_data.json";

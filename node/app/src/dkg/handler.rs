@@ -18,6 +18,7 @@ use axum::body::{Body, Bytes, to_bytes};
 use axum::extract::Request;
 use axum::http::{Method, StatusCode, header};
 use axum::response::{IntoResponse, Response};
+use keyshares::Keyshares;
 use rand::RngCore;
 use tokio::sync::Semaphore;
 use tokio::task::spawn_blocking;
@@ -28,7 +29,6 @@ use super::files::{self, ValidatorFiles};
 use super::rate_limit::{RateLimit, Route};
 use super::replay_cache::ReplayCache;
 use crate::chain::accounts::Accounts;
-use crate::chain::keyshares::Keyshares;
 
 /// How long a body may take to arrive.
 const BODY_TIMEOUT: Duration = Duration::from_secs(90);

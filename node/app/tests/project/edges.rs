@@ -9,8 +9,18 @@ use cargo_metadata::{DependencyKind, Metadata, MetadataCommand, Package};
 
 const WORDS: &[&str] = &["contracts-abi", "types"];
 const RULES: &[&str] = &["crypto", "qbft", "duty", "validation", "dkg"];
-const ROOMS: &[&str] =
-    &["common", "store", "vault", "execution", "registry", "beacon", "network", "journal", "events"];
+const ROOMS: &[&str] = &[
+    "common",
+    "keyshares",
+    "store",
+    "vault",
+    "execution",
+    "registry",
+    "beacon",
+    "network",
+    "journal",
+    "events",
+];
 /// Never in the release tree: only dev-dependencies of `app` and each other may name them.
 const SIDE: &[&str] = &["testkit", "simulator", "conformance", "bench", "fuzz", "feature-set"];
 
@@ -34,6 +44,7 @@ fn table() -> BTreeMap<&'static str, Vec<&'static str>> {
         ("validation", vec!["types"]),
         ("dkg", vec!["types", "crypto"]),
         ("common", vec!["types"]),
+        ("keyshares", vec!["types", "crypto", "common"]),
         ("store", vec!["types", "migrations"]),
         ("vault", vec!["types", "crypto", "store"]),
         ("execution", vec!["common", "types"]),

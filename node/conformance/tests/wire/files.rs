@@ -3,8 +3,8 @@
 //! Each is generated as JSON, field by field and by name, as those who write such files write them. It must be read, and what is
 //! written of it again must say the same; its text is what is hashed.
 
-use app::chain::keyshares::Keyshares;
 use crypto::keystore::{EncryptedOperatorKey, ValidatorKeystore};
+use keyshares::Keyshares;
 use serde::{Serialize, de::DeserializeOwned};
 use serde_json::{Value, json};
 use vault::interchange::Interchange;

@@ -60,7 +60,7 @@ async fn the_chain_knows_the_operators_and_takes_their_keys() {
     let words = format!("reshare --operators 1,2,3,4 --new-operators 1,2,4,5 {owned} {everybody}");
     let given = run(&world, &words, "given").await.unwrap();
     fs::copy(given.join("keyshares.json"), world.path("given.json")).unwrap();
-    let given = crate::chain::keyshares::Keyshares::read(&world.path("given.json")).unwrap();
+    let given = keyshares::Keyshares::read(&world.path("given.json")).unwrap();
     assert_eq!(given.shares.iter().map(|item| item.data.owner_nonce).collect::<Vec<_>>(), [2, 3]);
 
     // Whoever answers at an address must have the key of the chain.

@@ -1,13 +1,13 @@
 //! The whole way of a staker: register operators, split keys, register them, read the chain, remove.
 
+use std::sync::atomic::Ordering;
+
 use alloy_primitives::U256;
 use contracts_abi::{RegistryEvent, decode, topic};
 use crypto::keystore::encrypt_operator_key;
 use crypto::owner_nonce;
 use crypto::shamir::{self, Share};
 use types::{PublicKeyBytes, SignatureBytes};
-
-use std::sync::atomic::Ordering;
 
 use super::*;
 use crate::chain::bulk::{BatchOutcome, Work};
@@ -116,10 +116,10 @@ async fn clusters_may_alternate_in_one_file() {
             .unwrap()
             .operators(&ids)
             .unwrap();
-        let committee = crate::chain::keyshares::split::Committee { owner: account(1), operators: &found };
+        let committee = keyshares::split::Committee { owner: account(1), operators: &found };
         items.push(committee.split(&secret(number), u64::from(number) - 1, &mut rand::rng()).unwrap());
     }
-    crate::chain::keyshares::Keyshares::new(items, 0).write(&world.path("keyshares.json")).unwrap();
+    keyshares::Keyshares::new(items, 0).write(&world.path("keyshares.json")).unwrap();
     let mut args = world.register_args("keyshares.json");
     args.funding.amount = Some(U256::from(1000).into());
 

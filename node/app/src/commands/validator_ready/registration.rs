@@ -5,13 +5,13 @@ use std::collections::{BTreeMap, BTreeSet};
 use alloy_primitives::Address;
 use anyhow::{Context, ensure};
 use common::words::{listed, plural};
+use keyshares::Item;
+use keyshares::split::Committee;
+use keyshares::verify::VerifyError;
 use types::{OperatorId, PublicKeyBytes};
 
 use super::report::{Candidate, Verdict};
 use crate::chain::history::{History, RegisteredOperator, Registration};
-use crate::chain::keyshares::Item;
-use crate::chain::keyshares::split::Committee;
-use crate::chain::keyshares::verify::VerifyError;
 use crate::chain::nodes::Answer;
 use crate::chain::selection::Selected;
 use crate::chain::{ChainError, Funds, Proof, Registry};

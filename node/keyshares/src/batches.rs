@@ -71,7 +71,7 @@ pub fn write(
     unix_millis: u64,
     whole: &Path,
     parts: &[PathBuf],
-) -> anyhow::Result<Vec<BatchFile>> {
+) -> Result<Vec<BatchFile>, common::files::FileError> {
     let mut written = Vec::with_capacity(parts.len());
     for (batch, file) in batches(&items, u64::MAX).into_iter().zip(parts) {
         Keyshares::new(batch.to_vec(), unix_millis).with_version(version).write(file)?;

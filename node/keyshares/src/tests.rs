@@ -10,10 +10,9 @@ use crypto::shamir::{self, Share};
 use types::{OperatorId, PublicKeyBytes};
 
 use super::file::FileError;
-use super::split::Committee;
+use super::split::{Committee, RegisteredOperator};
 use super::verify::VerifyError;
 use super::*;
-use crate::chain::history::RegisteredOperator;
 
 const OWNER: Address = address!("0x81592c3DE184A3E2c0DCB5a261BC107Bfa91f494");
 
@@ -45,7 +44,7 @@ fn split() -> Item {
 fn operators_decrypt_what_was_split_and_a_quorum_has_the_key() {
     let item = split();
     assert_eq!(item.payload.shares_data.len(), 1312);
-    let (_, keys) = layout::signature_and_keys(&item.payload.shares_data, 4).unwrap();
+    let keys: Vec<_> = ShareBlob::split(&item.payload.shares_data, 4).unwrap().keys().collect();
     let encrypted = item.payload.shares_data[96 + 4 * 48..].chunks(256);
     let shares: Vec<_> = OPERATORS
         .iter()

@@ -3,7 +3,7 @@
 use alloy_primitives::{Address, Bytes};
 use crypto::bls::SecretKey;
 use crypto::owner_nonce;
-use crypto::rsa::{RsaError, encrypt_share};
+use crypto::rsa::{OperatorPublicKey, RsaError, encrypt_share};
 use crypto::shamir::{self, ShamirError};
 use rand::CryptoRng;
 use types::committee::Thresholds;
@@ -12,7 +12,6 @@ use types::{OperatorId, PublicKeyBytes};
 use super::file::{Data, Item, OperatorEntry, Payload};
 use super::layout;
 use super::verify::VerifyError;
-use crate::chain::history::RegisteredOperator;
 
 /// Why a key cannot be split.
 #[derive(Debug, thiserror::Error)]
@@ -33,6 +32,25 @@ pub enum SplitError {
         "the finished key shares do not pass their own check ({0}): this machine cannot be trusted with keys"
     )]
     Verify(#[from] VerifyError),
+}
+
+/// An operator as the chain knows it.
+#[derive(Debug, Clone)]
+pub struct RegisteredOperator {
+    /// Its id.
+    pub id: OperatorId,
+    /// Its public key.
+    pub key: OperatorPublicKey,
+    /// The key as it was registered: base64 of PEM. Other tools compare operators by this text.
+    pub text: String,
+}
+
+impl RegisteredOperator {
+    /// Whether this text is its key, in whatever wrapping.
+    #[must_use]
+    pub fn has_key(&self, text: &str) -> bool {
+        text == self.text || OperatorPublicKey::from_base64(text).is_ok_and(|key| key == self.key)
+    }
 }
 
 /// Who will register, and who will hold the shares.

@@ -1,6 +1,6 @@
 //! Against the files that `ssv-keys` and `ssv-dkg` published.
 
-#[path = "../../../../../conformance/src/vectors.rs"]
+#[path = "../../../conformance/src/vectors.rs"]
 mod vectors;
 
 use std::path::PathBuf;

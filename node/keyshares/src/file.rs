@@ -4,13 +4,12 @@ use std::path::{Path, PathBuf};
 use std::{fs, io};
 
 use alloy_primitives::{Address, Bytes};
-use common::files::write_new_secret;
+use common::files::{self, write_new_secret};
 use common::parse_errors;
 use common::text;
+use common::time;
 use serde::{Deserialize, Serialize, Serializer};
 use types::{OperatorId, PublicKeyBytes};
-
-use super::time;
 
 /// The version that is written unless another is asked for.
 pub const VERSION: &str = "v1.2.0";
@@ -152,10 +151,13 @@ impl Keyshares {
     ///
     /// # Errors
     /// The name is taken, or the file system refuses.
-    pub fn write(&self, path: &Path) -> anyhow::Result<()> {
-        let mut text = serde_json::to_vec_pretty(self)?;
+    pub fn write(&self, path: &Path) -> Result<(), files::FileError> {
+        let mut text = serde_json::to_vec_pretty(self).map_err(|error| files::FileError::Io {
+            what: format!("cannot write {}", path.display()),
+            source: error.into(),
+        })?;
         text.push(b'\n');
-        Ok(write_new_secret(path, &text)?)
+        write_new_secret(path, &text)
     }
 }
 

@@ -11,9 +11,9 @@
 
 pub mod batches;
 pub mod file;
-pub(crate) mod layout;
+pub mod layout;
+pub mod nonce;
 pub mod split;
-pub(crate) mod time;
 pub mod verify;
 
 pub use file::{Item, Keyshares};
