@@ -4,7 +4,7 @@ use std::path::{Path, PathBuf};
 
 use serde::Serialize;
 
-use super::{Item, Keyshares, layout};
+use super::{Item, Keyshares, ShareBlob};
 
 /// Validators in one transaction, by committee size: the public tools' limits, which keep it below the size that clients accept.
 const fn limit(operators: usize) -> usize {
@@ -18,7 +18,7 @@ const fn limit(operators: usize) -> usize {
 
 /// The same where their gas is limited. One takes at most 64 gas for each byte of its shares (calldata, memory, log) and 35,000 besides.
 fn limit_within(operators: usize, gas: u64) -> usize {
-    let each = layout::len(operators).saturating_mul(64).saturating_add(35_000);
+    let each = ShareBlob::len_for(operators).saturating_mul(64).saturating_add(35_000);
     (usize::try_from(gas).unwrap_or(usize::MAX) / each).clamp(1, limit(operators))
 }
 

@@ -3,19 +3,22 @@
 //!
 //! * [`file`] is the format;
 //! * [`verify`] checks one validator's entry without asking anyone;
+//! * [`acceptance`] has the rules by which nodes judge a registration;
 //! * [`split`] makes one from a validator's secret key;
 //! * [`batches`] are the parts of a file that fit into one transaction each.
 //!
 //! The shares inside are encrypted to the operators, so the file is no secret; but an entry is good for one nonce of
 //! one owner only.
 
+pub mod acceptance;
 pub mod batches;
+mod blob;
 pub mod file;
-pub mod layout;
 pub mod nonce;
 pub mod split;
 pub mod verify;
 
+pub use blob::{SHARES_PREFIX_LEN, ShareBlob};
 pub use file::{Item, Keyshares};
 
 #[cfg(test)]

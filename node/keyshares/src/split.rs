@@ -9,8 +9,8 @@ use rand::CryptoRng;
 use types::committee::Thresholds;
 use types::{OperatorId, PublicKeyBytes};
 
+use super::ShareBlob;
 use super::file::{Data, Item, OperatorEntry, Payload};
-use super::layout;
 use super::verify::VerifyError;
 
 /// Why a key cannot be split.
@@ -85,7 +85,7 @@ impl Committee<'_> {
         let item = self.item(
             key.public_key().to_bytes(),
             nonce,
-            layout::join(&signature, &share_keys, &encrypted).into(),
+            ShareBlob::join(&signature, &share_keys, &encrypted).into(),
         );
         item.verify()?;
         Ok(item)

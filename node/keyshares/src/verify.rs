@@ -8,8 +8,9 @@ use crypto::shamir::{ShamirError, shares_match_validator};
 use types::committee::Thresholds;
 use types::{COMMITTEE_SIZES, OperatorId, PublicKeyBytes};
 
+use super::ShareBlob;
+use super::acceptance::{self, Malformed};
 use super::file::{Data, Item};
-use super::layout;
 
 /// What is wrong with an entry.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
@@ -75,14 +76,26 @@ impl Item {
         if ids != payload.operator_ids {
             return Err(VerifyError::OtherOperators);
         }
-        let (expected, found) = (layout::len(ids.len()), payload.shares_data.len());
-        let (signature, share_keys) = layout::signature_and_keys(&payload.shares_data, ids.len())
-            .ok_or(VerifyError::Length { expected, found })?;
         let (owner, nonce) = (&data.owner_address, data.owner_nonce);
-        if !owner_nonce::verify(&data.public_key, &signature, owner, nonce) {
-            return Err(VerifyError::Signature { owner: owner.to_checksum(None), nonce });
+        let numbers: Vec<_> = ids.iter().map(|id| id.get()).collect();
+        let is_signed = |key: &_, signature: &_| owner_nonce::verify(key, signature, owner, nonce);
+        match acceptance::registration(
+            &numbers,
+            &data.public_key.0,
+            &payload.shares_data,
+            |_| true,
+            is_signed,
+        ) {
+            Ok((_, shares)) => check_shares(&validator, &ids, &shares.keys().collect::<Vec<_>>()),
+            Err(Malformed::Signature) => {
+                Err(VerifyError::Signature { owner: owner.to_checksum(None), nonce })
+            }
+            Err(Malformed::SharesLength) => Err(VerifyError::Length {
+                expected: ShareBlob::len_for(ids.len()),
+                found: payload.shares_data.len(),
+            }),
+            Err(_) => Err(VerifyError::Size(ids.len())),
         }
-        check_shares(&validator, &ids, &share_keys)
     }
 }
 

@@ -55,9 +55,9 @@ pub use follower::probe::{Probe, ProbeError};
 pub use follower::status::{Completeness, Problem, RegistryStatus, Tip};
 pub use keeper::UNDO_BLOCKS;
 pub use keeper::counts::Counts;
+pub use keyshares::{SHARES_PREFIX_LEN, ShareBlob};
 pub use snapshot::{Difference, Differences, RegistryName, Snapshot, SnapshotError};
 pub use state::apply::{Malformed, Outcome};
-pub use state::blob::{SHARES_PREFIX_LEN, ShareBlob};
 pub use state::faults::ShareFault;
 pub use state::nobody::Nobody;
 pub use state::ports::{

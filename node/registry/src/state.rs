@@ -4,7 +4,6 @@
 //! change after it costs one copy of the map it touches; every other change takes logarithmic time.
 
 pub(crate) mod apply;
-pub(crate) mod blob;
 pub(crate) mod digest;
 pub(crate) mod faults;
 pub(crate) mod nobody;

@@ -204,6 +204,14 @@ pub enum ChainError {
         /// Which one.
         id: OperatorId,
     },
+    /// The contract has the operator, and nodes do not.
+    #[error("operator {id} is ignored by nodes, and so would be its validators ({why}): choose another")]
+    IgnoredOperator {
+        /// Which one.
+        id: OperatorId,
+        /// The rule that its registration breaks.
+        why: keyshares::acceptance::Malformed,
+    },
     /// The registered text is not an RSA key.
     #[error("operator {id} registered something that is not an RSA-2048 public key: choose another")]
     OperatorKey {
@@ -242,6 +250,7 @@ impl ChainError {
             | Self::Logs(_)
             | Self::UnknownOperator { .. }
             | Self::RemovedOperator { .. }
+            | Self::IgnoredOperator { .. }
             | Self::OperatorKey { .. } => false,
         }
     }

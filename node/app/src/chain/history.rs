@@ -7,6 +7,7 @@ use alloy_primitives::{Address, B256};
 use common::words::plural;
 use contracts_abi::{Cluster, ClusterRef, RegistryEvent, cluster_id, topic, topics_with_cluster};
 use crypto::rsa::OperatorPublicKey;
+use keyshares::acceptance::{self, Malformed};
 pub use keyshares::split::RegisteredOperator;
 use keyshares::{Item, nonce};
 use types::{OperatorId, PublicKeyBytes};
@@ -19,8 +20,7 @@ use crate::output::Output;
 /// How long blocks are checked for omitted registrations before shares are made. Nothing is paid for yet.
 const CHECK_BEFORE_SHARES: Duration = Duration::from_secs(60);
 
-/// What the registry's events say of an owner and of some operators, oldest first. It is read in one go: each reading goes over the
-/// whole chain.
+/// What the registry's events say of an owner and of some operators, oldest first. Each reading goes over the whole chain.
 pub struct History {
     owner: Address,
     events: Vec<RegistryEvent>,
@@ -44,14 +44,22 @@ impl History {
         proof: Proof,
         out: Output,
     ) -> Result<Self, ChainError> {
-        let mut kinds = topics_with_cluster();
-        let mut about = vec![owner.into_word()];
-        if !operators.is_empty() {
-            kinds.extend(["OperatorAdded", "OperatorRemoved"].iter().filter_map(|name| topic(name)));
-            about.extend(operators.iter().map(|id| B256::left_padding_from(&id.get().to_be_bytes())));
-        }
+        let of_operators: Vec<_> =
+            ["OperatorAdded", "OperatorRemoved"].iter().filter_map(|name| topic(name)).collect();
+        let (mut kinds, mut about) = (topics_with_cluster(), vec![owner.into_word()]);
         registry.warn_of_old_head(out).await?;
-        let Found { logs, unchecked, last_block } = registry.logs(&vec![kinds, about], proof, out).await?;
+        let mut others = Vec::new();
+        if !operators.is_empty() {
+            kinds.extend(&of_operators);
+            about.extend(operators.iter().map(|id| B256::left_padding_from(&id.get().to_be_bytes())));
+            // Nodes ignore an operator whose key another one has, so all are needed.
+            others = registry.logs(&vec![of_operators], Proof::None, out).await?.logs;
+        }
+        let Found { mut logs, unchecked, last_block } =
+            registry.logs(&vec![kinds, about], proof, out).await?;
+        logs.append(&mut others);
+        logs.sort_by_key(|log| (log.block.number, log.index));
+        logs.dedup_by_key(|log| (log.block.number, log.index));
         let decoded = |log: &execution::ContractLog| Some((log.block.number, event(log)?));
         let (blocks, events) = logs.iter().filter_map(decoded).unzip();
         Ok(Self { owner, events, blocks, unchecked_blocks: unchecked, last_block })
@@ -141,9 +149,9 @@ impl History {
     /// # Errors
     /// [`ChainError`]: an operator is unknown or removed, or registered something that is no key.
     pub fn operators(&self, ids: &[OperatorId]) -> Result<Vec<RegisteredOperator>, ChainError> {
-        let mut keys = BTreeMap::new();
-        self.events.iter().for_each(|event| apply(&mut keys, event));
-        ids.iter().map(|id| registered(&keys, *id)).collect()
+        let mut known = BTreeMap::new();
+        self.events.iter().for_each(|event| apply(&mut known, event));
+        ids.iter().map(|id| registered(&known, *id)).collect()
     }
 }
 
@@ -168,33 +176,34 @@ impl Registration<'_> {
     }
 }
 
-/// The first registration of an id counts; a removal ends it for good.
-fn apply<'e>(keys: &mut BTreeMap<u64, Option<&'e [u8]>>, event: &'e RegistryEvent) {
-    match event {
-        RegistryEvent::OperatorAdded { operator_id, public_key, .. } => {
-            keys.entry(*operator_id).or_insert(Some(public_key));
+/// What nodes make of an operator.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Standing<'e> {
+    /// With the text of its key.
+    Accepted(&'e [u8]),
+    Ignored(Malformed),
+    Removed,
+}
+
+fn apply<'e>(known: &mut BTreeMap<u64, Standing<'e>>, event: &'e RegistryEvent) {
+    if let RegistryEvent::OperatorAdded { operator_id, public_key, .. } = event {
+        let is_id_taken = matches!(known.get(operator_id), Some(Standing::Accepted(_)));
+        let accepted = Standing::Accepted(public_key);
+        match acceptance::operator(is_id_taken, known.values().any(|other| *other == accepted)) {
+            Ok(()) => _ = known.insert(*operator_id, accepted),
+            Err(why) => _ = known.entry(*operator_id).or_insert(Standing::Ignored(why)),
         }
-        RegistryEvent::OperatorRemoved { operator_id } => {
-            keys.insert(*operator_id, None);
-        }
-        RegistryEvent::ValidatorAdded { .. }
-        | RegistryEvent::ValidatorRemoved { .. }
-        | RegistryEvent::ValidatorExited { .. }
-        | RegistryEvent::ClusterLiquidated { .. }
-        | RegistryEvent::ClusterReactivated { .. }
-        | RegistryEvent::FeeRecipientAddressUpdated { .. }
-        | RegistryEvent::ClusterDeposited { .. }
-        | RegistryEvent::ClusterWithdrawn { .. }
-        | RegistryEvent::ClusterMigratedToEth { .. }
-        | RegistryEvent::ClusterBalanceUpdated { .. }
-        | RegistryEvent::OperatorFeeExecuted { .. }
-        | RegistryEvent::Ignored { .. } => {}
+    } else if let RegistryEvent::OperatorRemoved { operator_id } = event {
+        known.insert(*operator_id, Standing::Removed);
     }
 }
 
-fn registered(keys: &BTreeMap<u64, Option<&[u8]>>, id: OperatorId) -> Result<RegisteredOperator, ChainError> {
-    let text = keys.get(&id.get()).ok_or(ChainError::UnknownOperator { id })?;
-    let text = text.ok_or(ChainError::RemovedOperator { id })?;
+fn registered(known: &BTreeMap<u64, Standing<'_>>, id: OperatorId) -> Result<RegisteredOperator, ChainError> {
+    let text = match *known.get(&id.get()).ok_or(ChainError::UnknownOperator { id })? {
+        Standing::Accepted(text) => text,
+        Standing::Ignored(why) => return Err(ChainError::IgnoredOperator { id, why }),
+        Standing::Removed => return Err(ChainError::RemovedOperator { id }),
+    };
     let text = std::str::from_utf8(text).map_err(|_| ChainError::OperatorKey { id })?.to_owned();
     let key = OperatorPublicKey::from_base64(&text).map_err(|_| ChainError::OperatorKey { id })?;
     Ok(RegisteredOperator { id, key, text })

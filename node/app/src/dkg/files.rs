@@ -15,7 +15,7 @@ use common::time::unix_millis;
 use crypto::rsa::{OperatorPublicKey, RSA_LEN};
 use keyshares::file::{Data, OperatorEntry, Payload};
 use keyshares::verify::VerifyError;
-use keyshares::{Item, Keyshares, layout};
+use keyshares::{Item, Keyshares, ShareBlob};
 use rand::RngCore;
 use serde::Serialize;
 use types::{OperatorId, PublicKeyBytes};
@@ -81,7 +81,7 @@ impl ValidatorFiles {
         let payload = Payload {
             public_key: *key,
             operator_ids: committee.ids().collect(),
-            shares_data: layout::join(&validator.nonce_signature, &share_keys, &encrypted).into(),
+            shares_data: ShareBlob::join(&validator.nonce_signature, &share_keys, &encrypted).into(),
         };
         Self {
             deposit: terms.deposit(*key, validator.deposit_signature, network),
@@ -114,9 +114,9 @@ impl ValidatorFiles {
         }
         let share_keys: Vec<_> = self.proofs.iter().map(|proof| proof.proof.share_key).collect();
         let encrypted: Vec<_> = self.proofs.iter().map(encrypted).collect();
-        let signature = layout::signature_and_keys(&payload.shares_data, self.proofs.len());
-        let is_same = signature.is_some_and(|(signature, _)| {
-            layout::join(&signature, &share_keys, &encrypted) == payload.shares_data.as_ref()
+        let signature = ShareBlob::split(&payload.shares_data, self.proofs.len());
+        let is_same = signature.is_some_and(|ShareBlob { signature, .. }| {
+            ShareBlob::join(&signature, &share_keys, &encrypted) == payload.shares_data.as_ref()
         });
         if is_same { Ok(()) } else { Err(MadeError::OtherShares) }
     }

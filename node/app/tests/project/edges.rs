@@ -48,7 +48,7 @@ fn table() -> BTreeMap<&'static str, Vec<&'static str>> {
         ("store", vec!["types", "migrations"]),
         ("vault", vec!["types", "crypto", "store"]),
         ("execution", vec!["common", "types"]),
-        ("registry", vec!["common", "execution", "contracts-abi", "types", "crypto", "store"]),
+        ("registry", vec!["common", "keyshares", "execution", "contracts-abi", "types", "crypto", "store"]),
         ("beacon", vec!["common", "types"]),
         ("network", vec!["common", "types"]),
         ("journal", vec!["types", "store"]),

@@ -10,11 +10,11 @@ use std::sync::Arc;
 use contracts_abi::RegistryEvent;
 use crypto::bls::{self, PublicKey, Signature, SignedBy};
 use crypto::owner_nonce;
+use keyshares::SHARES_PREFIX_LEN;
 use types::{Address, PublicKeyBytes, Root, SignatureBytes};
 
 use crate::keeper::Range;
 use crate::state::State;
-use crate::state::blob::SHARES_PREFIX_LEN;
 use crate::state::rows::OwnerRow;
 
 /// Claims that are worth a thread.

@@ -4,72 +4,17 @@
 //! from the second step on, and the next registration is judged by it. Nothing may be refused here that other nodes accept:
 //! share keys that are no points, shares that do not interpolate and foreign ciphertexts are none of our business.
 
-use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use contracts_abi::RegistryEvent;
-use types::{Address, COMMITTEE_SIZES, OperatorId, PublicKeyBytes, SignatureBytes};
+use keyshares::acceptance;
+pub use keyshares::acceptance::Malformed;
+use types::{Address, OperatorId, PublicKeyBytes, SignatureBytes};
 
-use crate::state::blob::ShareBlob;
 use crate::state::ports::{ArmFailed, ShareKey, ShareOpener, SharePlace};
 use crate::state::rows::{Member, OperatorRow, OwnerRow, ShareRow, ValidatorRow};
 use crate::state::{Change, Changed, State, cluster_of};
-
-/// Why an event was skipped. The numbers stand in the database.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, thiserror::Error)]
-#[repr(u8)]
-pub enum Malformed {
-    /// Topics or data do not fit the event. Without any effect.
-    #[error("topics or data do not fit the event")]
-    Undecodable = 1,
-    /// An operator with this id exists.
-    #[error("the operator id exists already")]
-    OperatorExists = 2,
-    /// Another operator has this key.
-    #[error("the operator key is that of another operator")]
-    OperatorKeyTaken = 3,
-    /// No operator has this id.
-    #[error("no operator has this id")]
-    OperatorUnknown = 4,
-    /// A registration without operators.
-    #[error("the registration names no operators")]
-    CommitteeEmpty = 5,
-    /// More than 13 operators.
-    #[error("the registration names more than 13 operators")]
-    CommitteeTooLarge = 6,
-    /// Not 4, 7, 10 or 13 operators.
-    #[error("the registration names another number of operators than 4, 7, 10 or 13")]
-    CommitteeSize = 7,
-    /// An operator twice.
-    #[error("the registration names an operator twice")]
-    CommitteeDuplicate = 8,
-    /// An operator that does not exist.
-    #[error("the registration names an operator that does not exist")]
-    CommitteeUnknown = 9,
-    /// The shares have another length than the committee needs.
-    #[error("the shares have the wrong length for this committee")]
-    SharesLength = 10,
-    /// Signature or validator key are none, or the signature is over another owner or nonce.
-    #[error("the owner-nonce signature does not verify")]
-    Signature = 11,
-    /// The validator belongs to another owner.
-    #[error("the validator is registered by another owner")]
-    OtherOwner = 12,
-    /// Our own share does not decrypt to what was registered. Malformed for this operator alone.
-    #[error("our own share cannot be used")]
-    OwnShare = 13,
-    /// No validator has this key.
-    #[error("no validator has this key")]
-    ValidatorUnknown = 14,
-}
-
-impl Malformed {
-    /// The number in the database.
-    #[must_use]
-    pub const fn code(self) -> u8 {
-        self as u8
-    }
-}
+use keyshares::ShareBlob;
 
 /// What came of an event.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -156,12 +101,7 @@ fn operator_added(
     public_text: &[u8],
     changes: &mut Vec<Change>,
 ) -> Result<Outcome, Malformed> {
-    if state.operators.contains_key(&id) {
-        return Err(Malformed::OperatorExists);
-    }
-    if state.operator_with(public_text).is_some() {
-        return Err(Malformed::OperatorKeyTaken);
-    }
+    acceptance::operator(state.operators.contains_key(&id), state.operator_with(public_text).is_some())?;
     let row = Arc::new(OperatorRow { id, owner, public_text: public_text.to_vec() });
     changes.push(Change::Operator(Changed::added(id, row)));
     Ok(Outcome::Applied)
@@ -190,13 +130,13 @@ fn validator_added(
     let owner = registration.owner;
     let nonce = state.next_nonce(&owner);
     changes.push(bump(state, owner));
-    check_committee(state, registration.operator_ids)?;
-    let blob = ShareBlob::split(registration.shares, registration.operator_ids.len())
-        .ok_or(Malformed::SharesLength)?;
-    let key = PublicKeyBytes::try_from(registration.public_key).map_err(|_| Malformed::Signature)?;
-    if !(judge.owner_nonce)(&key, &blob.signature, &owner, nonce) {
-        return Err(Malformed::Signature);
-    }
+    let (key, blob) = acceptance::registration(
+        registration.operator_ids,
+        registration.public_key,
+        registration.shares,
+        |id| state.operators.contains_key(&OperatorId(id)),
+        |key, signature| (judge.owner_nonce)(key, signature, &owner, nonce),
+    )?;
     if let Some(row) = state.validators.get(&key) {
         return if row.owner == owner { Ok(Outcome::Unchanged) } else { Err(Malformed::OtherOwner) };
     }
@@ -226,22 +166,6 @@ fn own_part<'a>(
 ) -> Option<(PublicKeyBytes, &'a [u8])> {
     let position = row.committee.iter().position(|member| member.operator == own)?;
     Some((row.committee.get(position)?.share, blob.ciphertexts().nth(position)?))
-}
-
-fn check_committee(state: &State, ids: &[u64]) -> Result<(), Malformed> {
-    match ids.len() {
-        0 => return Err(Malformed::CommitteeEmpty),
-        size if COMMITTEE_SIZES.contains(&size) => {}
-        14.. => return Err(Malformed::CommitteeTooLarge),
-        _ => return Err(Malformed::CommitteeSize),
-    }
-    if ids.iter().collect::<BTreeSet<_>>().len() != ids.len() {
-        return Err(Malformed::CommitteeDuplicate);
-    }
-    if !ids.iter().all(|id| state.operators.contains_key(&OperatorId(*id))) {
-        return Err(Malformed::CommitteeUnknown);
-    }
-    Ok(())
 }
 
 /// Uses up one nonce; the first registration of an owner makes it its own fee recipient.

@@ -23,6 +23,18 @@ impl<'a> ShareBlob<'a> {
         SHARES_PREFIX_LEN.saturating_add(operators.saturating_mul(KEY_LEN + CIPHERTEXT_LEN))
     }
 
+    /// Puts the parts together, the last two in the order of the operator ids.
+    pub fn join(
+        signature: &SignatureBytes,
+        keys: &[PublicKeyBytes],
+        encrypted: &[[u8; CIPHERTEXT_LEN]],
+    ) -> Vec<u8> {
+        let mut data = signature.0.to_vec();
+        keys.iter().for_each(|key| data.extend_from_slice(&key.0));
+        encrypted.iter().for_each(|share| data.extend_from_slice(share));
+        data
+    }
+
     /// Splits the bytes; `None` when their length does not fit.
     #[must_use]
     pub fn split(bytes: &'a [u8], operators: usize) -> Option<Self> {

@@ -1,0 +1,107 @@
+//! Which of the contract's events nodes accept. The contract takes, and charges for, much that they ignore.
+//!
+//! The node judges events by these rules, and the staking commands use the same ones before anything is paid. The order of the checks is
+//! the published one.
+
+use std::collections::BTreeSet;
+
+use types::{COMMITTEE_SIZES, PublicKeyBytes, SignatureBytes};
+
+use crate::blob::ShareBlob;
+
+/// Why an event was skipped. The numbers stand in the database.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, thiserror::Error)]
+#[repr(u8)]
+pub enum Malformed {
+    /// Topics or data do not fit the event. Without any effect.
+    #[error("topics or data do not fit the event")]
+    Undecodable = 1,
+    /// An operator with this id exists.
+    #[error("the operator id exists already")]
+    OperatorExists = 2,
+    /// Another operator has this key.
+    #[error("the operator key is that of another operator")]
+    OperatorKeyTaken = 3,
+    /// No operator has this id.
+    #[error("no operator has this id")]
+    OperatorUnknown = 4,
+    /// A registration without operators.
+    #[error("the registration names no operators")]
+    CommitteeEmpty = 5,
+    /// More than 13 operators.
+    #[error("the registration names more than 13 operators")]
+    CommitteeTooLarge = 6,
+    /// Not 4, 7, 10 or 13 operators.
+    #[error("the registration names another number of operators than 4, 7, 10 or 13")]
+    CommitteeSize = 7,
+    /// An operator twice.
+    #[error("the registration names an operator twice")]
+    CommitteeDuplicate = 8,
+    /// An operator that does not exist.
+    #[error("the registration names an operator that does not exist")]
+    CommitteeUnknown = 9,
+    /// The shares have another length than the committee needs.
+    #[error("the shares have the wrong length for this committee")]
+    SharesLength = 10,
+    /// Signature or validator key are none, or the signature is over another owner or nonce.
+    #[error("the owner-nonce signature does not verify")]
+    Signature = 11,
+    /// The validator belongs to another owner.
+    #[error("the validator is registered by another owner")]
+    OtherOwner = 12,
+    /// Our own share does not decrypt to what was registered. Malformed for this operator alone.
+    #[error("our own share cannot be used")]
+    OwnShare = 13,
+    /// No validator has this key.
+    #[error("no validator has this key")]
+    ValidatorUnknown = 14,
+}
+
+impl Malformed {
+    /// The number in the database.
+    #[must_use]
+    pub const fn code(self) -> u8 {
+        self as u8
+    }
+}
+
+/// Judges a new operator, among those that were accepted and not removed.
+///
+/// # Errors
+/// One of them has its id or its key.
+pub const fn operator(is_id_taken: bool, is_key_taken: bool) -> Result<(), Malformed> {
+    match (is_id_taken, is_key_taken) {
+        (true, _) => Err(Malformed::OperatorExists),
+        (false, true) => Err(Malformed::OperatorKeyTaken),
+        (false, false) => Ok(()),
+    }
+}
+
+/// Judges a registration by itself, and returns the validator's key and its shares. `is_signed` tells whether a signature ties the key to the
+/// owner and its next nonce.
+///
+/// # Errors
+/// The first rule that it breaks.
+pub fn registration<'a>(
+    ids: &[u64],
+    public_key: &[u8],
+    shares: &'a [u8],
+    is_operator: impl Fn(u64) -> bool,
+    is_signed: impl FnOnce(&PublicKeyBytes, &SignatureBytes) -> bool,
+) -> Result<(PublicKeyBytes, ShareBlob<'a>), Malformed> {
+    match ids.len() {
+        0 => return Err(Malformed::CommitteeEmpty),
+        size if COMMITTEE_SIZES.contains(&size) => {}
+        14.. => return Err(Malformed::CommitteeTooLarge),
+        _ => return Err(Malformed::CommitteeSize),
+    }
+    if ids.iter().collect::<BTreeSet<_>>().len() != ids.len() {
+        return Err(Malformed::CommitteeDuplicate);
+    }
+    if !ids.iter().copied().all(is_operator) {
+        return Err(Malformed::CommitteeUnknown);
+    }
+    let blob = ShareBlob::split(shares, ids.len()).ok_or(Malformed::SharesLength)?;
+    let key = PublicKeyBytes::try_from(public_key).map_err(|_| Malformed::Signature)?;
+    if is_signed(&key, &blob.signature) { Ok((key, blob)) } else { Err(Malformed::Signature) }
+}
