@@ -1,6 +1,5 @@
 //! The listening socket. Each has two small runtimes of its own: one for its connections and `/livez`, and one for the work of all other requests.
 
-pub mod connections;
 mod hosts;
 mod requests;
 mod threads;
@@ -9,11 +8,12 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
-use self::connections::Limits;
 use self::requests::{BODY_TURNS, Requests, TURNS};
 use self::threads::Threads;
 use crate::routes;
 use crate::view::NodeView;
+pub use common::connections;
+use common::connections::Limits;
 
 const LIMITS: Limits = Limits {
     // Behind a proxy or a tunnel all clients have one address.

@@ -2,6 +2,8 @@
 
 pub mod address;
 mod backoff;
+#[cfg(feature = "server")]
+pub mod connections;
 pub mod files;
 pub mod hex_key;
 #[cfg(feature = "client")]

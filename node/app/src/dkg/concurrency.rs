@@ -4,7 +4,7 @@ use std::collections::HashMap;
 use std::net::IpAddr;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
-use api::connections::network_of;
+use common::connections::network_of;
 
 /// The permits of one kind of resource.
 #[derive(Debug)]

@@ -4,7 +4,7 @@ use std::collections::HashMap;
 use std::net::IpAddr;
 use std::time::Duration;
 
-use api::connections::network_of;
+use common::connections::network_of;
 
 /// What an operator is asked for.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]

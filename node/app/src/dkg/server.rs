@@ -7,7 +7,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::Context;
-use api::connections::{self, Connection, Limits, Place};
+use common::connections::{self, Connection, Limits, Place};
 use common::text;
 use rustls::ServerConfig;
 use rustls::pki_types::pem::PemObject;

@@ -152,7 +152,7 @@ impl Connection {
 }
 
 /// Keeps `held` until the answer's body has been taken to its end, or is given up.
-pub(super) fn holding(answer: Response, held: impl Send + Unpin + 'static) -> Response {
+pub fn holding(answer: Response, held: impl Send + Unpin + 'static) -> Response {
     answer.map(|body| Body::new(Holding { body, _held: held }))
 }
 
