@@ -1,26 +1,9 @@
 //! Each beacon node, in the status and as metrics.
 
+use api_client::BeaconNode;
 use prometheus_client::registry::Registry;
-use schemars::JsonSchema;
-use serde::{Deserialize, Serialize};
 
 use crate::series::{by, gauges};
-
-/// One of `beacon.urls`.
-#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-pub struct BeaconNode {
-    /// Scheme, host and port.
-    pub name: String,
-    /// Why it cannot serve duties; none if it can.
-    pub not_ready_because: Option<String>,
-    /// Whether its execution client is offline or has not verified its head; none until it has told.
-    pub optimistic: Option<bool>,
-    /// How far the `Date` of its answers is behind this machine's clock while blocks show that clock to be right, in milliseconds;
-    /// negative when it is ahead. None if the date is right.
-    pub wrong_date_millis: Option<i64>,
-    /// Whether it lacks a fork that the others follow, and is not asked from that fork on.
-    pub is_left_out_at_fork: bool,
-}
 
 /// The same as metrics. What is not known is left out.
 pub(crate) fn register(registry: &mut Registry, nodes: &[BeaconNode]) {

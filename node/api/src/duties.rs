@@ -2,6 +2,7 @@
 
 use std::ops::RangeInclusive;
 
+use api_client::Balance;
 use journal::{DutyRecord, DutyRole, Outcome};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -12,7 +13,6 @@ use crate::http::node::Node;
 use crate::http::params::{Params, limit_problem};
 use crate::http::stream::{ListSource, Streamed};
 use crate::http::values::{is_same_hex, names_validator};
-use crate::status::Balance;
 use crate::view::{NodeView, ViewError};
 
 /// Slots that one request for duties may span.

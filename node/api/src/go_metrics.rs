@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use api_client::Status;
 use journal::{DutyRecord, DutyRole, Outcome};
 use prometheus_client::registry::Registry;
 use types::Epoch;
@@ -10,7 +11,6 @@ use types::text::printable;
 use crate::go_node::{Problems, role_name};
 use crate::peers::Peers;
 use crate::series::{Labels, by, count, gauge, gauges};
-use crate::status::Status;
 
 /// Characters of a peer's version that become a label.
 const VERSION_LENGTH: usize = 64;

@@ -1,35 +1,9 @@
 //! What readiness rests on beside the clients: the results of duties, the processor and the databases. In the status and as metrics.
 
+use api_client::Status;
 use prometheus_client::registry::Registry;
-use schemars::JsonSchema;
-use serde::{Deserialize, Serialize};
 
 use crate::series::{by, count, gauge, gauges};
-use crate::status::Status;
-
-/// How the latest votes went. A vote is the attestations and sync committee messages of one committee in one slot.
-#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-pub struct Results {
-    /// The votes of the last eight slots that had any, within two epochs.
-    pub judged: u64,
-    /// Of those, failed or late for a cause of this node: its clients, its machine or its marks.
-    pub failed_here: u64,
-    /// Of those, failed or late through other operators.
-    pub failed_elsewhere: u64,
-    /// The commonest reason of its own failures while it is failing, as `/v1/reasons` names it.
-    pub reason: Option<String>,
-    /// Whether so many fail here that the node is not ready.
-    pub is_failing: bool,
-}
-
-/// Whether the process gets the processor when it needs it.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-pub struct Lag {
-    /// How late its work has begun of late, in milliseconds.
-    pub millis: u64,
-    /// Whether that is so late that duties suffer.
-    pub is_starved: bool,
-}
 
 /// The same as metrics. Each is there from the start, so that an alert sees its first change.
 pub(crate) fn register(registry: &mut Registry, status: &Status) {

@@ -31,31 +31,24 @@ mod server;
 mod signer;
 mod slots;
 mod standby;
-mod status;
 mod validators;
 mod view;
 
-pub use beacon_nodes::BeaconNode;
+pub use api_client::{
+    Balance, BeaconNode, BeaconStatus, Clock, Completeness, Doppelganger, Fork, Lag, Operator,
+    OperatorStatus, Operators, PeersStatus, RegistrationDifference, RegistryAge, RegistryStatus, Results,
+    Safety, Signer, Snapshot, Standby, StandbyMachine, Status, Validator, Validators, ValidatorsStatus,
+};
 pub use clusters::{Cluster, Clusters, LOW_RUNWAY_DAYS};
 pub use committees::{Committee, Committees, Member};
 pub use counters::{BeaconRequests, Counters, Counts, Exchanged};
 pub use duties::{Duties, DutiesQuery, MAX_RECORDS, MAX_SLOTS};
 pub use events::{DeadLetters, Events, Resent, TestEvent, Token};
-pub use forks::Fork;
 pub use go_node::{Identity, Problems};
 pub use go_validators::{OnChain, RegisteredValidator};
-pub use health::{Lag, Results};
-pub use operators::{Operator, Operators};
 pub use peers::{Peer, Peers};
 pub use reasons::{Reason, Reasons};
-pub use safety::{Clock, Doppelganger, RegistrationDifference, RegistryAge, Safety};
 pub use server::{Server, ServerError, connections};
-pub use signer::Signer;
 pub use slots::{SlotSummary, Slots};
-pub use standby::{Standby, StandbyMachine};
-pub use status::{
-    Balance, BeaconStatus, Completeness, OperatorStatus, PeersStatus, RegistryStatus, Snapshot, Status,
-    ValidatorsStatus,
-};
-pub use validators::{MAX_VALIDATORS, VALIDATOR_STATES, Validator, Validators};
+pub use validators::{MAX_VALIDATORS, VALIDATOR_STATES};
 pub use view::{NodeView, ViewError};

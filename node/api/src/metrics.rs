@@ -1,5 +1,6 @@
 //! `GET /metrics`: everything that the node counts, as OpenMetrics text.
 
+use api_client::Status;
 use axum::http::header;
 use axum::response::{IntoResponse, Response};
 use prometheus_client::encoding::text::encode;
@@ -10,7 +11,6 @@ use serde_json::{Value, json};
 use crate::http::answer::{Answer, Refusal};
 use crate::http::node::Node;
 use crate::series::{by, count, gauge, gauges};
-use crate::status::Status;
 use crate::view::NodeView;
 use crate::{
     beacon_nodes, clusters, committees, counters, events, figures, forks, go_metrics, health, safety, signer,

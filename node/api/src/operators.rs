@@ -1,50 +1,15 @@
 //! `GET /v1/operators`: every operator on the contract, its terms, and what this node has heard of it.
 
+use api_client::Operators;
 use axum::Json;
 use schemars::JsonSchema;
-use serde::{Deserialize, Serialize};
+use serde::Deserialize;
 
 use crate::http::answer::Refusal;
 use crate::http::node::Node;
 use crate::http::params::Params;
 use crate::http::values::AnyOf;
 use crate::view::NodeView;
-
-/// `GET /v1/operators`.
-#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-pub struct Operators {
-    /// The current slot.
-    pub slot: u64,
-    /// Slots of an epoch.
-    pub slots_per_epoch: u64,
-    /// By id.
-    pub operators: Vec<Operator>,
-}
-
-/// One operator.
-#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-pub struct Operator {
-    /// Its id.
-    pub id: u64,
-    /// The account that registered it, 0x-hex.
-    pub owner: String,
-    /// Its validators in clusters that are not liquidated.
-    pub validators: usize,
-    /// Its fee for a validator and block: a decimal string, in wei or the token's smallest unit. None until it is read.
-    pub fee: Option<String>,
-    /// What that fee is paid in, `ETH` or `SSV`.
-    pub asset: Option<String>,
-    /// Whether only whitelisted owners may use it.
-    pub is_private: Option<bool>,
-    /// The block at which fee and privacy were read.
-    pub block: Option<u64>,
-    /// The newest slot that it was heard about. A node hears its own subnets only, and an operator without duties says nothing.
-    pub last_heard_slot: Option<u64>,
-    /// Its duties in this node's committees in the last 64 slots.
-    pub duties: u64,
-    /// Those in which it was heard.
-    pub took_part: u64,
-}
 
 #[derive(Default, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]

@@ -1,5 +1,6 @@
 //! `GET /livez` and `GET /readyz`, for service managers and load balancers: the status code is the answer.
 
+use api_client::Status;
 use axum::Json;
 use axum::http::StatusCode;
 use axum::response::{IntoResponse, Response};
@@ -9,7 +10,6 @@ use serde::Serialize;
 use crate::http::answer::{Answer, Refusal, json_response};
 use crate::http::node::Node;
 use crate::http::params::IgnoredParams;
-use crate::status::Status;
 use crate::view::NodeView;
 
 #[derive(Serialize, JsonSchema)]

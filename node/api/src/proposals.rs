@@ -3,12 +3,12 @@
 //! A counter cannot show what happened before its first scrape, or just before a restart. So those of the last slots are gauges, read
 //! from the records, which the journal keeps across a restart.
 
+use api_client::Status;
 use journal::{DutyRecord, DutyRole, Outcome};
 use prometheus_client::registry::Registry;
 
 use crate::counters::Counters;
 use crate::series::{counter, gauge};
-use crate::status::Status;
 
 /// The ledger's warning for a block that was handed in and is not in the chain.
 const NOT_CANONICAL: &str = "not_canonical";

@@ -2,41 +2,11 @@
 
 use std::time::Duration;
 
+use api_client::Signer;
 use prometheus_client::metrics::gauge::ConstGauge;
 use prometheus_client::registry::{Registry, Unit};
-use schemars::JsonSchema;
-use serde::{Deserialize, Serialize};
 
 use crate::series::{by, count, counters, gauge, gauges};
-
-/// The remote signer, as this node sees it.
-#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-pub struct Signer {
-    /// `capstan` or `web3signer`.
-    pub kind: String,
-    /// Where it is.
-    pub address: String,
-    /// Its version, if it has told one.
-    pub version: Option<String>,
-    /// Whether it answers and can be used.
-    pub is_up: bool,
-    /// Why it is not up.
-    pub problem: Option<String>,
-    /// A scheduled fork whose duties it cannot sign.
-    pub warning: Option<String>,
-    /// How long its last answer to a check took.
-    pub round_trip_micros: Option<u64>,
-    /// Shares that it holds for this node.
-    pub shares_loaded: usize,
-    /// Shares that it should hold and does not.
-    pub shares_missing: usize,
-    /// Validator signatures that it has made since the node's start.
-    pub signed: u64,
-    /// Those that it has refused.
-    pub refused: u64,
-    /// Those that got no answer.
-    pub unanswered: u64,
-}
 
 /// A node that signs by itself has none of these metrics.
 pub(crate) fn register(registry: &mut Registry, signer: Option<&Signer>) {

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use api_client::{Validator, Validators};
 use prometheus_client::registry::Registry;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -26,55 +27,6 @@ const NAMED: usize = 100;
 /// The states, that of a validator which has its duties first.
 pub const VALIDATOR_STATES: [&str; 6] =
     ["ready", "share_unusable", "liquidated", "not_yet_active", "exiting", "removed"];
-
-/// One validator.
-#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-pub struct Validator {
-    /// Its key, 0x-hex.
-    pub public_key: String,
-    /// Its number on the beacon chain; none before that knows it.
-    pub index: Option<u64>,
-    /// Whether the beacon chain has its key; none where this node has not found out.
-    #[serde(default)]
-    pub on_beacon_chain: Option<bool>,
-    /// Who runs it, 0x-hex.
-    pub committee_id: String,
-    /// `ready`, `share_unusable`, `liquidated`, `not_yet_active`, `exiting` or `removed`.
-    pub state: String,
-    /// Why, in words.
-    pub because: String,
-    /// The account that registered it, 0x-hex; none after its removal.
-    #[serde(default)]
-    pub owner: Option<String>,
-    /// Its operators; none after its removal.
-    #[serde(default)]
-    pub operators: Vec<u64>,
-    /// Whether its cluster is liquidated.
-    #[serde(default)]
-    pub liquidated: bool,
-    /// Whether the beacon chain has slashed it; no longer once its stake can be withdrawn.
-    #[serde(default)]
-    pub slashed: bool,
-}
-
-impl Validator {
-    /// Whether it is slashed and still assigned to this operator.
-    #[must_use]
-    pub fn is_slashed_here(&self) -> bool {
-        self.slashed && self.state != "removed"
-    }
-}
-
-/// `GET /v1/validators`.
-#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-pub struct Validators {
-    /// In the order of their keys.
-    pub validators: Vec<Validator>,
-    /// How many fit the question, on all pages.
-    pub total: usize,
-    /// `after` of the question for the next page; none on the last one.
-    pub next: Option<String>,
-}
 
 /// What is asked for; everything if nothing is said.
 #[derive(Default, Deserialize, JsonSchema)]

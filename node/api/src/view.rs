@@ -1,5 +1,8 @@
 //! What the API asks of the node.
 
+use api_client::Operator;
+use api_client::Status;
+use api_client::Validator;
 use journal::{DutyRecord, Figures};
 use types::Slot;
 
@@ -8,11 +11,8 @@ use crate::counters::Counters;
 use crate::events::Events;
 use crate::go_node::{Identity, Problems};
 use crate::go_validators::RegisteredValidator;
-use crate::operators::Operator;
 use crate::peers::Peers;
 use crate::reasons::Reasons;
-use crate::status::Status;
-use crate::validators::Validator;
 
 /// What the node tells. Asked on every request; answers come from memory, or from the journal for older duties.
 pub trait NodeView: Send + Sync + 'static {

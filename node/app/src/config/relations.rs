@@ -12,8 +12,9 @@ pub const MAX_GRAFFITI: usize = 32;
 const MAX_URLS: usize = 16;
 
 /// Parts of the node, as log lines name them.
-pub(super) const PARTS: [&str; 21] = [
+pub(super) const PARTS: [&str; 22] = [
     "api",
+    "api-client",
     "app",
     "beacon",
     "common",

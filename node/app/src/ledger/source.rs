@@ -1,13 +1,11 @@
 //! Where records come from: a running node tells them over its interface, a stopped one has them in its journal.
 
 use std::path::{Path, PathBuf};
-use std::time::Duration;
 
 use anyhow::Context;
+use api_client::{Client, Method, RequestBuilder};
 use clap::Args;
 use journal::{DutyLog, DutyRecord, LogError};
-use reqwest::{Client, Method, RequestBuilder, StatusCode, Url};
-use serde::Deserialize;
 use serde::de::DeserializeOwned;
 use store::{DatabaseFile, StoreError};
 use types::Slot;
@@ -17,8 +15,8 @@ use crate::databases::note_migration;
 use crate::exit::{decide, usage};
 use crate::output::Output;
 
-/// How long a node may take to answer one question.
-const PATIENCE: Duration = Duration::from_secs(10);
+/// Far more than the records of the most slots that one answer has.
+const MAX_ANSWER: usize = 1 << 30;
 /// Where a node answers when nobody says anything.
 const USUAL: &str = "http://127.0.0.1:16000";
 
@@ -54,21 +52,10 @@ impl PlaceArgs {
     }
 }
 
-/// A node answered with an error.
-#[derive(Debug, thiserror::Error)]
-#[error("{node} answers {code}: {why}")]
-pub(crate) struct Refused {
-    node: String,
-    pub code: StatusCode,
-    why: String,
-}
-
 /// Where the records come from.
 pub enum Source {
     /// A running node.
     Node {
-        /// Its interface.
-        url: Url,
         /// The way to it.
         client: Client,
     },
@@ -123,10 +110,9 @@ impl Source {
     }
 
     fn at(url: &str) -> anyhow::Result<Self> {
-        let parsed = Url::parse(url).ok().filter(|parsed| matches!(parsed.scheme(), "http" | "https"));
-        let parsed = parsed.ok_or_else(|| usage("--api-url is not an address (http://HOST:PORT)"))?;
-        let client = Client::builder().timeout(PATIENCE).no_proxy().build().context("no HTTP client")?;
-        Ok(Self::Node { url: parsed, client })
+        let url = api_client::parse_url(url)
+            .map_err(|_| usage("--api-url is not an address (http://HOST:PORT)"))?;
+        Ok(Self::Node { client: Client::new(url, MAX_ANSWER)? })
     }
 
     fn journal(folder: &Path, out: Output) -> anyhow::Result<Self> {
@@ -150,7 +136,7 @@ impl Source {
     #[must_use]
     pub fn name(&self) -> String {
         match self {
-            Self::Node { url, .. } => format!("the node at {}", url.origin().ascii_serialization()),
+            Self::Node { client } => format!("the node at {}", client.url),
             Self::Journal { folder, .. } => format!("the journal in {}", folder.display()),
         }
     }
@@ -197,16 +183,12 @@ impl Source {
     /// # Errors
     /// The node does not answer, or does not run.
     pub async fn validators(&self, query: &[(&str, Option<String>)]) -> anyhow::Result<api::Validators> {
-        let Self::Node { url, .. } = self else {
+        if matches!(self, Self::Journal { .. }) {
             return Err(usage(
                 "only a running node knows how its validators stand: start it, or name it with --api-url",
             ));
-        };
-        let mut path = url.clone();
-        path.set_path("/v1/validators");
-        let given = query.iter().filter_map(|(name, value)| Some((name, value.as_ref()?)));
-        path.query_pairs_mut().extend_pairs(given);
-        self.ask(&format!("/v1/validators?{}", path.query().unwrap_or_default())).await
+        }
+        self.send(Method::GET, "/v1/validators", |request| request.query(query)).await
     }
 
     /// What a running node says of itself.
@@ -232,28 +214,9 @@ impl Source {
         path: &str,
         complete: impl FnOnce(RequestBuilder) -> RequestBuilder,
     ) -> anyhow::Result<T> {
-        let Self::Node { url, client } = self else { anyhow::bail!("a journal answers no questions") };
-        // The rest of the address may hold a password.
-        let (base, shown) = (url.as_str().trim_end_matches('/'), url.origin().ascii_serialization());
-        let answer = complete(client.request(method, format!("{base}{path}"))).send().await;
-        let answer = answer
-            .map_err(reqwest::Error::without_url)
-            .with_context(|| format!("no node answers at {shown}"))?;
-        let code = answer.status();
-        let text = answer.text().await.with_context(|| format!("the answer of {shown} broke off"))?;
-        if !code.is_success() {
-            let told = serde_json::from_str::<Told>(&text).map_or(text, |told| told.error);
-            return Err(Refused { node: shown, code, why: told }.into());
-        }
-        serde_json::from_str(&text).with_context(|| {
-            format!("{shown} does not answer like a node of this version: is it another program?")
-        })
+        let Self::Node { client } = self else { anyhow::bail!("a journal answers no questions") };
+        Ok(client.send(method, path, complete).await?)
     }
-}
-
-#[derive(Deserialize)]
-struct Told {
-    error: String,
 }
 
 fn local_url(config: &NodeConfig) -> String {

@@ -5,13 +5,13 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use anyhow::Context;
+use api_client::Method;
 use clap::Args;
 use common::text;
 use events::{Event, EventLog, FilterText, Page, Start};
-use reqwest::Method;
 
 use crate::exit::usage;
-use crate::ledger::source::{PlaceArgs, Refused, Source};
+use crate::ledger::source::{PlaceArgs, Source};
 use crate::output::Output;
 
 const PAGE: usize = 1_000;
@@ -85,7 +85,9 @@ pub(super) async fn run(args: &ReadArgs, out: Output) -> anyhow::Result<()> {
         let mut is_announced = false;
         loop {
             match ask(&source, start, &text, args.follow).await {
-                Err(error) if args.follow && is_transient(&error) => {
+                Err(error)
+                    if args.follow && error.downcast_ref().is_some_and(api_client::Error::is_transient) =>
+                {
                     if !std::mem::replace(&mut is_announced, true) {
                         out.note(format_args!("{error}; waiting for it"));
                     }
@@ -96,11 +98,6 @@ pub(super) async fn run(args: &ReadArgs, out: Output) -> anyhow::Result<()> {
         }
     })
     .await
-}
-
-fn is_transient(error: &anyhow::Error) -> bool {
-    let is_busy = |refused: &Refused| matches!(refused.code.as_u16(), 429 | 502..=504);
-    error.is::<reqwest::Error>() || error.downcast_ref().is_some_and(is_busy)
 }
 
 async fn ask(source: &Source, start: Start, filter: &FilterText, follow: bool) -> anyhow::Result<Page> {

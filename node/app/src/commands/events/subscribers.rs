@@ -2,9 +2,9 @@
 
 use std::path::PathBuf;
 
+use api_client::Method;
 use clap::{Args, Subcommand};
 use events::delivery::{DeadLetter, EventsStatus, SubscriberStatus};
-use reqwest::Method;
 use serde::de::DeserializeOwned;
 
 use crate::commands::node_args::load_config;

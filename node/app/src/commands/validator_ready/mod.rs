@@ -11,8 +11,8 @@ mod report;
 use std::collections::BTreeMap;
 
 use clap::Args;
-use reqwest::Url;
 use types::OperatorId;
+use url::Url;
 
 use self::deposits::DepositArgs;
 use self::report::Report;

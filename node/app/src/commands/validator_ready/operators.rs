@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use anyhow::{Context, ensure};
+use api_client::{Status, Validator};
 use common::words::plural;
 use futures::future::join_all;
 use types::{OperatorId, PublicKeyBytes};
@@ -10,14 +10,14 @@ use types::{OperatorId, PublicKeyBytes};
 use super::ValidatorReadyArgs;
 use super::report::{Candidate, Verdict};
 use crate::chain::Registry;
-use crate::chain::nodes::{Activity, Answer, Node, NodeStatus, NodeValidator};
+use crate::chain::nodes::{Activity, Answer, Node, try_activity};
 
 /// Blocks that a node may lag beyond the follow distance: it polls, and its execution client is not ours.
 const LAG_BLOCKS: u64 = 8;
 const NOT_CONFIRMED: &str = "--api-url must name a node that follows the validator and has asked its beacon node. Just after a \
                              registration, try again in an epoch";
 
-type Known = BTreeMap<PublicKeyBytes, NodeValidator>;
+type Known = BTreeMap<PublicKeyBytes, Validator>;
 
 /// Adds the findings about each registered validator's operators.
 pub async fn check(
@@ -32,17 +32,16 @@ pub async fn check(
     let ids: Vec<_> = keys.keys().copied().collect();
     let readable = registry.block_number().await?.saturating_sub(registry.rules.follow_distance);
     let own_nodes = join_all(keys.iter().map(|(id, keys)| ask_operator(registry, args, *id, keys))).await;
-    let activities = args.listener.ask(registry, &ids).await;
+    let activities = try_activity(args.listener.api_url.as_ref(), registry, &ids).await;
     let has_listener_failed = args.listener.api_url.is_some() && activities.is_err();
-    let activities =
-        activities.unwrap_or_else(|error| vec![Activity::unknown(&error.to_string()); ids.len()]);
+    let activities = activities.unwrap_or_else(|error| vec![Activity::unknown(&error); ids.len()]);
     for ((id, own), activity) in ids.into_iter().zip(own_nodes).zip(activities) {
         let named = |(answer, words): Verdict| (answer, format!("operator {id}: {words}"));
         let heard = named(heard(activity, own.as_ref().ok().map(|(status, _)| status), has_listener_failed));
         for one in validators.iter_mut().filter(|one| one.operators.contains(&id)) {
             let (at_head, share) = match &own {
                 Ok((status, known)) => (at_head(status, readable), share(one, known)),
-                Err(error) => ((Answer::Unknown, error.to_string()), (Answer::Unknown, error.to_string())),
+                Err(error) => ((Answer::Unknown, error.clone()), (Answer::Unknown, error.clone())),
             };
             one.record("operator_heard", heard.clone());
             one.record("operator_synced", named(at_head));
@@ -64,15 +63,14 @@ async fn ask_operator(
     args: &ValidatorReadyArgs,
     id: OperatorId,
     keys: &[PublicKeyBytes],
-) -> anyhow::Result<(NodeStatus, Known)> {
+) -> Result<(Status, Known), String> {
     let given = args.operator_api.iter().find(|(of, _)| *of == id);
     let (_, url) =
-        given.with_context(|| format!("only its own node knows; name it with --operator-api {id}=URL"))?;
+        given.ok_or_else(|| format!("only its own node knows; name it with --operator-api {id}=URL"))?;
     let (node, status) = Node::open(url, registry).await?;
-    ensure!(
-        status.operator.id == Some(id.get()),
-        "the node given with --operator-api is not this operator's"
-    );
+    if status.operator.id != Some(id.get()) {
+        return Err("the node given with --operator-api is not this operator's".to_owned());
+    }
     Ok((status, node.validators(keys).await?))
 }
 
@@ -81,7 +79,7 @@ async fn ask_listener(
     registry: &Registry,
     args: &ValidatorReadyArgs,
     validators: &mut [Candidate],
-) -> anyhow::Result<Known> {
+) -> Result<Known, String> {
     let Some(url) = &args.listener.api_url else { return Ok(Known::new()) };
     let (node, _) = Node::open(url, registry).await?;
     let keys: Vec<_> = validators.iter().map(|one| one.public_key).collect();
@@ -101,9 +99,8 @@ fn is_absent(one: &Candidate, listener: &Known) -> bool {
 
 /// An operator without duties sends no messages, so its own node's connections stand in for them. They never outweigh what the
 /// listener has found, or might have found had it answered.
-fn heard(activity: Activity, own: Option<&NodeStatus>, has_listener_failed: bool) -> Verdict {
-    let is_idle =
-        |status: &&NodeStatus| status.validators.by_state.get("ready").is_none_or(|count| *count == 0);
+fn heard(activity: Activity, own: Option<&Status>, has_listener_failed: bool) -> Verdict {
+    let is_idle = |status: &&Status| status.validators.by_state.get("ready").is_none_or(|count| *count == 0);
     match own
         .filter(is_idle)
         .filter(|_| activity.heard == Answer::Unknown)
@@ -117,7 +114,7 @@ fn heard(activity: Activity, own: Option<&NodeStatus>, has_listener_failed: bool
     }
 }
 
-fn at_head(status: &NodeStatus, readable: u64) -> Verdict {
+fn at_head(status: &Status, readable: u64) -> Verdict {
     match status.registry.block {
         None => (Answer::No, "it has not read the registry yet".to_owned()),
         Some(block) if block.saturating_add(LAG_BLOCKS) < readable => {
@@ -131,15 +128,15 @@ fn at_head(status: &NodeStatus, readable: u64) -> Verdict {
 }
 
 fn share(one: &mut Candidate, known: &Known) -> Verdict {
-    let Some(NodeValidator { index, on_beacon_chain, owner, state, because, .. }) =
-        known.get(&one.public_key)
+    let Some(Validator { index, on_beacon_chain, owner, state, because, .. }) = known.get(&one.public_key)
     else {
         return (Answer::No, "its node has no share of this validator".to_owned());
     };
     one.index = one.index.or(*index);
     one.absent_at = one.absent_at.saturating_add((*on_beacon_chain == Some(false)).into());
     match state.as_str() {
-        "ready" | "not_yet_active" if Some(*owner) != one.owner => {
+        "ready" | "not_yet_active" if owner.as_ref().and_then(|owner| owner.parse().ok()) != one.owner => {
+            let owner = owner.as_deref().unwrap_or("another owner");
             (Answer::No, format!("it runs this validator for {owner}, who registered it first"))
         }
         "ready" | "not_yet_active" => (Answer::Yes, "its share can sign".to_owned()),

@@ -101,12 +101,20 @@ fn node(id: u64, block: u64) -> Value {
     let mut status = api::Status { network: "local".to_owned(), ready: true, ..api::Status::default() };
     (status.operator.id, status.registry.block, status.peers.connected) = (Some(id), Some(block), 3);
     status.validators.by_state.insert("ready".to_owned(), 1);
-    let operators = FOUR.map(|id| json!({ "id": id, "last_heard_slot": 92, "duties": 4, "took_part": 3 }));
-    let validator = json!({ "public_key": secret(0).public_key().to_bytes(), "owner": OWNER, "state": "not_yet_active", "because": "" });
+    let operators = FOUR.map(|id| api::Operator {
+        id: id.try_into().unwrap(),
+        last_heard_slot: Some(92),
+        duties: 4,
+        took_part: 3,
+        ..Default::default()
+    });
+    let (public_key, owner) = (secret(0).public_key().to_bytes().to_string(), Some(format!("{OWNER:#x}")));
+    let validator =
+        api::Validator { public_key, owner, state: "not_yet_active".to_owned(), ..Default::default() };
     json!({
         "status": status,
         "operators": { "slot": 100, "slots_per_epoch": 8, "operators": operators },
-        "validators": { "validators": [validator] },
+        "validators": { "validators": [validator], "total": 1 },
     })
 }
 
@@ -137,7 +145,7 @@ async fn an_operator_that_claims_to_be_idle_does_not_overrule_the_observer() {
     let (_, words, answers) = serve_nodes(&chain).await;
     let set = |field, value| *answers.lock().unwrap().pointer_mut(field).unwrap() = value;
     set("/1/status/validators/by_state", json!({}));
-    set("/0/operators/operators/0", json!({ "id": 1, "duties": 0, "took_part": 0 }));
+    set("/0/operators/operators/0", json!(api::Operator { id: 1, ..Default::default() }));
     chain.ok(&words);
     set("/0/operators/operators/0/duties", json!(50));
     expect(&chain, 1, &words, "operator 1: silent in all of 50 duties");

@@ -1,16 +1,13 @@
 //! `GET /v1/status`: readiness, and a summary of each part of the node.
 
+mod parts;
+
 use std::collections::BTreeMap;
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use crate::beacon_nodes::BeaconNode;
-use crate::forks::Fork;
-use crate::health::{Lag, Results};
-use crate::safety::Safety;
-use crate::signer::Signer;
-use crate::standby::Standby;
+pub use self::parts::*;
 
 /// `GET /v1/status`.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
