@@ -81,6 +81,7 @@ const CLASSIFIERS: &[Classifier] = &[
     classify::<FileError>,
     classify::<io::Error>,
     classify::<chain::ChainError>,
+    classify::<staking::Error>,
     classify::<beacon::ChainError>,
     classify::<beacon::SettingsError>,
     classify::<api::ServerError>,
@@ -202,6 +203,19 @@ impl ExitClass for io::Error {
 impl ExitClass for chain::ChainError {
     fn exit(&self) -> Option<Exit> {
         decision(self.needs_decision())
+    }
+}
+
+impl ExitClass for staking::Error {
+    #[expect(clippy::wildcard_enum_match_arm, reason = "the others are failures, or have a cause that knows")]
+    fn exit(&self) -> Option<Exit> {
+        match self {
+            Self::Chain(error) => error.exit(),
+            Self::File(error) => error.exit(),
+            Self::Stopped { source, .. } => source.exit(),
+            Self::Argument(_) | Self::Declined => Some(Exit::Usage),
+            _ => None,
+        }
     }
 }
 

@@ -3,11 +3,12 @@
 //! With `--json` standard output holds exactly one JSON document: the result, or `{"error": {...}}` with the exit code. Notes
 //! and progress go to standard error in either form, so a pipe only ever sees results.
 
-use indicatif::{ProgressBar, ProgressStyle};
-use serde::Serialize;
 use std::fmt::Display;
 use std::io::{self, BufRead, IsTerminal, Read, Write};
 use std::time::Duration;
+
+use indicatif::{ProgressBar, ProgressStyle};
+use serde::Serialize;
 
 use crate::exit::{Exit, is_reported};
 
@@ -96,6 +97,26 @@ impl Output {
             bar
         });
         Progress { out: *self, what, total, done: 0, bar }
+    }
+}
+
+impl common::Reporter for Output {
+    fn note(&self, text: std::fmt::Arguments<'_>) {
+        Self::note(self, text);
+    }
+
+    fn begin(&self, what: &'static str, total: u64) -> Box<dyn FnMut(u64) + Send> {
+        let mut progress = self.progress(what, total);
+        Box::new(move |done| progress.reach(done))
+    }
+
+    fn draws_progress(&self) -> bool {
+        io::stderr().is_terminal()
+    }
+
+    /// Only a person at a terminal is asked.
+    fn agrees(&self, question: &str) -> bool {
+        !self.is_for_a_person() || self.confirm(question).unwrap_or(false)
     }
 }
 

@@ -11,6 +11,7 @@ pub mod http;
 pub mod networks;
 pub mod parse_errors;
 pub mod redact;
+mod report;
 mod safe_url;
 pub mod text;
 pub mod time;
@@ -19,6 +20,7 @@ pub mod tls;
 pub mod words;
 
 pub use backoff::Backoff;
+pub use report::Reporter;
 pub use safe_url::SafeUrl;
 
 /// An argument, a setting or a file that its user must correct: trying again does not help. The message names the cause and the remedy.

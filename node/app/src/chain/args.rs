@@ -1,19 +1,31 @@
 //! Arguments that all contract commands take.
 
-use std::path::PathBuf;
+use std::collections::BTreeSet;
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
 use std::time::Duration;
 
-use alloy_primitives::{Address, U256};
+use alloy_primitives::Address;
+use anyhow::Context;
 use clap::{ArgGroup, Args};
-use common::address;
-use common::networks;
-use types::{COMMITTEE_SIZES, OperatorId};
+use common::files::read_secret;
+use common::{address, networks};
+use crypto::keystore::decrypt_account_key;
+use keyshares::Keyshares;
+use serde::Serialize;
+pub use staking::chain::committee;
+use staking::chain::nodes::{self, Activity, parse_url};
+use staking::chain::{Action, Caller, Funds, Registry, signer_key};
+use staking::{
+    Amount, Asset, ChainError, Funding, Money, Outcome, Selected, Signer, Signing, Staking, Wallet,
+};
+use types::{OperatorId, PublicKeyBytes};
+use url::Url;
 
-use super::amount::{Amount, Money};
-use super::error::ChainError;
-use super::funds::Funds;
-use super::registry::Registry;
 use crate::exit::usage;
+use crate::keystores::unreadable;
+use crate::output::Output;
+use crate::password;
 
 /// Which registry, and through which execution client.
 #[derive(Debug, Clone, Args)]
@@ -35,8 +47,17 @@ impl ChainArgs {
         let network = networks::by_name_or_file(&self.network)?;
         match Registry::open(&self.execution_url, &network).await {
             Err(error @ ChainError::Url { .. }) => Err(usage(error.to_string())),
-            other => Ok(other?),
+            other => Ok(other?.with_reporter(Arc::new(Output::new(false)))),
         }
+    }
+
+    /// The same for a command whose output may be JSON, so that nobody is asked.
+    pub(crate) async fn registry(&self, out: Output) -> anyhow::Result<Registry> {
+        Ok(self.open().await?.with_reporter(Arc::new(out)))
+    }
+
+    pub(crate) async fn staking(&self, out: Output) -> anyhow::Result<Staking> {
+        Ok(self.registry(out).await?.into())
     }
 }
 
@@ -82,6 +103,36 @@ impl SendArgs {
     pub const fn wait(&self) -> Duration {
         Duration::from_secs(self.wait_seconds)
     }
+
+    /// Opens the key that is named, if any.
+    pub(crate) fn signing(&self, out: Output) -> anyhow::Result<Signing> {
+        let mut signing = Signing::new(if let Some(file) = &self.signer_key_file {
+            Wallet::Key(signer_key::read(file)?)
+        } else if let Some(file) = &self.signer_keystore {
+            let signer = open_keystore(file, self.signer_password_file.as_deref(), out);
+            Wallet::Key(signer.with_context(|| format!("signer keystore {}", file.display()))?)
+        } else if let Some(url) = &self.signer_url {
+            Wallet::Remote(url.clone())
+        } else {
+            self.safe_batch.clone().map_or(Wallet::Calldata, Wallet::Safe)
+        });
+        (signing.from, signing.wait) = (self.from, self.wait());
+        for (given, ceiling) in
+            [(self.max_gas_price, &mut signing.max_gas_price), (self.max_tip, &mut signing.max_tip)]
+        {
+            if let Some(amount) = given {
+                *ceiling = amount.of(Asset::Eth)?.units.saturating_to();
+            }
+        }
+        Ok(signing)
+    }
+}
+
+fn open_keystore(file: &Path, password_file: Option<&Path>, out: Output) -> anyhow::Result<Signer> {
+    let text = read_secret(file)?.text;
+    let password = password::existing(password_file, "the signer keystore", "--signer-password-file", out)?;
+    let key = decrypt_account_key(&text, &password).map_err(|error| unreadable(&text, error))?;
+    Ok(Signer::from_key(&key)?)
 }
 
 /// Where and how to make a call.
@@ -112,48 +163,95 @@ impl FundingArgs {
     /// # Errors
     /// The amount is in the other asset (exit code 2).
     pub fn deposit(&self, registry: &Registry, funds: &Funds) -> anyhow::Result<Money> {
-        let for_days = self.days.map_or(U256::ZERO, |days| funds.deposit_for(registry.blocks_in(days)));
-        self.amount.unwrap_or(for_days.into()).of(funds.asset)
+        Ok(self.funding().deposit(registry, funds)?)
+    }
+
+    pub(crate) fn funding(&self) -> Funding {
+        self.amount.map(Funding::Amount).or(self.days.map(Funding::Days)).unwrap_or_default()
     }
 }
 
-/// A committee on the command line: operator ids in any order, made ascending.
-///
-/// # Errors
-/// An id is repeated or zero, or their number makes no committee (exit code 2).
-pub fn committee(ids: &[OperatorId]) -> anyhow::Result<Vec<OperatorId>> {
-    let mut sorted = ids.to_vec();
-    sorted.sort_unstable();
-    if let Some(twice) = sorted.windows(2).find(|pair| pair[0] == pair[1]) {
-        return Err(usage(format!("operator {} is named twice", twice[0])));
-    }
-    if sorted.first().is_some_and(|id| id.get() == 0) {
-        return Err(usage("there is no operator 0: ids start at 1"));
-    }
-    if !COMMITTEE_SIZES.contains(&sorted.len()) {
-        return Err(usage(format!("a committee has 4, 7, 10 or 13 operators, not {}", sorted.len())));
-    }
-    Ok(sorted)
+/// Which validators.
+#[derive(Debug, Clone, Default, Args)]
+pub struct SelectionArgs {
+    /// The validators' keyshares files
+    #[arg(long, value_name = "FILE", num_args = 1.., conflicts_with = "public_key")]
+    pub keyshares: Vec<PathBuf>,
+    /// The validators' public keys
+    #[arg(long, value_name = "KEY,KEY,..", value_delimiter = ',', required_unless_present = "keyshares")]
+    pub public_key: Vec<PublicKeyBytes>,
+    /// The account that registered them, where no keyshares file or signer tells it
+    #[arg(long, value_name = "ADDRESS", value_parser = address::parse)]
+    pub owner: Option<Address>,
 }
 
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn committees_are_sorted_unique_and_of_a_size_that_exists() {
-        let read = |ids: &[u64]| {
-            let ids: Vec<_> = ids.iter().copied().map(OperatorId).collect();
-            committee(&ids).map_err(|error| error.to_string())
-        };
-        assert_eq!(read(&[4, 1, 3, 2]), Ok(vec![OperatorId(1), OperatorId(2), OperatorId(3), OperatorId(4)]));
-        assert_eq!(read(&[4, 1, 4, 2]), Err("operator 4 is named twice".into()));
-        assert_eq!(read(&[0, 1, 3, 2]), Err("there is no operator 0: ids start at 1".into()));
-        for wrong in [&[][..], &[1, 2, 3], &[1, 2, 3, 4, 5]] {
-            assert_eq!(
-                read(wrong),
-                Err(format!("a committee has 4, 7, 10 or 13 operators, not {}", wrong.len()))
-            );
+impl SelectionArgs {
+    /// The validators in the order given, each once: a whole file may be named beside its numbered parts.
+    ///
+    /// # Errors
+    /// A file cannot be read, is empty or is another owner's, or two files disagree on a validator.
+    pub fn read(&self) -> anyhow::Result<Vec<Selected>> {
+        let mut all: Vec<_> =
+            self.public_key.iter().map(|key| Selected { key: *key, owner: self.owner, item: None }).collect();
+        for path in &self.keyshares {
+            let (items, file) = (Keyshares::read(path)?.shares, path.display());
+            if items.is_empty() {
+                return Err(usage(format!("{file} holds no validators")));
+            }
+            for item in items {
+                let owner = item.data.owner_address;
+                if self.owner.is_some_and(|given| given != owner) {
+                    return Err(usage(format!("{file} is for owner {owner}: leave --owner out")));
+                }
+                all.push(item.into());
+            }
         }
+        let (mut entries, mut keys) = (BTreeSet::new(), BTreeSet::new());
+        all.retain(|one| {
+            entries.insert((
+                one.key,
+                one.item.as_ref().map(|item| alloy_primitives::keccak256(&item.payload.shares_data)),
+            ))
+        });
+        if let Some(twice) = all.iter().find(|one| !keys.insert(one.key)) {
+            return Err(usage(format!(
+                "validator {} is named twice with different shares: give only the file that was registered",
+                twice.key
+            )));
+        }
+        Ok(all)
     }
+}
+
+/// The node that listens to the network for a command.
+#[derive(Debug, Clone, Default, Args)]
+pub struct ListenerArgs {
+    /// HTTP API of a node or observer that follows these operators; without it, who is heard is unknown
+    #[arg(long, value_name = "URL", value_parser = parse_url)]
+    pub api_url: Option<Url>,
+}
+
+impl ListenerArgs {
+    /// As [`nodes::activity`].
+    pub async fn activity(&self, registry: &Registry, ids: &[OperatorId]) -> Vec<Activity> {
+        nodes::activity(self.api_url.as_ref(), registry, ids).await
+    }
+}
+
+/// The result of a command that makes one call.
+#[derive(Serialize)]
+struct Done {
+    action: String,
+    from: Address,
+    #[serde(flatten)]
+    outcome: Outcome,
+}
+
+/// Makes a command's only call and prints the result.
+pub(crate) async fn conclude(mut caller: Caller<'_>, action: Action, out: Output) -> anyhow::Result<()> {
+    let (what, from) = (action.what.clone(), caller.account);
+    let (outcome, _) = caller.make(action).await?;
+    caller.finish()?;
+    let done = Done { action: what, from, outcome };
+    out.result(&done, format_args!("{}: {}", done.action, done.outcome))
 }

@@ -7,7 +7,7 @@ use contracts_abi::call::validator;
 use contracts_abi::token;
 
 use super::staking_help as help;
-use crate::chain::args::CallArgs;
+use crate::chain::args::{CallArgs, conclude};
 use crate::chain::{Action, Amount, Asset, Caller};
 use crate::exit::usage;
 use crate::output::Output;
@@ -43,7 +43,7 @@ pub enum AccountCommand {
 /// Wrong network, contract or signer; the transaction does not get into a block.
 pub async fn run(command: &AccountCommand, out: Output) -> anyhow::Result<()> {
     let (AccountCommand::FeeRecipient { call, .. } | AccountCommand::Approve { call, .. }) = command;
-    let registry = call.chain.open().await?;
+    let registry = call.chain.registry(out).await?;
     let action = match command {
         AccountCommand::FeeRecipient { recipient, .. } if recipient.is_zero() => {
             return Err(usage("rewards that go to the zero address are lost: give another --recipient"));
@@ -61,5 +61,5 @@ pub async fn run(command: &AccountCommand, out: Output) -> anyhow::Result<()> {
             Action { to: Some(registry.token().await?), ..action }
         }
     };
-    Caller::open(&registry, &call.send, None, out).await?.conclude(action).await
+    conclude(Caller::open(&registry, call.send.signing(out)?, None).await?, action, out).await
 }

@@ -2,6 +2,7 @@
 
 use alloy_primitives::Address;
 use anyhow::ensure;
+use clap::builder::{PossibleValue, PossibleValuesParser, TypedValueParser};
 use clap::{Args, Subcommand};
 use common::address;
 use common::words::{listed, plural};
@@ -10,7 +11,7 @@ use contracts_abi::view::accounting::Books;
 use types::OperatorId;
 
 use super::staking_help as help;
-use crate::chain::args::CallArgs;
+use crate::chain::args::{CallArgs, conclude};
 use crate::chain::{Action, Amount, Asset, Caller, Registry};
 use crate::exit::usage;
 use crate::output::Output;
@@ -109,10 +110,15 @@ pub struct WithdrawArgs {
     #[arg(long, value_name = "AMOUNT")]
     amount: Option<Amount>,
     /// Only the earnings in this asset
-    #[arg(long, ignore_case = true)]
+    #[arg(long, ignore_case = true, value_parser = assets())]
     asset: Option<Asset>,
     #[command(flatten)]
     of: One,
+}
+
+fn assets() -> impl TypedValueParser<Value = Asset> {
+    let values = [PossibleValue::new("eth").help("Ether"), PossibleValue::new("ssv").help("The SSV token")];
+    PossibleValuesParser::new(values).try_map(|name| name.parse())
 }
 
 /// Accounts on a whitelist.
@@ -168,10 +174,10 @@ pub async fn run(command: &ManageCommand, out: Output) -> anyhow::Result<()> {
     let mut ids: Vec<_> = named.iter().map(|id| id.get()).collect();
     ids.sort_unstable();
     ids.dedup();
-    let registry = call.chain.open().await?;
+    let registry = call.chain.registry(out).await?;
     let first =
         registry.operator_terms(*named.first().ok_or_else(|| usage("name the operator with --id"))?).await?;
-    let caller = Caller::open(&registry, &call.send, Some(first.owner), out).await?;
+    let caller = Caller::open(&registry, call.send.signing(out)?, Some(first.owner)).await?;
     let whose = format!("operator {}", listed(&ids));
     let mut action = match command {
         ManageCommand::Fee(command) => fee(command, &registry, &caller)?,
@@ -189,7 +195,7 @@ pub async fn run(command: &ManageCommand, out: Output) -> anyhow::Result<()> {
         }
     };
     action.what = format!("{whose}: {}", action.what);
-    caller.conclude(action).await
+    conclude(caller, action, out).await
 }
 
 fn fee(command: &FeeCommand, registry: &Registry, caller: &Caller<'_>) -> anyhow::Result<Action> {

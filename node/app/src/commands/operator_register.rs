@@ -90,10 +90,10 @@ pub async fn run(args: &OperatorRegisterArgs, out: Output) -> anyhow::Result<()>
 /// As [`run`].
 pub async fn register(args: &OperatorRegisterArgs, out: Output) -> anyhow::Result<OperatorRegistered> {
     let key = public_key(args, out)?.to_base64();
-    let registry = args.chain.open().await?;
+    let registry = args.chain.registry(out).await?;
     // Whoever makes the call becomes the owner, and the registry takes any account.
     let mut caller =
-        Caller::open(&registry, &args.send, args.send.calldata.then_some(Address::ZERO), out).await?;
+        Caller::open(&registry, args.send.signing(out)?, args.send.calldata.then_some(Address::ZERO)).await?;
     let fee = match args.fee {
         Some(fee) => fee.of(registry.asset())?.units,
         None => no_fee(caller.sends(), out)?,

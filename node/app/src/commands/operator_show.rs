@@ -82,7 +82,7 @@ impl fmt::Display for Shown {
 /// # Errors
 /// Wrong network or contract; an id that was never given out.
 pub async fn run(args: &OperatorShowArgs, out: Output) -> anyhow::Result<()> {
-    let (registry, id) = (args.chain.open().await?, args.id);
+    let (registry, id) = (args.chain.registry(out).await?, args.id);
     let terms = registry.operator_terms(id).await?;
     let fee = terms.asset.money(terms.fee);
     let mut earnings = BTreeMap::new();
@@ -106,7 +106,7 @@ pub async fn run(args: &OperatorShowArgs, out: Output) -> anyhow::Result<()> {
         validators: terms.validators,
         legacy_validators: terms.legacy_validators,
         is_private: terms.is_private,
-        whitelist: registry.whitelist(id, out).await?,
+        whitelist: registry.whitelist(id).await?,
         whitelisting_contract: terms.whitelisting_contract,
     };
     out.result(&shown, &shown)

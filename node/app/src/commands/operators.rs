@@ -154,7 +154,7 @@ impl fmt::Display for OperatorList {
 /// # Errors
 /// Wrong network or contract; an id that was never given out.
 pub async fn run(args: &OperatorsArgs, out: Output) -> anyhow::Result<()> {
-    let registry = args.chain.open().await?;
+    let registry = args.chain.registry(out).await?;
     let mut list = OperatorList::of(&registry, &args.listener, &matching(args, &registry).await?).await?;
     if args.heard || args.min_participation.is_some() {
         list.unknown_because()

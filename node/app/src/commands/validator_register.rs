@@ -1,29 +1,14 @@
 //! `capstan validator register`: registers the validators of a keyshares file, several in one transaction.
 
-use std::collections::{BTreeMap, BTreeSet};
-use std::fmt;
 use std::path::PathBuf;
 
-use alloy_primitives::{Address, U256};
-use anyhow::{Context, anyhow, bail, ensure};
 use clap::Args;
-use common::words::{by_count, listed, plural};
-use contracts_abi::call::validator::{Assignment, bulk_register, register};
-use contracts_abi::view::accounting::asset_type_call;
-use contracts_abi::{Call, Cluster, ClusterRef, Generation};
-use keyshares::batches::batches;
-use keyshares::{Item, Keyshares};
-use serde::Serialize;
-use types::OperatorId;
+use keyshares::Keyshares;
+pub use staking::ValidatorsRegistered;
+use staking::{Error, Register};
 
 use crate::chain::args::{ChainArgs, FundingArgs, SendArgs};
-use crate::chain::bulk::{Batch, Bulk, Work};
-use crate::chain::history::History;
-use crate::chain::{Action, Caller, ChainError, Proof, Quote, Registry, nonce};
 use crate::output::Output;
-
-/// A balance covers a registration only if it also lasts while the transaction waits for its block.
-const RESERVE_BLOCKS: u64 = 32;
 
 /// Register the validators of a keyshares file
 #[derive(Debug, Args)]
@@ -49,28 +34,6 @@ pub struct ValidatorRegisterArgs {
     pub send: SendArgs,
 }
 
-/// What the command did.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
-pub struct ValidatorsRegistered {
-    /// The account that owns the validators.
-    pub owner: Address,
-    /// Validators of the file that had been registered before.
-    pub already_registered: usize,
-    /// What became of the others.
-    #[serde(flatten)]
-    pub bulk: Bulk,
-}
-
-impl fmt::Display for ValidatorsRegistered {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        self.bulk.write_summary(Work::Register, f)?;
-        if self.already_registered > 0 {
-            writeln!(f, "{} had been registered before", plural(self.already_registered, "validator"))?;
-        }
-        write!(f, "owner {}", self.owner)
-    }
-}
-
 /// Runs the command. May be run again after a failure: what is registered already is passed over.
 ///
 /// # Errors
@@ -87,229 +50,12 @@ pub async fn run(args: &ValidatorRegisterArgs, out: Output) -> anyhow::Result<()
 /// As [`run`].
 pub async fn register_all(args: &ValidatorRegisterArgs, out: Output) -> anyhow::Result<ValidatorsRegistered> {
     let file = Keyshares::read(&args.keyshares)?;
-    let named = || format!("keyshares file {}", args.keyshares.display());
-    let owner = check(&file.shares).with_context(named)?;
-    let registry = args.chain.open().await?;
-    let proof = if args.trust_logs { Proof::None } else { Proof::Whole };
-    let caller = Caller::open(&registry, &args.send, Some(owner), out).await?;
-    caller.must_be(owner).with_context(named)?;
-    let ids: Vec<_> = operators_in(&file.shares).iter().map(|(id, _)| *id).collect();
-    let history = registry.current_history(&caller, &ids, proof, out).await?;
-    check_registered(&file.shares, &history).with_context(named)?;
-    let (done, items) = file.shares.split_at(count_done(&registry, owner, &file.shares, &history).await?);
-    check_operators(&operators_in(items), &history).with_context(named)?;
-    check_nonce(items, &history).with_context(named)?;
-
-    let parts = batches(items, registry.gas_for_validators().await?);
-    let batches: Vec<_> = parts.iter().map(|part| batch(part)).collect();
-    // Scripts that run once for each call pay in each round; they see the value before they sign.
-    let paid = if args.send.calldata { &[] } else { done };
-    let deposits = deposits(&args.funding, &registry, &caller, &history, paid, &batches, out).await?;
-    caller.must_afford(&deposits).await?;
-    let mut count = Work::Register.count_in_one_run(&caller, &batches);
-    if !caller.sends() {
-        count = count_in_order(args, &registry, &history, &batches[..count], out);
-    }
-    let action = |n: usize, to| {
-        let what = format!(
-            "{}, paying {}",
-            Work::Register.describe(&batches[n]),
-            registry.asset().money(deposits[n])
-        );
-        let action =
-            Action::new(what, call(registry.generation, parts[n], to, deposits[n])).paying(deposits[n]);
-        // Out of turn a batch would spoil all nonces. This view reverts while the cluster of the batch before it does not exist.
-        let before = batches[..n].last().filter(|_| registry.generation == Generation::V2);
-        Action {
-            guard: before
-                .map(|before| asset_type_call(owner, before.operators.iter().map(|id| id.get()).collect())),
-            ..action
+    let mut how = Register::new(args.funding.funding());
+    (how.trust_logs, how.trust_order) = (args.trust_logs, args.trust_order);
+    match args.chain.staking(out).await?.register(&file, how, args.send.signing(out)?).await {
+        Err(error @ (Error::Keyshares(_) | Error::WrongNonce { .. } | Error::WrongAccount { .. })) => {
+            Err(anyhow::Error::new(error).context(format!("keyshares file {}", args.keyshares.display())))
         }
-    };
-    let bulk = Bulk::run(caller, history, &batches, count, action).await?;
-    Ok(ValidatorsRegistered { owner, already_registered: done.len(), bulk })
-}
-
-/// How many validators at the start of the file are registered, by both the logs and the contract's view.
-async fn count_done(
-    registry: &Registry,
-    owner: Address,
-    items: &[Item],
-    history: &History,
-) -> Result<usize, ChainError> {
-    let keys = items.iter().map(|item| item.data.public_key);
-    let (known, logged) = (registry.has_validators(owner, keys.clone()).await?, history.registrations());
-    match keys.zip(&known).find(|(key, is_known)| logged.contains_key(key) != **is_known) {
-        Some((key, _)) => Err(ChainError::Contradiction(key)),
-        None => Ok(known.iter().take_while(|is_known| **is_known).count()),
-    }
-}
-
-/// How many of these batches to prepare. A Safe file notices that the one before it failed only if that one creates a cluster in v2.
-fn count_in_order(
-    args: &ValidatorRegisterArgs,
-    registry: &Registry,
-    history: &History,
-    batches: &[Batch],
-    out: Output,
-) -> usize {
-    let has_guards = !args.send.calldata && registry.generation == Generation::V2;
-    let guards_next =
-        |batch: &&Batch| has_guards && history.cluster(&batch.operators).cluster == Cluster::NEW;
-    let guarded = batches.iter().take_while(guards_next).count() + 1;
-    if guarded >= batches.len() {
-        batches.len()
-    } else if args.send.calldata || args.trust_order {
-        out.note(
-            "warning: nothing on chain keeps these calls in order. If one fails, reject all later ones: their validators would be paid \
-             for, and nodes would ignore them",
-        );
-        batches.len()
-    } else {
-        out.note(format_args!(
-            "stopping after batch {guarded}: if it failed, later files would still execute, at the wrong nonces. --trust-order writes them anyway"
-        ));
-        guarded
-    }
-}
-
-/// What each batch pays: a cluster's first pays for all of its validators. Also refuses now what the registry would refuse halfway.
-async fn deposits(
-    funding: &FundingArgs,
-    registry: &Registry,
-    caller: &Caller<'_>,
-    history: &History,
-    paid: &[Item],
-    batches: &[Batch],
-    out: Output,
-) -> anyhow::Result<Vec<U256>> {
-    let (mut by_cluster, mut by_operator) = (BTreeMap::<_, u32>::new(), BTreeMap::<_, u32>::new());
-    for Batch { operators, validators } in batches {
-        let count = u32::try_from(validators.len())?;
-        *by_cluster.entry(operators).or_default() += count;
-        operators.iter().for_each(|id| *by_operator.entry(*id).or_default() += count);
-    }
-    let (mut obstacles, mut deposits) =
-        (registry.objections(caller.account, &by_operator).await?, BTreeMap::new());
-    for (ids, added) in by_cluster {
-        let Quote { funds, obstacle } = registry.quote(caller.account, &history.cluster(ids), added).await?;
-        let (cluster, mut deposit) = (listed(ids), funding.deposit(registry, &funds)?);
-        let is_repeat = funding.amount.is_some() && paid.iter().any(|item| item.payload.operator_ids == *ids);
-        if is_repeat && funds.deposit_for(RESERVE_BLOCKS).is_zero() {
-            out.note(format_args!(
-                "cluster {cluster}: --amount is not paid again: its first batch is registered, and its balance covers the rest. \
-                 `capstan cluster deposit` adds more"
-            ));
-            deposit.units = U256::ZERO;
-        } else if is_repeat {
-            caller.must_not_repeat()?;
-            out.note(format_args!(
-                "cluster {cluster}: a further deposit of {deposit}, since its balance does not cover the rest"
-            ));
-        } else if !deposit.units.is_zero() {
-            out.note(format_args!("cluster {cluster}: a deposit of {deposit}"));
-        }
-        let obstacle = obstacle.map(str::to_owned).or_else(|| funds.shortfall(deposit.units));
-        obstacles.extend(obstacle.map(|why| format!("cluster {cluster}: {why}")));
-        deposits.insert(ids, deposit.units);
-    }
-    if !obstacles.is_empty() {
-        caller.refuse(anyhow!("the registry would refuse these validators: {}", obstacles.join("; ")))?;
-    }
-    Ok(batches.iter().map(|batch| deposits.remove(&batch.operators).unwrap_or_default()).collect())
-}
-
-/// Every entry is good by itself, they have one owner, and nonces and keys follow each other without a gap or a repeat.
-fn check(items: &[Item]) -> anyhow::Result<Address> {
-    let Some(first) = items.first() else { bail!("holds no validators") };
-    let (owner, mut nonce, mut keys) = (first.data.owner_address, first.data.owner_nonce, BTreeSet::new());
-    for item in items {
-        let data = &item.data;
-        item.verify().with_context(|| format!("validator {}", data.public_key))?;
-        ensure!(data.owner_address == owner, "has more than one owner: {owner} and {}", data.owner_address);
-        ensure!(data.owner_nonce == nonce, "has nonce {} where {nonce} must follow", data.owner_nonce);
-        ensure!(keys.insert(data.public_key), "holds validator {} twice", data.public_key);
-        nonce = nonce::later(nonce, 1);
-    }
-    Ok(owner)
-}
-
-/// A validator counts as done only if it is registered with this file's shares, at the nonce that they are signed for.
-fn check_registered(items: &[Item], history: &History) -> anyhow::Result<()> {
-    let registrations = history.registrations();
-    for item in items {
-        let key = item.data.public_key;
-        if let Some(other) = registrations.get(&key).filter(|registration| !registration.is_of(item)) {
-            bail!(
-                "validator {key} is registered with other shares (operators {}): remove it first",
-                listed(&other.operators)
-            );
-        }
-    }
-    let mut ignored = items.iter().map(|item| &item.data).filter(|data| {
-        registrations.get(&data.public_key).is_some_and(|registration| registration.nonce != data.owner_nonce)
-    });
-    if let Some(first) = ignored.next() {
-        let count = ignored.count() + 1;
-        bail!(
-            "{count} {} registered at the wrong nonce, which nodes ignore (the first: {}). `capstan validator ready --json` \
-             lists all such validators: remove them and split their keys again",
-            by_count(count, "validator was", "validators were"),
-            first.public_key
-        );
-    }
-    Ok(())
-}
-
-/// The operators of these validators, with the keys that the file has of them.
-fn operators_in(items: &[Item]) -> BTreeSet<(OperatorId, &str)> {
-    let all = items.iter().flat_map(|item| &item.data.operators);
-    all.map(|operator| (operator.id, operator.operator_key.as_str())).collect()
-}
-
-/// A share that was encrypted to another key than the operator's own is lost, and the registration is paid for all the same.
-fn check_operators(operators: &BTreeSet<(OperatorId, &str)>, history: &History) -> anyhow::Result<()> {
-    let ids: Vec<_> = operators.iter().map(|(id, _)| *id).collect();
-    for (registered, (_, text)) in history.operators(&ids)?.iter().zip(operators) {
-        ensure!(
-            registered.has_key(text),
-            "has another key for operator {} than the contract: that operator could not read its shares. Make the shares again, for the registered key",
-            registered.id
-        );
-    }
-    Ok(())
-}
-
-fn check_nonce(items: &[Item], history: &History) -> anyhow::Result<()> {
-    let (Some(first), next) = (items.first(), history.next_nonce()) else { return Ok(()) };
-    let (signed, validator) = (first.data.owner_nonce, first.data.public_key);
-    match nonce::registrations_before(next, signed) {
-        Some(0) => Ok(()),
-        Some(before) => bail!(
-            "is signed for nonce {signed} (validator {validator}), but the owner's next nonce is {next}: nodes would refuse the shares \
-             now. Register the {} with the {} before it first, or split the keys again",
-            plural(before, "validator"),
-            by_count(before, "nonce", "nonces")
-        ),
-        None => bail!(
-            "is signed for nonce {signed} (validator {validator}), but the owner's next nonce is {next}: nodes would refuse the shares. \
-             Split the keys again"
-        ),
-    }
-}
-
-fn batch(items: &[Item]) -> Batch {
-    let operators = items.first().map(|item| item.payload.operator_ids.clone()).unwrap_or_default();
-    Batch { operators, validators: items.iter().map(|item| item.data.public_key).collect() }
-}
-
-fn call(generation: Generation, batch: &[Item], to: ClusterRef, amount: U256) -> Call {
-    let assignment = |item: &Item| Assignment {
-        public_key: item.payload.public_key.0.to_vec(),
-        shares: item.payload.shares_data.to_vec(),
-    };
-    match batch {
-        [one] => register(generation, assignment(one), to, amount),
-        several => bulk_register(generation, several.iter().map(assignment).collect(), to, amount),
+        other => Ok(other?),
     }
 }

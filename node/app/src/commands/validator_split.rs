@@ -1,30 +1,23 @@
 //! `capstan validator split`: keystores to key shares.
 
 use std::fmt;
-use std::path::{Path, PathBuf};
-use std::sync::atomic::{AtomicUsize, Ordering};
-use std::sync::{Mutex, PoisonError};
+use std::path::PathBuf;
+use std::sync::Arc;
 
 use alloy_primitives::Address;
-use anyhow::{Context, anyhow, bail};
 use clap::Args;
 use common::address;
-use common::files::read_secret;
 use common::words::{by_count, plural};
-use crypto::keystore::{Password, ValidatorKeystore};
-use keyshares::Item;
 use keyshares::batches::{self, BatchFile};
 use keyshares::file::VERSION;
-use keyshares::split::Committee;
 use serde::Serialize;
+use staking::{Shares, Split, ValidatorKey};
 use types::{OperatorId, PublicKeyBytes};
 
 use crate::chain::args::{ChainArgs, committee};
-use crate::chain::history::History;
-use crate::chain::{Registry, nonce};
 use crate::exit::usage;
-use crate::keystores::{keystore_files, unreadable};
-use crate::output::{Output, Progress};
+use crate::keystores::keystore_files;
+use crate::output::Output;
 use crate::password;
 
 /// Split validator keys among operators
@@ -143,8 +136,9 @@ pub async fn run(args: &ValidatorSplitArgs, out: Output) -> anyhow::Result<()> {
 pub async fn split(args: &ValidatorSplitArgs, out: Output) -> anyhow::Result<ValidatorsSplit> {
     let committees = committees(args)?;
     let paths = keystore_files(&args.keystore, out)?;
-    // For each keystore, the place of its committee.
-    let places: Vec<_> = (0..paths.len()).map(|n| n * committees.len() / paths.len()).collect();
+    let mut split = Split::new(args.owner, []);
+    (split.committees, split.first_nonce) = (committees.clone(), args.first_nonce);
+    let places = split.places(paths.len());
     let counts = places.chunk_by(usize::eq).map(|run| batches::count(run.len(), committees[run[0]].len()));
     let parts = batches::numbered(&args.out, counts.sum());
     if let Some(taken) = std::iter::once(&args.out).chain(&parts).find(|file| file.exists()) {
@@ -153,26 +147,11 @@ pub async fn split(args: &ValidatorSplitArgs, out: Output) -> anyhow::Result<Val
             taken.display()
         )));
     }
-    let password = password::from_file(&args.password_file, out)?;
-    let registry = args.chain.open().await?;
-    let history = History::read_for_shares(&registry, args.owner, &committees.concat(), out).await?;
-    let operators = committees.iter().map(|ids| history.operators(ids)).collect::<Result<Vec<_>, _>>()?;
-    let next_nonce = history.next_nonce();
-    let first_nonce = args.first_nonce.map_or(next_nonce, u64::from);
-    let registrations_before = nonce::registrations_before(next_nonce, first_nonce).with_context(|| {
-        format!("--first-nonce {first_nonce} was used already: the owner's next nonce is {next_nonce}")
-    })?;
-
-    let owner = args.owner;
-    let progress = out.progress("splitting", u64::try_from(paths.len())?);
-    let items = tokio::task::spawn_blocking(move || {
-        let committees: Vec<_> =
-            places.iter().map(|place| Committee { owner, operators: &operators[*place] }).collect();
-        split_all(&paths, &password, &committees, first_nonce, Mutex::new(progress))
-    });
-    let items = items.await.context("a splitting thread failed")??;
-    refuse_known(&registry, owner, &items).await?;
-
+    let password = Arc::new(password::from_file(&args.password_file, out)?);
+    let keys = paths.into_iter().map(|path| ValidatorKey::Keystore(path, Arc::clone(&password))).collect();
+    let Shares { keyshares, registrations_before, unchecked_blocks, .. } =
+        args.chain.staking(out).await?.split(&split, keys).await?;
+    let (items, owner) = (keyshares.shares, args.owner);
     let validators = items.iter().map(|item| SplitValidator {
         public_key: item.data.public_key,
         owner_nonce: item.data.owner_nonce,
@@ -188,7 +167,7 @@ pub async fn split(args: &ValidatorSplitArgs, out: Output) -> anyhow::Result<Val
         operators: committees.into_iter().next().unwrap_or_default(),
         validators,
         registrations_before,
-        unchecked_blocks: history.unchecked_blocks,
+        unchecked_blocks,
     })
 }
 
@@ -208,75 +187,6 @@ fn committees(args: &ValidatorSplitArgs) -> anyhow::Result<Vec<Vec<OperatorId>>>
         all.push(ids);
     }
     Ok(all)
-}
-
-/// Splits all keystores, on every core: opening one is slow by design. The n-th takes the n-th committee and `first_nonce + n`.
-fn split_all(
-    paths: &[PathBuf],
-    password: &Password,
-    committees: &[Committee<'_>],
-    first_nonce: u64,
-    progress: Mutex<Progress>,
-) -> anyhow::Result<Vec<Item>> {
-    let next = AtomicUsize::new(0);
-    let worker = || -> anyhow::Result<Vec<(usize, Item)>> {
-        let mut done = Vec::new();
-        loop {
-            let i = next.fetch_add(1, Ordering::Relaxed);
-            let Some((path, &committee)) = paths.get(i).zip(committees.get(i)) else { return Ok(done) };
-            let nonce = nonce::later(first_nonce, u64::try_from(i)?);
-            let item = split_one(path, password, nonce, committee)
-                .with_context(|| format!("keystore {}", path.display()))?;
-            done.push((i, item));
-            progress.lock().unwrap_or_else(PoisonError::into_inner).advance();
-        }
-    };
-    let cores = std::thread::available_parallelism().map_or(1, usize::from).min(paths.len());
-    let parts = std::thread::scope(|scope| {
-        let workers: Vec<_> = (0..cores).map(|_| scope.spawn(worker)).collect();
-        workers
-            .into_iter()
-            .map(|worker| worker.join().map_err(|_| anyhow!("a splitting thread failed"))?)
-            .collect()
-    });
-    drop(progress);
-    let parts: anyhow::Result<Vec<Vec<(usize, Item)>>> = parts;
-    let mut items: Vec<_> = parts?.into_iter().flatten().collect();
-    items.sort_by_key(|(i, _)| *i);
-    let items: Vec<_> = items.into_iter().map(|(_, item)| item).collect();
-    refuse_repeated(&items, paths)?;
-    Ok(items)
-}
-
-fn split_one(path: &Path, password: &Password, nonce: u64, committee: Committee<'_>) -> anyhow::Result<Item> {
-    let text = read_secret(path)?.text;
-    let keystore = ValidatorKeystore::from_json(&text).map_err(|error| unreadable(&text, error))?;
-    let key = keystore.decrypt(password)?;
-    Ok(committee.split(&key, nonce, &mut rand::rng())?)
-}
-
-/// A key that stands twice would take a nonce and be refused by every node.
-fn refuse_repeated(items: &[Item], paths: &[PathBuf]) -> anyhow::Result<()> {
-    let mut seen = std::collections::BTreeMap::new();
-    for (item, path) in items.iter().zip(paths) {
-        if let Some(earlier) = seen.insert(item.data.public_key, path) {
-            let (earlier, path) = (earlier.display(), path.display());
-            bail!("keystores {earlier} and {path} hold the same key: leave one out");
-        }
-    }
-    Ok(())
-}
-
-async fn refuse_known(registry: &Registry, owner: Address, items: &[Item]) -> anyhow::Result<()> {
-    let keys = items.iter().map(|item| item.data.public_key);
-    for (key, is_known) in keys.clone().zip(registry.has_validators(owner, keys).await?) {
-        if is_known {
-            bail!(
-                "validator {key} is already registered by {owner}: leave its keystore out, or remove it first"
-            );
-        }
-    }
-    Ok(())
 }
 
 #[cfg(test)]

@@ -12,7 +12,7 @@ pub const MAX_GRAFFITI: usize = 32;
 const MAX_URLS: usize = 16;
 
 /// Parts of the node, as log lines name them.
-pub(super) const PARTS: [&str; 22] = [
+pub(super) const PARTS: [&str; 23] = [
     "api",
     "api-client",
     "app",
@@ -30,6 +30,7 @@ pub(super) const PARTS: [&str; 22] = [
     "qbft",
     "registry",
     "signer",
+    "staking",
     "standby",
     "store",
     "types",

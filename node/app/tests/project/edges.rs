@@ -34,7 +34,7 @@ fn table() -> BTreeMap<&'static str, Vec<&'static str>> {
         .collect();
     let api = [conductor.as_slice(), &["operator", "events"]].concat();
     let testkit = [WORDS, RULES, ROOMS, &["migrations", "operator"]].concat();
-    let everything = [testkit.as_slice(), &["standby", "signer", "api", "testkit"]].concat();
+    let everything = [testkit.as_slice(), &["staking", "standby", "signer", "api", "testkit"]].concat();
     BTreeMap::from([
         ("contracts-abi", vec![]),
         ("migrations", vec![]),
@@ -50,6 +50,7 @@ fn table() -> BTreeMap<&'static str, Vec<&'static str>> {
         ("vault", vec!["types", "crypto", "store"]),
         ("execution", vec!["common", "types"]),
         ("api-client", vec!["common", "types"]),
+        ("staking", [WORDS, &["crypto", "dkg", "common", "keyshares", "execution", "api-client"]].concat()),
         ("registry", vec!["common", "keyshares", "execution", "contracts-abi", "types", "crypto", "store"]),
         ("beacon", vec!["common", "types"]),
         ("network", vec!["common", "types"]),

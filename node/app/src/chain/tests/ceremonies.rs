@@ -49,7 +49,7 @@ async fn the_chain_knows_the_operators_and_takes_their_keys() {
     world.register("made.json").await.unwrap();
     let next = async || {
         let registry = world.registry().await;
-        History::read(&registry, account(1), &[], Proof::Whole, OUT).await.unwrap().next_nonce()
+        History::read(&registry, account(1), &[], Proof::Whole).await.unwrap().next_nonce()
     };
     assert_eq!(next().await, 2);
 

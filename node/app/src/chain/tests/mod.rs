@@ -26,11 +26,10 @@ use types::OperatorId;
 
 use self::anvil::{Anvil, KEYS};
 use self::faulty::Faulty;
+use super::Registry;
 use super::args::{ChainArgs, FundingArgs, SendArgs};
-use super::registry::Registry;
 use super::rpc::Rpc;
 use super::sender::Sender;
-use super::wallet::Wallet;
 use crate::commands::operator_register::{self, OperatorRegisterArgs, OperatorRegistered};
 use crate::commands::validator_register::{self, ValidatorRegisterArgs, ValidatorsRegistered};
 use crate::commands::validator_split::{self, ValidatorSplitArgs, ValidatorsSplit};
@@ -116,9 +115,15 @@ impl World {
         SendArgs { signer_key_file, wait_seconds: 60, ..SendArgs::default() }
     }
 
-    fn sender<'a>(&self, registry: &'a Registry, account: usize, wait: std::time::Duration) -> Sender<'a> {
-        let key = super::signer_key::read(&self.path(&format!("signer-{account}"))).unwrap();
-        Sender::new(registry, Wallet::Local(key), super::gas::GasCeilings::DEFAULT, wait, OUT)
+    async fn sender<'a>(
+        &self,
+        registry: &'a Registry,
+        account: usize,
+        wait: std::time::Duration,
+    ) -> Sender<'a> {
+        let mut signing = self.signed_by(account).signing(OUT).unwrap();
+        signing.wait = wait;
+        Sender::open(registry, signing, None).await.unwrap().unwrap()
     }
 
     fn operator_args(&self, i: usize) -> OperatorRegisterArgs {

@@ -123,7 +123,7 @@ async fn operators_that_left_or_never_had_a_key_are_named() {
     let world = World::with_operators(4).await;
     let registry = world.registry().await;
     let wait = std::time::Duration::from_secs(60);
-    let owner = world.sender(&registry, 0, wait);
+    let mut owner = world.sender(&registry, 0, wait).await;
     owner.send(CONTRACT, operator::register("no key", alloy_primitives::U256::ZERO, false)).await.unwrap();
     owner.send(CONTRACT, operator::remove(2)).await.unwrap();
     world.keystore("1.json", 1);
@@ -205,7 +205,7 @@ async fn an_operator_that_nodes_ignore_gets_no_shares() {
     call.calldata.extend(U256::from(text.len()).to_be_bytes::<32>());
     call.calldata.extend(text.bytes().chain([0; 32]));
     let registry = world.registry().await;
-    world.sender(&registry, 0, std::time::Duration::from_secs(60)).send(CONTRACT, call).await.unwrap();
+    world.sender(&registry, 0, std::time::Duration::from_secs(60)).await.send(CONTRACT, call).await.unwrap();
     world.keystore("key", 1);
     expect(world.split(&["key"], &[2, 3, 4, 5], "out").await, "operator 5 is ignored by nodes", Exit::Failed);
 }

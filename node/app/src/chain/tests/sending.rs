@@ -1,10 +1,11 @@
 //! Transactions that do not go as foreseen.
 
+use std::sync::atomic::Ordering;
+use std::time::Duration;
+
 use alloy_primitives::{U64, U256};
 use contracts_abi::call::operator;
 use serde_json::Value;
-use std::sync::atomic::Ordering;
-use std::time::Duration;
 
 use super::*;
 use crate::chain::ChainError;
@@ -13,7 +14,7 @@ use crate::chain::ChainError;
 async fn a_transaction_that_is_not_mined_is_named() {
     let world = World::start(&["--no-mining"]).await;
     let registry = world.registry().await;
-    let sender = world.sender(&registry, 0, Duration::ZERO);
+    let mut sender = world.sender(&registry, 0, Duration::ZERO).await;
     let error = sender.send(CONTRACT, operator::register("key", U256::ZERO, false)).await.unwrap_err();
     let ChainError::NotMined { hash, seconds: 0, last: None } = error else { panic!("{error}") };
     world.rpc().await.ask::<Value>("evm_mine", rpc_params![]).await.unwrap();
@@ -58,7 +59,7 @@ async fn a_revert_in_the_block_is_told_in_words() {
     let registry = world.registry().await;
     // One block is mined after both are handed over, so the receipts are there at the first look.
     let sender = |i| world.sender(&registry, i, Duration::ZERO);
-    let (one, two) = (sender(0), sender(1));
+    let (mut one, mut two) = (sender(0).await, sender(1).await);
     let call = || operator::register("the same key", U256::ZERO, false);
     let (first, second) =
         (one.prepare(CONTRACT, call()).await.unwrap(), two.prepare(CONTRACT, call()).await.unwrap());
@@ -80,9 +81,10 @@ async fn what_waits_in_the_pool_is_refused_before_it_is_sent() {
     let world = World::start(&["--no-mining"]).await;
     let registry = world.registry().await;
     let sender = |i| world.sender(&registry, i, Duration::ZERO);
-    let (one, two) = (sender(0), sender(1));
+    let (mut one, mut two) = (sender(0).await, sender(1).await);
     let call = || operator::register("the same key", U256::ZERO, false);
-    one.hand_over(one.prepare(CONTRACT, call()).await.unwrap()).await.map(drop).unwrap();
+    let prepared = one.prepare(CONTRACT, call()).await.unwrap();
+    one.hand_over(prepared).await.map(drop).unwrap();
     let error = two.prepare(CONTRACT, call()).await.map(drop).unwrap_err();
     assert!(matches!(error, ChainError::Reverted(_)), "{error}");
     assert!(error.to_string().contains("OperatorAlreadyExists()"), "{error}");
@@ -95,11 +97,12 @@ async fn nothing_is_sent_behind_a_transaction_that_the_command_has_not_seen() {
     let registry = world.registry().await;
     let sender = || world.sender(&registry, 0, Duration::ZERO);
     let call = |key| operator::register(key, U256::ZERO, false);
-    let (early, other) = (sender(), sender());
+    let (mut early, mut other) = (sender().await, sender().await);
     early.wait_for_pending().await.unwrap();
-    other.hand_over(other.prepare(CONTRACT, call("one")).await.unwrap()).await.map(drop).unwrap();
-    assert!(matches!(sender().wait_for_pending().await, Err(ChainError::Pending { nonce: 0, .. })));
+    let prepared = other.prepare(CONTRACT, call("one")).await.unwrap();
+    other.hand_over(prepared).await.map(drop).unwrap();
+    assert!(matches!(sender().await.wait_for_pending().await, Err(ChainError::Pending { nonce: 0, .. })));
     world.rpc().await.ask::<Value>("evm_mine", rpc_params![]).await.unwrap();
-    sender().wait_for_pending().await.unwrap();
+    sender().await.wait_for_pending().await.unwrap();
     assert!(matches!(early.send(CONTRACT, call("two")).await, Err(ChainError::AccountInUse(_))));
 }

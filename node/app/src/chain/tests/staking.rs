@@ -25,7 +25,7 @@ fn key(number: u8) -> PublicKeyBytes {
 /// What the chain says of registered validators: key and shares, in order.
 async fn added(world: &World) -> Vec<(Vec<u8>, Vec<u8>)> {
     let topics = vec![vec![topic("ValidatorAdded").unwrap()]];
-    let found = world.registry().await.logs(&topics, Proof::Whole, OUT).await.unwrap();
+    let found = world.registry().await.logs(&topics, Proof::Whole).await.unwrap();
     let events = found.logs.iter().map(|log| decode(&log.topics, &log.data).unwrap().unwrap());
     let shares = |event| {
         let RegistryEvent::ValidatorAdded { public_key, shares, .. } = event else { panic!("{event:?}") };
@@ -95,10 +95,10 @@ async fn nonces_go_on_after_removals_and_finished_work_is_passed_over() {
     assert_eq!(split.validators.iter().map(|v| v.owner_nonce).collect::<Vec<_>>(), [1, 2]);
     world.register("second.json").await.unwrap();
     let registry = world.registry().await;
-    let history = History::read(&registry, account(1), &[], Proof::Whole, OUT).await.unwrap();
+    let history = History::read(&registry, account(1), &[], Proof::Whole).await.unwrap();
     assert_eq!(history.next_nonce(), 3);
     assert_eq!(history.cluster(&FOUR.map(OperatorId)).cluster.validator_count, 2);
-    assert_eq!(History::read(&registry, account(2), &[], Proof::Whole, OUT).await.unwrap().next_nonce(), 0);
+    assert_eq!(History::read(&registry, account(2), &[], Proof::Whole).await.unwrap().next_nonce(), 0);
 }
 
 /// Two clusters in turn, with a deposit: each transaction has the tuple that the one before left, and the deposit goes
@@ -111,11 +111,8 @@ async fn clusters_may_alternate_in_one_file() {
     let mut items = Vec::new();
     for (number, ids) in [(1, FOUR), (2, FOUR), (3, other), (4, FOUR)] {
         let ids = ids.map(OperatorId);
-        let found = History::read(&registry, account(1), &ids, Proof::Whole, OUT)
-            .await
-            .unwrap()
-            .operators(&ids)
-            .unwrap();
+        let found =
+            History::read(&registry, account(1), &ids, Proof::Whole).await.unwrap().operators(&ids).unwrap();
         let committee = keyshares::split::Committee { owner: account(1), operators: &found };
         items.push(committee.split(&secret(number), u64::from(number) - 1, &mut rand::rng()).unwrap());
     }
@@ -134,7 +131,7 @@ async fn clusters_may_alternate_in_one_file() {
     let done = validator_register::register_all(&args, OUT).await.unwrap();
     let sizes: Vec<_> = done.bulk.transactions.iter().map(|t| t.batch.validators.len()).collect();
     assert_eq!(sizes, [2, 1, 1]);
-    let history = History::read(&registry, account(1), &[], Proof::Whole, OUT).await.unwrap();
+    let history = History::read(&registry, account(1), &[], Proof::Whole).await.unwrap();
     let state = |ids: [u64; 4]| {
         let cluster = history.cluster(&ids.map(OperatorId)).cluster;
         (cluster.validator_count, cluster.balance)
@@ -241,8 +238,7 @@ async fn an_operator_registers_from_an_encrypted_key_file() {
     let done = operator_register::register(&args, OUT).await.unwrap();
     assert!(matches!(done, OperatorRegistered::Sent { operator_id: 1, .. }));
     let ids = [OperatorId(1)];
-    let history =
-        History::read(&world.registry().await, Address::ZERO, &ids, Proof::Whole, OUT).await.unwrap();
+    let history = History::read(&world.registry().await, Address::ZERO, &ids, Proof::Whole).await.unwrap();
     let found = history.operators(&ids).unwrap();
     assert_eq!(found[0].text, OPERATORS[0].public_key().to_base64());
     let json = serde_json::to_value(&done).unwrap();

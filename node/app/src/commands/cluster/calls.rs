@@ -11,7 +11,7 @@ use contracts_abi::{ClusterRef, Generation};
 use types::OperatorId;
 
 use super::help;
-use crate::chain::args::{CallArgs, FundingArgs, committee};
+use crate::chain::args::{CallArgs, FundingArgs, committee, conclude};
 use crate::chain::history::History;
 use crate::chain::{Action, Amount, Caller, Funds, Money, Proof, Registry};
 use crate::output::Output;
@@ -97,20 +97,20 @@ pub async fn run(command: &CallCommand, out: Output) -> anyhow::Result<()> {
     | CallCommand::UpdateBalance(UpdateArgs { of, .. })
     | CallCommand::Liquidate(of)) = command;
     let ids = committee(&of.operators)?;
-    let registry = of.call.chain.open().await?;
+    let registry = of.call.chain.registry(out).await?;
     if registry.generation == Generation::V1
         && matches!(command, CallCommand::Migrate(_) | CallCommand::UpdateBalance(_))
     {
         bail!("this network's registry is v1, which has no such function: it came with v2");
     }
-    let caller = Caller::open(&registry, &of.call.send, of.owner, out).await?;
+    let caller = Caller::open(&registry, of.call.send.signing(out)?, of.owner).await?;
     if let CallCommand::Deposit(PayArgs { funding: FundingArgs { amount: Some(_), .. }, .. })
     | CallCommand::Withdraw(WithdrawArgs { amount: Some(_), .. }) = command
     {
         caller.must_not_repeat()?;
     }
     let owner = of.owner.unwrap_or(caller.account);
-    let cluster = History::read(&registry, owner, &[], Proof::None, out).await?.cluster(&ids);
+    let cluster = History::read(&registry, owner, &[], Proof::None).await?.cluster(&ids);
     let funds = registry.funds(owner, &cluster).await?;
     let subject = Subject { registry: &registry, caller: &caller, owner, cluster, funds };
     let mut action = match command {
@@ -133,7 +133,7 @@ pub async fn run(command: &CallCommand, out: Output) -> anyhow::Result<()> {
         ),
     };
     action.what = format!("cluster {} of {owner}: {}", listed(&ids), action.what);
-    caller.conclude(action).await
+    conclude(caller, action, out).await
 }
 
 /// An existing cluster, and who is about to change it.
@@ -210,7 +210,7 @@ impl Subject<'_> {
         let funds = self.registry.quote(self.owner, &self.cluster, 0).await?.funds;
         let amount = funding.deposit(self.registry, &funds)?;
         if let Some(shortfall) = funds.shortfall(amount.units) {
-            self.caller.refuse(anyhow::anyhow!(shortfall))?;
+            self.caller.refuse(staking::Error::WouldRevert(shortfall))?;
         }
         Ok(amount)
     }

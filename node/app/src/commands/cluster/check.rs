@@ -83,9 +83,9 @@ impl fmt::Display for Checked {
 
 pub async fn run(args: &CheckArgs, out: Output) -> anyhow::Result<()> {
     let ids = committee(&args.operators)?;
-    let registry = args.chain.open().await?;
+    let registry = args.chain.registry(out).await?;
     let terms = registry.terms_of(&ids).await?;
-    let history = History::read(&registry, args.owner, &ids, Proof::None, out).await?;
+    let history = History::read(&registry, args.owner, &ids, Proof::None).await?;
     let cluster = history.cluster(&ids);
     let Quote { funds, obstacle } = registry.quote(args.owner, &cluster, args.validators).await?;
     let mut obstacles =

@@ -64,7 +64,7 @@ impl fmt::Display for Clusters {
 }
 
 pub async fn run(args: &ListArgs, out: Output) -> anyhow::Result<()> {
-    let registry = args.chain.open().await?;
+    let registry = args.chain.registry(out).await?;
     let blocks = registry.rules.deploy_block..=registry.block_number().await?;
     let mut clusters = Vec::new();
     for (owner, cluster) in registry.cluster_changes(&args.owner, blocks).await? {

@@ -113,8 +113,8 @@ pub async fn prepare(
     let history = match &reach.execution_url {
         None => None,
         Some(url) => {
-            let registry = Registry::open(url, &rules).await?;
-            Some(History::read_for_shares(&registry, terms.owner, ids, out).await?)
+            let registry = Registry::open(url, &rules).await?.with_reporter(std::sync::Arc::new(out));
+            Some(History::read_for_shares(&registry, terms.owner, ids).await?)
         }
     };
     let chain = ChainState { rules, history };

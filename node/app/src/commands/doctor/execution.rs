@@ -72,7 +72,13 @@ pub(super) async fn registration(
     }
     let mut problem = String::new();
     for url in urls {
-        let lookup = async { Registry::open(url.as_str(), rules).await?.operator_with_key(key, out).await };
+        let lookup = async {
+            Registry::open(url.as_str(), rules)
+                .await?
+                .with_reporter(std::sync::Arc::new(out))
+                .operator_with_key(key)
+                .await
+        };
         match Box::pin(lookup).await {
             Ok(Some(terms)) => {
                 let detail = format!("operator {}, owned by {}", terms.id, terms.owner);

@@ -7,6 +7,7 @@ use types::{OperatorId, PublicKeyBytes};
 
 /// Why a contract command failed.
 #[derive(Debug, thiserror::Error)]
+#[non_exhaustive]
 pub enum ChainError {
     /// Not an address of an execution client.
     #[error(
@@ -167,6 +168,9 @@ pub enum ChainError {
         /// The last block that was read.
         block: u64,
     },
+    /// A registration that the contract's view knows is not in the logs.
+    #[error("the execution client's logs lack the registration of {0}: use another client")]
+    MissingRegistration(PublicKeyBytes),
     /// Logs and view disagree about a validator.
     #[error(
         "the execution client contradicts itself: its logs and its state disagree on whether validator {0} is registered. Run the command again, or use another client"
@@ -244,6 +248,7 @@ impl ChainError {
             | Self::TooExpensive { .. }
             | Self::Outdated { .. }
             | Self::Contradiction(_)
+            | Self::MissingRegistration(_)
             | Self::Reorganised { .. }
             | Self::Signer(_)
             | Self::NoToken

@@ -8,7 +8,6 @@ use alloy_primitives::utils::format_ether;
 use serde::{Serialize, Serializer};
 
 use super::funds::Asset;
-use crate::exit::usage;
 
 /// Suffix, decimals and asset. `gwei` precedes `wei`, with which it ends.
 const UNITS: [(&str, usize, Asset); 5] = [
@@ -31,10 +30,10 @@ impl Amount {
     /// The amount in the asset that a call takes.
     ///
     /// # Errors
-    /// It was typed in the other asset (exit code 2).
-    pub fn of(self, asset: Asset) -> anyhow::Result<Money> {
+    /// It was typed in the other asset.
+    pub fn of(self, asset: Asset) -> crate::Result<Money> {
         match self.asset {
-            Some(typed) if typed != asset => Err(usage(format!(
+            Some(typed) if typed != asset => Err(crate::Error::Argument(format!(
                 "the amount is {}, but this call takes {}",
                 typed.money(self.units),
                 asset.name()

@@ -12,7 +12,6 @@ use super::amount::Money;
 use super::error::ChainError;
 use super::funds::Asset;
 use super::registry::{Proof, Registry, VIEWS_AT_ONCE};
-use crate::output::Output;
 
 /// Far more than any network has.
 const MAX_OPERATORS: u64 = 1_000_000;
@@ -74,7 +73,10 @@ impl Registry {
     /// # Errors
     /// As [`Self::operator_terms`].
     pub async fn terms_of(&self, ids: &[OperatorId]) -> Result<Vec<OperatorTerms>, ChainError> {
-        stream::iter(ids).map(|id| self.operator_terms(*id)).buffered(VIEWS_AT_ONCE).try_collect().await
+        stream::iter(ids.iter().map(|id| self.operator_terms(*id)).collect::<Vec<_>>())
+            .buffered(VIEWS_AT_ONCE)
+            .try_collect()
+            .await
     }
 
     /// All operators that are not removed. Ids are consecutive, so no logs are needed.
@@ -141,12 +143,11 @@ impl Registry {
     ///
     /// # Errors
     /// [`ChainError`]
-    pub async fn whitelist(&self, id: OperatorId, out: Output) -> Result<Vec<Address>, ChainError> {
+    pub async fn whitelist(&self, id: OperatorId) -> Result<Vec<Address>, ChainError> {
         let (added, removed) =
             (topic("OperatorMultipleWhitelistUpdated"), topic("OperatorMultipleWhitelistRemoved"));
         let mut listed = BTreeSet::new();
-        for log in self.logs(&vec![added.into_iter().chain(removed).collect()], Proof::None, out).await?.logs
-        {
+        for log in self.logs(&vec![added.into_iter().chain(removed).collect()], Proof::None).await?.logs {
             match whitelist::read_change(&log.data).ok().filter(|(ids, _)| ids.contains(&id.get())) {
                 Some((_, accounts)) if log.topics.first() == added.as_ref() => listed.extend(accounts),
                 Some((_, accounts)) => listed.retain(|account| !accounts.contains(account)),

@@ -15,7 +15,6 @@ use types::{OperatorId, PublicKeyBytes};
 use super::error::ChainError;
 use super::eth::event;
 use super::registry::{Found, Proof, Registry};
-use crate::output::Output;
 
 /// How long blocks are checked for omitted registrations before shares are made. Nothing is paid for yet.
 const CHECK_BEFORE_SHARES: Duration = Duration::from_secs(60);
@@ -42,21 +41,19 @@ impl History {
         owner: Address,
         operators: &[OperatorId],
         proof: Proof,
-        out: Output,
     ) -> Result<Self, ChainError> {
         let of_operators: Vec<_> =
             ["OperatorAdded", "OperatorRemoved"].iter().filter_map(|name| topic(name)).collect();
         let (mut kinds, mut about) = (topics_with_cluster(), vec![owner.into_word()]);
-        registry.warn_of_old_head(out).await?;
+        registry.warn_of_old_head().await?;
         let mut others = Vec::new();
         if !operators.is_empty() {
             kinds.extend(&of_operators);
             about.extend(operators.iter().map(|id| B256::left_padding_from(&id.get().to_be_bytes())));
             // Nodes ignore an operator whose key another one has, so all are needed.
-            others = registry.logs(&vec![of_operators], Proof::None, out).await?.logs;
+            others = registry.logs(&vec![of_operators], Proof::None).await?.logs;
         }
-        let Found { mut logs, unchecked, last_block } =
-            registry.logs(&vec![kinds, about], proof, out).await?;
+        let Found { mut logs, unchecked, last_block } = registry.logs(&vec![kinds, about], proof).await?;
         logs.append(&mut others);
         logs.sort_by_key(|log| (log.block.number, log.index));
         logs.dedup_by_key(|log| (log.block.number, log.index));
@@ -73,11 +70,10 @@ impl History {
         registry: &Registry,
         owner: Address,
         operators: &[OperatorId],
-        out: Output,
     ) -> Result<Self, ChainError> {
-        let history = Self::read(registry, owner, operators, Proof::Within(CHECK_BEFORE_SHARES), out).await?;
+        let history = Self::read(registry, owner, operators, Proof::Within(CHECK_BEFORE_SHARES)).await?;
         if history.unchecked_blocks > 0 {
-            out.note(format_args!(
+            registry.out.note(format_args!(
                 "warning: the owner's nonce is counted from the execution client's logs, and {} could not be checked within {} s for \
                  registrations that it left out. `capstan validator register` checks all blocks before it sends or shows a call; \
                  other tools do not",

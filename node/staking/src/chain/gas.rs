@@ -1,12 +1,8 @@
 //! The gas price of a transaction: what the execution client suggests, within the user's ceilings.
 
-use alloy_primitives::U256;
 use contracts_abi::Fees;
 
-use super::amount::Amount;
-use super::args::SendArgs;
 use super::error::ChainError;
-use super::funds::Asset;
 use super::rpc::Rpc;
 
 const GWEI: u128 = 1_000_000_000;
@@ -16,28 +12,11 @@ const DEFAULT_TIP: u128 = GWEI;
 /// The most to pay for a unit of gas, in wei.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct GasCeilings {
-    price: u128,
-    /// Far lower than the price: an exaggerated base fee is refunded, a tip is not.
-    tip: u128,
+    pub price: u128,
+    pub tip: u128,
 }
 
 impl GasCeilings {
-    pub const DEFAULT: Self = Self { price: 100 * GWEI, tip: 10 * GWEI };
-
-    /// Those of the command line.
-    pub fn of(args: &SendArgs) -> anyhow::Result<Self> {
-        let wei = |given: Option<Amount>, default: u128| {
-            given
-                .unwrap_or(U256::from(default).into())
-                .of(Asset::Eth)
-                .map(|money| money.units.saturating_to())
-        };
-        Ok(Self {
-            price: wei(args.max_gas_price, Self::DEFAULT.price)?,
-            tip: wei(args.max_tip, Self::DEFAULT.tip)?,
-        })
-    }
-
     /// The fees to sign now.
     pub async fn fees(self, rpc: &Rpc) -> Result<Fees, ChainError> {
         let check_price = |asked| check("gas price", "--max-gas-price", asked, self.price);

@@ -2,23 +2,24 @@
 
 use std::path::Path;
 
-use anyhow::Context;
-use common::files::{Secret, read_secret};
+use common::files::{FileError, Secret, read_secret};
 use common::hex_key;
 use contracts_abi::Signer;
-
-use crate::exit::usage;
 
 /// Reads the key; what was read is wiped from memory afterwards.
 ///
 /// # Errors
-/// The file cannot be read, others can read it too, or it holds something else (exit code 2).
-pub fn read(path: &Path) -> anyhow::Result<Signer> {
-    let file = read_secret(path).context("signer key file")?;
+/// The file cannot be read, others can read it too, or it holds something else.
+pub fn read(path: &Path) -> Result<Signer, FileError> {
+    let file = read_secret(path).map_err(|error| match error {
+        FileError::Io { what, source } => FileError::Io { what: format!("signer key file: {what}"), source },
+        FileError::Unusable(_) => error,
+    })?;
     let shown = path.display();
     file.check_mode(path, Secret::AccountKey)?;
-    let key = hex_key::parse(&file.text).map_err(|why| usage(format!("signer key file {shown}: {why}")))?;
-    Signer::from_key(&key).map_err(|error| usage(format!("signer key file {shown}: {error}")))
+    let key = hex_key::parse(&file.text)
+        .map_err(|why| FileError::Unusable(format!("signer key file {shown}: {why}")))?;
+    Signer::from_key(&key).map_err(|error| FileError::Unusable(format!("signer key file {shown}: {error}")))
 }
 
 #[cfg(test)]

@@ -4,34 +4,29 @@ use std::collections::BTreeMap;
 use std::path::PathBuf;
 
 use alloy_primitives::{Address, U256};
-use anyhow::{Context, bail, ensure};
-use clap::Args;
-use common::address;
+use common::files::FileError;
 use common::text;
 use dkg::terms::{Deposit, chain_of};
 use types::{ForkVersion, PublicKeyBytes};
 
 use super::report::Candidate;
-use crate::chain::Asset;
 use crate::chain::nodes::Answer;
-use crate::exit::usage;
-use crate::output::Output;
+use crate::chain::{Asset, Registry};
+use crate::{Error, Result};
 
 /// The largest file that is read: some 80,000 deposits.
 const MAX_FILE_BYTES: u64 = 64 * 1024 * 1024;
 const WEI_PER_GWEI: u64 = 1_000_000_000;
 
-#[derive(Debug, Args)]
-pub struct DepositArgs {
-    /// The deposit_data files that will be deposited
-    #[arg(long, value_name = "FILE", num_args = 1.., requires = "withdrawal")]
-    deposit_data: Vec<PathBuf>,
-    /// The account that the deposits must withdraw to
-    #[arg(long, value_name = "ADDRESS", value_parser = address::parse, requires = "deposit_data")]
-    withdrawal: Option<Address>,
-    /// Genesis fork version of the beacon chain, in hex. Needed for deposit data with a network file
-    #[arg(long, value_name = "HEX")]
-    fork_version: Option<ForkVersion>,
+/// The deposits that are to be made.
+#[derive(Debug, Clone)]
+pub struct DepositData {
+    /// The `deposit_data` files.
+    pub files: Vec<PathBuf>,
+    /// The account that they must withdraw to.
+    pub withdrawal: Address,
+    /// The genesis fork version of the beacon chain. Needed only for a chain that is not public.
+    pub fork_version: Option<ForkVersion>,
 }
 
 pub struct Deposits {
@@ -40,21 +35,22 @@ pub struct Deposits {
     withdrawal: Address,
 }
 
-impl DepositArgs {
-    /// Reads the files, if there are any.
-    pub fn read(&self, network: &str, out: Output) -> anyhow::Result<Option<Deposits>> {
-        let Some(withdrawal) = self.withdrawal else { return Ok(None) };
-        let fork = fork_version(network, self.fork_version, |warning| out.note(warning))?;
+impl DepositData {
+    pub(super) fn read(&self, registry: &Registry) -> Result<Deposits> {
+        let warn = |warning| registry.out.note(format_args!("{warning}"));
+        let fork = fork_version(&registry.rules.name, self.fork_version, warn)?;
         let mut by_key = BTreeMap::<_, Vec<_>>::new();
-        for path in &self.deposit_data {
+        for path in &self.files {
             let wrong = |why: String| {
-                usage(format!(
+                Error::Argument(format!(
                     "{} is not a deposit_data file (a JSON list of deposits): {why}",
                     path.display()
                 ))
             };
-            let text = text::read(path, MAX_FILE_BYTES)
-                .with_context(|| format!("cannot read {}", path.display()))?;
+            let text = text::read(path, MAX_FILE_BYTES).map_err(|source| FileError::Io {
+                what: format!("cannot read {}", path.display()),
+                source,
+            })?;
             for mut deposit in
                 serde_json::from_str::<Vec<Deposit>>(&text).map_err(|error| wrong(error.to_string()))?
             {
@@ -68,18 +64,16 @@ impl DepositArgs {
                 by_key.entry(key).or_default().push(deposit);
             }
         }
-        Ok(Some(Deposits { by_key, fork, withdrawal }))
+        Ok(Deposits { by_key, fork, withdrawal: self.withdrawal })
     }
 }
 
 /// The fork version that deposits must be signed for. That of a public chain wins over the given one, with a warning if they differ.
-fn fork_version(
-    network: &str,
-    given: Option<ForkVersion>,
-    warn: impl FnOnce(String),
-) -> anyhow::Result<ForkVersion> {
+fn fork_version(network: &str, given: Option<ForkVersion>, warn: impl FnOnce(String)) -> Result<ForkVersion> {
     let Some(public) = chain_of(network) else {
-        return given.ok_or_else(|| usage(format!("--fork-version is needed: {network} is no public chain")));
+        return given.ok_or_else(|| {
+            Error::Argument(format!("--fork-version is needed: {network} is no public chain"))
+        });
     };
     if let Some(given) = given.filter(|given| *given != public) {
         warn(format!(
@@ -99,7 +93,7 @@ impl Deposits {
                 (Ok(words), Some(why)) => {
                     (Answer::Unknown, format!("{words}, but an earlier deposit is not ruled out: {why}"))
                 }
-                (Err(error), _) => (Answer::No, error.to_string()),
+                (Err(why), _) => (Answer::No, why),
             };
             one.record("deposit", verdict);
         }
@@ -113,23 +107,28 @@ impl Deposits {
         }
     }
 
-    fn judge(&self, validator: &Candidate, deposits: &[Deposit]) -> anyhow::Result<String> {
+    fn judge(&self, validator: &Candidate, deposits: &[Deposit]) -> Result<String, String> {
         let [deposit] = deposits else {
-            bail!("the deposit data have {} deposits for it, not one", deposits.len())
+            return Err(format!("the deposit data have {} deposits for it, not one", deposits.len()));
         };
         // Owner and nonce are no part of a deposit.
-        let (_, terms) = deposit.verify(validator.owner.unwrap_or(self.withdrawal), 0)?;
-        ensure!(
-            terms.fork == self.fork,
-            "signed for another chain (fork version {}): the stake would be lost",
-            terms.fork
-        );
+        let verified = deposit.verify(validator.owner.unwrap_or(self.withdrawal), 0);
+        let (_, terms) = verified.map_err(|error| error.to_string())?;
+        if terms.fork != self.fork {
+            return Err(format!(
+                "signed for another chain (fork version {}): the stake would be lost",
+                terms.fork
+            ));
+        }
         let withdrawal = Address::from_word(terms.withdrawal_credentials);
-        ensure!(withdrawal == self.withdrawal, "withdraws to {withdrawal}, not to {}", self.withdrawal);
-        ensure!(
-            validator.index.is_none(),
-            "already on the beacon chain: the withdrawal address of its first deposit counts"
-        );
+        if withdrawal != self.withdrawal {
+            return Err(format!("withdraws to {withdrawal}, not to {}", self.withdrawal));
+        }
+        if validator.index.is_some() {
+            return Err(
+                "already on the beacon chain: the withdrawal address of its first deposit counts".to_owned()
+            );
+        }
         Ok(format!(
             "{} each, withdrawing to {withdrawal}",
             Asset::Eth.money(U256::from(terms.amount) * U256::from(WEI_PER_GWEI))

@@ -1,28 +1,21 @@
 //! Makes contract calls: each is simulated, and then sent, shown, or written for a Safe.
 
-use std::io::{IsTerminal, stderr};
 use std::path::PathBuf;
 
 use alloy_primitives::{Address, U256};
-use anyhow::{Context, ensure};
 use common::files::write_new_secret;
 use contracts_abi::{Call, RegistryEvent, token};
 use keyshares::batches;
-use serde::Serialize;
 use serde_json::Value;
 
-use super::args::SendArgs;
 use super::error::ChainError;
 use super::funds::Asset;
-use super::gas::GasCeilings;
 use super::outcome::{Outcome, ShownCall};
 use super::registry::Registry;
 use super::safe;
 use super::sender::{Mined, Sender};
 use super::token::lacks_approval;
-use super::wallet::Wallet;
-use crate::exit::usage;
-use crate::output::{Output, Progress};
+use crate::{Error, Result, Signing, Wallet};
 
 /// A call that is to be made.
 #[derive(Debug, Clone)]
@@ -52,15 +45,6 @@ impl Action {
     }
 }
 
-/// The result of a command that makes one call.
-#[derive(Serialize)]
-struct Done {
-    action: String,
-    from: Address,
-    #[serde(flatten)]
-    outcome: Outcome,
-}
-
 /// What is done with a call.
 enum Mode<'a> {
     Send(Box<Sender<'a>>),
@@ -72,7 +56,7 @@ enum Mode<'a> {
     },
 }
 
-/// An account that makes calls in the way the command line asks for.
+/// An account that makes calls in the way that its [`Signing`] asks for.
 pub struct Caller<'a> {
     registry: &'a Registry,
     /// The account.
@@ -82,8 +66,6 @@ pub struct Caller<'a> {
     unsent_deposits: U256,
     /// A transaction of the account was pending when the command began.
     had_pending: bool,
-    progress: Option<Progress>,
-    out: Output,
 }
 
 impl<'a> Caller<'a> {
@@ -94,27 +76,32 @@ impl<'a> Caller<'a> {
     /// The signer cannot be used, or no account is named.
     pub async fn open(
         registry: &'a Registry,
-        args: &SendArgs,
+        signing: Signing,
         default_account: Option<Address>,
-        out: Output,
-    ) -> anyhow::Result<Self> {
-        let (named, ceilings, mut had_pending) =
-            (args.from.or(default_account), GasCeilings::of(args)?, false);
-        let (account, mode) = if let Some(wallet) = Wallet::open(args, named, out).await? {
-            let signer = wallet.address();
-            if let Some(from) = args.from.filter(|from| *from != signer) {
-                return Err(usage(format!("--from is {from}, but the signer key is that of {signer}")));
+    ) -> Result<Self> {
+        let (from, named, mut had_pending) = (signing.from, signing.from.or(default_account), false);
+        let safe = if let Wallet::Safe(file) = &signing.wallet { Some(file.clone()) } else { None };
+        let (account, mode) = if let Some(mut sender) = Sender::open(registry, signing, named).await? {
+            let signer = sender.address();
+            if let Some(from) = from.filter(|from| *from != signer) {
+                return Err(Error::Argument(format!(
+                    "--from is {from}, but the signer key is that of {signer}"
+                )));
             }
-            let sender = Box::new(Sender::new(registry, wallet, ceilings, args.wait(), out));
             had_pending = sender.wait_for_pending().await?;
-            (signer, Mode::Send(sender))
+            (signer, Mode::Send(Box::new(sender)))
         } else {
-            let account =
-                named.ok_or_else(|| usage("name the account that will make the call with --from"))?;
-            let safe = |file| Mode::Safe { files: vec![file], batches: Vec::new() };
-            (account, args.safe_batch.clone().map_or(Mode::Show, safe))
+            let unnamed =
+                || Error::Argument("name the account that will make the call with --from".to_owned());
+            let mode = safe.map_or(Mode::Show, |file| Mode::Safe { files: vec![file], batches: Vec::new() });
+            (named.ok_or_else(unnamed)?, mode)
         };
-        Ok(Self { registry, account, mode, unsent_deposits: U256::ZERO, had_pending, progress: None, out })
+        Ok(Self { registry, account, mode, unsent_deposits: U256::ZERO, had_pending })
+    }
+
+    /// Whether calls are only shown.
+    pub(crate) const fn shows(&self) -> bool {
+        matches!(self.mode, Mode::Show)
     }
 
     /// Whether calls are sent, so that each is in a block before the next is built.
@@ -131,7 +118,7 @@ impl<'a> Caller<'a> {
     /// For calls that move a fixed amount, which the contract would move a second time.
     ///
     /// # Errors
-    /// The command waited for a transaction, which may have been the same call of an interrupted run (exit code 3).
+    /// The command waited for a transaction, which may have been the same call of an interrupted run.
     pub const fn must_not_repeat(&self) -> Result<(), ChainError> {
         if self.had_pending { Err(ChainError::MaybeRepeated(self.account)) } else { Ok(()) }
     }
@@ -140,7 +127,7 @@ impl<'a> Caller<'a> {
     ///
     /// # Errors
     /// The account holds less.
-    pub async fn must_afford(&self, deposits: &[U256]) -> anyhow::Result<()> {
+    pub async fn must_afford(&self, deposits: &[U256]) -> Result<()> {
         if self.sends() {
             self.cover(deposits.iter().copied().fold(U256::ZERO, U256::saturating_add)).await?;
         }
@@ -151,20 +138,19 @@ impl<'a> Caller<'a> {
     ///
     /// # Errors
     /// The caller is another account.
-    pub fn must_be(&self, owner: Address) -> anyhow::Result<()> {
-        let who = if self.sends() { "the signer key is that of" } else { "--from is" };
-        ensure!(self.account == owner, "the owner is {owner}, but {who} {}", self.account);
-        Ok(())
+    pub fn must_be(&self, owner: Address) -> Result<()> {
+        let (account, is_signer) = (self.account, self.sends());
+        if account == owner { Ok(()) } else { Err(Error::WrongAccount { owner, account, is_signer }) }
     }
 
     /// Warns of what cannot be undone, and asks a person at a terminal before it is sent.
     ///
     /// # Errors
-    /// The answer is no (exit code 2).
-    pub fn confirm(&self, warning: &str) -> anyhow::Result<()> {
-        self.out.note(format_args!("warning: {warning}"));
-        if self.sends() && self.out.is_for_a_person() && !self.out.confirm("Send it?")? {
-            return Err(usage("nothing was sent"));
+    /// The answer is no.
+    pub fn confirm(&self, warning: &str) -> Result<()> {
+        self.registry.out.note(format_args!("warning: {warning}"));
+        if self.sends() && !self.registry.out.agrees("Send it?") {
+            return Err(Error::Declined);
         }
         Ok(())
     }
@@ -174,21 +160,18 @@ impl<'a> Caller<'a> {
     ///
     /// # Errors
     /// The reason, unless calls are only shown.
-    pub fn refuse(&self, reason: anyhow::Error) -> anyhow::Result<()> {
-        if !matches!(self.mode, Mode::Show) {
+    pub fn refuse(&self, reason: Error) -> Result<()> {
+        if !self.shows() {
             return Err(reason);
         }
-        self.out.note(format_args!("warning: as things stand, {reason:#}"));
+        self.registry.out.note(format_args!("warning: as things stand, {reason}"));
         Ok(())
     }
 
-    /// Announces several calls: they share a progress bar, or get numbered files.
-    pub fn plan(&mut self, what: &'static str, calls: usize) {
+    /// Announces several calls: they get numbered files, and progress is shown in place of each transaction.
+    pub(super) fn plan(&mut self, calls: usize) {
         match &mut self.mode {
-            Mode::Send(sender) if calls > 1 => {
-                sender.is_quiet = stderr().is_terminal();
-                self.progress = Some(self.out.progress(what, u64::try_from(calls).unwrap_or(u64::MAX)));
-            }
+            Mode::Send(sender) if calls > 1 => sender.is_quiet = self.registry.out.draws_progress(),
             Mode::Safe { files, .. } if calls > 1 => {
                 *files = files.iter().flat_map(|file| batches::numbered(file, calls)).collect();
             }
@@ -200,7 +183,7 @@ impl<'a> Caller<'a> {
     ///
     /// # Errors
     /// The account cannot pay, the contract refuses, or the transaction does not get into a block.
-    pub async fn make(&mut self, action: Action) -> anyhow::Result<(Outcome, Vec<RegistryEvent>)> {
+    pub async fn make(&mut self, action: Action) -> Result<(Outcome, Vec<RegistryEvent>)> {
         let Action { what, call, to, deposit, guard } = action;
         let (to, chain_id) = (to.unwrap_or(self.registry.address), self.registry.chain_id);
         let approval = self.cover(deposit).await?;
@@ -217,10 +200,9 @@ impl<'a> Caller<'a> {
         let outcome = match &mut self.mode {
             Mode::Send(sender) => {
                 if let Some((token, approve)) = approval {
-                    sender.send(token, approve).await.context("approving the SSV tokens")?;
+                    sender.send(token, approve).await.map_err(Error::Approval)?;
                 }
                 let Mined { hash, block, events, .. } = sender.send(to, call).await?;
-                self.progress.iter_mut().for_each(Progress::advance);
                 return Ok((Outcome::Sent { transaction_hash: hash, block }, events));
             }
             Mode::Show => {
@@ -229,9 +211,12 @@ impl<'a> Caller<'a> {
                 Outcome::Shown(ShownCall { refused_now, approval, ..ShownCall::new(chain_id, to, &call) })
             }
             Mode::Safe { files, batches } => {
-                let safe_batch = files.get(batches.len()).context("more calls than were planned")?.clone();
+                let safe_batch = files
+                    .get(batches.len())
+                    .ok_or_else(|| Error::Argument("more calls than were planned".to_owned()))?
+                    .clone();
                 if safe_batch.exists() {
-                    return Err(usage(format!(
+                    return Err(Error::Argument(format!(
                         "{} is there already: delete the files of the earlier run, or give another --safe-batch",
                         safe_batch.display()
                     )));
@@ -248,7 +233,7 @@ impl<'a> Caller<'a> {
     }
 
     /// Checks that the account holds a deposit. Returns the token and the approval, if the registry may not draw it yet.
-    async fn cover(&self, deposit: U256) -> anyhow::Result<Option<(Address, Call)>> {
+    async fn cover(&self, deposit: U256) -> Result<Option<(Address, Call)>> {
         if deposit.is_zero() {
             return Ok(None);
         }
@@ -263,10 +248,7 @@ impl<'a> Caller<'a> {
         };
         if held < needed {
             let (held, needed) = (asset.money(held), asset.money(needed));
-            self.refuse(anyhow::anyhow!(
-                "{} holds {held} and is to pay {needed}: fund it first",
-                self.account
-            ))?;
+            self.refuse(Error::InsufficientFunds { account: self.account, held, needed })?;
         }
         Ok(approval)
     }
@@ -275,21 +257,9 @@ impl<'a> Caller<'a> {
     ///
     /// # Errors
     /// The file system refuses.
-    pub fn finish(self) -> anyhow::Result<()> {
+    pub fn finish(self) -> Result<()> {
         let Mode::Safe { files, batches } = &self.mode else { return Ok(()) };
         let write = |(file, batch): (&PathBuf, _)| write_new_secret(file, format!("{batch:#}\n").as_bytes());
         Ok(files.iter().zip(batches).try_for_each(write)?)
-    }
-
-    /// Makes a command's only call and prints the result.
-    ///
-    /// # Errors
-    /// As [`Self::make`] and [`Self::finish`].
-    pub async fn conclude(mut self, action: Action) -> anyhow::Result<()> {
-        let (what, from, out) = (action.what.clone(), self.account, self.out);
-        let (outcome, _) = self.make(action).await?;
-        self.finish()?;
-        let done = Done { action: what, from, outcome };
-        out.result(&done, format_args!("{}: {}", done.action, done.outcome))
     }
 }

@@ -4,19 +4,14 @@ use contracts_abi::{RegistryEvent, topic};
 use types::OperatorId;
 
 use super::{ChainError, OperatorTerms, Proof, Registry};
-use crate::output::Output;
 
 impl Registry {
     /// The operator that registered exactly this key text, which is how a node finds itself.
     ///
     /// # Errors
     /// [`ChainError`]
-    pub async fn operator_with_key(
-        &self,
-        text: &str,
-        out: Output,
-    ) -> Result<Option<OperatorTerms>, ChainError> {
-        let added = self.logs(&vec![topic("OperatorAdded").into_iter().collect()], Proof::None, out).await?;
+    pub async fn operator_with_key(&self, text: &str) -> Result<Option<OperatorTerms>, ChainError> {
+        let added = self.logs(&vec![topic("OperatorAdded").into_iter().collect()], Proof::None).await?;
         for log in added.logs {
             if let Some(RegistryEvent::OperatorAdded { operator_id, public_key, .. }) =
                 super::eth::event(&log)

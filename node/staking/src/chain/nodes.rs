@@ -4,7 +4,6 @@ use std::collections::BTreeMap;
 
 pub use api_client::parse_url;
 use api_client::{Client, Operator, Operators, Status, Validator, Validators};
-use clap::Args;
 use common::words::{by_count, listed};
 use serde::Serialize;
 use types::{OperatorId, PublicKeyBytes};
@@ -154,19 +153,4 @@ pub(crate) async fn try_activity(
         found.extend(ids.iter().map(|id| Activity::of(&page, *id)));
     }
     Ok(found)
-}
-
-/// The node that listens to the network for a command.
-#[derive(Debug, Clone, Default, Args)]
-pub struct ListenerArgs {
-    /// HTTP API of a node or observer that follows these operators; without it, who is heard is unknown
-    #[arg(long, value_name = "URL", value_parser = parse_url)]
-    pub api_url: Option<Url>,
-}
-
-impl ListenerArgs {
-    /// As [`activity`].
-    pub async fn activity(&self, registry: &Registry, ids: &[OperatorId]) -> Vec<Activity> {
-        activity(self.api_url.as_ref(), registry, ids).await
-    }
 }

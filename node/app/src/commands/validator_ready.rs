@@ -1,26 +1,17 @@
 //! `capstan validator ready`: whether validators will be run, asked before their stake is deposited.
-//!
-//! Three sources add findings to each validator: the chain ([`registration`]), running nodes ([`operators`]) and the deposit data
-//! ([`deposits`]). A validator's answer is the worst of its findings ([`report`]).
 
-mod deposits;
-mod operators;
-mod registration;
-mod report;
+use std::path::PathBuf;
 
-use std::collections::BTreeMap;
-
+use alloy_primitives::Address;
+use api_client::parse_url;
 use clap::Args;
-use types::OperatorId;
+use common::address;
+use staking::{Answer, Check, DepositData};
+use types::{ForkVersion, OperatorId};
 use url::Url;
 
-use self::deposits::DepositArgs;
-use self::report::Report;
-use crate::chain::Proof;
-use crate::chain::args::ChainArgs;
-use crate::chain::nodes::{Answer, ListenerArgs, parse_url};
-use crate::chain::selection::SelectionArgs;
-use crate::exit::{Exit, reported, usage};
+use crate::chain::args::{ChainArgs, ListenerArgs, SelectionArgs};
+use crate::exit::{Exit, reported};
 use crate::output::Output;
 
 /// `capstan validator ready`
@@ -45,6 +36,19 @@ pub struct ValidatorReadyArgs {
     trust_logs: bool,
 }
 
+#[derive(Debug, Args)]
+struct DepositArgs {
+    /// The deposit_data files that will be deposited
+    #[arg(long, value_name = "FILE", num_args = 1.., requires = "withdrawal")]
+    deposit_data: Vec<PathBuf>,
+    /// The account that the deposits must withdraw to
+    #[arg(long, value_name = "ADDRESS", value_parser = address::parse, requires = "deposit_data")]
+    withdrawal: Option<Address>,
+    /// Genesis fork version of the beacon chain, in hex. Needed for deposit data with a network file
+    #[arg(long, value_name = "HEX")]
+    fork_version: Option<ForkVersion>,
+}
+
 fn operator_api(text: &str) -> Result<(OperatorId, Url), &'static str> {
     const FORM: &str = "give it as 7=http://HOST:PORT";
     let (id, url) = text.split_once('=').ok_or(FORM)?;
@@ -56,25 +60,16 @@ fn operator_api(text: &str) -> Result<(OperatorId, Url), &'static str> {
 /// # Errors
 /// A validator is not ready (exit code 1), something is unknown (3), or the files or the chain cannot be read.
 pub async fn run(args: &ValidatorReadyArgs, out: Output) -> anyhow::Result<()> {
-    let mut by_owner = BTreeMap::<_, Vec<_>>::new();
-    for one in args.selection.read()? {
-        let owner = one
-            .owner
-            .ok_or_else(|| usage("--public-key needs --owner: the account that registered the validators"))?;
-        by_owner.entry(owner).or_default().push(one);
-    }
-    let registry = args.chain.open().await?;
-    let deposits = args.deposits.read(&registry.rules.name, out)?;
-    let proof = if args.trust_logs { Proof::None } else { Proof::Whole };
-    let mut validators = Vec::new();
-    for (owner, named) in &by_owner {
-        validators.extend(registration::check(&registry, *owner, named, args.days, proof, out).await?);
-    }
-    operators::check(&registry, args, &mut validators).await?;
-    if let Some(deposits) = deposits {
-        deposits.check(&mut validators);
-    }
-    let report = Report::of(validators);
+    let (named, mut check) = (args.selection.read()?, Check::default());
+    (check.days, check.trust_logs) = (args.days, args.trust_logs);
+    (check.observer_api, check.operator_apis) = (args.listener.api_url.clone(), args.operator_api.clone());
+    let DepositArgs { deposit_data, withdrawal, fork_version } = &args.deposits;
+    check.deposits = withdrawal.map(|withdrawal| DepositData {
+        files: deposit_data.clone(),
+        withdrawal,
+        fork_version: *fork_version,
+    });
+    let report = args.chain.staking(out).await?.check(&named, &check).await?;
     out.result(&report, &report)?;
     match report.ready {
         Answer::Yes => Ok(()),

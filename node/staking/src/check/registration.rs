@@ -3,7 +3,6 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use alloy_primitives::Address;
-use anyhow::{Context, ensure};
 use common::words::{listed, plural};
 use keyshares::Item;
 use keyshares::split::Committee;
@@ -15,7 +14,6 @@ use crate::chain::history::{History, RegisteredOperator, Registration};
 use crate::chain::nodes::Answer;
 use crate::chain::selection::Selected;
 use crate::chain::{ChainError, Funds, Proof, Registry};
-use crate::output::Output;
 
 /// Examines validators of one owner.
 pub async fn check(
@@ -24,10 +22,8 @@ pub async fn check(
     named: &[Selected],
     days: u32,
     proof: Proof,
-    out: Output,
-) -> anyhow::Result<Vec<Candidate>> {
-    let history =
-        History::read(registry, owner, &operators_of(registry, owner, named, out).await?, proof, out).await?;
+) -> crate::Result<Vec<Candidate>> {
+    let history = History::read(registry, owner, &operators_of(registry, owner, named).await?, proof).await?;
     let (registrations, head) = (history.registrations(), registry.block_number().await?);
     let (mut clusters, mut candidates) = (BTreeMap::new(), Vec::new());
     for Selected { key, item, .. } in named {
@@ -51,7 +47,7 @@ pub async fn check(
                     Answer::Yes,
                     "signed for the right nonce, and they combine to the validator's key".to_owned(),
                 ),
-                Err(error) => (Answer::No, format!("{error:#}")),
+                Err(why) => (Answer::No, why),
             };
             one.record("shares", shares);
         } else {
@@ -67,12 +63,11 @@ async fn operators_of(
     registry: &Registry,
     owner: Address,
     named: &[Selected],
-    out: Output,
 ) -> Result<Vec<OperatorId>, ChainError> {
     let mut ids: BTreeSet<_> =
         named.iter().flat_map(|one| &one.item).flat_map(|item| item.payload.operator_ids.clone()).collect();
     if ids.is_empty() {
-        let history = History::read(registry, owner, &[], Proof::None, out).await?;
+        let history = History::read(registry, owner, &[], Proof::None).await?;
         ids.extend(history.registrations().into_values().flat_map(|registration| registration.operators));
     }
     Ok(ids.into_iter().collect())
@@ -107,25 +102,21 @@ fn shares(
     registration: &Registration<'_>,
     operators: &Result<Vec<RegisteredOperator>, ChainError>,
     file: Option<&Item>,
-) -> anyhow::Result<()> {
-    ensure!(
-        file.is_none_or(|item| registration.is_of(item)),
-        "registered with other shares or operators than the keyshares file has"
-    );
-    let operators = operators.as_ref().map_err(|error| anyhow::anyhow!("{error}"))?;
-    for (entry, operator) in file.iter().flat_map(|item| &item.data.operators).zip(operators) {
-        ensure!(
-            operator.has_key(&entry.operator_key),
-            "encrypted to another key than operator {} has registered",
-            operator.id
-        );
+) -> Result<(), String> {
+    if file.is_some_and(|item| !registration.is_of(item)) {
+        return Err("registered with other shares or operators than the keyshares file has".to_owned());
     }
-    let verified = Committee { owner, operators }
-        .item(key, registration.nonce, registration.shares.to_vec().into())
-        .verify();
-    ensure!(
-        !matches!(verified, Err(VerifyError::Signature { .. })),
-        "not signed for the nonce at which they were registered, so nodes ignore them: remove the validator and split its key again"
-    );
-    verified.context("remove the validator and split its key again")
+    let operators = operators.as_ref().map_err(ToString::to_string)?;
+    let mut keys = file.iter().flat_map(|item| &item.data.operators).zip(operators);
+    if let Some((_, operator)) = keys.find(|(entry, operator)| !operator.has_key(&entry.operator_key)) {
+        return Err(format!("encrypted to another key than operator {} has registered", operator.id));
+    }
+    let item =
+        Committee { owner, operators }.item(key, registration.nonce, registration.shares.to_vec().into());
+    match item.verify() {
+        Err(VerifyError::Signature { .. }) => Err(
+            "not signed for the nonce at which they were registered, so nodes ignore them: remove the validator and split its key again".to_owned(),
+        ),
+        verified => verified.map_err(|why| format!("remove the validator and split its key again: {why}")),
+    }
 }

@@ -19,17 +19,24 @@ const MAX_REASON: usize = 400;
 /// An answer with its reason.
 pub type Verdict = (Answer, String);
 
-#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Serialize)]
-struct Finding {
-    answer: Answer,
-    check: &'static str,
-    because: String,
+/// The outcome of one check.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize)]
+#[non_exhaustive]
+pub struct Finding {
+    /// Whether it passed.
+    pub answer: Answer,
+    /// Its name: `registered`, `funded`, `shares`, `operator_heard`, `operator_synced`, `operator_share` or `deposit`.
+    pub check: &'static str,
+    /// The reason, for people.
+    pub because: String,
 }
 
 /// A validator under examination.
-#[derive(Serialize)]
+#[derive(Debug, Serialize)]
 pub struct Candidate {
+    /// Its key.
     pub public_key: PublicKeyBytes,
+    /// None if only the deposit data name it.
     pub owner: Option<Address>,
     /// As registered; none if it is not.
     pub operators: Vec<OperatorId>,
@@ -39,17 +46,18 @@ pub struct Candidate {
     pub index: Option<u64>,
     /// Its operators whose beacon nodes do not know it.
     #[serde(skip)]
-    pub absent_at: usize,
+    pub(super) absent_at: usize,
     /// Why an earlier deposit is not ruled out; `None` if it is.
     #[serde(skip)]
-    pub deposit_doubt: Option<String>,
-    ready: Answer,
+    pub(super) deposit_doubt: Option<String>,
+    /// The worst of its findings.
+    pub ready: Answer,
     /// In the report, only the findings that are not a yes.
-    causes: Vec<Finding>,
+    pub causes: Vec<Finding>,
 }
 
 impl Candidate {
-    pub fn new(public_key: PublicKeyBytes, owner: Option<Address>) -> Self {
+    pub(super) fn new(public_key: PublicKeyBytes, owner: Option<Address>) -> Self {
         Self {
             public_key,
             owner,
@@ -63,7 +71,7 @@ impl Candidate {
         }
     }
 
-    pub fn record(&mut self, check: &'static str, (answer, because): Verdict) {
+    pub(super) fn record(&mut self, check: &'static str, (answer, because): Verdict) {
         let because = printable(&because, "", MAX_REASON);
         self.ready = self.ready.max(answer);
         self.causes.push(Finding { answer, check, because });
@@ -71,7 +79,7 @@ impl Candidate {
 }
 
 /// A finding, and how many validators share it.
-#[derive(Serialize)]
+#[derive(Debug, Serialize)]
 struct Shared {
     #[serde(flatten)]
     finding: Finding,
@@ -80,16 +88,19 @@ struct Shared {
     examples: Vec<PublicKeyBytes>,
 }
 
-#[derive(Serialize)]
+/// What a check found.
+#[derive(Debug, Serialize)]
 pub struct Report {
+    /// The worst answer of all validators.
     pub ready: Answer,
     /// The worst last, where the eye ends.
     checks: Vec<Shared>,
-    validators: Vec<Candidate>,
+    /// Each with its faults.
+    pub validators: Vec<Candidate>,
 }
 
 impl Report {
-    pub fn of(mut validators: Vec<Candidate>) -> Self {
+    pub(super) fn of(mut validators: Vec<Candidate>) -> Self {
         let mut shared = BTreeMap::<_, Vec<_>>::new();
         for one in &mut validators {
             for finding in &one.causes {

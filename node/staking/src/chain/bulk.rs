@@ -3,7 +3,6 @@
 use std::collections::BTreeSet;
 use std::fmt;
 
-use anyhow::Context;
 use common::words::{by_count, listed, plural};
 use contracts_abi::ClusterRef;
 use serde::Serialize;
@@ -14,6 +13,7 @@ use super::error::ChainError;
 use super::history::History;
 use super::outcome::Outcome;
 use super::registry::Registry;
+use crate::Error;
 
 /// The most gas that one transaction may use (EIP-7825).
 const TRANSACTION_GAS_CAP: u64 = 1 << 24;
@@ -106,31 +106,35 @@ impl Bulk {
     ///
     /// # Errors
     /// As [`Caller::make`]. The batches before the failed one stay done.
-    pub async fn run(
+    pub(crate) async fn run(
+        registry: &Registry,
         mut caller: Caller<'_>,
         mut history: History,
         batches: &[Batch],
         count: usize,
         action: impl Fn(usize, ClusterRef) -> Action,
-    ) -> anyhow::Result<Self> {
+    ) -> crate::Result<Self> {
         let total = batches.len();
         let (now, later) = batches.split_at(count.min(total));
-        caller.plan("batches", now.len());
+        caller.plan(now.len());
+        let calls = u64::try_from(now.len()).unwrap_or(u64::MAX);
+        let mut progress = (caller.sends() && calls > 1).then(|| registry.out.begin("batches", calls));
         let mut transactions = Vec::with_capacity(now.len());
         for (index, batch) in now.iter().enumerate() {
             let place = format!("batch {} of {total}", index + 1);
             let mut action = action(index, history.cluster(&batch.operators));
             action.what = format!("{place}: {}", action.what);
             let (outcome, events) = match caller.make(action).await {
-                Err(error) if index > 0 && caller.sends() => Err(error).context(format!(
-                    "stopped at {place}; the same command checks what is done and continues"
-                )),
+                Err(error) if index > 0 && caller.sends() => {
+                    Err(Error::Stopped { batch: index + 1, batches: total, source: error.into() })
+                }
                 made => made,
             }?;
             if let Outcome::Sent { block, .. } = outcome {
                 history.extend(block, events);
             }
             transactions.push(BatchOutcome { batch: batch.clone(), outcome });
+            progress.iter_mut().for_each(|progress| progress(u64::try_from(index + 1).unwrap_or(u64::MAX)));
         }
         caller.finish()?;
         Ok(Self {

@@ -13,7 +13,6 @@ use super::caller::Caller;
 use super::error::ChainError;
 use super::history::History;
 use super::registry::{Proof, Registry};
-use crate::output::Output;
 
 /// The age from which a head is warned of: ten missed slots on mainnet.
 const OLD_HEAD_MINUTES: u64 = 2;
@@ -30,8 +29,7 @@ impl Registry {
         caller: &Caller<'_>,
         operators: &[OperatorId],
         proof: Proof,
-        out: Output,
-    ) -> anyhow::Result<History> {
+    ) -> crate::Result<History> {
         let account = caller.account;
         let sent = match caller.next_nonce() {
             Some(nonce) => nonce,
@@ -39,7 +37,7 @@ impl Registry {
         };
         // Asked first: the reading may take hours, and clients keep only the state of recent blocks.
         let head = self.head_with(account, sent).await?;
-        let history = History::read(self, account, operators, proof, out).await?;
+        let history = History::read(self, account, operators, proof).await?;
         let block = history.last_block;
         if head.is_none_or(|head| block < head) || self.has_registered_after(account, block).await? {
             caller.refuse(ChainError::Outdated { account, block }.into())?;
@@ -72,10 +70,10 @@ impl Registry {
     }
 
     /// A client that lags in all its answers shows only by the clock. It is no error, since test chains stand still.
-    pub(super) async fn warn_of_old_head(&self, out: Output) -> Result<(), ChainError> {
+    pub(super) async fn warn_of_old_head(&self) -> Result<(), ChainError> {
         let minutes = (common::time::unix_millis() / 1000).saturating_sub(self.rpc.head_time().await?) / 60;
         if minutes >= OLD_HEAD_MINUTES {
-            out.note(format_args!(
+            self.out.note(format_args!(
                 "warning: the execution client's latest block is {minutes} minutes old. If the client is not in sync, do not use this result"
             ));
         }

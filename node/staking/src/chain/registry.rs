@@ -5,6 +5,7 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use alloy_primitives::{Address, U256};
+use common::Reporter;
 use common::words::plural;
 use contracts_abi::{Fault, Generation, view};
 use execution::{ContractLog, ContractLogs, Query};
@@ -14,7 +15,6 @@ use types::{NetworkRules, PublicKeyBytes};
 use super::error::ChainError;
 use super::eth::Topics;
 use super::rpc::{REQUEST_TIMEOUT, Rpc};
-use crate::output::Output;
 
 /// Views that are under way at the same time.
 pub(super) const VIEWS_AT_ONCE: usize = 8;
@@ -43,7 +43,7 @@ impl Proof {
 }
 
 /// Logs of the registry.
-pub(super) struct Found {
+pub struct Found {
     /// In the order of the chain.
     pub logs: Vec<ContractLog>,
     /// Blocks whose logs were not verified.
@@ -61,7 +61,22 @@ pub struct Registry {
     pub chain_id: u64,
     /// Which calls it takes.
     pub generation: Generation,
-    pub(crate) rules: Arc<NetworkRules>,
+    /// Its network.
+    pub rules: Arc<NetworkRules>,
+    pub(crate) out: Arc<dyn Reporter>,
+}
+
+/// Reports to `tracing`.
+struct Log;
+
+impl Reporter for Log {
+    fn note(&self, text: std::fmt::Arguments<'_>) {
+        let text = text.to_string();
+        match text.strip_prefix("warning: ") {
+            Some(warning) => tracing::warn!("{warning}"),
+            None => tracing::info!("{text}"),
+        }
+    }
 }
 
 impl Registry {
@@ -80,7 +95,20 @@ impl Registry {
             return Err(ChainError::NoContract { address, chain_id: found });
         }
         let generation = generation(&rpc, address).await?;
-        Ok(Self { rpc, address, chain_id: found, generation, rules: Arc::new(network.clone()) })
+        Ok(Self {
+            rpc,
+            address,
+            chain_id: found,
+            generation,
+            rules: Arc::new(network.clone()),
+            out: Arc::new(Log),
+        })
+    }
+
+    /// The same, reporting to `out`.
+    #[must_use]
+    pub fn with_reporter(self, out: Arc<dyn Reporter>) -> Self {
+        Self { out, ..self }
     }
 
     /// For each of these validators, whether `owner` has it registered now.
@@ -90,9 +118,12 @@ impl Registry {
     pub async fn has_validators(
         &self,
         owner: Address,
-        keys: impl Iterator<Item = PublicKeyBytes>,
+        keys: &[PublicKeyBytes],
     ) -> Result<Vec<bool>, ChainError> {
-        let views = keys.map(|key| self.view(view::validator_call(owner, &key.0), view::read_validator));
+        let views: Vec<_> = keys
+            .iter()
+            .map(|key| self.view(view::validator_call(owner, &key.0), view::read_validator))
+            .collect();
         stream::iter(views).buffered(VIEWS_AT_ONCE).try_collect().await
     }
 
@@ -121,8 +152,9 @@ impl Registry {
         self.view(calldata, view::accounting::read_number).await
     }
 
-    /// All logs with these topics from the contract's first block to the latest. Progress goes to `out`.
-    pub(super) async fn logs(&self, topics: &Topics, proof: Proof, out: Output) -> Result<Found, ChainError> {
+    /// All logs with these topics from the contract's first block to the latest.
+    pub async fn logs(&self, topics: &Topics, proof: Proof) -> Result<Found, ChainError> {
+        let out = &*self.out;
         let (first, latest) = (self.rules.deploy_block, self.rpc.block_number().await?);
         let total = latest.saturating_sub(first);
         let (mut logs, placed) = (BTreeMap::new(), |log: ContractLog| ((log.block.number, log.index), log));
@@ -169,11 +201,11 @@ plural(found.holes.len(), "block")
 }
 
 /// Shows progress, once the work takes long.
-fn delayed_progress(out: Output, what: &'static str, total: u64) -> impl FnMut(u64) {
+fn delayed_progress(out: &dyn Reporter, what: &'static str, total: u64) -> impl FnMut(u64) {
     let (began, mut shown) = (Instant::now(), None);
     move |done| {
         if began.elapsed() > PROGRESS_AFTER {
-            shown.get_or_insert_with(|| out.progress(what, total)).reach(done);
+            shown.get_or_insert_with(|| out.begin(what, total))(done);
         }
     }
 }

@@ -17,13 +17,24 @@ use super::registry::Registry;
 const OWNERS_AT_ONCE: usize = 500;
 
 /// What fees are paid in. Both have 18 decimals.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, clap::ValueEnum)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "UPPERCASE")]
 pub enum Asset {
     /// Ether
     Eth,
     /// The SSV token
     Ssv,
+}
+
+impl std::str::FromStr for Asset {
+    type Err = &'static str;
+
+    fn from_str(text: &str) -> Result<Self, Self::Err> {
+        [Self::Eth, Self::Ssv]
+            .into_iter()
+            .find(|asset| asset.name().eq_ignore_ascii_case(text))
+            .ok_or("give eth or ssv")
+    }
 }
 
 impl Asset {

@@ -1,6 +1,5 @@
 //! Signs a call, sends it, and waits until it is in a block.
 
-use std::cell::Cell;
 use std::time::Duration;
 
 use alloy_primitives::{Address, B256};
@@ -13,7 +12,7 @@ use super::eth::{Receipt, event};
 use super::gas::GasCeilings;
 use super::registry::Registry;
 use super::wallet::Wallet;
-use crate::output::Output;
+use crate::Signing;
 
 /// The pause between requests for a receipt. It grows up to the maximum while they fail.
 const POLL: Duration = Duration::from_millis(250);
@@ -24,17 +23,16 @@ const RECHECK: Duration = Duration::from_secs(5);
 const SETTLEMENT_GAS: u64 = 100_000;
 
 /// An account that calls the registry.
-pub(super) struct Sender<'a> {
+pub struct Sender<'a> {
     registry: &'a Registry,
     wallet: Wallet,
     /// A progress bar is shown instead of a line for each transaction.
     pub is_quiet: bool,
     ceilings: GasCeilings,
-    next_nonce: Cell<Option<u64>>,
+    next_nonce: Option<u64>,
     /// The hashes of this run's latest call to the registry and of its block.
-    previous: Cell<Option<(B256, B256)>>,
+    previous: Option<(B256, B256)>,
     wait: Duration,
-    out: Output,
 }
 
 /// A call that is in a block and was accepted.
@@ -50,7 +48,7 @@ pub struct Mined {
 }
 
 /// A signed transaction that nobody else has seen.
-pub(super) struct Prepared {
+pub struct Prepared {
     to: Address,
     call: Call,
     raw: Vec<u8>,
@@ -58,7 +56,7 @@ pub(super) struct Prepared {
 }
 
 /// A transaction that the execution client has, or may have.
-pub(super) struct Sent {
+pub struct Sent {
     to: Address,
     call: Call,
     hash: B256,
@@ -67,37 +65,34 @@ pub(super) struct Sent {
 }
 
 impl<'a> Sender<'a> {
-    /// `wait` is how long to wait for each transaction. Each is named on `out` when it is sent.
-    pub const fn new(
+    /// `account` chooses among the keys of a remote signer. `None` if nothing is to be sent.
+    pub async fn open(
         registry: &'a Registry,
-        wallet: Wallet,
-        ceilings: GasCeilings,
-        wait: Duration,
-        out: Output,
-    ) -> Self {
-        Self {
-            registry,
-            wallet,
-            ceilings,
-            wait,
-            out,
-            is_quiet: false,
-            previous: Cell::new(None),
-            next_nonce: Cell::new(None),
-        }
+        signing: Signing,
+        account: Option<Address>,
+    ) -> crate::Result<Option<Self>> {
+        let wallet = match signing.wallet {
+            crate::Wallet::Key(signer) => Wallet::Local(signer),
+            crate::Wallet::Remote(url) => Wallet::remote(&url, account).await?,
+            crate::Wallet::Calldata | crate::Wallet::Safe(_) => return Ok(None),
+        };
+        let (ceilings, wait) =
+            (GasCeilings { price: signing.max_gas_price, tip: signing.max_tip }, signing.wait);
+        Ok(Some(Self { registry, wallet, ceilings, wait, is_quiet: false, previous: None, next_nonce: None }))
     }
 
-    fn address(&self) -> Address {
+    /// The account.
+    pub fn address(&self) -> Address {
         self.wallet.address()
     }
 
     /// The nonce that the next transaction will have, once it is known.
     pub fn next_nonce(&self) -> Option<u64> {
-        self.next_nonce.get()
+        self.next_nonce
     }
 
     /// Waits until the account has no pending transaction, such as one of an interrupted run. Returns whether there was one.
-    pub async fn wait_for_pending(&self) -> Result<bool, ChainError> {
+    pub async fn wait_for_pending(&mut self) -> Result<bool, ChainError> {
         let (rpc, account, began) = (&self.registry.rpc, self.address(), Instant::now());
         let (first, mut next, mut is_announced) = (rpc.mined_nonce(account).await?, 0, false);
         loop {
@@ -105,14 +100,14 @@ impl<'a> Sender<'a> {
             next = rpc.next_nonce(account).await?.max(next);
             let nonce = rpc.mined_nonce(account).await?;
             if nonce >= next {
-                self.next_nonce.set(Some(nonce));
+                self.next_nonce = Some(nonce);
                 return Ok(nonce > first);
             }
             if began.elapsed() >= self.wait {
                 return Err(ChainError::Pending { account, nonce });
             }
             if !std::mem::replace(&mut is_announced, true) {
-                self.out.note(format_args!("waiting for a pending transaction of {account}"));
+                self.registry.out.note(format_args!("waiting for a pending transaction of {account}"));
             }
             sleep(POLL).await;
         }
@@ -120,13 +115,13 @@ impl<'a> Sender<'a> {
 
     /// The nonce of the next transaction. A gap means that the account did something which this run has not read, perhaps a registration
     /// that used up the owner's next nonce.
-    async fn take_nonce(&self) -> Result<u64, ChainError> {
+    async fn take_nonce(&mut self) -> Result<u64, ChainError> {
         let reported = self.registry.rpc.next_nonce(self.address()).await?;
-        let nonce = self.next_nonce.get().unwrap_or(reported);
+        let nonce = self.next_nonce.unwrap_or(reported);
         if reported > nonce {
             return Err(ChainError::AccountInUse(self.address()));
         }
-        self.next_nonce.set(Some(nonce.saturating_add(1)));
+        self.next_nonce = Some(nonce.saturating_add(1));
         Ok(nonce)
     }
 
@@ -134,21 +129,21 @@ impl<'a> Sender<'a> {
     ///
     /// # Errors
     /// [`ChainError`]
-    pub async fn send(&self, to: Address, call: Call) -> Result<Mined, ChainError> {
+    pub async fn send(&mut self, to: Address, call: Call) -> Result<Mined, ChainError> {
         let prepared = self.prepare(to, call).await?;
         self.confirm_previous().await?;
         let sent = self.hand_over(prepared).await?;
         let mined = self.outcome(&sent).await?;
         self.confirm_previous().await?;
         if to == self.registry.address {
-            self.previous.set(Some((mined.hash, mined.block_hash)));
+            self.previous = Some((mined.hash, mined.block_hash));
         }
         Ok(mined)
     }
 
     /// Each batch builds on all before it. If the last one is still in its block, the earlier ones are still in theirs.
     async fn confirm_previous(&self) -> Result<(), ChainError> {
-        let Some((hash, block_hash)) = self.previous.get() else { return Ok(()) };
+        let Some((hash, block_hash)) = self.previous else { return Ok(()) };
         match self.wait_for(hash, None, RECHECK).await {
             Ok(receipt) if receipt.block_hash == block_hash => Ok(()),
             Ok(_) => Err(ChainError::Reorganised { hash, last: None }),
@@ -158,7 +153,7 @@ impl<'a> Sender<'a> {
     }
 
     /// Asks what the call needs and signs it. Nothing is sent yet.
-    pub(super) async fn prepare(&self, to: Address, call: Call) -> Result<Prepared, ChainError> {
+    pub async fn prepare(&mut self, to: Address, call: Call) -> Result<Prepared, ChainError> {
         let (rpc, from) = (&self.registry.rpc, self.address());
         let estimate = rpc.estimate_gas(from, to, &call).await?;
         let transaction = Transaction {
@@ -175,7 +170,7 @@ impl<'a> Sender<'a> {
     }
 
     /// Gives the transaction to the execution client: from here on it may be mined, whatever happens to us or to the answer.
-    pub(super) async fn hand_over(&self, prepared: Prepared) -> Result<Sent, ChainError> {
+    pub async fn hand_over(&self, prepared: Prepared) -> Result<Sent, ChainError> {
         let Prepared { to, call, raw, hash } = prepared;
         let unanswered = match self.registry.rpc.send_raw(&raw).await {
             Ok(_) => None,
@@ -186,13 +181,13 @@ impl<'a> Sender<'a> {
             Err(_) => Some(raw),
         };
         if !self.is_quiet {
-            self.out.note(format_args!("transaction {hash} is sent, waiting for its block"));
+            self.registry.out.note(format_args!("transaction {hash} is sent, waiting for its block"));
         }
         Ok(Sent { to, call, hash, unanswered })
     }
 
     /// Waits until the transaction is in a block and tells what it did there.
-    pub(super) async fn outcome(&self, sent: &Sent) -> Result<Mined, ChainError> {
+    pub async fn outcome(&self, sent: &Sent) -> Result<Mined, ChainError> {
         let receipt = self.wait_for(sent.hash, sent.unanswered.as_deref(), self.wait).await?;
         let (hash, block) = (sent.hash, receipt.block_number.to());
         if receipt.status.is_zero() {

@@ -7,7 +7,7 @@ use common::words::plural;
 use futures::future::join_all;
 use types::{OperatorId, PublicKeyBytes};
 
-use super::ValidatorReadyArgs;
+use super::Check;
 use super::report::{Candidate, Verdict};
 use crate::chain::Registry;
 use crate::chain::nodes::{Activity, Answer, Node, try_activity};
@@ -20,11 +20,7 @@ const NOT_CONFIRMED: &str = "--api-url must name a node that follows the validat
 type Known = BTreeMap<PublicKeyBytes, Validator>;
 
 /// Adds the findings about each registered validator's operators.
-pub async fn check(
-    registry: &Registry,
-    args: &ValidatorReadyArgs,
-    validators: &mut [Candidate],
-) -> anyhow::Result<()> {
+pub async fn check(registry: &Registry, args: &Check, validators: &mut [Candidate]) -> crate::Result<()> {
     let mut keys = BTreeMap::<_, Vec<_>>::new();
     for one in validators.iter() {
         one.operators.iter().for_each(|id| keys.entry(*id).or_default().push(one.public_key));
@@ -32,8 +28,8 @@ pub async fn check(
     let ids: Vec<_> = keys.keys().copied().collect();
     let readable = registry.block_number().await?.saturating_sub(registry.rules.follow_distance);
     let own_nodes = join_all(keys.iter().map(|(id, keys)| ask_operator(registry, args, *id, keys))).await;
-    let activities = try_activity(args.listener.api_url.as_ref(), registry, &ids).await;
-    let has_listener_failed = args.listener.api_url.is_some() && activities.is_err();
+    let activities = try_activity(args.observer_api.as_ref(), registry, &ids).await;
+    let has_listener_failed = args.observer_api.is_some() && activities.is_err();
     let activities = activities.unwrap_or_else(|error| vec![Activity::unknown(&error); ids.len()]);
     for ((id, own), activity) in ids.into_iter().zip(own_nodes).zip(activities) {
         let named = |(answer, words): Verdict| (answer, format!("operator {id}: {words}"));
@@ -60,11 +56,11 @@ pub async fn check(
 
 async fn ask_operator(
     registry: &Registry,
-    args: &ValidatorReadyArgs,
+    args: &Check,
     id: OperatorId,
     keys: &[PublicKeyBytes],
 ) -> Result<(Status, Known), String> {
-    let given = args.operator_api.iter().find(|(of, _)| *of == id);
+    let given = args.operator_apis.iter().find(|(of, _)| *of == id);
     let (_, url) =
         given.ok_or_else(|| format!("only its own node knows; name it with --operator-api {id}=URL"))?;
     let (node, status) = Node::open(url, registry).await?;
@@ -77,10 +73,10 @@ async fn ask_operator(
 /// An observer cannot vouch for shares, but it knows of an earlier deposit.
 async fn ask_listener(
     registry: &Registry,
-    args: &ValidatorReadyArgs,
+    args: &Check,
     validators: &mut [Candidate],
 ) -> Result<Known, String> {
-    let Some(url) = &args.listener.api_url else { return Ok(Known::new()) };
+    let Some(url) = &args.observer_api else { return Ok(Known::new()) };
     let (node, _) = Node::open(url, registry).await?;
     let keys: Vec<_> = validators.iter().map(|one| one.public_key).collect();
     let known = node.validators(&keys).await?;

@@ -1,24 +1,14 @@
 //! What signs transactions: a key in this process, or a remote signer.
 
-use std::path::Path;
-
 use alloy_primitives::{Address, Bytes, U64, U128};
-use anyhow::Context;
-use common::files::read_secret;
 use contracts_abi::{Fees, SignedTransaction, Signer, Transaction};
-use crypto::keystore::decrypt_account_key;
 use jsonrpsee::rpc_params;
 use serde::Deserialize;
 use serde_json::json;
 
-use super::args::SendArgs;
 use super::error::ChainError;
+use super::eth;
 use super::rpc::Rpc;
-use super::{eth, signer_key};
-use crate::exit::usage;
-use crate::keystores::unreadable;
-use crate::output::Output;
-use crate::password;
 
 /// An account and the means to sign for it.
 pub(super) enum Wallet {
@@ -35,36 +25,24 @@ enum Signed {
 }
 
 impl Wallet {
-    /// The signer that the arguments name, if any. `account` chooses among those of a remote signer.
-    pub async fn open(
-        args: &SendArgs,
-        account: Option<Address>,
-        out: Output,
-    ) -> anyhow::Result<Option<Self>> {
-        if let Some(file) = &args.signer_key_file {
-            return Ok(Some(Self::Local(signer_key::read(file)?)));
-        }
-        if let Some(file) = &args.signer_keystore {
-            let signer = open_keystore(file, args.signer_password_file.as_deref(), out);
-            return Ok(Some(Self::Local(
-                signer.with_context(|| format!("signer keystore {}", file.display()))?,
-            )));
-        }
-        let Some(url) = &args.signer_url else { return Ok(None) };
+    /// A remote signer. `account` chooses among its keys.
+    pub async fn remote(url: &str, account: Option<Address>) -> crate::Result<Self> {
         let rpc = Box::new(Rpc::connect(url).await.map_err(of_the_signer)?);
         let held: Vec<Address> = rpc.ask("eth_accounts", rpc_params![]).await.map_err(of_the_signer)?;
         let account = match (account, held.as_slice()) {
             (Some(account), _) if held.contains(&account) => account,
-            (Some(account), _) => return Err(usage(format!("the remote signer has no key of {account}"))),
+            (Some(account), _) => {
+                return Err(crate::Error::Argument(format!("the remote signer has no key of {account}")));
+            }
             (None, [only]) => *only,
             (None, _) => {
-                return Err(usage(format!(
+                return Err(crate::Error::Argument(format!(
                     "the remote signer has {} accounts: name one with --from",
                     held.len()
                 )));
             }
         };
-        Ok(Some(Self::Remote { rpc, account }))
+        Ok(Self::Remote { rpc, account })
     }
 
     pub fn address(&self) -> Address {
@@ -101,13 +79,6 @@ impl Wallet {
             )
         })
     }
-}
-
-fn open_keystore(file: &Path, password_file: Option<&Path>, out: Output) -> anyhow::Result<Signer> {
-    let text = read_secret(file)?.text;
-    let password = password::existing(password_file, "the signer keystore", "--signer-password-file", out)?;
-    let key = decrypt_account_key(&text, &password).map_err(|error| unreadable(&text, error))?;
-    Ok(Signer::from_key(&key)?)
 }
 
 /// The errors of a connection speak of an execution client; here the signer is meant.

@@ -1,0 +1,29 @@
+//! Registered validators as their owner names them: by key shares, or by public keys.
+
+use alloy_primitives::Address;
+use keyshares::{Item, Keyshares};
+use types::PublicKeyBytes;
+
+/// One named validator.
+#[derive(Debug, Clone)]
+pub struct Selected {
+    /// Its key.
+    pub key: PublicKeyBytes,
+    /// Its owner, where no signer tells it.
+    pub owner: Option<Address>,
+    /// Its entry, which lets more be checked.
+    pub item: Option<Item>,
+}
+
+impl Selected {
+    /// All validators of a keyshares file.
+    pub fn all(keyshares: &Keyshares) -> Vec<Self> {
+        keyshares.shares.iter().cloned().map(Self::from).collect()
+    }
+}
+
+impl From<Item> for Selected {
+    fn from(item: Item) -> Self {
+        Self { key: item.payload.public_key, owner: Some(item.data.owner_address), item: Some(item) }
+    }
+}

@@ -1,0 +1,76 @@
+//! Why a piece of work was not done.
+
+use alloy_primitives::Address;
+use common::files::FileError;
+use common::words::{by_count, plural};
+use keyshares::nonce;
+use types::PublicKeyBytes;
+
+use crate::chain::{ChainError, Money};
+
+/// Why a piece of work was not done. Nothing was sent, unless the error names a transaction or is [`Error::Stopped`].
+///
+/// Messages are for people, and name the remedy as the program `capstan` offers it.
+#[derive(Debug, thiserror::Error)]
+#[non_exhaustive]
+#[expect(missing_docs, reason = "the messages say what the variants and fields are")]
+pub enum Error {
+    #[error(transparent)]
+    Chain(#[from] ChainError),
+    #[error(transparent)]
+    File(#[from] FileError),
+    /// An argument cannot be used.
+    #[error("{0}")]
+    Argument(String),
+    /// The [`crate::Reporter`] did not agree.
+    #[error("nothing was sent")]
+    Declined,
+    #[error("the owner is {owner}, but {} {account}", if *.is_signer { "the signer key is that of" } else { "--from is" })]
+    WrongAccount { owner: Address, account: Address, is_signer: bool },
+    #[error("{account} holds {held} and is to pay {needed}: fund it first")]
+    InsufficientFunds { account: Address, held: Money, needed: Money },
+    /// The contract would revert; the message has its names for the reasons.
+    #[error("{0}")]
+    WouldRevert(String),
+    #[error("approving the SSV tokens")]
+    Approval(#[source] ChainError),
+    /// The batches before this one are done.
+    #[error("stopped at batch {batch} of {batches}; the same command checks what is done and continues")]
+    Stopped { batch: usize, batches: usize, source: Box<Error> },
+    /// The key shares do not fit each other, or what is on chain.
+    #[error("{0}")]
+    Keyshares(String),
+    #[error("is signed for nonce {signed} (validator {validator}), but the owner's next nonce is {next}: {}", nonce_remedy(*.next, *.signed))]
+    WrongNonce { validator: PublicKeyBytes, signed: u64, next: u64 },
+    #[error("--first-nonce {first} was used already: the owner's next nonce is {next}")]
+    UsedNonce { first: u64, next: u64 },
+    /// A validator's key cannot be read or split.
+    #[error("{name}")]
+    Key { name: String, source: Box<dyn std::error::Error + Send + Sync> },
+    #[error("{first} and {second} hold the same key: leave one out")]
+    DuplicateKey { first: String, second: String },
+    #[error(
+        "validator {validator} is already registered by {owner}: leave its keystore out, or remove it first"
+    )]
+    AlreadyRegistered { validator: PublicKeyBytes, owner: Address },
+    #[error(
+        "validator {validator} is not registered by {owner}: leave it out, or give the account that registered it"
+    )]
+    NotRegistered { validator: PublicKeyBytes, owner: Address },
+    #[error("{0} has never registered any of these validators on this network: check the file and --network")]
+    NeverRegistered(Address),
+}
+
+fn nonce_remedy(next: u64, signed: u64) -> String {
+    match nonce::registrations_before(next, signed) {
+        Some(before) => format!(
+            "nodes would refuse the shares now. Register the {} with the {} before it first, or split the keys again",
+            plural(before, "validator"),
+            by_count(before, "nonce", "nonces")
+        ),
+        None => "nodes would refuse the shares. Split the keys again".to_owned(),
+    }
+}
+
+/// The result of a piece of work.
+pub type Result<T, E = Error> = std::result::Result<T, E>;

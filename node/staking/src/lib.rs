@@ -1,0 +1,79 @@
+//! Validators on the SSV registry, for staking pools and other programs: what `capstan validator ...` does, with the same checks.
+//!
+//! [`Staking`] splits keys among operators, registers the shares, checks that the validators will be run before their stake is deposited,
+//! and exits or removes them. It prints nothing and asks nobody: warnings go to [`tracing`], or to a [`Reporter`] of yours. It needs a tokio
+//! runtime. `examples/register.rs` is a whole program.
+//!
+//! ```no_run
+//! use staking::{Check, Funding, Register, Selected, Signing, Split, Staking, ValidatorKey, Wallet};
+//!
+//! # async fn run(account: staking::Signer, key: staking::SecretKey) -> Result<(), Box<dyn std::error::Error>> {
+//! let staking = Staking::connect("http://127.0.0.1:8545", &staking::network("hoodi")?).await?;
+//! let split = Split::new(account.address(), [1, 2, 3, 4].map(staking::OperatorId));
+//! let shares = staking.split(&split, vec![ValidatorKey::Secret(key)]).await?.keyshares;
+//! staking.register(&shares, Register::new(Funding::Days(365)), Signing::new(Wallet::Key(account))).await?;
+//! let report = staking.check(&Selected::all(&shares), &Check::default()).await?;
+//! # Ok(()) }
+//! ```
+//!
+//! What these pages show keeps working in later releases. Enums and option structs may grow.
+
+#[doc(hidden)]
+pub mod chain;
+mod check;
+mod error;
+mod leave;
+mod register;
+mod signing;
+mod split;
+
+use std::sync::Arc;
+
+pub use alloy_primitives::{Address, U256};
+pub use chain::bulk::{Batch, BatchOutcome, Bulk};
+pub use chain::nodes::Answer;
+pub use chain::selection::Selected;
+pub use chain::{Amount, Asset, ChainError, Money, Outcome, ShownCall};
+pub use check::{Candidate, Check, DepositData, Finding, Report};
+pub use common::Reporter;
+pub use common::networks::by_name_or_file as network;
+pub use contracts_abi::Signer;
+pub use crypto::bls::SecretKey;
+pub use crypto::keystore::Password;
+pub use error::{Error, Result};
+pub use keyshares::{Item, Keyshares};
+pub use leave::ValidatorsLeft;
+pub use register::{Funding, Register, ValidatorsRegistered};
+pub use signing::{Signing, Wallet};
+pub use split::{Shares, Split, ValidatorKey};
+pub use types::{ForkVersion, NetworkRules, OperatorId, PublicKeyBytes};
+
+use chain::Registry;
+
+/// The registry of one network, through one execution client.
+pub struct Staking {
+    registry: Registry,
+}
+
+impl Staking {
+    /// Connects by `http(s)` or `ws(s)`, and checks that the client is on the network's chain and has its registry.
+    ///
+    /// # Errors
+    /// [`Error::Chain`]
+    pub async fn connect(execution_url: &str, network: &NetworkRules) -> Result<Self> {
+        Ok(Registry::open(execution_url, network).await?.into())
+    }
+
+    /// The same, reporting to `reporter`.
+    #[must_use]
+    pub fn with_reporter(self, reporter: Arc<dyn Reporter>) -> Self {
+        self.registry.with_reporter(reporter).into()
+    }
+}
+
+#[doc(hidden)]
+impl From<Registry> for Staking {
+    fn from(registry: Registry) -> Self {
+        Self { registry }
+    }
+}
