@@ -12,11 +12,12 @@ pub const MAX_GRAFFITI: usize = 32;
 const MAX_URLS: usize = 16;
 
 /// Parts of the node, as log lines name them.
-pub(super) const PARTS: [&str; 23] = [
+pub(super) const PARTS: [&str; 24] = [
     "api",
     "api-client",
     "app",
     "beacon",
+    "ceremony",
     "common",
     "crypto",
     "dkg",

@@ -1,29 +1,9 @@
-//! The I/O of key ceremonies, whose rules are in [`::dkg`]: the operator's HTTPS server, the initiator's client, and the files of both.
+//! Key ceremonies, whose I/O is in [`ceremony`].
 
-pub mod client;
-mod concurrency;
 pub mod endpoint;
-pub mod files;
-pub mod handler;
-pub mod initiator;
-mod rate_limit;
-mod replay_cache;
-pub mod server;
+
+pub use ceremony::*;
+pub use common::tls as trust;
 
 #[cfg(test)]
 pub(crate) mod tests;
-
-use ::dkg::message::Version;
-pub use common::tls as trust;
-
-/// The version that `ssv-dkg` announces today. Both sides refuse any other than their own.
-pub const VERSION: &str = "v3.1.0";
-
-/// A version from the command line or the configuration.
-///
-/// # Errors
-/// It is longer than a message can carry.
-pub fn version(text: &str) -> anyhow::Result<Version> {
-    Version::try_from(text.as_bytes())
-        .map_err(|_| crate::exit::usage(format!("a version of {} characters: 128 fit", text.len())))
-}

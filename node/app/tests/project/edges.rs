@@ -22,6 +22,8 @@ const ROOMS: &[&str] = &[
     "journal",
     "events",
 ];
+/// Parts of the program that nobody else is offered, whose errors are only ever printed.
+const PROGRAM: &[&str] = &["ceremony", "daemon", "app"];
 /// Never in the release tree: only dev-dependencies of `app` and each other may name them.
 const SIDE: &[&str] = &["testkit", "simulator", "conformance", "bench", "fuzz", "feature-set"];
 
@@ -34,7 +36,8 @@ fn table() -> BTreeMap<&'static str, Vec<&'static str>> {
         .collect();
     let api = [conductor.as_slice(), &["operator", "events"]].concat();
     let testkit = [WORDS, RULES, ROOMS, &["migrations", "operator"]].concat();
-    let everything = [testkit.as_slice(), &["staking", "standby", "signer", "api", "testkit"]].concat();
+    let everything =
+        [testkit.as_slice(), &["staking", "ceremony", "standby", "signer", "api", "testkit"]].concat();
     BTreeMap::from([
         ("contracts-abi", vec![]),
         ("migrations", vec![]),
@@ -51,6 +54,7 @@ fn table() -> BTreeMap<&'static str, Vec<&'static str>> {
         ("execution", vec!["common", "types"]),
         ("api-client", vec!["common", "types"]),
         ("staking", [WORDS, &["crypto", "dkg", "common", "keyshares", "execution", "api-client"]].concat()),
+        ("ceremony", vec!["types", "crypto", "dkg", "common", "keyshares", "staking"]),
         ("registry", vec!["common", "keyshares", "execution", "contracts-abi", "types", "crypto", "store"]),
         ("beacon", vec!["common", "types"]),
         ("network", vec!["common", "types"]),
@@ -156,7 +160,7 @@ fn some_crates_stay_in_their_room() {
         }
         let errors_without_type = dependencies(package, RELEASED).contains("anyhow");
         assert!(
-            !errors_without_type || name == "app" || SIDE.contains(&name),
+            !errors_without_type || PROGRAM.contains(&name) || SIDE.contains(&name),
             "{name} -> anyhow: libraries have typed errors"
         );
     }

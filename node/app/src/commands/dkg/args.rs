@@ -6,6 +6,10 @@ use ::dkg::envelope::Signer;
 use ::dkg::terms::{Terms, chain_of};
 use alloy_primitives::Address;
 use anyhow::Context;
+use ceremony::client::{self, Entry, Operators, Trust};
+use ceremony::files;
+use ceremony::initiator::Initiator;
+use ceremony::{VERSION, version};
 use clap::Args;
 use common::address;
 use common::networks;
@@ -14,10 +18,6 @@ use types::{ForkVersion, NetworkRules, OperatorId};
 
 use crate::chain::Registry;
 use crate::chain::history::History;
-use crate::dkg::client::{self, Entry, Operators, Trust};
-use crate::dkg::files;
-use crate::dkg::initiator::Initiator;
-use crate::dkg::{VERSION, version};
 use crate::exit::usage;
 use crate::output::Output;
 
@@ -209,6 +209,11 @@ impl ReachArgs {
         out: Output,
     ) -> anyhow::Result<Initiator<'o>> {
         let key = OperatorPrivateKey::generate().context("no key for this ceremony can be made")?;
-        Ok(Initiator { operators, signer: Signer::new(key, version(&self.protocol_version)?), network, out })
+        Ok(Initiator {
+            operators,
+            signer: Signer::new(key, version(&self.protocol_version)?),
+            network,
+            out: Box::new(out),
+        })
     }
 }

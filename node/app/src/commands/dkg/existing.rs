@@ -174,7 +174,7 @@ pub async fn resign(args: &ResignArgs, out: Output) -> anyhow::Result<()> {
     };
     let initiator = reach.initiator(&operators, network, out)?;
     let results = initiator.resign(&committee, messages, &signature).await?;
-    super::finish(&initiator, &terms.out, results, first.owner).await
+    super::finish(&initiator, &terms.out, results, first.owner, out).await
 }
 
 /// Runs `capstan dkg reshare`.
@@ -196,5 +196,5 @@ pub async fn reshare(args: &ReshareArgs, out: Output) -> anyhow::Result<()> {
     };
     let initiator = reach.initiator(&operators, network, out)?;
     let results = initiator.reshare(messages, &signature).await?;
-    super::finish(&initiator, &terms.out, results, first.owner).await
+    super::finish(&initiator, &terms.out, results, first.owner, out).await
 }

@@ -39,5 +39,5 @@ pub async fn run(args: &InitArgs, out: Output) -> anyhow::Result<()> {
     });
     let initiator = args.reach.initiator(&operators, network, out)?;
     let results = initiator.init(&committee, terms.collect()).await?;
-    super::finish(&initiator, &args.terms.out, results, first.owner).await
+    super::finish(&initiator, &args.terms.out, results, first.owner, out).await
 }

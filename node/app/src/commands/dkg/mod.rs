@@ -10,14 +10,14 @@ use std::fmt;
 use std::path::{Path, PathBuf};
 
 use alloy_primitives::Address;
+use ceremony::files::{self, KEYSHARES, ValidatorFiles};
+use ceremony::initiator::{Initiator, Results};
 use clap::Subcommand;
 use common::words::{by_count, plural};
 use serde::Serialize;
 use types::{OperatorId, PublicKeyBytes};
 
 use crate::commands::examples;
-use crate::dkg::files::{self, KEYSHARES, ValidatorFiles};
-use crate::dkg::initiator::{Initiator, Results};
 use crate::output::Output;
 
 /// `capstan dkg ...`
@@ -84,8 +84,9 @@ async fn finish(
     parent: &Path,
     results: Results,
     owner: Address,
+    out: Output,
 ) -> anyhow::Result<()> {
-    let (made, out) = (results.made.as_slice(), initiator.out);
+    let made = results.made.as_slice();
     let folder = files::write(parent, made, "")?;
     initiator.hand_over(&results).await?;
     let item = |one: &ValidatorFiles| MadeValidator {

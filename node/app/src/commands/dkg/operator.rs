@@ -7,15 +7,15 @@ use std::sync::Arc;
 use ::dkg::envelope::Signer;
 use ::dkg::operator::Operator;
 use ::dkg::terms::chain_of;
+use ceremony::handler::Handler;
+use ceremony::server::{Server, tls};
+use ceremony::{VERSION, version};
 use clap::Args;
 use common::networks;
 use types::OperatorId;
 
 use crate::chain::accounts::Accounts;
 use crate::config::{LogFormat, LogSection};
-use crate::dkg::handler::Handler;
-use crate::dkg::server::{Server, tls};
-use crate::dkg::{VERSION, version};
 use crate::lifecycle::stop_on_signals;
 use crate::output::Output;
 use crate::{logging, operator_key};

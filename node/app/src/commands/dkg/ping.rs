@@ -6,13 +6,13 @@ use std::path::PathBuf;
 use ::dkg::initiator::read_pong;
 use ::dkg::message::limits;
 use anyhow::bail;
+use ceremony::client::{self, Operators, Trust};
 use clap::Args;
 use common::words::by_count;
 use futures::future::join_all;
 use serde::Serialize;
 use types::OperatorId;
 
-use crate::dkg::client::{self, Operators, Trust};
 use crate::exit::{Exit, reported};
 use crate::output::Output;
 

@@ -2,21 +2,21 @@
 
 use std::collections::BTreeSet;
 
-use ::dkg::committee::Committee;
-use ::dkg::envelope::Signer;
-use ::dkg::fault::{Failure, Fault};
-use ::dkg::initiator::{self, Answer, Answers, Asked, Resigned, split_answers};
-use ::dkg::message::{CeremonyId, ReshareMessage, ResignMessage, limits};
-use ::dkg::output::Validator;
-use ::dkg::terms::Terms;
 use anyhow::Context;
+use common::Reporter;
+use dkg::committee::Committee;
+use dkg::envelope::Signer;
+use dkg::fault::{Failure, Fault};
+use dkg::initiator::{self, Answer, Answers, Asked, Resigned, split_answers};
+use dkg::message::{CeremonyId, ReshareMessage, ResignMessage, limits};
+use dkg::output::Validator;
+use dkg::terms::Terms;
 use futures::{StreamExt, TryStreamExt, stream};
 use rand::RngCore;
 use types::OperatorId;
 
 use super::client::Operators;
 use super::files::{self, ValidatorFiles};
-use crate::output::{Output, Progress};
 
 /// Ceremonies at once. Operators of the reference need twenty seconds for each and let 200 begin in a minute.
 const AT_ONCE: usize = 50;
@@ -30,7 +30,7 @@ pub struct Initiator<'o> {
     /// The chain's name, for the files.
     pub network: String,
     /// For progress and warnings.
-    pub out: Output,
+    pub out: Box<dyn Reporter>,
 }
 
 /// What ceremonies made. The operators do not have the files yet.
@@ -128,8 +128,11 @@ impl Initiator<'_> {
         ceremonies: impl Iterator<Item = impl Future<Output = anyhow::Result<Validator>>>,
         total: u64,
     ) -> anyhow::Result<Results> {
-        let mut progress: Progress = self.out.progress("ceremonies", total);
-        let made = stream::iter(ceremonies).buffered(AT_ONCE).inspect_ok(|_| progress.advance());
+        let (mut progress, mut done) = (self.out.begin("ceremonies", total), 0);
+        let made = stream::iter(ceremonies).buffered(AT_ONCE).inspect_ok(|_| {
+            done += 1;
+            progress(done);
+        });
         let validators: Vec<Validator> = made.try_collect().await?;
         drop(progress);
         self.results(validators)

@@ -5,14 +5,14 @@ use std::fs::{self, File};
 use std::io::Write;
 use std::path::{Path, PathBuf};
 
-use ::dkg::output::Validator;
-use ::dkg::proof::SignedProof;
-use ::dkg::terms::{Deposit, DepositError};
 use anyhow::Context;
 use common::files::{create_folder, publish_new};
 use common::time;
 use common::time::unix_millis;
 use crypto::rsa::{OperatorPublicKey, RSA_LEN};
+use dkg::output::Validator;
+use dkg::proof::SignedProof;
+use dkg::terms::{Deposit, DepositError};
 use keyshares::file::{Data, OperatorEntry, Payload};
 use keyshares::verify::VerifyError;
 use keyshares::{Item, Keyshares, ShareBlob};
@@ -68,7 +68,7 @@ impl ValidatorFiles {
         let Validator { committee, terms, key, proofs, .. } = validator;
         let share_keys: Vec<_> = proofs.iter().map(|proof| proof.proof.share_key).collect();
         let encrypted: Vec<_> = proofs.iter().map(encrypted).collect();
-        let operator = |member: &::dkg::committee::Member| OperatorEntry {
+        let operator = |member: &dkg::committee::Member| OperatorEntry {
             id: member.id,
             operator_key: String::from_utf8_lossy(&member.text).into_owned(),
         };

@@ -7,19 +7,20 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
-use ::dkg::message::{ResultData, limits};
-use ::dkg::operator::Operator;
-use ::dkg::proof::SignedProof;
-use ::dkg::refusal::{self, Refusal};
-use ::dkg::requests::OwnerRequest;
-use ::dkg::terms::Deposit;
 use anyhow::{Context, bail, ensure};
 use axum::body::{Body, Bytes, to_bytes};
 use axum::extract::Request;
 use axum::http::{Method, StatusCode, header};
 use axum::response::{IntoResponse, Response};
+use dkg::message::{ResultData, limits};
+use dkg::operator::Operator;
+use dkg::proof::SignedProof;
+use dkg::refusal::{self, Refusal};
+use dkg::requests::OwnerRequest;
+use dkg::terms::Deposit;
 use keyshares::Keyshares;
 use rand::RngCore;
+use staking::chain::accounts::Accounts;
 use tokio::sync::Semaphore;
 use tokio::task::spawn_blocking;
 use tokio::time::timeout;
@@ -28,7 +29,6 @@ use super::concurrency::ConcurrencyLimit;
 use super::files::{self, ValidatorFiles};
 use super::rate_limit::{RateLimit, Route};
 use super::replay_cache::ReplayCache;
-use crate::chain::accounts::Accounts;
 
 /// How long a body may take to arrive.
 const BODY_TIMEOUT: Duration = Duration::from_secs(90);
@@ -338,7 +338,10 @@ mod tests {
     #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
     async fn work_keeps_its_core_when_nobody_waits_for_it() {
         let key = OperatorPrivateKey::generate().unwrap();
-        let handler = super::super::tests::handler(1, key, "http://127.0.0.1:1", PathBuf::from("none"));
+        let signer = dkg::envelope::Signer::new(key, crate::version(crate::VERSION).unwrap());
+        let operator = Operator::new(types::OperatorId(1), signer, None);
+        let handler =
+            Arc::new(Handler::new(operator, Accounts::new(Vec::new(), None), PathBuf::from("none"), 2));
         let all = handler.cores.available_permits();
         let ((begin, begun), (end, ended)) = (mpsc::sync_channel(1), mpsc::sync_channel::<()>(1));
         let work = Arc::clone(&handler).compute(move |_| {

@@ -4,11 +4,11 @@ use std::collections::BTreeMap;
 use std::path::Path;
 use std::time::{Duration, Instant};
 
-use ::dkg::committee::{Committee, Member};
-use ::dkg::initiator::{Answer, Answers};
 use anyhow::Context;
 use common::http::{self, BodyError};
 use common::text;
+use dkg::committee::{Committee, Member};
+use dkg::initiator::{Answer, Answers};
 use futures::future::join_all;
 use reqwest::{Client, StatusCode};
 use serde::Deserialize;
@@ -16,7 +16,7 @@ use tokio::time::sleep;
 use types::OperatorId;
 use url::Url;
 
-use crate::exit::usage;
+use crate::usage;
 
 /// An operator of the reference answers after up to twenty seconds.
 const TIMEOUT: Duration = Duration::from_secs(30);

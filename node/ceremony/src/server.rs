@@ -17,7 +17,7 @@ use tokio::time::timeout;
 use tokio_rustls::TlsAcceptor;
 
 use super::handler::Handler;
-use crate::exit::usage;
+use crate::usage;
 
 /// A handshake may take as long as a connection may be idle.
 const LIMITS: Limits = Limits {

@@ -1,0 +1,29 @@
+//! The I/O of key ceremonies, whose rules are in [`dkg`]: the operator's HTTPS server, the initiator's client, and the files of both.
+
+pub mod client;
+mod concurrency;
+pub mod files;
+pub mod handler;
+pub mod initiator;
+mod rate_limit;
+mod replay_cache;
+pub mod server;
+
+use dkg::message::Version;
+
+/// The version that `ssv-dkg` announces today. Both sides refuse any other than their own.
+pub const VERSION: &str = "v3.1.0";
+
+/// A version from the command line or the configuration.
+///
+/// # Errors
+/// It is longer than a message can carry.
+pub fn version(text: &str) -> anyhow::Result<Version> {
+    Version::try_from(text.as_bytes())
+        .map_err(|_| usage(format!("a version of {} characters: 128 fit", text.len())))
+}
+
+/// An error that whoever gave the arguments must correct.
+fn usage(message: String) -> anyhow::Error {
+    common::Unusable(message).into()
+}
