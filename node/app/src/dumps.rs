@@ -24,6 +24,6 @@ mod tests {
         forbid().unwrap();
         assert_eq!(nix::sys::prctl::get_dumpable(), Ok(false));
         assert_eq!(nix::sys::resource::getrlimit(Resource::RLIMIT_CORE), Ok((0, 0)));
-        assert!(crate::control::Process::own().open_files.is_some());
+        assert!(daemon::control::Process::own().open_files.is_some());
     }
 }

@@ -12,6 +12,8 @@ use std::{fmt, io};
 
 use common::text::NotText;
 use common::{Unusable, files};
+use daemon::errors::Decision;
+pub use daemon::errors::{decide, usage};
 use journal::LogError;
 use keyshares::file::FileError;
 use registry::{RegistryError, SnapshotError};
@@ -69,6 +71,7 @@ fn classify<E: ExitClass>(cause: &(dyn Error + 'static)) -> Option<Option<Exit>>
 /// Every type that has a class.
 const CLASSIFIERS: &[Classifier] = &[
     classify::<Unusable>,
+    classify::<Decision>,
     classify::<files::FileError>,
     classify::<ExitError>,
     classify::<StoreError>,
@@ -113,6 +116,12 @@ fn configuration(cause: &(dyn Error + 'static)) -> Option<Exit> {
 impl ExitClass for Unusable {
     fn exit(&self) -> Option<Exit> {
         Some(Exit::Usage)
+    }
+}
+
+impl ExitClass for Decision {
+    fn exit(&self) -> Option<Exit> {
+        Some(Exit::Decide)
     }
 }
 
@@ -249,13 +258,11 @@ impl ExitClass for crypto::keystore::KeystoreError {
     }
 }
 
-/// A message with its code.
+/// A message with its code, which the result on standard output has reported already.
 #[derive(Debug)]
 struct ExitError {
     exit: Exit,
     message: String,
-    /// The result on standard output has reported it already.
-    reported: bool,
 }
 
 impl fmt::Display for ExitError {
@@ -272,28 +279,16 @@ impl ExitClass for ExitError {
     }
 }
 
-/// An error of the command line or the configuration: exit code 2.
-#[must_use]
-pub fn usage(message: impl Into<String>) -> anyhow::Error {
-    anyhow::Error::new(ExitError { exit: Exit::Usage, message: message.into(), reported: false })
-}
-
-/// An error that an operator must decide about: exit code 3.
-#[must_use]
-pub fn decide(message: impl Into<String>) -> anyhow::Error {
-    anyhow::Error::new(ExitError { exit: Exit::Decide, message: message.into(), reported: false })
-}
-
 /// An error whose details stand in the command's result: no second document follows it.
 #[must_use]
 pub fn reported(exit: Exit, message: impl Into<String>) -> anyhow::Error {
-    anyhow::Error::new(ExitError { exit, message: message.into(), reported: true })
+    anyhow::Error::new(ExitError { exit, message: message.into() })
 }
 
 /// Whether the result has reported this error already.
 #[must_use]
 pub fn is_reported(error: &anyhow::Error) -> bool {
-    error.downcast_ref::<ExitError>().is_some_and(|error| error.reported)
+    error.is::<ExitError>()
 }
 
 #[cfg(test)]

@@ -4,10 +4,7 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
 use anyhow::Context;
-use common::parse_errors;
 use common::text;
-use crypto::keystore::KeystoreError;
-use crypto::rsa::RsaError;
 use serde::de::IgnoredAny;
 
 use crate::exit::usage;
@@ -38,18 +35,6 @@ pub fn keystore_files(named: &[PathBuf], out: Output) -> anyhow::Result<Vec<Path
         return Err(usage(format!("{count} keystores are too many for one run: at most {MAX_KEYSTORES}")));
     }
     Ok(files)
-}
-
-/// Why a keystore or operator key file cannot be taken, with what to do about one that is not in its format.
-#[must_use]
-pub fn unreadable(text: &str, error: KeystoreError) -> anyhow::Error {
-    if let KeystoreError::Json(error) = &error {
-        return usage(format!("not a keystore: {}", parse_errors::json(text, error)));
-    }
-    if matches!(error, KeystoreError::OperatorKey(RsaError::Pem | RsaError::Base64)) {
-        return usage(parse_errors::key(text));
-    }
-    error.into()
 }
 
 fn in_folder(folder: &Path, out: Output) -> anyhow::Result<Vec<PathBuf>> {

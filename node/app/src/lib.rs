@@ -1,42 +1,21 @@
-//! The program `capstan`: commands, configuration, and the wiring of the node.
+//! The program `capstan`: arguments, printing and exit codes.
 //!
-//! * Every command: [`cli`] parses the arguments, [`commands`] do the work, [`output`] prints, and [`exit`] chooses the exit code.
-//! * What commands share: [`chain`] for contract calls, [`ledger`] for reports on duties, [`dkg`] for key ceremonies.
-//! * The node: [`config`] merges the layers of configuration, [`setup`] opens the files that it names, [`wire`] starts the tasks, and
-//!   [`lifecycle`] stops them.
+//! [`cli`] parses the arguments, [`commands`] call [`daemon`], [`staking`] or [`ceremony`], [`output`] prints, and [`exit`] chooses the exit code.
+//! [`ledger`] makes the reports on duties.
 
-mod accounting;
 pub mod chain;
 pub mod cli;
 pub mod commands;
-pub mod config;
-mod control;
-mod databases;
 pub mod dkg;
 mod dumps;
-mod events;
 pub mod exit;
 mod keystores;
 pub mod ledger;
-pub mod lifecycle;
-mod lock_wait;
-pub mod logging;
-mod network_key;
-mod observer_task;
-mod operator_key;
-mod operator_task;
 pub mod output;
-pub mod password;
-mod readiness;
-mod remote_signer;
-mod schedule_change;
-pub mod setup;
-mod standby_group;
-mod takeover;
-pub mod view;
-pub mod wire;
 
 pub use common::{files, networks, text};
+pub use daemon::keys::password;
+pub use daemon::{config, lifecycle, logging, setup, view, wire};
 
 use std::process::ExitCode;
 

@@ -23,9 +23,9 @@ use types::{OperatorId, PublicKeyBytes};
 use url::Url;
 
 use crate::exit::usage;
-use crate::keystores::unreadable;
 use crate::output::Output;
-use crate::password;
+use daemon::keys::operator_key::unreadable;
+use daemon::keys::password;
 
 /// Which registry, and through which execution client.
 #[derive(Debug, Clone, Args)]

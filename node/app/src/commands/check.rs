@@ -10,6 +10,13 @@ use std::path::Path;
 
 use beacon::{BeaconNodes, ForkNotice};
 use crypto::rsa::OperatorPublicKey;
+use daemon::config::{Loaded, NodeConfig, Row};
+use daemon::events::EventSettings;
+use daemon::keys::network_key;
+use daemon::setup::{beacon_settings, check_registry_max_age, operator_public_key, rules};
+use daemon::tasks::ceremonies::certificate;
+use daemon::tasks::remote_signer::ConfiguredSigner;
+use daemon::tasks::standby_group;
 use rustix::fs::{Access, access};
 use serde::Serialize;
 use tokio::time::timeout;
@@ -17,14 +24,8 @@ use types::NetworkRules;
 
 use super::CLIENT_TIMEOUT;
 use crate::chain::Registry;
-use crate::config::{Loaded, NodeConfig, Row};
-use crate::dkg::endpoint::certificate;
-use crate::events::EventSettings;
 use crate::exit::{Exit, reported, usage};
 use crate::output::Output;
-use crate::remote_signer::ConfiguredSigner;
-use crate::setup::{beacon_settings, check_registry_max_age, operator_public_key, rules};
-use crate::{network_key, standby_group};
 
 /// One thing that was looked at.
 #[derive(Debug, Serialize)]

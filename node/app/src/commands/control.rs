@@ -2,11 +2,11 @@
 
 use clap::{Args, value_parser};
 use common::words::plural;
+use daemon::control::client::Control;
+use daemon::control::reload::Reloaded;
+use daemon::control::{Drained, Request};
 
 use super::node_args::NodeArgs;
-use crate::control::client::Control;
-use crate::control::reload::Reloaded;
-use crate::control::{Drained, Request};
 use crate::output::Output;
 
 /// `capstan reload`

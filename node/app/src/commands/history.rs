@@ -15,6 +15,9 @@ use common::files::{create_folder, write_new_secret};
 use common::parse_errors;
 use common::text;
 use common::words::{by_count, plural};
+use daemon::config::Loaded;
+use daemon::databases::{note_migration, refuse_lost_history, unopened};
+use daemon::setup::{beacon_settings, rules};
 use serde::Serialize;
 use store::{DatabaseFile, HistoryDb, StoreError};
 use types::ChainRules;
@@ -23,11 +26,8 @@ use vault::interchange::{self, Interchange, ShareAccount};
 
 use super::CLIENT_TIMEOUT;
 use super::node_args::NodeArgs;
-use crate::config::Loaded;
-use crate::databases::{note_migration, refuse_lost_history, unopened};
 use crate::exit::usage;
 use crate::output::Output;
-use crate::setup::{beacon_settings, rules};
 
 /// No document is longer: the whole history of some ten thousand keys fits.
 const MAX_DOCUMENT: u64 = 1024 * 1024 * 1024;

@@ -5,11 +5,11 @@ use std::path::{Path, PathBuf};
 
 use clap::{Args, Subcommand};
 use common::networks::by_name_or_file;
+use daemon::keys::network_key::{create, read};
 use network::{RecordContent, SubnetBits};
 use serde::Serialize;
 use types::Epoch;
 
-use crate::network_key::{create, read};
 use crate::output::Output;
 
 /// `capstan network key ...`

@@ -4,8 +4,7 @@ use std::path::{Path, PathBuf};
 
 use anyhow::Context;
 use clap::Args;
-
-use crate::config::{Layers, Loaded, load};
+use daemon::config::{Layers, Loaded, load};
 
 /// The configuration as `capstan run` would have it without flags: the file, if one is named, and the variables.
 pub(super) fn load_config(file: Option<&Path>) -> anyhow::Result<Loaded> {

@@ -7,11 +7,11 @@ use clap::{Args, Subcommand};
 use common::files::write_new_secret;
 use crypto::keystore::encrypt_operator_key;
 use crypto::rsa::{OperatorPrivateKey, OperatorPublicKey};
+use daemon::keys::operator_key::parse;
+use daemon::keys::password;
 use serde::Serialize;
 
-use crate::operator_key::parse;
 use crate::output::Output;
-use crate::password;
 
 /// `capstan operator key ...`
 #[derive(Debug, Subcommand)]

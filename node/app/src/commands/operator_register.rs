@@ -9,13 +9,14 @@ use clap::Args;
 use contracts_abi::{RegistryEvent, call};
 use crypto::keystore::OperatorKeyFile;
 use crypto::rsa::OperatorPublicKey;
+use daemon::keys::operator_key;
+use daemon::keys::password;
 use serde::Serialize;
 
 use crate::chain::args::{ChainArgs, SendArgs};
 use crate::chain::{Action, Amount, Caller, Outcome, ShownCall};
 use crate::exit::usage;
 use crate::output::Output;
-use crate::{operator_key, password};
 
 /// Register the operator on chain
 #[derive(Debug, Args)]

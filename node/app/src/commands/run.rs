@@ -6,16 +6,16 @@ use std::sync::Arc;
 use anyhow::Context;
 use clap::Args;
 use common::networks;
+use daemon::config::{Flag, Layers, load};
+use daemon::control::reload::Reloader;
+use daemon::lifecycle::stop_on_signals;
+use daemon::logging;
+use daemon::setup::Setup;
+use daemon::wire;
 use tokio::signal::unix::{SignalKind, signal};
 
 use super::check;
-use crate::config::{Flag, Layers, load};
-use crate::control::reload::Reloader;
-use crate::lifecycle::stop_on_signals;
-use crate::logging;
 use crate::output::Output;
-use crate::setup::Setup;
-use crate::wire;
 
 const HELP: &str = "\
 Every setting can be given in the file, as a variable, or (the common ones) as a flag. Flags win
@@ -164,14 +164,14 @@ pub fn run(args: &RunArgs, out: Output) -> anyhow::Result<()> {
     let hangups = signal(SignalKind::hangup()).context("signals cannot be caught")?;
     let setup = Setup::open(loaded.config.clone(), stop, out)?;
     let reloader = Reloader::new(layers, loaded, Arc::clone(&setup.rules), filter)?;
-    runtime.block_on(wire::run(setup, reloader, hangups))
+    runtime.block_on(wire::run(setup, reloader, hangups, |error| crate::exit::Exit::of(error).code()))
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::config::KEYS;
     use clap::{CommandFactory, FromArgMatches, Parser};
+    use daemon::config::KEYS;
 
     #[derive(Parser)]
     struct Alone {

@@ -8,15 +8,18 @@ use anyhow::{Context, anyhow};
 use clap::{ArgGroup, Args};
 use common::files;
 use common::networks;
+use daemon::config::{LogFormat, LogSection};
+use daemon::databases;
+use daemon::keys::operator_key;
+use daemon::lifecycle::stop_on_signals;
+use daemon::logging;
+use daemon::tasks::remote_signer;
 use signer::{Listener, Service};
 use store::HistoryDb;
 use vault::{MAX_SERVED_SHARES, ServedVault};
 
-use crate::config::{LogFormat, LogSection};
 use crate::exit::usage;
-use crate::lifecycle::stop_on_signals;
 use crate::output::Output;
-use crate::{databases, logging, operator_key, remote_signer};
 
 /// `capstan signer`
 #[derive(Debug, Args)]

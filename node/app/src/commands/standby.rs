@@ -2,17 +2,17 @@
 
 use clap::Subcommand;
 use common::words::plural;
+use daemon::config::Loaded;
+use daemon::databases::{note_migration, unopened};
+use daemon::setup::{operator_public_key, rules};
+use daemon::tasks::standby_group::{group, with_exit_code};
 use serde_json::json;
 use standby::Group;
 use store::{DatabaseFile, HistoryDb, StoreError};
 
 use super::node_args::NodeArgs;
-use crate::config::Loaded;
-use crate::databases::{note_migration, unopened};
 use crate::exit::{decide, usage};
 use crate::output::Output;
-use crate::setup::{operator_public_key, rules};
-use crate::standby_group::{group, with_exit_code};
 
 /// `capstan standby ...`
 #[derive(Debug, Subcommand)]

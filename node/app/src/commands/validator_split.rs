@@ -8,6 +8,7 @@ use alloy_primitives::Address;
 use clap::Args;
 use common::address;
 use common::words::{by_count, plural};
+use daemon::keys::password;
 use keyshares::batches::{self, BatchFile};
 use keyshares::file::VERSION;
 use serde::Serialize;
@@ -18,7 +19,6 @@ use crate::chain::args::{ChainArgs, committee};
 use crate::exit::usage;
 use crate::keystores::keystore_files;
 use crate::output::Output;
-use crate::password;
 
 /// Split validator keys among operators
 #[derive(Debug, Args)]

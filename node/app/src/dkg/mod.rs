@@ -1,9 +1,8 @@
 //! Key ceremonies, whose I/O is in [`ceremony`].
 
-pub mod endpoint;
-
 pub use ceremony::*;
 pub use common::tls as trust;
+pub use daemon::tasks::ceremonies as endpoint;
 
 #[cfg(test)]
 pub(crate) mod tests;

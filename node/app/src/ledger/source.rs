@@ -5,13 +5,13 @@ use std::path::{Path, PathBuf};
 use anyhow::Context;
 use api_client::{Client, Method, RequestBuilder};
 use clap::Args;
+use daemon::config::{Layers, NodeConfig, load};
+use daemon::databases::note_migration;
 use journal::{DutyLog, DutyRecord, LogError};
 use serde::de::DeserializeOwned;
 use store::{DatabaseFile, StoreError};
 use types::Slot;
 
-use crate::config::{Layers, NodeConfig, load};
-use crate::databases::note_migration;
 use crate::exit::{decide, usage};
 use crate::output::Output;
 

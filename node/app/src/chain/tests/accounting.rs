@@ -2,8 +2,9 @@
 
 use std::sync::atomic::Ordering;
 
+use daemon::tasks::accounting::{Accounting, Membership};
+
 use super::*;
-use crate::accounting::{Accounting, Membership};
 
 #[tokio::test(flavor = "multi_thread")]
 async fn funds_follow_a_cluster_that_changes_and_what_cannot_be_read_holds_nothing_up() {

@@ -9,10 +9,9 @@ use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 
 use anyhow::Context;
+use daemon::config::{Key, Kind, Loaded};
+use daemon::events::subscribers;
 use tempfile::TempDir;
-
-use crate::config::{Key, Kind, Loaded};
-use crate::events::subscribers;
 
 /// Members of the archive, besides the folders of the databases.
 const HISTORY: &str = "history.json";

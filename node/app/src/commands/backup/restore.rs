@@ -10,6 +10,9 @@ use common::files;
 use common::text;
 use common::words::{by_count, plural};
 use crypto::keystore::OperatorKeyFile;
+use daemon::config::Loaded;
+use daemon::databases;
+use daemon::keys::operator_key;
 use serde::Serialize;
 use store::{DatabaseFile, HistoryDb, JournalDb, StoreError};
 use vault::HistoryBackup;
@@ -19,10 +22,8 @@ use super::{
     CONFIG, HISTORY, JOURNAL, OPERATOR_KEY, REGISTRY, exists, saved_files, unsaved_files, work_folder,
 };
 use crate::commands::node_args::NodeArgs;
-use crate::config::Loaded;
 use crate::exit::{decide, usage};
 use crate::output::Output;
-use crate::{databases, operator_key};
 
 /// How the name of a work folder begins. A restore deletes such folders, so nothing else may be named like this.
 const WORK_PREFIX: &str = ".capstan-restore-";

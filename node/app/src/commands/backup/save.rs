@@ -9,6 +9,10 @@ use anyhow::Context;
 use clap::Args;
 use common::files;
 use common::words::plural;
+use daemon::control::Request;
+use daemon::control::client::Control;
+use daemon::databases;
+use daemon::keys::operator_key;
 use registry::HistoryMark;
 use serde::Serialize;
 use store::{FileId, Generation, HistoryDb, JournalTable, RegistryTable, SledFile, StoreError, Table};
@@ -21,11 +25,8 @@ use super::{
 };
 use crate::commands::history;
 use crate::commands::node_args::NodeArgs;
-use crate::control::Request;
-use crate::control::client::Control;
 use crate::exit::{decide, usage};
 use crate::output::Output;
-use crate::{databases, operator_key};
 
 /// How the name of a work folder begins.
 const WORK_PREFIX: &str = ".capstan-backup-";

@@ -12,13 +12,14 @@ use ceremony::server::{Server, tls};
 use ceremony::{VERSION, version};
 use clap::Args;
 use common::networks;
+use daemon::config::{LogFormat, LogSection};
+use daemon::keys::operator_key;
+use daemon::lifecycle::stop_on_signals;
+use daemon::logging;
 use types::OperatorId;
 
 use crate::chain::accounts::Accounts;
-use crate::config::{LogFormat, LogSection};
-use crate::lifecycle::stop_on_signals;
 use crate::output::Output;
-use crate::{logging, operator_key};
 
 /// `capstan dkg operator`
 #[derive(Debug, Args)]

@@ -3,6 +3,8 @@
 use std::time::Duration;
 
 use beacon::{BeaconNodes, ClockOffset, Expectations, Settings};
+use daemon::config::NodeConfig;
+use daemon::setup::beacon_settings;
 use futures::future::join_all;
 use operator::{ClockState, LIVENESS_FLAGS};
 use tokio::time::{sleep, timeout};
@@ -10,8 +12,6 @@ use types::{NetworkRules, PublicKeyBytes, ValidatorIndex};
 
 use super::report::{Finding, Grade, millis};
 use crate::commands::CLIENT_TIMEOUT;
-use crate::config::NodeConfig;
-use crate::setup::beacon_settings;
 
 /// Slots to wait for an event; some have no block.
 const EVENT_SLOTS: u64 = 3;

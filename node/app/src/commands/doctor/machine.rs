@@ -5,10 +5,11 @@ use std::path::Path;
 use std::time::{Duration, Instant};
 use std::{fs, io};
 
+use daemon::control::Process;
+
 use super::processor;
 use super::report::{Finding, Grade, millis};
 use crate::commands::check;
-use crate::control::Process;
 
 const MIB: u64 = 1024 * 1024;
 const WRITES: u64 = 15;

@@ -14,20 +14,20 @@ use std::net::SocketAddr;
 use std::path::PathBuf;
 
 use clap::Args;
+use daemon::config::NodeConfig;
+use daemon::control::Request;
+use daemon::control::client::Control;
+use daemon::events::EventSettings;
+use daemon::setup::{execution_urls, operator_public_key, rules};
+use daemon::tasks::ceremonies;
 use futures::future::join_all;
 
 use self::report::{Finding, Grade, Report};
 use super::check;
 use crate::commands::node_args::load_config;
-use crate::config::NodeConfig;
-use crate::control::Request;
-use crate::control::client::Control;
-use crate::dkg::endpoint;
-use crate::events::EventSettings;
 use crate::exit::{Exit, reported};
 use crate::ledger::source::Source;
 use crate::output::Output;
-use crate::setup::{execution_urls, operator_public_key, rules};
 
 /// The checks that only a running node can answer.
 const NEED_THE_NODE: [&str; 4] = ["lag", "peers", "committees", "reachable"];
@@ -79,7 +79,7 @@ pub async fn run(args: &DoctorArgs, out: Output) -> anyhow::Result<()> {
         Grade::Failed.on_error(
             "other files",
             EventSettings::read(&config)
-                .and_then(|_| endpoint::certificate(&config.dkg))
+                .and_then(|_| ceremonies::certificate(&config.dkg))
                 .map(|_| "those of [api], [events] and [dkg] are usable"),
             "the node does not start like this: correct the file, or remove the setting that names it",
         ),

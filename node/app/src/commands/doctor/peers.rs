@@ -5,9 +5,9 @@ use std::net::IpAddr;
 
 use api::{Committee, Committees, Peer, Peers, Status};
 use common::words::{by_count, plural};
+use daemon::config::P2pSection;
 
 use super::report::{Finding, Grade};
-use crate::config::P2pSection;
 use crate::ledger::source::Source;
 
 const OPEN_PORTS: &str = "open and forward p2p.tcp_port and p2p.udp_port, check p2p.external_address, and try again in ten minutes";

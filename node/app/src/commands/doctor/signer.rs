@@ -2,11 +2,11 @@
 
 use std::time::Duration;
 
+use daemon::config::NodeConfig;
+use daemon::tasks::remote_signer::ConfiguredSigner;
 use types::NetworkRules;
 
 use super::report::{Finding, Grade, millis};
-use crate::config::NodeConfig;
-use crate::remote_signer::ConfiguredSigner;
 
 /// A vote waits for up to five round trips.
 const GOOD: Duration = Duration::from_millis(20);

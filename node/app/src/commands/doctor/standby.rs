@@ -1,13 +1,13 @@
 //! The standby group: each member of etcd, and whether a machine could take over.
 
 use crypto::rsa::OperatorPublicKey;
+use daemon::config::StandbySection;
+use daemon::tasks::standby_group::probe;
 use futures::future::join_all;
 use types::NetworkRules;
 use url::Url;
 
 use super::report::{Finding, Grade};
-use crate::config::StandbySection;
-use crate::standby_group::probe;
 
 /// The fewest members with which etcd survives the loss of one.
 const MIN_MEMBERS: usize = 3;

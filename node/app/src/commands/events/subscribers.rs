@@ -97,7 +97,7 @@ impl ActionArgs {
             usage("this needs the node's token: set api.token_file, and give --config or --token-file")
         })?;
         let (token, query) =
-            (crate::events::token(&file)?, [("subscriber", subscriber.as_deref()), ("id", id)]);
+            (daemon::events::token(&file)?, [("subscriber", subscriber.as_deref()), ("id", id)]);
         Source::running(place)?
             .send(Method::POST, path, |request| request.query(&query).bearer_auth(token.as_str()))
             .await

@@ -14,15 +14,15 @@ use common::hex_key;
 use common::networks;
 use common::text;
 use crypto::keystore::OperatorKeyFile;
+use daemon::config::{Layers, load};
+use daemon::keys::operator_key;
 use serde::Serialize;
 use toml::Table;
 use zeroize::Zeroizing;
 
 use self::source::GoSettings;
 use self::translate::set;
-use crate::config::{Layers, load};
 use crate::exit::usage;
-use crate::operator_key;
 use crate::output::Output;
 
 const MAX_FILE: u64 = 64 * 1024;

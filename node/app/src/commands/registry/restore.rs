@@ -4,6 +4,7 @@ use std::path::PathBuf;
 
 use clap::Args;
 use common::files::create_folder;
+use daemon::setup::{key_text, operator_public_key, rules};
 use registry::SnapshotError;
 use serde::Serialize;
 
@@ -12,7 +13,6 @@ use super::verify::read_file;
 use crate::commands::node_args::load_config;
 use crate::exit::usage;
 use crate::output::Output;
-use crate::setup::{key_text, operator_public_key, rules};
 
 /// `capstan registry restore`
 #[derive(Debug, Args)]

@@ -9,6 +9,7 @@ use anyhow::{Context, ensure};
 use clap::Args;
 use common::networks;
 use common::words::{by_count, plural};
+use daemon::setup;
 use registry::{Difference, Differences, Snapshot};
 use serde::Serialize;
 use types::NetworkRules;
@@ -18,7 +19,6 @@ use super::Place;
 use crate::commands::node_args::load_config;
 use crate::exit::{Exit, reported, usage};
 use crate::output::Output;
-use crate::setup;
 
 /// `capstan registry verify`
 #[derive(Debug, Args)]

@@ -1,0 +1,138 @@
+//! What the values must be among each other.
+
+use tracing::level_filters::LevelFilter;
+use tracing_subscriber::EnvFilter;
+
+use super::problem::{Fault, Problem};
+use super::{NodeConfig, Row};
+
+/// Bytes of text that a block carries.
+pub const MAX_GRAFFITI: usize = 32;
+/// Most addresses of one kind.
+const MAX_URLS: usize = 16;
+
+/// Parts of the node, as log lines name them.
+pub(super) const PARTS: [&str; 25] = [
+    "api",
+    "api-client",
+    "app",
+    "beacon",
+    "ceremony",
+    "common",
+    "crypto",
+    "daemon",
+    "dkg",
+    "duty",
+    "events",
+    "execution",
+    "journal",
+    "keyshares",
+    "network",
+    "operator",
+    "qbft",
+    "registry",
+    "signer",
+    "staking",
+    "standby",
+    "store",
+    "types",
+    "validation",
+    "vault",
+];
+
+/// Names that parts had once, and that people have in their filters.
+const FORMER_PARTS: [&str; 1] = ["outbox"];
+
+/// The word that was meant for a level and is none. A filter takes it for the name of a part, and the node then says nothing at all.
+fn mistaken_level(filter: &str) -> Option<&str> {
+    let words = || filter.split(',').map(str::trim).filter(|word| !word.is_empty());
+    let is_level = |word: &str| word.parse::<LevelFilter>().is_ok();
+    // Names of parts have none of these letters; a filter of spans has them all.
+    let is_name =
+        |word: &str| word.chars().all(|letter| letter.is_ascii_alphanumeric() || "_:-".contains(letter));
+    let part = |word: &str| word.split('=').next().unwrap_or_default().trim().to_owned();
+    if !filter.contains('[')
+        && let Some(word) = words().find(|word| !is_name(&part(word)))
+    {
+        return Some(word);
+    }
+    if words().any(is_level) {
+        return None;
+    }
+    let is_part = |word: &&str| PARTS.contains(word) || FORMER_PARTS.contains(word);
+    words().find(|word| word.chars().all(char::is_alphabetic) && !is_part(word))
+}
+
+/// # Errors
+/// Every relation that does not hold.
+pub(super) fn check(config: &NodeConfig, rows: &[Row]) -> Result<(), Vec<Problem>> {
+    let source =
+        |key: &str| rows.iter().find(|row| row.key == key).map_or_else(String::new, |row| row.source.clone());
+    let value = |key, fault| Problem::Value { key, source_name: source(key), fault };
+    let mut problems = Vec::new();
+    match (&config.network.name, &config.network.file) {
+        (Some(_), None) | (None, Some(_)) => {}
+        (None, None) => problems.push(Problem::NoNetwork),
+        (Some(_), Some(_)) => {
+            let (name, file) = (source("network.name"), source("network.file"));
+            problems.push(Problem::TwoNetworks { name, file });
+        }
+    }
+    for (key, urls) in [
+        ("execution.urls", &config.execution.urls),
+        ("beacon.urls", &config.beacon.urls),
+        ("standby.etcd_urls", &config.standby.etcd_urls),
+    ] {
+        if urls.len() > MAX_URLS {
+            problems.push(value(key, Fault::TooMany { given: urls.len(), limit: MAX_URLS }));
+        }
+    }
+    let (needed, nodes) =
+        (usize::from(config.beacon.agreement), beacon::different_nodes(&config.beacon.urls));
+    if needed > nodes {
+        problems.push(value("beacon.agreement", Fault::Agreement { needed, nodes }));
+    }
+    if config.p2p.tcp_port == config.api.port {
+        let (tcp, api) = (source("p2p.tcp_port"), source("api.port"));
+        problems.push(Problem::OnePort { tcp, api, port: config.api.port });
+    }
+    if config.p2p.external_address.is_some_and(|address| address.is_unspecified()) {
+        problems.push(value("p2p.external_address", Fault::Unspecified));
+    }
+    if config.dkg.enabled && (config.dkg.tls_cert_file.is_none() || config.dkg.tls_key_file.is_none()) {
+        problems.push(value("dkg.enabled", Fault::NoCertificate));
+    }
+    let mut taken = vec![("p2p.tcp_port", config.p2p.tcp_port), ("api.port", config.api.port)];
+    for (key, user, port) in [
+        ("dkg.port", "key ceremonies", config.dkg.enabled.then_some(config.dkg.port)),
+        ("metrics.port", "metrics", config.metrics.port),
+    ] {
+        let Some(port) = port else { continue };
+        for (other, _) in taken.iter().filter(|(_, taken)| *taken == port) {
+            problems.push(value(key, Fault::SharedPort { port, other, user }));
+        }
+        taken.push((key, port));
+    }
+    for (key, is_set) in [
+        ("operator.key_file", config.operator.key_file.is_some()),
+        ("dkg.enabled", config.dkg.enabled),
+        ("standby.etcd_urls", config.standby.is_on()),
+    ] {
+        if is_set && config.observer.selection().is_observer() {
+            problems.push(value(key, Fault::NotForObservers));
+        }
+    }
+    problems.extend(config.standby.unmet().map(|(key, needs)| value(key, Fault::Needs(needs))));
+    problems.extend(super::signer::faults(config).into_iter().map(|(key, fault)| value(key, fault)));
+    let graffiti = config.proposals.graffiti.len();
+    if graffiti > MAX_GRAFFITI {
+        problems.push(value("proposals.graffiti", Fault::TooLong { given: graffiti, limit: MAX_GRAFFITI }));
+    }
+    if let Err(error) = EnvFilter::try_new(&config.log.level) {
+        problems.push(value("log.level", Fault::Filter { why: error.to_string() }));
+    } else if let Some(word) = mistaken_level(&config.log.level) {
+        let text = config.log.level.clone();
+        problems.push(value("log.level", Fault::Level { text, word: word.to_owned() }));
+    }
+    if problems.is_empty() { Ok(()) } else { Err(problems) }
+}

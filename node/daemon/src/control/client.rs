@@ -1,0 +1,68 @@
+//! The commands' end of the control socket.
+
+use std::io::{self, BufRead, BufReader, Read, Write};
+use std::os::unix::net::UnixStream;
+use std::path::Path;
+use std::time::Duration;
+
+use anyhow::{Context, anyhow, ensure};
+use serde::de::DeserializeOwned;
+
+use super::{Answer, Request, at_socket};
+use crate::errors::{decide, usage};
+
+/// The marks of several hundred thousand shares fit.
+const MAX_ANSWER: u64 = 256 * 1024 * 1024;
+/// How long a node may take, besides the time that a drain is given.
+const ANSWER_TIMEOUT_S: u64 = 60;
+
+/// A connection for one request.
+pub struct Control(UnixStream);
+
+impl Control {
+    /// `None` if no node listens in this data folder.
+    pub fn find(folder: &Path) -> anyhow::Result<Option<Self>> {
+        match at_socket(folder, |path| UnixStream::connect(path)) {
+            Ok(stream) => Ok(Some(Self(stream))),
+            Err(error)
+                if matches!(error.kind(), io::ErrorKind::NotFound | io::ErrorKind::ConnectionRefused) =>
+            {
+                Ok(None)
+            }
+            Err(error) => Err(error).with_context(|| {
+                format!("cannot reach the node in {}: run this as the node's user", folder.display())
+            }),
+        }
+    }
+
+    /// As [`Self::find`], for commands that need a running node.
+    pub fn connect(folder: &Path) -> anyhow::Result<Self> {
+        Self::find(folder)?.with_context(|| {
+            format!("no node answers in {}: it is stopped, has another data folder, or is too old for this command", folder.display())
+        })
+    }
+
+    /// Sends the request and reads its answer. A refusal keeps its exit code.
+    pub fn ask<T: DeserializeOwned>(&mut self, request: &Request) -> anyhow::Result<T> {
+        let wait = if let Request::Drain { timeout_s, .. } = request { *timeout_s } else { 0 };
+        self.0.set_read_timeout(Some(Duration::from_secs(wait.saturating_add(ANSWER_TIMEOUT_S))))?;
+        writeln!(self.0, "{}", serde_json::to_string(request)?)?;
+        let mut line = String::new();
+        BufReader::new(&self.0)
+            .take(MAX_ANSWER)
+            .read_line(&mut line)
+            .context("the node does not answer: see its log")?;
+        ensure!(!line.is_empty(), "the node stopped before it answered: see its log");
+        match serde_json::from_str(&line).context("the node's answer is of another version")? {
+            Answer::Done(value) => Ok(value),
+            Answer::Refused { message, exit_code: 2 } => Err(usage(message)),
+            Answer::Refused { message, exit_code: 3 } => Err(decide(message)),
+            Answer::Refused { message, .. } => Err(anyhow!(message)),
+        }
+    }
+
+    /// Waits until a drained node's process has ended.
+    pub fn until_closed(mut self) -> anyhow::Result<()> {
+        io::copy(&mut self.0, &mut io::sink()).map(drop).context("the node has not ended yet: see its log")
+    }
+}

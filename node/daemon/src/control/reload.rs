@@ -1,0 +1,174 @@
+//! Takes over a changed configuration while duties go on. Everything is tested before anything is changed.
+
+use std::fmt;
+use std::sync::Arc;
+use std::time::Duration;
+
+use anyhow::Context;
+use futures::future::join_all;
+use registry::{Probe, ProbeError, Timing};
+use serde::{Deserialize, Serialize};
+use tokio::sync::watch;
+use tokio::task::spawn_blocking;
+use types::NetworkRules;
+use url::Url;
+
+use crate::config::{KEYS, Layers, Loaded, NodeConfig, Row, load};
+use crate::errors::usage;
+use crate::events::EventSettings;
+use crate::logging::LogFilter;
+use crate::setup::{beacon_settings, execution_urls};
+use crate::view::View;
+
+/// The settings that need no restart.
+const RELOADABLE: [&str; 5] =
+    ["execution.urls", "beacon.urls", "beacon.agreement", "log.level", "events.subscribers_file"];
+/// How long a new client has to answer.
+const PROBE_TIMEOUT: Duration = Duration::from_secs(5);
+
+/// The configuration in force, and where to read it again.
+pub struct Reloader {
+    layers: Layers,
+    at_start: Vec<Row>,
+    config: NodeConfig,
+    rules: Arc<NetworkRules>,
+    filter: LogFilter,
+    execution: watch::Sender<Vec<Url>>,
+}
+
+/// What a reload did.
+#[derive(Debug, Serialize, Deserialize)]
+pub struct Reloaded {
+    /// Changed settings that are in force now.
+    changed: Vec<String>,
+    /// Changed settings that are not.
+    needs_restart: Vec<String>,
+    /// Settings that the file cannot change, with the flag or variable that sets them.
+    overridden: Vec<String>,
+    /// Webhooks and NATS streams that are served now.
+    subscribers: usize,
+}
+
+impl Reloader {
+    /// For a node that starts with `loaded`.
+    pub fn new(
+        layers: Layers,
+        loaded: Loaded,
+        rules: Arc<NetworkRules>,
+        filter: LogFilter,
+    ) -> anyhow::Result<Self> {
+        let execution = watch::Sender::new(execution_urls(&loaded.config)?);
+        Ok(Self { layers, at_start: loaded.rows, config: loaded.config, rules, filter, execution })
+    }
+
+    /// The execution clients in force, and their changes.
+    pub fn execution_urls(&self) -> watch::Receiver<Vec<Url>> {
+        self.execution.subscribe()
+    }
+
+    /// Reloads and logs the outcome.
+    pub(super) async fn reload(&mut self, view: &View) -> anyhow::Result<Reloaded> {
+        let outcome = self.apply(view).await.context("nothing was reloaded");
+        match &outcome {
+            Ok(done) => {
+                tracing::info!(changed = ?done.changed, needs_restart = ?done.needs_restart, "configuration reloaded");
+            }
+            Err(error) => tracing::error!("{error:#}"),
+        }
+        outcome
+    }
+
+    async fn apply(&mut self, view: &View) -> anyhow::Result<Reloaded> {
+        let layers = self.layers.clone();
+        let read =
+            move || load(&layers).and_then(|loaded| Ok((EventSettings::read(&loaded.config)?, loaded)));
+        let (events, Loaded { config: new, rows }) = spawn_blocking(read).await??;
+        let (old, urls) = (&self.config, execution_urls(&new)?);
+        if new.execution != old.execution {
+            test_execution_clients(&urls, &self.rules).await?;
+        }
+        let beacon_nodes = match new.beacon == old.beacon {
+            true => None,
+            false => Some(
+                view.beacon
+                    .try_others(&beacon_settings(&new, &self.rules), PROBE_TIMEOUT)
+                    .await
+                    .map_err(unusable)?,
+            ),
+        };
+
+        // First, as it writes to the journal and so may still fail.
+        let subscribers = events.replace_subscribers(view).await?;
+        self.filter.set(&new.log.level)?;
+        if let Some(nodes) = beacon_nodes {
+            view.beacon.replace(nodes);
+        }
+        if new.execution != old.execution {
+            self.execution.send_replace(urls);
+        }
+
+        // Rows hide the paths and passwords of addresses, so the values themselves are compared.
+        let differs = [
+            new.execution != old.execution,
+            new.beacon.urls != old.beacon.urls,
+            new.beacon.agreement != old.beacon.agreement,
+            new.log.level != old.log.level,
+            new.events.subscribers_file != old.events.subscribers_file,
+        ];
+        self.config = new;
+        let value =
+            |rows: &[Row], key: &str| rows.iter().find(|row| row.key == key).map(|row| row.value.clone());
+        let waits = |key: &&str| !RELOADABLE.contains(key) && value(&rows, key) != value(&self.at_start, key);
+        let overridden = rows.iter().filter(|row| RELOADABLE.contains(&row.key) && row.overrides_file());
+        Ok(Reloaded {
+            changed: RELOADABLE
+                .iter()
+                .zip(differs)
+                .filter(|(_, differs)| *differs)
+                .map(|(key, _)| (*key).to_owned())
+                .collect(),
+            needs_restart: KEYS.iter().map(|key| key.path).filter(waits).map(str::to_owned).collect(),
+            overridden: overridden.map(|row| format!("{} ({})", row.key, row.source)).collect(),
+            subscribers,
+        })
+    }
+}
+
+fn unusable(error: beacon::ReplaceError) -> anyhow::Error {
+    if matches!(error, beacon::ReplaceError::NotReady(_)) { error.into() } else { usage(error.to_string()) }
+}
+
+/// None may be on another chain, and one must be synced.
+async fn test_execution_clients(urls: &[Url], rules: &NetworkRules) -> anyhow::Result<()> {
+    let oldest = (operator::unix_millis() / 1_000).saturating_sub(Timing::of(rules).stale_after.as_secs());
+    let mut problems = Vec::new();
+    for probe in join_all(urls.iter().map(|url| Probe::connect(url, rules, PROBE_TIMEOUT))).await {
+        match probe {
+            Ok(client) if client.head_time >= oldest => {}
+            Ok(client) => problems.push(format!("{}: not synced, at block {}", client.name, client.head)),
+            Err(ProbeError::Unfit(error)) => return Err(usage(error.to_string())),
+            Err(ProbeError::Failed(why)) => problems.push(why),
+        }
+    }
+    anyhow::ensure!(
+        problems.len() < urls.len(),
+        "none of the new execution clients is ready ({})",
+        problems.join("; ")
+    );
+    Ok(())
+}
+
+impl fmt::Display for Reloaded {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "reloaded; event subscribers: {}", self.subscribers)?;
+        let lists = [
+            ("changed", &self.changed),
+            ("needs a restart", &self.needs_restart),
+            ("not taken from the file", &self.overridden),
+        ];
+        lists
+            .iter()
+            .filter(|(_, keys)| !keys.is_empty())
+            .try_for_each(|(title, keys)| write!(f, "\n{title}: {}", keys.join(", ")))
+    }
+}

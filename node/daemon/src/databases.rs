@@ -1,0 +1,112 @@
+//! What is checked, and what the user is told, when a database is opened.
+
+use std::path::Path;
+
+use common::Reporter;
+use registry::{HistoryMark, RegistryError};
+use store::{DatabaseFile, FileId, Generation, HistoryDb, RegistryDb, RegistryTable, StoreError};
+
+use crate::errors::decide;
+use crate::lock_wait::when_free;
+
+/// Says on standard error if opening migrated the database `file` in `folder`. Commands do not print the store's log.
+pub fn note_migration(was_migrated: bool, file: DatabaseFile, folder: &Path, out: impl Reporter + Copy) {
+    if was_migrated {
+        out.note(format_args!(
+            "note: the {} in {} was migrated to a newer schema: older versions of Capstan can no longer open it",
+            file.name(),
+            folder.display()
+        ));
+    }
+}
+
+/// The signing history that the shares of this registry were armed in (layout: `migrations/registry`). `None` if it has no shares.
+pub fn bound_history(registry: &RegistryDb) -> anyhow::Result<Option<HistoryMark>> {
+    let Some(row) = registry.get(RegistryTable::Binding, b"history")? else { return Ok(None) };
+    if registry.rows(RegistryTable::Shares, &[])?.is_empty() {
+        return Ok(None);
+    }
+    let mark = row.split_first_chunk().and_then(|(id, generation)| {
+        let generation = Generation(u64::from_le_bytes(generation.try_into().ok()?));
+        Some(HistoryMark { id: FileId(*id), generation })
+    });
+    Ok(Some(mark.ok_or(RegistryError::Layout { table: "binding" })?))
+}
+
+/// Whether the folder has no history although its lock file or its registry tells of one.
+fn is_history_lost(folder: &Path) -> anyhow::Result<bool> {
+    if when_free(folder, HistoryDb::is_lost)? {
+        return Ok(true);
+    }
+    if folder.join("history.redb").symlink_metadata().is_ok() {
+        return Ok(false);
+    }
+    match when_free(folder, RegistryDb::open_existing) {
+        Err(StoreError::Missing { .. }) => Ok(false),
+        registry => Ok(bound_history(&registry?)?.is_some()),
+    }
+}
+
+/// Refuses to begin a history where one was lost: an empty one would erase the witness of the last commit, and be saved by the next backup.
+pub fn refuse_lost_history(folder: &Path, remedy: &str) -> anyhow::Result<()> {
+    if is_history_lost(folder)? {
+        return Err(decide(format!("the signing history is missing from {}: {remedy}", folder.display())));
+    }
+    Ok(())
+}
+
+/// What to say of a history that cannot be opened. A disk that is full or failing may work at the next start. Whatever else the engine fails
+/// with may mean a file that is none of its own any more; the file is irreplaceable, so an operator must look.
+pub fn unopened(error: StoreError) -> anyhow::Error {
+    if !matches!(error, StoreError::Engine { .. }) || error.may_pass() {
+        return error.into();
+    }
+    decide(format!(
+        "{error}. If these are in order, the file is damaged: {}",
+        store::remedy(DatabaseFile::History)
+    ))
+}
+
+#[cfg(test)]
+mod tests {
+    use std::io;
+
+    use super::*;
+
+    #[derive(Debug)]
+    struct FullDisk;
+
+    impl store::StorageBackend for FullDisk {
+        fn len(&self) -> io::Result<u64> {
+            Ok(0)
+        }
+
+        fn read(&self, _: u64, _: &mut [u8]) -> io::Result<()> {
+            Ok(())
+        }
+
+        fn set_len(&self, _: u64) -> io::Result<()> {
+            Err(io::ErrorKind::StorageFull.into())
+        }
+
+        fn sync_data(&self) -> io::Result<()> {
+            Ok(())
+        }
+
+        fn write(&self, _: u64, _: &[u8]) -> io::Result<()> {
+            Err(io::ErrorKind::StorageFull.into())
+        }
+    }
+
+    #[test]
+    fn a_start_on_a_full_disk_is_tried_again_and_one_on_a_foreign_file_is_not() {
+        assert!(
+            unopened(HistoryDb::open_on(FullDisk).err().unwrap())
+                .downcast_ref()
+                .is_some_and(|error: &StoreError| !error.operator_must_decide())
+        );
+        let folder = tempfile::tempdir().unwrap();
+        std::fs::write(folder.path().join("history.redb"), [7; 8192]).unwrap();
+        assert!(unopened(HistoryDb::open(folder.path()).err().unwrap()).is::<crate::errors::Decision>());
+    }
+}

@@ -1,0 +1,233 @@
+//! The file of `events.subscribers_file`.
+
+use std::collections::BTreeSet;
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+
+use anyhow::{Context, bail, ensure};
+use common::parse_errors;
+use common::text;
+use events::FilterText;
+use events::delivery::{AddressPolicy, Nats, NatsLogin, SigningKey, Subscriber, Target, Webhook};
+use serde::Deserialize;
+use url::Url;
+
+use super::secret;
+use crate::errors::usage;
+
+const MAX_FILE: u64 = 1024 * 1024;
+const MAX_SUBSCRIBERS: usize = 16;
+
+#[derive(Default, Deserialize)]
+#[serde(default, deny_unknown_fields)]
+struct File {
+    #[serde(alias = "webhooks")]
+    webhook: Vec<Entry>,
+    nats: Vec<Entry>,
+}
+
+#[derive(Default, Deserialize)]
+#[serde(default, deny_unknown_fields)]
+struct Entry {
+    name: String,
+    url: String,
+    start: Option<String>,
+    types: Vec<String>,
+    validators: Vec<String>,
+    operators: Vec<u64>,
+    owners: Vec<String>,
+    #[serde(rename = "final")]
+    final_only: bool,
+    timeout_ms: Option<u64>,
+    retry_ms: Option<u64>,
+    attempts: Option<u32>,
+    secret_file: Option<PathBuf>,
+    allow_private: Vec<String>,
+    stream: Option<String>,
+    subject: Option<String>,
+    token_file: Option<PathBuf>,
+    user: Option<String>,
+    password_file: Option<PathBuf>,
+    ca_file: Option<PathBuf>,
+}
+
+/// Reads the file and the secrets that it names. Fails with exit code 2 and the first problem of each subscriber.
+pub(super) fn read(path: &Path) -> anyhow::Result<Vec<Subscriber>> {
+    let refused = |why: String| usage(format!("events.subscribers_file {}: {why}", path.display()));
+    let text = text::read(path, MAX_FILE).map_err(|error| refused(error.to_string()))?;
+    let file: File = toml::from_str(&text).map_err(|error| {
+        // The parser's own report quotes the line, which may hold a token.
+        let line =
+            error.span().and_then(|span| text.get(..span.start)).unwrap_or_default().split('\n').count();
+        refused(parse_errors::toml(
+            &text,
+            &format!("at line {line}: {}", parse_errors::without_content(error.message())),
+        ))
+    })?;
+    if file.webhook.iter().chain(&file.nats).count() > MAX_SUBSCRIBERS {
+        return Err(refused(format!("there may be {MAX_SUBSCRIBERS} subscribers at most")));
+    }
+    let folder = path.parent().unwrap_or(path);
+    let webhooks = file.webhook.iter().map(|entry| (entry, entry.webhook(folder)));
+    let (mut subscribers, mut problems, mut names) = (Vec::new(), Vec::new(), BTreeSet::new());
+    for (entry, target) in webhooks.chain(file.nats.iter().map(|entry| (entry, entry.nats(folder)))) {
+        match target.and_then(|target| entry.subscriber(target)) {
+            Ok(subscriber) if names.insert(&entry.name) => subscribers.push(subscriber),
+            Ok(_) => problems.push(format!("two subscribers are called {:?}", entry.name)),
+            Err(error) => problems.push(format!("subscriber {:?}: {error:#}", entry.name)),
+        }
+    }
+    if problems.is_empty() { Ok(subscribers) } else { Err(refused(problems.join("\n  "))) }
+}
+
+/// The secrets and certificates that the file names; none if it is unusable, which [`read`] reports.
+pub fn named_files(path: &Path) -> BTreeSet<PathBuf> {
+    let file: File =
+        text::read(path, MAX_FILE).ok().and_then(|text| toml::from_str(&text).ok()).unwrap_or_default();
+    let entries = file.webhook.into_iter().chain(file.nats);
+    let names =
+        entries.flat_map(|entry| [entry.secret_file, entry.token_file, entry.password_file, entry.ca_file]);
+    names.flatten().map(|name| path.parent().unwrap_or(path).join(name)).collect()
+}
+
+fn is_name(text: &str) -> bool {
+    (1..=64).contains(&text.len())
+        && text.chars().all(|letter| letter.is_ascii_alphanumeric() || "-_".contains(letter))
+}
+
+fn millis(key: &str, value: u64) -> anyhow::Result<Duration> {
+    ensure!((10..=60_000).contains(&value), "{key} must be from 10 to 60000");
+    Ok(Duration::from_millis(value))
+}
+
+impl Entry {
+    fn subscriber(&self, target: Target) -> anyhow::Result<Subscriber> {
+        ensure!(is_name(&self.name), "name must be 1 to 64 ASCII letters, digits, - and _");
+        ensure!(self.attempts != Some(0), "attempts must be at least 1");
+        let filter = FilterText {
+            types: self.types.join(","),
+            validators: self.validators.join(","),
+            operators: self.operators.iter().map(u64::to_string).collect::<Vec<_>>().join(","),
+            owners: self.owners.join(","),
+            final_only: self.final_only,
+        };
+        Ok(Subscriber {
+            name: self.name.clone(),
+            filter: filter.parse()?,
+            start: self.start.as_deref().unwrap_or("now").parse().context("start")?,
+            attempts: self.attempts.unwrap_or(8),
+            retry: millis("retry_ms", self.retry_ms.unwrap_or(1_000))?,
+            target,
+        })
+    }
+
+    fn timeout(&self) -> anyhow::Result<Duration> {
+        millis("timeout_ms", self.timeout_ms.unwrap_or(10_000))
+    }
+
+    /// Messages do not repeat it: its path may hold a token.
+    fn url(&self) -> anyhow::Result<Url> {
+        let url = Url::parse(&self.url).context("url is not an address of the form SCHEME://HOST")?;
+        ensure!(
+            url.username().is_empty() && url.password().is_none(),
+            "url must not hold a user or password: secrets belong in files"
+        );
+        Ok(url)
+    }
+
+    fn webhook(&self, folder: &Path) -> anyhow::Result<Target> {
+        ensure!(
+            [&self.stream, &self.subject, &self.user] == [&None; 3]
+                && [&self.token_file, &self.password_file, &self.ca_file] == [&None; 3],
+            "stream, subject, user, token_file, password_file and ca_file are keys of [[nats]]"
+        );
+        let file = self
+            .secret_file
+            .as_ref()
+            .context("secret_file is missing: name a file with the output of `openssl rand -base64 32`")?;
+        let text = secret(&folder.join(file))?;
+        let keys = text
+            .split_whitespace()
+            .map(SigningKey::parse)
+            .collect::<Result<_, _>>()
+            .context("secret_file")?;
+        Ok(Target::Webhook(Webhook::new(
+            self.url()?,
+            keys,
+            AddressPolicy::allowing(&self.allow_private)?,
+            self.timeout()?,
+        )?))
+    }
+
+    fn nats(&self, folder: &Path) -> anyhow::Result<Target> {
+        ensure!(
+            self.secret_file.is_none() && self.allow_private.is_empty(),
+            "secret_file and allow_private are keys of [[webhook]]"
+        );
+        let url = self.url()?;
+        ensure!(
+            matches!(url.scheme(), "nats" | "tls") && url.has_host(),
+            "url must begin with nats:// or tls://"
+        );
+        let stream = self.stream.as_deref().unwrap_or("SSV_EVENTS").to_owned();
+        let subject = self.subject.as_deref().unwrap_or("ssv.events").to_owned();
+        ensure!(is_name(&stream), "stream must be 1 to 64 ASCII letters, digits, - and _");
+        ensure!(
+            subject.split('.').all(is_name),
+            "subject must be words joined by full stops, without wildcards, such as ssv.events"
+        );
+        let login = match (&self.token_file, &self.user, &self.password_file) {
+            (None, None, None) => None,
+            (Some(file), None, None) => Some(NatsLogin::Token(secret(&folder.join(file))?)),
+            (None, Some(user), Some(file)) => {
+                Some(NatsLogin::Password(user.clone(), secret(&folder.join(file))?))
+            }
+            _ => bail!("give either token_file, or user and password_file"),
+        };
+        let ca_file = self.ca_file.as_ref().map(|file| folder.join(file));
+        if let Some(file) = &ca_file {
+            ensure!(file.is_file(), "ca_file: there is no file {}", file.display());
+        }
+        Ok(Target::Nats(Nats { url, stream, subject, login, ca_file, timeout: self.timeout()? }))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// The file of the handbook with one change, as a Windows editor saves it.
+    fn changed(from: &str, to: &str) -> anyhow::Result<Vec<Subscriber>> {
+        let _already = rustls::crypto::aws_lc_rs::default_provider().install_default();
+        let page = include_str!("../../../../deploy/EVENTS.md");
+        let printed = page.split("# subscribers.toml").nth(1).unwrap().split("```").next().unwrap();
+        let folder = tempfile::tempdir().unwrap();
+        for (name, text) in [
+            ("webhook.secret", format!("{0}\nwhsec_{0}\n", "abcd".repeat(8))),
+            ("file", printed.replacen(from, to, 1)),
+        ] {
+            std::fs::write(folder.path().join(name), format!("\u{feff}{}", text.replace('\n', "\r\n")))
+                .unwrap();
+        }
+        read(&folder.path().join("file"))
+    }
+
+    #[test]
+    fn the_file_of_the_handbook_is_read_and_mistakes_are_named() {
+        assert_eq!(changed("", "").unwrap().len(), 2);
+        for (from, to, expected) in [
+            ("allow_private", "#", "add allow_private = [\"127.0.0.1\"]"),
+            ("\"bus\"", "\"receiver\"", "two subscribers"),
+            ("\"bus\"", "\"a/b\"", "name must be"),
+            ("secret_file", "secret = \"hunter2\" #", "unknown field `secret`"),
+            ("\"webhook.secret\"", "\"file\"", "openssl rand"),
+            ("nats://", "nats://me:hunter2@", "secrets belong in files"),
+            ("start", "types = [\"duties\"] #", "duty.missed"),
+            ("start", "types = \"nats://me:hunter2@bus\" #", "invalid type: text"),
+            ("start", "retry_ms = 0 #", "from 10 to 60000"),
+        ] {
+            let error = changed(from, to).err().unwrap().to_string();
+            assert!(error.contains(expected) && !error.contains("hunter2"), "{error}");
+        }
+    }
+}

@@ -1,0 +1,126 @@
+//! Passwords: from a file, or typed at the terminal. Never from arguments or the environment.
+
+use std::io::{self, IsTerminal};
+use std::path::Path;
+
+use anyhow::Context;
+use common::Reporter;
+use common::files::{Secret, read_secret};
+use crypto::keystore::Password;
+use zeroize::Zeroizing;
+
+use crate::errors::usage;
+
+/// The shortest password that a new key file is written with, in characters.
+const SHORTEST: usize = 8;
+
+/// The password in a file. What else reads the file, or would read it differently, is said as a note.
+///
+/// # Errors
+/// The file cannot be read, or holds no password.
+pub fn from_file(path: &Path, out: impl Reporter + Copy) -> anyhow::Result<Password> {
+    let file = read_secret(path)?;
+    if let Some(warning) = file.check_mode(path, Secret::Password)? {
+        out.note(format_args!("warning: {warning}"));
+    }
+    let password =
+        Password::from_file_text(&file.text).with_context(|| format!("password file {}", path.display()))?;
+    if let Some(what) = surprise(&file.text, &password) {
+        out.note(format_args!(
+            "warning: the password in {} {what}. If that is not meant, write the file anew",
+            path.display()
+        ));
+    }
+    Ok(password)
+}
+
+/// What belongs to a password although whoever looks at the file may not think so.
+fn surprise(text: &str, password: &Password) -> Option<&'static str> {
+    let text = text.trim();
+    if password.is_padded() {
+        return Some(
+            "begins or ends with white space, which belongs to it here; other programs may leave it out",
+        );
+    }
+    if text.contains('\n') {
+        return Some("has several lines, which are taken together as one password");
+    }
+    if text.contains(['\u{a0}', '\u{200b}', '\u{200c}', '\u{200d}', '\u{2060}', '\u{feff}']) {
+        return Some("has a letter that cannot be seen, as text from web pages does");
+    }
+    let is_quoted = |quote| text.len() > 1 && text.starts_with(quote) && text.ends_with(quote);
+    (is_quoted('"') || is_quoted('\'')).then_some("stands in quotes, which belong to it here")
+}
+
+/// The password of an existing file: from its password file, or asked for.
+///
+/// # Errors
+/// As [`from_file`]; without a file, there must be a terminal.
+pub fn existing(
+    file: Option<&Path>,
+    what: &str,
+    flag: &str,
+    out: impl Reporter + Copy,
+) -> anyhow::Result<Password> {
+    match file {
+        Some(path) => from_file(path, out),
+        None => Ok(Password::new(&ask(&format!("Password of {what}: "), flag)?)?),
+    }
+}
+
+/// The password for a new file: from its password file, or asked for twice.
+///
+/// # Errors
+/// As [`existing`]; a typed one may also be too short or typed differently the second time.
+pub fn fresh(
+    file: Option<&Path>,
+    what: &str,
+    flag: &str,
+    out: impl Reporter + Copy,
+) -> anyhow::Result<Password> {
+    if let Some(path) = file {
+        return from_file(path, out);
+    }
+    let first = ask(&format!("New password for {what}: "), flag)?;
+    if first.chars().count() < SHORTEST {
+        return Err(usage(format!("a password has at least {SHORTEST} characters")));
+    }
+    let second = ask("The same again: ", flag)?;
+    if *first != *second {
+        return Err(usage("the two passwords differ, nothing was written"));
+    }
+    Ok(Password::new(&first)?)
+}
+
+fn ask(prompt: &str, flag: &str) -> anyhow::Result<Zeroizing<String>> {
+    if !io::stdin().is_terminal() {
+        return Err(usage(format!("no terminal to ask for the password: give it with {flag} FILE")));
+    }
+    let typed = rpassword::prompt_password(prompt).context("the password could not be read")?;
+    Ok(Zeroizing::new(typed))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn what_nobody_sees_in_a_password_file_is_told() {
+        for (text, expected) in [
+            ("secret\n", None),
+            ("two words\r\n\r\n", None),
+            ("secret \n", Some("white space")),
+            ("secret\nnote\n", Some("several lines")),
+            ("\u{feff}secret\n", None),
+            ("sec\u{200b}ret\n", Some("cannot be seen")),
+            ("\"secret\"\n", Some("quotes")),
+            ("\"\n", None),
+        ] {
+            // The mark at the beginning is gone when a file has been read.
+            let text = text.trim_start_matches('\u{feff}');
+            let told = surprise(text, &Password::from_file_text(text).unwrap());
+            assert_eq!(told.is_some(), expected.is_some(), "{text:?}: {told:?}");
+            assert!(expected.is_none_or(|word| told.unwrap().contains(word)), "{text:?}: {told:?}");
+        }
+    }
+}

@@ -1,0 +1,19 @@
+//! The running node: everything of `capstan run` but its arguments.
+//!
+//! [`config`] merges the layers of configuration, [`setup`] opens the files that it names, [`wire`] starts the [`tasks`], and [`lifecycle`] stops
+//! them. [`view`] answers the API, and [`control`] the commands that act on a running node.
+
+pub mod config;
+pub mod control;
+pub mod databases;
+pub mod errors;
+pub mod events;
+pub mod keys;
+pub mod lifecycle;
+mod lock_wait;
+pub mod logging;
+mod readiness;
+pub mod setup;
+pub mod tasks;
+pub mod view;
+pub mod wire;

@@ -1,0 +1,42 @@
+//! Log lines: on standard error, as text or JSON, filtered as configured.
+
+use std::io::IsTerminal;
+
+use tracing_subscriber::prelude::*;
+use tracing_subscriber::{EnvFilter, Registry, reload};
+
+use crate::config::{LogFormat, LogSection};
+use crate::errors::usage;
+
+/// What strangers can make the libraries say, line by line, is counted instead (`dropped` in the status), and the store tells of its engine's failures once. The configured filter may ask for more.
+const QUIET: &str = "libp2p_gossipsub=error,discv5=error,async_nats=off,sled=off";
+
+/// Changes what the process logs.
+pub struct LogFilter(reload::Handle<EnvFilter, Registry>);
+
+impl LogFilter {
+    pub(crate) fn set(&self, level: &str) -> anyhow::Result<()> {
+        Ok(self.0.reload(filter(level)?)?)
+    }
+}
+
+fn filter(level: &str) -> anyhow::Result<EnvFilter> {
+    EnvFilter::try_new(format!("{QUIET},{level}"))
+        .map_err(|error| usage(format!("log.level is no filter: {error}")))
+}
+
+/// Starts logging for the whole process.
+///
+/// # Errors
+/// The filter cannot be read, or logging was started before.
+pub fn start(section: &LogSection) -> anyhow::Result<LogFilter> {
+    let (filter, handle) = reload::Layer::new(filter(&section.level)?);
+    let filtered = tracing_subscriber::registry().with(filter);
+    // The node outlives its terminal, and reporting a failed write there would panic.
+    let lines = tracing_subscriber::fmt::layer().with_writer(std::io::stderr).log_internal_errors(false);
+    let started = match section.format {
+        LogFormat::Text => filtered.with(lines.with_ansi(std::io::stderr().is_terminal())).try_init(),
+        LogFormat::Json => filtered.with(lines.json().flatten_event(true)).try_init(),
+    };
+    started.map(|()| LogFilter(handle)).map_err(|error| anyhow::anyhow!("logging cannot be started: {error}"))
+}

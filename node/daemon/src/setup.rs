@@ -1,0 +1,246 @@
+//! What a node is started with: the configuration and what it points to, read and opened once.
+
+use std::path::Path;
+use std::sync::Arc;
+use std::time::Duration;
+
+use common::Reporter;
+use common::files;
+use common::networks::{by_name_or_file, from_file};
+use crypto::rsa::{OperatorPrivateKey, OperatorPublicKey};
+use network::NetworkKey;
+use tokio_util::sync::CancellationToken;
+use types::{NetworkRules, Root, SsvFork};
+use url::Url;
+
+use crate::config::{MAX_GRAFFITI, NodeConfig, SafetySection};
+use crate::errors::usage;
+use crate::keys::network_key;
+use crate::keys::operator_key;
+
+/// The peers that are kept for the next start, in the data folder.
+const PEERS_FILE: &str = "peers.txt";
+
+/// Everything `crate::wire` needs.
+pub struct Setup {
+    /// The checked configuration.
+    pub config: NodeConfig,
+    /// The network.
+    pub rules: Arc<NetworkRules>,
+    /// The operator's identity; an observer has none.
+    pub public_key: Option<OperatorPublicKey>,
+    /// Its secret, unless a remote signer has that.
+    pub operator_key: Option<Arc<OperatorPrivateKey>>,
+    /// The node's name among peers.
+    pub network_key: NetworkKey,
+    /// Cancelled when the node is to stop. Whatever is waited for at the start is waited for until then only.
+    pub stop: CancellationToken,
+}
+
+impl Setup {
+    /// Reads the network and opens the keys; makes the network key at the first start.
+    ///
+    /// # Errors
+    /// A file cannot be read, or a password does not fit.
+    pub fn open(
+        config: NodeConfig,
+        stop: CancellationToken,
+        out: impl Reporter + Copy,
+    ) -> anyhow::Result<Self> {
+        let rules = Arc::new(rules(&config)?);
+        let operator_key = open_operator_key(&config, out)?.map(Arc::new);
+        let public_key =
+            operator_key.as_ref().map(|key| key.public_key().clone()).or(stated_public_key(&config)?);
+        let network_key = open_network_key(&config.p2p.key_file)?;
+        if let Some(warning) = check_registry_max_age(config.safety.registry_max_age_s, &rules)? {
+            tracing::warn!("{warning}");
+        }
+        Ok(Self { config, rules, public_key, operator_key, network_key, stop })
+    }
+
+    /// How to reach the beacon nodes.
+    #[must_use]
+    pub fn beacon(&self) -> beacon::Settings {
+        beacon_settings(&self.config, &self.rules)
+    }
+
+    /// What a beacon node must say; `genesis` is what an earlier start has stored.
+    #[must_use]
+    pub fn expectations(&self, genesis: Option<Root>) -> beacon::Expectations {
+        beacon::Expectations::of(&self.rules, genesis)
+    }
+
+    /// What protects the validators beside the signing history.
+    #[must_use]
+    pub const fn safety(&self) -> operator::Safety {
+        let SafetySection { doppelganger, second_copy, registry_max_age_s } = self.config.safety;
+        let registry_max_age = match registry_max_age_s {
+            Some(seconds) => Some(Duration::from_secs(seconds)),
+            None => None,
+        };
+        operator::Safety { doppelganger, second_copy, registry_max_age }
+    }
+
+    /// What own blocks are like.
+    #[must_use]
+    pub fn proposals(&self) -> operator::Proposals {
+        let section = &self.config.proposals;
+        let mut graffiti = [0; MAX_GRAFFITI];
+        graffiti.iter_mut().zip(section.graffiti.bytes()).for_each(|(place, byte)| *place = byte);
+        operator::Proposals {
+            graffiti,
+            gas_limit: section.gas_limit,
+            builder: section.builder,
+            builder_boost_factor: section.builder_boost_factor,
+            delay_millis: section.delay_ms,
+        }
+    }
+
+    /// How the network is started; `fork` is the one in force.
+    ///
+    /// # Errors
+    /// Never with a key that was opened.
+    pub fn network(&self, fork: SsvFork) -> anyhow::Result<network::NetworkConfig> {
+        let p2p = &self.config.p2p;
+        Ok(network::NetworkConfig {
+            key: NetworkKey::from_bytes(*self.network_key.to_bytes())?,
+            listen: p2p.listen,
+            tcp_port: p2p.tcp_port,
+            udp_port: p2p.udp_port,
+            external_address: p2p.external_address,
+            bootnodes: p2p.bootnodes.clone(),
+            peers_file: Some(self.config.data_dir.join(PEERS_FILE)),
+            is_temporary: false,
+            max_peers: p2p.max_peers,
+            fork,
+            version: concat!("capstan/v", env!("CARGO_PKG_VERSION")).into(),
+            barred_for: network::BARRED,
+        })
+    }
+
+    /// How to search the network for another copy of this operator. `None` if the guard is off or there is no bootnode: a node that only
+    /// others dial is reached under its own peer id alone.
+    #[must_use]
+    pub fn stranger(&self, network: &network::NetworkConfig) -> Option<network::NetworkConfig> {
+        let knows_somebody = !self.config.p2p.bootnodes.is_empty() || !self.rules.bootnodes.is_empty();
+        (self.config.safety.second_copy && knows_somebody).then(|| network.under_another_name(network.fork))
+    }
+}
+
+/// The rules of the configured network.
+///
+/// # Errors
+/// The network is unknown, or its file cannot be used.
+pub fn rules(config: &NodeConfig) -> anyhow::Result<NetworkRules> {
+    Ok(match (&config.network.file, &config.network.name) {
+        (Some(file), _) => from_file(file),
+        (None, name) => by_name_or_file(name.as_deref().unwrap_or_default()),
+    }?)
+}
+
+/// Checks `safety.registry_max_age_s` against the network. Returns a warning if the value is dangerous.
+///
+/// # Errors
+/// The registry would always be too old.
+pub fn check_registry_max_age(limit: Option<u64>, rules: &NetworkRules) -> anyhow::Result<Option<String>> {
+    let Some(limit) = limit else { return Ok(None) };
+    let seconds = |slots: u64| slots.saturating_mul(rules.slot_millis()).div_ceil(1_000);
+    // The newest block that is read, the one after it that is under way, and a slot without a block.
+    let least = seconds(rules.follow_distance.saturating_add(3));
+    if limit < least {
+        return Err(usage(format!(
+            "safety.registry_max_age_s is {limit}: on this network the last block read is up to {least} s old, so nothing would be signed"
+        )));
+    }
+    let epoch = seconds(rules.slots_per_epoch());
+    Ok((limit > epoch).then(|| {
+        format!(
+            "safety.registry_max_age_s is {limit}, more than the {epoch} s that the next operators of a validator wait: when a validator \
+             moves while this node reads no blocks, both sign for it and it can be slashed"
+        )
+    }))
+}
+
+/// The configured beacon nodes on this network.
+#[must_use]
+pub fn beacon_settings(config: &NodeConfig, rules: &NetworkRules) -> beacon::Settings {
+    let settings =
+        beacon::Settings::new(config.beacon.urls.clone(), Duration::from_millis(rules.slot_millis()));
+    beacon::Settings { agreement: usize::from(config.beacon.agreement), ..settings }
+}
+
+/// The configured execution clients.
+pub fn execution_urls(config: &NodeConfig) -> anyhow::Result<Vec<Url>> {
+    // The text is not repeated, as it may hold a password.
+    let parse = |(position, text): (usize, &String)| {
+        Url::parse(text)
+            .map_err(|error| usage(format!("execution.urls[{position}] is not an address: {error}")))
+    };
+    config.execution.urls.iter().enumerate().map(parse).collect()
+}
+
+/// What binds a data folder to its node: the operator's public key as it is registered, or a word for an observer.
+#[must_use]
+pub fn key_text(key: Option<&OperatorPublicKey>) -> String {
+    key.map_or_else(|| "observer".to_owned(), OperatorPublicKey::to_base64)
+}
+
+/// Opens the operator key, if the node has one; asks for the password when the file is encrypted and no password file is configured.
+///
+/// # Errors
+/// The file cannot be read or opened.
+fn open_operator_key(
+    config: &NodeConfig,
+    out: impl Reporter + Copy,
+) -> anyhow::Result<Option<OperatorPrivateKey>> {
+    let Some(path) = &config.operator.key_file else { return Ok(None) };
+    let setting = "operator.password_file or --operator-password-file";
+    operator_key::open_or_ask(path, config.operator.password_file.as_deref(), setting, out).map(Some)
+}
+
+/// `operator.public_key`, which a node has whose key is at its signer.
+pub(crate) fn stated_public_key(config: &NodeConfig) -> anyhow::Result<Option<OperatorPublicKey>> {
+    let unreadable = |error| {
+        usage(format!(
+            "operator.public_key: {error}; copy the public key that `capstan operator key show` prints"
+        ))
+    };
+    config.operator.public_key.as_deref().map(|text| text.parse().map_err(unreadable)).transpose()
+}
+
+/// The operator's public key, wherever its secret is; an observer has none.
+pub fn operator_public_key(
+    config: &NodeConfig,
+    out: impl Reporter + Copy,
+) -> anyhow::Result<Option<OperatorPublicKey>> {
+    Ok(open_operator_key(config, out)?.map(|key| key.public_key().clone()).or(stated_public_key(config)?))
+}
+
+fn open_network_key(path: &Path) -> anyhow::Result<NetworkKey> {
+    if path.symlink_metadata().is_ok() {
+        return network_key::read(path);
+    }
+    // It is often in the data folder, which is not there yet.
+    files::create_folder(&files::folder_of(path))?;
+    let key = network_key::create(path)?;
+    tracing::info!(file = %path.display(), "network key created");
+    Ok(key)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_registry_age_that_is_never_reached_is_refused_and_a_dangerous_one_is_told() {
+        let rules = NetworkRules::builtin("mainnet").unwrap();
+        let check = |limit| check_registry_max_age(limit, &rules);
+        for safe in [None, Some(132), Some(384)] {
+            assert_eq!(check(safe).unwrap(), None, "{safe:?}");
+        }
+        let refused = check(Some(131)).unwrap_err().to_string();
+        assert!(refused.contains("up to 132 s old"), "{refused}");
+        let warning = check(Some(385)).unwrap().unwrap();
+        assert!(warning.contains("more than the 384 s") && warning.contains("slashed"), "{warning}");
+    }
+}

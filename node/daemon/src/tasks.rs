@@ -1,0 +1,10 @@
+//! The long-running parts of a node that [`crate::wire`] starts, each between the configuration and the crate that does its work.
+
+pub mod accounting;
+pub mod ceremonies;
+pub(crate) mod observer_task;
+pub(crate) mod operator_task;
+pub mod remote_signer;
+mod schedule_change;
+pub mod standby_group;
+pub(crate) mod takeover;

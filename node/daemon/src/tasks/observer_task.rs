@@ -1,0 +1,86 @@
+//! The task of an observer: it waits until the contract was read to its head, and hands on every change of the registry.
+
+use std::sync::Arc;
+
+use arc_swap::ArcSwapOption;
+use beacon::BeaconNodes;
+use journal::DutyLog;
+use network::{NetworkEvent, NetworkHandle};
+use operator::{CryptoPool, Observer, ObserverParts, Overview, Selection, Surveyor};
+use registry::Registry;
+use tokio::sync::{mpsc, watch};
+use tokio::task::spawn_blocking;
+use tokio_util::sync::CancellationToken;
+use types::{ChainRules, OperatorId};
+
+use crate::tasks::operator_task::{ended, is_read, survey, until_closed};
+use crate::tasks::schedule_change;
+
+/// What an observer needs of the rest of the node.
+pub(crate) struct Observing {
+    pub chain: Arc<ChainRules>,
+    pub selection: Selection,
+    pub beacon: BeaconNodes,
+    pub network: NetworkHandle,
+    pub events: mpsc::Receiver<NetworkEvent>,
+    pub registry: Registry,
+    pub log: DutyLog,
+}
+
+impl Observing {
+    /// Runs until the node stops. Meanwhile the observer's overview is in `place`.
+    pub(crate) async fn run(
+        self,
+        place: Arc<ArcSwapOption<Overview>>,
+        stop: CancellationToken,
+    ) -> anyhow::Result<()> {
+        let mut running = None;
+        let outcome = stop.run_until_cancelled(self.follow_registry(&place, &mut running)).await;
+        place.store(None);
+        if let Some(observer) = running {
+            observer.close().await;
+        }
+        until_closed(outcome, &stop).await
+    }
+
+    /// Ends when the registry does.
+    async fn follow_registry(
+        self,
+        place: &ArcSwapOption<Overview>,
+        running: &mut Option<Observer>,
+    ) -> anyhow::Result<()> {
+        let Self { chain, selection, beacon, network, events, registry, log } = self;
+        let (mut sets, mut registry) = (registry.sets(), registry.statuses());
+        if !is_read(&mut registry).await {
+            return Ok(());
+        }
+        let set = sets.borrow_and_update().clone();
+        let (mut surveyor, mut directory) = survey(Surveyor::of(selection), set).await?;
+        tracing::info!(validators = directory.own_validators().count(), "observing; this node signs nothing");
+        let (surveyed, directories) = watch::channel(directory);
+        let (rules, pool) = (Arc::clone(&chain), CryptoPool::start()?);
+        let parts = ObserverParts {
+            rules,
+            pool,
+            beacon: beacon.clone(),
+            network,
+            events,
+            directories,
+            registry,
+            log,
+        };
+        let observer = running.insert(spawn_blocking(|| Observer::start(parts)).await??);
+        place.store(Some(observer.overview()));
+        let mut fork = std::pin::pin!(schedule_change::changed(&beacon, &chain, OperatorId(0)));
+        loop {
+            tokio::select! {
+                task = observer.ended() => return ended(task),
+                error = &mut fork => return Err(error),
+                changed = sets.changed() => if changed.is_err() { return Ok(()) },
+            }
+            let set = sets.borrow_and_update().clone();
+            (surveyor, directory) = survey(surveyor, set).await?;
+            surveyed.send_replace(directory);
+        }
+    }
+}

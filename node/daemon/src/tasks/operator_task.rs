@@ -1,0 +1,256 @@
+//! The task of the operator: it waits until the contract was read to its head and this operator is registered, and hands on every change
+//! of the registry.
+
+use std::sync::Arc;
+
+use anyhow::anyhow;
+use arc_swap::ArcSwapOption;
+use beacon::BeaconNodes;
+use journal::DutyLog;
+use network::{NetworkConfig, NetworkEvent, NetworkHandle};
+use operator::{
+    Armory, Conductor, CryptoPool, Directory, Identity, Lease, OperatorKey, Overview, Parts, Proposals,
+    Safety, SecondCopy, Surveyor,
+};
+use registry::{Registry, RegistryStatus, ValidatorSet};
+use tokio::sync::{mpsc, watch};
+use tokio::task::spawn_blocking;
+use tokio_util::sync::CancellationToken;
+use types::{ChainRules, OperatorId};
+use vault::Vault;
+
+use crate::errors::decide;
+use crate::tasks::schedule_change;
+use crate::tasks::takeover::Takeover;
+
+/// What the conductor needs of the rest of the node.
+pub(crate) struct OperatorParts {
+    pub chain: Arc<ChainRules>,
+    pub key: OperatorKey,
+    pub beacon: BeaconNodes,
+    pub vault: Arc<Vault>,
+    /// The lease of the standby group, if there is one.
+    pub lease: Option<Arc<dyn Lease>>,
+    pub armory: Arc<Armory>,
+    pub network: NetworkHandle,
+    pub events: mpsc::Receiver<NetworkEvent>,
+    /// The network under a temporary peer id, for the search for a second copy.
+    pub stranger: Option<NetworkConfig>,
+    pub registry: Registry,
+    pub log: DutyLog,
+    pub safety: Safety,
+    pub proposals: Proposals,
+}
+
+/// Starts the conductor when this operator is registered, and tells it of every change of the registry until the node stops. While
+/// it runs its overview is in `place`.
+pub(crate) async fn run_operator(
+    parts: OperatorParts,
+    place: Arc<ArcSwapOption<Overview>>,
+    stop: CancellationToken,
+) -> anyhow::Result<()> {
+    let mut sets = parts.registry.sets();
+    let mut running = None;
+    let outcome = stop.run_until_cancelled(follow_registry(parts, &mut sets, &place, &mut running)).await;
+    place.store(None);
+    if let Some(conductor) = running {
+        conductor.close().await;
+    }
+    until_closed(outcome, &stop).await
+}
+
+/// How this task ends. When the registry ended, its task says why: this one must not end first, or that reason would be lost.
+pub(crate) async fn until_closed(
+    outcome: Option<anyhow::Result<()>>,
+    stop: &CancellationToken,
+) -> anyhow::Result<()> {
+    match outcome {
+        None => Ok(()),
+        Some(Err(error)) => Err(error),
+        Some(Ok(())) => {
+            stop.cancelled().await;
+            Ok(())
+        }
+    }
+}
+
+/// Ends when the registry does.
+async fn follow_registry(
+    parts: OperatorParts,
+    sets: &mut watch::Receiver<Arc<ValidatorSet>>,
+    place: &ArcSwapOption<Overview>,
+    running: &mut Option<Conductor>,
+) -> anyhow::Result<()> {
+    // From before the blocks are read that were made while the node was away.
+    let (exits, recipient_changes) = (parts.registry.exits(), parts.registry.recipient_changes());
+    let mut statuses = parts.registry.statuses();
+    if !is_read(&mut statuses).await {
+        return Ok(());
+    }
+    let Some(id) = registered(sets).await else { return Ok(()) };
+    tracing::info!(operator = %id, "this operator is registered");
+    let takeover = match parts.lease {
+        None => Takeover::begin(Arc::clone(&parts.vault), parts.armory, &parts.chain).await?,
+        // The shared history is complete. A standby does not search, so it must not declare a restored history complete by itself.
+        Some(_) => None,
+    };
+    let set = sets.borrow_and_update().clone();
+    let (mut surveyor, first) = survey(Surveyor::default(), set).await?;
+    let (directories, followed) = watch::channel(first);
+    let (beacon, chain) = (parts.beacon.clone(), Arc::clone(&parts.chain));
+    let parts = Parts {
+        rules: parts.chain,
+        identity: Identity::new(id, parts.key).with_lease(parts.lease),
+        pool: CryptoPool::start()?,
+        beacon: parts.beacon,
+        vault: parts.vault,
+        network: parts.network,
+        events: parts.events,
+        stranger: parts.stranger,
+        directories: followed,
+        registry: statuses,
+        log: parts.log,
+        safety: parts.safety,
+        proposals: parts.proposals,
+        exits,
+        recipient_changes,
+    };
+    let mut fork = std::pin::pin!(schedule_change::changed(&beacon, &chain, id));
+    let conductor = running.insert(start(parts).await?);
+    let mut copies = conductor.second_copy();
+    let overview = conductor.overview();
+    place.store(Some(Arc::clone(&overview)));
+    let mut taking_over = std::pin::pin!(async {
+        if let Some(takeover) = takeover.clone() {
+            takeover.finish(&overview).await?;
+        }
+        std::future::pending().await
+    });
+    loop {
+        tokio::select! {
+            biased;
+            copy = heard(&mut copies) => {
+                if let Some(takeover) = takeover.clone() {
+                    takeover.abandon().await;
+                }
+                return Err(decide(copy.to_string()));
+            }
+            task = conductor.ended() => return ended(task),
+            failed = &mut taking_over => return failed,
+            error = &mut fork => return Err(error),
+            changed = sets.changed() => if changed.is_err() { return Ok(()) },
+        }
+        let set = sets.borrow_and_update().clone();
+        same_operator(id, set.own_operator)?;
+        let directory;
+        (surveyor, directory) = survey(surveyor, set).await?;
+        directories.send_replace(directory);
+    }
+}
+
+/// A node that lacks one of these would look well and do nothing.
+pub(crate) fn ended(task: &'static str) -> anyhow::Result<()> {
+    Err(anyhow!("the conductor's {task} ended: start the node again, and report this with the log"))
+}
+
+/// Waits for another live copy of this operator, for ever if there is none.
+async fn heard(copies: &mut watch::Receiver<Option<SecondCopy>>) -> SecondCopy {
+    if let Ok(copy) = copies.wait_for(Option::is_some).await
+        && let Some(copy) = copy.clone()
+    {
+        return copy;
+    }
+    std::future::pending().await
+}
+
+/// Waits until the contract was read to its head in this process: what is on disk may be long past, and our validators others' by now.
+/// False if the registry ends first.
+pub(crate) async fn is_read(statuses: &mut watch::Receiver<RegistryStatus>) -> bool {
+    statuses.wait_for(|status| status.block_time.is_some()).await.is_ok()
+}
+
+/// Waits until the contract knows this operator's key; `None` if the registry ends first.
+pub(crate) async fn registered(sets: &mut watch::Receiver<Arc<ValidatorSet>>) -> Option<OperatorId> {
+    sets.wait_for(|set| set.own_operator.is_some()).await.ok()?.own_operator
+}
+
+/// The conductor keeps one operator id. A removal is no error: a removed operator has no validators, and so sends nothing.
+fn same_operator(running: OperatorId, now: Option<OperatorId>) -> anyhow::Result<()> {
+    match now {
+        Some(now) if now != running => Err(anyhow!(
+            "the contract knows this operator's key as operator {now} now, it was {running}: start the node again"
+        )),
+        Some(_) | None => Ok(()),
+    }
+}
+
+/// The journal is read at the start, so this is off the I/O threads; the tasks still belong to the runtime.
+async fn start(parts: Parts) -> anyhow::Result<Conductor> {
+    let runtime = tokio::runtime::Handle::current();
+    let start = move || {
+        let _inside = runtime.enter();
+        Conductor::start(parts)
+    };
+    Ok(spawn_blocking(start).await??)
+}
+
+pub(crate) async fn survey(
+    mut surveyor: Surveyor,
+    set: Arc<ValidatorSet>,
+) -> anyhow::Result<(Surveyor, Arc<Directory>)> {
+    let work = move || {
+        let directory = surveyor.survey(&set);
+        (surveyor, directory)
+    };
+    Ok(spawn_blocking(work).await?)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use std::time::Duration;
+
+    use futures::FutureExt as _;
+
+    use crate::lifecycle::Tasks;
+
+    #[tokio::test]
+    async fn the_task_does_not_end_before_the_registry_said_why_it_ended() {
+        let stop = CancellationToken::new();
+        assert!(until_closed(Some(Ok(())), &stop).now_or_never().is_none());
+        stop.cancel();
+        until_closed(Some(Ok(())), &stop).await.unwrap();
+        assert!(until_closed(Some(Err(anyhow!("full"))), &CancellationToken::new()).await.is_err());
+    }
+
+    #[tokio::test]
+    async fn another_live_copy_is_waited_for_without_end_and_asks_for_a_decision() {
+        let (tell, mut copies) = watch::channel(None);
+        assert!(heard(&mut copies).now_or_never().is_none());
+        let copy = SecondCopy {
+            operator: OperatorId(5),
+            slot: types::Slot(9),
+            role: types::RunnerRole::Committee,
+            from: "peer".to_owned(),
+        };
+        tell.send_replace(Some(copy.clone()));
+        assert_eq!(heard(&mut copies).await, copy);
+        // The task ends with it, the node stops, and the process has the code of a decision.
+        let mut tasks = Tasks::new(CancellationToken::new());
+        tasks.open("conductor", Duration::from_secs(5), |_| async move { Err(decide(copy.to_string())) });
+        let error = tasks.run().await.unwrap_err();
+        assert!(error.is::<crate::errors::Decision>());
+        assert!(format!("{error:#}").contains("stop the other one"), "{error:#}");
+        let (tell, mut copies) = watch::channel(None);
+        drop(tell);
+        assert!(heard(&mut copies).now_or_never().is_none(), "a conductor that is gone heard nobody");
+    }
+
+    #[test]
+    fn another_number_for_our_key_ends_the_task() {
+        let one = OperatorId(1);
+        assert!(same_operator(one, Some(one)).is_ok() && same_operator(one, None).is_ok());
+        let error = same_operator(one, Some(OperatorId(2))).unwrap_err().to_string();
+        assert!(error.contains("operator 2 now, it was 1"), "{error}");
+    }
+}

@@ -1,0 +1,92 @@
+//! From `[standby]` to the operator's group in etcd.
+
+use std::path::Path;
+use std::sync::Arc;
+use std::time::Duration;
+
+use common::text;
+use crypto::rsa::OperatorPublicKey;
+use standby::{Etcd, Group, Member, StandbyError, Tls};
+use types::NetworkRules;
+use url::Url;
+use zeroize::Zeroizing;
+
+use crate::config::StandbySection;
+use crate::errors::{decide, usage};
+use crate::setup::Setup;
+
+/// etcd grants no shorter lease by default.
+const SHORTEST_LEASE_S: u64 = 2;
+
+fn lease_length(section: &StandbySection, rules: &NetworkRules) -> Duration {
+    Duration::from_secs(section.lease_s.unwrap_or(rules.slot_millis() / 2_000).max(SHORTEST_LEASE_S))
+}
+
+fn pem(key: &str, path: Option<&Path>) -> anyhow::Result<Option<Zeroizing<String>>> {
+    path.map(|path| {
+        text::read_pem(path).map_err(|error| usage(format!("standby.{key} {}: {error}", path.display())))
+    })
+    .transpose()
+}
+
+/// The group of this operator. Nothing is sent yet.
+pub fn group(
+    section: &StandbySection,
+    rules: &NetworkRules,
+    key: &OperatorPublicKey,
+) -> anyhow::Result<Group> {
+    let urls = section.etcd_urls.iter().map(|url| Url::parse(url)).collect::<Result<Vec<_>, _>>()?;
+    if urls.iter().any(|url| !url.username().is_empty() || url.password().is_some()) {
+        return Err(usage(
+            "standby.etcd_urls takes no user or password: use standby.cert_file and standby.key_file",
+        ));
+    }
+    let authorities = pem("ca_file", section.ca_file.as_deref())?;
+    let own =
+        pem("cert_file", section.cert_file.as_deref())?.zip(pem("key_file", section.key_file.as_deref())?);
+    let identity =
+        own.map(|(certificate, key)| Zeroizing::new([certificate.as_str(), key.as_str()].join("\n")));
+    let tls = Tls {
+        authorities: authorities.as_deref().map(String::as_str),
+        identity: identity.as_deref().map(String::as_str),
+    };
+    // A member that hangs must leave time to renew the lease at another one.
+    let etcd = Etcd::new(urls, tls, lease_length(section, rules) / 3).map_err(with_exit_code)?;
+    Ok(Group::new(etcd, &rules.name, key.fingerprint()))
+}
+
+/// This node in its group; `None` if it runs alone.
+pub fn member(setup: &Setup) -> anyhow::Result<Option<Arc<Member>>> {
+    let (section, rules) = (&setup.config.standby, &setup.rules);
+    let Some(key) = setup.public_key.as_ref().filter(|_| section.is_on()) else { return Ok(None) };
+    let (name, slot) = (section.name.clone().unwrap_or_default(), Duration::from_millis(rules.slot_millis()));
+    Ok(Some(Arc::new(Member::new(group(section, rules, key)?, name, lease_length(section, rules), slot))))
+}
+
+/// Reads the group once, and says how it stands.
+pub async fn probe(
+    section: &StandbySection,
+    rules: &NetworkRules,
+    key: &OperatorPublicKey,
+) -> anyhow::Result<String> {
+    let state = group(section, rules, key)?.state().await?;
+    let term = state.term().ok_or(StandbyError::NoGroup)?;
+    Ok(format!("fencing number {term}, {} machines running", state.machines.len()))
+}
+
+/// Tells what the configuration can mend, and what needs a decision, from what may pass.
+pub fn with_exit_code(error: StandbyError) -> anyhow::Error {
+    use StandbyError as E;
+    match error {
+        E::Tls(_) => usage(error.to_string()),
+        E::History(error) => error.into(),
+        E::Etcd(_) | E::Changed | E::NoFloor(_) | E::Interrupted(_) => error.into(),
+        E::Layout(_)
+        | E::NoGroup
+        | E::Lost
+        | E::SignedOutside(_)
+        | E::Exists
+        | E::Incomplete
+        | E::Running(_) => decide(error.to_string()),
+    }
+}

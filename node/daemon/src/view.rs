@@ -1,0 +1,457 @@
+//! The node's implementation of [`NodeView`]: it reads the state of each part and converts it to the API's types.
+//!
+//! The API answers from the start on. What is only known once a beacon node told its chain stands in [`Known`]; until then
+//! those answers are empty, the slot is 0, and the status says what is waited for.
+
+mod beacon_nodes;
+mod contract;
+mod counters;
+mod health;
+mod remote_signer;
+pub(crate) mod standby_group;
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::sync::atomic::AtomicU64;
+
+use api::{
+    Balance, Clock, Completeness, Doppelganger, Fork, Identity, NodeView, OperatorStatus, Peer, Peers,
+    PeersStatus, Problems, Reason, Reasons, RegistrationDifference, RegistryStatus, Safety, Status,
+    VALIDATOR_STATES, Validator, ValidatorsStatus, ViewError,
+};
+use arc_swap::ArcSwapOption;
+use beacon::{BeaconNodes, ForkNotice};
+use duty::FailureReason;
+use journal::{DutyLog, DutyRecord, Figures};
+use network::{NetworkHandle, PeerRecord, PeerState, SubnetBits};
+use operator::{AssignedValidator, Overview, RegistryAge, SlotClock};
+use registry::{Problem, Registry, ValidatorSet};
+use tokio_util::sync::CancellationToken;
+use types::{OperatorId, Slot, SubnetId, ValidatorIndex};
+
+use crate::readiness::{self, Registration};
+use crate::tasks::accounting::{Accounting, operator_ids};
+
+/// The parts of a running node.
+pub struct View {
+    /// Name of the configured network.
+    pub network_name: String,
+    /// SHA-256 of the operator's public key; an observer has none.
+    pub fingerprint: Option<[u8; 32]>,
+    /// The beacon nodes.
+    pub beacon: BeaconNodes,
+    /// The journal of duties.
+    pub log: DutyLog,
+    /// The event log and its subscribers.
+    pub events: api::Events,
+    /// The parts that need the chain, once it is known.
+    pub known: ArcSwapOption<Known>,
+    /// Validators, duties and gossip, once the operator is registered.
+    pub overview: Arc<ArcSwapOption<Overview>>,
+    /// This machine in its standby group, if it has one.
+    pub standby: Option<Arc<standby::Member>>,
+    /// Proposals that turned out to be lost only in the finalized chain.
+    pub lost_at_finality: AtomicU64,
+    /// Cancelled when the node stops.
+    pub stop: CancellationToken,
+}
+
+/// The parts that need the chain.
+pub struct Known {
+    /// The chain's time.
+    pub clock: SlotClock,
+    /// The contract's state.
+    pub registry: Registry,
+    /// The other operators.
+    pub network: NetworkHandle,
+    /// This node's name among them.
+    pub peer_id: String,
+    /// The validators that it looks after.
+    pub selection: operator::Selection,
+    /// The remote signer, if there is one.
+    pub signer: Option<Arc<dyn signer::RemoteSigner>>,
+    /// Funds and fees.
+    pub accounting: Accounting,
+    /// The text of own blocks.
+    pub graffiti: String,
+}
+
+fn hex(bytes: &[u8]) -> String {
+    alloy_primitives::hex::encode_prefixed(bytes)
+}
+
+impl Known {
+    fn operator(&self) -> Option<OperatorId> {
+        self.selection.operator(&self.registry.set())
+    }
+
+    fn connected(&self) -> usize {
+        *self.network.connected().borrow()
+    }
+
+    fn registry(&self) -> RegistryStatus {
+        let status = self.registry.status();
+        let known = *self.registry.completeness().borrow();
+        let block = status.block.map(|block| block.number);
+        RegistryStatus {
+            block,
+            block_hash: status.block.map(|block| hex(block.hash.as_slice())),
+            block_time: status.block_time,
+            head_block: status.head_block,
+            blocks_behind: contract::blocks_behind(
+                &status,
+                &self.clock.rules().network,
+                operator::unix_millis() / 1_000,
+            ),
+            client: status.endpoint,
+            digest: status.digest.map(|digest| hex(digest.as_slice())),
+            completeness: Completeness {
+                is_proven: block.is_some() && known.proven >= block,
+                proven_block: known.proven,
+                holes: known.holes,
+                repaired: known.repaired,
+                snapshot: known.origin.map(|origin| snapshot(&origin)),
+            },
+        }
+    }
+
+    fn genesis_validators_root(&self) -> String {
+        hex(self.clock.rules().beacon.genesis.genesis_validators_root.as_slice())
+    }
+
+    fn registration(&self) -> Registration {
+        let set = self.registry.set();
+        match set.own_operator {
+            Some(_) => Registration::Registered,
+            None if set.was_removed => Registration::Removed,
+            None => Registration::Unseen,
+        }
+    }
+
+    /// The obstacles in these parts, the nearest cause first.
+    fn obstacles(&self, conductor: Option<&operator::Status>) -> Vec<String> {
+        let problem = self.registry.status().problem;
+        if self.selection.is_observer() {
+            return readiness::observer_obstacles(problem.as_ref(), conductor, self.connected());
+        }
+        readiness::obstacles(problem.as_ref(), self.registration(), conductor, self.connected())
+    }
+}
+
+impl View {
+    /// The node's operator, and why it is not ready. Cheaper than the whole status, which describes every validator.
+    pub(crate) fn readiness(&self) -> (Option<OperatorId>, Vec<String>) {
+        let (known, status) = (self.known.load_full(), self.conductor());
+        (known.as_deref().and_then(Known::operator), self.obstacles(known.as_deref(), status.as_ref()))
+    }
+
+    /// How the conductor stands, once it runs.
+    fn conductor(&self) -> Option<operator::Status> {
+        self.overview.load_full().map(|overview| overview.status())
+    }
+
+    /// The validators, explained with what the conductor knows of their shares.
+    fn described(&self, conductor: &operator::Status) -> Vec<Validator> {
+        let (Some(known), Some(overview)) = (self.known.load_full(), self.overview.load_full()) else {
+            return Vec::new();
+        };
+        let (set, active) = (known.registry.set(), health::active(conductor, known.selection.is_observer()));
+        overview.validators().into_iter().map(|one| validator(one, &set, active.as_deref())).collect()
+    }
+
+    /// Everything that keeps the node from its duties, the nearest cause first.
+    fn obstacles(&self, known: Option<&Known>, conductor: Option<&operator::Status>) -> Vec<String> {
+        let mut why = self.own_obstacles(known, conductor);
+        for obstacle in self.standby.iter().flat_map(|member| member.status().obstacles) {
+            if !why.contains(&obstacle) {
+                why.push(obstacle);
+            }
+        }
+        why.extend(self.log.failure().as_deref().map(health::journal_obstacle));
+        why
+    }
+
+    /// The obstacles that a standby group is told. A dead journal is none: it costs no duty, and the machine that took over might.
+    fn own_obstacles(&self, known: Option<&Known>, conductor: Option<&operator::Status>) -> Vec<String> {
+        if self.stop.is_cancelled() {
+            return vec!["the node is stopping".to_owned()];
+        }
+        let mut why: Vec<String> = beacon_nodes::obstacle(&self.beacon.status()).into_iter().collect();
+        why.extend(known.and_then(Known::signer_obstacle));
+        let forks = self.beacon.fork_notices();
+        why.extend(forks.iter().filter(|fork| fork.is_urgent()).map(ToString::to_string));
+        match known {
+            Some(known) => why.extend(known.obstacles(conductor)),
+            None => why.push("the node is starting: its chain is not known yet".to_owned()),
+        }
+        why
+    }
+
+    /// Every count of something dropped, by component and reason; zeros are left out.
+    fn dropped(&self, known: Option<&Known>, conductor: &operator::Status) -> BTreeMap<String, u64> {
+        let mut all: Vec<(String, u64)> =
+            conductor.drops.iter().map(|(reason, count)| (format!("operator_{reason}"), *count)).collect();
+        all.push(("journal_writes".to_owned(), conductor.journal_writes_left_out));
+        all.push(("beacon_events".to_owned(), self.beacon.status().events_dropped));
+        if let Some(known) = known {
+            let counts = *known.network.drops().borrow();
+            let by_reason = network::DropReason::ALL
+                .map(|reason| (format!("network_{}", reason.label()), counts.get(reason)));
+            all.extend(by_reason);
+        }
+        all.into_iter().filter(|(_, count)| *count > 0).collect()
+    }
+}
+
+impl NodeView for View {
+    async fn status(&self) -> Status {
+        let (known, conductor, beacon) = (self.known.load_full(), self.conductor(), self.beacon.status());
+        let known = known.as_deref();
+        let why = self.obstacles(known, conductor.as_ref());
+        let validators = conductor.as_ref().map(|conductor| self.described(conductor)).unwrap_or_default();
+        let is_at_work = conductor.is_some() && known.is_some_and(|known| known.operator().is_some());
+        let mut notes = Vec::from_iter(health::slashing_note(&validators));
+        notes.extend(readiness::notes(&validators, is_at_work));
+        notes.extend(conductor.iter().flat_map(operator::Status::notes).chain(beacon.notes()));
+        if conductor
+            .as_ref()
+            .is_some_and(|conductor| conductor.searching.is_some() && !conductor.searches_in_vain)
+        {
+            notes.push(readiness::SEARCHING.to_owned());
+        }
+        let is_observer = self.fingerprint.is_none();
+        notes.extend(conductor.iter().filter(|_| is_observer).flat_map(readiness::observer_notes));
+        let status = conductor.unwrap_or_default();
+        Status {
+            version: env!("CARGO_PKG_VERSION").to_owned(),
+            network: self.network_name.clone(),
+            ready: why.is_empty(),
+            not_ready_because: why,
+            notes,
+            is_observer,
+            operator: OperatorStatus {
+                id: known.and_then(Known::operator).map(OperatorId::get),
+                public_key_sha256: self.fingerprint.map(|hash| hex(&hash)).unwrap_or_default(),
+            },
+            registry: known.map(Known::registry).unwrap_or_default(),
+            beacon: beacon_nodes::status(&beacon, known.map(Known::genesis_validators_root)),
+            peers: PeersStatus { connected: known.map(Known::connected).unwrap_or_default() },
+            validators: ValidatorsStatus {
+                known: status.known_validators,
+                mine: status.own_validators,
+                ready: status.ready_shares,
+                by_state: by_state(&validators),
+                waiting_shares: status.waiting_shares,
+                blocked_shares: status.blocked_shares,
+                unknown: status.unknown_validators,
+                slashed: validators.iter().filter(|one| one.is_slashed_here()).count(),
+            },
+            duties: Balance {
+                scheduled: status.balance.scheduled,
+                submitted: status.balance.submitted,
+                failed: status.balance.failed,
+                running: status.balance.running,
+                not_selected: status.balance.not_selected,
+            },
+            results: health::results(&status.results),
+            failed_proposals: status.failed_proposals,
+            lag: api::Lag { millis: status.lag.millis, is_starved: status.lag.is_starved },
+            history_failure: status.history_failure.clone(),
+            journal_failure: self.log.failure(),
+            refused: status.refusals.iter().map(|(rule, count)| ((*rule).to_owned(), *count)).collect(),
+            dropped: self.dropped(known, &status),
+            safety: safety(&status),
+            signer: known.and_then(Known::signer_status),
+            standby: self.standby.as_deref().map(standby_group::status),
+            forks: self.beacon.fork_notices().iter().map(fork).collect(),
+            slot: known.map(|known| known.clock.slot().get()).unwrap_or_default(),
+            slots_per_epoch: known.map_or(0, |known| known.clock.rules().network.slots_per_epoch()),
+        }
+    }
+
+    fn validators(&self) -> Vec<Validator> {
+        self.conductor().map(|conductor| self.described(&conductor)).unwrap_or_default()
+    }
+
+    fn registered(&self) -> Box<dyn Iterator<Item = api::RegisteredValidator> + Send> {
+        let all = self.known.load_full().map(|known| known.registered(self.overview.load().as_deref()));
+        Box::new(all.into_iter().flatten())
+    }
+
+    fn clusters(&self) -> Vec<api::Cluster> {
+        self.known.load_full().map(|known| known.clusters()).unwrap_or_default()
+    }
+
+    fn operators(&self) -> Vec<api::Operator> {
+        self.known
+            .load_full()
+            .map(|known| known.operators(self.overview.load().as_deref()))
+            .unwrap_or_default()
+    }
+
+    async fn counters(&self) -> api::Counters {
+        counters::collect(self).await
+    }
+
+    fn duties(&self, slot: Slot) -> Result<Vec<DutyRecord>, ViewError> {
+        let answer = match self.overview.load_full() {
+            Some(overview) => overview.duties(slot),
+            None => self.log.of_slot(slot),
+        };
+        answer.map_err(|error| ViewError(error.into()))
+    }
+
+    fn events(&self) -> Option<&api::Events> {
+        Some(&self.events)
+    }
+
+    fn reasons(&self) -> Reasons {
+        let known = FailureReason::ALL.map(|reason| {
+            let explained = Reason {
+                phase: reason.phase().name().to_owned(),
+                meaning: reason.meaning().to_owned(),
+                advice: reason.advice().to_owned(),
+            };
+            (reason.name().to_owned(), explained)
+        });
+        Reasons { reasons: known.into() }
+    }
+
+    fn figures(&self) -> Figures {
+        self.overview.load_full().map(|overview| overview.figures()).unwrap_or_default()
+    }
+
+    fn identity(&self) -> Identity {
+        let version = env!("CARGO_PKG_VERSION").to_owned();
+        let Some(known) = self.known.load_full() else { return Identity { version, ..Identity::default() } };
+        Identity {
+            peer_id: known.peer_id.clone(),
+            addresses: vec![known.network.address().to_string()],
+            subnets: known.network.subnets().to_hex(),
+            version,
+        }
+    }
+
+    fn problems(&self) -> Problems {
+        let problem =
+            self.known.load_full().map_or(Some(Problem::Starting), |known| known.registry.status().problem);
+        let is_of_client = |problem: &&Problem| {
+            !matches!(problem, Problem::Syncing | Problem::FromSnapshot | Problem::Internal { .. })
+        };
+        Problems {
+            beacon: beacon_nodes::obstacle(&self.beacon.status()),
+            execution: problem.as_ref().filter(is_of_client).map(ToString::to_string),
+            registry: problem.as_ref().map(ToString::to_string),
+        }
+    }
+
+    async fn peers(&self) -> Peers {
+        let Some(known) = self.known.load_full() else { return Peers::default() };
+        // A network that is stopped has no peers.
+        Peers { peers: known.network.peers().await.unwrap_or_default().into_iter().map(peer).collect() }
+    }
+}
+
+fn snapshot(origin: &registry::Origin) -> api::Snapshot {
+    api::Snapshot {
+        block: origin.snapshot.block.number,
+        digest: hex(origin.snapshot.digest.as_slice()),
+        finding: origin.finding.name().to_owned(),
+    }
+}
+
+/// `active` replaces the usual words for an active validator.
+fn validator(one: AssignedValidator, set: &ValidatorSet, active: Option<&str>) -> Validator {
+    let row =
+        set.validator(&one.public_key).filter(|_| one.cause.condition() != operator::Condition::Removed);
+    Validator {
+        public_key: one.public_key.to_string(),
+        index: one.index.map(ValidatorIndex::get),
+        on_beacon_chain: (one.index.is_some() || one.cause == operator::Cause::UnknownToTheChain)
+            .then_some(one.index.is_some()),
+        committee_id: hex(&one.committee.0),
+        state: one.cause.condition().name().to_owned(),
+        because: active
+            .filter(|_| one.cause == operator::Cause::Active)
+            .map_or_else(|| one.because(), str::to_owned),
+        owner: row.map(|row| hex(row.owner.as_slice())),
+        operators: row.map(|row| operator_ids(row)).unwrap_or_default(),
+        liquidated: row.is_some_and(|row| row.liquidated),
+        slashed: one.slashed,
+    }
+}
+
+fn by_state(validators: &[Validator]) -> BTreeMap<String, usize> {
+    let mut counts: BTreeMap<_, _> = VALIDATOR_STATES.map(|state| (state.to_owned(), 0)).into();
+    for one in validators {
+        let count: &mut usize = counts.entry(one.state.clone()).or_default();
+        *count = count.saturating_add(1);
+    }
+    counts
+}
+
+fn fork(notice: &ForkNotice) -> Fork {
+    Fork {
+        fork: notice.fork.clone(),
+        epoch: notice.epoch.get(),
+        begins_at: notice.begins_at,
+        date: notice.date(),
+        problem: notice.problem.name().to_owned(),
+        detail: notice.to_string(),
+        is_urgent: notice.is_urgent(),
+    }
+}
+
+fn safety(status: &operator::Status) -> Safety {
+    let operator::ClockState { ahead_millis, error_millis, is_off } = status.clock;
+    let doppelganger =
+        status.observation.map(|open| Doppelganger { under_observation: open.watched, alive: open.alive });
+    let registrations_differ = status.disagreements.iter().map(registration_difference).collect();
+    let RegistryAge { seconds, limit_seconds, .. } = status.registry_age;
+    let registry = api::RegistryAge { seconds, limit_seconds, is_too_old: status.registry_age.is_too_old() };
+    Safety {
+        registry,
+        clock: Clock { ahead_millis, error_millis, is_off },
+        doppelganger,
+        registrations_differ,
+        blocks_with_other_fee_recipient: status.strange_blocks,
+    }
+}
+
+fn registration_difference(one: &operator::Disagreement) -> RegistrationDifference {
+    RegistrationDifference {
+        operator: one.operator.get(),
+        differs: one.difference.name().to_owned(),
+        theirs: one.difference.to_string(),
+        validator: one.validator.to_string(),
+        slot: one.slot.get(),
+        count: one.count,
+    }
+}
+
+fn peer(record: PeerRecord) -> Peer {
+    let numbers = |subnets: SubnetBits| subnets.iter().map(SubnetId::get).collect();
+    let known = if record.subscribed.is_empty() { record.announced } else { record.subscribed };
+    Peer {
+        id: record.peer.to_string(),
+        address: Some(record.address.to_string()),
+        agent: record.agent,
+        node_version: record.node_version,
+        direction: Some(record.direction.label().to_owned()),
+        state: state(record.state),
+        score: Some(record.score),
+        rejected: record.rejected,
+        last_rejection: record.last_rejection.map(str::to_owned),
+        subnets: numbers(known),
+        mesh: numbers(record.meshed),
+    }
+}
+
+/// How a peer stands with us.
+fn state(state: PeerState) -> String {
+    match state {
+        PeerState::Connecting => "connecting".to_owned(),
+        PeerState::Connected => "connected".to_owned(),
+        PeerState::Disconnected { reason, .. } => format!("disconnected: {}", reason.label()),
+    }
+}

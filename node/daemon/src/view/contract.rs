@@ -1,0 +1,140 @@
+//! Validators, clusters and operators of the contract, in the API's form.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use api::{Cluster, OnChain, Operator, RegisteredValidator};
+use operator::Overview;
+use registry::{Problem, RegistryStatus, ValidatorRow};
+use types::{CommitteeId, NetworkRules, OperatorId};
+
+use super::{Known, hex};
+use crate::tasks::accounting::{clusters_of, operator_ids};
+
+const SECONDS_OF_A_DAY: u64 = 86_400;
+
+impl Known {
+    pub(super) fn registered(
+        &self,
+        overview: Option<&Overview>,
+    ) -> impl Iterator<Item = RegisteredValidator> + use<> {
+        let (set, graffiti) = (self.registry.set(), self.graffiti.clone());
+        let statuses = overview.map(Overview::beacon_statuses).unwrap_or_default();
+        let rows: Vec<Arc<ValidatorRow>> = set.validators().values().cloned().collect();
+        rows.into_iter().map(move |row| RegisteredValidator {
+            public_key: row.key,
+            owner: row.owner,
+            operators: operator_ids(&row),
+            liquidated: row.liquidated,
+            graffiti: set.own_share(&row.key).map(|_| graffiti.clone()).unwrap_or_default(),
+            on_chain: statuses.get(&row.key).map(|known| OnChain {
+                index: known.index.get(),
+                status: known.status.name(),
+                activation_epoch: known.activation_epoch.get(),
+                exit_epoch: known.exit_epoch.get(),
+            }),
+        })
+    }
+
+    pub(super) fn clusters(&self) -> Vec<Cluster> {
+        let (set, seconds_per_block) = (self.registry.set(), self.clock.rules().network.seconds_per_slot);
+        let (mut clusters, head) = (Vec::new(), self.registry.status().head_block.unwrap_or(0));
+        for (key, membership) in clusters_of(&set, &self.selection) {
+            let account = self.accounting.cluster(&key);
+            let ((block, funds), (owner, operators)) = (account.funds.unzip(), key);
+            let active = funds.filter(|funds| !funds.is_liquidated && !membership.liquidated);
+            // It goes on shrinking while the funds cannot be read.
+            let passed = block.map_or(0, |block| head.saturating_sub(block));
+            let runway = active.and_then(|funds| Some(funds.runway_blocks()?.saturating_sub(passed)));
+            let members: Vec<_> = operators.iter().copied().map(OperatorId).collect();
+            clusters.push(Cluster {
+                cluster_id: contracts_abi::cluster_id(owner, &operators).to_string(),
+                owner: hex(owner.as_slice()),
+                operators,
+                committee_id: CommitteeId::of(&members).to_string(),
+                validators: membership.validators,
+                liquidated: membership.liquidated,
+                asset: funds.map(|funds| funds.asset.name().to_owned()),
+                balance: funds.map(|funds| funds.balance.to_string()),
+                burn_rate: funds.map(|funds| funds.burn_rate.to_string()),
+                runway_days: runway.map(|blocks| blocks.saturating_mul(seconds_per_block) / SECONDS_OF_A_DAY),
+                block,
+                problem: account.problem,
+                committee: None,
+            });
+        }
+        clusters
+    }
+
+    pub(super) fn operators(&self, overview: Option<&Overview>) -> Vec<Operator> {
+        let (set, gossip) = (self.registry.set(), overview.map(Overview::gossip).unwrap_or_default());
+        let mut validators = BTreeMap::<OperatorId, usize>::new();
+        for member in set.validators().values().filter(|row| !row.liquidated).flat_map(|row| &row.committee) {
+            let count = validators.entry(member.operator).or_default();
+            *count = count.saturating_add(1);
+        }
+        let operators = set.operators().values().map(|row| {
+            let (block, terms) = self.accounting.terms(row.id).unzip();
+            Operator {
+                id: row.id.get(),
+                owner: hex(row.owner.as_slice()),
+                validators: validators.get(&row.id).copied().unwrap_or(0),
+                fee: terms.as_ref().map(|terms| terms.fee.to_string()),
+                asset: terms.as_ref().map(|terms| terms.asset.name().to_owned()),
+                is_private: terms.map(|terms| terms.is_private),
+                block,
+                last_heard_slot: gossip.last_heard.get(&row.id).map(|slot| slot.get()),
+                ..Operator::default()
+            }
+        });
+        operators.collect()
+    }
+}
+
+/// Blocks that should have been read at `now` (Unix seconds) and are not. A client that is away tells no head, so the time is counted then:
+/// from the newest block that was read, as the blocks before it may be many slots apart.
+pub(super) fn blocks_behind(status: &RegistryStatus, rules: &NetworkRules, now: u64) -> u64 {
+    let read = status.block.map_or(rules.deploy_block, |block| block.number);
+    let by_head = status.head_block.unwrap_or(0).saturating_sub(read);
+    let newest = status.tip.as_ref().map(|tip| tip.block_time).or(status.block_time);
+    let age = newest.filter(|_| !status.is_healthy()).map_or(0, |time| now.saturating_sub(time));
+    let in_tip = status.tip_block.unwrap_or(0).saturating_sub(read);
+    let by_time = age.checked_div(rules.seconds_per_slot).unwrap_or(0).saturating_add(in_tip);
+    let syncing = if let Some(Problem::ClientSyncing { behind, .. }) = status.problem { behind } else { 0 };
+    by_head.max(by_time).saturating_sub(rules.follow_distance).max(syncing)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_follow_distance_is_no_lag_and_an_outage_is_one() {
+        let rules = common::networks::by_name_or_file("mainnet").unwrap();
+        let mut status = RegistryStatus {
+            block: Some(registry::BlockRef { number: 100, hash: types::Root::ZERO }),
+            head_block: Some(100 + rules.follow_distance),
+            block_time: Some(0),
+            ..RegistryStatus::default()
+        };
+        assert_eq!(blocks_behind(&status, &rules, 96), 0);
+        status.problem = Some(Problem::Unreachable { url: String::new(), reason: String::new() });
+        assert_eq!(blocks_behind(&status, &rules, (rules.follow_distance + 10) * 12), 10);
+    }
+
+    #[test]
+    fn empty_slots_before_the_head_are_no_lag() {
+        let rules = common::networks::by_name_or_file("mainnet").unwrap();
+        let (head, head_time) = (100 + rules.follow_distance, 60 * 12);
+        let status = RegistryStatus {
+            block: Some(registry::BlockRef { number: 100, hash: types::Root::ZERO }),
+            block_time: Some(0),
+            tip: Some(Arc::new(registry::Tip { block_time: head_time, ..registry::Tip::default() })),
+            tip_block: Some(head),
+            head_block: Some(head),
+            problem: Some(Problem::Unreachable { url: String::new(), reason: String::new() }),
+            ..RegistryStatus::default()
+        };
+        assert_eq!(blocks_behind(&status, &rules, head_time + 2 * 12), 2);
+    }
+}

@@ -1,0 +1,316 @@
+//! The tasks of the node, wired in the order in which they need each other.
+//!
+//! The API opens first, so that a node which waits for a beacon node says so; it closes last, and so also reports the shutdown.
+//! What blocks (databases, arming, parsing keys) runs on threads of its own.
+
+use std::path::PathBuf;
+use std::sync::{Arc, OnceLock};
+use std::time::Duration;
+
+use api::Server;
+use arc_swap::ArcSwapOption;
+use beacon::BeaconNodes;
+use common::files;
+use crypto::rsa::OperatorPublicKey;
+use journal::DutyLog;
+use network::Network;
+use operator::{Armory, ChainWitness, Justified, SlotClock};
+use registry::{Armer, Nobody, Registry, RegistryConfig, ShareOpener, Timing};
+use standby::Election;
+use store::{HistoryDb, JournalDb};
+use tokio::signal::unix::Signal;
+use tokio::task::spawn_blocking;
+use types::{ChainRules, Root};
+use url::Url;
+use vault::{HistoryBackup, Vault, interchange};
+
+use crate::control::reload::Reloader;
+use crate::control::server::{Controlled, ExitCodeOf, Socket};
+use crate::databases;
+use crate::events::{self, EventSettings};
+use crate::lifecycle::Tasks;
+use crate::lock_wait::when_free;
+use crate::setup::{Setup, key_text};
+use crate::tasks::accounting::Accounting;
+use crate::tasks::ceremonies;
+use crate::tasks::observer_task::Observing;
+use crate::tasks::operator_task::{OperatorParts, run_operator};
+use crate::tasks::remote_signer::{self, ConfiguredSigner};
+use crate::tasks::standby_group;
+use crate::view::standby_group::Candidate;
+use crate::view::{Known, View};
+
+/// How long a task may take to stop.
+const STOP_TIMEOUT: Duration = Duration::from_secs(5);
+
+/// Starts the tasks one after the other and waits until the node is stopped.
+///
+/// # Errors
+/// A task cannot be started, or ended by itself; see [`crate::errors`] for those that a new start does not mend.
+pub async fn run(
+    setup: Setup,
+    reloader: Reloader,
+    hangups: Signal,
+    exit_code: ExitCodeOf,
+) -> anyhow::Result<()> {
+    let mut tasks = Tasks::new(setup.stop.clone());
+    match Box::pin(start_tasks(setup, reloader, hangups, exit_code, &mut tasks)).await {
+        Ok(()) => tasks.run().await,
+        Err(error) => tasks.close(Err(error)).await,
+    }
+}
+
+/// Starts the tasks. Ends early, without an error, when the node is stopped meanwhile.
+async fn start_tasks(
+    setup: Setup,
+    reloader: Reloader,
+    hangups: Signal,
+    exit_code: ExitCodeOf,
+    tasks: &mut Tasks,
+) -> anyhow::Result<()> {
+    let stop = setup.stop.clone();
+    let (key, selection) = (setup.public_key.clone(), setup.config.observer.selection());
+    let ceremonies = ceremonies::certificate(&setup.config.dkg)?;
+    let event_settings = EventSettings::read(&setup.config)?;
+    let signer = ConfiguredSigner::read(&setup.config, &setup.rules)?;
+    let member = standby_group::member(&setup)?;
+    let Databases { journal, history, history_at_start, chain, is_in_group } =
+        Databases::open(setup.config.data_dir.clone(), key.is_some()).await?;
+    // The vault refuses too, but only once a beacon node has answered.
+    if is_in_group && member.is_none() {
+        return Err(vault::HistoryError::InGroup.into());
+    }
+    let journal = Arc::new(journal);
+    let socket = Socket::bind(&setup.config.data_dir);
+    let server = Server::bind((setup.config.api.listen, setup.config.api.port).into()).await?;
+    let server = server.with_allowed_hosts(setup.config.api.allowed_hosts.clone());
+    tracing::info!(address = %server.address(), "answering");
+    let beacon = BeaconNodes::start(&setup.beacon(), setup.expectations(chain))?;
+
+    let overview = Arc::new(ArcSwapOption::empty());
+    let view = Arc::new(View {
+        network_name: setup.rules.name.clone(),
+        fingerprint: key.as_ref().map(OperatorPublicKey::fingerprint),
+        beacon: beacon.clone(),
+        events: event_settings.open(&journal, &setup.rules, &stop).await?,
+        log: DutyLog::new(journal),
+        known: ArcSwapOption::empty(),
+        overview: Arc::clone(&overview),
+        standby: member.clone(),
+        lost_at_finality: 0.into(),
+        stop: stop.clone(),
+    });
+    let mut servers = vec![("api", server)];
+    if let Some(address) = setup.config.metrics.address() {
+        servers.push(("metrics", Server::bind_for_metrics(address).await?));
+    }
+    for (name, server) in servers {
+        tasks.open(name, STOP_TIMEOUT, |stop| {
+            let view = Arc::clone(&view);
+            async move { server.serve(view, stop.cancelled_owned()).await.map_err(Into::into) }
+        });
+    }
+    tasks.open("events", STOP_TIMEOUT, |stop| events::run(Arc::clone(&view), stop));
+    let mut execution_urls = reloader.execution_urls();
+    let control = Arc::new(Controlled {
+        view: Arc::clone(&view),
+        reloader: reloader.into(),
+        vault: OnceLock::new(),
+        history_at_start,
+        exit_code,
+    });
+    tasks.open("control", STOP_TIMEOUT, |stop| Arc::clone(&control).run(socket, hangups, stop));
+
+    let Some(spec) = stop.run_until_cancelled(beacon.chain()).await else { return Ok(()) };
+    let chain = Arc::new(ChainRules::new(Arc::clone(&setup.rules), spec?)?);
+    tracing::info!(network = %chain.network, genesis_time = chain.beacon.genesis.genesis_time, "on the chain");
+    let clock = SlotClock::new(Arc::clone(&chain));
+    let rules = Arc::clone(&chain);
+    let fence = member.clone().map(|member| member as _);
+    let vault =
+        spawn_blocking(move || history.map(|history| Vault::open_fenced(history, rules, fence)).transpose())
+            .await??;
+    let (signer, key) = match signer {
+        Some(configured) => {
+            let (signer, key) = configured.start(setup.operator_key.clone(), Arc::clone(&chain)).await?;
+            tasks.open("signer", STOP_TIMEOUT, |stop| remote_signer::maintain(Arc::clone(&signer), stop));
+            (Some(signer), Some(key))
+        }
+        None => (None, setup.operator_key.clone().map(Into::into)),
+    };
+    let vault = vault.map(|vault| vault.with_remote(signer.clone().map(|signer| signer as _)));
+    let signing = key.zip(vault.map(|vault| Arc::clone(control.vault.get_or_init(|| Arc::new(vault)))));
+
+    let justified = Justified::default();
+    if stop.run_until_cancelled(justified.refresh(&beacon)).await.is_none() {
+        return Ok(());
+    }
+    if let Some((_, vault)) = &signing {
+        let prepare = crate::tasks::takeover::prepare(vault);
+        let Some(prepared) = stop.run_until_cancelled(prepare).await else { return Ok(()) };
+        prepared?;
+    }
+    let nodes = beacon.clone();
+    let witness = move || ChainWitness::of(&nodes.status());
+    let signing = signing.map(|(key, vault)| {
+        let armory = Armory::new(Arc::clone(&vault), clock.clone(), justified, witness)
+            .with_registry_max_age(setup.safety().registry_max_age);
+        (key, vault, Arc::new(armory))
+    });
+    let decryptor: Arc<dyn ShareOpener> = match (signer.clone(), setup.operator_key.clone()) {
+        (Some(signer), _) => signer,
+        (None, Some(key)) => key,
+        (None, None) => Arc::new(Nobody),
+    };
+    let armory: Arc<dyn Armer> = match signing.clone() {
+        Some((_, _, armory)) => armory,
+        None => Arc::new(Nobody),
+    };
+    let config = registry_config(&setup, execution_urls.borrow_and_update().clone());
+    let (registry, follower) = spawn_blocking(move || Registry::open(config, decryptor, armory)).await??;
+    let follower = follower.with_changing_urls(execution_urls.clone());
+    let log = events::duty_log(&view, &registry);
+    let fork = chain.network.fork_at(clock.slot());
+    let config = setup.network(fork)?;
+    let stranger = setup.stranger(&config);
+    let (network, events) = Network::start(config, Arc::clone(&setup.rules)).await?;
+    tracing::info!(peer_id = %network.peer_id(), enr = network.local_enr(), "listening for other operators");
+    let peer_id = network.peer_id().to_string();
+    let accounting = Accounting::default();
+    view.known.store(Some(Arc::new(Known {
+        clock,
+        registry: registry.clone(),
+        network: network.clone(),
+        peer_id,
+        selection: selection.clone(),
+        signer,
+        accounting: accounting.clone(),
+        graffiti: setup.config.proposals.graffiti.clone(),
+    })));
+
+    tasks.open("registry", STOP_TIMEOUT, |stop| async move {
+        Box::pin(stop.run_until_cancelled(follower.run())).await.unwrap_or(Ok(())).map_err(Into::into)
+    });
+    tasks.open("accounting", STOP_TIMEOUT, |stop| {
+        let follow =
+            accounting.follow(execution_urls, Arc::clone(&setup.rules), registry.clone(), selection.clone());
+        async move {
+            stop.run_until_cancelled(follow).await;
+            Ok(())
+        }
+    });
+    if let Some((_, _, armory)) = &signing {
+        let follow = Arc::clone(armory).follow(beacon.clone());
+        tasks.open("signing history", STOP_TIMEOUT, |stop| async move {
+            // As text, for exit code 1: the next start verifies the file, and tells whether a person must choose.
+            stop.run_until_cancelled(follow).await.map_or(Ok(()), |error| Err(anyhow::anyhow!("{error}")))
+        });
+    }
+    tasks.open("network", STOP_TIMEOUT, |stop| {
+        let network = network.clone();
+        async move {
+            stop.cancelled().await;
+            network.shutdown().await;
+            Ok(())
+        }
+    });
+    let Some((key, vault, armory)) = signing else {
+        let observing = Observing { chain, selection, beacon, network, events, registry, log };
+        tasks.open("observer", STOP_TIMEOUT, |stop| observing.run(overview, stop));
+        return Ok(());
+    };
+    if let Some((tls, key)) = ceremonies.zip(setup.operator_key.clone()) {
+        let config = setup.config.clone();
+        let (chain, registry) = (Arc::clone(&chain), registry.clone());
+        tasks.open("key ceremonies", STOP_TIMEOUT, |stop| {
+            ceremonies::run(config, tls, key, chain, registry, stop)
+        });
+    }
+    let election = member.clone().map(|member| {
+        let (clock, peer_id) = (SlotClock::new(Arc::clone(&chain)), network.peer_id().to_string());
+        let candidate = Arc::new(Candidate { view: Arc::clone(&view), armory: Arc::clone(&armory) });
+        Election::new(member, Arc::clone(&vault), candidate, clock, peer_id)
+    });
+    let safety = setup.safety();
+    let proposals = setup.proposals();
+    let parts = OperatorParts {
+        chain,
+        key,
+        beacon,
+        vault,
+        armory,
+        network,
+        events,
+        stranger,
+        lease: member.map(|member| member as _),
+        registry,
+        log,
+        safety,
+        proposals,
+    };
+    tasks.open("conductor", STOP_TIMEOUT, |stop| run_operator(parts, overview, stop));
+    // Stopped first, while the conductor can still finish its slot.
+    if let Some(election) = election {
+        tasks.open("standby", election.closing() + STOP_TIMEOUT, |stop| async move {
+            election.run(stop).await;
+            Ok(())
+        });
+    }
+    Ok(())
+}
+
+const LOST_HISTORY_REMEDY: &str = "put the newest copy of `history.redb` there, or run `capstan restore`; only if there is neither copy \
+    nor backup, and no other copy of this operator is running, move `registry` and `history.lock` away: every share is then armed anew at \
+    the current epoch. A machine of a standby group begins with an empty data folder instead";
+
+/// The files that are open as long as the node runs. The registry opens its own.
+struct Databases {
+    journal: JournalDb,
+    /// An observer has none.
+    history: Option<HistoryDb>,
+    /// For a backup that is taken while the node waits for a beacon node.
+    history_at_start: Option<HistoryBackup>,
+    /// The chain that the history belongs to, by its genesis validators root; none at the first start.
+    chain: Option<Root>,
+    /// Whether the history belongs to a standby group.
+    is_in_group: bool,
+}
+
+impl Databases {
+    async fn open(folder: PathBuf, signs: bool) -> anyhow::Result<Self> {
+        let open = move || {
+            files::create_folder(&folder)?;
+            // First the irreplaceable one: what is wrong with it is what an operator must hear.
+            // Moving the registry away too is how an operator decides for a new history.
+            let registry = folder.join(store::DatabaseFile::Registry.name()).symlink_metadata();
+            if signs && !registry.is_err_and(|error| error.kind() == std::io::ErrorKind::NotFound) {
+                databases::refuse_lost_history(&folder, LOST_HISTORY_REMEDY)?;
+            }
+            let history = signs
+                .then(|| when_free(&folder, HistoryDb::open))
+                .transpose()
+                .map_err(databases::unopened)?;
+            let chain = history.as_ref().map(interchange::chain).transpose()?.flatten();
+            let history_at_start = history.as_ref().map(HistoryBackup::of).transpose()?;
+            let is_in_group = history.as_ref().map(vault::group::position).transpose()?.flatten().is_some();
+            Ok(Self {
+                journal: when_free(&folder, JournalDb::open)?,
+                history,
+                history_at_start,
+                chain,
+                is_in_group,
+            })
+        };
+        spawn_blocking(open).await?
+    }
+}
+
+fn registry_config(setup: &Setup, urls: Vec<Url>) -> RegistryConfig {
+    RegistryConfig {
+        folder: setup.config.data_dir.clone(),
+        rules: Arc::clone(&setup.rules),
+        urls,
+        operator_key_text: key_text(setup.public_key.as_ref()),
+        timing: Timing::of(&setup.rules),
+    }
+}
