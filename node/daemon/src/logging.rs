@@ -20,8 +20,31 @@ impl LogFilter {
     }
 }
 
+/// Parts that were split off another, by the name that filters may still give them.
+const SPLIT_OFF: [(&str, &str); 5] = [
+    ("app", "daemon"),
+    ("app", "ceremony"),
+    ("app", "staking"),
+    ("api", "common"),
+    ("registry", "execution"),
+];
+
+/// The directives that those parts take over from `level`. They go first, so that its own win.
+fn inherited(level: &str) -> String {
+    let directives = level
+        .split(',')
+        .map(|directive| directive.trim().split_once('=').unwrap_or((directive.trim(), "trace")));
+    let heirs = |(name, level)| {
+        SPLIT_OFF
+            .iter()
+            .filter(move |(former, _)| *former == name)
+            .map(move |(_, part)| format!("{part}={level},"))
+    };
+    directives.flat_map(heirs).collect()
+}
+
 fn filter(level: &str) -> anyhow::Result<EnvFilter> {
-    EnvFilter::try_new(format!("{QUIET},{level}"))
+    EnvFilter::try_new(format!("{QUIET},{}{level}", inherited(level)))
         .map_err(|error| usage(format!("log.level is no filter: {error}")))
 }
 
@@ -39,4 +62,15 @@ pub fn start(section: &LogSection) -> anyhow::Result<LogFilter> {
         LogFormat::Json => filtered.with(lines.json().flatten_event(true)).try_init(),
     };
     started.map(|()| LogFilter(handle)).map_err(|error| anyhow::anyhow!("logging cannot be started: {error}"))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_filter_still_covers_what_was_split_off_its_part() {
+        assert_eq!(inherited("warn, registry=debug,api"), "execution=debug,common=trace,");
+        assert_eq!(inherited("info,beacon=debug"), "");
+    }
 }
