@@ -33,6 +33,7 @@ pub use alloy_primitives::{Address, U256};
 pub use chain::bulk::{Batch, BatchOutcome, Bulk};
 pub use chain::nodes::Answer;
 pub use chain::selection::Selected;
+pub use chain::signer_key::read as read_account_key;
 pub use chain::{Amount, Asset, ChainError, Money, Outcome, ShownCall};
 pub use check::{Candidate, Check, DepositData, Finding, Report};
 pub use common::Reporter;
