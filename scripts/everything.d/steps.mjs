@@ -3,8 +3,8 @@ import { spawnSync } from "node:child_process";
 import { existsSync } from "node:fs";
 import path from "node:path";
 import { Layout, repository } from "../devnet.d/lib/layout.mjs";
+import { installPackages } from "../devnet.d/lib/packages.mjs";
 import { Processes, endAll } from "../devnet.d/lib/processes.mjs";
-import { installPackages } from "../devnet.d/setup/packages.mjs";
 import { Namespaces } from "../netns.d/namespaces.mjs";
 import { usageOf } from "../vectors.d/usage.mjs";
 
@@ -67,7 +67,7 @@ export const benchmarks = () => [...new Set([...usageOf("bench").matchAll(/^ +sc
 export async function allSteps(dir) {
   // The parts import them.
   await installPackages();
-  const parts = Object.entries((await import("../devnet.d/all-duties/run.mjs")).PARTS);
+  const parts = Object.entries((await import("../devnet.d/scenarios/run.mjs")).PARTS);
   const standing = parts.filter(([, part]) => !part.isOnRequest);
   const folderOf = (/** @type {string} */ name) => path.relative(repository, path.join(dir, name));
   /**

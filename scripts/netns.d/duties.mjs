@@ -1,15 +1,15 @@
 // Duties of the clusters: as the operators' ledgers tell, against what the beacon node assigned; and what is in blocks.
-import { ASSIGNED_ROLES, assignedByRole } from "../devnet.d/judge/ledgers.mjs";
 import { accountSync, accountVotes, ratio } from "../devnet.d/judge/inclusion.mjs";
-import { keyOf } from "../devnet.d/judge/keys.mjs";
 import { percentile } from "../devnet.d/judge/latency.mjs";
-import { millis, percent } from "../devnet.d/judge/report.mjs";
+import { ASSIGNED_ROLES, assignedByRole } from "../devnet.d/judge/ledgers.mjs";
+import { keyOf } from "../devnet.d/lib/keys.mjs";
 import { valueAt } from "../devnet.d/lib/maps.mjs";
 import { clusterValidators, range, validatorsOf } from "../devnet.d/lib/plans.mjs";
+import { millis, percent } from "../devnet.d/lib/report.mjs";
 import { slotsOf } from "../devnet.d/lib/window.mjs";
 import { OPERATORS, PLAN } from "./plan.mjs";
-/** @import { Evidence } from "../devnet.d/judge/evidence.mjs" */
 /** @import { DutyRow, Window } from "../devnet.d/lib/types.mjs" */
+/** @import { Evidence } from "../devnet.d/network/evidence/evidence.mjs" */
 
 /** Of all duties together. */
 const DUTY_SHARE = 0.95;

@@ -5,10 +5,10 @@ import { fileURLToPath } from "node:url";
 import { parseArgs } from "node:util";
 import { messageOf } from "../devnet.d/lib/errors.mjs";
 import { onInterrupt } from "../devnet.d/lib/interrupt.mjs";
+import { installPackages } from "../devnet.d/lib/packages.mjs";
 import { Processes } from "../devnet.d/lib/processes.mjs";
 import { buildProgram } from "../devnet.d/lib/programs.mjs";
-import { installPackages } from "../devnet.d/setup/packages.mjs";
-import { clearFolder } from "../devnet.d/setup/up.mjs";
+import { clearFolder } from "../devnet.d/network/up.mjs";
 import { NetnsLayout } from "./layout.mjs";
 import { Namespaces, within } from "./namespaces.mjs";
 /** @import { ParseArgsConfig } from "node:util" */

@@ -1,17 +1,17 @@
 // The network whose operators are in namespaces, joined by a switch: the driver of scripts/devnet, and what is special here.
 import { mkdirSync, rmSync } from "node:fs";
 import { fileURLToPath } from "node:url";
-import { Network } from "../devnet.d/judge/network.mjs";
 import { epochOf } from "../devnet.d/lib/beacon-api.mjs";
 import { waitFor } from "../devnet.d/lib/wait.mjs";
-import { startChain } from "../devnet.d/setup/chain.mjs";
-import { operatorName } from "../devnet.d/setup/operators.mjs";
+import { Network } from "../devnet.d/network/network.mjs";
+import { startChain } from "../devnet.d/network/setup/chain.mjs";
+import { operatorName } from "../devnet.d/network/setup/operators.mjs";
 import { RELAY } from "./layout.mjs";
 import { within } from "./namespaces.mjs";
 import { OPERATORS, SECONDS_PER_SLOT } from "./plan.mjs";
 import { packets, tell } from "./switch.mjs";
+/** @import { Report } from "../devnet.d/lib/report.mjs" */
 /** @import { Window } from "../devnet.d/lib/types.mjs" */
-/** @import { Report } from "../devnet.d/judge/report.mjs" */
 /** @import { NetnsLayout } from "./layout.mjs" */
 /** @import { Namespaces } from "./namespaces.mjs" */
 

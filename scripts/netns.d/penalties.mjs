@@ -2,7 +2,7 @@
 // say what a score is made of, and the node's say why a peer that is back had left.
 import { existsSync, readFileSync } from "node:fs";
 import { countBy } from "../devnet.d/lib/maps.mjs";
-import { operatorName } from "../devnet.d/setup/operators.mjs";
+import { operatorName } from "../devnet.d/network/setup/operators.mjs";
 /** @import { Layout } from "../devnet.d/lib/layout.mjs" */
 
 /** What to add to the log level to have these words. */

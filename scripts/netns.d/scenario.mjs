@@ -1,11 +1,11 @@
 // The order of the scenario, inside the chain's namespace. `main.mjs` starts it.
 import { parseArgs } from "node:util";
 import { SETTLING_SLOTS } from "../devnet.d/judge/inclusion.mjs";
-import { Report } from "../devnet.d/judge/report.mjs";
 import { given } from "../devnet.d/lib/given.mjs";
 import { endOnInterrupt } from "../devnet.d/lib/interrupt.mjs";
+import { Report } from "../devnet.d/lib/report.mjs";
 import { sleep } from "../devnet.d/lib/wait.mjs";
-import { awaitGenesis, awaitOperators } from "../devnet.d/setup/chain.mjs";
+import { awaitGenesis, awaitOperators } from "../devnet.d/network/setup/chain.mjs";
 import { claimBlocks, claimConduct, claimConductAfterCut, claimDuties, claimEnd, claimMeshes } from "./claims.mjs";
 import { accountBlocks, describeBlocks, describeTally, firstWholeSlot, isIdle, tally } from "./duties.mjs";
 import { NetnsLayout } from "./layout.mjs";

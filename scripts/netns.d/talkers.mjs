@@ -2,7 +2,7 @@
 import { rmSync } from "node:fs";
 import { valueAt } from "../devnet.d/lib/maps.mjs";
 import { waitFor } from "../devnet.d/lib/wait.mjs";
-import { writeNetworkFile } from "../devnet.d/setup/network-file.mjs";
+import { writeNetworkFile } from "../devnet.d/network/setup/network-file.mjs";
 import { within } from "./namespaces.mjs";
 import { OPERATORS, PORTS, SECONDS_PER_SLOT, peerAddress } from "./plan.mjs";
 import { tell } from "./switch.mjs";

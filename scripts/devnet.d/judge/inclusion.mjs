@@ -1,8 +1,8 @@
 // Which of the votes and sync messages that were due ended up in blocks.
+import { dutyKey, keyOf } from "../lib/keys.mjs";
 import { SLOTS_PER_EPOCH } from "../lib/layout.mjs";
 import { slotsOf } from "../lib/window.mjs";
-import { dutyKey, keyOf } from "./keys.mjs";
-import { bitvector } from "./votes.mjs";
+import { bitvector } from "../network/evidence/votes.mjs";
 /** @import { AttesterDuty, Blocks, SlotDuty, SyncDuty, Window } from "../lib/types.mjs" */
 
 /** A vote is settled when blocks have had two epochs to include it. */

@@ -1,10 +1,10 @@
 // One operator's ledger against what the beacon node assigned and what the proxies saw leave.
+import { dutyOfKey, keyOf, validatorOfKey } from "../lib/keys.mjs";
 import { countBy, valueAt } from "../lib/maps.mjs";
 import { slotsOf } from "../lib/window.mjs";
-import { dutyOfKey, keyOf, validatorOfKey } from "./keys.mjs";
 /** @import { DutyRow, Window } from "../lib/types.mjs" */
-/** @import { Evidence } from "./evidence.mjs" */
-/** @import { Vote } from "./votes.mjs" */
+/** @import { Evidence } from "../network/evidence/evidence.mjs" */
+/** @import { Vote } from "../network/evidence/votes.mjs" */
 
 /** The kinds of duty that the beacon node assigns. Registrations and exits are the contract's and the node's own. */
 export const ASSIGNED_ROLES = ["attester", "sync_committee", "proposer", "aggregator", "sync_committee_contribution"];

@@ -1,6 +1,6 @@
 // The check that several parts end with: no slashable votes.
 import { findSlashable } from "./slashing.mjs";
-/** @import { Network } from "./network.mjs" */
+/** @import { Network } from "../network/network.mjs" */
 
 /**
  * Searches every vote that was seen in events, blocks and the proxies' logs.

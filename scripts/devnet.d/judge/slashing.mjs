@@ -1,7 +1,7 @@
 // Finds pairs of votes or blocks for which a validator could be slashed: two different votes for one target, one vote around
 // another (source earlier and target later), two different blocks for one slot.
 import { valueOrNew } from "../lib/maps.mjs";
-/** @import { Vote } from "./votes.mjs" */
+/** @import { Vote } from "../network/evidence/votes.mjs" */
 
 /**
  * @template T

@@ -1,10 +1,10 @@
 // The totals that an operator states of itself, against the rows of its ledger.
+import { keyOf } from "../lib/keys.mjs";
 import { SLOTS_PER_EPOCH } from "../lib/layout.mjs";
 import { ledgerRows } from "../lib/ledger.mjs";
 import { SETTLING_SLOTS } from "./inclusion.mjs";
-import { keyOf } from "./keys.mjs";
 /** @import { DutyRow, Outcome, Totals } from "../lib/types.mjs" */
-/** @import { Network } from "./network.mjs" */
+/** @import { Network } from "../network/network.mjs" */
 
 /**
  * The invariant of the ledger.

@@ -16,7 +16,7 @@ export const EXECUTION_BLOCK_SECONDS = 2;
 export const CHAIN_ID = 31337;
 /** Of geth's blocks: its own default. */
 export const GAS_LIMIT = 60_000_000;
-/** Lodestar's libraries read the preset when they load, so it is one for a whole program and for those that it starts: see `all-duties/apart.mjs`. */
+/** Lodestar's libraries read the preset when they load, so it is one for a whole program and for those that it starts: see `scenarios/apart.mjs`. */
 export const PRESET = process.env.CAPSTAN_DEVNET_PRESET === "mainnet" ? "mainnet" : "minimal";
 export const SLOTS_PER_EPOCH = { minimal: 8, mainnet: 32 }[PRESET];
 

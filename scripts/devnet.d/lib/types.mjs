@@ -60,7 +60,7 @@
  */
 
 /**
- * Whether a link passes, delays or holds bytes: see `proxy/link.mjs`.
+ * Whether a link passes, delays or holds bytes: see `network/proxy/link.mjs`.
  * @typedef {{ mode: string, millis?: number }} LinkMode
  */
 

@@ -1,13 +1,13 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { clusterIn, exitCalldata, liquidateCalldata, removeOperatorCalldata } from "../all-duties/calls.mjs";
-import { accountBlocks, accountForks, accountFull, accountHeads, accountRecipients, comparePublished, judgeExit, judgeFinality, publishedInChain } from "../all-duties/judge.mjs";
-import { inTime, judgeRegistrations } from "../all-duties/relay-judge.mjs";
-import { Selection } from "../all-duties/selection.mjs";
-import { firstDuty } from "../all-duties/duty-report.mjs";
+import { accountBlocks, accountForks, accountFull, accountHeads, accountRecipients, comparePublished, judgeExit, judgeFinality, publishedInChain } from "../judge/chain.mjs";
 import { accountSync } from "../judge/inclusion.mjs";
-import { keyOf } from "../judge/keys.mjs";
+import { Selection } from "../judge/selection.mjs";
+import { keyOf } from "../lib/keys.mjs";
 import { ALL_DUTIES, clusterValidators, faulty, validatorsOf } from "../lib/plans.mjs";
+import { clusterIn, exitCalldata, liquidateCalldata, removeOperatorCalldata } from "../network/calls.mjs";
+import { firstDuty } from "../scenarios/faults/duty-report.mjs";
+import { inTime, judgeRegistrations } from "../scenarios/relay/judge.mjs";
 
 // --- judgements over the chain
 

@@ -1,15 +1,15 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { describeSlot } from "../check/duties.mjs";
-import { assignedByRole } from "../judge/ledgers.mjs";
-import { Evidence } from "../judge/evidence.mjs";
 import { accountVotes, takenTooLate } from "../judge/inclusion.mjs";
-import { dutyKey } from "../judge/keys.mjs";
 import { headToPublish, percentile } from "../judge/latency.mjs";
-import { Report } from "../judge/report.mjs";
+import { assignedByRole } from "../judge/ledgers.mjs";
 import { findDoubleBlocks, findSlashable, plantDouble, plantSurround } from "../judge/slashing.mjs";
 import { balances, judgeTotals } from "../judge/totals.mjs";
-import { Committees, bitlist, bitvector, voteOf, votesOfBlock } from "../judge/votes.mjs";
+import { dutyKey } from "../lib/keys.mjs";
+import { Report } from "../lib/report.mjs";
+import { Evidence } from "../network/evidence/evidence.mjs";
+import { Committees, bitlist, bitvector, voteOf, votesOfBlock } from "../network/evidence/votes.mjs";
+import { describeSlot } from "../scenarios/default/duties.mjs";
 import { aggregateBy, attestationData as data, trafficOf } from "./exchanges.mjs";
 
 test("bits are read lowest first and a list ends at its highest bit", () => {

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { Coalescer } from "../beacon/coalesce.mjs";
+import { Coalescer } from "../network/beacon/coalesce.mjs";
 
 class Refused extends Error {
   constructor(message, failures) {

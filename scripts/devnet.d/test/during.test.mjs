@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { during } from "../all-duties/during.mjs";
+import { during } from "../scenarios/faults/during.mjs";
 
 test("a fault ends only after the block that takes its last slot's duties", async () => {
   let now = 0;

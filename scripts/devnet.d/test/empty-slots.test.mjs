@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { accountEmpty, judgePickUp } from "../empty-slots/judge.mjs";
-import { emptyPlaces } from "../empty-slots/plan.mjs";
+import { accountEmpty, judgePickUp } from "../scenarios/empty-slots/judge.mjs";
+import { emptyPlaces } from "../scenarios/empty-slots/plan.mjs";
 
 test("every share gives that many places of an epoch, with a row across its beginning", () => {
   assert.deepEqual(emptyPlaces("25"), [0, 1, 5, 12, 19, 26, 30, 31]);

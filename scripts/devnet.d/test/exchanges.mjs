@@ -1,5 +1,5 @@
 // What proxies write down, as the tests need it.
-import { Traffic } from "../judge/traffic.mjs";
+import { Traffic } from "../network/evidence/traffic.mjs";
 
 export const attestationData = ({ slot = 17, root = "0xaa", source = 1, target = 2 } = {}) => ({
   slot: String(slot),

@@ -3,8 +3,8 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 
 process.env.LODESTAR_PRESET = "minimal";
-const { createGenesis } = await import("../beacon/genesis.mjs");
-const { mockExecution } = await import("../beacon/execution.mjs");
+const { createGenesis } = await import("../network/beacon/genesis.mjs");
+const { mockExecution } = await import("../network/beacon/execution.mjs");
 
 const logger = { error() {}, warn() {}, info() {}, verbose() {}, debug() {} };
 

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 
 process.env.LODESTAR_PRESET = "minimal";
-const { createGenesis } = await import("../beacon/genesis.mjs");
+const { createGenesis } = await import("../network/beacon/genesis.mjs");
 const { interopDeposits } = await import("../node_modules/@lodestar/beacon-node/lib/node/utils/interop/deposits.js");
 const { ssz } = await import("@lodestar/types");
 

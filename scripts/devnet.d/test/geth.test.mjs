@@ -8,9 +8,9 @@ import { repository } from "../lib/layout.mjs";
 import { clusterValidators } from "../lib/plans.mjs";
 
 process.env.LODESTAR_PRESET = "minimal";
-const { checkBlobs } = await import("../beacon/blobs.mjs");
-const { accountProposals } = await import("../geth/judge.mjs");
-const { GETH } = await import("../geth/run.mjs");
+const { checkBlobs } = await import("../network/beacon/blobs.mjs");
+const { accountProposals } = await import("../scenarios/geth/judge.mjs");
+const { GETH } = await import("../scenarios/geth/run.mjs");
 
 /** The commitment of the empty blob, and its well-known hash. */
 const COMMITMENT = `0xc0${"00".repeat(47)}`;

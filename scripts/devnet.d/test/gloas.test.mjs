@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { accountPayloads, accountSeats, accountStatuses } from "../all-duties/gloas-judge.mjs";
-import { readBuilderConfig } from "../beacon/builder-config.mjs";
-import { publishedIn } from "../judge/published.mjs";
+import { readBuilderConfig } from "../network/beacon/builder-config.mjs";
+import { publishedIn } from "../network/evidence/published.mjs";
+import { accountPayloads, accountSeats, accountStatuses } from "../scenarios/gloas/judge.mjs";
 import { ForkChoice, ForkChoiceStore, PayloadStatus, ProtoArray } from "../shims/fork-choice/index.js";
 import { post } from "./exchanges.mjs";
 

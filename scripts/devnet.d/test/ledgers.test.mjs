@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { compareHeads } from "../all-duties/judge.mjs";
-import { badSigners, behind, failedIn, heardShare, lostRows, missingShare, onTimeShare, promptShare, warnedShare } from "../all-duties/faults-judge.mjs";
+import { compareHeads } from "../judge/chain.mjs";
+import { badSigners, behind, failedIn, heardShare, lostRows, missingShare, onTimeShare, promptShare, warnedShare } from "../judge/faults.mjs";
 import { accountDone, assignedByRole, compareLedger, compareInclusion, differences, summarize } from "../judge/ledgers.mjs";
 
 const rowOf = (role, slot, validator, outcome, rest = {}) => ({ role, slot, validator_index: validator, outcome, ...rest });

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { WIRE_ROLE, domainsOf, judgeForkMessages, judgeWithheld, signedShare } from "../all-duties/listening.mjs";
+import { WIRE_ROLE, domainsOf, judgeForkMessages, judgeWithheld, signedShare } from "../judge/listening.mjs";
 
 const DOMAINS = { alan: "0x00000402", boole: "0x00000403" };
 const FORM = { alan: { topic: "ssv.v2.114", domain: DOMAINS.alan }, boole: { topic: "/ssv/local/boole/11", domain: DOMAINS.boole } };

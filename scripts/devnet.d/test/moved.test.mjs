@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { judgePairs, judgeTakeover, signedBy } from "../all-duties/moved-judge.mjs";
-import { signaturesSeen } from "../all-duties/signatures.mjs";
+import { signaturesSeen } from "../judge/signatures.mjs";
+import { judgePairs, judgeTakeover, signedBy } from "../judge/takeover.mjs";
 import { Layout } from "../lib/layout.mjs";
 import { MOVED, clusterValidators, faulty, range } from "../lib/plans.mjs";
 import { aggregateBy, post, trafficOf, voteBy } from "./exchanges.mjs";

@@ -4,8 +4,8 @@ import http from "node:http";
 import os from "node:os";
 import path from "node:path";
 import { test } from "node:test";
-import { Context } from "../check/context.mjs";
 import { Layout } from "../lib/layout.mjs";
+import { Context } from "../scenarios/default/context.mjs";
 
 const SLOT_SECONDS = 0.2;
 const FINALITY = { current_justified: { epoch: "1" }, finalized: { epoch: "0" } };

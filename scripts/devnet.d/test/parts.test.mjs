@@ -4,8 +4,8 @@ import { capture } from "../lib/command.mjs";
 import { repository } from "../lib/layout.mjs";
 
 process.env.LODESTAR_PRESET = "minimal";
-const { PARTS } = await import("../all-duties/run.mjs");
-const { countOfChanges } = await import("../all-duties/upkeep.mjs");
+const { PARTS } = await import("../scenarios/run.mjs");
+const { countOfChanges } = await import("../scenarios/upkeep/run.mjs");
 
 test("the usage names every part", async () => {
   const { stdout } = await capture("scripts/devnet", ["--help"], { cwd: repository });

@@ -5,10 +5,10 @@ import os from "node:os";
 import path from "node:path";
 import { test } from "node:test";
 import { EventReader } from "../lib/events.mjs";
-import { HttpReader } from "../proxy/http.mjs";
-import { Journal } from "../proxy/journal.mjs";
-import { Link } from "../proxy/link.mjs";
-import { startProxyServer } from "../proxy/server.mjs";
+import { HttpReader } from "../network/proxy/http.mjs";
+import { Journal } from "../network/proxy/journal.mjs";
+import { Link } from "../network/proxy/link.mjs";
+import { startProxyServer } from "../network/proxy/server.mjs";
 
 /** Feeds `text` in pieces of `size` bytes, piece n at n microseconds; returns what the reader said. */
 function read(text, size, hasBody) {

@@ -4,7 +4,7 @@ import { SecretKey } from "@chainsafe/blst";
 import { computeSigningRoot } from "@lodestar/state-transition";
 import { ArrayOf, ssz } from "@lodestar/types";
 import { interopSecret } from "../lib/interop.mjs";
-import { readRegistrations } from "../relay/registrations.mjs";
+import { readRegistrations } from "../network/registrations.mjs";
 
 const FORK = "0x00000001";
 const key = SecretKey.fromBytes(interopSecret(3));

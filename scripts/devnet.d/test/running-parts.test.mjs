@@ -3,7 +3,7 @@ import { mkdirSync, mkdtempSync, readFileSync, readdirSync, rmSync, writeFileSyn
 import os from "node:os";
 import path from "node:path";
 import { test } from "node:test";
-import { PARTS, runAllDuties } from "../all-duties/run.mjs";
+import { PARTS, runAllDuties } from "../scenarios/run.mjs";
 
 const HOUR_MILLIS = 3_600_000;
 

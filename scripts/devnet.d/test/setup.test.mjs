@@ -6,7 +6,6 @@ import net from "node:net";
 import os from "node:os";
 import path from "node:path";
 import { test } from "node:test";
-import { countTests } from "../check/stages.mjs";
 import { interopSecret, parseRanges } from "../lib/interop.mjs";
 import { VALIDATORS, Layout, clusterIndices, packageDir, repository } from "../lib/layout.mjs";
 import { Processes, endAll } from "../lib/processes.mjs";
@@ -14,8 +13,9 @@ import { buildProgram, built } from "../lib/programs.mjs";
 import { membersNow, nextSwap } from "../lib/state.mjs";
 import { Tail } from "../lib/tail.mjs";
 import { waitFor } from "../lib/wait.mjs";
-import { encryptKeystore } from "../setup/keystore.mjs";
-import { finalityDeadlineMillis } from "../setup/up.mjs";
+import { encryptKeystore } from "../network/setup/keystore.mjs";
+import { finalityDeadlineMillis } from "../network/up.mjs";
+import { countTests } from "../scenarios/default/stages.mjs";
 
 test("interop keys are those of the published list", () => {
   assert.equal(interopSecret(0).toString("hex"), "25295f0d1d592a90b333e26e85149708208e9f8e8bc18f6c77bd62f8ad7a6866");
@@ -179,7 +179,7 @@ function cloneWithMuteChain(dir) {
   mkdirSync(anvil, { recursive: true });
   for (const name of readdirSync(modules)) if (name !== "@foundry-rs") symlinkSync(path.join(modules, name), path.join(copy, "node_modules", name));
   writeFileSync(path.join(anvil, "anvil"), "#!/bin/sh\nexec sleep 600\n", { mode: 0o755 });
-  return path.join(copy, "lib", "main.mjs");
+  return path.join(copy, "main.mjs");
 }
 
 const freePort = () =>
@@ -216,7 +216,7 @@ test("a new clone installs its packages before it needs them", async (t) => {
   chmodSync(path.join(tools, "npm"), 0o755);
   const env = { ...process.env, PATH: `${tools}:${process.env.PATH}` };
   for (const command of [["up"], ["check"], ["check", "--all-duties"]]) {
-    const args = [path.join(clone, "scripts", "devnet.d", "lib", "main.mjs"), ...command, "--dir", path.join(clone, "net")];
+    const args = [path.join(clone, "scripts", "devnet.d", "main.mjs"), ...command, "--dir", path.join(clone, "net")];
     const said = await new Promise((resolve) => execFile(process.execPath, args, { env, cwd: clone }, (_, out, err) => resolve(out + err)));
     assert.match(said, /npm was asked for: ci/, `${command.join(" ")} said: ${said}`);
   }

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { checkSpeed, measuredSlots } from "../check/speed.mjs";
-import { Report } from "../judge/report.mjs";
 import { OPERATORS, range } from "../lib/layout.mjs";
+import { Report } from "../lib/report.mjs";
+import { checkSpeed, measuredSlots } from "../scenarios/default/speed.mjs";
 
 const SLOT_MICROS = 3_000_000;
 const SLOTS = range({ first: 1, last: 20 });

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { faultsIn, garbleShare, metricIn, verdictIn } from "../all-duties/statuses-judge.mjs";
+import { faultsIn, garbleShare, metricIn, verdictIn } from "../scenarios/statuses/judge.mjs";
 
 const KEY = `0x${"ab".repeat(48)}`;
 const account = (changes = {}) => ({

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { Announced, judgePrepared, judgeSubscribed, judgeSyncSubscribed } from "../judge/announced.mjs";
-import { publishedIn } from "../judge/published.mjs";
-import { Traffic } from "../judge/traffic.mjs";
+import { Announced, judgePrepared, judgeSubscribed, judgeSyncSubscribed } from "../network/evidence/announced.mjs";
+import { publishedIn } from "../network/evidence/published.mjs";
+import { Traffic } from "../network/evidence/traffic.mjs";
 import { aggregateBy, attestationData, post, trafficOf, voteBy } from "./exchanges.mjs";
 
 const keysOf = (entry) => publishedIn(entry).map(({ key, isAccepted }) => `${key}${isAccepted ? "" : " refused"}`);

@@ -5,9 +5,9 @@ import http from "node:http";
 import os from "node:os";
 import path from "node:path";
 import { test } from "node:test";
-import { Yardstick } from "../check/yardstick.mjs";
 import { BeaconApi } from "../lib/beacon-api.mjs";
 import { waitFor } from "../lib/wait.mjs";
+import { Yardstick } from "../scenarios/default/yardstick.mjs";
 
 const WAIT = { deadlineMillis: 60_000 };
 

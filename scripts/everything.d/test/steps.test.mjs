@@ -3,8 +3,8 @@ import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import path from "node:path";
 import { test } from "node:test";
-import { PARTS } from "../../devnet.d/all-duties/run.mjs";
 import { repository } from "../../devnet.d/lib/layout.mjs";
+import { PARTS } from "../../devnet.d/scenarios/run.mjs";
 import { allSteps } from "../steps.mjs";
 
 const steps = await allSteps(path.join(repository, ".everything"));

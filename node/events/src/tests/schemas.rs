@@ -13,7 +13,7 @@ fn schema_problem(events: &[Event]) -> String {
     let script = "import('./schemas.mjs').then((m) => process.stdout.write(m.schemaProblem(JSON.parse(process.argv[1]))))";
     let ended = std::process::Command::new("node")
         .args(["-e", script, &serde_json::to_string(events).unwrap()])
-        .current_dir(concat!(env!("CARGO_MANIFEST_DIR"), "/../../scripts/devnet.d/events"))
+        .current_dir(concat!(env!("CARGO_MANIFEST_DIR"), "/../../scripts/devnet.d/judge/events"))
         .output()
         .expect("node: run scripts/setup");
     assert!(ended.status.success(), "{}", String::from_utf8_lossy(&ended.stderr));

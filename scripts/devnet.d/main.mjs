@@ -1,0 +1,208 @@
+// The commands of scripts/devnet.
+import { parseArgs } from "node:util";
+import { messageOf } from "./lib/errors.mjs";
+import { endOnInterrupt } from "./lib/interrupt.mjs";
+import { Layout, OPERATORS } from "./lib/layout.mjs";
+import { installPackages } from "./lib/packages.mjs";
+import { Processes, endAll } from "./lib/processes.mjs";
+import { loadState } from "./lib/state.mjs";
+/** @import { ParseArgsConfig } from "node:util" */
+
+// the beacon node's libraries read their preset when they load
+process.env.LODESTAR_PRESET = "minimal";
+
+const USAGE = `usage: scripts/devnet COMMAND [options]
+
+  up            install, build, start and register everything; leaves it running
+  check         measure whether the network does what it should (starts one first if none runs)
+                --short: the quick version
+                --all-duties: the chain that lives on seven operators alone, its forks and its faults, each part on a
+                network of its own; --part chain|blinded|relay|faults|gloas|moved|copies|statuses|ceremony|empty-slots|bad-days|geth|monitoring|events|finality|install|upkeep|kills|pool|standby|signer: that part, may be repeated;
+                --slow: slots of 12 s;
+                --fault TEXT: of the part faults, those with TEXT in their name, may be repeated
+  status        one look at the table; --json for programs, --watch to stay
+  kill N        SIGKILL operator N
+  restart N     start operator N again, with the folder it had
+  down          end every process; logs stay
+
+Ctrl-C ends what the command itself started: all of it while up or check works, nothing of a network that check found running.
+
+options: --dir DIR (default .devnet), --base-port N (default 19600), --seconds-per-slot N (default 3),
+         --binary FILE (use this capstan instead of building), --until-finalized N (epoch at which up returns, default 2)
+`;
+
+/** @satisfies {ParseArgsConfig["options"]} */
+const OPTIONS = {
+  dir: { type: "string" },
+  "base-port": { type: "string", default: "19600" },
+  "seconds-per-slot": { type: "string", default: "3" },
+  "until-finalized": { type: "string" },
+  binary: { type: "string" },
+  short: { type: "boolean", default: false },
+  stage: { type: "string" }, // a part of the check by its number; not in the usage, as it says nothing to whoever runs a node
+  "all-duties": { type: "boolean", default: false },
+  part: { type: "string", multiple: true, default: [] },
+  slow: { type: "boolean", default: false },
+  fault: { type: "string", multiple: true, default: [] },
+  json: { type: "boolean", default: false },
+  watch: { type: "boolean", default: false },
+  help: { type: "boolean", default: false, short: "h" },
+};
+
+const read = () => parseArgs({ options: OPTIONS, allowPositionals: true });
+
+/** @typedef {ReturnType<typeof read>["values"]} Options */
+
+/** Commands that may start a network. */
+const STARTING = ["up", "check"];
+
+class UsageError extends Error {}
+
+/**
+ * @param {string | undefined} text
+ * @param {string} name
+ */
+function whole(text, name) {
+  if (!/^\d+$/.test(text ?? "")) throw new UsageError(`${name} must be a whole number`);
+  return Number(text);
+}
+
+/** @param {string | undefined} text */
+function operatorOf(text) {
+  const operator = whole(text, "the operator");
+  if (!OPERATORS.includes(operator)) throw new UsageError(`there is no operator ${operator}`);
+  return operator;
+}
+
+/** A check needs no more than a chain that finalizes. */
+const UNTIL_FINALIZED = "2";
+
+/**
+ * What `up` is told; `check` uses the same when it has to start a network.
+ * @param {Options} options
+ */
+function upOptions(options) {
+  return {
+    secondsPerSlot: whole(options["seconds-per-slot"], "--seconds-per-slot"),
+    binary: options.binary,
+    untilFinalized: whole(options["until-finalized"] ?? UNTIL_FINALIZED, "--until-finalized"),
+  };
+}
+
+/** @param {Options} options */
+const newLayout = (options) => new Layout({ dir: options.dir, basePort: whole(options["base-port"], "--base-port") });
+
+/** @param {Layout} layout */
+async function down(layout) {
+  const names = await endAll(new Processes(layout));
+  console.log(names.length === 0 ? "nothing was running" : `ended ${names.join(", ")}`);
+}
+
+/**
+ * The network that `up` left in the folder.
+ * @param {Options} options
+ */
+async function existing(options) {
+  const { layout, state } = loadState(options.dir);
+  const { Network } = await import("./network/network.mjs");
+  return new Network({ layout, program: state.program });
+}
+
+/** @param {Options} options */
+async function status(options) {
+  const net = await existing(options);
+  const { formatTable, snapshot, watch } = await import("./network/table.mjs");
+  const take = () => snapshot(net);
+  if (options.watch) return watch(take, () => false, { everyMillis: 1_000, deadlineMillis: Number.POSITIVE_INFINITY });
+  const now = await take();
+  console.log(options.json ? JSON.stringify(now) : formatTable(now).join("\n"));
+}
+
+/**
+ * @param {Options} options
+ * @param {number} operator
+ */
+async function restart(options, operator) {
+  const net = await existing(options);
+  if (net.isRunning(operator)) await net.stopOperator(operator);
+  net.startOperator(operator);
+  console.log(`operator ${operator} is started`);
+}
+
+/**
+ * @param {Options} options
+ * @param {number} operator
+ */
+async function kill(options, operator) {
+  const net = await existing(options);
+  if (!net.isRunning(operator)) throw new Error(`operator ${operator} is not running`);
+  await net.stopOperator(operator, "SIGKILL");
+  console.log(`operator ${operator} is killed`);
+}
+
+/** @param {Options} options */
+async function checkAllDuties(options) {
+  const { PARTS, runAllDuties } = await import("./scenarios/run.mjs");
+  for (const part of options.part) if (!Object.hasOwn(PARTS, part)) throw new UsageError(`there is no part ${part}`);
+  const { faultsNamed } = await import("./scenarios/faults/run.mjs");
+  if (options.slow && options.part.length > 0) throw new UsageError("--slow is a run of its own: leave out --part");
+  if (options.fault.length > 0 && options.part.join() !== "faults") throw new UsageError("--fault goes with --part faults");
+  const faults = faultsNamed(options.fault);
+  if (faults.length === 0) throw new UsageError(`there is no fault with ${options.fault.join(" or ")} in its name`);
+  endOnInterrupt(new Processes(newLayout(options)));
+  process.exitCode = await runAllDuties({
+    dir: options.dir,
+    basePort: whole(options["base-port"], "--base-port"),
+    secondsPerSlot: whole(options["seconds-per-slot"], "--seconds-per-slot"),
+    binary: options.binary,
+    parts: options.part,
+    isSlow: options.slow,
+    faults,
+  });
+}
+
+/** @param {Options} options */
+async function check(options) {
+  if (options["all-duties"]) return checkAllDuties(options);
+  if (options.part.length > 0 || options.slow || options.fault.length > 0) throw new UsageError("--part, --fault and --slow go with --all-duties");
+  const stage = options.stage === undefined ? undefined : whole(options.stage, "--stage");
+  const { runCheck } = await import("./scenarios/default/run.mjs");
+  const startNetwork = async () => {
+    const { up } = await import("./network/up.mjs");
+    const layout = newLayout(options);
+    await up(layout, upOptions(options));
+    return () => down(layout);
+  };
+  process.exitCode = await runCheck({ dir: options.dir, stage, isShort: options.short, startNetwork });
+}
+
+async function main() {
+  const { values: options, positionals } = read();
+  const [command, argument] = positionals;
+  if (options.help || command === undefined) {
+    console.log(USAGE);
+    process.exitCode = options.help ? 0 : 2;
+    return;
+  }
+  /** @type {Record<string, () => Promise<unknown>>} */
+  const commands = {
+    up: async () => (await import("./network/up.mjs")).up(newLayout(options), upOptions(options)),
+    check: () => check(options),
+    status: () => status(options),
+    kill: () => kill(options, operatorOf(argument)),
+    restart: () => restart(options, operatorOf(argument)),
+    down: () => down(new Layout({ dir: options.dir })),
+  };
+  if (!Object.hasOwn(commands, command)) throw new UsageError(`there is no command ${command}`);
+  // before anything is imported that needs them
+  if (STARTING.includes(command) && (await installPackages())) console.log("npm packages are installed");
+  await commands[command]();
+}
+
+try {
+  await main();
+} catch (error) {
+  const isUsage = error instanceof UsageError || (error instanceof Error && "code" in error && String(error.code).startsWith("ERR_PARSE_ARGS"));
+  console.error(`devnet: ${messageOf(error)}${isUsage ? `\n\n${USAGE}` : ""}`);
+  process.exitCode = isUsage ? 2 : 1;
+}

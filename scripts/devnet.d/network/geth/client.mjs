@@ -1,0 +1,114 @@
+// geth as the execution client of a network: its genesis, the registry, and its hand-over to the beacon node.
+import { spawnSync } from "node:child_process";
+import { randomBytes } from "node:crypto";
+import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
+import path from "node:path";
+import { firstSlotOf } from "../../lib/beacon-api.mjs";
+import { outputOf } from "../../lib/command.mjs";
+import { hex, prefixedHex } from "../../lib/hex.mjs";
+import { rpc } from "../../lib/http.mjs";
+import { CHAIN_ID, GAS_LIMIT, range, repository } from "../../lib/layout.mjs";
+import { waitFor } from "../../lib/wait.mjs";
+import { startScript } from "../setup/consensus.mjs";
+import { ACCOUNTS, ACCOUNT_COUNT, addressOf, secretOf } from "./accounts.mjs";
+import { quantity, signTransaction } from "./transactions.mjs";
+/** @import { Layout } from "../../lib/layout.mjs" */
+/** @import { Processes } from "../../lib/processes.mjs" */
+/** @import { Receipt } from "../../lib/types.mjs" */
+/** @import { ExecutionClient } from "../setup/execution.mjs" */
+
+const PROGRAM = path.join(repository, "scripts", "geth");
+const REGISTRY = path.join(repository, "contracts-abi", "solidity", "artifact", "DevRegistry.json");
+const FUNDS = 10n ** 24n;
+const HOST = "127.0.0.1";
+/** No flag keeps geth from listening for peers on every address. */
+const NO_PEERS = '[Node.P2P]\nListenAddr = ""\nNoDial = true\n';
+
+/** Throws where geth is not installed, with the command that installs it. */
+export function needsGeth() {
+  const { status, stderr, error } = spawnSync(PROGRAM, ["version"], { encoding: "utf8" });
+  if (status !== 0) throw error ?? new Error(stderr.trim());
+}
+
+/** @param {Layout} layout */
+const filesOf = (layout) => ({
+  data: layout.path("execution", "data"),
+  genesis: layout.path("execution", "genesis.json"),
+  config: layout.path("execution", "geth.toml"),
+  jwt: layout.path("execution", "jwt.hex"),
+});
+
+/**
+ * That of geth's development mode, which has the system contracts, up to Osaka.
+ * @param {string[]} funded addresses
+ */
+async function genesisWith(funded) {
+  /** @type {{ config: Record<string, unknown>, alloc: Record<string, unknown> }} */
+  const { config, alloc, ...rest } = JSON.parse(await outputOf(PROGRAM, ["--dev", "dumpgenesis"]));
+  const { amsterdamTime: _amsterdam, bogotaTime: _bogota, ...forks } = config;
+  const funds = Object.fromEntries(funded.map((address) => [address, { balance: quantity(FUNDS) }]));
+  return { ...rest, config: { ...forks, chainId: CHAIN_ID }, gasLimit: quantity(GAS_LIMIT), alloc: { ...alloc, ...funds } };
+}
+
+/**
+ * Returns the hash of its newest block.
+ * @param {Layout} layout
+ * @param {Processes} processes
+ * @param {string[]} [flags]
+ */
+async function launch(layout, processes, flags = []) {
+  const { data, config, jwt } = filesOf(layout);
+  processes.start("execution", {
+    command: PROGRAM,
+    args: [
+      ...["--config", config, "--datadir", data, "--networkid", String(CHAIN_ID), "--syncmode", "full", "--cache", "256"],
+      ...["--nodiscover", "--bootnodes", "", "--nat", "none", "--maxpeers", "0", "--ipcdisable"],
+      // the miner and the relay build their blocks with `testing`
+      ...["--http", "--http.addr", HOST, "--http.port", String(layout.executionPort), "--http.api", "eth,net,web3,testing"],
+      ...["--authrpc.addr", HOST, "--authrpc.port", String(layout.enginePort), "--authrpc.jwtsecret", jwt, ...flags],
+    ],
+    cwd: layout.dir,
+  });
+  /** @type {() => Promise<{ hash: string }>} */
+  const head = () => rpc(layout.executionUrl, "eth_getBlockByNumber", ["latest", false]);
+  return (await waitFor("geth", head)).hash;
+}
+
+/** @type {ExecutionClient} */
+export const geth = {
+  async start(layout, processes) {
+    const files = filesOf(layout);
+    const accounts = range({ first: 0, last: ACCOUNT_COUNT - 1 });
+    const addresses = accounts.map(addressOf);
+    mkdirSync(files.data, { recursive: true });
+    writeFileSync(files.genesis, JSON.stringify(await genesisWith(addresses)));
+    writeFileSync(files.config, NO_PEERS);
+    writeFileSync(files.jwt, hex(randomBytes(32)), { mode: 0o600 });
+    await outputOf(PROGRAM, ["init", "--datadir", files.data, files.genesis]);
+    await launch(layout, processes);
+    startScript(processes, "miner", ["network/geth/miner.mjs", "--execution", layout.executionUrl]);
+    return { available_accounts: addresses, private_keys: accounts.map((account) => prefixedHex(secretOf(account))) };
+  },
+
+  async deployRegistry({ executionUrl: url }) {
+    /** @type {{ bytecode: string }} */
+    const { bytecode: data } = JSON.parse(readFileSync(REGISTRY, "utf8"));
+    const gas = Number(await rpc(url, "eth_estimateGas", [{ from: addressOf(ACCOUNTS.deployer), data }]));
+    const hash = await rpc(url, "eth_sendRawTransaction", [signTransaction(ACCOUNTS.deployer, 0, { gas, data })]);
+    /** @type {() => Promise<Receipt | null>} */
+    const receipt = () => rpc(url, "eth_getTransactionReceipt", [hash]);
+    const { status, contractAddress: address, blockNumber } = await waitFor("block with the registry", receipt);
+    if (status !== "0x1" || address === null) throw new Error(`the deployment ${hash} was reverted`);
+    return { address, block: Number(blockNumber) };
+  },
+
+  // Amsterdam must begin with Gloas, whose time is known only when the set-up is over, however long it took: geth is told by a restart.
+  async handOver(layout, processes, { genesisTime, secondsPerSlot }) {
+    await processes.stop("miner");
+    await processes.stop("execution");
+    const { gloas } = layout.plan.forks;
+    const fork = gloas === undefined ? [] : ["--override.amsterdam", String(genesisTime + firstSlotOf(gloas) * secondsPerSlot)];
+    const head = await launch(layout, processes, fork);
+    return { engine: { url: `http://${HOST}:${layout.enginePort}`, jwtFile: filesOf(layout).jwt, head } };
+  },
+};

@@ -1,0 +1,94 @@
+// The chain of a plan: execution client with the registry, operators and validators registered on it, beacon nodes. Who lives
+// on it is started after it.
+import path from "node:path";
+import { BeaconApi } from "../../lib/beacon-api.mjs";
+import { Capstan } from "../../lib/capstan.mjs";
+import { range, validatorsOf } from "../../lib/plans.mjs";
+import { saveState } from "../../lib/state.mjs";
+import { waitFor } from "../../lib/wait.mjs";
+import { operatorStatus } from "../table.mjs";
+import { createCertificates, hasCeremonies, makeValidators } from "./ceremony.mjs";
+import { startBeacons, startHelper, startRecorder } from "./consensus.mjs";
+import { anvil, writeAccountKeys } from "./execution.mjs";
+import { writeNetworkFile } from "./network-file.mjs";
+import { createKeys, operatorName, registerOnChain, writeConfigurations } from "./operators.mjs";
+/** @import { Layout } from "../../lib/layout.mjs" */
+/** @import { Processes } from "../../lib/processes.mjs" */
+/** @import { BeaconOptions } from "./consensus.mjs" */
+
+const READY_DEADLINE_MILLIS = 90_000;
+
+/**
+ * Starts the chain of the layout's plan, with the recorder and the helper; returns the time of its genesis, `genesisDelaySeconds`
+ * after the start of the beacon nodes. `beaconOptions` are those of `startBeacons`.
+ * @param {object} input
+ * @param {Layout} input.layout
+ * @param {Processes} input.processes
+ * @param {string} input.program
+ * @param {number} input.secondsPerSlot
+ * @param {number} input.genesisDelaySeconds
+ * @param {(text: string) => void} input.step
+ * @param {BeaconOptions} [input.beaconOptions]
+ */
+export async function startChain({ layout, processes, program, secondsPerSlot, genesisDelaySeconds, step, beaconOptions = {} }) {
+  const { plan } = layout;
+  const capstan = new Capstan(program);
+  step("starting the execution client, deploying the registry");
+  const execution = plan.execution === "geth" ? (await import("../geth/client.mjs")).geth : anvil;
+  const accounts = await execution.start(layout, processes);
+  writeAccountKeys(layout, accounts);
+  const contract = await execution.deployRegistry(layout);
+  writeNetworkFile(layout, { contract, secondsPerSlot });
+
+  step(`creating operator keys, registering ${plan.operators.length} operators`);
+  await createKeys(layout, capstan);
+  if (hasCeremonies(plan)) await createCertificates(layout);
+  const operators = await registerOnChain(layout, capstan);
+  await writeConfigurations(layout, capstan);
+
+  const { assignValidators } = await import("./validators.mjs");
+  const clusters = [];
+  for (const cluster of plan.clusters) {
+    const { account, operators: members, first, last } = cluster;
+    const address = accounts.available_accounts[account];
+    if (cluster.isFromCeremony) {
+      if (first !== 0 || clusters.length > 0) throw new Error("the validators of a ceremony are the first ones");
+      step(`operators ${members.join(" ")} make the keys of validators ${first} to ${last} together, registering them for ${address}`);
+      const { transactions, folder } = await makeValidators({ layout, processes, capstan, cluster, owner: address });
+      clusters.push({ ...cluster, address, transactions, folder });
+      beaconOptions = { ...beaconOptions, deposits: path.join(folder, "deposit_data.json") };
+      continue;
+    }
+    step(`splitting validators ${first} to ${last} among operators ${members.join(" ")}, registering them for ${address}`);
+    const transactions = await assignValidators(layout, capstan, { account, address, indices: range({ first, last }), operators: members });
+    clusters.push({ account, address, operators: members, first, last, transactions });
+  }
+
+  const genesisTime = Math.floor(Date.now() / 1000) + genesisDelaySeconds;
+  saveState(layout, { program, secondsPerSlot, genesisTime, contract, accounts: accounts.available_accounts, operators, clusters, changes: [] });
+  step(`starting ${plan.beacons.length === 1 ? "the beacon node" : `${plan.beacons.length} beacon nodes`}, genesis in ${genesisDelaySeconds} s`);
+  const clock = { genesisTime, secondsPerSlot };
+  await startBeacons(layout, processes, { ...clock, ...beaconOptions, ...(await execution.handOver?.(layout, processes, clock)) });
+  startRecorder(layout, processes);
+  if (plan.helper) startHelper(layout, processes, plan.helper);
+  return genesisTime;
+}
+
+/**
+ * Waits until every operator has read its validators from the chain.
+ * @param {Layout} layout
+ */
+export const awaitOperators = (layout) => Promise.all(layout.plan.operators.map((operator) => knowsItsValidators(layout, operator)));
+
+/**
+ * @param {Layout} layout
+ * @param {number} operator
+ */
+async function knowsItsValidators(layout, operator) {
+  const wanted = validatorsOf(layout.plan, operator).length;
+  const found = async () => (await operatorStatus(layout, operator))?.validators?.mine === wanted;
+  await waitFor(`${operatorName(operator)} with ${wanted} validators from the chain`, found, { deadlineMillis: READY_DEADLINE_MILLIS });
+}
+
+/** @param {Layout} layout */
+export const awaitGenesis = (layout) => waitFor("genesis", async () => (await new BeaconApi(layout.beaconUrl).currentSlot()) >= 0, { deadlineMillis: 120_000 });

@@ -1,0 +1,79 @@
+// What must hold of an installed node, whether it comes from the package or from the image.
+import { existsSync, readFileSync, renameSync, writeFileSync } from "node:fs";
+import path from "node:path";
+import { SLOTS_PER_EPOCH, repository } from "../../lib/layout.mjs";
+import { waitFor } from "../../lib/wait.mjs";
+import { run } from "./machine.mjs";
+import { adapt } from "./pages.mjs";
+/** @import { Network } from "../../network/network.mjs" */
+
+/**
+ * An installed node. `config` and `data` are its folders on this machine; `capstan` runs a command on it.
+ * @typedef {object} Installed
+ * @property {string} config
+ * @property {string} data
+ * @property {(...args: string[]) => Promise<string>} capstan
+ * @property {() => unknown} start
+ */
+
+/** The operator that moves from one installation to the next. */
+export const MOVER = 2;
+/** No operator of the plan, so its ports are free. */
+export const NEWCOMER = 5;
+const RELEASED = process.env.CAPSTAN_RELEASED ?? path.join(repository, "../shared/released/7183740/data-folder.tar.xz");
+
+/**
+ * The committee makes votes that need the mover: another operator is stopped meanwhile.
+ * @param {Network} net
+ * @param {string} claim
+ */
+export async function claimAtWork(net, claim) {
+  await net.ready(MOVER);
+  await net.reach(net.slot + 2);
+  await net.reachEndOf(net.epoch);
+  await net.stopOperator(4);
+  const window = { from: net.slot + 1, to: net.slot + SLOTS_PER_EPOCH / 2 };
+  await net.reach(window.to);
+  const ended = async () => {
+    await net.readLedgers(window, [1]);
+    const rows = net.rows(1, window).filter(({ role }) => role === "attester");
+    return rows.every(({ outcome }) => outcome !== "running") && rows;
+  };
+  const votes = await waitFor("end of the votes", ended, { deadlineMillis: 2 * SLOTS_PER_EPOCH * net.slotMillis, everyMillis: 1_000 });
+  await net.restart(4);
+  const submitted = votes.filter(({ outcome }) => outcome === "submitted").length;
+  net.report.check(claim, submitted > 0 && submitted === votes.length, `${submitted} of ${votes.length} votes that need its share`);
+}
+
+/**
+ * @param {Network} net
+ * @param {string} printed by `capstan doctor`
+ */
+export function claimHealthy({ report }, printed) {
+  const others = printed.match(/^(WARNING|FAILED|skipped).*/gm) ?? [];
+  report.check("the doctor finds it ready and registered", /^ok +node/m.test(printed) && /^ok +registration/m.test(printed), [`${printed.match(/^ok/gm)?.length} ok`, ...others].join("; ").replace(/ +/g, " "));
+}
+
+/**
+ * Starts an installation with empty folders on the files of an earlier release. Their execution chain is gone, so the node gets no client for it.
+ * @param {Network} net
+ * @param {Installed} node
+ */
+export async function claimUpgrade({ layout, report }, node) {
+  if (!existsSync(RELEASED)) return report.note(`NOT RUN: the upgrade from an earlier release needs ${RELEASED}, or CAPSTAN_RELEASED`);
+  await run("tar", "-xf", RELEASED, "-C", node.config, "--transform", String.raw`s|^released/\(operator-1/\)\?|./|`, "--no-overwrite-dir");
+  await run("cp", "--recursive", `${node.config}/data/.`, node.data);
+  renameSync(path.join(node.config, "network.key"), path.join(node.data, "network.key"));
+  for (const folder of [node.config, node.data]) await run("chown", "--recursive", "--reference", node.data, folder);
+  const file = path.join(node.config, "capstan.toml");
+  const { execution, tcp, udp, api } = layout.ports(NEWCOMER);
+  const ports = { ":19611": `:${execution}`, ":19621": `:${layout.beaconPort}`, " 19631": ` ${tcp}`, " 19641": ` ${udp}`, " 19651": ` ${api}` };
+  writeFileSync(file, adapt(readFileSync(file, "utf8"), { ...ports, "../../": "", '"data"': '"/var/lib/capstan"' }));
+
+  const history = () => node.capstan("history", "show");
+  const before = await history();
+  await node.start();
+  const block = await waitFor("registry of the release", async () => JSON.parse(await node.capstan("status", "--json")).registry.block);
+  await node.capstan("drain");
+  report.check("it starts on an earlier release's data and keeps the history", before === (await history()), `registry at block ${block}, ${before.split("\n").at(-1)}`);
+}

@@ -1,0 +1,195 @@
+// The Debian package under systemd, by the commands that the handbook prints.
+import { cpSync, readFileSync, writeFileSync } from "node:fs";
+import path from "node:path";
+import { messageOf } from "../../lib/errors.mjs";
+import { waitFor } from "../../lib/wait.mjs";
+import { MOVER, NEWCOMER, claimAtWork, claimHealthy, claimUpgrade } from "./claims.mjs";
+import { adapt, blocks } from "./pages.mjs";
+/** @import { Network } from "../../network/network.mjs" */
+/** @import { Machine } from "./machine.mjs" */
+
+/** An earlier version to upgrade from while it works. */
+export const EARLIER_PROGRAM = process.env.CAPSTAN_INSTALL_FROM;
+const CONFIG = "/etc/capstan/capstan.toml";
+const INSTALL = "sudo apt install ./capstan_*.deb";
+/** Leaves the machine as a new one, but for the user's home. */
+const WIPE = "sudo apt purge capstan && sudo rm -rf /etc/capstan /var/lib/capstan /var/backups/capstan";
+
+/** @param {...string} args */
+const capstan = (...args) => `sudo -u capstan capstan ${args.join(" ")} --config ${CONFIG}`;
+
+/** @param {Network} net */
+const bootnode = ({ layout }) => /"enr:[^"]*"/.exec(readFileSync(layout.configFile(MOVER), "utf8"))?.[0];
+
+/**
+ * @param {Machine} machine
+ * @param {Record<string, string>} replacements
+ */
+const configure = (machine, replacements) => writeFileSync(machine.path(CONFIG), adapt(readFileSync(machine.path(CONFIG), "utf8"), replacements));
+
+/**
+ * @param {Network} net
+ * @param {Machine} machine
+ */
+async function followHandbook(net, machine) {
+  const { layout, report } = net;
+  report.section("the handbook, from nothing to a registered operator");
+  const step = (/** @type {string} */ heading) => blocks("README.md", heading);
+  const [install, becomeCapstan] = step("1. Install");
+  const asCapstan = (/** @type {string[]} */ ...lines) => machine.shell(becomeCapstan, "set -e", ...lines);
+  await machine.shell(install, "systemd-analyze verify capstan.service");
+  report.check("the package starts nothing", (await machine.unit("ActiveState")) === "inactive", await machine.shell("capstan --version"));
+  await asCapstan(...step("2. Make the operator key"), ...step("3. Configure"));
+  const ports = layout.ports(NEWCOMER);
+  const execution = { "http://127.0.0.1:8545": layout.executionUrl };
+  configure(machine, {
+    ...execution,
+    'name = "mainnet"': 'file = "/srv/network.toml"',
+    "http://127.0.0.1:5052": layout.beaconUrl,
+    '"0.0.0.0"\ntcp_port = 13001': `"127.0.0.1"\ntcp_port = ${ports.tcp}`,
+    "port = 12001": `port = ${ports.udp}`,
+    "port = 16000": `port = ${ports.api}`,
+    "# port = 15000": `port = ${ports.dkg}`,
+    "bootnodes = []": `bootnodes = [${bootnode(net)}]`,
+  });
+  await asCapstan(...step("4. Test"));
+  writeFileSync(machine.path("/srv/owner.key"), readFileSync(layout.accountFile(NEWCOMER)));
+  const register = adapt(step("5. Register")[0], { ...execution, mainnet: "/srv/network.toml" });
+  await asCapstan(register, "cp /srv/owner.key .", adapt(register, { "--calldata": "--signer-key-file owner.key" }));
+  const [start, status, doctor] = step("6. Start");
+  await asCapstan(start);
+  await net.ready(NEWCOMER);
+  const said = await machine.shell(`${status} --api-url ${layout.apiUrl(NEWCOMER)}`);
+  report.check("systemd runs it", said.startsWith("ready"), said.split("\n")[0]);
+  claimHealthy(net, await machine.shell(doctor));
+  const denied = await machine.shell(`${adapt(doctor, { "sudo -u capstan ": "" })} 2>&1 || true`);
+  report.check("another user is told what to do", denied.includes("as the node's user"), denied);
+  await machine.shell(adapt(step("7. Watch")[0], { "sudo docker compose": "# needs a Docker engine:" }));
+  report.note((await machine.shell(...step("8. Back up"))).split("\n")[0]);
+}
+
+/**
+ * @param {Network} net
+ * @param {Machine} machine
+ */
+async function tryFailures(net, machine) {
+  const kill = "sudo systemctl kill --signal KILL capstan";
+  await machine.shell(kill);
+  await waitFor("restart by systemd", async () => (await machine.unit("NRestarts")) === "1");
+  await net.ready(NEWCOMER);
+  configure(machine, { "[log]": "[lgo]" });
+  const refused = await machine.shell("sudo systemctl reload capstan || systemctl is-active capstan");
+  net.report.check("it is back after a crash, and survives the reload of a wrong configuration", refused === "active", refused);
+  await machine.shell(kill);
+  await waitFor("failed unit", async () => (await machine.unit("ActiveState")) === "failed");
+  const errors = (await machine.shell("sudo journalctl --unit capstan --output cat")).match(/^error:.*/gm);
+  const last = errors?.at(-1) ?? "no error";
+  net.report.check("a start with it is not repeated, and the log ends with the cause", (await machine.unit("NRestarts")) === "2" && last.includes("configuration"), last);
+}
+
+/**
+ * @param {Network} net
+ * @param {Machine} machine
+ */
+async function upgradeEarlier(net, machine) {
+  net.report.section("from an earlier version");
+  await net.stopOperator(MOVER);
+  await machine.shell("cd earlier", INSTALL);
+  for (const name of ["capstan.toml", "operator.json", "operator.pass"]) cpSync(path.join(net.layout.operatorDir(MOVER), name), machine.path(`/etc/capstan/${name}`));
+  configure(machine, { "../../": "/srv/" });
+  await machine.shell("sudo chown -R capstan: /etc/capstan", "sudo systemctl enable --now capstan");
+  const running = async () => machine.shell(`sudo /proc/${await machine.unit("MainPID")}/exe --version`);
+  await claimAtWork(net, "the earlier version works");
+  const before = await running();
+  await machine.shell(INSTALL);
+  await claimAtWork(net, "after apt install it works on the same data");
+  const after = await running();
+  net.report.check("with the new program", before !== after, `${before}, then ${after}`);
+  await machine.shell(WIPE);
+}
+
+/**
+ * @param {Network} net
+ * @param {Machine} machine
+ */
+async function moveFromGo(net, machine) {
+  const { layout, report } = net;
+  report.section("from the Go node's files");
+  const { tcp, udp, api } = layout.ports(MOVER);
+  cpSync(path.join(layout.operatorDir(MOVER), "operator.json"), machine.path("encrypted_private_key.json"));
+  cpSync(path.join(layout.operatorDir(MOVER), "operator.pass"), machine.path("password"));
+  const yaml = `db:
+  Path: ./data/db
+eth2:
+  BeaconNodeAddr: ${layout.beaconUrl}
+eth1:
+  ETH1Addr: ${layout.executionUrl.replace("http", "ws")}
+p2p:
+  Bootnodes: ${bootnode(net)}
+  HostAddress: 127.0.0.1
+  TcpPort: ${tcp}
+  UdpPort: ${udp}
+KeyStore:
+  PrivateKeyFile: ./encrypted_private_key.json
+  PasswordFile: ./password
+SSVAPIPort: ${api}
+`;
+  writeFileSync(machine.path("config.yaml"), yaml);
+  const commands = blocks("moving/GO-NODE.md", "Moving from the Go node").join("\n");
+  await net.stopOperator(MOVER);
+  // The old node is off, and a local network has no business on other interfaces.
+  const loopback = String.raw`sudo sed -i 's/^\[p2p\]/&\nlisten = "127.0.0.1"/' ${CONFIG}`;
+  await machine.shell(adapt(commands, { "config.yaml": "config.yaml --network /srv/network.toml", "sudo docker rm --force ssv_node": loopback }));
+  const count = commands.split("\n").length;
+  report.check("it takes at most five commands", count <= 5, String(count));
+  await claimAtWork(net, "the operator works");
+  claimHealthy(net, await machine.shell(capstan("doctor")));
+}
+
+/**
+ * @param {Network} net
+ * @param {Machine} machine
+ */
+async function upgradeAndMove(net, machine) {
+  const { report } = net;
+  report.section("upgrade, backup, removal and restore");
+  await machine.shell(capstan("backup --out /var/backups/capstan/early.tar"), "sudo systemctl reload capstan");
+  const old = await machine.unit("InvocationID");
+  await machine.shell("cd next", INSTALL);
+  const drained = /stopped after slot.*/.exec(await machine.shell(`sudo journalctl --output cat _SYSTEMD_INVOCATION_ID=${old}`));
+  report.check("a newer package drains the node", drained !== null, drained?.[0] ?? "no drain in the log");
+  await claimAtWork(net, "and starts it again");
+
+  const [leave, arrive, start] = blocks("moving/MACHINE.md", "Moving");
+  await machine.shell(leave);
+  const refusal = await machine.shell(capstan("restore /var/backups/capstan/early.tar")).catch(messageOf);
+  report.check("an older backup is refused", refusal.includes("ended with 3"), /the backup is older[^:]*/.exec(refusal)?.[0] ?? refusal);
+  await machine.shell(WIPE, INSTALL, arrive, start);
+  await claimAtWork(net, "it works after a restore into an empty installation");
+
+  const left = await machine.shell("sudo apt purge capstan >&2", "sudo find /usr/bin /etc /var/lib -name history.redb -o -name operator.json -o -name capstan.service -o -type f -name capstan");
+  const isOff = (await machine.unit("MainPID")) === "0";
+  report.check("a purge stops it, and leaves key and history", isOff && left === "/etc/capstan/operator.json\n/var/lib/capstan/history.redb", left.replaceAll("\n", ", "));
+}
+
+/**
+ * Leaves the mover stopped, with `move.tar` and `operator.pass` in the user's home.
+ * @param {Network} net
+ * @param {Machine} machine
+ */
+export async function runPackage(net, machine) {
+  writeFileSync(machine.path("/srv/network.toml"), readFileSync(net.layout.networkFile));
+  await followHandbook(net, machine);
+  await tryFailures(net, machine);
+  await machine.shell(WIPE, INSTALL);
+  await claimUpgrade(net, {
+    config: machine.path("/etc/capstan"),
+    data: machine.path("/var/lib/capstan"),
+    capstan: (...args) => machine.shell(capstan(...args)),
+    start: () => machine.shell("sudo systemctl start capstan"),
+  });
+  await machine.shell(WIPE);
+  if (EARLIER_PROGRAM) await upgradeEarlier(net, machine);
+  await moveFromGo(net, machine);
+  await upgradeAndMove(net, machine);
+}

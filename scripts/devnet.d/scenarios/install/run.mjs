@@ -1,0 +1,57 @@
+// The part `install`: what scripts/package makes, used as the handbook says. One operator moves from the Go node's files to the Debian package,
+// to another installation and to the image.
+import { spawnSync } from "node:child_process";
+import { cpSync, mkdirSync, rmSync } from "node:fs";
+import path from "node:path";
+import { claimNoSlashableVotes } from "../../judge/safety.mjs";
+import { repository } from "../../lib/layout.mjs";
+import { CLUSTER } from "../../lib/plans.mjs";
+import { EARLIER_PROGRAM, runPackage } from "./debian.mjs";
+import { runImage } from "./image.mjs";
+import { Machine, run } from "./machine.mjs";
+import { blocks } from "./pages.mjs";
+/** @import { Plan } from "../../lib/types.mjs" */
+/** @import { Network } from "../../network/network.mjs" */
+
+/**
+ * The genesis of `up`, which the earlier release's data is bound to. The cluster is small, so that a drain finds slots without its proposals.
+ * @satisfies {Plan}
+ */
+export const INSTALL = { ...CLUSTER, name: "install", helper: { first: 24, last: 255 }, clusters: [{ account: 7, operators: [1, 2, 3, 4], first: 0, last: 23 }], isTimed: false };
+
+export function needsContainers() {
+  const isMissing = (/** @type {string} */ tool) => spawnSync(tool, ["--version"]).error;
+  if (process.getuid?.() !== 0 || ["debootstrap", "systemd-nspawn", "buildah", "pgrep"].some(isMissing)) {
+    throw new Error("the part install needs root on Debian, and: apt-get install debootstrap systemd-container buildah procps");
+  }
+}
+
+/**
+ * Makes the machine and the packages before the chain needs the processor.
+ * @param {Network} net
+ */
+export async function beforeInstall(net) {
+  const { layout, program, report } = net;
+  report.section("packages");
+  rmSync(layout.path("install"), { recursive: true, force: true });
+  mkdirSync(layout.path("install"), { mode: 0o700 });
+  const machine = new Machine(net);
+  await machine.create();
+  const script = path.join(repository, "scripts/package");
+  const pack = [script, "--binary", program, "--out"];
+  const sums = await run(...pack, layout.path("install", "first"));
+  report.check("two runs give the same bytes", sums === (await run(...pack, layout.path("install", "second"))), sums.replace(/\w{56} /g, "").replaceAll("\n", ", "));
+  cpSync(layout.path("install", "first"), machine.path("."), { recursive: true });
+  await run("env", `SOURCE_DATE_EPOCH=${Math.floor(Date.now() / 1000)}`, ...pack, machine.path("next"), "deb");
+  if (EARLIER_PROGRAM) await run("env", "SOURCE_DATE_EPOCH=1", script, "--binary", EARLIER_PROGRAM, "--out", machine.path("earlier"), "deb");
+}
+
+/** @param {Network} net */
+export async function runInstall(net) {
+  const machine = new Machine(net);
+  await machine.boot();
+  await runPackage(net, machine);
+  await machine.shell(...blocks("INSTALL.md", "The archive"), "/usr/local/bin/capstan --version");
+  await runImage(net, machine.path(await machine.shell("ls capstan-*-image.tar")), machine.path("."));
+  claimNoSlashableVotes(net);
+}

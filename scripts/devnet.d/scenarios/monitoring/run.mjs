@@ -1,0 +1,221 @@
+// What monitoring sees: a real Prometheus scrapes the operators and an observer while one thing after the other goes wrong, until every alert has fired.
+// CAPSTAN_SSV_STACK may name a checkout of ssvlabs/ssv-stack: its dashboard and alert rules are then judged too.
+import { readdirSync, rmSync, writeFileSync } from "node:fs";
+import path from "node:path";
+import { request } from "../../lib/http.mjs";
+import { repository } from "../../lib/layout.mjs";
+import { STATUSES, range } from "../../lib/plans.mjs";
+import { sleep, waitFor } from "../../lib/wait.mjs";
+import { liquidate, send, topUp, wordCalldata } from "../../network/calls.mjs";
+import { startWithWrongClock } from "../../network/faketime.mjs";
+import { OBSERVER, claimSameLedger, startObserverNode } from "../../network/observer-node.mjs";
+import { Prometheus } from "../../network/prometheus.mjs";
+import { operatorName } from "../../network/setup/operators.mjs";
+import { StandIn } from "../../network/stand-in.mjs";
+import { subscribe } from "../../network/subscribers.mjs";
+import { buildDiskLibrary } from "../bad-days/machine.mjs";
+import { registerGarbled } from "../statuses/run.mjs";
+import { startOddBeacon } from "./odd-beacon.mjs";
+import { slash } from "./slashing.mjs";
+/** @import { Plan } from "../../lib/types.mjs" */
+/** @import { Network } from "../../network/network.mjs" */
+/** @import { Fault } from "../bad-days/days.mjs" */
+
+/**
+ * Under today's rules, which the published dashboard is made for.
+ * @satisfies {Plan}
+ */
+export const MONITORING = { ...STATUSES, name: "monitoring", forks: { fulu: 0 }, doppelganger: [2], asksBuilder: true };
+
+const [FUNDED, LIQUIDATED] = MONITORING.clusters;
+const STACK = process.env.CAPSTAN_SSV_STACK;
+const DASHBOARDS = path.join(repository, "deploy", "grafana");
+/** Panels of the published dashboard that may be empty: they show rejected messages and the like. */
+const EMPTY_PANELS = 6;
+/** Participation is measured over 64 slots. */
+const PATIENCE_SLOTS = 64;
+const NETWORK_FEE = 1_000_000_000n;
+const RUNWAY_DAYS = 20;
+
+/** @param {number} number */
+const address = (number) => `0x${number.toString(16).padStart(40, "0")}`;
+
+class Run {
+  /** @type {Set<string>} */
+  #claimed = new Set();
+
+  /** @param {Network} net */
+  constructor(net) {
+    this.net = net;
+    const observer = startObserverNode(net, net.plan.clusters.map(({ account }) => net.state.accounts[account]));
+    const operators = Object.fromEntries(net.plan.operators.map((operator) => [operator, net.layout.apiUrl(operator)]));
+    const ruleFiles = [path.join(repository, "deploy", "alerts.yml"), ...(STACK ? [path.join(STACK, "prometheus", "alert-rules.yml")] : [])];
+    this.prometheus = new Prometheus(net, { ruleFiles, jobs: { capstan: { ...operators, [OBSERVER]: observer }, ssv: { 4: operators[4] } } });
+  }
+
+  /**
+   * Waits until each of these alerts has fired for its node; null stands for an alert that names none.
+   * @param {Record<string, number | null>} expected
+   * @param {(waiting: Set<string>) => Promise<void>} [eachSlot]
+   */
+  async claimAlerts(expected, eachSlot) {
+    const { net, prometheus } = this;
+    const waiting = new Set(Object.keys(expected).filter((name) => prometheus.alerts.includes(name)));
+    waiting.forEach((name) => this.#claimed.add(name));
+    for (const first = net.slot; waiting.size > 0 && net.slot < first + PATIENCE_SLOTS; ) {
+      await eachSlot?.(waiting);
+      await net.reach(net.slot + 1, 0.3);
+      for (const { alertname, instance = "null" } of await prometheus.firing()) {
+        if (instance === String(expected[alertname]) && waiting.delete(alertname)) net.report.check(`${alertname} fires`, true, `after ${net.slot - first} slots`);
+      }
+    }
+    for (const name of waiting) net.report.check(`${name} fires`, false, `not within ${PATIENCE_SLOTS} slots`);
+  }
+
+  async well() {
+    const { net, prometheus } = this;
+    net.report.section("all is well");
+    await prometheus.ready();
+    await net.reach(36);
+    const firing = (await prometheus.firing()).map(({ alertname, instance }) => `${alertname} of ${instance}`);
+    net.report.check("no alert fires", firing.length === 0, firing.join(", ") || `${prometheus.alerts.length} rules`);
+    await claimSameLedger(net, { operator: 1, cluster: FUNDED, slots: { first: 16, last: 27 }, outcome: "submitted" });
+  }
+
+  async badDay() {
+    const { net } = this;
+    const operator = 5;
+    net.report.section("beacon nodes with a wrong date, an optimistic head and an old fork; a disk that fails; a starved process");
+    /** @type {Pick<Fault, "kind" | "amount">[]} */
+    const faults = [{ kind: "wrong-date", amount: 20 }, { kind: "spare-optimistic" }, { kind: "forgotten-fallback", amount: 1 }];
+    const nodes = await Promise.all(faults.map(() => new StandIn(net.layout.beaconUrl).listen()));
+    const enter = async () => nodes.forEach((node, at) => node.enter(net.slot, [{ ...faults[at], operators: [operator], from: 0, to: Infinity }]));
+    const broken = net.layout.path("operators", "broken");
+    try {
+      await Promise.all([enter(), net.stopOperator(operator)]);
+      net.startOperator(operator, { env: { CAPSTAN__BEACON__URLS: nodes.map(({ url }) => url).join(), LD_PRELOAD: await buildDiskLibrary(net.layout), DISK_BROKEN: broken } });
+      await this.claimAlerts({ CapstanBeaconNodeWrongDate: operator, CapstanBeaconNodeOptimistic: operator, CapstanBeaconNodeLeftOut: operator }, enter);
+      writeFileSync(broken, "");
+      await this.claimAlerts({ CapstanJournalFailed: operator, CapstanHistoryFailed: operator }, enter);
+      rmSync(broken);
+      await this.claimAlerts({ CapstanStarved: operator }, async () => {
+        net.processes.signal(operatorName(operator), "SIGSTOP");
+        await sleep(net.slotMillis / 2);
+        net.processes.signal(operatorName(operator), "SIGCONT");
+      });
+      await net.stopOperator(operator);
+    } finally {
+      for (const node of nodes) node.close();
+    }
+    await net.restart(operator);
+  }
+
+  async funds() {
+    const { net } = this;
+    net.report.section("a garbled share, a liquidated cluster, and one with little runway");
+    await registerGarbled(net);
+    await liquidate(net, LIQUIDATED);
+    const burnRate = NETWORK_FEE * BigInt(range(FUNDED).length);
+    await topUp(net, FUNDED, burnRate * BigInt(((RUNWAY_DAYS + 0.5) * 86_400_000) / net.slotMillis));
+    await send(net, { account: 0, data: wordCalldata("setAccounting", 1), name: "start of accounting" });
+    await send(net, { account: 0, data: wordCalldata("updateNetworkFee", NETWORK_FEE), name: "network fee" });
+    const told = await waitFor("runway at the observer", async () => {
+      /** @type {{ clusters: { runway_days: number | null, burn_rate: string }[] }} */
+      const { clusters } = await request(`${net.layout.apiUrl(OBSERVER)}/v1/clusters`);
+      return clusters.find((cluster) => cluster.runway_days !== null);
+    });
+    net.report.check("the observer tells the runway that was paid for", told.runway_days === RUNWAY_DAYS && told.burn_rate === String(burnRate), `${told.runway_days} days at ${told.burn_rate} wei a block`);
+    await this.claimAlerts({ CapstanShareUnusable: 2, CapstanSharesNotReady: 5, CapstanRunwayLow: 1, CapstanClusterLiquidated: OBSERVER, SSVNoDutiesScheduled: 5 });
+  }
+
+  async oneDead() {
+    const { net } = this;
+    net.report.section("a dead operator, a wrong clock, another gas limit, and a beacon node that overrides fee recipients");
+    await Promise.all([3, 6].map((operator) => net.stopOperator(operator)));
+    net.startOperator(3, { env: { CAPSTAN__PROPOSALS__GAS_LIMIT: "12345678" } });
+    await startWithWrongClock(net, { operator: 6, seconds: 2 });
+    await net.ready(3);
+    await net.stopOperator(4, "SIGKILL");
+    const overridden = JSON.stringify(range(FUNDED).map((index) => ({ validator_index: String(index), fee_recipient: address(1) })));
+    const expected = { CapstanDown: 4, SSVNodeDown: 4, CapstanCommitteeNeedsEveryone: 1, CapstanClockOff: 6, CapstanFeesGoElsewhere: 1, CapstanRegistrationsDiffer: 1 };
+    await this.claimAlerts(expected, async (waiting) => {
+      await request(`${net.layout.beaconUrl}/eth/v1/validator/prepare_beacon_proposer`, { method: "POST", body: overridden });
+      // a new fee recipient has all validators registered with builders again
+      if (waiting.has("CapstanRegistrationsDiffer") && net.slot % 8 === 0) await send(net, { account: FUNDED.account, data: wordCalldata("setFeeRecipientAddress", net.slot), name: "fee recipient" });
+    });
+  }
+
+  async noQuorum() {
+    const { net } = this;
+    net.report.section("a second operator has a beacon node that announces an unknown fork and tells of no duties");
+    await net.stopOperator(3);
+    net.startOperator(3, { env: { CAPSTAN__BEACON__URLS: await startOddBeacon(net.layout.beaconUrl, "tells of no duties"), CAPSTAN__PROPOSALS__BUILDER: "false" } });
+    const first = net.slot + 1;
+    await this.claimAlerts({ CapstanForkAhead: 3, CapstanNoDuties: 3, CapstanNotReady: 1, CapstanProposalFailed: 1, CapstanDutiesFail: OBSERVER, CapstanCommitteeWithoutQuorum: OBSERVER, CapstanOperatorMissing: 1, SSVValidatorPerformance: null });
+    await net.reach(first + 18);
+    await claimSameLedger(net, { operator: 1, cluster: FUNDED, slots: { first, last: first + 7 }, outcome: "failed" });
+  }
+
+  async views() {
+    const { net, prometheus } = this;
+    net.report.section("dashboards and the page");
+    const files = readdirSync(DASHBOARDS).map((name) => ({ file: path.join(DASHBOARDS, name), allowed: 0 }));
+    if (STACK) files.push({ file: path.join(STACK, "ssv-grafana-dashboard", "ssv-operational.json"), allowed: EMPTY_PANELS });
+    else net.report.note("NOT RUN: the dashboard and alerts of ssvlabs/ssv-stack, whose checkout CAPSTAN_SSV_STACK names");
+    for (const { file, allowed } of files) {
+      const { all, empty } = await prometheus.emptyPanels(file, "2");
+      net.report.check(`the panels of ${path.basename(file)} have data`, empty.length <= allowed, [`${all - empty.length} of ${all}`, ...empty].join("; empty: "));
+    }
+    const found = await prometheus.query('otel_scope_info{otel_scope_name=~"github.com/ssvlabs/.*", pod="2"}');
+    net.report.check("the published dashboard's list of nodes has this one", found.length === 1, `${found.length} series`);
+    // only this part needs the browser's packages
+    const { claimPage } = await import("./live-page.mjs");
+    await net.report.attempt("the page", () => claimPage(net, { operator: 2, dead: 4 }));
+  }
+
+  async swallowed() {
+    const { net } = this;
+    net.report.section("a quorum is back, with beacon nodes that pass no vote and no block on; a validator is slashed");
+    await Promise.all([1, 2, 3].map((operator) => net.stopOperator(operator)));
+    for (const operator of [1, 3, 4]) net.startOperator(operator, { env: { CAPSTAN__BEACON__URLS: await startOddBeacon(net.layout.beaconUrlsOf(operator)[0], "swallows votes and blocks") } });
+    await slash(net, FUNDED.last);
+    await this.claimAlerts({ CapstanNotIncluded: OBSERVER, CapstanProposalLost: 1, CapstanValidatorSlashed: 1 });
+  }
+
+  async subscribers() {
+    const { net } = this;
+    net.report.section("a webhook target that is down, and one that refuses everything");
+    const entries = Object.entries({ down: `http://127.0.0.1:${net.layout.basePort + 93}`, refusing: net.layout.apiUrl(1) }).map(
+      ([name, url]) => `[[webhook]]\nname = "${name}"\nurl = "${url}/hook"\nsecret_file = "webhook.secret"\nallow_private = ["127.0.0.1"]\nattempts = 1`,
+    );
+    await subscribe(net, 3, entries.join("\n"));
+    await this.claimAlerts({ CapstanEventsBacklog: 3, CapstanEventsDeadLetters: 3 });
+  }
+
+  async cutOff() {
+    const { net, prometheus } = this;
+    net.report.section("no beacon node, no execution client, no peers; an observer with a wrong address");
+    await Promise.all(["beacon", "execution"].map((node) => net.setProxyMode(1, node, { mode: "freeze" })));
+    await Promise.all([3, 4, 5, 6, OBSERVER].map((operator) => net.stopOperator(operator)));
+    startObserverNode(net, [address(1)]);
+    await this.claimAlerts({ CapstanNothingObserved: OBSERVER, CapstanFewPeers: 1, CapstanRegistryTooOld: 1, CapstanFundsUnread: 1, SSVLowPeerCount: 1, SSVNodeBehindChain: 1, SSVNodeBehindExecution: 1, SSVBeaconNodeInactive: 1 });
+    // This network has no standby group and no remote signer: the part `standby` fires those alerts.
+    const expected = prometheus.alerts.filter((name) => !/^Capstan(Standby|Signer)/.test(name));
+    const left = expected.filter((name) => !this.#claimed.has(name));
+    net.report.check("every alert had its cause, except those of standby groups and remote signers", left.length === 0, left.join(", ") || `${expected.length} alerts`);
+  }
+}
+
+/** @param {Network} net */
+export async function runMonitoring(net) {
+  const run = new Run(net);
+  await run.well();
+  await run.subscribers();
+  await run.badDay();
+  await run.funds();
+  await run.oneDead();
+  await run.noQuorum();
+  await run.views();
+  await run.swallowed();
+  await run.cutOff();
+}

@@ -1,0 +1,73 @@
+// One part from its empty folder to the end of its network.
+import { fork } from "node:child_process";
+import { once } from "node:events";
+import { cpSync, existsSync, rmSync } from "node:fs";
+import { Layout } from "../lib/layout.mjs";
+import { Processes, endAll } from "../lib/processes.mjs";
+import { Network } from "../network/network.mjs";
+import { clearFolder } from "../network/up.mjs";
+/** @import { Report } from "../lib/report.mjs" */
+/** @import { Options, Part } from "./run.mjs" */
+
+/** @typedef {{ part: Part, options: Options, program: string, tools: Record<string, string>, report: Report, step: (text: string) => void }} Run */
+
+/**
+ * @param {string} name
+ * @param {Run} run
+ */
+export async function runPart(name, { part, options, program, tools, report, step }) {
+  const { dir, basePort } = options;
+  const { minSecondsPerSlot = 0, secondsPerSlot = Math.max(options.secondsPerSlot, minSecondsPerSlot) } = part;
+  const layout = new Layout({ dir, basePort, plan: part.plan });
+  const net = new Network({ layout, program, report, tools });
+  const failedBefore = report.failed;
+  const kept = layout.path("failed", name);
+  try {
+    clearFolder(layout, net.processes);
+    rmSync(kept, { recursive: true, force: true });
+    await part.before?.(net, secondsPerSlot);
+    await net.start({ secondsPerSlot, step, beaconOptions: part.beaconOptions?.(layout) });
+    await part.run(net, options);
+  } catch (error) {
+    report.broken(`the part ${name}`, error);
+  } finally {
+    await net.end();
+  }
+  // The next part clears the folder.
+  if (report.failed > failedBefore && existsSync(layout.logDir)) {
+    cpSync(layout.logDir, kept, { recursive: true });
+    report.note(`the logs of the part ${name} are kept in ${kept}`);
+  }
+}
+
+/**
+ * What `apart.mjs` is asked to run.
+ * @typedef {{ name: string, options: Options, program: string, tools: Record<string, string> }} Order
+ */
+
+/**
+ * What it tells: a step, a line of its report, or a verdict.
+ * @typedef {{ step: string } | { section: string } | { note: string } | { check: Parameters<Report["check"]> }} Told
+ */
+
+/**
+ * The same in a program of its own, for a plan with another preset than this program has. Its verdicts count in `report`.
+ * @param {string} name
+ * @param {Run} run
+ */
+export async function runPartApart(name, { part, options: { faults: _faults, ...options }, program, tools, report, step }) {
+  /** @type {Order} */
+  const order = { name, options, program, tools };
+  const env = { ...process.env, CAPSTAN_DEVNET_PRESET: part.plan.preset, LODESTAR_PRESET: part.plan.preset };
+  const child = fork(new URL("./apart.mjs", import.meta.url), [JSON.stringify(order)], { env });
+  child.on("message", (/** @type {Told} */ told) => {
+    if ("step" in told) step(told.step);
+    else if ("section" in told) report.section(told.section);
+    else if ("note" in told) report.note(told.note);
+    else report.check(...told.check);
+  });
+  const [code, signal] = await once(child, "close");
+  if (code === 0) return;
+  report.broken(`the part ${name}`, `its program ended with ${code ?? signal}`);
+  await endAll(new Processes(new Layout({ dir: options.dir })));
+}

@@ -1,0 +1,122 @@
+// Blocks with a relay in the way: it has nothing, is late, talks nonsense, and in each case the local block wins in time.
+import { claimBlocks, claimVotes } from "../../judge/claims.mjs";
+import { earliest } from "../../judge/latency.mjs";
+import { noteLedgers } from "../../judge/ledger-claims.mjs";
+import { epochOf } from "../../lib/beacon-api.mjs";
+import { post, request } from "../../lib/http.mjs";
+import { SLOTS_PER_EPOCH } from "../../lib/layout.mjs";
+import { clusterValidators } from "../../lib/plans.mjs";
+import { Tail } from "../../lib/tail.mjs";
+import { waitFor } from "../../lib/wait.mjs";
+import { inWindow, windowOf } from "../../lib/window.mjs";
+import { startScript } from "../../network/setup/consensus.mjs";
+import { publicKeyHex } from "../../network/setup/validators.mjs";
+import { recipientsOf } from "../chain/run.mjs";
+import { inTime, judgeRegistrations } from "./judge.mjs";
+/** @import { Layout } from "../../lib/layout.mjs" */
+/** @import { Window } from "../../lib/types.mjs" */
+/** @import { Network } from "../../network/network.mjs" */
+/** @import { RelayLine } from "./judge.mjs" */
+
+const PHASES = [
+  { mode: "none", epochs: [2, 3], claim: "the relay has nothing (204)" },
+  { mode: "late", epochs: [4, 5], claim: "the relay is late beyond its budget" },
+  { mode: "garbage", epochs: [6, 7], claim: "the relay answers garbage" },
+];
+const SETTLING_EPOCHS = 1;
+
+/** @param {Layout} layout */
+const relayLog = (layout) => `${layout.logDir}/relay.jsonl`;
+
+/**
+ * Starts the relay, before the beacon nodes that are given its URL.
+ * @param {Network} net
+ * @param {number} secondsPerSlot
+ */
+export async function beforeRelay({ layout, processes }, secondsPerSlot) {
+  const lateMillis = secondsPerSlot * 500; // half a slot: later than any beacon node waits for a bid
+  startScript(processes, "relay", [
+    ...["scenarios/relay/relay.mjs", "--beacon", layout.beaconUrl, "--port", String(layout.relayPort)],
+    ...["--out", relayLog(layout), "--late-millis", String(lateMillis)],
+  ]);
+  await waitFor("relay", () => request(`${layout.relayUrl}/eth/v1/builder/status`).then(() => true), { deadlineMillis: 20_000 });
+}
+
+/** @param {Network} net */
+export async function runRelay(net) {
+  const { report, layout } = net;
+  report.section("a relay in the way");
+  const windows = [];
+  for (const { mode, epochs, claim } of PHASES) {
+    const window = windowOf(epochs[0], epochs[1]);
+    await net.reach(window.from - 1, 0.95);
+    await post(`${layout.relayUrl}/mode`, { mode });
+    windows.push({ mode, claim, window });
+    await net.reach(window.to);
+  }
+  await net.reachEndOf(epochOf(net.slot) + SETTLING_EPOCHS);
+  const all = { from: windows[0].window.from, to: windows[windows.length - 1].window.to };
+  await net.readLedgers(all);
+
+  /** @type {Tail<RelayLine>} */
+  const log = new Tail(relayLog(layout));
+  const lines = log.read();
+  claimRegistrations(net, lines);
+  for (const { mode, claim, window } of windows) {
+    const asked = claimAsked(net, { lines, mode, claim, window });
+    /**
+     * @param {number | undefined} _proposer
+     * @param {number} slot
+     */
+    const isCounted = (_proposer, slot) => asked.has(slot);
+    claimBlocks(net, window, { isCounted, claim: `${claim}: the local block wins, 98 % of the slots for which it was asked have one` });
+    claimInTime(net, { claim, window });
+  }
+  claimVotes(net, all);
+  noteLedgers(net, all);
+}
+
+/**
+ * The relay was really asked in this mode, or the local block would have had nothing to win against: the slots for which it was.
+ * @param {Network} net
+ * @param {{ lines: RelayLine[], mode: string, claim: string, window: Window }} input
+ */
+function claimAsked(net, { lines, mode, claim, window }) {
+  const askedIn = lines.flatMap((line) => (line.type === "header" && line.mode === mode ? [line.slot] : []));
+  const asked = new Set(askedIn.filter((slot) => inWindow(window, slot)));
+  const slots = window.to - window.from + 1;
+  net.report.check(`${claim}: it was asked`, asked.size >= slots / 2, `for ${asked.size} of ${slots} slots`);
+  return asked;
+}
+
+/**
+ * @param {Network} net
+ * @param {{ claim: string, window: Window }} input
+ */
+function claimInTime(net, { claim, window }) {
+  const seen = earliest([...net.evidence.traffic.values()].flatMap((traffic) => traffic.heads));
+  const { due, timely, late } = inTime({ window, seen, blocks: net.evidence.blocks, slotStart: (slot) => net.slotStartMicros(slot), slotMicros: net.slotMillis * 1000 });
+  net.report.check(
+    `${claim}: each block is the head before two thirds of its slot are over`,
+    due > 0 && late.length === 0,
+    `${timely} of ${due}${late.length > 0 ? `; late ${late.map(({ slot, micros }) => `${slot} after ${Math.round(micros / 1000)} ms`).join(" ")}` : ""}`,
+  );
+}
+
+/**
+ * @param {Network} net
+ * @param {RelayLine[]} lines
+ */
+function claimRegistrations(net, lines) {
+  const validators = clusterValidators(net.plan);
+  const recipientOf = recipientsOf(net);
+  const expected = new Map(validators.map((index) => [publicKeyHex(index), { index, recipient: recipientOf(index) }]));
+  const slots = net.slot + 1;
+  const { registered, bad, foreign, wrong, missing } = judgeRegistrations({ lines, expected, slots, slotsPerRound: 10 * SLOTS_PER_EPOCH });
+  net.report.check(
+    "registrations carry signatures that verify under the builder domain of the genesis fork, and the owners' recipients",
+    registered > 0 && bad === 0 && foreign === 0 && wrong.length === 0,
+    `${registered} validators registered, ${bad} bad signatures, ${foreign} of strangers, ${wrong.length} with another recipient`,
+  );
+  net.report.check("every validator whose turn came is registered", missing.length === 0, `in ${slots} slots; missing ${missing.slice(0, 8).join(" ") || "none"}`);
+}
