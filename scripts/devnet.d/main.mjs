@@ -142,7 +142,8 @@ async function kill(options, operator) {
 
 /** @param {Options} options */
 async function checkAllDuties(options) {
-  const { PARTS, runAllDuties } = await import("./scenarios/run.mjs");
+  const { PARTS } = await import("./scenarios/list.mjs");
+  const { runAllDuties } = await import("./scenarios/run.mjs");
   for (const part of options.part) if (!Object.hasOwn(PARTS, part)) throw new UsageError(`there is no part ${part}`);
   const { faultsNamed } = await import("./scenarios/faults/run.mjs");
   if (options.slow && options.part.length > 0) throw new UsageError("--slow is a run of its own: leave out --part");

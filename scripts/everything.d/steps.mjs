@@ -67,7 +67,7 @@ export const benchmarks = () => [...new Set([...usageOf("bench").matchAll(/^ +sc
 export async function allSteps(dir) {
   // The parts import them.
   await installPackages();
-  const parts = Object.entries((await import("../devnet.d/scenarios/run.mjs")).PARTS);
+  const parts = Object.entries((await import("../devnet.d/scenarios/list.mjs")).PARTS);
   const standing = parts.filter(([, part]) => !part.isOnRequest);
   const folderOf = (/** @type {string} */ name) => path.relative(repository, path.join(dir, name));
   /**

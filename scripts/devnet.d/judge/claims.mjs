@@ -4,10 +4,11 @@ import { epochOf, firstSlotOf } from "../lib/beacon-api.mjs";
 import { dutyKey } from "../lib/keys.mjs";
 import { SLOTS_PER_EPOCH } from "../lib/layout.mjs";
 import { countBy, valueAt } from "../lib/maps.mjs";
-import { clusterValidators, range, validatorsOf } from "../lib/plans.mjs";
+import { clusterOf, clusterValidators, range, validatorsOf } from "../lib/plans.mjs";
 import { examples, percent, span } from "../lib/report.mjs";
-import { Announced, judgePrepared, judgeSubscribed, judgeSyncSubscribed } from "../network/evidence/announced.mjs";
+import { Announced } from "../network/evidence/announced.mjs";
 import { keysOf } from "../network/evidence/published.mjs";
+import { judgePrepared, judgeSubscribed, judgeSyncSubscribed } from "./announced.mjs";
 import { accountBlocks, accountForks, accountFull, accountRecipients, judgeFinality } from "./chain.mjs";
 import { accountSync, accountVotes, ratio } from "./inclusion.mjs";
 import { domainsOf, judgeForkMessages } from "./listening.mjs";
@@ -169,4 +170,15 @@ export function claimAnnounced(net, window, recipientOf) {
     const missing = accounts.flatMap((account) => account.missing);
     net.report.check(`${claim}, by each of its operators at each beacon node`, accounts.every(({ due }) => due > 0) && missing.length === 0, `${span(window)}: ${sum("good")} of ${sum("due")}${examples(missing)}`);
   }
+}
+
+/**
+ * Who is paid for a validator's block: the owner of its cluster.
+ * @param {Pick<Network, "state" | "plan">} net
+ */
+export function recipientsOf({ state, plan }) {
+  return /** @param {number} validator */ (validator) => {
+    const { account } = clusterOf(plan, validator);
+    return state.accounts[account].toLowerCase();
+  };
 }

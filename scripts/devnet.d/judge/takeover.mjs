@@ -1,27 +1,15 @@
-// What must hold when validators move to other operators: pure functions of what the proxies saw and the chain holds.
+// What must hold when validators move to other operators, by what the proxies saw and the chain holds.
 import { epochOf } from "../lib/beacon-api.mjs";
-import { findDoubleBlocks, findSlashable, plantDouble, plantSurround } from "./slashing.mjs";
+import { moving } from "../network/moving.mjs";
 /** @import { SlotDuty } from "../lib/types.mjs" */
+/** @import { Moved } from "../network/moving.mjs" */
+/** @import { Network } from "../network/network.mjs" */
 /** @import { Given, Signed } from "./signatures.mjs" */
 
 /** The first epoch of the new operators, counted from the one that registers a validator with them: one whole epoch lies between. */
 export const FIRST_EPOCH = 2;
 /** The epoch in which the last of them signs. */
 export const LAST_EPOCH = 3;
-
-/**
- * Slashable pairs of votes and of blocks, and how many more are found when one of each kind is planted.
- * @param {Signed} seen
- */
-export function judgePairs({ votes, blocks }) {
-  const found = findSlashable(votes);
-  const doubles = findDoubleBlocks(blocks);
-  const victim = votes.findLast((vote) => vote.source > 0);
-  const plants = victim === undefined ? [] : [plantDouble(victim), plantSurround(victim)].map((vote) => findSlashable([...votes, vote]).pairs.length - found.pairs.length);
-  const last = blocks.at(-1);
-  if (last) plants.push(findDoubleBlocks([...blocks, plantDouble(last)]).pairs.length - doubles.pairs.length);
-  return { votes: found, blocks: doubles, findsPlanted: plants.length === 3 && plants.every((more) => more >= 1) };
-}
 
 /**
  * Votes and blocks of `operators` that pass `isMeant`, each once, as `slot/validator`.
@@ -52,4 +40,19 @@ export function judgeTakeover({ seen, included, validators, operators, since }) 
   const inTime = signedBy({ votes: seen.votes, blocks: [] }, operators, (vote) => isTheirs(vote) && epochOf(vote.slot) <= registeredIn + LAST_EPOCH);
   const heard = new Set(inTime.filter((key) => included.has(key)).map((key) => Number(key.split("/")[1])));
   return { early, silent: [...validators].filter((validator) => !heard.has(validator)) };
+}
+
+const SHOWN = 6;
+/** @param {(string | number)[]} list */
+export const listed = (list) => (list.length === 0 ? "none" : `${list.length}: ${list.slice(0, SHOWN).join(" ")}${list.length > SHOWN ? " ..." : ""}`);
+
+/**
+ * @param {Network} net
+ * @param {Signed} seen
+ * @param {Pick<Moved, "to" | "since" | "registeredIn">} moved
+ */
+export function claimTakeover(net, seen, { to, since, registeredIn }) {
+  const { early, silent } = judgeTakeover({ seen, included: net.evidence.included, validators: moving(net.plan), operators: to.operators, since });
+  net.report.check(`the new operators sign nothing before one whole epoch has passed since the registration`, early.length === 0, `registered in epoch ${registeredIn}; signed before epoch ${registeredIn + FIRST_EPOCH}, slot/validator: ${listed(early)}`);
+  net.report.check(`and for every validator within ${LAST_EPOCH} epochs after it`, silent.length === 0, `validators without a vote of theirs in a block by epoch ${registeredIn + LAST_EPOCH}: ${listed(silent)}`);
 }

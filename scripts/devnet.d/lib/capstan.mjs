@@ -146,3 +146,13 @@ export class Capstan {
     return this.json("history", "show", "--data-dir", dataDir);
   }
 }
+
+/**
+ * The value of a metric without labels; null if there is none.
+ * @param {string} text
+ * @param {string} name
+ */
+export function metricIn(text, name) {
+  const line = text.split("\n").find((one) => one.startsWith(`${name} `));
+  return line === undefined ? null : Number(line.slice(name.length + 1));
+}

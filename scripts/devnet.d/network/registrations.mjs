@@ -6,11 +6,11 @@ import { computeDomain, computeSigningRoot } from "@lodestar/state-transition";
 import { ArrayOf, ssz } from "@lodestar/types";
 import { bytesOf } from "../lib/hex.mjs";
 /** @import { bellatrix } from "@lodestar/types" */
-/** @import { ToldRegistration } from "../scenarios/relay/judge.mjs" */
 
 const NO_ROOT = new Uint8Array(32);
 const List = ArrayOf(ssz.bellatrix.SignedValidatorRegistrationV1);
 
+/** @typedef {{ pubkey: string, fee_recipient: string }} ToldRegistration */
 /** @typedef {bellatrix.SignedValidatorRegistrationV1} SignedRegistration */
 
 /**

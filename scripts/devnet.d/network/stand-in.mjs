@@ -6,7 +6,17 @@ import { bodyOf, request } from "../lib/http.mjs";
 /** @import { IncomingMessage, ServerResponse } from "node:http" */
 /** @import { AddressInfo } from "node:net" */
 /** @import { AttestationData } from "../lib/types.mjs" */
-/** @import { Fault, Kind } from "../scenarios/bad-days/days.mjs" */
+
+/**
+ * @typedef {"down" | "cannot-start" | "thin" | "unjustified" | "rebuilt" | "finality-refused" | "spare-optimistic" | "optimistic" | "clock-ahead" | "forgotten-fallback"
+ *   | "wrong-date" | "registration" | "failed-writes" | "full-disk" | "registry-unwritten" | "post-refused" | "validators-refused" | "starved"} Kind
+ */
+
+/**
+ * Something that is wrong with `operators`, or with the chain, in the slots `from` to `to`. One that `isLasting` goes on to the end of its day, and
+ * `to` is at first the slot by which it would have done its harm. `amount` is in the unit of its kind; for a fork it is the first slot.
+ * @typedef {{ kind: Kind, operators: number[], from: number, to: number, amount?: number, isLasting?: boolean }} Fault
+ */
 
 /** The roots of invalid blocks begin so, and end with their slots. */
 const INVALID = "badb10c0".repeat(6);

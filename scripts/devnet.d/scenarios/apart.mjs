@@ -3,8 +3,8 @@ import { endOnInterrupt } from "../lib/interrupt.mjs";
 import { Layout } from "../lib/layout.mjs";
 import { Processes } from "../lib/processes.mjs";
 import { Report } from "../lib/report.mjs";
+import { PARTS } from "./list.mjs";
 import { runPart } from "./part.mjs";
-import { PARTS } from "./run.mjs";
 /** @import { Order, Told } from "./part.mjs" */
 
 /** @type {Promise<unknown>} */

@@ -7,7 +7,7 @@ import { Processes, endAll } from "../lib/processes.mjs";
 import { Network } from "../network/network.mjs";
 import { clearFolder } from "../network/up.mjs";
 /** @import { Report } from "../lib/report.mjs" */
-/** @import { Options, Part } from "./run.mjs" */
+/** @import { Options, Part } from "./list.mjs" */
 
 /** @typedef {{ part: Part, options: Options, program: string, tools: Record<string, string>, report: Report, step: (text: string) => void }} Run */
 

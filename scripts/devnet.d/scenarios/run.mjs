@@ -1,124 +1,16 @@
 // `check --all-duties`: each part brings its own network up from nothing and down again.
 import { Layout } from "../lib/layout.mjs";
-import { ALL_DUTIES, CEREMONY, MOVED, POOL, PUBLIC_TIMEOUTS, STATUSES } from "../lib/plans.mjs";
 import { Processes } from "../lib/processes.mjs";
 import { buildProgram } from "../lib/programs.mjs";
 import { Report } from "../lib/report.mjs";
-import { faketimeLibrary } from "../network/faketime.mjs";
-import { needsGeth } from "../network/geth/client.mjs";
 import { buildTool } from "../network/setup/testkit.mjs";
 import { stepPrinter } from "../network/up.mjs";
-import { needsBadDays, runBadDays } from "./bad-days/run.mjs";
-import { lostSlots, planOf, readSchedule } from "./bad-days/schedule.mjs";
-import { runBlinded } from "./blinded/run.mjs";
-import { runCeremony } from "./ceremony/run.mjs";
-import { runChain } from "./chain/run.mjs";
-import { runCopies } from "./copies/run.mjs";
-import { EMPTY_SLOTS, emptyPlaces } from "./empty-slots/plan.mjs";
-import { runEmptySlots } from "./empty-slots/run.mjs";
-import { natsServer } from "./events/nats.mjs";
-import { EVENTS, runEvents } from "./events/run.mjs";
-import { runFaults } from "./faults/run.mjs";
-import { runFinality } from "./finality/run.mjs";
-import { GETH, beforeGeth, runGeth } from "./geth/run.mjs";
-import { FORKS as GLOAS_FORKS, runGloas } from "./gloas/run.mjs";
-import { INSTALL, beforeInstall, needsContainers, runInstall } from "./install/run.mjs";
-import { KILLS, runKills } from "./kills/run.mjs";
-import { MONITORING, runMonitoring } from "./monitoring/run.mjs";
-import { runMoved } from "./moved/run.mjs";
+import { PARTS, SLOW } from "./list.mjs";
 import { runPart, runPartApart } from "./part.mjs";
-import { runPool } from "./pool/run.mjs";
-import { beforeRelay, runRelay } from "./relay/run.mjs";
-import { SIGNER, runSigner } from "./signer/run.mjs";
-import { runSlow } from "./slow/run.mjs";
-import { startEtcd } from "./standby/etcd.mjs";
-import { STANDBY } from "./standby/plan.mjs";
-import { runStandby } from "./standby/run.mjs";
-import { runStatuses } from "./statuses/run.mjs";
-import { UPKEEP, countOfChanges, runUpkeep } from "./upkeep/run.mjs";
-/** @import { Forks, Plan } from "../lib/types.mjs" */
-/** @import { Network } from "../network/network.mjs" */
-/** @import { BeaconOptions } from "../network/setup/consensus.mjs" */
-/** @import { Fault } from "./faults/run.mjs" */
+/** @import { Options, Part } from "./list.mjs" */
 
 /** All parts together, without the builds before them and without those that have a budget of their own. */
 const DEADLINE_SECONDS = 4_200;
-
-/**
- * Networks whose subject are not the forks start behind them, or nearly.
- * @param {string} name
- * @param {Forks} forks
- */
-const settled = (name, forks) => ({ ...ALL_DUTIES, name, forks, doppelganger: [] });
-
-/**
- * What the command line asks for.
- * @typedef {{ dir?: string, basePort: number, secondsPerSlot: number, binary?: string, faults?: Fault[] }} Options
- */
-
-/**
- * A part with its network. `needs` throws where something is missing, `tools` are programs of the test kit, `before` runs when nothing is
- * started yet.
- * @typedef {object} Part
- * @property {Plan} plan
- * @property {(net: Network, options: Options) => Promise<void>} run
- * @property {() => unknown} [needs]
- * @property {string[]} [tools]
- * @property {(net: Network, secondsPerSlot: number) => Promise<unknown>} [before]
- * @property {(layout: Layout) => BeaconOptions} [beaconOptions]
- * @property {number} [secondsPerSlot]
- * @property {number} [minSecondsPerSlot] the command line may ask for more
- * @property {boolean} [isOnRequest] it runs only when it is named
- * @property {boolean} [isOpenEnded] its length is configurable, so a run with it has no deadline
- * @property {number} [budgetSeconds] its own deadline, in the place of a share in that of all parts
- */
-
-/** @type {Record<string, Part>} */
-export const PARTS = {
-  // Before Boole each of some 40 aggregates and contributions is a consensus of its own. With the beacon nodes' verification, two processors
-  // need 1.5 s for them, and they must be done within the last third of the slot.
-  chain: { plan: ALL_DUTIES, run: runChain, tools: ["listener"], minSecondsPerSlot: 5 },
-  blinded: { plan: settled("blinded", { fulu: 3, boole: 1 }), run: runBlinded, beaconOptions: () => ({ isBlinded: true }) },
-  relay: { plan: { ...settled("relay", { fulu: 0, boole: 1 }), asksBuilder: true }, run: runRelay, before: beforeRelay, beaconOptions: (layout) => ({ builder: layout.relayUrl }) },
-  faults: { plan: settled("faults", { fulu: 0, boole: 1 }), needs: faketimeLibrary, run: runFaults, tools: ["traitor"] },
-  // From Gloas on the first half of a slot has the deadlines of two thirds: with shorter slots two processors are too few for all these programs.
-  gloas: { plan: settled("gloas", GLOAS_FORKS), run: runGloas, secondsPerSlot: 6 },
-  moved: { plan: MOVED, needs: faketimeLibrary, run: runMoved },
-  copies: { plan: settled("copies", { fulu: 0, boole: 1 }), run: runCopies },
-  statuses: { plan: STATUSES, run: runStatuses },
-  ceremony: { plan: CEREMONY, run: runCeremony },
-  // An epoch has 32 slots here, so they are short.
-  "empty-slots": { plan: EMPTY_SLOTS, needs: emptyPlaces, beaconOptions: () => ({ emptySlots: emptyPlaces() }), run: runEmptySlots, secondsPerSlot: 2, budgetSeconds: 420 },
-  "bad-days": {
-    // Read when it is asked for: a wrong setting of this part stops no other.
-    get plan() {
-      return planOf(readSchedule());
-    },
-    needs: needsBadDays,
-    beaconOptions: () => ({ lostSlots: lostSlots(readSchedule().faults) }),
-    run: runBadDays,
-    secondsPerSlot: 2,
-    isOnRequest: true,
-    isOpenEnded: true,
-  },
-  // Slots as in the part gloas.
-  geth: { plan: GETH, needs: needsGeth, before: beforeGeth, beaconOptions: (layout) => ({ builder: layout.relayUrl }), run: runGeth, secondsPerSlot: 6, isOnRequest: true },
-  monitoring: { plan: MONITORING, needs: faketimeLibrary, run: runMonitoring, isOnRequest: true },
-  events: { plan: EVENTS, needs: natsServer, run: runEvents, isOnRequest: true },
-  finality: { plan: { ...EVENTS, name: "finality" }, run: runFinality, isOnRequest: true },
-  // The earlier release's data is of a chain with these slots.
-  install: { plan: INSTALL, needs: needsContainers, before: beforeInstall, run: runInstall, secondsPerSlot: 3, isOnRequest: true },
-  upkeep: { plan: UPKEEP, needs: countOfChanges, run: runUpkeep, isOnRequest: true, isOpenEnded: true },
-  kills: { plan: KILLS, run: runKills, isOnRequest: true },
-  // etcd's shortest lease is two seconds: half a slot, as on the public networks.
-  standby: { plan: STANDBY, needs: faketimeLibrary, before: startEtcd, run: runStandby, tools: ["listener", "records"], secondsPerSlot: 4, isOnRequest: true, isOpenEnded: true },
-  signer: { plan: SIGNER, run: runSigner, secondsPerSlot: 5, isOnRequest: true },
-  // A slot for each execution block, as the runway assumes.
-  pool: { plan: POOL, run: runPool, secondsPerSlot: 2, isOnRequest: true },
-};
-
-/** @type {Part} */
-const SLOW = { plan: { ...settled("slow", { fulu: 0, boole: 1 }), timeouts: PUBLIC_TIMEOUTS }, run: runSlow, secondsPerSlot: 12 };
 
 /**
  * Returns the exit code: 0 when everything passed. `parts` are names; none are all. `isSlow` is the slow run alone.

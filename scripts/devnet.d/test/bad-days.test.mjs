@@ -9,11 +9,11 @@ import { post, request } from "../lib/http.mjs";
 import { dutyKey } from "../lib/keys.mjs";
 import { Layout } from "../lib/layout.mjs";
 import { slotsOf } from "../lib/window.mjs";
+import { buildDiskLibrary } from "../network/preload.mjs";
 import { StandIn, namesInvalidBlock } from "../network/stand-in.mjs";
 import { COMMITTEE, DAYS, NUMBERS } from "../scenarios/bad-days/days.mjs";
 import { expectedOf, isPossible } from "../scenarios/bad-days/expected.mjs";
 import { accountPossible, flawIn, judgeReadiness } from "../scenarios/bad-days/judge.mjs";
-import { buildDiskLibrary } from "../scenarios/bad-days/machine.mjs";
 import { joinersOf, lostSlots, planOf, readSchedule } from "../scenarios/bad-days/schedule.mjs";
 
 const names = Object.keys(DAYS);

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { signaturesSeen } from "../judge/signatures.mjs";
-import { judgePairs, judgeTakeover, signedBy } from "../judge/takeover.mjs";
+import { judgePairs, signaturesSeen } from "../judge/signatures.mjs";
+import { judgeTakeover, signedBy } from "../judge/takeover.mjs";
 import { Layout } from "../lib/layout.mjs";
 import { MOVED, clusterValidators, faulty, range } from "../lib/plans.mjs";
 import { aggregateBy, post, trafficOf, voteBy } from "./exchanges.mjs";

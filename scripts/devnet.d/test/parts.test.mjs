@@ -4,7 +4,7 @@ import { capture } from "../lib/command.mjs";
 import { repository } from "../lib/layout.mjs";
 
 process.env.LODESTAR_PRESET = "minimal";
-const { PARTS } = await import("../scenarios/run.mjs");
+const { PARTS } = await import("../scenarios/list.mjs");
 const { countOfChanges } = await import("../scenarios/upkeep/run.mjs");
 
 test("the usage names every part", async () => {

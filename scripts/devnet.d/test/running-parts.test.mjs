@@ -3,7 +3,8 @@ import { mkdirSync, mkdtempSync, readFileSync, readdirSync, rmSync, writeFileSyn
 import os from "node:os";
 import path from "node:path";
 import { test } from "node:test";
-import { PARTS, runAllDuties } from "../scenarios/run.mjs";
+import { PARTS } from "../scenarios/list.mjs";
+import { runAllDuties } from "../scenarios/run.mjs";
 
 const HOUR_MILLIS = 3_600_000;
 

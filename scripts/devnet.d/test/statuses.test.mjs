@@ -1,6 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { faultsIn, garbleShare, metricIn, verdictIn } from "../scenarios/statuses/judge.mjs";
+import { metricIn } from "../lib/capstan.mjs";
+import { garbleShare } from "../network/garbled.mjs";
+import { faultsIn, verdictIn } from "../scenarios/statuses/judge.mjs";
 
 const KEY = `0x${"ab".repeat(48)}`;
 const account = (changes = {}) => ({

@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { Announced, judgePrepared, judgeSubscribed, judgeSyncSubscribed } from "../network/evidence/announced.mjs";
+import { judgePrepared, judgeSubscribed, judgeSyncSubscribed } from "../judge/announced.mjs";
+import { Announced } from "../network/evidence/announced.mjs";
 import { publishedIn } from "../network/evidence/published.mjs";
 import { Traffic } from "../network/evidence/traffic.mjs";
 import { aggregateBy, attestationData, post, trafficOf, voteBy } from "./exchanges.mjs";

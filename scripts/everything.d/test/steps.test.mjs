@@ -4,7 +4,7 @@ import { readFileSync } from "node:fs";
 import path from "node:path";
 import { test } from "node:test";
 import { repository } from "../../devnet.d/lib/layout.mjs";
-import { PARTS } from "../../devnet.d/scenarios/run.mjs";
+import { PARTS } from "../../devnet.d/scenarios/list.mjs";
 import { allSteps } from "../steps.mjs";
 
 const steps = await allSteps(path.join(repository, ".everything"));

@@ -1,10 +1,8 @@
 // An operator that is far away: `far.c` sends its connections to its peers through the forwarders of `forward.mjs`.
 import { readFileSync } from "node:fs";
-import path from "node:path";
-import { runVisibly } from "../../lib/command.mjs";
 import { packageDir } from "../../lib/layout.mjs";
 import { waitFor } from "../../lib/wait.mjs";
-/** @import { Layout } from "../../lib/layout.mjs" */
+import { buildFarLibrary } from "../preload.mjs";
 /** @import { Network } from "../network.mjs" */
 
 /** Added to a port, past all other ports of the network: forwarders of outgoing connections, and the port behind its own. */
@@ -27,16 +25,6 @@ export async function startFar(net, { operator, millis }) {
     cwd: packageDir,
   });
   await waitFor("forwarders", () => readFileSync(layout.log("far"), "utf8").includes("forwarding"), { deadlineMillis: 10_000 });
-}
-
-/**
- * The library that sends a process's connections to its peers through forwarders.
- * @param {Layout} layout
- */
-export async function buildFarLibrary(layout) {
-  const library = layout.path("far.so");
-  await runVisibly("cc", ["-shared", "-fPIC", "-O2", "-o", library, path.join(packageDir, "network/far/far.c"), "-ldl"]);
-  return library;
 }
 
 /**

@@ -10,7 +10,7 @@ import { LEAST_SHARE, accountPossible, judgeReadiness } from "./judge.mjs";
 import { OWN_VALIDATORS, joinersOf, lostSlots } from "./schedule.mjs";
 /** @import { DutyRow, Window } from "../../lib/types.mjs" */
 /** @import { Network } from "../../network/network.mjs" */
-/** @import { Fault, Kind } from "./days.mjs" */
+/** @import { Fault, Kind } from "../../network/stand-in.mjs" */
 /** @import { Sample } from "./judge.mjs" */
 /** @import { Machine } from "./machine.mjs" */
 /** @import { Day } from "./schedule.mjs" */

@@ -1,6 +1,7 @@
 // The bad days: which faults each is made of, whom they strike and when.
 import { range } from "../../lib/plans.mjs";
 import { inWindow } from "../../lib/window.mjs";
+/** @import { Fault, Kind } from "../../network/stand-in.mjs" */
 
 /** Of the mainnet preset, whatever the preset of the program that reads this. */
 export const EPOCH_SLOTS = 32;
@@ -26,17 +27,6 @@ export const NUMBERS = {
 };
 
 /** @typedef {Record<keyof typeof NUMBERS, number>} Numbers */
-
-/**
- * @typedef {"down" | "cannot-start" | "thin" | "unjustified" | "rebuilt" | "finality-refused" | "spare-optimistic" | "optimistic" | "clock-ahead" | "forgotten-fallback"
- *   | "wrong-date" | "registration" | "failed-writes" | "full-disk" | "registry-unwritten" | "post-refused" | "validators-refused" | "starved"} Kind
- */
-
-/**
- * Something that is wrong with `operators`, or with the chain, in the slots `from` to `to`. One that `isLasting` goes on to the end of its day, and
- * `to` is at first the slot by which it would have done its harm. `amount` is in the unit of its kind; for a fork it is the first slot.
- * @typedef {{ kind: Kind, operators: number[], from: number, to: number, amount?: number, isLasting?: boolean }} Fault
- */
 
 /**
  * A day begins in slot `from`. It strikes `first`, or `second` too; `blockEvery` is 1 unless the chain is thin on that day.

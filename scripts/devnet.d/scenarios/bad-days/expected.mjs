@@ -2,7 +2,7 @@
 import { faulty } from "../../lib/plans.mjs";
 import { inWindow, slotsOf } from "../../lib/window.mjs";
 import { COMMITTEE } from "./days.mjs";
-/** @import { Fault, Kind } from "./days.mjs" */
+/** @import { Fault, Kind } from "../../network/stand-in.mjs" */
 
 /** The stated delays, in slots. */
 export const DELAYS = {

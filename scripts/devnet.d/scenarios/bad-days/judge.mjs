@@ -5,7 +5,7 @@ import { inWindow, slotsOf } from "../../lib/window.mjs";
 import { expectedOf, isPossible } from "./expected.mjs";
 import { OWN_VALIDATORS, joinersOf } from "./schedule.mjs";
 /** @import { SlotDuty, Status, Window } from "../../lib/types.mjs" */
-/** @import { Fault } from "./days.mjs" */
+/** @import { Fault } from "../../network/stand-in.mjs" */
 /** @import { Expected } from "./expected.mjs" */
 
 export const LEAST_SHARE = 0.95;

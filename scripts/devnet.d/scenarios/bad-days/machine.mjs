@@ -1,17 +1,14 @@
 // One operator's machine: its service manager, beacon nodes, clock, disk and processor, each as good as the faults of the slot allow.
 import { readFileSync, renameSync, rmSync, statSync, writeFileSync } from "node:fs";
 import path from "node:path";
-import { runVisibly } from "../../lib/command.mjs";
-import { packageDir } from "../../lib/layout.mjs";
 import { sleep, waitFor } from "../../lib/wait.mjs";
 import { inWindow } from "../../lib/window.mjs";
 import { clockFromFile } from "../../network/faketime.mjs";
 import { operatorName } from "../../network/setup/operators.mjs";
 import { StandIn } from "../../network/stand-in.mjs";
 import { isOfTheDisk } from "./days.mjs";
-/** @import { Layout } from "../../lib/layout.mjs" */
 /** @import { Network } from "../../network/network.mjs" */
-/** @import { Fault, Kind } from "./days.mjs" */
+/** @import { Fault, Kind } from "../../network/stand-in.mjs" */
 
 /** Faults that are a further beacon node. The others strike the first one. @type {Kind[]} */
 const FURTHER_NODES = ["spare-optimistic", "forgotten-fallback"];
@@ -21,13 +18,6 @@ const RESTART_SLOTS = 5 / 12;
 const STARVED = { stands: 1.3, runs: 0.2 };
 /** For a node that has just been started to take a reload. */
 const RELOAD_SLOTS = 8;
-
-/** @param {Layout} layout */
-export async function buildDiskLibrary(layout) {
-  const library = layout.path("disk.so");
-  await runVisibly("cc", ["-shared", "-fPIC", "-O2", "-o", library, path.join(packageDir, "network/disk.c"), "-ldl"]);
-  return library;
-}
 
 export class Machine {
   #net;

@@ -1,15 +1,15 @@
 // Ethereum's bad days, one after the other on one chain: the committee keeps working, and "ready" is never untrue.
 import { appendFileSync } from "node:fs";
-import { signaturesSeen } from "../../judge/signatures.mjs";
+import { claimPairs, signaturesSeen } from "../../judge/signatures.mjs";
 import { span } from "../../lib/report.mjs";
 import { sleep } from "../../lib/wait.mjs";
 import { faketimeLibrary } from "../../network/faketime.mjs";
+import { buildDiskLibrary } from "../../network/preload.mjs";
 import { startScript } from "../../network/setup/consensus.mjs";
 import { assignValidators } from "../../network/setup/validators.mjs";
-import { claimPairs } from "../moved/claims.mjs";
 import { VOTE_SLOTS, claimDay, claimJournals, claimWindow } from "./claims.mjs";
 import { DELAYS } from "./expected.mjs";
-import { Machine, buildDiskLibrary } from "./machine.mjs";
+import { Machine } from "./machine.mjs";
 import { takeSample } from "./sample.mjs";
 import { joinersOf, readSchedule } from "./schedule.mjs";
 /** @import { Network } from "../../network/network.mjs" */

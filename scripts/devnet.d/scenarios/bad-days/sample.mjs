@@ -1,7 +1,7 @@
 // Asks an operator whether it is ready, in every way that there is.
 import http from "node:http";
+import { metricIn } from "../../lib/capstan.mjs";
 import { bodyOf } from "../../lib/http.mjs";
-import { metricIn } from "../statuses/judge.mjs";
 import { DELAYS } from "./expected.mjs";
 /** @import { IncomingMessage } from "node:http" */
 /** @import { Network } from "../../network/network.mjs" */

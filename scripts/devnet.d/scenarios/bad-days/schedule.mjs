@@ -4,7 +4,8 @@ import { inWindow, slotsOf } from "../../lib/window.mjs";
 import { BOOTNODE, COMMITTEE, DAYS, DEFAULT_DAYS, EPOCH_SLOTS, FOLLOW_DISTANCE, NUMBERS, failedStarts } from "./days.mjs";
 import { EFFECTS, lastSlotOf } from "./expected.mjs";
 /** @import { Plan } from "../../lib/types.mjs" */
-/** @import { Fault, Numbers } from "./days.mjs" */
+/** @import { Fault } from "../../network/stand-in.mjs" */
+/** @import { Numbers } from "./days.mjs" */
 
 /** The committee's validators: two votes a slot. Those that are registered later follow them. */
 export const OWN_VALIDATORS = 64;

@@ -3,14 +3,13 @@ import { readFileSync } from "node:fs";
 import path from "node:path";
 import { claimVotes, noteRefusals } from "../../judge/claims.mjs";
 import { noteLedgers } from "../../judge/ledger-claims.mjs";
-import { signaturesSeen } from "../../judge/signatures.mjs";
-import { LAST_EPOCH } from "../../judge/takeover.mjs";
+import { claimPairs, signaturesSeen } from "../../judge/signatures.mjs";
+import { LAST_EPOCH, claimTakeover } from "../../judge/takeover.mjs";
 import { epochOf } from "../../lib/beacon-api.mjs";
 import { inPercent } from "../../lib/report.mjs";
 import { windowOf } from "../../lib/window.mjs";
 import { replace } from "../../network/moving.mjs";
 import { reshareValidators } from "../../network/setup/ceremony.mjs";
-import { claimPairs, claimTakeover } from "../moved/claims.mjs";
 /** @import { Ceremony, DepositEntry } from "../../lib/types.mjs" */
 /** @import { Network } from "../../network/network.mjs" */
 

@@ -1,5 +1,5 @@
 // The chain that lives on Capstan alone: fourteen epochs over both forks, with an exit requested on the contract.
-import { claimAnnounced, claimBlocks, claimFinality, claimForkMessages, claimForks, claimFull, claimRecipients, claimSync, claimVotes, noteRefusals } from "../../judge/claims.mjs";
+import { claimAnnounced, claimBlocks, claimFinality, claimForkMessages, claimForks, claimFull, claimRecipients, claimSync, claimVotes, noteRefusals, recipientsOf } from "../../judge/claims.mjs";
 import { claimExit, requestExit } from "../../judge/exit.mjs";
 import { claimLedgers, claimSelected, selectedIn, noteLedgers } from "../../judge/ledger-claims.mjs";
 import { judgeWithheld, signedShare } from "../../judge/listening.mjs";
@@ -7,7 +7,7 @@ import { claimBalances } from "../../judge/totals.mjs";
 import { epochOf, firstSlotOf } from "../../lib/beacon-api.mjs";
 import { SLOTS_PER_EPOCH } from "../../lib/layout.mjs";
 import { valueAt } from "../../lib/maps.mjs";
-import { clusterOf, validatorsOf } from "../../lib/plans.mjs";
+import { validatorsOf } from "../../lib/plans.mjs";
 import { percent, span } from "../../lib/report.mjs";
 import { Tail } from "../../lib/tail.mjs";
 import { inWindow, windowOf } from "../../lib/window.mjs";
@@ -20,17 +20,6 @@ import { listenerLog, startListener } from "../../network/setup/testkit.mjs";
 export const EPOCHS = { first: 2, last: 13, settling: 2 };
 /** The exit is requested when both forks are behind, early enough to end within the run. */
 const EXIT = { epoch: 6, validator: 23 };
-
-/**
- * Who is paid for a validator's block: the owner of its cluster.
- * @param {Pick<Network, "state" | "plan">} net
- */
-export function recipientsOf({ state, plan }) {
-  return /** @param {number} validator */ (validator) => {
-    const { account } = clusterOf(plan, validator);
-    return state.accounts[account].toLowerCase();
-  };
-}
 
 /**
  * Reads the ledgers of an epoch when two more have passed: its duties have ended and the chain has their blocks.

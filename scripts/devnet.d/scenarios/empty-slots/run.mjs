@@ -1,7 +1,7 @@
 // A bad day on a public network: operators with default settings read the contract 8 blocks behind the head, and many slots have no block.
 import { claimBlocks, claimVotes, noteRefusals } from "../../judge/claims.mjs";
 import { noteLedgers } from "../../judge/ledger-claims.mjs";
-import { signaturesSeen } from "../../judge/signatures.mjs";
+import { claimPairs, signaturesSeen } from "../../judge/signatures.mjs";
 import { FIRST_EPOCH } from "../../judge/takeover.mjs";
 import { epochOf, firstSlotOf } from "../../lib/beacon-api.mjs";
 import { rpc } from "../../lib/http.mjs";
@@ -12,7 +12,6 @@ import { inWindow, windowOf } from "../../lib/window.mjs";
 import { slotOfBlock } from "../../network/moving.mjs";
 import { startScript } from "../../network/setup/consensus.mjs";
 import { assignValidators } from "../../network/setup/validators.mjs";
-import { claimPairs } from "../moved/claims.mjs";
 import { READING_SLOTS, accountEmpty, judgePickUp } from "./judge.mjs";
 import { FOLLOW_DISTANCE, JOINER, emptyPlaces } from "./plan.mjs";
 /** @import { Status, Window } from "../../lib/types.mjs" */

@@ -7,11 +7,11 @@ import { CHAIN_ID, SLOTS_PER_EPOCH } from "../../lib/layout.mjs";
 import { sleep, waitFor } from "../../lib/wait.mjs";
 import { exitCalldata, liquidate, send, wordCalldata } from "../../network/calls.mjs";
 import { startEmitter } from "../../network/emitter.mjs";
+import { registerGarbled } from "../../network/garbled.mjs";
 import { reorganise } from "../../network/moving.mjs";
 import { OBSERVER, startObserverNode } from "../../network/observer-node.mjs";
 import { publicKeyHex } from "../../network/setup/validators.mjs";
 import { SUBSCRIBED, act, printed, subscribe } from "../../network/subscribers.mjs";
-import { registerGarbled } from "../statuses/run.mjs";
 import { startBadTargets } from "./bad-targets.mjs";
 import { idsInStream, natsServer } from "./nats.mjs";
 /** @import { Plan } from "../../lib/types.mjs" */

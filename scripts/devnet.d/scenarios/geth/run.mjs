@@ -1,8 +1,8 @@
 // The main job on a real geth: through Fulu, Gloas and Amsterdam the chain finalizes on Capstan's votes, and its blocks carry transactions and blobs.
-import { claimVotes, noteRefusals } from "../../judge/claims.mjs";
+import { claimVotes, noteRefusals, recipientsOf } from "../../judge/claims.mjs";
 import { ratio } from "../../judge/inclusion.mjs";
 import { noteLedgers } from "../../judge/ledger-claims.mjs";
-import { signaturesSeen } from "../../judge/signatures.mjs";
+import { claimPairs, signaturesSeen } from "../../judge/signatures.mjs";
 import { epochOf, firstSlotOf } from "../../lib/beacon-api.mjs";
 import { request } from "../../lib/http.mjs";
 import { clusterValidators } from "../../lib/plans.mjs";
@@ -10,8 +10,6 @@ import { examples, inPercent, span } from "../../lib/report.mjs";
 import { Tail } from "../../lib/tail.mjs";
 import { slotsOf, windowOf } from "../../lib/window.mjs";
 import { startScript } from "../../network/setup/consensus.mjs";
-import { recipientsOf } from "../chain/run.mjs";
-import { claimPairs } from "../moved/claims.mjs";
 import { accountProposals } from "./judge.mjs";
 import { blockAt, readPayloads } from "./payloads.mjs";
 /** @import { Layout } from "../../lib/layout.mjs" */

@@ -1,13 +1,12 @@
 // 100 SIGKILLs at random moments, half of them to two operators at once, while owners request exits: nothing slashable is signed, and no exit is lost.
 import { randomInt } from "node:crypto";
 import { claimVotes } from "../../judge/claims.mjs";
-import { signaturesSeen } from "../../judge/signatures.mjs";
+import { claimPairs, signaturesSeen } from "../../judge/signatures.mjs";
 import { clusterOf, clusterValidators, range } from "../../lib/plans.mjs";
 import { sleep } from "../../lib/wait.mjs";
 import { windowOf } from "../../lib/window.mjs";
 import { exitCalldata, send } from "../../network/calls.mjs";
 import { publicKeyHex } from "../../network/setup/validators.mjs";
-import { claimPairs } from "../moved/claims.mjs";
 /** @import { Plan } from "../../lib/types.mjs" */
 /** @import { Network } from "../../network/network.mjs" */
 

@@ -8,18 +8,18 @@ import { STATUSES, range } from "../../lib/plans.mjs";
 import { sleep, waitFor } from "../../lib/wait.mjs";
 import { liquidate, send, topUp, wordCalldata } from "../../network/calls.mjs";
 import { startWithWrongClock } from "../../network/faketime.mjs";
-import { OBSERVER, claimSameLedger, startObserverNode } from "../../network/observer-node.mjs";
+import { registerGarbled } from "../../network/garbled.mjs";
+import { OBSERVER, startObserverNode } from "../../network/observer-node.mjs";
+import { buildDiskLibrary } from "../../network/preload.mjs";
 import { Prometheus } from "../../network/prometheus.mjs";
 import { operatorName } from "../../network/setup/operators.mjs";
 import { StandIn } from "../../network/stand-in.mjs";
 import { subscribe } from "../../network/subscribers.mjs";
-import { buildDiskLibrary } from "../bad-days/machine.mjs";
-import { registerGarbled } from "../statuses/run.mjs";
 import { startOddBeacon } from "./odd-beacon.mjs";
 import { slash } from "./slashing.mjs";
-/** @import { Plan } from "../../lib/types.mjs" */
+/** @import { DutyRow, Plan, Range } from "../../lib/types.mjs" */
 /** @import { Network } from "../../network/network.mjs" */
-/** @import { Fault } from "../bad-days/days.mjs" */
+/** @import { Fault } from "../../network/stand-in.mjs" */
 
 /**
  * Under today's rules, which the published dashboard is made for.
@@ -39,6 +39,27 @@ const RUNWAY_DAYS = 20;
 
 /** @param {number} number */
 const address = (number) => `0x${number.toString(16).padStart(40, "0")}`;
+
+const ROLES = ["attester", "sync_committee", "proposer"];
+
+/**
+ * Holds the observer's ledger of a cluster against that of one of its operators.
+ * @param {Network} net
+ * @param {{ operator: number, cluster: Range, slots: Range, outcome: string }} input
+ */
+export async function claimSameLedger({ layout, report }, { operator, cluster, slots, outcome }) {
+  const [seen, done] = await Promise.all(
+    [OBSERVER, operator].map(async (node) => {
+      /** @type {{ duties: DutyRow[] }} */
+      const { duties } = await request(`${layout.apiUrl(node)}/v1/duties?from_slot=${slots.first}&to_slot=${slots.last}&outcome=${outcome}`);
+      const rows = duties.filter((row) => ROLES.includes(row.role) && range(cluster).includes(row.validator_index));
+      return rows.map((row) => `${row.slot} ${row.role} ${row.validator_index}`);
+    }),
+  );
+  const differing = [...seen.filter((row) => !done.includes(row)), ...done.filter((row) => !seen.includes(row))];
+  const measured = [`${seen.length} and ${done.length} in slots ${slots.first} to ${slots.last}`, ...differing.slice(0, 5)].join("; ");
+  report.check(`the observer knows the same ${outcome} duties as operator ${operator}`, done.length > 0 && differing.length === 0, measured);
+}
 
 class Run {
   /** @type {Set<string>} */

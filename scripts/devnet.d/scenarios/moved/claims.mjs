@@ -1,7 +1,7 @@
 // The claims about validators that move to other operators.
 import { claimVotes } from "../../judge/claims.mjs";
 import { lostRows } from "../../judge/faults.mjs";
-import { FIRST_EPOCH, LAST_EPOCH, judgePairs, judgeTakeover, signedBy } from "../../judge/takeover.mjs";
+import { LAST_EPOCH, claimTakeover, judgeTakeover, listed, signedBy } from "../../judge/takeover.mjs";
 import { epochOf, firstSlotOf } from "../../lib/beacon-api.mjs";
 import { SLOTS_PER_EPOCH } from "../../lib/layout.mjs";
 import { valueAt } from "../../lib/maps.mjs";
@@ -9,8 +9,7 @@ import { clustersOf, range } from "../../lib/plans.mjs";
 import { inPercent } from "../../lib/report.mjs";
 import { windowOf } from "../../lib/window.mjs";
 import { moving } from "../../network/moving.mjs";
-/** @import { Given, Signed } from "../../judge/signatures.mjs" */
-/** @import { Pair } from "../../judge/slashing.mjs" */
+/** @import { Signed } from "../../judge/signatures.mjs" */
 /** @import { Side, SlotDuty, Status, Window } from "../../lib/types.mjs" */
 /** @import { Moved } from "../../network/moving.mjs" */
 /** @import { Network } from "../../network/network.mjs" */
@@ -19,9 +18,6 @@ import { moving } from "../../network/moving.mjs";
 const STEADY_SHARE = 0.98;
 /** Why an operator does not sign that has not read the contract for too long. */
 const TOO_OLD = ["registry_too_old"];
-const SHOWN = 6;
-/** @param {(string | number)[]} list */
-const listed = (list) => (list.length === 0 ? "none" : `${list.length}: ${list.slice(0, SHOWN).join(" ")}${list.length > SHOWN ? " ..." : ""}`);
 
 /**
  * The validators that stay with the operators of a side.
@@ -34,17 +30,6 @@ export const stayingWith = (net, { operators }) => new Set(clustersOf(net.plan, 
  * A time in which the execution clients of a side did not answer, in microseconds, and what its operators said at its end.
  * @typedef {{ side: Side, from: number, to: number, statuses: (Status | null)[] }} Cut
  */
-
-/**
- * @param {Network} net
- * @param {Signed} seen
- * @param {Pick<Moved, "to" | "since" | "registeredIn">} moved
- */
-export function claimTakeover(net, seen, { to, since, registeredIn }) {
-  const { early, silent } = judgeTakeover({ seen, included: net.evidence.included, validators: moving(net.plan), operators: to.operators, since });
-  net.report.check(`the new operators sign nothing before one whole epoch has passed since the registration`, early.length === 0, `registered in epoch ${registeredIn}; signed before epoch ${registeredIn + FIRST_EPOCH}, slot/validator: ${listed(early)}`);
-  net.report.check(`and for every validator within ${LAST_EPOCH} epochs after it`, silent.length === 0, `validators without a vote of theirs in a block by epoch ${registeredIn + LAST_EPOCH}: ${listed(silent)}`);
-}
 
 /**
  * The validators of `side` that did not move, in whole epochs in which it knew the contract.
@@ -149,21 +134,4 @@ export function judgeTookBack(net, seen, { moved, backSince }) {
 export function judgeStartedBehind(net, seen, { moved, cut }) {
   claimPause(net, seen, cut);
   claimTakeover(net, seen, moved);
-}
-
-/**
- * @param {Network} net
- * @param {Signed} seen
- */
-export function claimPairs(net, seen) {
-  const { votes, blocks, findsPlanted } = judgePairs(seen);
-  /** @param {Pair<Given>[]} pairs */
-  const shown = (pairs) => pairs.slice(0, SHOWN).map(({ kind, first, second }) => `${kind} ${first.slot}/${first.validator} of operators ${first.operator} and ${second.operator}`).join(", ");
-  /**
-   * @param {string} name
-   * @param {{ distinct: number, pairs: Pair<Given>[] }} found
-   */
-  const tell = (name, { distinct, pairs }) => `${distinct} ${name}, ${pairs.length} pairs${pairs.length > 0 ? ` (${shown(pairs)})` : ""}`;
-  net.report.check("no slashable pair among all votes and blocks that any operator gave to a beacon node", votes.pairs.length + blocks.pairs.length === 0 && votes.distinct > 0 && blocks.distinct > 0, `${tell("votes", votes)}; ${tell("blocks", blocks)}`);
-  net.report.check("the same search finds a planted double vote, surround vote and double block", findsPlanted, findsPlanted ? "all three" : "not all three");
 }

@@ -2,7 +2,7 @@
 // ones have a wrong clock, not when the execution chain takes the move back.
 import { writeFileSync } from "node:fs";
 import { noteRefusals } from "../../judge/claims.mjs";
-import { signaturesSeen } from "../../judge/signatures.mjs";
+import { claimPairs, signaturesSeen } from "../../judge/signatures.mjs";
 import { FIRST_EPOCH, LAST_EPOCH } from "../../judge/takeover.mjs";
 import { epochOf, firstSlotOf } from "../../lib/beacon-api.mjs";
 import { unixMicros } from "../../lib/clock.mjs";
@@ -10,7 +10,7 @@ import { SLOTS_PER_EPOCH } from "../../lib/layout.mjs";
 import { waitFor } from "../../lib/wait.mjs";
 import { clockFromFile } from "../../network/faketime.mjs";
 import { move, moving, reorganise } from "../../network/moving.mjs";
-import { claimPairs, judgeLostClient, judgeStartedBehind, judgeStartedWithoutClient, judgeTookBack, stayingWith } from "./claims.mjs";
+import { judgeLostClient, judgeStartedBehind, judgeStartedWithoutClient, judgeTookBack, stayingWith } from "./claims.mjs";
 /** @import { Signed } from "../../judge/signatures.mjs" */
 /** @import { Side } from "../../lib/types.mjs" */
 /** @import { Network } from "../../network/network.mjs" */

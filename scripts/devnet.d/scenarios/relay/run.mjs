@@ -1,5 +1,5 @@
 // Blocks with a relay in the way: it has nothing, is late, talks nonsense, and in each case the local block wins in time.
-import { claimBlocks, claimVotes } from "../../judge/claims.mjs";
+import { claimBlocks, claimVotes, recipientsOf } from "../../judge/claims.mjs";
 import { earliest } from "../../judge/latency.mjs";
 import { noteLedgers } from "../../judge/ledger-claims.mjs";
 import { epochOf } from "../../lib/beacon-api.mjs";
@@ -11,7 +11,6 @@ import { waitFor } from "../../lib/wait.mjs";
 import { inWindow, windowOf } from "../../lib/window.mjs";
 import { startScript } from "../../network/setup/consensus.mjs";
 import { publicKeyHex } from "../../network/setup/validators.mjs";
-import { recipientsOf } from "../chain/run.mjs";
 import { inTime, judgeRegistrations } from "./judge.mjs";
 /** @import { Layout } from "../../lib/layout.mjs" */
 /** @import { Window } from "../../lib/types.mjs" */

@@ -7,7 +7,7 @@ import { claimBlocks, claimSync, claimVotes } from "../../judge/claims.mjs";
 import { claimSelected, selectedIn } from "../../judge/ledger-claims.mjs";
 import { capture } from "../../lib/command.mjs";
 import { span } from "../../lib/report.mjs";
-import { buildFarLibrary } from "../../network/far/far.mjs";
+import { buildFarLibrary } from "../../network/preload.mjs";
 import { startOperator } from "../../network/setup/operators.mjs";
 import { startListener } from "../../network/setup/testkit.mjs";
 import { Alerts } from "./alerts.mjs";

@@ -1,11 +1,5 @@
 // Compares a node's status with the expected one, in every form: `/v1/status`, `capstan status`, the metric, `/v1/validators`.
-import { bytesOf } from "../../lib/hex.mjs";
 /** @import { Status, ValidatorState } from "../../lib/types.mjs" */
-
-/** `sharesData` of a registration: a signature, the key of each operator's share, each share encrypted to its operator. */
-const SIGNATURE_BYTES = 96;
-const KEY_BYTES = 48;
-const ENCRYPTED_BYTES = 256;
 
 /**
  * What a node said at one moment: its status, the text of `capstan status`, `capstan_ready` and its validators.
@@ -16,29 +10,6 @@ const ENCRYPTED_BYTES = 256;
  * What it should say. Each reason and each note must be there, and no other; of the validators, those named must stand so.
  * @typedef {{ isReady: boolean, because?: RegExp[], notes?: RegExp[], validators?: { key: string, state: string, because: RegExp }[] }} Expected
  */
-
-/**
- * `sharesData` with another last byte in the encrypted share of the operator at this place among `operators`.
- * @param {string} sharesData
- * @param {{ place: number, operators: number }} whose
- */
-export function garbleShare(sharesData, { place, operators }) {
-  const bytes = bytesOf(sharesData);
-  if (bytes.length !== SIGNATURE_BYTES + operators * (KEY_BYTES + ENCRYPTED_BYTES)) throw new Error(`${bytes.length} bytes are no shares of ${operators} operators`);
-  const last = SIGNATURE_BYTES + operators * KEY_BYTES + (place + 1) * ENCRYPTED_BYTES - 1;
-  bytes[last] ^= 1;
-  return `0x${bytes.toString("hex")}`;
-}
-
-/**
- * The value of a metric without labels; null if there is none.
- * @param {string} text
- * @param {string} name
- */
-export function metricIn(text, name) {
-  const line = text.split("\n").find((one) => one.startsWith(`${name} `));
-  return line === undefined ? null : Number(line.slice(name.length + 1));
-}
 
 /**
  * What `capstan status` says of readiness: its first lines, up to the figures.

@@ -1,14 +1,15 @@
 // What a node says of itself when something is wrong with its shares, its clusters, its committee, its network or its registration: whether it is
 // ready, and the cause by name.
-import { readFileSync, writeFileSync } from "node:fs";
+import { metricIn } from "../../lib/capstan.mjs";
 import { outputOf } from "../../lib/command.mjs";
 import { messageOf } from "../../lib/errors.mjs";
 import { request } from "../../lib/http.mjs";
 import { range } from "../../lib/plans.mjs";
 import { sleep } from "../../lib/wait.mjs";
 import { liquidate, removeOperatorCalldata, send } from "../../network/calls.mjs";
-import { assignValidators, publicKeyHex } from "../../network/setup/validators.mjs";
-import { faultsIn, garbleShare, metricIn, verdictIn } from "./judge.mjs";
+import { GARBLED, GARBLED_VALIDATOR, registerGarbled } from "../../network/garbled.mjs";
+import { publicKeyHex } from "../../network/setup/validators.mjs";
+import { faultsIn, verdictIn } from "./judge.mjs";
 /** @import { Status, ValidatorState } from "../../lib/types.mjs" */
 /** @import { Network } from "../../network/network.mjs" */
 /** @import { Account, Expected } from "./judge.mjs" */
@@ -17,10 +18,6 @@ import { faultsIn, garbleShare, metricIn, verdictIn } from "./judge.mjs";
 const LIQUIDATED = 5;
 /** Has no validators. */
 const IDLE = 6;
-/** Is in both clusters, and gets the garbled share. */
-const GARBLED = 2;
-const GARBLED_OWNER = 8;
-const GARBLED_VALIDATOR = 24;
 const DEAD = [3, 4];
 /** The one from which the others start. */
 const ALONE = 1;
@@ -113,23 +110,6 @@ function tell({ report }, { told, validators }, { validators: named = [] }) {
   for (const line of verdictIn(told)) report.note(line);
   const found = validators.find(({ public_key: key }) => key === named[0]?.key);
   if (found) report.note(`  ${found.public_key} is ${found.state}: ${found.because}`);
-}
-
-/**
- * Registers a validator whose encrypted share of one operator was altered before it was sent.
- * @param {Network} net
- */
-export async function registerGarbled({ capstan, layout, state, plan }) {
-  const [{ operators }] = plan.clusters;
-  /** @param {string} file */
-  const alter = (file) => {
-    /** @type {{ shares: { payload: { sharesData: string } }[] }} */
-    const keyshares = JSON.parse(readFileSync(file, "utf8"));
-    for (const { payload } of keyshares.shares) payload.sharesData = garbleShare(payload.sharesData, { place: operators.indexOf(GARBLED), operators: operators.length });
-    writeFileSync(file, JSON.stringify(keyshares));
-  };
-  const owner = { account: GARBLED_OWNER, address: state.accounts[GARBLED_OWNER] };
-  await assignValidators(layout, capstan, { ...owner, indices: [GARBLED_VALIDATOR], operators, alter });
 }
 
 /** @param {Network} net */
