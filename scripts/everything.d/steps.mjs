@@ -1,11 +1,10 @@
 // What "everything" is. Scenarios and benchmarks are read from where they are defined, so that a new one is not forgotten.
-import { spawnSync } from "node:child_process";
 import { existsSync } from "node:fs";
 import path from "node:path";
 import { Layout, repository } from "../devnet.d/lib/layout.mjs";
 import { installPackages } from "../devnet.d/lib/packages.mjs";
 import { Processes, endAll } from "../devnet.d/lib/processes.mjs";
-import { Namespaces } from "../netns.d/namespaces.mjs";
+import { Namespaces, needsNamespaces } from "../netns.d/namespaces.mjs";
 import { usageOf } from "../vectors.d/usage.mjs";
 
 /**
@@ -50,11 +49,6 @@ const FULL_COUNTS = {
 function needsVectors() {
   const places = process.env.CAPSTAN_VECTORS ? [process.env.CAPSTAN_VECTORS] : [".vectors", "../shared/vectors"];
   if (!places.some((place) => existsSync(path.resolve(repository, place)))) throw new Error(`there are no reference vectors in ${places[0]}: scripts/vectors fetches them`);
-}
-
-function needsNamespaces() {
-  if (!existsSync("/dev/net/tun") || process.getuid?.() !== 0) throw new Error("it takes root and /dev/net/tun: it makes network namespaces");
-  if (spawnSync("ip", ["-V"]).error) throw new Error("there is no program ip: scripts/setup installs it");
 }
 
 /** The benchmarks that the head of `scripts/bench` lists. */

@@ -1,6 +1,5 @@
 // Builds the programs, makes the namespaces, runs the scenario in the chain's namespace, and removes everything again.
-import { spawn, spawnSync } from "node:child_process";
-import { existsSync } from "node:fs";
+import { spawn } from "node:child_process";
 import { fileURLToPath } from "node:url";
 import { parseArgs } from "node:util";
 import { messageOf } from "../devnet.d/lib/errors.mjs";
@@ -10,7 +9,7 @@ import { Processes } from "../devnet.d/lib/processes.mjs";
 import { buildProgram } from "../devnet.d/lib/programs.mjs";
 import { clearFolder } from "../devnet.d/network/up.mjs";
 import { NetnsLayout } from "./layout.mjs";
-import { Namespaces, within } from "./namespaces.mjs";
+import { Namespaces, needsNamespaces, within } from "./namespaces.mjs";
 /** @import { ParseArgsConfig } from "node:util" */
 
 /** @satisfies {ParseArgsConfig["options"]} */
@@ -31,12 +30,6 @@ const read = () => parseArgs({ options: OPTIONS });
 /** @typedef {Awaited<ReturnType<typeof programs>>} Programs */
 
 const PARTS = ["duties", "returns"];
-
-function checkRequirements() {
-  if (process.platform !== "linux" || process.getuid?.() !== 0) throw new Error("this takes root on Linux: it makes network namespaces");
-  if (!existsSync("/dev/net/tun")) throw new Error("there is no /dev/net/tun: load the module tun");
-  if (spawnSync("ip", ["-V"]).error) throw new Error("there is no program ip: scripts/setup installs it (Debian: iproute2)");
-}
 
 /** @param {Options} options */
 const programs = async (options) => ({
@@ -94,7 +87,7 @@ async function run(found, options) {
 try {
   const { values: options } = read();
   if (options.part !== undefined && !PARTS.includes(options.part)) throw new Error(`--part is one of ${PARTS.join(", ")}`);
-  checkRequirements();
+  needsNamespaces();
   const layout = new NetnsLayout({ dir: options.dir });
   clearFolder(layout, new Processes(layout));
   await installPackages();

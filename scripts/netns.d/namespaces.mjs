@@ -1,5 +1,6 @@
 // Namespaces and the cables between them. Names carry the id of this process, so that runs do not meet.
-import { execFileSync } from "node:child_process";
+import { execFileSync, spawnSync } from "node:child_process";
+import { existsSync } from "node:fs";
 import { OPERATORS, guestAddress, hostAddress, peerAddress } from "./plan.mjs";
 
 /** @param {...string} args */
@@ -67,3 +68,10 @@ export class Namespaces {
  * @param {string[]} args
  */
 export const within = (name, command, args) => ({ command: "ip", args: ["netns", "exec", name, command, ...args] });
+
+/** Throws where they cannot be made. */
+export function needsNamespaces() {
+  if (process.platform !== "linux" || process.getuid?.() !== 0) throw new Error("this takes root on Linux: it makes network namespaces");
+  if (!existsSync("/dev/net/tun")) throw new Error("there is no /dev/net/tun: load the module tun");
+  if (spawnSync("ip", ["-V"]).error) throw new Error("there is no program ip: scripts/setup installs it (Debian: iproute2)");
+}

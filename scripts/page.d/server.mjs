@@ -2,8 +2,8 @@
 import { readFileSync, readdirSync } from "node:fs";
 import { createServer } from "node:http";
 import path from "node:path";
+import { listen } from "../devnet.d/lib/http.mjs";
 import { REASONS } from "./samples.mjs";
-/** @import { AddressInfo } from "node:net" */
 /** @import { Sample } from "./samples.mjs" */
 
 const FOLDER = new URL("../../node/api/page/", import.meta.url);
@@ -92,11 +92,9 @@ export async function serve(answering, port) {
       () => response.destroy(),
     );
   });
-  await new Promise((resolve, reject) => server.once("error", reject).listen(port, "127.0.0.1", () => resolve(undefined)));
-  const address = /** @type {AddressInfo} */ (server.address());
   const close = () => {
     server.close();
     server.closeAllConnections();
   };
-  return { url: `http://127.0.0.1:${address.port}/`, close };
+  return { url: `${await listen(server, port)}/`, close };
 }

@@ -1,12 +1,17 @@
 // Whether a beacon node was told of duties in time.
+import { dutyKey } from "../lib/keys.mjs";
 import { inWindow, slotsOf } from "../lib/window.mjs";
 /** @import { SlotDuty, Window } from "../lib/types.mjs" */
 /** @import { Announced, SyncSubscription } from "../network/evidence/announced.mjs" */
 
 /**
- * What was due of what, and which of it is missing.
- * @typedef {{ due: number, good: number, missing: string[] }} Account
+ * How much was due, and which of it is missing.
+ * @param {{ key: string, isTold: unknown }[]} due
  */
+function accountOf(due) {
+  const missing = due.filter(({ isTold }) => !isTold).map(({ key }) => key);
+  return { due: due.length, good: due.length - missing.length, missing };
+}
 
 /**
  * Proposals of `validators` in the window: before each one's slot the node must have been told of it, and last of the right recipient.
@@ -19,17 +24,13 @@ import { inWindow, slotsOf } from "../lib/window.mjs";
  * @param {(slot: number) => number} input.slotStart microseconds
  */
 export function judgePrepared({ announced, window, validators, proposerOf, recipientOf, slotStart }) {
-  /** @type {Account} */
-  const account = { due: 0, good: 0, missing: [] };
-  for (const slot of slotsOf(window)) {
+  const due = [...slotsOf(window)].flatMap((slot) => {
     const proposer = proposerOf(slot);
-    if (proposer === undefined || !validators.has(proposer)) continue;
-    account.due += 1;
+    if (proposer === undefined || !validators.has(proposer)) return [];
     const last = announced.preparations.get(proposer)?.findLast(({ micros }) => micros < slotStart(slot));
-    if (last?.recipient === recipientOf(proposer)) account.good += 1;
-    else account.missing.push(`${slot}/${proposer}`);
-  }
-  return account;
+    return { key: `${slot}/${proposer}`, isTold: last?.recipient === recipientOf(proposer) };
+  });
+  return accountOf(due);
 }
 
 /**
@@ -37,15 +38,8 @@ export function judgePrepared({ announced, window, validators, proposerOf, recip
  * @param {{ announced: Announced, window: Window, validators: Set<number>, duties: SlotDuty[], slotStart: (slot: number) => number }} input
  */
 export function judgeSubscribed({ announced, window, validators, duties, slotStart }) {
-  /** @type {Account} */
-  const account = { due: 0, good: 0, missing: [] };
-  for (const { slot, validator } of duties) {
-    if (!inWindow(window, slot) || !validators.has(validator)) continue;
-    account.due += 1;
-    if ((announced.subscriptions.get(`${slot}/${validator}`) ?? Number.POSITIVE_INFINITY) < slotStart(slot)) account.good += 1;
-    else account.missing.push(`${slot}/${validator}`);
-  }
-  return account;
+  const due = duties.filter(({ slot, validator }) => inWindow(window, slot) && validators.has(validator));
+  return accountOf(due.map((duty) => ({ key: dutyKey(duty), isTold: (announced.subscriptions.get(dutyKey(duty)) ?? Number.POSITIVE_INFINITY) < slotStart(duty.slot) })));
 }
 
 /**
@@ -57,17 +51,11 @@ export function judgeSubscribed({ announced, window, validators, duties, slotSta
  * @param {(epoch: number) => number} input.epochStart microseconds
  */
 export function judgeSyncSubscribed({ announced, validators, epochs, epochStart }) {
-  /** @type {Account} */
-  const account = { due: 0, good: 0, missing: [] };
-  for (const { epoch, members } of epochs) {
-    for (const { validator, positions } of members) {
-      if (!validators.has(validator)) continue;
-      account.due += 1;
-      /** @param {SyncSubscription} subscription */
-      const covers = ({ micros, untilEpoch, positions: told }) => micros < epochStart(epoch) && untilEpoch > epoch && positions.every((position) => told.includes(position));
-      if (announced.syncSubscriptions.get(validator)?.some(covers)) account.good += 1;
-      else account.missing.push(`epoch ${epoch}/${validator}`);
-    }
-  }
-  return account;
+  const members = epochs.flatMap(({ epoch, members: all }) => all.filter(({ validator }) => validators.has(validator)).map((member) => ({ ...member, epoch })));
+  const due = members.map(({ epoch, validator, positions }) => {
+    /** @param {SyncSubscription} subscription */
+    const covers = ({ micros, untilEpoch, positions: told }) => micros < epochStart(epoch) && untilEpoch > epoch && positions.every((position) => told.includes(position));
+    return { key: `epoch ${epoch}/${validator}`, isTold: announced.syncSubscriptions.get(validator)?.some(covers) };
+  });
+  return accountOf(due);
 }

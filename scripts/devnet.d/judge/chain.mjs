@@ -1,6 +1,6 @@
 // The judgements over one window of slots: pure functions of what was seen. Each returns what it counted.
 import { keyOf } from "../lib/keys.mjs";
-import { valueAt } from "../lib/maps.mjs";
+import { countBy, valueAt } from "../lib/maps.mjs";
 import { inWindow, slotsOf } from "../lib/window.mjs";
 import { without } from "./ledgers.mjs";
 /** @import { Attestation, Blocks, DutyRow, SlotDuty, Window } from "../lib/types.mjs" */
@@ -68,6 +68,13 @@ export function comparePublished({ selected, published, accepted }) {
 }
 
 /**
+ * The slots of the window that have a block.
+ * @param {Window} window
+ * @param {Blocks} blocks
+ */
+const blocksIn = (window, blocks) => [...slotsOf(window)].flatMap((slot) => (blocks.has(slot) ? { slot, ...valueAt(blocks, slot) } : []));
+
+/**
  * Blocks of the window that no operator published full: whoever has only the header must leave it to others.
  * @param {object} input
  * @param {Window} input.window
@@ -75,19 +82,10 @@ export function comparePublished({ selected, published, accepted }) {
  * @param {Iterable<Published>} input.published by all operators
  */
 export function accountFull({ window, blocks, published }) {
-  /** @type {Set<string>} */
-  const full = new Set();
-  for (const { key, role, detail } of published) if (role === "proposer" && !detail.isBlinded) full.add(key);
-  /** @type {{ due: number, full: number, missing: number[] }} */
-  const account = { due: 0, full: 0, missing: [] };
-  for (const slot of slotsOf(window)) {
-    const block = blocks.get(slot);
-    if (!block) continue;
-    account.due += 1;
-    if (full.has(keyOf("proposer", slot, Number(block.message.proposer_index)))) account.full += 1;
-    else account.missing.push(slot);
-  }
-  return account;
+  const full = new Set([...published].filter(({ role, detail }) => role === "proposer" && !detail.isBlinded).map(({ key }) => key));
+  const due = blocksIn(window, blocks);
+  const missing = due.filter(({ slot, message }) => !full.has(keyOf("proposer", slot, Number(message.proposer_index)))).map(({ slot }) => slot);
+  return { due: due.length, full: due.length - missing.length, missing };
 }
 
 /**
@@ -167,18 +165,9 @@ export function judgeExit({ requested, looks }) {
  * @param {(validator: number) => string} input.recipientOf lower case address
  */
 export function accountRecipients({ window, blocks, recipientOf }) {
-  /** @type {{ due: number, right: number, wrong: { slot: number, proposer: number, paid?: string }[] }} */
-  const account = { due: 0, right: 0, wrong: [] };
-  for (const slot of slotsOf(window)) {
-    const block = blocks.get(slot);
-    if (!block) continue;
-    account.due += 1;
-    const { body, proposer_index: proposer } = block.message;
-    const paid = body.execution_payload?.fee_recipient.toLowerCase();
-    if (paid === recipientOf(Number(proposer))) account.right += 1;
-    else account.wrong.push({ slot, proposer: Number(proposer), paid });
-  }
-  return account;
+  const due = blocksIn(window, blocks).map(({ slot, message }) => ({ slot, proposer: Number(message.proposer_index), paid: message.body.execution_payload?.fee_recipient.toLowerCase() }));
+  const wrong = due.filter(({ proposer, paid }) => paid !== recipientOf(proposer));
+  return { due: due.length, right: due.length - wrong.length, wrong };
 }
 
 /**
@@ -186,15 +175,6 @@ export function accountRecipients({ window, blocks, recipientOf }) {
  * @param {{ window: Window, blocks: Blocks, forkOf: (slot: number) => string }} input
  */
 export function accountForks({ window, blocks, forkOf }) {
-  /** @type {Map<string, number>} */
-  const counts = new Map();
-  /** @type {number[]} */
-  const wrong = [];
-  for (const slot of slotsOf(window)) {
-    const block = blocks.get(slot);
-    if (!block) continue;
-    counts.set(block.version, (counts.get(block.version) ?? 0) + 1);
-    if (block.version !== forkOf(slot)) wrong.push(slot);
-  }
-  return { counts, wrong };
+  const all = blocksIn(window, blocks);
+  return { counts: countBy(all, ({ version }) => version), wrong: all.filter(({ slot, version }) => version !== forkOf(slot)).map(({ slot }) => slot) };
 }

@@ -2,8 +2,7 @@
 import { epochOf } from "../lib/beacon-api.mjs";
 import { valueAt } from "../lib/maps.mjs";
 import { clusterOf } from "../lib/plans.mjs";
-import { exitCalldata, send } from "../network/calls.mjs";
-import { publicKeyHex } from "../network/setup/validators.mjs";
+import { askToExit } from "../network/calls.mjs";
 import { judgeExit } from "./chain.mjs";
 /** @import { Network } from "../network/network.mjs" */
 /** @import { Look } from "./chain.mjs" */
@@ -16,7 +15,7 @@ import { judgeExit } from "./chain.mjs";
 export async function requestExit(net, validator) {
   const { plan, beacon } = net;
   const cluster = clusterOf(plan, validator);
-  const { hash, block } = await send(net, { account: cluster.account, data: exitCalldata(publicKeyHex(validator), cluster.operators), name: "exit" });
+  const { hash, block } = await askToExit(net, validator);
   const requested = net.epoch;
   net.report.note(`exit of validator ${validator} requested in slot ${net.slot}, block ${block} ${hash}`);
 

@@ -1,4 +1,4 @@
-// The check that several parts end with: no slashable votes.
+// The checks that several parts end with: no slashable votes, on the wire or in a signing history.
 import { findSlashable } from "./slashing.mjs";
 /** @import { Network } from "../network/network.mjs" */
 
@@ -10,4 +10,21 @@ import { findSlashable } from "./slashing.mjs";
 export function claimNoSlashableVotes(net, claim = "no slashable pair") {
   const { pairs, distinct } = findSlashable([...net.evidence.allVotes()]);
   net.report.check(claim, distinct > 0 && pairs.length === 0, `${pairs.length} among ${distinct} votes`);
+}
+
+/**
+ * Stops the operators, and looks into their signing histories.
+ * @param {Network} net
+ */
+export async function claimHistories(net) {
+  const { operators } = net.plan;
+  await Promise.all(operators.map((operator) => net.stopOperator(operator)));
+  const histories = await Promise.all(operators.map((operator) => net.capstan.showHistory({ dataDir: net.layout.dataDir(operator) })));
+  const votes = histories.map(({ shares }) => shares.reduce((sum, share) => sum + share.votes, 0));
+  const pairs = histories.reduce((sum, { slashable_pairs: found }) => sum + found, 0);
+  net.report.check(
+    "no operator's signing history holds two votes for one target, or one vote around another",
+    pairs === 0 && votes.every((count) => count > 0),
+    `${pairs} pairs; ${operators.map((operator, at) => `operator ${operator}: ${histories[at].shares.length} shares, ${votes[at]} votes recorded`).join("; ")}`,
+  );
 }

@@ -1,4 +1,6 @@
-// JSON over HTTP, as the scripts need it.
+// JSON over HTTP, as the scripts need it, and their own servers.
+import { once } from "node:events";
+/** @import { AddressInfo, Server } from "node:net" */
 
 export class HttpError extends Error {
   /**
@@ -50,6 +52,15 @@ export async function bodyOf(incoming) {
   const parts = [];
   for await (const part of incoming) parts.push(part);
   return Buffer.concat(parts);
+}
+
+/**
+ * Has a server listen on 127.0.0.1, by default on any free port; returns its URL.
+ * @param {Server} server
+ */
+export async function listen(server, port = 0) {
+  await once(server.listen(port, "127.0.0.1"), "listening");
+  return `http://127.0.0.1:${/** @type {AddressInfo} */ (server.address()).port}`;
 }
 
 /**

@@ -143,4 +143,12 @@ export class Layout {
   accountFile(account) {
     return this.path("accounts", `${account}.key`);
   }
+
+  /**
+   * What a command needs to send a transaction from a development account.
+   * @param {number} account
+   */
+  sender(account) {
+    return { networkFile: this.networkFile, executionUrl: this.executionUrl, signerKeyFile: this.accountFile(account) };
+  }
 }

@@ -1,6 +1,8 @@
 // Calls to the registry contract that are made without `capstan`, sent from the development accounts, which the execution client holds.
 import { rpc } from "../lib/http.mjs";
+import { clusterOf } from "../lib/plans.mjs";
 import { waitFor } from "../lib/wait.mjs";
+import { publicKeyHex } from "./setup/validators.mjs";
 /** @import { Log, Receipt } from "../lib/types.mjs" */
 /** @import { Network } from "./network.mjs" */
 
@@ -125,4 +127,14 @@ async function registeredTuple({ layout, state }, owner) {
 export async function chargeFees(net) {
   const calls = [SELECTORS.setAccounting + word(1), SELECTORS.updateNetworkFee + word(3_360_000_000), SELECTORS.updateLiquidationThresholdPeriod + word(50_120)];
   for (const call of calls) await send(net, { account: 0, data: `0x${call}`, name: "change of fees" });
+}
+
+/**
+ * The owner requests the exit of an interop validator.
+ * @param {Network} net
+ * @param {number} validator
+ */
+export function askToExit(net, validator) {
+  const { account, operators } = clusterOf(net.plan, validator);
+  return send(net, { account, data: exitCalldata(publicKeyHex(validator), operators), name: "exit" });
 }

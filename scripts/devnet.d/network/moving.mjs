@@ -35,8 +35,7 @@ export async function slotOfBlock(net, block) {
  * @param {{ account: number, publicKeys: string[], operators: number[], register: () => Promise<{ block: number }[]> }} input
  */
 export async function replace(net, { account, publicKeys, operators, register }) {
-  const { networkFile, executionUrl } = net.layout;
-  const removal = await net.capstan.removeValidator({ networkFile, executionUrl, publicKey: publicKeys.join(","), operators, signerKeyFile: net.layout.accountFile(account) });
+  const removal = await net.capstan.removeValidator({ ...net.layout.sender(account), publicKey: publicKeys.join(","), operators });
   const transactions = await register();
   const slots = await Promise.all([removal.block, ...transactions.map(({ block }) => block)].map((block) => slotOfBlock(net, block)));
   const since = slots[slots.length - 1];

@@ -165,9 +165,10 @@ export class Network {
   /**
    * Starts an operator that is down, and waits for it.
    * @param {number} operator
+   * @param {{ env?: Record<string, string> }} [options]
    */
-  async restart(operator) {
-    this.startOperator(operator);
+  async restart(operator, options) {
+    this.startOperator(operator, options);
     await this.ready(operator);
   }
 

@@ -4,19 +4,17 @@ import { runVisibly } from "../lib/command.mjs";
 import { packageDir } from "../lib/layout.mjs";
 /** @import { Layout } from "../lib/layout.mjs" */
 
-/** @param {Layout} layout */
-export async function buildDiskLibrary(layout) {
-  const library = layout.path("disk.so");
-  await runVisibly("cc", ["-shared", "-fPIC", "-O2", "-o", library, path.join(packageDir, "network/disk.c"), "-ldl"]);
-  return library;
-}
-
 /**
- * The library that sends a process's connections to its peers through forwarders.
- * @param {Layout} layout
+ * What compiles a C file into a network's folder, and returns the library's path.
+ * @param {string} source
  */
-export async function buildFarLibrary(layout) {
-  const library = layout.path("far.so");
-  await runVisibly("cc", ["-shared", "-fPIC", "-O2", "-o", library, path.join(packageDir, "network/far/far.c"), "-ldl"]);
+const builderOf = (source) => async (/** @type {Layout} */ layout) => {
+  const library = layout.path(`${path.basename(source, ".c")}.so`);
+  await runVisibly("cc", ["-shared", "-fPIC", "-O2", "-o", library, path.join(packageDir, source), "-ldl"]);
   return library;
-}
+};
+
+/** Makes a process's writes fail. */
+export const buildDiskLibrary = builderOf("network/disk.c");
+/** Sends a process's connections to its peers through forwarders. */
+export const buildFarLibrary = builderOf("network/far/far.c");

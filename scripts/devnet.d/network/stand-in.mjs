@@ -2,9 +2,8 @@
 import http from "node:http";
 import { unixMicros } from "../lib/clock.mjs";
 import { EventReader } from "../lib/events.mjs";
-import { bodyOf, request } from "../lib/http.mjs";
+import { bodyOf, listen, request } from "../lib/http.mjs";
 /** @import { IncomingMessage, ServerResponse } from "node:http" */
-/** @import { AddressInfo } from "node:net" */
 /** @import { AttestationData } from "../lib/types.mjs" */
 
 /**
@@ -49,6 +48,7 @@ export class StandIn {
   /** The real node's last head event, whose dependent roots the invalid heads share. */
   #head = {};
   #slot = 0;
+  url = "";
   /** @type {Fault[]} */
   #faults = [];
   /**
@@ -68,12 +68,8 @@ export class StandIn {
   }
 
   async listen() {
-    await new Promise((resolve) => this.#server.listen(0, "127.0.0.1", () => resolve(null)));
+    this.url = await listen(this.#server);
     return this;
-  }
-
-  get url() {
-    return `http://127.0.0.1:${/** @type {AddressInfo} */ (this.#server.address()).port}`;
   }
 
   close() {

@@ -24,8 +24,7 @@ export async function subscribe(net, operator, subscribers) {
   const files = { "subscribers.toml": subscribers, "webhook.secret": randomBytes(32).toString("base64"), "api.token": randomBytes(32).toString("hex") };
   for (const [name, text] of Object.entries(files)) writeFileSync(path.join(net.layout.operatorDir(operator), name), `${text}\n`, { mode: 0o600 });
   await net.stopOperator(operator);
-  net.startOperator(operator, SUBSCRIBED);
-  await net.ready(operator);
+  await net.restart(operator, SUBSCRIBED);
 }
 
 /**

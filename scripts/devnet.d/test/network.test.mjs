@@ -4,6 +4,7 @@ import http from "node:http";
 import os from "node:os";
 import path from "node:path";
 import { test } from "node:test";
+import { listen } from "../lib/http.mjs";
 import { Layout } from "../lib/layout.mjs";
 import { Context } from "../scenarios/default/context.mjs";
 
@@ -28,8 +29,7 @@ async function networkOf(t, rows = []) {
     const answer = answers[url.split("?")[0]];
     response.writeHead(answer ? 200 : 404).end(JSON.stringify(answer?.() ?? {}));
   });
-  await new Promise((resolve) => server.listen(0, "127.0.0.1", resolve));
-  const url = `http://127.0.0.1:${server.address().port}`;
+  const url = await listen(server);
   const layout = new Layout({ dir: mkdtempSync(path.join(os.tmpdir(), "network-")), plan: { operators: [1, 2], beacons: ["beacon"] } });
   Object.assign(layout, { beaconUrl: url, apiUrl: () => url });
   for (const operator of layout.plan.operators) {

@@ -3,6 +3,7 @@
 import net from "node:net";
 import { parseArgs } from "node:util";
 import { exitOnSignal } from "../../lib/exit.mjs";
+import { listen } from "../../lib/http.mjs";
 import { Link } from "../proxy/link.mjs";
 /** @import { Socket } from "node:net" */
 
@@ -29,7 +30,7 @@ for (const forward of args.forward) {
     carry(client, target);
     carry(target, client);
   });
-  await new Promise((resolve, reject) => server.once("error", reject).listen(port, "127.0.0.1", () => resolve(null)));
+  await listen(server, port);
 }
 console.log(`forwarding after ${args.millis} ms: ${args.forward.join(" ")}`);
 exitOnSignal();

@@ -8,7 +8,7 @@ import { parseArgs } from "node:util";
 import { messageOf } from "../../lib/errors.mjs";
 import { exitOnSignal } from "../../lib/exit.mjs";
 import { given } from "../../lib/given.mjs";
-import { bodyOf } from "../../lib/http.mjs";
+import { bodyOf, listen } from "../../lib/http.mjs";
 import { Journal } from "./journal.mjs";
 import { Link } from "./link.mjs";
 import { startProxyServer } from "./server.mjs";
@@ -47,7 +47,7 @@ async function control(request, response) {
     response.writeHead(400).end(JSON.stringify({ message: messageOf(error) }));
   }
 }
-if (args.control) await new Promise((resolve) => http.createServer(control).listen(Number(args.control), "127.0.0.1", () => resolve(null)));
+if (args.control) await listen(http.createServer(control), Number(args.control));
 console.log(`listening: ${args.proxy.join(" ")}`);
 
 exitOnSignal(() => Promise.all(journals.map((journal) => journal.close())));

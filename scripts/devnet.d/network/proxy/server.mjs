@@ -3,6 +3,7 @@ import net from "node:net";
 import { unixMicros } from "../../lib/clock.mjs";
 import { messageOf } from "../../lib/errors.mjs";
 import { EventReader } from "../../lib/events.mjs";
+import { listen } from "../../lib/http.mjs";
 import { HttpReader } from "./http.mjs";
 import { Link } from "./link.mjs";
 /** @import { ResponseHead } from "./http.mjs" */
@@ -217,8 +218,5 @@ export function startProxyServer({ port, targetPort, journal, link = new Link() 
       closed();
     });
   });
-  return new Promise((resolve, reject) => {
-    server.once("error", reject);
-    server.listen(port, "127.0.0.1", () => resolve(server));
-  });
+  return listen(server, port).then(() => server);
 }

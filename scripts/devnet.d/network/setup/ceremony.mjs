@@ -81,8 +81,7 @@ export async function makeValidators({ layout, processes, capstan, cluster, owne
   await Promise.all(operators.map((operator) => waitFor(`server of operator ${operator} for ceremonies`, () => accepts(layout.ports(operator).dkg), { deadlineMillis: 20_000 })));
   const made = await capstan.makeKeys({ ...terms(layout, { owner, operators }), operators, validators: last - first + 1 });
   await Promise.all(operators.map((operator) => processes.stop(name(operator))));
-  const { networkFile, executionUrl } = layout;
-  const answer = await capstan.registerValidators({ networkFile, executionUrl, keyshares: made.keyshares, signerKeyFile: layout.accountFile(account) });
+  const answer = await capstan.registerValidators({ ...layout.sender(account), keyshares: made.keyshares });
   const transactions = answer.transactions.map(({ transaction_hash, block, validators }) => ({ transaction_hash, block, count: validators.length }));
   return { transactions, folder: made.folder };
 }

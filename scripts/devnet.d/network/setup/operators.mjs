@@ -32,13 +32,7 @@ export async function registerOnChain(layout, capstan) {
   const registered = [];
   for (const operator of layout.plan.operators) {
     const dir = layout.operatorDir(operator);
-    const answer = await capstan.registerOperator({
-      networkFile: layout.networkFile,
-      executionUrl: layout.executionUrl,
-      key: path.join(dir, "operator.json"),
-      passwordFile: path.join(dir, "operator.pass"),
-      signerKeyFile: layout.accountFile(operator),
-    });
+    const answer = await capstan.registerOperator({ ...layout.sender(operator), key: path.join(dir, "operator.json"), passwordFile: path.join(dir, "operator.pass") });
     if (answer.operator_id !== operator) throw new Error(`operator ${operator} was registered as ${answer.operator_id}`);
     registered.push(answer);
   }

@@ -48,7 +48,7 @@ export async function assignValidators(layout, capstan, { account, address, indi
     const { networkFile, executionUrl } = layout;
     await capstan.splitValidators({ networkFile, executionUrl, owner: address, operators, keystores, passwordFile, out: keyshares });
     alter?.(keyshares);
-    const answer = await capstan.registerValidators({ networkFile, executionUrl, keyshares, signerKeyFile: layout.accountFile(account) });
+    const answer = await capstan.registerValidators({ ...layout.sender(account), keyshares });
     return answer.transactions.map(({ transaction_hash, block, validators }) => ({ transaction_hash, block, count: validators.length }));
   } finally {
     rmSync(dir, { recursive: true, force: true });

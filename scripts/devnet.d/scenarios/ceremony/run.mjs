@@ -45,11 +45,7 @@ export async function runCeremony(net) {
   const deposits = JSON.parse(readFileSync(path.join(cluster.folder ?? "", "deposit_data.json"), "utf8"));
   claimKeys(net, "the keys are the same after their shares were given to seven operators", made, deposits);
 
-  const { networkFile, executionUrl } = layout;
-  const register = async () => {
-    const { transactions } = await capstan.registerValidators({ networkFile, executionUrl, keyshares: made.keyshares, signerKeyFile: layout.accountFile(cluster.account) });
-    return transactions;
-  };
+  const register = async () => (await capstan.registerValidators({ ...layout.sender(cluster.account), keyshares: made.keyshares })).transactions;
   const publicKeys = made.validators.map(({ public_key }) => public_key);
   const { since, registeredIn, removedIn } = await replace(net, { account: cluster.account, publicKeys, operators: cluster.operators, register });
   report.note(`removed in slot ${removedIn}, registered in slot ${since} of epoch ${registeredIn}`);

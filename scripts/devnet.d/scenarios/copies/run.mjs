@@ -214,7 +214,6 @@ export async function runCopies(net) {
   await twoThatStart(net, 0);
   await twoThatStart(net, 1);
   await oneThatStoodStill(net);
-  net.startOperator(COPIED);
-  await net.ready(COPIED);
+  await net.restart(COPIED);
   net.report.note("one of them alone is ready again");
 }

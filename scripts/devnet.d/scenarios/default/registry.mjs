@@ -132,13 +132,7 @@ export async function changeValidators(ctx) {
   const address = state.accounts[account];
   const slot = ctx.slot;
   const [added] = await assignValidators(layout, capstan, { account, address, indices: [joiner], operators: OPERATORS });
-  const removed = await capstan.removeValidator({
-    networkFile: layout.networkFile,
-    executionUrl: layout.executionUrl,
-    publicKey: publicKeyHex(leaver),
-    operators: OPERATORS,
-    signerKeyFile: layout.accountFile(account),
-  });
+  const removed = await capstan.removeValidator({ ...layout.sender(account), publicKey: publicKeyHex(leaver), operators: OPERATORS });
   // a share that was registered in one epoch votes from the second one after it
   const steadyFrom = firstSlotOf(epochOf(ctx.slot) + 2);
   ctx.recordChange({ slot, added: joiner, removed: leaver, done: ctx.slot, steadyFrom });

@@ -1,5 +1,6 @@
 // The order of a check. Windows of slots are measured as they pass and judged once their votes are settled.
 import { SETTLING_SLOTS } from "../../judge/inclusion.mjs";
+import { claimHistories } from "../../judge/safety.mjs";
 import { claimBalances } from "../../judge/totals.mjs";
 import { Layout } from "../../lib/layout.mjs";
 import { Processes } from "../../lib/processes.mjs";
@@ -10,7 +11,7 @@ import { checkFinality, checkInclusion, checkMainJob, nextEpochStart } from "./d
 import { checkLostDuties, checkSecondLoss, comeBack, loseOne, loseSecond } from "./faults.mjs";
 import { checkNegative } from "./negative.mjs";
 import { changeValidators, checkChange, checkRegistry } from "./registry.mjs";
-import { checkHistories, checkSlashable } from "./safety.mjs";
+import { checkSlashable } from "./safety.mjs";
 import { checkSpeed, measuredSlots } from "./speed.mjs";
 import { runStageTests } from "./stages.mjs";
 /** @import { Percentile } from "./speed.mjs" */
@@ -96,7 +97,7 @@ async function fullCheck(ctx, plan) {
   const lost = second && back ? { from: second.killed, to: back.from - 1 } : null;
   checkChange(ctx, ctx.slot - SETTLING_SLOTS, lost);
   checkSlashable(ctx, main);
-  await ctx.report.attempt("the signing histories", () => checkHistories(ctx));
+  await ctx.report.attempt("the signing histories", () => claimHistories(ctx).then(() => ctx.restartAll()));
   checkSpeed(ctx, { minSlots: plan.speed, judged: plan.judged });
   ctx.report.note(`checked slots ${start} to ${ctx.slot}, operators back since slot ${resumed}`);
 }

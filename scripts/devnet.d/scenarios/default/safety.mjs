@@ -1,6 +1,5 @@
-// Whether any validator could be slashed for what was seen of it, or for what its operators wrote down.
+// Whether any validator could be slashed for what was seen of it.
 import { findSlashable, plantDouble, plantSurround } from "../../judge/slashing.mjs";
-import { OPERATORS } from "../../lib/layout.mjs";
 /** @import { Window } from "../../lib/types.mjs" */
 /** @import { Context } from "./context.mjs" */
 
@@ -31,23 +30,4 @@ export function checkSlashable(ctx, { from, to }) {
     planted.every((more) => more >= 1),
     `validator ${victim.validator}, target ${victim.target}: ${planted[0]} and ${planted[1]} pairs more`,
   );
-}
-
-/**
- * Stops the operators, looks into their signing histories, starts them again.
- * @param {Context} ctx
- */
-export async function checkHistories(ctx) {
-  await Promise.all(OPERATORS.map((operator) => ctx.stopOperator(operator)));
-  /** @type {Awaited<ReturnType<typeof ctx.capstan.showHistory>>[]} */
-  const histories = [];
-  for (const operator of OPERATORS) histories.push(await ctx.capstan.showHistory({ dataDir: ctx.layout.dataDir(operator) }));
-  const votes = histories.map(({ shares }) => shares.reduce((sum, share) => sum + share.votes, 0));
-  const pairs = histories.reduce((sum, { slashable_pairs: found }) => sum + found, 0);
-  ctx.report.check(
-    "no operator's signing history holds two votes for one target, or one vote around another",
-    pairs === 0 && votes.every((count) => count > 0),
-    `${pairs} pairs; ${OPERATORS.map((operator, at) => `operator ${operator}: ${histories[at].shares.length} shares, ${votes[at]} votes recorded`).join("; ")}`,
-  );
-  await ctx.restartAll();
 }

@@ -1,9 +1,8 @@
 // A slow, a dead and a lying webhook target at one operator, whose duties are compared with those of operators that have none.
-import { once } from "node:events";
 import { createServer } from "node:http";
 import { claimSame, eventsOf, idsOf } from "../../judge/events/log.mjs";
 import { headToPublish, percentile } from "../../judge/latency.mjs";
-import { request } from "../../lib/http.mjs";
+import { listen, request } from "../../lib/http.mjs";
 import { SLOTS_PER_EPOCH } from "../../lib/layout.mjs";
 import { valueAt } from "../../lib/maps.mjs";
 import { millis } from "../../lib/report.mjs";
@@ -38,7 +37,7 @@ export async function startBadTargets(net) {
     ];
     return lies[liar.lies++ % lies.length]();
   });
-  await once(server.listen(port, "127.0.0.1").unref(), "listening");
+  await listen(server.unref(), port);
   const entries = Object.entries({ slow: port, dead: deadPort, lying: port }).map(
     ([name, at]) => `[[webhook]]
 name = "${name}"

@@ -5,12 +5,11 @@ import { claimAgreement, claimContractEvents, claimDuties, claimFinal, claimFina
 import { claimSame, eventsOf, idsOf } from "../../judge/events/log.mjs";
 import { CHAIN_ID, SLOTS_PER_EPOCH } from "../../lib/layout.mjs";
 import { sleep, waitFor } from "../../lib/wait.mjs";
-import { exitCalldata, liquidate, send, wordCalldata } from "../../network/calls.mjs";
+import { askToExit, liquidate, send, wordCalldata } from "../../network/calls.mjs";
 import { startEmitter } from "../../network/emitter.mjs";
 import { registerGarbled } from "../../network/garbled.mjs";
 import { reorganise } from "../../network/moving.mjs";
 import { OBSERVER, startObserverNode } from "../../network/observer-node.mjs";
-import { publicKeyHex } from "../../network/setup/validators.mjs";
 import { SUBSCRIBED, act, printed, subscribe } from "../../network/subscribers.mjs";
 import { startBadTargets } from "./bad-targets.mjs";
 import { idsInStream, natsServer } from "./nats.mjs";
@@ -132,8 +131,7 @@ async function claimGarbledShare(net) {
   const found = (await Promise.all(plan.operators.map((operator) => eventsOf(net, operator, "&type=validator.share_unusable")))).flat();
   if (!net.report.check("one operator reports a garbled share", found.length === 1, found.map(({ data }) => data.because).join(" | "))) return;
   const [{ data }] = found;
-  const signerKeyFile = layout.accountFile(state.accounts.indexOf(String(data.owner)));
-  await capstan.removeValidator({ networkFile: layout.networkFile, executionUrl: layout.executionUrl, publicKey: String(data.validator), operators: plan.operators, signerKeyFile });
+  await capstan.removeValidator({ ...layout.sender(state.accounts.indexOf(String(data.owner))), publicKey: String(data.validator), operators: plan.operators });
 }
 
 /** @param {Network} net */
@@ -147,7 +145,7 @@ export async function runEvents(net) {
   const emitter = await startEmitter(net);
   await net.reach(Math.max(SLOTS_PER_EPOCH, net.slot + 2));
   const from = net.slot;
-  await send(net, { account: cluster.account, data: exitCalldata(publicKeyHex(0), cluster.operators), name: "exit" });
+  await askToExit(net, 0);
   // The cluster has no balance, so any fee ends its runway.
   await send(net, { account: 0, data: wordCalldata("setAccounting", 1), name: "start of accounting" });
   await send(net, { account: 0, data: wordCalldata("updateNetworkFee", 1_000_000_000), name: "network fee" });

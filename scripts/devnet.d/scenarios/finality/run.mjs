@@ -1,10 +1,9 @@
 // Final events under faults: a block that is lost while a node restarts, an execution client that calls its head finalized, and a deep reorganisation.
-import { once } from "node:events";
 import { createServer, request } from "node:http";
 import { pipeline } from "node:stream";
-import { buffer } from "node:stream/consumers";
 import { claimFinal, claimSchemas, finalize } from "../../judge/events/claims.mjs";
 import { claimSame, eventsOf, idsOf } from "../../judge/events/log.mjs";
+import { bodyOf, listen } from "../../lib/http.mjs";
 import { SLOTS_PER_EPOCH } from "../../lib/layout.mjs";
 import { waitFor } from "../../lib/wait.mjs";
 import { liquidate } from "../../network/calls.mjs";
@@ -24,7 +23,7 @@ const SLOTS_OFF = 4;
  */
 async function startProxy(port, target, change) {
   const server = createServer(async (asked, answer) => {
-    const body = await buffer(asked).then((bytes) => change(String(asked.url), bytes), () => null);
+    const body = await bodyOf(asked).then((bytes) => change(String(asked.url), bytes), () => null);
     if (!body) return answer.end();
     const options = { method: asked.method, headers: { ...asked.headers, "content-length": body.length }, agent: false };
     const passed = request(`${target}${asked.url}`, options, (reply) => {
@@ -33,8 +32,7 @@ async function startProxy(port, target, change) {
     });
     return passed.on("error", () => answer.destroy()).end(body);
   });
-  await once(server.listen(port, "127.0.0.1").unref(), "listening");
-  return `http://127.0.0.1:${port}`;
+  return listen(server.unref(), port);
 }
 
 /**
@@ -52,8 +50,7 @@ async function startFaults(net) {
   const liar = await startProxy(basePort + 95, executionUrl, (_, body) => Buffer.from(String(body).replace('"finalized"', '"latest"')));
   for (const operator of net.plan.operators) {
     await net.stopOperator(operator);
-    net.startOperator(operator, { env: { CAPSTAN__BEACON__URLS: beacon, CAPSTAN__EXECUTION__URLS: operator === DECEIVED ? liar : executionUrl } });
-    await net.ready(operator);
+    await net.restart(operator, { env: { CAPSTAN__BEACON__URLS: beacon, CAPSTAN__EXECUTION__URLS: operator === DECEIVED ? liar : executionUrl } });
   }
   lost.from = net.slot + 3;
   return lost;

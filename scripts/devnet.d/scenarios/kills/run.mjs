@@ -1,12 +1,12 @@
 // 100 SIGKILLs at random moments, half of them to two operators at once, while owners request exits: nothing slashable is signed, and no exit is lost.
 import { randomInt } from "node:crypto";
 import { claimVotes } from "../../judge/claims.mjs";
+import { claimHistories } from "../../judge/safety.mjs";
 import { claimPairs, signaturesSeen } from "../../judge/signatures.mjs";
-import { clusterOf, clusterValidators, range } from "../../lib/plans.mjs";
+import { clusterValidators, range } from "../../lib/plans.mjs";
 import { sleep } from "../../lib/wait.mjs";
 import { windowOf } from "../../lib/window.mjs";
-import { exitCalldata, send } from "../../network/calls.mjs";
-import { publicKeyHex } from "../../network/setup/validators.mjs";
+import { askToExit } from "../../network/calls.mjs";
 /** @import { Plan } from "../../lib/types.mjs" */
 /** @import { Network } from "../../network/network.mjs" */
 
@@ -83,15 +83,6 @@ const takeAny = (numbers) => numbers.splice(randomInt(numbers.length), 1)[0];
 
 /**
  * @param {Network} net
- * @param {number} validator
- */
-function askToExit(net, validator) {
-  const { account, operators } = clusterOf(net.plan, validator);
-  return send(net, { account, data: exitCalldata(publicKeyHex(validator), operators), name: "exit" });
-}
-
-/**
- * @param {Network} net
  * @param {number[]} leaving
  */
 async function claimExits(net, leaving) {
@@ -107,17 +98,4 @@ async function claimExits(net, leaving) {
     lost = await stillActive();
   }
   net.report.check("every requested exit is on the beacon chain", lost.length === 0, `${leaving.length} requested, lost: ${lost.join(" ") || "none"}`);
-}
-
-/** @param {Network} net */
-async function claimHistories(net) {
-  const histories = await Promise.all(
-    net.plan.operators.map(async (operator) => {
-      await net.stopOperator(operator);
-      return net.capstan.showHistory({ dataDir: net.layout.dataDir(operator) });
-    }),
-  );
-  const votes = histories.map(({ shares }) => shares.reduce((sum, share) => sum + share.votes, 0));
-  const pairs = histories.reduce((sum, history) => sum + history.slashable_pairs, 0);
-  net.report.check("no signing history holds a slashable pair", pairs === 0 && votes.every((count) => count > 0), `${pairs} pairs; votes recorded by each operator: ${votes.join(" ")}`);
 }

@@ -1,7 +1,6 @@
 // A beacon node that announces a fork which nobody knows, and has one more fault: a proxy before the real one.
 import http from "node:http";
-import { request } from "../../lib/http.mjs";
-/** @import { AddressInfo } from "node:net" */
+import { listen, request } from "../../lib/http.mjs";
 
 /** Some days away on a local network. */
 const FORK = { UNHEARD_FORK_EPOCH: "20000", UNHEARD_FORK_VERSION: "0x7f000001" };
@@ -23,7 +22,5 @@ export async function startOddBeacon(real, fault) {
     answer.on("close", () => passed.destroy());
     asked.pipe(passed.on("error", () => answer.destroy()));
   });
-  await new Promise((resolve) => server.listen(0, "127.0.0.1", () => resolve(null)));
-  server.unref();
-  return `http://127.0.0.1:${/** @type {AddressInfo} */ (server.address()).port}`;
+  return listen(server.unref());
 }

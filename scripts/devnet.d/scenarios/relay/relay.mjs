@@ -9,7 +9,7 @@ import { unixMicros } from "../../lib/clock.mjs";
 import { messageOf } from "../../lib/errors.mjs";
 import { exitOnSignal } from "../../lib/exit.mjs";
 import { given } from "../../lib/given.mjs";
-import { bodyOf, request as fetchJson } from "../../lib/http.mjs";
+import { bodyOf, listen, request as fetchJson } from "../../lib/http.mjs";
 import { sleep } from "../../lib/wait.mjs";
 import { Journal } from "../../network/proxy/journal.mjs";
 import { readRegistrations } from "../../network/registrations.mjs";
@@ -104,6 +104,6 @@ async function serve(request, response) {
   }
 }
 
-await new Promise((resolve) => http.createServer(serve).listen(Number(args.port), "127.0.0.1", () => resolve(null)));
+await listen(http.createServer(serve), Number(args.port));
 console.log(`relay on port ${args.port}`);
 exitOnSignal(() => journal.close());
