@@ -142,21 +142,21 @@ async function kill(options, operator) {
 
 /** @param {Options} options */
 async function checkAllDuties(options) {
-  const { PARTS } = await import("./scenarios/list.mjs");
-  const { runAllDuties } = await import("./scenarios/run.mjs");
-  for (const part of options.part) if (!Object.hasOwn(PARTS, part)) throw new UsageError(`there is no part ${part}`);
+  const { SCENARIOS } = await import("./scenarios/list.mjs");
+  const { runScenarios } = await import("./scenarios/run.mjs");
+  for (const part of options.part) if (!Object.hasOwn(SCENARIOS, part)) throw new UsageError(`there is no part ${part}`);
   const { faultsNamed } = await import("./scenarios/faults/run.mjs");
   if (options.slow && options.part.length > 0) throw new UsageError("--slow is a run of its own: leave out --part");
   if (options.fault.length > 0 && options.part.join() !== "faults") throw new UsageError("--fault goes with --part faults");
   const faults = faultsNamed(options.fault);
   if (faults.length === 0) throw new UsageError(`there is no fault with ${options.fault.join(" or ")} in its name`);
   endOnInterrupt(new Processes(newLayout(options)));
-  process.exitCode = await runAllDuties({
+  process.exitCode = await runScenarios({
     dir: options.dir,
     basePort: whole(options["base-port"], "--base-port"),
     secondsPerSlot: whole(options["seconds-per-slot"], "--seconds-per-slot"),
     binary: options.binary,
-    parts: options.part,
+    scenarios: options.part,
     isSlow: options.slow,
     faults,
   });

@@ -59,10 +59,10 @@ export const benchmarks = () => [...new Set([...usageOf("bench").matchAll(/^ +sc
  * @returns {Promise<Step[]>}
  */
 export async function allSteps(dir) {
-  // The parts import them.
+  // The scenarios import them.
   await installPackages();
-  const parts = Object.entries((await import("../devnet.d/scenarios/list.mjs")).PARTS);
-  const standing = parts.filter(([, part]) => !part.isOnRequest);
+  const scenarios = Object.entries((await import("../devnet.d/scenarios/list.mjs")).SCENARIOS);
+  const standing = scenarios.filter(([, scenario]) => !scenario.isOnRequest);
   const folderOf = (/** @type {string} */ name) => path.relative(repository, path.join(dir, name));
   /**
    * Each network has a folder of its own, so that its logs are still there at the end.
@@ -80,12 +80,12 @@ export async function allSteps(dir) {
     { name: "test", command: ["scripts/test", "--full"], needs: needsVectors },
     check("check"),
     // One step, as they have one deadline.
-    { ...check("all-duties", "--all-duties"), needs: () => Promise.all(standing.map(([, part]) => part.needs?.())) },
-    ...parts.filter(([, part]) => part.isOnRequest).map(([name, part]) => ({
+    { ...check("all-duties", "--all-duties"), needs: () => Promise.all(standing.map(([, scenario]) => scenario.needs?.())) },
+    ...scenarios.filter(([, scenario]) => scenario.isOnRequest).map(([name, scenario]) => ({
       ...check(`part-${name}`, "--all-duties", "--part", name),
       group: "part",
       setup: name === "geth" ? ["scripts/setup", "--geth"] : undefined,
-      needs: part.needs,
+      needs: scenario.needs,
     })),
     check("slow", "--all-duties", "--slow"),
     { name: "netns", command: ["scripts/netns", "--dir", folderOf("netns")], needs: needsNamespaces, cleanUp: (pid) => new Namespaces(pid).remove() },

@@ -1,4 +1,4 @@
-// The checks that several parts end with: no slashable votes, on the wire or in a signing history.
+// The checks that several scenarios end with: no slashable votes, on the wire or in a signing history.
 import { findSlashable } from "./slashing.mjs";
 /** @import { Network } from "../network/network.mjs" */
 

@@ -66,7 +66,7 @@ export const ALL_DUTIES = {
 };
 
 /**
- * What the part `moved` runs: two committees, each with a beacon node and a graffiti of its own, so that a slot for which both sign
+ * What the scenario `moved` runs: two committees, each with a beacon node and a graffiti of its own, so that a slot for which both sign
  * has two blocks. Each has validators that stay; those of the last cluster move from one to the other and back. The helper keeps
  * the chain going meanwhile.
  * @satisfies {Plan}
@@ -90,8 +90,8 @@ export const MOVED = {
 };
 
 /**
- * What the part `statuses` runs: two committees of four that share three operators, and operator 6 without validators. Validator 24 is
- * registered by the part. The helper keeps the chain going whoever is down.
+ * What the scenario `statuses` runs: two committees of four that share three operators, and operator 6 without validators. Validator 24 is
+ * registered by the scenario. The helper keeps the chain going whoever is down.
  * @satisfies {Plan}
  */
 export const STATUSES = {
@@ -108,7 +108,7 @@ export const STATUSES = {
 };
 
 /**
- * What the part `ceremony` runs: the operators of the cluster make its keys themselves, and give them to a committee of all seven. The helper
+ * What the scenario `ceremony` runs: the operators of the cluster make its keys themselves, and give them to a committee of all seven. The helper
  * keeps the chain going.
  * @satisfies {Plan}
  */
@@ -123,7 +123,7 @@ export const CEREMONY = {
 };
 
 /**
- * What the part `pool` runs: five operators at work for another owner, and a sixth without validators. The pool's validators come after genesis.
+ * What the scenario `pool` runs: five operators at work for another owner, and a sixth without validators. The pool's validators come after genesis.
  * @satisfies {Plan}
  */
 export const POOL = {

@@ -1,11 +1,11 @@
-// The program in which `runPartApart` runs one part, with the preset that its environment names.
+// The program in which `runApart` runs one scenario, with the preset that its environment names.
 import { endOnInterrupt } from "../lib/interrupt.mjs";
 import { Layout } from "../lib/layout.mjs";
 import { Processes } from "../lib/processes.mjs";
 import { Report } from "../lib/report.mjs";
-import { PARTS } from "./list.mjs";
-import { runPart } from "./part.mjs";
-/** @import { Order, Told } from "./part.mjs" */
+import { SCENARIOS } from "./list.mjs";
+import { runScenario } from "./one.mjs";
+/** @import { Order, Told } from "./one.mjs" */
 
 /** @type {Promise<unknown>} */
 let sent = Promise.resolve();
@@ -38,6 +38,6 @@ const { name, ...order } = JSON.parse(process.argv[2]);
 endOnInterrupt(new Processes(new Layout({ dir: order.options.dir })));
 // A signal to that program alone does not reach this one.
 process.on("disconnect", () => process.kill(process.pid, "SIGTERM"));
-await runPart(name, { ...order, part: PARTS[name], report: new ToldReport(() => {}), step: (step) => tell({ step }) });
+await runScenario(name, { ...order, scenario: SCENARIOS[name], report: new ToldReport(() => {}), step: (step) => tell({ step }) });
 await sent;
 process.exit(0);

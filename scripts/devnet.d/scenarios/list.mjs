@@ -48,9 +48,9 @@ const settled = (name, forks) => ({ ...ALL_DUTIES, name, forks, doppelganger: []
  */
 
 /**
- * A part with its network. `needs` throws where something is missing, `tools` are programs of the test kit, `before` runs when nothing is
+ * A scenario with its network. `needs` throws where something is missing, `tools` are programs of the test kit, `before` runs when nothing is
  * started yet.
- * @typedef {object} Part
+ * @typedef {object} Scenario
  * @property {Plan} plan
  * @property {(net: Network, options: Options) => Promise<void>} run
  * @property {() => unknown} [needs]
@@ -61,11 +61,11 @@ const settled = (name, forks) => ({ ...ALL_DUTIES, name, forks, doppelganger: []
  * @property {number} [minSecondsPerSlot] the command line may ask for more
  * @property {boolean} [isOnRequest] it runs only when it is named
  * @property {boolean} [isOpenEnded] its length is configurable, so a run with it has no deadline
- * @property {number} [budgetSeconds] its own deadline, in the place of a share in that of all parts
+ * @property {number} [budgetSeconds] its own deadline, in the place of a share in that of all scenarios
  */
 
-/** @type {Record<string, Part>} */
-export const PARTS = {
+/** @type {Record<string, Scenario>} */
+export const SCENARIOS = {
   // Before Boole each of some 40 aggregates and contributions is a consensus of its own. With the beacon nodes' verification, two processors
   // need 1.5 s for them, and they must be done within the last third of the slot.
   chain: { plan: ALL_DUTIES, run: runChain, tools: ["listener"], minSecondsPerSlot: 5 },
@@ -81,7 +81,7 @@ export const PARTS = {
   // An epoch has 32 slots here, so they are short.
   "empty-slots": { plan: EMPTY_SLOTS, needs: emptyPlaces, beaconOptions: () => ({ emptySlots: emptyPlaces() }), run: runEmptySlots, secondsPerSlot: 2, budgetSeconds: 420 },
   "bad-days": {
-    // Read when it is asked for: a wrong setting of this part stops no other.
+    // Read when it is asked for: a wrong setting of this scenario stops no other.
     get plan() {
       return planOf(readSchedule());
     },
@@ -92,7 +92,7 @@ export const PARTS = {
     isOnRequest: true,
     isOpenEnded: true,
   },
-  // Slots as in the part gloas.
+  // Slots as in the scenario gloas.
   geth: { plan: GETH, needs: needsGeth, before: beforeGeth, beaconOptions: (layout) => ({ builder: layout.relayUrl }), run: runGeth, secondsPerSlot: 6, isOnRequest: true },
   monitoring: { plan: MONITORING, needs: faketimeLibrary, run: runMonitoring, isOnRequest: true },
   events: { plan: EVENTS, needs: natsServer, run: runEvents, isOnRequest: true },
@@ -108,5 +108,5 @@ export const PARTS = {
   pool: { plan: POOL, run: runPool, secondsPerSlot: 2, isOnRequest: true },
 };
 
-/** @type {Part} */
+/** @type {Scenario} */
 export const SLOW = { plan: { ...settled("slow", { fulu: 0, boole: 1 }), timeouts: PUBLIC_TIMEOUTS }, run: runSlow, secondsPerSlot: 12 };

@@ -4,7 +4,7 @@ import { readFileSync } from "node:fs";
 import path from "node:path";
 import { test } from "node:test";
 import { repository } from "../../devnet.d/lib/layout.mjs";
-import { PARTS } from "../../devnet.d/scenarios/list.mjs";
+import { SCENARIOS } from "../../devnet.d/scenarios/list.mjs";
 import { allSteps } from "../steps.mjs";
 
 const steps = await allSteps(path.join(repository, ".everything"));
@@ -19,8 +19,8 @@ test("every benchmark that the program has is a step", () => {
   assert.deepEqual(commands.filter((command) => command.startsWith("scripts/bench")).sort(), expected.sort(), "the head of scripts/bench lists the benchmarks");
 });
 
-test("the standing parts run together, under their deadline, and each other part alone", () => {
-  const onRequest = Object.keys(PARTS).filter((name) => PARTS[name].isOnRequest);
+test("the standing scenarios run together, under their deadline, and each other scenario alone", () => {
+  const onRequest = Object.keys(SCENARIOS).filter((name) => SCENARIOS[name].isOnRequest);
   const expected = ["", " --all-duties", ...onRequest.map((name) => ` --all-duties --part ${name}`), " --all-duties --slow"];
   assert.deepEqual(commands.filter((command) => command.startsWith("scripts/devnet")), expected.map((options) => `scripts/devnet check${options}`));
 });

@@ -1,4 +1,4 @@
-// The network of the part `empty-slots`, and which of its slots have no block.
+// The network of the scenario `empty-slots`, and which of its slots have no block.
 /** @import { Plan } from "../../lib/types.mjs" */
 
 /** That of the public networks, in blocks. */
@@ -9,7 +9,7 @@ const EPOCH_SLOTS = 32;
 const ROW = 4;
 const DEFAULT_PERCENT = "25";
 
-/** Nobody signs for it until the part registers it. */
+/** Nobody signs for it until the scenario registers it. */
 export const JOINER = 48;
 
 /**

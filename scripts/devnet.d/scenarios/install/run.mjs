@@ -1,4 +1,4 @@
-// The part `install`: what scripts/package makes, used as the handbook says. One operator moves from the Go node's files to the Debian package,
+// The scenario `install`: what scripts/package makes, used as the handbook says. One operator moves from the Go node's files to the Debian package,
 // to another installation and to the image.
 import { spawnSync } from "node:child_process";
 import { cpSync, mkdirSync, rmSync } from "node:fs";
@@ -22,7 +22,7 @@ export const INSTALL = { ...CLUSTER, name: "install", helper: { first: 24, last:
 export function needsContainers() {
   const isMissing = (/** @type {string} */ tool) => spawnSync(tool, ["--version"]).error;
   if (process.getuid?.() !== 0 || ["debootstrap", "systemd-nspawn", "buildah", "pgrep"].some(isMissing)) {
-    throw new Error("the part install needs root on Debian, and: apt-get install debootstrap systemd-container buildah procps");
+    throw new Error("the scenario install needs root on Debian, and: apt-get install debootstrap systemd-container buildah procps");
   }
 }
 

@@ -189,7 +189,7 @@ class Run {
     }
     const found = await prometheus.query('otel_scope_info{otel_scope_name=~"github.com/ssvlabs/.*", pod="2"}');
     net.report.check("the published dashboard's list of nodes has this one", found.length === 1, `${found.length} series`);
-    // only this part needs the browser's packages
+    // only this scenario needs the browser's packages
     const { claimPage } = await import("./live-page.mjs");
     await net.report.attempt("the page", () => claimPage(net, { operator: 2, dead: 4 }));
   }
@@ -220,7 +220,7 @@ class Run {
     await Promise.all([3, 4, 5, 6, OBSERVER].map((operator) => net.stopOperator(operator)));
     startObserverNode(net, [address(1)]);
     await this.claimAlerts({ CapstanNothingObserved: OBSERVER, CapstanFewPeers: 1, CapstanRegistryTooOld: 1, CapstanFundsUnread: 1, SSVLowPeerCount: 1, SSVNodeBehindChain: 1, SSVNodeBehindExecution: 1, SSVBeaconNodeInactive: 1 });
-    // This network has no standby group and no remote signer: the part `standby` fires those alerts.
+    // This network has no standby group and no remote signer: the scenario `standby` fires those alerts.
     const expected = prometheus.alerts.filter((name) => !/^Capstan(Standby|Signer)/.test(name));
     const left = expected.filter((name) => !this.#claimed.has(name));
     net.report.check("every alert had its cause, except those of standby groups and remote signers", left.length === 0, left.join(", ") || `${expected.length} alerts`);

@@ -1,4 +1,4 @@
-// One part from its empty folder to the end of its network.
+// One scenario from its empty folder to the end of its network.
 import { fork } from "node:child_process";
 import { once } from "node:events";
 import { cpSync, existsSync, rmSync } from "node:fs";
@@ -7,36 +7,36 @@ import { Processes, endAll } from "../lib/processes.mjs";
 import { Network } from "../network/network.mjs";
 import { clearFolder } from "../network/up.mjs";
 /** @import { Report } from "../lib/report.mjs" */
-/** @import { Options, Part } from "./list.mjs" */
+/** @import { Options, Scenario } from "./list.mjs" */
 
-/** @typedef {{ part: Part, options: Options, program: string, tools: Record<string, string>, report: Report, step: (text: string) => void }} Run */
+/** @typedef {{ scenario: Scenario, options: Options, program: string, tools: Record<string, string>, report: Report, step: (text: string) => void }} Run */
 
 /**
  * @param {string} name
  * @param {Run} run
  */
-export async function runPart(name, { part, options, program, tools, report, step }) {
+export async function runScenario(name, { scenario, options, program, tools, report, step }) {
   const { dir, basePort } = options;
-  const { minSecondsPerSlot = 0, secondsPerSlot = Math.max(options.secondsPerSlot, minSecondsPerSlot) } = part;
-  const layout = new Layout({ dir, basePort, plan: part.plan });
+  const { minSecondsPerSlot = 0, secondsPerSlot = Math.max(options.secondsPerSlot, minSecondsPerSlot) } = scenario;
+  const layout = new Layout({ dir, basePort, plan: scenario.plan });
   const net = new Network({ layout, program, report, tools });
   const failedBefore = report.failed;
   const kept = layout.path("failed", name);
   try {
     clearFolder(layout, net.processes);
     rmSync(kept, { recursive: true, force: true });
-    await part.before?.(net, secondsPerSlot);
-    await net.start({ secondsPerSlot, step, beaconOptions: part.beaconOptions?.(layout) });
-    await part.run(net, options);
+    await scenario.before?.(net, secondsPerSlot);
+    await net.start({ secondsPerSlot, step, beaconOptions: scenario.beaconOptions?.(layout) });
+    await scenario.run(net, options);
   } catch (error) {
-    report.broken(`the part ${name}`, error);
+    report.broken(`the scenario ${name}`, error);
   } finally {
     await net.end();
   }
-  // The next part clears the folder.
+  // The next scenario clears the folder.
   if (report.failed > failedBefore && existsSync(layout.logDir)) {
     cpSync(layout.logDir, kept, { recursive: true });
-    report.note(`the logs of the part ${name} are kept in ${kept}`);
+    report.note(`the logs of the scenario ${name} are kept in ${kept}`);
   }
 }
 
@@ -55,10 +55,10 @@ export async function runPart(name, { part, options, program, tools, report, ste
  * @param {string} name
  * @param {Run} run
  */
-export async function runPartApart(name, { part, options: { faults: _faults, ...options }, program, tools, report, step }) {
+export async function runApart(name, { scenario, options: { faults: _faults, ...options }, program, tools, report, step }) {
   /** @type {Order} */
   const order = { name, options, program, tools };
-  const env = { ...process.env, CAPSTAN_DEVNET_PRESET: part.plan.preset, LODESTAR_PRESET: part.plan.preset };
+  const env = { ...process.env, CAPSTAN_DEVNET_PRESET: scenario.plan.preset, LODESTAR_PRESET: scenario.plan.preset };
   const child = fork(new URL("./apart.mjs", import.meta.url), [JSON.stringify(order)], { env });
   child.on("message", (/** @type {Told} */ told) => {
     if ("step" in told) step(told.step);
@@ -68,6 +68,6 @@ export async function runPartApart(name, { part, options: { faults: _faults, ...
   });
   const [code, signal] = await once(child, "close");
   if (code === 0) return;
-  report.broken(`the part ${name}`, `its program ended with ${code ?? signal}`);
+  report.broken(`the scenario ${name}`, `its program ended with ${code ?? signal}`);
   await endAll(new Processes(new Layout({ dir: options.dir })));
 }

@@ -3,13 +3,13 @@ import { mkdirSync, mkdtempSync, readFileSync, readdirSync, rmSync, writeFileSyn
 import os from "node:os";
 import path from "node:path";
 import { test } from "node:test";
-import { PARTS } from "../scenarios/list.mjs";
-import { runAllDuties } from "../scenarios/run.mjs";
+import { SCENARIOS } from "../scenarios/list.mjs";
+import { runScenarios } from "../scenarios/run.mjs";
 
 const HOUR_MILLIS = 3_600_000;
 
-/** Runs parts that write a log and fail before their network starts. Each program takes two hours to build. */
-async function runFailing(t, parts) {
+/** Runs scenarios that write a log and fail before their network starts. Each program takes two hours to build. */
+async function runFailing(t, scenarios) {
   const dir = mkdtempSync(path.join(os.tmpdir(), "devnet-"));
   t.after(() => rmSync(dir, { recursive: true }));
   const [programs, network] = [path.join(dir, "debug"), path.join(dir, "network")];
@@ -20,14 +20,14 @@ async function runFailing(t, parts) {
   Object.assign(process.env, { PATH: `${dir}:${process.env.PATH}`, CARGO_TARGET_DIR: dir });
   t.mock.method(Date, "now", () => readdirSync(programs).length * 2 * HOUR_MILLIS);
   const log = t.mock.method(console, "log", () => {});
-  for (const name of parts) {
+  for (const name of scenarios) {
     const before = async (net) => {
       writeFileSync(net.layout.log("beacon"), name);
       throw new Error("no network is needed");
     };
-    PARTS[name] = { ...PARTS.chain, before };
+    SCENARIOS[name] = { ...SCENARIOS.chain, before };
   }
-  await runAllDuties({ parts, isSlow: false, dir: network, basePort: 19_600, secondsPerSlot: 3 });
+  await runScenarios({ scenarios, isSlow: false, dir: network, basePort: 19_600, secondsPerSlot: 3 });
   return { programs, network, printed: log.mock.calls.map((call) => call.arguments[0]).join("\n") };
 }
 
@@ -37,7 +37,7 @@ test("builds do not count towards the deadline of --all-duties", async (t) => {
   assert.match(printed, /PASS all of this in time: 0 s of/);
 });
 
-test("the logs of a failed part outlast the next part", async (t) => {
+test("the logs of a failed scenario outlast the next scenario", async (t) => {
   const { network, printed } = await runFailing(t, ["first", "second"]);
   const kept = path.join(network, "failed", "first");
   assert.equal(readFileSync(path.join(kept, "beacon.log"), "utf8"), "first");
