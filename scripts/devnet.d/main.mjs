@@ -16,10 +16,11 @@ const USAGE = `usage: scripts/devnet COMMAND [options]
   up            install, build, start and register everything; leaves it running
   check         measure whether the network does what it should (starts one first if none runs)
                 --short: the quick version
-                --all-duties: the chain that lives on seven operators alone, its forks and its faults, each part on a
-                network of its own; --part chain|blinded|relay|faults|gloas|moved|copies|statuses|ceremony|empty-slots|bad-days|geth|monitoring|events|finality|install|upkeep|kills|pool|standby|signer: that part, may be repeated;
-                --slow: slots of 12 s;
-                --fault TEXT: of the part faults, those with TEXT in their name, may be repeated
+  check NAME... run these scenarios, each on a network of its own:
+                chain blinded relay faults gloas moved copies statuses ceremony empty-slots
+                bad-days geth monitoring events finality install upkeep kills standby signer pool slow
+                --fault TEXT: of the scenario faults, those with TEXT in their name, may be repeated
+                --all-duties, in place of names: those of the first row; with --part NAME (may be repeated) or --slow: that one
   status        one look at the table; --json for programs, --watch to stay
   kill N        SIGKILL operator N
   restart N     start operator N again, with the folder it had
@@ -140,31 +141,32 @@ async function kill(options, operator) {
   console.log(`operator ${operator} is killed`);
 }
 
-/** @param {Options} options */
-async function checkAllDuties(options) {
+/**
+ * @param {Options} options
+ * @param {string[]} named
+ */
+async function checkScenarios(options, named) {
   const { SCENARIOS } = await import("./scenarios/list.mjs");
   const { runScenarios } = await import("./scenarios/run.mjs");
-  for (const part of options.part) if (!Object.hasOwn(SCENARIOS, part)) throw new UsageError(`there is no part ${part}`);
   const { faultsNamed } = await import("./scenarios/faults/run.mjs");
-  if (options.slow && options.part.length > 0) throw new UsageError("--slow is a run of its own: leave out --part");
-  if (options.fault.length > 0 && options.part.join() !== "faults") throw new UsageError("--fault goes with --part faults");
+  for (const name of named) if (!Object.hasOwn(SCENARIOS, name)) throw new UsageError(`there is no scenario ${name}: choose from ${Object.keys(SCENARIOS).join(", ")}`);
+  if (options.slow && named.length > 0) throw new UsageError("--slow is a run of its own: name no scenario with it");
+  if (options.fault.length > 0 && named.join() !== "faults") throw new UsageError("--fault goes with the scenario faults alone");
   const faults = faultsNamed(options.fault);
   if (faults.length === 0) throw new UsageError(`there is no fault with ${options.fault.join(" or ")} in its name`);
-  endOnInterrupt(new Processes(newLayout(options)));
-  process.exitCode = await runScenarios({
-    dir: options.dir,
-    basePort: whole(options["base-port"], "--base-port"),
-    secondsPerSlot: whole(options["seconds-per-slot"], "--seconds-per-slot"),
-    binary: options.binary,
-    scenarios: options.part,
-    isSlow: options.slow,
-    faults,
-  });
+  const layout = newLayout(options);
+  endOnInterrupt(new Processes(layout));
+  const secondsPerSlot = whole(options["seconds-per-slot"], "--seconds-per-slot");
+  process.exitCode = await runScenarios({ names: options.slow ? ["slow"] : named, dir: options.dir, basePort: layout.basePort, secondsPerSlot, binary: options.binary, faults });
 }
 
-/** @param {Options} options */
-async function check(options) {
-  if (options["all-duties"]) return checkAllDuties(options);
+/**
+ * @param {Options} options
+ * @param {string[]} names
+ */
+async function check(options, names) {
+  if (names.length > 0 && (options.short || options.stage !== undefined)) throw new UsageError("a scenario has no shorter version: leave out its name or the option");
+  if (names.length > 0 || options["all-duties"]) return checkScenarios(options, [...names, ...options.part]);
   if (options.part.length > 0 || options.slow || options.fault.length > 0) throw new UsageError("--part, --fault and --slow go with --all-duties");
   const stage = options.stage === undefined ? undefined : whole(options.stage, "--stage");
   const { runCheck } = await import("./scenarios/default/run.mjs");
@@ -188,7 +190,7 @@ async function main() {
   /** @type {Record<string, () => Promise<unknown>>} */
   const commands = {
     up: async () => (await import("./network/up.mjs")).up(newLayout(options), upOptions(options)),
-    check: () => check(options),
+    check: () => check(options, positionals.slice(1)),
     status: () => status(options),
     kill: () => kill(options, operatorOf(argument)),
     restart: () => restart(options, operatorOf(argument)),

@@ -81,13 +81,13 @@ export async function allSteps(dir) {
     check("check"),
     // One step, as they have one deadline.
     { ...check("all-duties", "--all-duties"), needs: () => Promise.all(standing.map(([, scenario]) => scenario.needs?.())) },
-    ...scenarios.filter(([, scenario]) => scenario.isOnRequest).map(([name, scenario]) => ({
-      ...check(`part-${name}`, "--all-duties", "--part", name),
+    ...scenarios.filter(([name, scenario]) => scenario.isOnRequest && name !== "slow").map(([name, scenario]) => ({
+      ...check(`part-${name}`, name),
       group: "part",
       setup: name === "geth" ? ["scripts/setup", "--geth"] : undefined,
       needs: scenario.needs,
     })),
-    check("slow", "--all-duties", "--slow"),
+    check("slow", "slow"),
     { name: "netns", command: ["scripts/netns", "--dir", folderOf("netns")], needs: needsNamespaces, cleanUp: (pid) => new Namespaces(pid).remove() },
     { name: "properties", command: ["scripts/properties"] },
     // The fixture of a seed that fails would otherwise be a change of the tree.

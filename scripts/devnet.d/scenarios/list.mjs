@@ -1,4 +1,4 @@
-// The scenarios of `check`. Each has the folder of its name, and imports nothing from that of another.
+// The scenarios of `check NAME`. Each has the folder of its name; `default/` is what `check` runs without a name.
 import { Layout } from "../lib/layout.mjs";
 import { ALL_DUTIES, CEREMONY, MOVED, POOL, PUBLIC_TIMEOUTS, STATUSES } from "../lib/plans.mjs";
 import { faketimeLibrary } from "../network/faketime.mjs";
@@ -60,7 +60,7 @@ const settled = (name, forks) => ({ ...ALL_DUTIES, name, forks, doppelganger: []
  * @property {number} [secondsPerSlot]
  * @property {number} [minSecondsPerSlot] the command line may ask for more
  * @property {boolean} [isOnRequest] it runs only when it is named
- * @property {boolean} [isOpenEnded] its length is configurable, so a run with it has no deadline
+ * @property {boolean} [isOpenEnded] its length is configurable or of no concern, so a run with it has no deadline
  * @property {number} [budgetSeconds] its own deadline, in the place of a share in that of all scenarios
  */
 
@@ -106,7 +106,5 @@ export const SCENARIOS = {
   signer: { plan: SIGNER, run: runSigner, secondsPerSlot: 5, isOnRequest: true },
   // A slot for each execution block, as the runway assumes.
   pool: { plan: POOL, run: runPool, secondsPerSlot: 2, isOnRequest: true },
+  slow: { plan: { ...settled("slow", { fulu: 0, boole: 1 }), timeouts: PUBLIC_TIMEOUTS }, run: runSlow, secondsPerSlot: 12, isOnRequest: true, isOpenEnded: true },
 };
-
-/** @type {Scenario} */
-export const SLOW = { plan: { ...settled("slow", { fulu: 0, boole: 1 }), timeouts: PUBLIC_TIMEOUTS }, run: runSlow, secondsPerSlot: 12 };

@@ -1,26 +1,25 @@
-// `check --all-duties`: each scenario brings its own network up from nothing and down again.
+// `check NAME` and `check --all-duties`: each scenario brings its own network up from nothing and down again.
 import { Layout } from "../lib/layout.mjs";
 import { Processes } from "../lib/processes.mjs";
 import { buildProgram } from "../lib/programs.mjs";
 import { Report } from "../lib/report.mjs";
 import { buildTool } from "../network/setup/testkit.mjs";
 import { stepPrinter } from "../network/up.mjs";
-import { SCENARIOS, SLOW } from "./list.mjs";
+import { SCENARIOS } from "./list.mjs";
 import { runScenario, runApart } from "./one.mjs";
-/** @import { Options, Scenario } from "./list.mjs" */
+/** @import { Options } from "./list.mjs" */
 
 /** All scenarios together, without the builds before them and without those that have a budget of their own. */
 const DEADLINE_SECONDS = 4_200;
 
 /**
- * Returns the exit code: 0 when everything passed. `scenarios` are names; none are all. `isSlow` is the slow run alone.
- * @param {Options & { scenarios: string[], isSlow: boolean }} options
+ * Returns the exit code: 0 when everything passed. No `names` are all that do not wait to be named.
+ * @param {Options & { names: string[] }} options
  */
-export async function runScenarios({ scenarios, isSlow, ...options }) {
+export async function runScenarios({ names, ...options }) {
   const report = new Report();
   const step = stepPrinter();
-  /** @type {[string, Scenario][]} */
-  const chosen = isSlow ? [["slow", SLOW]] : Object.entries(SCENARIOS).filter(([name, scenario]) => (scenarios.length === 0 ? !scenario.isOnRequest : scenarios.includes(name)));
+  const chosen = Object.entries(SCENARIOS).filter(([name, scenario]) => (names.length === 0 ? !scenario.isOnRequest : names.includes(name)));
   const running = new Processes(new Layout({ dir: options.dir })).running();
   if (running.length > 0) throw new Error(`a network is running in this folder (${running.join(", ")}): scripts/devnet down ends it`);
   for (const [, scenario] of chosen) scenario.needs?.();
@@ -41,6 +40,6 @@ export async function runScenarios({ scenarios, isSlow, ...options }) {
   }
   const seconds = Math.round(sharedMillis / 1000);
   const isShared = chosen.some(([, scenario]) => scenario.budgetSeconds === undefined);
-  if (!isSlow && isShared && !chosen.some(([, scenario]) => scenario.isOpenEnded)) report.check("all of this in time", seconds <= DEADLINE_SECONDS, `${seconds} s of at most ${DEADLINE_SECONDS} s`);
+  if (isShared && !chosen.some(([, scenario]) => scenario.isOpenEnded)) report.check("all of this in time", seconds <= DEADLINE_SECONDS, `${seconds} s of at most ${DEADLINE_SECONDS} s`);
   return report.finish();
 }

@@ -27,7 +27,7 @@ async function runFailing(t, scenarios) {
     };
     SCENARIOS[name] = { ...SCENARIOS.chain, before };
   }
-  await runScenarios({ scenarios, isSlow: false, dir: network, basePort: 19_600, secondsPerSlot: 3 });
+  await runScenarios({ names: scenarios, dir: network, basePort: 19_600, secondsPerSlot: 3 });
   return { programs, network, printed: log.mock.calls.map((call) => call.arguments[0]).join("\n") };
 }
 

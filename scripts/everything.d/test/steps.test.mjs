@@ -21,7 +21,7 @@ test("every benchmark that the program has is a step", () => {
 
 test("the standing scenarios run together, under their deadline, and each other scenario alone", () => {
   const onRequest = Object.keys(SCENARIOS).filter((name) => SCENARIOS[name].isOnRequest);
-  const expected = ["", " --all-duties", ...onRequest.map((name) => ` --all-duties --part ${name}`), " --all-duties --slow"];
+  const expected = ["", " --all-duties", ...onRequest.map((name) => ` ${name}`)];
   assert.deepEqual(commands.filter((command) => command.startsWith("scripts/devnet")), expected.map((options) => `scripts/devnet check${options}`));
 });
 
