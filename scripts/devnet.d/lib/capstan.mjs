@@ -21,6 +21,11 @@ const termsArgs = ({ networkFile, executionUrl, forkVersion, authorities, operat
   ...["--owner", owner, "--withdrawal", owner, "--out", out],
 ];
 
+/** @typedef {{ networkFile: string, executionUrl: string, signerKeyFile: string }} Sender */
+
+/** @param {Sender} sender */
+const senderArgs = ({ networkFile, executionUrl, signerKeyFile }) => ["--network", networkFile, "--execution-url", executionUrl, "--signer-key-file", signerKeyFile];
+
 export class Capstan {
   /** @param {string} binary */
   constructor(binary) {
@@ -67,14 +72,11 @@ export class Capstan {
   }
 
   /**
-   * @param {{ networkFile: string, executionUrl: string, key: string, passwordFile: string, signerKeyFile: string }} input
+   * @param {Sender & { key: string, passwordFile: string }} input
    * @returns {Promise<RegisteredOperator>}
    */
-  registerOperator({ networkFile, executionUrl, key, passwordFile, signerKeyFile }) {
-    return this.json(
-      ...["operator", "register", "--network", networkFile, "--execution-url", executionUrl],
-      ...["--key", key, "--password-file", passwordFile, "--signer-key-file", signerKeyFile],
-    );
+  registerOperator({ key, passwordFile, ...sender }) {
+    return this.json("operator", "register", "--key", key, "--password-file", passwordFile, ...senderArgs(sender));
   }
 
   /**
@@ -97,25 +99,19 @@ export class Capstan {
 
   /**
    * As few transactions as they fit into.
-   * @param {{ networkFile: string, executionUrl: string, keyshares: string, signerKeyFile: string }} input
+   * @param {Sender & { keyshares: string }} input
    * @returns {Promise<{ transactions: (Transaction & { validators: unknown[] })[] }>}
    */
-  registerValidators({ networkFile, executionUrl, keyshares, signerKeyFile }) {
-    return this.json(
-      ...["validator", "register", "--network", networkFile, "--execution-url", executionUrl],
-      ...["--keyshares", keyshares, "--signer-key-file", signerKeyFile],
-    );
+  registerValidators({ keyshares, ...sender }) {
+    return this.json("validator", "register", "--keyshares", keyshares, ...senderArgs(sender));
   }
 
   /**
-   * @param {{ networkFile: string, executionUrl: string, publicKey: string, operators: number[], signerKeyFile: string }} input
+   * @param {Sender & { publicKey: string, operators: number[] }} input
    * @returns {Promise<Transaction>}
    */
-  removeValidator({ networkFile, executionUrl, publicKey, operators, signerKeyFile }) {
-    return this.json(
-      ...["validator", "remove", "--network", networkFile, "--execution-url", executionUrl],
-      ...["--public-key", publicKey, "--operators", operators.join(","), "--signer-key-file", signerKeyFile],
-    );
+  removeValidator({ publicKey, operators, ...sender }) {
+    return this.json("validator", "remove", "--public-key", publicKey, "--operators", operators.join(","), ...senderArgs(sender));
   }
 
   /**

@@ -1,5 +1,4 @@
 // The scenarios of `check NAME`. Each has the folder of its name; `default/` is what `check` runs without a name.
-import { Layout } from "../lib/layout.mjs";
 import { ALL_DUTIES, CEREMONY, MOVED, POOL, PUBLIC_TIMEOUTS, STATUSES } from "../lib/plans.mjs";
 import { faketimeLibrary } from "../network/faketime.mjs";
 import { needsGeth } from "../network/geth/client.mjs";
@@ -30,6 +29,7 @@ import { STANDBY } from "./standby/plan.mjs";
 import { runStandby } from "./standby/run.mjs";
 import { runStatuses } from "./statuses/run.mjs";
 import { UPKEEP, countOfChanges, runUpkeep } from "./upkeep/run.mjs";
+/** @import { Layout } from "../lib/layout.mjs" */
 /** @import { Forks, Plan } from "../lib/types.mjs" */
 /** @import { Network } from "../network/network.mjs" */
 /** @import { BeaconOptions } from "../network/setup/consensus.mjs" */

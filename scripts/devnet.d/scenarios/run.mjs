@@ -6,14 +6,14 @@ import { Report } from "../lib/report.mjs";
 import { buildTool } from "../network/setup/testkit.mjs";
 import { stepPrinter } from "../network/up.mjs";
 import { SCENARIOS } from "./list.mjs";
-import { runScenario, runApart } from "./one.mjs";
+import { runApart, runScenario } from "./one.mjs";
 /** @import { Options } from "./list.mjs" */
 
 /** All scenarios together, without the builds before them and without those that have a budget of their own. */
 const DEADLINE_SECONDS = 4_200;
 
 /**
- * Returns the exit code: 0 when everything passed. No `names` are all that do not wait to be named.
+ * Returns the exit code: 0 when everything passed. Without `names` it runs those that are not on request.
  * @param {Options & { names: string[] }} options
  */
 export async function runScenarios({ names, ...options }) {

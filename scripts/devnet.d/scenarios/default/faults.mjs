@@ -9,12 +9,11 @@ import { requestsIn, rowsOf } from "./duties.mjs";
 const VICTIMS = [1, 3];
 
 /**
- * Kills one operator in the middle of a slot; returns the window in which only three run.
+ * Kills one operator in the middle of a slot; returns the window in which it is missing.
  * @param {Context} ctx
  * @param {number} slots
  */
-export async function loseOne(ctx, slots) {
-  const [victim] = VICTIMS;
+export async function loseOne(ctx, slots, victim = VICTIMS[0]) {
   await ctx.reach(ctx.slot + 1, 0.2);
   const killed = ctx.slot;
   await ctx.stopOperator(victim, "SIGKILL");
@@ -36,13 +35,8 @@ export async function loseOne(ctx, slots) {
  * @returns {Promise<Loss>}
  */
 export async function loseSecond(ctx, slots) {
-  const victim = VICTIMS[1];
-  await ctx.reach(ctx.slot + 1, 0.2);
-  const killed = ctx.slot;
-  await ctx.stopOperator(victim, "SIGKILL");
-  ctx.report.note(`operator ${victim} killed in slot ${killed}`);
-  await ctx.reach(killed + slots);
-  return { killed, to: killed + slots, survivors: OPERATORS.filter((operator) => !VICTIMS.includes(operator)) };
+  const { from, to } = await loseOne(ctx, slots, VICTIMS[1]);
+  return { killed: from - 1, to, survivors: OPERATORS.filter((operator) => !VICTIMS.includes(operator)) };
 }
 
 /**
