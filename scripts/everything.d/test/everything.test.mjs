@@ -23,9 +23,10 @@ function project(t, steps) {
   git("add", ".");
   git("commit", "-m", "first");
   const start = (...args) => {
-    const child = spawn(process.execPath, [PROGRAM, ...args], { cwd: root, env: { ...ENV, STEPS: JSON.stringify(steps) } });
+    // One pipe for both streams: two would be read in any order.
+    const child = spawn("sh", ["-c", 'exec "$@" 2>&1', "sh", process.execPath, PROGRAM, ...args], { cwd: root, env: { ...ENV, STEPS: JSON.stringify(steps) } });
     let text = "";
-    for (const stream of [child.stdout, child.stderr]) stream.on("data", (bytes) => (text += bytes));
+    child.stdout.on("data", (bytes) => (text += bytes));
     const ended = new Promise((resolve) => child.on("close", (code) => resolve({ code, text, last: text.trim().split("\n").at(-1) })));
     return { child, ended };
   };
