@@ -36,11 +36,15 @@ impl ShareMarks {
         self.0.get(&share).is_some_and(|marks| marks.target < target)
     }
 
-    /// How many of the shares cannot sign this epoch's vote for its source, or any vote for longer than a waiting period.
+    /// How many of the shares cannot sign their next vote for this epoch's source, or any vote for longer than a waiting period.
     pub(crate) fn blocked(&self, source: Option<Epoch>, epoch: Epoch) -> usize {
+        // Only a chain that justifies will have a later source when a share's wait is over.
+        let is_ahead = |marks: &Marks, source: Epoch| {
+            marks.source > source && (marks.target < epoch || source.next() < epoch)
+        };
         let is_blocked = |marks: &&Marks| {
             marks.target > epoch.saturating_add(REACH_EPOCHS)
-                || (marks.target < epoch && source.is_some_and(|source| marks.source > source))
+                || source.is_some_and(|source| is_ahead(marks, source))
         };
         self.0.values().filter(is_blocked).count()
     }
@@ -495,5 +499,15 @@ mod tests {
         assert_eq!(share_marks.highest_block(known), Slot(300));
         assert!(!share_marks.may_vote(other, Epoch(u64::MAX)));
         assert_eq!(share_marks.highest_block(other), Slot(u64::MAX));
+    }
+
+    #[test]
+    fn a_waiting_share_with_a_higher_source_is_blocked_unless_the_chain_justifies() {
+        let blocked = |source, chain| {
+            let marks = Marks { source: Epoch(source), target: Epoch(11), slot: Slot(0) };
+            ShareMarks(HashMap::from([(PublicKeyBytes([1; 48]), marks)]))
+                .blocked(Some(Epoch(chain)), Epoch(10))
+        };
+        assert_eq!([blocked(4, 3), blocked(3, 3), blocked(10, 9)], [1, 0, 0]);
     }
 }
