@@ -89,6 +89,11 @@ impl Sightings {
         let absent_at = self.reports.back().and_then(|report| report.absent_at);
         self.note_head(Sighting { slot: sync.head_slot, at, absent_at });
         let slot = sync.head_slot.saturating_add(sync.distance);
+        // The node's clock was set back. What it told before would speak against a clock of ours that is right.
+        let has_later = |all: &VecDeque<Sighting>| all.iter().any(|seen| seen.slot > slot);
+        if has_later(&self.reports) && !has_later(&self.heads) {
+            self.reports.clear();
+        }
         keep(&mut self.reports, Sighting { slot, at, absent_at: Some(asked) });
     }
 

@@ -22,17 +22,21 @@ impl World {
     fn with_reports(last: u64, head: impl Fn(u64) -> u64, tells_distance: bool) -> Self {
         let mut world = Self::with_events(&[], 0);
         for slot in 100..=last {
-            let sync = SyncState {
-                head_slot: Slot(head(slot)),
-                distance: if tells_distance { slot - head(slot) } else { 0 },
-                syncing: false,
-                optimistic: false,
-                execution_offline: false,
-            };
-            let at = world.at(slot * 12 + 11);
-            world.sightings.note_report(sync, at, at);
+            world.report(slot, head(slot), if tells_distance { slot - head(slot) } else { 0 });
         }
         world
+    }
+
+    fn report(&mut self, slot: u64, head: u64, distance: u64) {
+        let sync = SyncState {
+            head_slot: Slot(head),
+            distance,
+            syncing: false,
+            optimistic: false,
+            execution_offline: false,
+        };
+        let at = self.at(slot * 12 + 11);
+        self.sightings.note_report(sync, at, at);
     }
 
     fn at(&self, seconds: u64) -> Instant {
@@ -103,6 +107,22 @@ fn a_wrong_date_does_not_hide_that_our_clock_is_wrong_too() {
     for (ours, date) in [(3_600, -20), (15, -20), (-3_600, -20), (-5, -20), (-3_600, 20), (30, 60)] {
         assert!(!world.blames_date(140, ours, date), "{ours} {date}");
     }
+}
+
+#[test]
+fn a_present_that_the_node_takes_back_does_not_vouch_for_its_dates() {
+    let mut world = World::with_reports(110, |slot| slot, true);
+    world.report(111, 111, 300);
+    assert!(!world.blames_date(111, 0, 3_600), "it may be our clock that is behind");
+    world.report(112, 112, 0);
+    assert!(world.blames_date(112, 0, 3_600));
+}
+
+#[test]
+fn a_node_that_starts_again_on_a_shorter_chain_takes_nothing_back() {
+    let mut world = World::with_reports(200, |slot| slot - 2, true);
+    world.report(201, 150, 0);
+    assert!(!world.blames_date(201, -30, 0));
 }
 
 #[test]
