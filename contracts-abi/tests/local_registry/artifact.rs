@@ -2,7 +2,7 @@
 
 use std::process::Command;
 
-use crate::support::npm;
+use test_support::npm;
 
 #[test]
 fn the_committed_artifact_is_what_the_sources_compile_to() {

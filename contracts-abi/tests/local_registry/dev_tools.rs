@@ -8,7 +8,7 @@ use ethers_core::abi::{Abi, Token};
 use serde_json::json;
 
 use crate::calls::{FOUR, NOTHING, assignment, error};
-use crate::support::registry::{Registry, account};
+use crate::support::{Registry, account};
 
 /// Calldata of any function of the artifact.
 fn dev_call(name: &str, arguments: &[Token]) -> Call {

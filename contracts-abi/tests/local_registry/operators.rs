@@ -5,7 +5,7 @@ use contracts_abi::call::{cluster, operator, validator};
 use contracts_abi::{Cluster, ClusterRef, Generation, RegistryEvent, view};
 
 use crate::calls::{FOUR, NOTHING, assignment, error, key};
-use crate::support::registry::{Registry, account, key_text};
+use crate::support::{Registry, account, key_text};
 
 const V2: Generation = Generation::V2;
 

@@ -1,14 +1,12 @@
 //! Calls and events whose hashes were computed apart from this code, built from a published ceremony (ssv-dkg) with operators
 //! 11, 22, 33 and 44.
 
-#[path = "../../../node/conformance/src/vectors.rs"]
-mod vectors;
-
 use alloy_primitives::{U256, address, b256, hex, keccak256};
 use contracts_abi::call::{cluster, operator, validator};
 use contracts_abi::{Cluster, ClusterRef, Generation};
+use test_support::vectors;
 
-use crate::support::registry::{Registry, account};
+use crate::support::{Registry, account};
 
 fn ether() -> U256 {
     U256::from(1_000_000_000_000_000_000u64)

@@ -6,7 +6,7 @@ use contracts_abi::{Cluster, ClusterRef, Generation, RegistryEvent, view};
 
 use crate::calls::{FOUR, NOTHING, assignment, error, error_with_bytes, key};
 use crate::dev_tools::set_minimum_collateral;
-use crate::support::registry::{Registry, account};
+use crate::support::{Registry, account};
 
 const V1: Generation = Generation::V1;
 const V2: Generation = Generation::V2;
@@ -270,7 +270,7 @@ fn both_generations_of_calls_are_accepted() {
     let owner = staker.address();
     let at = || registry.cluster(owner, &FOUR);
     let amount = U256::from(1000);
-    let balance = |receipt: crate::support::registry::Receipt| receipt.cluster().balance;
+    let balance = |receipt: crate::support::Receipt| receipt.cluster().balance;
     let sent = registry.send(&staker, validator::register(V1, assignment(1), at(), amount));
     assert_eq!(balance(sent), amount);
     let sent = registry.send(&staker, validator::bulk_register(V1, vec![assignment(2)], at(), amount));

@@ -2,7 +2,7 @@
 //!
 //! The published vectors decide what is right wherever documents differ, so each of them is run against the public surface of
 //! our crates, and what they expect is compared completely: refusals by number, messages by root, states field by field,
-//! and by the hash of Go's text where one is recorded. The vectors are not part of the repository; see [`vectors`].
+//! and by the hash of Go's text where one is recorded. The vectors are not part of the repository; see [`test_support::vectors`].
 //!
 //! No test is named in the code that runs it. Every deviation is a row with a reason in [`exceptions`].
 
@@ -26,7 +26,6 @@ pub mod report;
 pub mod runners;
 pub mod source;
 pub mod suite;
-pub mod vectors;
 
 use std::path::Path;
 

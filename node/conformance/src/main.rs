@@ -5,7 +5,8 @@
 use std::io::Write;
 use std::process::ExitCode;
 
-use conformance::{run, vectors};
+use conformance::run;
+use test_support::vectors;
 
 fn main() -> anyhow::Result<ExitCode> {
     let report = run(&vectors::root())?;

@@ -8,17 +8,11 @@
     reason = "a test stops at the first surprise"
 )]
 
-#[path = "../../../contracts-abi/tests/local_registry/support/anvil.rs"]
-mod anvil;
-#[path = "../../../contracts-abi/tests/local_registry/support/npm.rs"]
-mod npm;
-
 use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
-use alloy_primitives::{U64, U256, hex};
-use anvil::{Anvil, KEYS};
+use alloy_primitives::{U256, hex};
 use contracts_abi::call::{operator, validator};
 use contracts_abi::{
     Call, Cluster, ClusterRef, Fees, Generation, RegistryEvent, Signer, Transaction, dev_registry,
@@ -26,15 +20,14 @@ use contracts_abi::{
 use crypto::bls::SecretKey;
 use crypto::owner_nonce;
 use crypto::rsa::{OperatorPrivateKey, encrypt_share};
-use jsonrpsee::core::client::ClientT;
-use jsonrpsee::http_client::{HttpClient, HttpClientBuilder};
-use jsonrpsee::rpc_params;
 use registry::{
     ArmFailed, Armer, Arming, ExitRequest, HistoryMark, Registry, RegistryConfig, SharePlace, ShareToArm,
     Timing,
 };
 use serde_json::{Value, json};
 use store::{FileId, Generation as Commit};
+use test_support::anvil::{Anvil, KEYS};
+use test_support::rpc;
 use tokio::task::JoinHandle;
 use types::rules::NetworkRules;
 use types::{Address, OperatorId, PublicKeyBytes, Root};
@@ -75,59 +68,48 @@ impl Armer for Willing {
 /// The chain with its contract and one account that calls it.
 struct Chain {
     anvil: Anvil,
-    rpc: HttpClient,
     account: Signer,
     contract: Address,
 }
 
 impl Chain {
-    async fn deploy() -> Self {
+    fn deploy() -> Self {
         let anvil = Anvil::start(&["--no-mining"]);
-        let rpc = HttpClientBuilder::default().build(format!("http://127.0.0.1:{}", anvil.port)).unwrap();
         let account = Signer::from_key(&hex::decode(KEYS[0]).unwrap().try_into().unwrap()).unwrap();
-        let chain = Self { anvil, rpc, account, contract: Address::ZERO };
+        let chain = Self { anvil, account, contract: Address::ZERO };
         let code = Call { calldata: dev_registry::bytecode().unwrap(), value: U256::ZERO };
-        let receipt = chain.send_to(None, code).await;
+        let receipt = chain.send_to(None, code);
         let contract = serde_json::from_value(receipt["contractAddress"].clone()).unwrap();
         Self { contract, ..chain }
     }
 
-    async fn ask(&self, method: &str, parameters: Value) -> Value {
-        let parameters = parameters.as_array().unwrap().clone();
-        let mut builder = rpc_params![];
-        parameters.into_iter().for_each(|parameter| builder.insert(parameter).unwrap());
-        self.rpc.request(method, builder).await.unwrap()
+    fn ask(&self, method: &str, parameters: &Value) -> Value {
+        self.anvil.rpc.call(method, parameters)
     }
 
     /// Signs, sends and mines a call of the contract; it must succeed. Returns the events.
-    async fn send(&self, call: Call) -> Vec<RegistryEvent> {
-        let receipt = self.send_to(Some(self.contract), call).await;
-        let logs = receipt["logs"].as_array().unwrap().clone();
-        let event = |log: Value| {
-            let topics: Vec<Root> = serde_json::from_value(log["topics"].clone()).unwrap();
-            let data = hex::decode(log["data"].as_str().unwrap()).unwrap();
-            contracts_abi::decode(&topics, &data).unwrap().unwrap()
-        };
-        logs.into_iter().map(event).collect()
+    fn send(&self, call: Call) -> Vec<RegistryEvent> {
+        let receipt = self.send_to(Some(self.contract), call);
+        let logs = receipt["logs"].as_array().unwrap().iter().map(rpc::log);
+        logs.map(|log| contracts_abi::decode(&log.topics, &log.data).unwrap().unwrap()).collect()
     }
 
-    async fn send_to(&self, to: Option<Address>, call: Call) -> Value {
-        let count = self.ask("eth_getTransactionCount", json!([self.account.address(), "latest"])).await;
-        let nonce = count.as_str().unwrap().parse::<U64>().unwrap().to();
+    fn send_to(&self, to: Option<Address>, call: Call) -> Value {
+        let count = self.ask("eth_getTransactionCount", &json!([self.account.address(), "latest"]));
+        let nonce = rpc::number(&count);
         let fees = Fees::Dynamic { max_fee_wei: 100_000_000_000, max_priority_fee_wei: 1 };
         let transaction = Transaction { chain_id: CHAIN_ID, nonce, to, call, gas_limit: 25_000_000, fees };
         let signed = self.account.sign(&transaction).unwrap();
-        self.ask("eth_sendRawTransaction", json!([hex::encode_prefixed(&signed.raw)])).await;
-        self.ask("evm_mine", json!([])).await;
-        let receipt = self.ask("eth_getTransactionReceipt", json!([signed.hash])).await;
+        self.ask("eth_sendRawTransaction", &json!([hex::encode_prefixed(&signed.raw)]));
+        self.ask("evm_mine", &json!([]));
+        let receipt = self.ask("eth_getTransactionReceipt", &json!([signed.hash]));
         assert_eq!(receipt["status"], "0x1", "{receipt}");
         receipt
     }
 
-    async fn head(&self) -> (u64, Root) {
-        let header = self.ask("eth_getBlockByNumber", json!(["latest", false])).await;
-        let number = header["number"].as_str().unwrap().parse::<U64>().unwrap().to();
-        (number, serde_json::from_value(header["hash"].clone()).unwrap())
+    fn head(&self) -> (u64, Root) {
+        let header = self.ask("eth_getBlockByNumber", &json!(["latest", false]));
+        (rpc::number(&header["number"]), serde_json::from_value(header["hash"].clone()).unwrap())
     }
 
     fn rules(&self) -> Arc<NetworkRules> {
@@ -174,11 +156,10 @@ impl Cluster4 {
         validator::Assignment { public_key: key.public_key().to_bytes().0.to_vec(), shares: data }
     }
 
-    async fn register(&mut self, chain: &Chain, numbers: &[u8]) {
+    fn register(&mut self, chain: &Chain, numbers: &[u8]) {
         let list =
             (self.nonce..).zip(numbers).map(|(nonce, number)| self.assignment(*number, nonce)).collect();
-        let events =
-            chain.send(validator::bulk_register(Generation::V2, list, self.reference(), U256::ZERO)).await;
+        let events = chain.send(validator::bulk_register(Generation::V2, list, self.reference(), U256::ZERO));
         self.nonce += numbers.len() as u64;
         self.follow(&events);
     }
@@ -208,7 +189,7 @@ impl Node {
 
     /// Waits for the chain's head and returns the digest there.
     async fn digest_at_head(&self, chain: &Chain) -> Root {
-        let head = chain.head().await;
+        let head = chain.head();
         let mut statuses = self.registry.statuses();
         let reached = statuses.wait_for(|status| {
             let block = status.block.map(|block| (block.number, block.hash));
@@ -241,13 +222,13 @@ impl Node {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn two_operators_follow_one_contract() {
-    let chain = Chain::deploy().await;
+    let chain = Chain::deploy();
     let keys: Vec<_> = (0..4).map(|_| Arc::new(OperatorPrivateKey::generate().unwrap())).collect();
     for key in &keys {
-        chain.send(operator::register(&key.public_key().to_base64(), U256::ZERO, false)).await;
+        chain.send(operator::register(&key.public_key().to_base64(), U256::ZERO, false));
     }
     let mut cluster = Cluster4 { keys, owner: chain.account.address(), nonce: 0, tuple: Cluster::NEW };
-    cluster.register(&chain, &[50, 51]).await;
+    cluster.register(&chain, &[50, 51]);
 
     // History: one by WebSocket, one by polling.
     let folders = [tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap()];
@@ -260,13 +241,12 @@ async fn two_operators_follow_one_contract() {
 
     // Live: a registration for a used nonce is refused by the nodes, the next one takes the nonce after it.
     let stale = cluster.assignment(52, 0);
-    let events =
-        chain.send(validator::register(Generation::V2, stale, cluster.reference(), U256::ZERO)).await;
+    let events = chain.send(validator::register(Generation::V2, stale, cluster.reference(), U256::ZERO));
     cluster.follow(&events);
     cluster.nonce += 1;
-    cluster.register(&chain, &[53]).await;
+    cluster.register(&chain, &[53]);
     let removed = cluster.assignment(50, 0).public_key;
-    let events = chain.send(validator::remove(removed, cluster.reference())).await;
+    let events = chain.send(validator::remove(removed, cluster.reference()));
     cluster.follow(&events);
     let live = first.digest_at_head(&chain).await;
     assert_eq!(live, second.digest_at_head(&chain).await);
@@ -275,14 +255,14 @@ async fn two_operators_follow_one_contract() {
 
     // Liquidated validators have no duties; their rows stay.
     let liquidation = contracts_abi::call::cluster::liquidate(cluster.owner, cluster.reference());
-    let events = chain.send(liquidation).await;
+    let events = chain.send(liquidation);
     cluster.follow(&events);
     first.digest_at_head(&chain).await;
     assert!(first.active().is_empty() && first.registry.set().validators().len() == 2);
 
     // The chain goes another way: the liquidation is in no block any more.
-    chain.ask("anvil_reorg", json!([1, []])).await;
-    chain.ask("evm_mine", json!([])).await;
+    chain.ask("anvil_reorg", &json!([1, []]));
+    chain.ask("evm_mine", &json!([]));
     let digests = [first.digest_at_head(&chain).await, second.digest_at_head(&chain).await];
     assert_eq!(digests[0], digests[1]);
     assert_eq!(first.active(), [51, 53]);

@@ -3,14 +3,14 @@
 
 #![allow(clippy::unwrap_used, clippy::panic, reason = "a test stops at the first surprise")]
 
-#[path = "../tests/support/mod.rs"]
-mod support;
+#[path = "../tests/fixtures/samples.rs"]
+mod samples;
 
 use std::fs;
 use std::path::Path;
 
 use store::{HistoryDb, JournalDb, RegistryDb, StoreError};
-use support::{fixture, samples};
+use test_support::fixture;
 
 fn main() {
     let folder = tempfile::tempdir().unwrap();

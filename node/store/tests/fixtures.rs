@@ -4,7 +4,8 @@
 
 #[path = "fixtures/interrupted.rs"]
 mod interrupted;
-mod support;
+#[path = "fixtures/samples.rs"]
+mod samples;
 
 use std::fs;
 use std::path::Path;
@@ -12,7 +13,7 @@ use std::path::Path;
 use store::{
     HistoryDb, HistoryTable, JournalDb, JournalTable, RegistryDb, RegistryTable, Row, StoreError, Table,
 };
-use support::{fixture, samples};
+use test_support::fixture;
 
 /// The sample rows of one table, in key order.
 fn expected<T: Table + PartialEq>(table: T, samples: &[samples::Sample<T>]) -> Vec<Row> {

@@ -1,8 +1,6 @@
 //! Commands that open the data folder of an older version.
 
-#[path = "../../../store/tests/support/fixture.rs"]
-#[expect(dead_code, reason = "shared with the store's own tests")]
-mod fixture;
+use test_support::fixture;
 
 use crate::support::Place;
 

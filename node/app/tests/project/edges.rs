@@ -24,8 +24,9 @@ const ROOMS: &[&str] = &[
 ];
 /// Parts of the program that nobody else is offered, whose errors are only ever printed.
 const PROGRAM: &[&str] = &["ceremony", "daemon", "app"];
-/// Never in the release tree: only dev-dependencies of `app` and each other may name them.
-const SIDE: &[&str] = &["testkit", "simulator", "conformance", "bench", "fuzz", "feature-set"];
+/// Never in the release tree: only dev-dependencies and each other may name them.
+const SIDE: &[&str] =
+    &["test-support", "testkit", "simulator", "conformance", "bench", "fuzz", "feature-set"];
 
 /// Who may depend on whom.
 fn table() -> BTreeMap<&'static str, Vec<&'static str>> {
@@ -66,6 +67,7 @@ fn table() -> BTreeMap<&'static str, Vec<&'static str>> {
         ("api", api),
         ("daemon", everything.clone()),
         ("app", [everything.as_slice(), &["daemon"]].concat()),
+        ("test-support", vec!["contracts-abi", "types", "crypto"]),
         ("simulator", testkit.clone()),
         ("testkit", testkit),
         ("conformance", [everything.as_slice(), &["app", "bench"]].concat()),
@@ -107,9 +109,9 @@ fn every_edge_of_every_kind_is_in_the_table() {
             continue;
         };
         for dependency in dependencies(package, ALL_KINDS) {
-            // A crate turns on its own features for its tests.
-            let is_itself = dependency == name;
-            if !is_itself
+            // A crate turns on its own features for its tests, and all tests may use `test-support`.
+            let is_for_tests = dependency == name || dependency == "test-support";
+            if !is_for_tests
                 && table.contains_key(dependency.as_str())
                 && !allowed.contains(&dependency.as_str())
             {

@@ -6,11 +6,12 @@ use std::sync::{Mutex, MutexGuard, OnceLock};
 
 use conformance::report::Outcome;
 use conformance::suite::{Archive, Suite};
-use conformance::{data_types, exceptions, load, qbft, runners, vectors};
+use conformance::{data_types, exceptions, load, qbft, runners};
 use rand::seq::IndexedRandom;
 use rand::{Rng, SeedableRng};
 use rand_chacha::ChaCha8Rng;
 use serde_json::Value;
+use test_support::vectors;
 
 const STATES: usize = 200;
 const CODES: usize = 100;

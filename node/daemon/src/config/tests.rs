@@ -361,7 +361,10 @@ fn parts_that_a_log_filter_can_name_are_those_of_the_node() {
         .map(|entry| entry.unwrap().path())
         .filter(|path| path.join("src/lib.rs").exists())
         .map(|path| path.file_name().unwrap().to_string_lossy().into_owned())
-        .filter(|name| !["bench", "conformance", "feature-set", "fuzz", "testkit"].contains(&name.as_str()))
+        .filter(|name| {
+            !["bench", "conformance", "feature-set", "fuzz", "test-support", "testkit"]
+                .contains(&name.as_str())
+        })
         .collect();
     parts.sort();
     assert_eq!(parts, relations::PARTS);

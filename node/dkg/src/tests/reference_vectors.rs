@@ -1,8 +1,5 @@
 //! Against ceremonies that `ssv-dkg` published, and encodings computed apart from this code. The files are read where the reference vectors are.
 
-#[path = "../../../conformance/src/vectors.rs"]
-mod vectors;
-
 use std::fs;
 
 use super::*;
@@ -13,6 +10,7 @@ use crate::requests::old_commitments;
 use crate::terms::{Deposit, DepositError};
 use alloy_primitives::{address, keccak256};
 use serde::Deserialize;
+use test_support::vectors;
 use types::{ByteList, Encode, TreeHash};
 
 const IDS: [u64; 4] = [11, 22, 33, 44];

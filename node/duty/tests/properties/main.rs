@@ -25,9 +25,10 @@ mod pool;
 mod recipes;
 mod roles;
 mod runner;
-#[path = "../../../types/tests/properties/seeded.rs"]
-mod seeded;
 mod standin;
 #[path = "../common/tag.rs"]
 mod tag;
 mod world;
+
+// `fuzz` includes some of these modules, with numbers of its own under this name.
+use test_support::seeded;

@@ -1,9 +1,8 @@
 //! Against the files that `ssv-keys` and `ssv-dkg` published.
 
-#[path = "../../../conformance/src/vectors.rs"]
-mod vectors;
-
 use std::path::PathBuf;
+
+use test_support::vectors;
 
 use super::*;
 

@@ -10,7 +10,7 @@ use types::{DataVersion, GloasBeaconVote, Mainnet, Minimal, PresetName};
 use crate::inputs::{self, Fits, MAINNET, MINIMAL, Made};
 use crate::judges;
 use crate::piece::{Part, Piece, container, damage, noise};
-use crate::seeded::{Kind, Rng, run};
+use test_support::seeded::{Kind, Rng, run};
 
 const DECODERS: Kind =
     Kind { noun: "inputs", variable: "CAPSTAN_PROPERTY_INPUTS", package: "types", few: 2_000 };

@@ -2,8 +2,8 @@
 //! here as numbers, as the protocol publishes them.
 
 use crate::piece::{Part, Piece, container, list, noise, u64s};
-use crate::seeded::Rng;
 use Part::{Fixed, Variable};
+use test_support::seeded::Rng;
 
 /// Which forks can carry an encoding.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]

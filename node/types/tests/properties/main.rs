@@ -13,4 +13,3 @@ mod decoders;
 mod inputs;
 mod judges;
 mod piece;
-mod seeded;

@@ -1,7 +1,7 @@
 //! A writer of SSZ that shares nothing with the one under test and remembers where it put offsets
 //! (consensus-specs `ssz/simple-serialize.md`), and what can be done to its bytes.
 
-use crate::seeded::Rng;
+use test_support::seeded::Rng;
 
 /// An encoding with the places of its offsets.
 #[derive(Clone, Default)]

@@ -2,14 +2,12 @@
 //!
 //! The history keeps marks and its own latest votes, so it must answer as a "minimal" store does: `should_succeed`.
 
-#[path = "../../../conformance/src/vectors.rs"]
-mod vectors;
-
 use std::fs;
 use std::path::Path;
 
 use serde::Deserialize;
 use store::HistoryDb;
+use test_support::vectors;
 use types::{Epoch, PublicKeyBytes, Root, Slot};
 
 use super::{LATE, armed, vote};

@@ -1,10 +1,5 @@
 //! The contract commands against a real execution client with the local registry.
 
-#[path = "../../../../../contracts-abi/tests/local_registry/support/anvil.rs"]
-mod anvil;
-#[path = "../../../../../contracts-abi/tests/local_registry/support/npm.rs"]
-mod npm;
-
 mod accounting;
 mod ceremonies;
 mod faulty;
@@ -22,9 +17,9 @@ use crypto::keystore::{Kdf, Password, ValidatorKeystore};
 use crypto::rsa::OperatorPrivateKey;
 use jsonrpsee::rpc_params;
 use tempfile::TempDir;
+use test_support::anvil::{Anvil, KEYS};
 use types::OperatorId;
 
-use self::anvil::{Anvil, KEYS};
 use self::faulty::Faulty;
 use super::Registry;
 use super::args::{ChainArgs, FundingArgs, SendArgs};
@@ -53,8 +48,7 @@ struct World {
 impl World {
     async fn start(arguments: &[&str]) -> Self {
         let anvil = Anvil::start(arguments);
-        let url = format!("http://127.0.0.1:{}", anvil.port);
-        let world = Self { _anvil: anvil, url, dir: tempfile::tempdir().unwrap() };
+        let world = Self { url: anvil.url.clone(), _anvil: anvil, dir: tempfile::tempdir().unwrap() };
         world.place(&dev_registry::runtime_bytecode().unwrap()).await;
         world.write("network.toml", &network_file(31337), 0o644);
         world.write("password", PASSWORD, 0o600);

@@ -2,14 +2,6 @@
 
 #![allow(clippy::expect_used, reason = "a test fails by panicking")]
 
-#[path = "../../../../../contracts-abi/tests/local_registry/support/anvil.rs"]
-mod anvil;
-#[path = "../../../../../contracts-abi/tests/local_registry/support/npm.rs"]
-mod npm;
-#[path = "../../../../../contracts-abi/tests/local_registry/support/rpc.rs"]
-#[expect(dead_code, reason = "shared with the contract's own tests")]
-mod rpc;
-
 mod bulk;
 mod calls;
 mod clients;
@@ -28,10 +20,10 @@ use contracts_abi::{RegistryEvent, call, decode, dev_registry};
 use crypto::bls::SecretKey;
 use crypto::rsa::OperatorPrivateKey;
 use serde_json::{Value, json};
+use test_support::anvil::{Anvil, KEYS};
+use test_support::rpc::{self, Rpc};
 use types::OperatorId;
 
-use self::anvil::{Anvil, KEYS};
-use self::rpc::Rpc;
 use crate::support::{Ended, Place};
 
 const CONTRACT: Address = address!("0x00000000000000000000000000000000000ca957");
@@ -65,7 +57,7 @@ struct Chain {
 impl Chain {
     fn start(arguments: &[&str]) -> Self {
         let anvil = Anvil::start(arguments);
-        let (url, rpc) = (format!("http://127.0.0.1:{}", anvil.port), Rpc::new(anvil.port));
+        let (url, rpc) = (anvil.url.clone(), anvil.rpc);
         let chain = Self { _anvil: anvil, url, rpc, place: Place::new() };
         rpc.call(
             "anvil_setCode",

@@ -11,6 +11,8 @@ use std::fs;
 use std::io::{Seek, SeekFrom, Write};
 use std::path::{Path, PathBuf};
 
+use alloy_primitives::hex;
+
 const BLOCK: usize = 64;
 
 /// The text of everything below `folder` whose relative path starts with `name`.

@@ -11,10 +11,7 @@ use sha2::{Digest, Sha256};
 /// # Panics
 /// The packages that are installed are not those of the lock file.
 pub fn solidity() -> PathBuf {
-    let manifest = PathBuf::from(env!("CARGO_MANIFEST_DIR"));
-    let beside = manifest.join("solidity");
-    // Included by a crate below `node/`, the folder is two levels up.
-    let dir = if beside.is_dir() { beside } else { manifest.join("../../contracts-abi/solidity") };
+    let dir = PathBuf::from(env!("CARGO_MANIFEST_DIR")).join("../../contracts-abi/solidity");
     let wanted = hex::encode(Sha256::digest(fs::read(dir.join("package-lock.json")).unwrap()));
     let installed = fs::read_to_string(dir.join("node_modules/.installed")).unwrap_or_default();
     assert!(installed.trim() == wanted, "anvil and solc are missing or outdated: run scripts/setup");

@@ -1,4 +1,4 @@
-//! Which directory holds the vectors. Tests of other crates that read single files of them include this one.
+//! Which directory holds the vectors.
 //!
 //! A test that reads them has `reference_vectors` in its name or its module's: `scripts/test` leaves those out where there are none, and says so.
 
@@ -11,18 +11,13 @@ pub const VARIABLE: &str = "CAPSTAN_VECTORS";
 /// The directory to look in: `CAPSTAN_VECTORS`, else `.vectors` in the repository, else `shared/vectors` beside it, if that exists.
 #[must_use]
 pub fn root() -> PathBuf {
+    let repository = Path::new(env!("CARGO_MANIFEST_DIR")).ancestors().nth(2).unwrap();
     if let Some(named) = env::var_os(VARIABLE).filter(|named| !named.is_empty()) {
         // Each crate's tests run in a directory of their own.
-        return repository().join(named);
+        return repository.join(named);
     }
-    let (fetched, beside) = (repository().join(".vectors"), repository().join("../shared/vectors"));
+    let (fetched, beside) = (repository.join(".vectors"), repository.join("../shared/vectors"));
     if !fetched.is_dir() && beside.is_dir() { beside } else { fetched }
-}
-
-/// The repository is where the lock file of the workspace is.
-fn repository() -> &'static Path {
-    let here = Path::new(env!("CARGO_MANIFEST_DIR"));
-    here.ancestors().find(|folder| folder.join("Cargo.lock").is_file()).unwrap_or(here)
 }
 
 /// A file or directory of the vectors, for a test.

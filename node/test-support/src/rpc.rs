@@ -1,5 +1,7 @@
 //! Just enough JSON-RPC for tests: one request per connection to a port of this machine.
 
+#![allow(missing_docs, reason = "fields are named as in JSON-RPC")]
+
 use std::io::{Read, Write};
 use std::net::TcpStream;
 
@@ -23,16 +25,13 @@ pub struct Log {
     pub index: u64,
 }
 
+/// A blocking client.
 #[derive(Debug, Clone, Copy)]
 pub struct Rpc {
-    port: u16,
+    pub(crate) port: u16,
 }
 
 impl Rpc {
-    pub fn new(port: u16) -> Self {
-        Self { port }
-    }
-
     /// The result, or the error that the client answered.
     pub fn ask(&self, method: &str, params: &Value) -> Result<Value, RpcError> {
         let body = json!({ "jsonrpc": "2.0", "id": 1, "method": method, "params": params }).to_string();

@@ -6,9 +6,8 @@ use contracts_abi::{
     dev_registry,
 };
 use serde_json::json;
-
-use super::anvil::{Anvil, KEYS};
-use super::rpc::{self, Log, Rpc, RpcError};
+use test_support::anvil::{Anvil, KEYS};
+use test_support::rpc::{self, Log, Rpc, RpcError};
 
 const CHAIN_ID: u64 = 31337;
 const GAS_LIMIT: u64 = 25_000_000;
@@ -54,7 +53,7 @@ impl Registry {
     /// Deploys the committed code with the first account.
     pub fn deploy() -> Self {
         let anvil = Anvil::start(&["--no-mining"]);
-        let registry = Self { rpc: Rpc::new(anvil.port), _anvil: anvil, address: Address::ZERO };
+        let registry = Self { rpc: anvil.rpc, _anvil: anvil, address: Address::ZERO };
         let code = Call { calldata: dev_registry::bytecode().unwrap(), value: U256::ZERO };
         let address = registry.send_to(&account(0), None, code).contract.unwrap();
         Self { address, ..registry }

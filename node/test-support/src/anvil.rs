@@ -3,7 +3,8 @@
 use std::io::{BufRead, BufReader};
 use std::process::{Child, Command, Stdio};
 
-use super::npm;
+use crate::npm;
+use crate::rpc::Rpc;
 
 /// Secret keys of the accounts that every anvil funds. Published; good for nothing else.
 pub const KEYS: [&str; 5] = [
@@ -19,6 +20,10 @@ pub struct Anvil {
     process: Child,
     /// Where it listens, on 127.0.0.1.
     pub port: u16,
+    /// Its address for HTTP.
+    pub url: String,
+    /// Asks it.
+    pub rpc: Rpc,
 }
 
 impl Anvil {
@@ -40,7 +45,7 @@ impl Anvil {
             .expect("anvil says where it listens");
         // What it says later is read and dropped, so that it never waits for a reader.
         std::thread::spawn(move || lines.for_each(drop));
-        Self { process, port }
+        Self { process, port, url: format!("http://127.0.0.1:{port}"), rpc: Rpc { port } }
     }
 }
 

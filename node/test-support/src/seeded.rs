@@ -1,5 +1,12 @@
 //! Numbers from a seed, and a run of one property over many seeds with the command that replays a failure.
 
+#![allow(
+    missing_docs,
+    clippy::print_stdout,
+    clippy::should_implement_trait,
+    reason = "a few lines for tests"
+)]
+
 use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
 
 /// The first seed, unless `CAPSTAN_PROPERTY_SEED` names another.

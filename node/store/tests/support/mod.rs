@@ -1,4 +1,0 @@
-//! Shared by the fixture test and the example that writes fixtures.
-
-pub mod fixture;
-pub mod samples;
