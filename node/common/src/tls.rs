@@ -152,8 +152,8 @@ mod tests {
 
     use super::*;
 
-    const OWN: &str = include_str!("../../app/tests/cli/certificates/own.pem");
-    const OTHER: &str = include_str!("../../app/tests/cli/certificates/authority.pem");
+    const OWN: &str = include_str!("../../test-support/certificates/own.pem");
+    const OTHER: &str = include_str!("../../test-support/certificates/authority.pem");
 
     /// As `openssl req -x509` makes it, for 127.0.0.1, until 2126.
     #[test]

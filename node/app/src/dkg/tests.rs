@@ -22,6 +22,7 @@ use jsonrpsee::server::{RpcModule, ServerBuilder, ServerHandle};
 use keyshares::Keyshares;
 use rustls::ServerConfig;
 use tempfile::TempDir;
+use test_support::certificate;
 use tokio::net::TcpListener;
 use tokio::time::timeout;
 use tokio_util::sync::{CancellationToken, DropGuard};
@@ -43,11 +44,6 @@ const SAFE: Address = address!("0x5afe5afe5afe5afe5afe5afe5afe5afe5afe5afe");
 
 static KEYS: LazyLock<Vec<String>> =
     LazyLock::new(|| (0..7).map(|_| OperatorPrivateKey::generate().unwrap().to_pem().to_string()).collect());
-
-/// `server` is signed by `authority`, `own` by itself.
-fn certificate(name: &str) -> PathBuf {
-    Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/cli/certificates").join(name)
-}
 
 /// An operator that asks this execution client, before it is served.
 pub(super) fn handler(

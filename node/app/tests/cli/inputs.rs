@@ -42,7 +42,7 @@ fn an_owner_with_a_typo_is_refused_before_anything_is_asked() {
 
 #[test]
 fn the_engine_port_and_each_others_ports_are_named_wherever_an_execution_client_is_wanted() {
-    let locked = node::start_refusing("401 Unauthorized");
+    let locked = node::start_refusing(401);
     let beacon = node::start();
     for (address, expected) in [(&locked, "engine port"), (&beacon, "beacon nodes answer like this")] {
         let place = place_with(&beacon, address);
@@ -64,9 +64,9 @@ fn the_engine_port_and_each_others_ports_are_named_wherever_an_execution_client_
 #[test]
 fn certificates_of_the_machines_own_authorities_count() {
     let place = place(&node::start_secured());
-    place.write("authority.pem", include_str!("certificates/authority.pem"), 0o644);
     let mut command = place.command(&["run", "--config", "capstan.toml", "--check", "--json"]);
-    let ended = Ended::of(command.env("SSL_CERT_FILE", "authority.pem").output().unwrap());
+    let ended =
+        Ended::of(command.env("SSL_CERT_FILE", test_support::certificate("authority.pem")).output().unwrap());
     let report: Value = serde_json::from_str(&ended.stdout).unwrap();
     assert_eq!(finding(&report, "beacon node")["ok"], true, "{report:#}");
 }

@@ -178,7 +178,7 @@ mod tests {
     use bytes::Bytes;
 
     const JSON: &[u8] = include_bytes!("../../tests/answers/attestation_data.json");
-    const SSZ: &[u8] = include_bytes!("../../tests/answers/attestation_data.ssz");
+    const SSZ: &[u8] = test_support::beacon_node::DATA_SSZ;
 
     #[test]
     fn recorded_json_and_ssz_are_the_same_data() {

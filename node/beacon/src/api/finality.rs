@@ -164,7 +164,7 @@ mod tests {
     #[test]
     fn a_recorded_answer_is_read() {
         // Recorded from Lodestar 1.44.0.
-        let body = Bytes::from_static(include_bytes!("../../tests/answers/finality_checkpoints.json"));
+        let body = Bytes::from_static(test_support::beacon_node::FINALITY.as_bytes());
         let finality = read_finality(&Reply { encoding: Encoding::Json, body, ..Reply::default() }).unwrap();
         assert_eq!(finality.finalized, Checkpoint { epoch: Epoch(0), root: Root::ZERO });
     }

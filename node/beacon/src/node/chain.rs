@@ -73,15 +73,12 @@ mod tests {
     use super::*;
     use crate::http::Encoding;
     use bytes::Bytes;
+    use test_support::beacon_node::{GENESIS, SPEC};
     use types::{BeaconFork, Epoch, ForkVersion, PresetName};
 
     fn json(body: impl Into<Bytes>) -> Reply {
         Reply { encoding: Encoding::Json, body: body.into(), ..Reply::default() }
     }
-
-    /// Recorded from Lodestar 1.44.0, minimal preset, Fulu from genesis.
-    const SPEC: &str = include_str!("../../tests/answers/spec.json");
-    const GENESIS: &str = include_str!("../../tests/answers/genesis.json");
 
     fn reported(config: &BTreeMap<String, String>) -> Result<Reported, CallError> {
         Reported::new(config, read_genesis(&json(GENESIS)).unwrap())

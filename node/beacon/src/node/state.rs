@@ -63,11 +63,8 @@ mod tests {
     #[test]
     fn recorded_answers_are_read() {
         // Recorded from Lodestar 1.44.0.
-        assert_eq!(
-            read_version(&json(include_str!("../../tests/answers/version.json"))).unwrap(),
-            "Lodestar/1.44.0"
-        );
-        let sync = read_syncing(&json(include_str!("../../tests/answers/syncing.json"))).unwrap();
+        assert_eq!(read_version(&json(test_support::beacon_node::VERSION)).unwrap(), "Lodestar/1.44.0");
+        let sync = read_syncing(&json(test_support::beacon_node::SYNCING)).unwrap();
         assert!(sync.is_synced() && !sync.optimistic && !sync.execution_offline);
     }
 

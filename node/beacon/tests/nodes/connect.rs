@@ -75,7 +75,7 @@ async fn two_nodes_of_different_chains_are_an_operators_decision() {
 async fn with_a_stored_root_the_wrong_node_is_left_out_and_shown() {
     let (right, wrong) = (FakeNode::start().await, FakeNode::start().await);
     wrong.on(PATH_GENESIS, changed(GENESIS, "genesis_validators_root", OTHER_ROOT));
-    let ahead = include_str!("../answers/syncing.json");
+    let ahead = SYNCING;
     wrong.on(PATH_SYNCING, changed(ahead, "head_slot", "90000"));
     let (nodes, chain) = BeaconNodes::connect(&settings(&[&wrong, &right]), expected()).await.unwrap();
     assert_eq!(Some(chain.genesis.genesis_validators_root), expected().genesis_validators_root);

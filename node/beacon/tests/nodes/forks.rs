@@ -68,7 +68,7 @@ async fn after_the_fork_it_is_left_out_until_it_is_upgraded() {
     old.on(PATH_SYNCING, Answer::Never);
     old.wait_for(PATH_SYNCING, old.seen(PATH_SYNCING).len() + 1).await;
     old.send_event(&head_event(91, &Root::repeat_byte(1).to_string()));
-    until(|| nodes.status().nodes[2].head_slot == Some(Slot(91))).await;
+    until("the third head is known", async || nodes.status().nodes[2].head_slot == Some(Slot(91))).await;
     a.send_event(&head_event(19, &Root::repeat_byte(2).to_string()));
     let event = events.recv().await.unwrap();
     assert!(matches!(event.kind, EventKind::Head(head) if head.slot == Slot(19)), "{event:?}");
@@ -78,7 +78,7 @@ async fn after_the_fork_it_is_left_out_until_it_is_upgraded() {
         probed(&[&old, &a, &b], 2).await
     };
     old.on(PATH_SPEC, spec(2));
-    until(|| nodes.fork_notices().is_empty()).await;
+    until("the notice is gone", async || nodes.fork_notices().is_empty()).await;
     let status = nodes.status();
     assert!(status.notes().is_empty() && status.nodes.iter().all(|node| node.score.is_some()), "{status:?}");
 }
@@ -121,7 +121,7 @@ async fn the_old_node_does_not_take_over_when_the_upgraded_one_is_down() {
     for path in [PATH_SYNCING, PATH_GENESIS] {
         upgraded.on(path, Answer::Json(500, "{}".into()));
     }
-    until(|| nodes.status().nodes[0].syncing.is_none()).await;
+    until("the old node has no sync report", async || nodes.status().nodes[0].syncing.is_none()).await;
     assert!(nodes.attestation_data(Slot(18), CommitteeIndex(0), None).await.is_err());
     assert!(!nodes.status().is_ready());
     let problem = nodes.fork_notices().remove(0).problem;

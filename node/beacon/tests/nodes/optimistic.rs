@@ -142,7 +142,7 @@ async fn another_node_verifies_a_block_by_its_event_or_when_it_is_asked() {
         } else {
             sound.on(&path(18), header(NEW, 18, false));
         }
-        until(|| !nodes.is_unverified(NEW)).await;
+        until("it is verified", async || !nodes.is_unverified(NEW)).await;
         assert_eq!(vote(&nodes).await.unwrap().node.as_str(), sound.url);
     }
 }
@@ -159,7 +159,7 @@ async fn a_block_is_verified_when_its_node_has_caught_up_on_that_chain() {
         assert!(nodes.status().is_ready() && nodes.is_unverified(NEW), "the report alone proves nothing");
         if serves_headers {
             node.on(&path(18), header(NEW, 18, false));
-            until(|| !nodes.is_unverified(NEW)).await;
+            until("it is verified", async || !nodes.is_unverified(NEW)).await;
         }
         assert_eq!(vote(&nodes).await.unwrap().data, data(NEW));
         assert!(!nodes.is_unverified(NEW));
@@ -267,7 +267,7 @@ async fn a_passing_optimism_ends_before_the_next_probe() {
     node.then(PATH_SYNCING, [report(18, 0, OPTIMISTIC), report(18, 0, OPTIMISTIC), report(18, 0, &[])]);
     node.on(&path(18), header(NEW, 18, false));
     announce(&node, &mut nodes.subscribe(), 18, NEW, UNVERIFIED).await;
-    until(|| !nodes.is_unverified(NEW)).await;
+    until("it is verified", async || !nodes.is_unverified(NEW)).await;
     vote(&nodes).await.unwrap();
 }
 

@@ -60,7 +60,7 @@ async fn a_silent_node_costs_its_patience_and_not_the_budget() {
     let path = "/eth/v1/validator/duties/proposer/2";
     silent.on(path, Answer::Never);
     // Behind, so that the silent one is asked first however busy the machine is.
-    good.on(PATH_SYNCING, changed(include_str!("../answers/syncing.json"), "head_slot", "10"));
+    good.on(PATH_SYNCING, changed(SYNCING, "head_slot", "10"));
     good.on(path, Answer::Json(200, format!(r#"{{"dependent_root":"0x{}","data":[]}}"#, "07".repeat(32))));
     let mut settings = settings(&[&silent, &good]);
     settings.budgets.duties.patience = std::time::Duration::from_millis(20);
@@ -202,10 +202,7 @@ async fn validators_are_asked_in_batches() {
 #[tokio::test]
 async fn a_node_that_failed_is_probed_at_once_and_recovers() {
     let node = FakeNode::start().await;
-    node.then(
-        PATH_FINALITY,
-        [server_error(), Answer::Json(200, include_str!("../answers/finality_checkpoints.json").into())],
-    );
+    node.then(PATH_FINALITY, [server_error(), Answer::Json(200, FINALITY.into())]);
     let nodes = connect(&[&node]).await;
     let before = node.seen(PATH_SYNCING).len();
     let error = nodes.finality().await.unwrap_err();

@@ -114,7 +114,7 @@ async fn a_node_that_comes_back_is_told_the_fee_recipients() {
     back.wait_for(PATH_SYNCING, asked + 1).await;
     let failed = back.wait_for(PATH_PREPARE, 2).await.len();
     back.on(PATH_PREPARE, taken());
-    back.on(PATH_SYNCING, Answer::Json(200, include_str!("../answers/syncing.json").into()));
+    back.on(PATH_SYNCING, Answer::Json(200, SYNCING.into()));
     back.wait_for(PATH_PREPARE, failed + 1).await;
     assert_eq!(there.seen(PATH_PREPARE).len(), 2, "the others are not told again");
 }
@@ -142,7 +142,7 @@ async fn whoever_was_not_told_is_counted_until_all_know() {
     nodes.prepare_proposers(&recipients).await.unwrap();
     other.wait_for(PATH_PREPARE, 3).await;
     other.on(PATH_PREPARE, taken());
-    other.on(PATH_SYNCING, Answer::Json(200, include_str!("../answers/syncing.json").into()));
+    other.on(PATH_SYNCING, Answer::Json(200, SYNCING.into()));
     uninformed.wait_for(|count| *count >= 4).await.unwrap();
 }
 

@@ -118,10 +118,8 @@ fn start(
 ) -> Result<(Arc<Web3Signer>, Shared), SignerError> {
     let _already = rustls::crypto::aws_lc_rs::default_provider().install_default();
     let held = Shared::default();
-    let listener = runtime.block_on(tokio::net::TcpListener::bind("127.0.0.1:0")).unwrap();
-    let url = format!("http://{}", listener.local_addr().unwrap()).parse().unwrap();
     let routes = routes.route("/upcheck", get(async || "OK")).with_state(Arc::clone(&held));
-    runtime.spawn(axum::serve(listener, routes).into_future());
+    let url = runtime.block_on(test_support::http::serve(routes)).parse().unwrap();
     let signer = Web3Signer::new(
         Web3Api::new(&url, None, PATIENCE)?,
         Arc::clone(&KEY),

@@ -7,11 +7,12 @@ mod servers;
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use crypto::bls::SecretKey;
 use store::HistoryDb;
 use tempfile::TempDir;
+use test_support::until;
 use tokio::task::block_in_place;
 use types::beacon::{AttestationData, BeaconBlockHeader};
 use types::rules::{BeaconGenesis, BeaconSpec, ChainRules, NetworkRules};
@@ -127,14 +128,6 @@ fn speaks(vault: &Vault, slot: u64) -> bool {
         vault.begin_consensus(&[(CommitteeId([1; 32]), RunnerRole::Committee)], Slot(slot))
     });
     answer.is_ok_and(|answers| answers == [Consensus::Started])
-}
-
-async fn until(what: &str, holds: impl AsyncFn() -> bool) {
-    let began = Instant::now();
-    while !holds().await {
-        assert!(began.elapsed() < LONG, "waited in vain until {what}");
-        tokio::time::sleep(Duration::from_millis(20)).await;
-    }
 }
 
 /// A machine without an election: the test says when it takes over, and nobody tells it that it was replaced.

@@ -13,6 +13,7 @@ use std::time::{Duration, Instant};
 
 use rand::{Rng, SeedableRng};
 use rand_chacha::ChaCha8Rng;
+use test_support::until;
 use url::Url;
 
 use super::setting;
@@ -147,14 +148,6 @@ fn is_stopped(process: u32) -> bool {
     states.all(|stopped| stopped)
 }
 
-async fn until(what: &str, mut reached: impl FnMut() -> bool) {
-    let start = Instant::now();
-    while !reached() {
-        assert!(start.elapsed() < Duration::from_secs(60), "waited for {what}");
-        tokio::time::sleep(Duration::from_millis(2)).await;
-    }
-}
-
 /// The files of a folder as they are now.
 fn image(folder: &Path) -> Vec<(std::path::PathBuf, Vec<u8>)> {
     let mut files = Vec::new();
@@ -215,13 +208,13 @@ async fn a_disk_that_loses_power_holds_a_state_that_can_go_on() {
         command.args(["-f", "-qq", "-e", "trace=fdatasync", "-o"]).arg(trace.path()).arg("-e");
         command.arg(format!("inject=fdatasync:signal=SIGSTOP:when={first}+")).arg(this_program());
         let follower = Follower::start(command, folder.path(), &world.client);
-        until("the process", || traced(&follower.0).is_some()).await;
+        until("the process", async || traced(&follower.0).is_some()).await;
         let process = traced(&follower.0).unwrap();
-        until("the first sync", || stops() > 0 && is_stopped(process)).await;
+        until("the first sync", async || stops() > 0 && is_stopped(process)).await;
         let durable = image(folder.path());
         let before = stops();
         signal(process, "CONT");
-        until("the second sync", || stops() > before && is_stopped(process)).await;
+        until("the second sync", async || stops() > before && is_stopped(process)).await;
         let written = image(folder.path());
         signal(process, "KILL");
         drop(follower);

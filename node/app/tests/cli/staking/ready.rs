@@ -125,13 +125,8 @@ async fn serve_nodes(chain: &Chain) -> (String, String, Arc<Mutex<Value>>) {
     let answer = move |Path((id, route)): Path<(usize, String)>| {
         std::future::ready(served.lock().unwrap()[id][route].to_string())
     };
-    let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
-    let url = format!("http://{}", listener.local_addr().unwrap());
-    tokio::spawn(
-        axum::serve(listener, axum::Router::new().route("/{id}/v1/{route}", axum::routing::get(answer)))
-            .into_future(),
-    );
-
+    let routes = axum::Router::new().route("/{id}/v1/{route}", axum::routing::get(answer));
+    let url = test_support::http::serve(routes).await;
     let words = format!(
         "{READY} --api-url {url}/0 {}",
         FOUR.map(|id| format!("--operator-api {id}={url}/{id}")).join(" ")

@@ -67,9 +67,7 @@ async fn a_reload_adds_a_webhook_and_moves_it_without_repeating_an_event() {
         sender.try_send((uri.path().to_owned(), event["id"].clone())).unwrap();
         std::future::ready(())
     };
-    let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
-    let address = listener.local_addr().unwrap();
-    tokio::spawn(axum::serve(listener, axum::Router::new().fallback(receive)).into_future());
+    let url = test_support::http::serve(axum::Router::new().fallback(receive)).await;
 
     let place = place(nowhere());
     let config = std::fs::read_to_string(place.path("capstan.toml")).unwrap() + "token_file = 'secret'\n";
@@ -80,7 +78,7 @@ async fn a_reload_adds_a_webhook_and_moves_it_without_repeating_an_event() {
     place.write("capstan.toml", &format!("{config}[events]\nsubscribers_file = 'hooks.toml'"), 0o600);
     for path in ["/first", "/second"] {
         let hook = format!(
-            "[[webhook]]\nname = 'one'\nurl = 'http://{address}{path}'\nsecret_file = 'secret'\n\
+            "[[webhook]]\nname = 'one'\nurl = '{url}{path}'\nsecret_file = 'secret'\n\
              allow_private = ['127.0.0.1']\ntypes = ['log.test']"
         );
         place.write("hooks.toml", &hook, 0o600);
@@ -153,8 +151,7 @@ fn a_running_node_is_backed_up_and_starts_from_its_backup() {
 /// A node behind a syncing beacon node, with a vote for this epoch imported before its first start.
 fn imported(target: u64) -> Place {
     let place = place(&node::start_syncing());
-    let genesis: Value =
-        serde_json::from_str(include_str!("../../../../beacon/tests/answers/genesis.json")).unwrap();
+    let genesis: Value = serde_json::from_str(test_support::beacon_node::GENESIS).unwrap();
     let document = serde_json::json!({
         "metadata": { "interchange_format_version": "5", "genesis_validators_root": genesis["data"]["genesis_validators_root"] },
         "data": [{

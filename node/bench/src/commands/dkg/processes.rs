@@ -16,7 +16,7 @@ use crate::commands::support::{Process, capstan};
 
 const OWNER: &str = "0x4242424242424242424242424242424242424242";
 /// A certificate of the tests; it is not looked at.
-const CERTIFICATES: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../app/tests/cli/certificates");
+const CERTIFICATES: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../test-support/certificates");
 const START_TIMEOUT: Duration = Duration::from_secs(20);
 
 /// A folder with the operators' keys.

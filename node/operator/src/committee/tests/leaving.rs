@@ -16,7 +16,7 @@ use crate::schedule::begun_preferences::BegunPreferences;
 use crate::schedule::exits;
 use crate::schedule::fee_recipient_changes::FeeRecipientChanges;
 use crate::state::duty_cache::DutyCache;
-use crate::state::duty_fetcher::tests::FakeNode;
+use crate::state::duty_fetcher::tests::beacon_node;
 
 /// A world whose validator's owner has asked for its exit, and its schedule.
 async fn asked() -> (World, Schedule) {
@@ -131,7 +131,7 @@ async fn a_refused_exit_is_not_offered_again_after_its_request_was_cancelled() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn an_exit_that_is_cancelled_while_it_waits_for_its_turn_is_not_offered() {
-    let node = FakeNode::start(public(50)).await;
+    let node = beacon_node(public(50)).await;
     for is_cancelled in [false, true] {
         let (world, mut schedule) = asked_in(World::beside(&node.url, Watch::default()).await).await;
         world.context.beacon.chain().await.unwrap();

@@ -12,7 +12,7 @@ use types::{Minimal, SignatureBytes};
 use super::*;
 use crate::committee::submit::submit;
 use crate::ledger::scope::Scope;
-use crate::state::duty_fetcher::tests::FakeNode;
+use crate::state::duty_fetcher::tests::beacon_node;
 
 const SIGNATURE: SignatureBytes = SignatureBytes([1; 96]);
 
@@ -51,7 +51,7 @@ async fn submitted(world: &World, aggregate: AggregateObject) -> Result<(), Subm
 /// Before Gloas operators agree to whatever version the leader names, as the reference does.
 #[tokio::test(flavor = "multi_thread")]
 async fn an_aggregate_in_the_form_of_another_fork_costs_no_other() {
-    let node = FakeNode::start(public(50)).await;
+    let node = beacon_node(public(50)).await;
     let world = World::beside(&node.url, Watch::default()).await;
     world.context.beacon.chain().await.unwrap();
     let data = AttestationData { slot: world.slot, ..AttestationData::default() };

@@ -2,6 +2,7 @@
 
 use beacon::{AttesterDuties, AttesterDuty, ProposerDuties, ProposerDuty, Validator, ValidatorStatus};
 use journal::Outcome;
+use test_support::beacon_node::{PATH_SPEC, spec_with_heze};
 
 use super::registered::own_validator;
 use super::*;
@@ -10,7 +11,7 @@ use crate::schedule::Schedule;
 use crate::schedule::begun_preferences::BegunPreferences;
 use crate::schedule::fee_recipient_changes::FeeRecipientChanges;
 use crate::state::duty_cache::DutyCache;
-use crate::state::duty_fetcher::tests::FakeNode;
+use crate::state::duty_fetcher::tests::{STRANGER, beacon_node};
 
 /// The epoch of every world's chain lies between these.
 const BEGUN: u64 = 1;
@@ -19,7 +20,8 @@ pub(super) const AHEAD: u64 = 1_000_000;
 /// A world in Gloas whose validator is at work, when the beacon node has Heze from this epoch on.
 pub(super) async fn world_under(heze: u64) -> World {
     let _ = rustls::crypto::aws_lc_rs::default_provider().install_default();
-    let node = FakeNode::with_heze(heze).await;
+    let node = beacon_node(STRANGER).await;
+    node.on(PATH_SPEC, spec_with_heze(heze));
     let world = World::on(chain_of(&TO_GLOAS), &node.url, Watch::default()).await;
     let context = &world.context;
     context.beacon.chain().await.unwrap();

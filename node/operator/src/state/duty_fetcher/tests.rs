@@ -3,14 +3,12 @@
 use super::*;
 
 use std::collections::BTreeMap;
-use std::sync::atomic::{AtomicBool, Ordering};
 
 use beacon::{AttesterDuties, Expectations, Head, Settings};
 use crypto::bls::SecretKey;
 use duty::ValidatorKeys;
-use tokio::io::{AsyncReadExt, AsyncWriteExt};
-use tokio::net::{TcpListener, TcpStream};
-use tokio::sync::watch;
+use test_support::beacon_node::{Answer, FakeNode, PATH_DATA, PATH_FINALITY, PATH_VALIDATORS, Seen};
+use test_support::until;
 use types::rules::{BeaconGenesis, BeaconSpec, ChainRules};
 use types::{CommitteeId, CommitteeIndex, OperatorId, Root};
 use validation::RegistryView;
@@ -18,157 +16,39 @@ use validation::RegistryView;
 use crate::clock::unix_millis;
 use crate::state::directory::{Committee, Registered};
 
-const GENESIS: &str = include_str!("../../../../beacon/tests/answers/genesis.json");
-const SPEC: &str = include_str!("../../../../beacon/tests/answers/spec.json");
-const VERSION: &str = include_str!("../../../../beacon/tests/answers/version.json");
-const SYNCING: &str = include_str!("../../../../beacon/tests/answers/syncing.json");
+const ATTESTERS: &str = "/eth/v1/validator/duties/attester/";
+const SUBSCRIPTIONS: &str = "/eth/v1/validator/beacon_committee_subscriptions";
+const SEATS: &str = "/eth/v1/validator/sync_committee_subscriptions";
+/// Where votes, aggregates and contributions are asked for.
+pub(crate) const VOTES: [&str; 3] =
+    [PATH_DATA, "/eth/v2/validator/aggregate_attestation", "/eth/v1/validator/sync_committee_contribution"];
 
 const NO_DUTIES: &str =
     r#"{"dependent_root":"0x0707070707070707070707070707070707070707070707070707070707070707","data":[]}"#;
 
 /// The validator that the chain is asked for in vain.
-const STRANGER: PublicKeyBytes = PublicKeyBytes([0xcc; 48]);
+pub(crate) const STRANGER: PublicKeyBytes = PublicKeyBytes([0xcc; 48]);
 
-/// A beacon node that never answers a question about the stranger, or about proposers or sync committees, and has no duties.
-pub(crate) struct FakeNode {
-    pub(crate) url: String,
-    asked: watch::Sender<Vec<&'static str>>,
-    /// The aggregates and contributions that were asked for, and the votes.
-    pub(crate) votes: std::sync::Mutex<Vec<String>>,
-    own: PublicKeyBytes,
-    spec: String,
-    is_down: AtomicBool,
+fn is_about_stranger(seen: &Seen) -> bool {
+    String::from_utf8_lossy(&seen.body).contains(&STRANGER.to_string())
 }
 
-impl FakeNode {
-    /// One that knows this validator.
-    pub(crate) async fn start(own: PublicKeyBytes) -> Arc<Self> {
-        Self::with_spec(own, SPEC.to_owned()).await
-    }
-
-    /// One that has the fork Heze from this epoch on.
-    pub(crate) async fn with_heze(epoch: u64) -> Arc<Self> {
-        let spec = SPEC.replace(
-            &format!(r#""HEZE_FORK_EPOCH":"{}""#, u64::MAX),
-            &format!(r#""HEZE_FORK_EPOCH":"{epoch}""#),
-        );
-        assert_ne!(spec, SPEC);
-        Self::with_spec(STRANGER, spec).await
-    }
-
-    async fn with_spec(own: PublicKeyBytes, spec: String) -> Arc<Self> {
-        let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
-        let url = format!("http://{}", listener.local_addr().unwrap());
-        let node = Arc::new(Self {
-            url,
-            asked: watch::Sender::default(),
-            votes: std::sync::Mutex::default(),
-            own,
-            spec,
-            is_down: AtomicBool::new(false),
-        });
-        let server = Arc::clone(&node);
-        tokio::spawn(async move {
-            loop {
-                let (stream, _) = listener.accept().await.unwrap();
-                tokio::spawn(serve(Arc::clone(&server), stream));
-            }
-        });
-        node
-    }
-
-    /// The status and body of an answer; `None` to be silent.
-    fn answer(&self, path: &str, body: &str) -> Option<(u16, String)> {
-        let ok = |body: &str| Some((200, body.to_owned()));
-        if self.is_down.load(Ordering::Relaxed) {
-            return Some((503, "{}".to_owned()));
-        }
-        match path {
-            "/eth/v1/validator/beacon_committee_subscriptions" => {
-                self.note("subscription");
-                ok("")
-            }
-            "/eth/v1/validator/sync_committee_subscriptions" => {
-                self.note("seat");
-                ok("")
-            }
-            "/eth/v1/beacon/genesis" => ok(GENESIS),
-            "/eth/v1/config/spec" => ok(&self.spec),
-            "/eth/v1/node/version" => ok(VERSION),
-            "/eth/v1/node/syncing" => ok(SYNCING),
-            "/eth/v1/beacon/states/head/validators" if body.contains(&STRANGER.to_string()) => {
-                self.note("stranger");
-                None
-            }
-            "/eth/v1/beacon/states/head/validators" => {
-                let far = u64::MAX;
-                Some((
-                    200,
-                    format!(
-                        r#"{{"data":[{{"index":"7","status":"active_ongoing","validator":{{"pubkey":"{}","activation_epoch":"0","exit_epoch":"{far}"}}}}]}}"#,
-                        self.own
-                    ),
-                ))
-            }
-            path if path.starts_with("/eth/v1/validator/duties/attester/") => {
-                self.note("attester");
-                ok(NO_DUTIES)
-            }
-            path if path.contains("/validator/duties/") => None,
-            path if ["attestation_data", "aggregate_attestation", "sync_committee_contribution"]
-                .iter()
-                .any(|one| path.contains(one)) =>
-            {
-                self.votes.lock().unwrap().push(path.to_owned());
-                Some((404, "{}".to_owned()))
-            }
-            _ => ok(""),
-        }
-    }
-
-    fn note(&self, what: &'static str) {
-        self.asked.send_modify(|asked| asked.push(what));
-    }
-
-    async fn until(&self, what: &'static str, times: usize) {
-        let done = |asked: &Vec<&str>| asked.iter().filter(|one| **one == what).count() >= times;
-        self.asked.subscribe().wait_for(done).await.unwrap();
-    }
-}
-
-/// Answers the requests of one connection.
-async fn serve(node: Arc<FakeNode>, mut stream: TcpStream) {
-    let mut read = Vec::new();
-    loop {
-        let (path, body, end) = loop {
-            if let Some(request) = request(&read) {
-                break request;
-            }
-            if !matches!(stream.read_buf(&mut read).await, Ok(1..)) {
-                return;
-            }
-        };
-        read.drain(..end);
-        let Some((status, body)) = node.answer(&path, &body) else { return std::future::pending().await };
-        let head = format!(
-            "HTTP/1.1 {status} -\r\ncontent-type: application/json\r\ncontent-length: {}\r\n\r\n",
-            body.len()
-        );
-        if stream.write_all((head + &body).as_bytes()).await.is_err() {
-            return;
-        }
-    }
-}
-
-/// The path and the body of a request, and where it ends; `None` while it is not whole.
-fn request(bytes: &[u8]) -> Option<(String, String, usize)> {
-    let text = std::str::from_utf8(bytes).unwrap();
-    let (head, rest) = text.split_once("\r\n\r\n")?;
-    let length = |line: &str| line.to_ascii_lowercase().strip_prefix("content-length: ")?.parse().ok();
-    let length: usize = head.lines().find_map(length).unwrap_or(0);
-    let body = rest.get(..length)?;
-    let path = head.split(' ').nth(1).unwrap();
-    Some((path.to_owned(), body.to_owned(), head.len() + 4 + length))
+/// A beacon node that knows this validator, never answers a question about the stranger, or about proposers or sync committees, and has no
+/// duties and no votes.
+pub(crate) async fn beacon_node(own: PublicKeyBytes) -> FakeNode {
+    let (node, far) = (FakeNode::start().await, u64::MAX);
+    let known = format!(
+        r#"{{"data":[{{"index":"7","status":"active_ongoing","validator":{{"pubkey":"{own}","activation_epoch":"0","exit_epoch":"{far}"}}}}]}}"#
+    );
+    let validators =
+        move |seen: &Seen| if is_about_stranger(seen) { Answer::Never } else { Answer::ok(&known) };
+    node.on(PATH_VALIDATORS, Answer::By(Arc::new(validators)));
+    node.on(ATTESTERS, Answer::ok(NO_DUTIES));
+    node.on("/eth/v1/validator/duties/", Answer::Never);
+    node.on("/eth/v2/validator/duties/", Answer::Never);
+    VOTES.iter().for_each(|path| node.on(path, Answer::Json(404, "{}".to_owned())));
+    ["/", PATH_FINALITY].iter().for_each(|path| node.on(path, Answer::ok("")));
+    node
 }
 
 /// A chain of the main network's rules that is a second into an epoch.
@@ -226,7 +106,7 @@ fn directory(own: PublicKeyBytes) -> Directory {
 async fn attester_duties_and_new_committees_wait_for_no_other_question() {
     let _ = rustls::crypto::aws_lc_rs::default_provider().install_default();
     let own = secret(50).public_key().to_bytes();
-    let node = FakeNode::start(own).await;
+    let node = beacon_node(own).await;
     let settings = Settings::new(vec![node.url.clone()], std::time::Duration::from_secs(12));
     let (beacon, _) = BeaconNodes::connect(&settings, Expectations::default()).await.unwrap();
     let clock = Arc::new(SlotClock::new(chain()));
@@ -244,8 +124,9 @@ async fn attester_duties_and_new_committees_wait_for_no_other_question() {
     };
     let running = tokio::spawn(duties.run());
     // Our validators come first; the question about the others stays open from here on.
-    node.until("attester", 1).await;
-    node.until("stranger", 1).await;
+    node.wait_for(ATTESTERS, 1).await;
+    until("the stranger is asked for", async || node.seen(PATH_VALIDATORS).iter().any(is_about_stranger))
+        .await;
 
     let root = Root::repeat_byte(9);
     let head = Head {
@@ -264,14 +145,14 @@ async fn attester_duties_and_new_committees_wait_for_no_other_question() {
         bell.notify_one();
     };
     reorganise().await;
-    node.until("attester", 2).await;
+    node.wait_for(ATTESTERS, 2).await;
 
     let registered = committee(5..=8, 1);
     let mut changed = Directory::clone(&directories.load());
     changed.committees.insert(registered.id, Arc::clone(&registered));
     directories.store(Arc::new(changed));
     reorganise().await;
-    node.until("attester", 3).await;
+    node.wait_for(ATTESTERS, 3).await;
     assert_eq!(registry_view.load().committee(&registered.id).map(|seen| seen.registered), Some(1));
     running.abort();
 }
@@ -280,7 +161,7 @@ async fn attester_duties_and_new_committees_wait_for_no_other_question() {
 async fn a_beacon_node_that_was_restarted_is_told_again_what_to_collect() {
     let _ = rustls::crypto::aws_lc_rs::default_provider().install_default();
     let own = secret(50).public_key().to_bytes();
-    let node = FakeNode::start(own).await;
+    let node = beacon_node(own).await;
     let settings = Settings::new(vec![node.url.clone()], std::time::Duration::from_secs(1));
     let (beacon, _) = BeaconNodes::connect(&settings, Expectations::default()).await.unwrap();
     let clock = Arc::new(SlotClock::new(chain()));
@@ -314,21 +195,19 @@ async fn a_beacon_node_that_was_restarted_is_told_again_what_to_collect() {
         bell: Arc::clone(&bell),
     };
     let running = tokio::spawn(duties.run());
-    node.until("subscription", 1).await;
-    node.until("seat", 1).await;
+    node.wait_for(SUBSCRIPTIONS, 1).await;
+    node.wait_for(SEATS, 1).await;
 
-    let told = |what| node.asked.borrow().iter().filter(|one| **one == what).count();
-    let (votes, seats, mut uninformed) = (told("subscription"), told("seat"), beacon.uninformed());
+    let (votes, seats, mut uninformed) =
+        (node.seen(SUBSCRIPTIONS).len(), node.seen(SEATS).len(), beacon.uninformed());
     uninformed.borrow_and_update();
-    node.is_down.store(true, Ordering::Relaxed);
-    while beacon.status().is_ready() {
-        tokio::time::sleep(std::time::Duration::from_millis(10)).await;
-    }
-    node.is_down.store(false, Ordering::Relaxed);
+    node.set_down(true);
+    until("it is missed", async || !beacon.status().is_ready()).await;
+    node.set_down(false);
     uninformed.changed().await.unwrap();
     bell.notify_one();
-    node.until("subscription", votes + 1).await;
-    node.until("seat", seats + 1).await;
+    node.wait_for(SUBSCRIPTIONS, votes + 1).await;
+    node.wait_for(SEATS, seats + 1).await;
     running.abort();
 }
 

@@ -1,0 +1,44 @@
+//! Servers on free ports of this machine. They end with the runtime that started them.
+
+use std::sync::{Arc, LazyLock};
+
+use axum::Router;
+use rustls::pki_types::pem::PemObject;
+use rustls::pki_types::{CertificateDer, PrivateKeyDer};
+use tokio::net::{TcpListener, TcpStream};
+use tokio::runtime::Runtime;
+
+use crate::certificate;
+
+/// Runs this on a runtime that lasts as long as the process, for tests that have none or that block theirs.
+pub fn background<T: Send>(work: impl Future<Output = T> + Send) -> T {
+    static RUNTIME: LazyLock<Runtime> = LazyLock::new(|| Runtime::new().unwrap());
+    std::thread::scope(|scope| scope.spawn(|| RUNTIME.block_on(work)).join().unwrap())
+}
+
+/// Serves these routes; returns their URL.
+pub async fn serve(routes: Router) -> String {
+    let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
+    let url = format!("http://{}", listener.local_addr().unwrap());
+    tokio::spawn(axum::serve(listener, routes).into_future());
+    url
+}
+
+/// Puts TLS with the [`certificate`] `server` before this URL; returns the new one.
+pub async fn secured(url: &str) -> String {
+    let chain = vec![CertificateDer::from_pem_file(certificate("server.pem")).unwrap()];
+    let key = PrivateKeyDer::from_pem_file(certificate("server.key")).unwrap();
+    let provider = Arc::new(rustls::crypto::aws_lc_rs::default_provider());
+    let config = rustls::ServerConfig::builder_with_provider(provider).with_safe_default_protocol_versions();
+    let config = config.unwrap().with_no_client_auth().with_single_cert(chain, key).unwrap();
+    let tls = tokio_rustls::TlsAcceptor::from(Arc::new(config));
+    let (listener, behind) = (TcpListener::bind("127.0.0.1:0").await.unwrap(), url.replace("http://", ""));
+    let url = format!("https://localhost:{}", listener.local_addr().unwrap().port());
+    tokio::spawn(async move {
+        while let Ok((client, _)) = listener.accept().await {
+            let (client, mut server) = (tls.accept(client), TcpStream::connect(&behind).await.unwrap());
+            tokio::spawn(async move { tokio::io::copy_bidirectional(&mut client.await?, &mut server).await });
+        }
+    });
+    url
+}
