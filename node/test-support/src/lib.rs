@@ -5,6 +5,8 @@
 pub mod anvil;
 #[cfg(feature = "http")]
 pub mod beacon_node;
+#[cfg(feature = "http")]
+pub mod execution;
 pub mod fixture;
 #[cfg(feature = "http")]
 pub mod http;

@@ -17,6 +17,12 @@ pub struct RpcError {
     pub data: Option<Vec<u8>>,
 }
 
+impl RpcError {
+    pub fn new(code: i32, message: &str) -> Self {
+        Self { code: code.into(), message: message.to_owned(), data: None }
+    }
+}
+
 /// A log as the chain has it.
 #[derive(Debug, Clone)]
 pub struct Log {

@@ -18,11 +18,12 @@ use ::dkg::terms::Deposit;
 use alloy_primitives::{Address, Bytes, address};
 use clap::Parser;
 use crypto::rsa::OperatorPrivateKey;
-use jsonrpsee::server::{RpcModule, ServerBuilder, ServerHandle};
 use keyshares::Keyshares;
 use rustls::ServerConfig;
+use serde_json::json;
 use tempfile::TempDir;
 use test_support::certificate;
+use test_support::rpc::RpcError;
 use tokio::net::TcpListener;
 use tokio::time::timeout;
 use tokio_util::sync::{CancellationToken, DropGuard};
@@ -90,30 +91,25 @@ pub(crate) fn authority() -> PathBuf {
 }
 
 /// An execution client on which `SAFE` is a contract that takes the signature `0x5afe` alone.
-async fn execution_client() -> (String, ServerHandle) {
-    let mut module = RpcModule::new(());
-    module.register_method("eth_blockNumber", |_, (), _| "0x10").unwrap();
-    let code = |params: jsonrpsee::types::Params<'_>, (): &(), _: &_| {
-        let (of, _): (Address, String) = params.parse().unwrap();
-        if of == SAFE { "0x60" } else { "0x" }
-    };
-    module.register_method("eth_getCode", code).unwrap();
-    let call = |params: jsonrpsee::types::Params<'_>, (): &(), _: &_| {
-        let (request, _): (serde_json::Value, String) = params.parse().unwrap();
-        let data = request["data"].as_str().unwrap().to_owned();
-        let is_good = data.starts_with("0x1626ba7e") && data.contains("25afe000000");
-        if is_good { format!("0x1626ba7e{}", "0".repeat(56)) } else { format!("0x{}", "0".repeat(64)) }
-    };
-    module.register_method("eth_call", call).unwrap();
-    let server = ServerBuilder::default().build((Ipv4Addr::LOCALHOST, 0)).await.unwrap();
-    (format!("http://{}", server.local_addr().unwrap()), server.start(module))
+fn execution_client() -> String {
+    test_support::execution::serve(|method, params| {
+        let is_good = |data: &str| data.starts_with("0x1626ba7e") && data.contains("25afe000000");
+        Ok(match method {
+            "eth_blockNumber" => json!("0x10"),
+            "eth_getCode" => json!(if params[0] == json!(SAFE) { "0x60" } else { "0x" }),
+            "eth_call" if params[0]["data"].as_str().is_some_and(is_good) => {
+                json!(format!("{:0<66}", "0x1626ba7e"))
+            }
+            "eth_call" => json!(format!("{:0<66}", "0x")),
+            _ => return Err(RpcError::new(-32601, "Method not found")),
+        })
+    })
 }
 
 /// Operators 1 to 7, and a folder with what their users have.
 struct World {
     dir: TempDir,
     addresses: BTreeMap<u64, String>,
-    _execution: ServerHandle,
     _stop: DropGuard,
 }
 
@@ -129,7 +125,7 @@ impl World {
         fs::copy(authority(), dir.path().join("ca.pem")).unwrap();
         write("owner.key", &"46".repeat(32));
         fs::set_permissions(dir.path().join("owner.key"), fs::Permissions::from_mode(0o600)).unwrap();
-        let (url, execution) = execution_client().await;
+        let url = execution_client();
         let stop = CancellationToken::new();
         let (mut addresses, mut listed) = (BTreeMap::new(), Vec::new());
         for (id, pem) in (1..).zip(KEYS.iter()) {
@@ -145,11 +141,11 @@ impl World {
                 }
                 Some(_) | None => serve(handler, name, &stop).await,
             };
-            listed.push(serde_json::json!({ "id": id, "public_key": text, "ip": address }));
+            listed.push(json!({ "id": id, "public_key": text, "ip": address }));
             addresses.insert(id, address);
         }
         write("operators.json", &serde_json::to_string(&listed).unwrap());
-        Self { dir, addresses, _execution: execution, _stop: stop.drop_guard() }
+        Self { dir, addresses, _stop: stop.drop_guard() }
     }
 
     fn path(&self, name: &str) -> PathBuf {

@@ -6,6 +6,8 @@ use serde_json::Value;
 use test_support::beacon_node::{
     Answer, FakeNode, GENESIS, PATH_SPEC, PATH_SYNCING, SPEC, report, spec_with_heze,
 };
+use test_support::execution::chain::Chain;
+use test_support::execution::client::{Backend, Running, Script};
 use test_support::http::{background, secured, serve};
 
 fn beacon(path: &str, answer: Answer) -> String {
@@ -45,4 +47,29 @@ pub fn start_secured() -> String {
 /// Something that answers every question with this HTTP status.
 pub fn start_refusing(status: u16) -> String {
     background(serve(Router::new().fallback(async move || (StatusCode::from_u16(status).unwrap(), "{}"))))
+}
+
+fn execution(chain: Chain, script: Script) -> String {
+    let backend = Backend::new(chain);
+    *backend.script() = script;
+    // It serves until the process ends.
+    format!("http://{}", Box::leak(Box::new(background(Running::start(&backend)))).address)
+}
+
+/// An execution client on this chain, with one block after the deployment and nobody's code anywhere.
+pub fn start_execution(chain_id: u64) -> String {
+    execution(chain(0, 2), Script { chain_id, code: false, ..Script::plain() })
+}
+
+/// An execution client of the sample network with this [`chain`].
+pub fn start_chain(branch: u8, head: u64) -> String {
+    execution(chain(branch, head), Script { unfinalized: 0, ..Script::plain() })
+}
+
+/// So many blocks after the first, none of which holds a log. Another branch has other blocks.
+pub fn chain(branch: u8, head: u64) -> Chain {
+    let mut chain = Chain::new();
+    (0..branch).for_each(|_| chain.fork(0));
+    chain.mine_empty(head);
+    chain
 }

@@ -3,7 +3,7 @@
 use registry::Snapshot;
 use types::NetworkRules;
 
-use crate::node::start_chain;
+use crate::node::{chain, start_chain};
 use crate::support::{Place, nowhere};
 
 const HEAD: u64 = 300;
@@ -36,7 +36,7 @@ fn a_snapshot_is_compared_with_another_client() {
     assert_eq!(differs.code, 3, "{}", differs.stderr);
     let told: serde_json::Value = serde_json::from_str(&differs.stdout).unwrap();
     assert_eq!((&told["same"], &told["digest_of_chain"]), (&false.into(), &same["digest"]));
-    assert!(told["other_block_hash"].as_str().unwrap().starts_with("0x02"));
+    assert_eq!(told["other_block_hash"], chain(2, HEAD).hash(HEAD).to_string());
 }
 
 #[test]

@@ -2,10 +2,8 @@
 
 use std::time::Duration;
 
-use super::chain::Chain;
 use super::following::Node;
 use super::keeping::{at, events, setup, with_one_validator};
-use super::server::{Backend, Running};
 use super::*;
 use crate::keeper::{Keeper, Other};
 use crate::storage::activity::{Action, Activity, KEPT};

@@ -2,10 +2,8 @@
 
 use std::path::Path;
 
-use super::chain::Chain;
 use super::following::{Node, timing};
 use super::keeping::with_one_validator;
-use super::server::{Backend, Running};
 use super::*;
 use crate::follower::handle::Timing;
 use crate::follower::status::{Problem, RegistryStatus};
@@ -59,7 +57,7 @@ async fn found(node: &Node, wanted: Finding) {
 }
 
 async fn proven(node: &Node, backend: &Backend) {
-    let (head, mut completeness) = (backend.script().chain.head(), node.registry.completeness());
+    let (head, mut completeness) = (backend.chain().head(), node.registry.completeness());
     let proven = completeness.wait_for(|known| known.proven == Some(head));
     assert!(tokio::time::timeout(std::time::Duration::from_secs(120), proven).await.is_ok());
 }
@@ -131,7 +129,7 @@ async fn a_snapshot_that_lies_is_found_out_and_nothing_is_signed_by_it() {
     for (what, events) in lies {
         let backend = Backend::new(chain());
         let mut snapshot = snapshot_of(chain_with(&events)).await;
-        snapshot.block_hash = Some(backend.script().chain.hash(snapshot.block));
+        snapshot.block_hash = Some(backend.chain().hash(snapshot.block));
         let (folder, spy) = (tempfile::tempdir().unwrap(), Spy::new());
         snapshot.restore(folder.path(), &rules(), &operator_text(1)).unwrap();
         // What follows is judged by the wrong state at first.

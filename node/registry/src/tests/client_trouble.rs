@@ -1,8 +1,6 @@
 //! Execution clients that are ill: the node degrades and says why; it ends only for what an operator must decide.
 
-use super::chain::Chain;
 use super::following::{Node, timing};
-use super::server::{Backend, Running};
 use super::*;
 use crate::error::RegistryError;
 use crate::follower::handle::{Registry, RegistryConfig};
@@ -126,7 +124,7 @@ async fn a_client_that_stands_still_is_left_for_one_that_goes_on() {
     let node = Node::start_with(folder.path(), 1, urls, &Spy::new(), rules(), timing);
     assert_eq!(node.at_head(&halted).await.endpoint, Some(format!("http://{}", first.address)));
     // It answers as before, and its newest block is of an hour ago.
-    halted.change(|chain| chain.set_back(3600));
+    halted.change(|chain| chain.shift(-3600));
     alive.change(|chain| chain.mine(&[]));
     assert_eq!(node.at_head(&alive).await.endpoint, Some(format!("http://{}", second.address)));
 }
@@ -139,7 +137,7 @@ async fn an_old_head_is_no_healthy_one() {
     let mut timing = timing();
     timing.stale_after = std::time::Duration::ZERO;
     // The blocks of the test chain are from the future by their number of seconds; an hour ago is older than that.
-    backend.change(|chain| chain.set_back(3600));
+    backend.change(|chain| chain.shift(-3600));
     let node = Node::start_with(folder.path(), 1, vec![server.http()], &Spy::new(), rules(), timing);
     let stale = node.until(|status| matches!(status.problem, Some(Problem::HeadStale { .. }))).await;
     assert!(stale.digest.is_some(), "what it has is read all the same");

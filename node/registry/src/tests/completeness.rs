@@ -4,10 +4,8 @@ use std::sync::atomic::Ordering;
 
 use execution::BlockRef;
 
-use super::chain::Chain;
 use super::following::{Node, timing};
 use super::keeping::setup;
-use super::server::{Backend, Running};
 use super::*;
 use crate::follower::status::Problem;
 use crate::keeper::{Keeper, Range};
@@ -37,7 +35,7 @@ async fn a_block_that_is_missing_from_the_index_is_found_in_the_history() {
         node.at_head(&backend).await;
         assert_eq!(node.registry.set().own_active().count(), 2, "with receipts: {receipts}");
         let known = *node.registry.completeness().borrow();
-        assert_eq!((known.holes, known.proven), (1, Some(backend.script().chain.head())));
+        assert_eq!((known.holes, known.proven), (1, Some(backend.chain().head())));
     }
 }
 
@@ -113,7 +111,7 @@ async fn a_hole_that_an_older_version_left_is_found_and_duties_go_on_meanwhile()
     backend.change(|chain| chain.mine(&[]));
     node.at_head(&backend).await;
     let known = *node.registry.completeness().borrow();
-    assert_eq!((known.repaired, known.proven), (0, Some(backend.script().chain.head())));
+    assert_eq!((known.repaired, known.proven), (0, Some(backend.chain().head())));
     let fresh = tempfile::tempdir().unwrap();
     backend.change(|chain| chain.fork(1));
     backend.change(|chain| chain.mine_empty(1));

@@ -1,10 +1,8 @@
 //! A first start on a long history: duties begin when the logs are read, and the headers follow.
 
-use super::chain::Chain;
 use super::completeness::{LOST, chain, repaired};
 use super::following::{Node, timing};
 use super::keeping::{events, setup};
-use super::server::{Backend, Running};
 use super::*;
 use crate::follower::handle::Timing;
 use crate::follower::status::Problem;
@@ -29,7 +27,7 @@ async fn duties_begin_before_a_long_history_is_proven_and_what_was_missing_is_fo
     let (known, missing) = (vec![place(50, 1)], vec![place(51, 1)]);
     assert_eq!(spy.asked(), [Asked::Arm(known, Arming::Anew), Asked::Arm(missing, Arming::Anew)]);
     let known = *node.registry.completeness().borrow();
-    assert_eq!((known.holes, known.proven), (1, Some(backend.script().chain.head())));
+    assert_eq!((known.holes, known.proven), (1, Some(backend.chain().head())));
 }
 
 #[tokio::test(flavor = "multi_thread")]

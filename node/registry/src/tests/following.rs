@@ -11,8 +11,6 @@ use types::Root;
 use types::rules::NetworkRules;
 use url::Url;
 
-use super::chain::Chain;
-use super::server::{Backend, Running};
 use super::*;
 use crate::error::RegistryError;
 use crate::follower::Follower;
@@ -96,10 +94,8 @@ impl Node {
 
     /// Waits for the head of a backend.
     pub(super) async fn at_head(&self, backend: &Backend) -> RegistryStatus {
-        let (number, hash) = {
-            let script = backend.script();
-            (script.chain.head(), script.chain.hash(script.chain.head()))
-        };
+        let number = backend.chain().head();
+        let hash = backend.chain().hash(number);
         self.at(number, hash).await
     }
 
@@ -144,7 +140,7 @@ async fn history_then_live_over_http_and_websocket_give_one_digest() {
     assert_ne!(live[0].digest, digests[0]);
     for node in [&first, &second] {
         assert_eq!(node.registry.set().own_active().count(), 4);
-        assert_eq!(node.registry.set().block.number, backend.script().chain.head());
+        assert_eq!(node.registry.set().block.number, backend.chain().head());
         let counts = node.registry.counts();
         let applied = [("OperatorAdded", 5), ("ValidatorAdded", 5), ("ValidatorRemoved", 1)];
         assert_eq!((counts.applied, counts.skipped), (applied.into(), [].into()));
@@ -227,12 +223,12 @@ async fn the_registry_is_read_up_to_the_follow_distance() {
     let folder = tempfile::tempdir().unwrap();
     let rules = rules_with(contract(), 8);
     let node = Node::start_with(folder.path(), 1, vec![server.http()], &Spy::new(), rules, timing());
-    let read = backend.script().chain.head() - 8;
-    let hash = backend.script().chain.hash(read);
+    let read = backend.chain().head() - 8;
+    let hash = backend.chain().hash(read);
     node.at(read, hash).await;
     assert_eq!(node.registry.set().own_active().count(), 4, "the fifth is in the newest block");
     backend.change(|chain| chain.mine_empty(8));
-    let hash = backend.script().chain.hash(read + 8);
+    let hash = backend.chain().hash(read + 8);
     node.at(read + 8, hash).await;
     assert_eq!(node.registry.set().own_active().count(), 5);
 }
@@ -276,7 +272,7 @@ async fn exits_are_told_when_they_happen_and_not_from_the_past() {
     backend.change(|chain| chain.mine(&[exit(owner(1), &FOUR, 51)]));
     let told = exits.recv().await.unwrap();
     assert_eq!((told.validator, told.own), (key(51), true));
-    assert_eq!(told.block.number, backend.script().chain.head());
+    assert_eq!(told.block.number, backend.chain().head());
     assert!(told.timestamp > 0);
 }
 
@@ -291,7 +287,7 @@ async fn a_new_recipient_is_told_when_it_is_set_and_not_from_the_past() {
     node.at_head(&backend).await;
     backend.change(|chain| chain.mine(&[redirection(owner(1), 8)]));
     let told = changes.recv().await.unwrap();
-    let head = backend.script().chain.head();
+    let head = backend.chain().head();
     assert_eq!((told.owner, told.block.number), (owner(1), head), "not the one of the history");
     assert!(told.timestamp > 0);
     node.at_head(&backend).await;
@@ -302,7 +298,7 @@ async fn a_new_recipient_is_told_when_it_is_set_and_not_from_the_past() {
     let mut changes = node.registry.recipient_changes();
     node.at_head(&backend).await;
     backend.change(|chain| chain.mine(&[redirection(owner(1), 10)]));
-    let (told, head) = (changes.recv().await.unwrap(), backend.script().chain.head());
+    let (told, head) = (changes.recv().await.unwrap(), backend.chain().head());
     assert_eq!(told.block.number, head, "not the one that was set while the node was away");
 }
 
@@ -353,7 +349,7 @@ async fn an_exit_that_could_not_be_written_down_is_read_again_after_a_restart() 
 #[tokio::test(flavor = "multi_thread")]
 async fn logs_of_other_shape_are_skipped_and_counted() {
     let backend = Backend::new(Chain::new());
-    let added = super::abi::encode(&operator_added(1));
+    let added = abi::encode(&operator_added(1));
     let truncated = (added.0.clone(), added.1[..40].to_vec());
     let unknown = (vec![Root::repeat_byte(0x55)], Vec::new());
     let anonymous = (Vec::new(), vec![1, 2, 3]);

@@ -1,22 +1,18 @@
 //! Helpers: registrations that are not in order, and an armer that remembers.
 
-mod abi;
 mod activity;
 mod applying;
 mod beginning;
 mod binding;
-mod chain;
 mod changing_over;
 mod client_trouble;
 mod completeness;
-mod events;
 mod first_start;
 mod following;
 mod keeping;
 mod moving;
 mod reorganising;
 mod replaying;
-mod server;
 mod snapshots;
 mod standing;
 mod tip;
@@ -30,13 +26,16 @@ use contracts_abi::RegistryEvent;
 use crypto::bls::SecretKey;
 use crypto::rsa::ShareError;
 use store::{FileId, Generation};
-use types::rules::NetworkRules;
-use types::{Address, OperatorId, PublicKeyBytes};
-
-use self::events::{
+use test_support::execution::abi;
+use test_support::execution::chain::Chain;
+use test_support::execution::client::{Backend, Running};
+use test_support::execution::events::{
     FOUR, contract, exit, key, liquidation, operator_added, operator_text, owner, reactivation, registration,
     removal, share_bytes, share_secret,
 };
+use types::rules::NetworkRules;
+use types::{Address, OperatorId, PublicKeyBytes};
+
 use crate::state::ports::{ArmFailed, Armer, Arming, HistoryMark, ShareDecryptor, SharePlace, ShareToArm};
 use crate::state::set::ExitRequest;
 

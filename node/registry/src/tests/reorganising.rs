@@ -1,8 +1,6 @@
 //! The chain goes another way.
 
-use super::chain::Chain;
 use super::following::Node;
-use super::server::{Backend, Running};
 use super::*;
 use crate::follower::status::Problem;
 

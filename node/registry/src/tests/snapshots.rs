@@ -4,10 +4,8 @@ use std::path::Path;
 
 use sha2::{Digest as _, Sha256};
 
-use super::chain::Chain;
 use super::following::Node;
 use super::keeping::with_one_validator;
-use super::server::{Backend, Running};
 use super::*;
 use crate::snapshot::{Difference, Snapshot, SnapshotError};
 

@@ -5,9 +5,7 @@ use std::time::Duration;
 
 use tempfile::TempDir;
 
-use super::chain::Chain;
 use super::following::{Node, timing};
-use super::server::{Backend, Running, Unreadable};
 use super::*;
 use crate::follower::handle::Timing;
 use crate::follower::status::RegistryStatus;
@@ -62,12 +60,12 @@ impl World {
     }
 
     fn head(&self) -> u64 {
-        self.backend().script().chain.head()
+        self.backend().chain().head()
     }
 
     async fn cursor_follows(&self) -> RegistryStatus {
         let cursor = self.head() - DISTANCE;
-        let hash = self.backend().script().chain.hash(cursor);
+        let hash = self.backend().chain().hash(cursor);
         self.node.at(cursor, hash).await
     }
 
@@ -76,7 +74,7 @@ impl World {
         self.cursor_follows().await;
         let head = self.head();
         let tip = self.node.until(|status| status.tip_block == Some(head)).await.tip.unwrap();
-        assert_eq!(tip.block_time, self.backend().script().chain.time(head));
+        assert_eq!(tip.block_time, self.backend().chain().time(head));
         tip.leaving.clone()
     }
 
@@ -199,7 +197,7 @@ async fn each_block_is_read_once_for_the_tip() {
 async fn a_removal_that_the_index_leaves_out_is_found() {
     let backend = Backend::new(chain());
     backend.change(|chain| chain.mine(&[removal(owner(1), &FOUR, 50)]));
-    let removed = backend.script().chain.head();
+    let removed = backend.chain().head();
     backend.change(|chain| chain.mine_empty(3));
     backend.script().omitted = Some(removed);
     assert_eq!(World::with(vec![backend], timing(), Running::http).await.leaving().await, keys([50]));
@@ -210,7 +208,7 @@ async fn the_tip_ends_before_a_departure_that_cannot_be_decoded() {
     let cut = |event: &RegistryEvent| vec![(abi::encode(event).0, vec![1])];
     let backend = Backend::new(chain());
     backend.change(|chain| chain.mine_logs(cut(&operator_added(6))));
-    let understood = backend.script().chain.head();
+    let understood = backend.chain().head();
     backend.change(|chain| chain.mine_logs(cut(&removal(owner(1), &FOUR, 50))));
     backend.change(|chain| chain.mine_empty(2));
     let world = World::with(vec![backend], timing(), Running::http).await;
@@ -226,12 +224,13 @@ async fn a_tip_that_cannot_be_read_does_not_hold_up_the_cursor() {
         let world = World::with(vec![Backend::new(chain())], timing, Running::ws).await;
         world.leaving().await;
         let read = world.head();
-        world.backend().script().unreadable = Some(Unreadable { above: read, is_silent });
+        world.backend().script().is_silent = is_silent;
+        world.backend().script().unreadable_above = Some(read);
         for _ in 1..DISTANCE {
             world.backend().change(|chain| chain.mine(&[liquidation(owner(2), &FOUR)]));
             assert_eq!(world.cursor_follows().await.tip_block, Some(read));
         }
-        world.backend().script().unreadable = None;
+        world.backend().script().unreadable_above = None;
         assert_eq!(world.leaving().await, keys([53]), "without another block");
     }
 }
@@ -241,11 +240,11 @@ async fn a_client_that_fails_at_the_tip_is_left_for_one_that_does_not() {
     // The blocks are of the future, so that no head is old.
     let ahead = || {
         let mut chain = chain();
-        chain.set_ahead(3600);
+        chain.shift(3600);
         Backend::new(chain)
     };
     let (ill, well) = (ahead(), ahead());
-    ill.script().unreadable = Some(Unreadable { above: 2, is_silent: false });
+    ill.script().unreadable_above = Some(2);
     let timing = Timing { leave_after: Duration::from_millis(20), ..timing() };
     let world = World::with(vec![ill, well], timing, Running::http).await;
     world.leaving().await;
@@ -255,10 +254,10 @@ async fn a_client_that_fails_at_the_tip_is_left_for_one_that_does_not() {
 #[tokio::test(flavor = "multi_thread")]
 async fn of_clients_with_old_heads_the_newest_is_followed() {
     let (stalled, alive) = (Backend::new(chain()), Backend::new(chain()));
-    stalled.change(|chain| chain.set_back(7200));
+    stalled.change(|chain| chain.shift(-7200));
     alive.change(|chain| {
         chain.mine(&[]);
-        chain.set_back(3600);
+        chain.shift(-3600);
     });
     let timing = Timing { leave_after: Duration::from_secs(600), stale_after: Duration::MAX, ..timing() };
     World::with(vec![stalled, alive], timing, Running::http).await.leaving().await;
@@ -274,7 +273,7 @@ async fn a_far_shorter_branch_is_followed_between_two_of_its_rare_blocks() {
     let shorter = |chain: &mut Chain| {
         chain.fork(390);
         chain.mine(&[removal(owner(1), &FOUR, 50)]);
-        chain.set_back(3600);
+        chain.shift(-3600);
     };
     assert_eq!(world.leaving_after(shorter).await, keys([50]));
 }

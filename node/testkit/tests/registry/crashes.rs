@@ -13,13 +13,13 @@ use std::time::{Duration, Instant};
 
 use rand::{Rng, SeedableRng};
 use rand_chacha::ChaCha8Rng;
+use test_support::execution::chain::Chain;
+use test_support::execution::client::{Backend, Running, Script, Shared};
 use test_support::until;
 use url::Url;
 
-use super::setting;
-use crate::chain::Chain;
+use super::{setting, sound};
 use crate::node::Node;
-use crate::proxy::{Faults, Proxy, Shared};
 use crate::script::{self, Expected};
 
 const FOLDER: &str = "CAPSTAN_REGISTRY_CHILD_FOLDER";
@@ -64,7 +64,7 @@ fn this_program() -> std::path::PathBuf {
 /// A chain that goes on by itself, so that there is always something to write.
 struct World {
     chain: Shared,
-    client: Url,
+    client: Running,
     goes_on: Arc<AtomicBool>,
 }
 
@@ -75,8 +75,8 @@ impl World {
         script::begin(&mut chain);
         script::go_on(&mut chain, HISTORY, false, &mut random);
         let chain = Arc::new(Mutex::new(chain));
-        let proxy = Proxy::new(Arc::clone(&chain), Faults { delays: 300, ..Faults::NONE }, seed);
-        let (client, goes_on) = (proxy.serve().await, Arc::new(AtomicBool::new(true)));
+        let backend = Backend::with(Arc::clone(&chain), Script { delays: 300, ..sound() }, seed);
+        let (client, goes_on) = (Running::start(&backend).await, Arc::new(AtomicBool::new(true)));
         let (miner, more) = (Arc::clone(&chain), Arc::clone(&goes_on));
         tokio::spawn(async move {
             let mut state = Expected::of(&miner.lock().unwrap());
@@ -100,9 +100,9 @@ impl World {
         let (number, hash, expected) = {
             let chain = self.chain.lock().unwrap();
             let head = chain.head();
-            (head, chain.at(head).unwrap().hash, Expected::of(&chain).digest(head))
+            (head, chain.hash(head), Expected::of(&chain).digest(head))
         };
-        let node = Node::start(folder, vec![self.client.clone()], PROVEN_FIRST).await;
+        let node = Node::start(folder, vec![self.client.http()], PROVEN_FIRST).await;
         let digest = node.at(number, hash).await.unwrap();
         assert_eq!(digest, expected, "at block {number}");
         node.stop().await;
@@ -115,7 +115,7 @@ async fn a_process_that_is_killed_again_and_again_ends_where_the_chain_is() {
     let (start, mut random) = (Instant::now(), ChaCha8Rng::seed_from_u64(seed));
     let (world, folder) = (World::new(seed).await, tempfile::tempdir().unwrap());
     for _ in 0..count {
-        let follower = Follower::start(Command::new(this_program()), folder.path(), &world.client);
+        let follower = Follower::start(Command::new(this_program()), folder.path(), &world.client.http());
         tokio::time::sleep(Duration::from_millis(random.random_range(20..600))).await;
         drop(follower);
     }
@@ -207,7 +207,7 @@ async fn a_disk_that_loses_power_holds_a_state_that_can_go_on() {
         let mut command = Command::new("strace");
         command.args(["-f", "-qq", "-e", "trace=fdatasync", "-o"]).arg(trace.path()).arg("-e");
         command.arg(format!("inject=fdatasync:signal=SIGSTOP:when={first}+")).arg(this_program());
-        let follower = Follower::start(command, folder.path(), &world.client);
+        let follower = Follower::start(command, folder.path(), &world.client.http());
         until("the process", async || traced(&follower.0).is_some()).await;
         let process = traced(&follower.0).unwrap();
         until("the first sync", async || stops() > 0 && is_stopped(process)).await;

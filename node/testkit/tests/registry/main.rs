@@ -13,22 +13,18 @@
     reason = "a test stops at the first surprise"
 )]
 
-#[path = "../../../registry/src/tests/abi.rs"]
-mod abi;
-mod chain;
 mod crashes;
-#[path = "../../../registry/src/tests/events.rs"]
-mod events;
 mod mixes;
 mod node;
-mod proxy;
 mod script;
-mod socket;
 
-use self::events::{
-    FOUR, contract, exit, key, liquidation, operator_added, operator_text, owner, reactivation, registration,
-    removal,
-};
+use test_support::execution::client::{Order, Script};
+
+/// A client that has everything but subscriptions, and calls its newest block finalized.
+fn sound() -> Script {
+    let script = Script { bare_headers: true, receipts: true, overlooks_end: true, ..Script::plain() };
+    Script { order: Order::FirstToLast, subscribes: false, unfinalized: 0, ..script }
+}
 
 /// A number from the environment.
 fn setting(name: &str, usual: u64) -> u64 {

@@ -6,28 +6,27 @@ use std::time::Instant;
 use futures::{StreamExt as _, stream};
 use rand::{Rng, SeedableRng};
 use rand_chacha::ChaCha8Rng;
+use test_support::execution::chain::Chain;
+use test_support::execution::client::{Backend, Order, Refusal, Running, Script, Shared};
 
-use super::setting;
-use crate::chain::{Chain, Neighbours};
+use super::{setting, sound};
 use crate::node::Node;
-use crate::proxy::{Faults, Proxy, Refusal, Shared};
 use crate::script::{self, Expected};
-use crate::socket;
 
 /// Mixes that run at once.
 const AT_ONCE: usize = 8;
 
-fn faults(random: &mut ChaCha8Rng, crowded: bool) -> Faults {
+fn faults(random: &mut ChaCha8Rng, crowded: bool) -> Script {
     let refusals = [Refusal::BadRequest, Refusal::TooLarge, Refusal::TooManyResults, Refusal::CutSilently];
     let mut chance = |most: u32| if random.random() { random.random_range(0..=most) } else { 0 };
     let (omits, repeats, cuts, breaks) = (chance(300), chance(500), chance(40), chance(40));
     let (delays, lies, throttles) = (chance(100), chance(200), chance(10));
     let receipts = crowded || random.random_ratio(4, 5);
-    Faults {
+    Script {
         holes: random.random_range(0..5),
         omits,
         repeats,
-        shuffles: random.random(),
+        order: if random.random() { Order::Shuffled } else { Order::FirstToLast },
         cuts,
         breaks,
         delays,
@@ -36,11 +35,11 @@ fn faults(random: &mut ChaCha8Rng, crowded: bool) -> Faults {
         most_blocks: if random.random() { random.random_range(1..80) } else { u64::MAX },
         refusal: refusals[random.random_range(0..refusals.len())],
         most_calls: if random.random() { random.random_range(1..100) } else { usize::MAX },
-        pruned_below: 0,
         bare_headers: random.random(),
         receipts,
         // Where filters say nothing, or there are no receipts, nothing but the block itself tells.
         index_alone: receipts && !crowded && random.random(),
+        ..sound()
     }
 }
 
@@ -57,7 +56,7 @@ async fn check(node: &Node, chain: &Shared, what: &str) -> Result<(), String> {
     let (number, hash, expected) = {
         let chain = chain.lock().unwrap();
         let head = chain.head();
-        (head, chain.at(head).unwrap().hash, Expected::of(&chain).digest(head))
+        (head, chain.hash(head), Expected::of(&chain).digest(head))
     };
     let digest = node.at(number, hash).await.map_err(|error| format!("{what}: {error}"))?;
     if digest != expected {
@@ -77,18 +76,18 @@ async fn mix(seed: u64) -> Result<Sum, String> {
     let history = random.random_range(20..180);
     script::go_on(&mut chain, history, crowded, &mut random);
     // The newest block is not looked for in the index.
-    chain.mine(Vec::new(), Neighbours::Few(0));
+    chain.mine(&[]);
     let faults = faults(&mut random, crowded);
     let chain = Arc::new(Mutex::new(chain));
-    let proxy = Proxy::new(Arc::clone(&chain), faults.clone(), random.random());
-    let (mut urls, mut second) = (vec![proxy.serve().await], None);
+    let client = Backend::with(Arc::clone(&chain), faults, random.random());
+    let first = Running::start(&client).await;
+    let (mut urls, mut second) = (vec![first.http()], None);
     if random.random_ratio(1, 3) {
         // Before it stands one over WebSocket that has pruned its receipts, or answers as badly in other ways.
         let pruned_below = if random.random() { random.random_range(0..history) } else { 0 };
-        let others = Faults { receipts: true, pruned_below, ..self::faults(&mut random, crowded) };
-        let other = Proxy::new(Arc::clone(&chain), others, random.random());
-        let (url, server) = socket::serve(&other).await;
-        urls.insert(0, url);
+        let others = Script { receipts: true, pruned_below, ..self::faults(&mut random, crowded) };
+        let server = Running::start(&Backend::with(Arc::clone(&chain), others, random.random())).await;
+        urls.insert(0, server.ws());
         second = Some(server);
     }
     let folder = tempfile::tempdir().unwrap();
@@ -96,7 +95,7 @@ async fn mix(seed: u64) -> Result<Sum, String> {
     let proven_first = if random.random_ratio(1, 3) { random.random_range(0..60) } else { u64::MAX };
     let mut node = Node::start(folder.path(), urls.clone(), proven_first).await;
     check(&node, &chain, "history").await?;
-    let (holes, noticed) = (proxy.holes(), node.registry.completeness().borrow().holes);
+    let (holes, noticed) = (client.holes(), node.registry.completeness().borrow().holes);
     if second.is_none() && noticed < holes {
         return Err(format!("the index has {holes} holes, {noticed} were noticed: {faults:?}"));
     }
@@ -113,7 +112,7 @@ async fn mix(seed: u64) -> Result<Sum, String> {
             let more = random.random_range(0..12);
             script::go_on(&mut chain, more, crowded, &mut random);
             // A branch must be longer to be believed.
-            chain.mine(Vec::new(), Neighbours::Few(0));
+            chain.mine(&[]);
         }
         if random.random_ratio(1, 5) {
             node.stop().await;

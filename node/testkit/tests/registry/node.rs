@@ -13,12 +13,12 @@ use registry::{
     ShareDecryptor, SharePlace, ShareToArm, Timing,
 };
 use store::{FileId, Generation, StoreError};
+use test_support::execution::events::{contract, key, operator_text};
 use tokio::task::JoinHandle;
 use types::rules::NetworkRules;
 use types::{PublicKeyBytes, Root};
 use url::Url;
 
-use super::{contract, key, operator_text};
 use crate::script::STAYING;
 
 /// Within this time a node is done, whatever its clients do.

@@ -7,31 +7,26 @@ use rand::Rng;
 use rand_chacha::ChaCha8Rng;
 use registry::{Member, OperatorRow, OwnerRow, ShareBlob, ValidatorRow};
 use sha2::{Digest as _, Sha256};
+use test_support::execution::chain::Chain;
+use test_support::execution::events::{
+    FOUR, exit, key, liquidation, operator_added, owner, reactivation, registration, removal,
+};
 use types::{Address, Encode as _, OperatorId, PublicKeyBytes, Root};
-
-use super::{FOUR, exit, key, liquidation, operator_added, owner, reactivation, registration, removal};
-use crate::chain::{Chain, Neighbours};
 
 /// Validators of the first owner: they are registered at the beginning and stay for ever.
 pub const STAYING: [u8; 2] = [50, 51];
 /// Validators that come and go, each of one owner.
 const MOVING: [(u8, u8); 6] = [(60, 2), (61, 2), (62, 2), (63, 3), (64, 3), (65, 4)];
+/// Logs that fill a bloom filter, so that it says "maybe" of everything.
+const CROWD: u64 = 150;
 
-/// An event, and the nonce that it was signed for if it is a registration.
-#[derive(Clone)]
-pub struct Scripted {
-    pub event: RegistryEvent,
-    signed_for: u16,
-}
-
-impl From<RegistryEvent> for Scripted {
-    fn from(event: RegistryEvent) -> Self {
-        Self { event, signed_for: 0 }
+/// A registration that has the nonce it was signed for as its cluster's index, which no node reads.
+fn registered(owner: Address, nonce: u16, validator: u8) -> RegistryEvent {
+    let mut event = registration(owner, nonce.into(), &FOUR, validator);
+    if let RegistryEvent::ValidatorAdded { cluster, .. } = &mut event {
+        cluster.index = nonce.into();
     }
-}
-
-fn registered(owner: Address, nonce: u16, validator: u8) -> Scripted {
-    Scripted { event: registration(owner, nonce.into(), &FOUR, validator), signed_for: nonce }
+    event
 }
 
 /// The state that the events of a chain lead to.
@@ -45,7 +40,7 @@ pub struct Expected {
 impl Expected {
     pub fn of(chain: &Chain) -> Self {
         let mut expected = Self::default();
-        chain.blocks.iter().flat_map(|block| &block.events).for_each(|event| expected.follow(event));
+        (0..=chain.head()).flat_map(|number| chain.events(number)).for_each(|event| expected.follow(event));
         expected
     }
 
@@ -53,18 +48,18 @@ impl Expected {
         self.owners.get(owner).map_or(0, |row| row.next_nonce)
     }
 
-    fn follow(&mut self, scripted: &Scripted) {
-        match &scripted.event {
+    fn follow(&mut self, event: &RegistryEvent) {
+        match event {
             RegistryEvent::OperatorAdded { operator_id, owner, public_key, .. } => {
                 let id = OperatorId(*operator_id);
                 self.operators.insert(id, OperatorRow { id, owner: *owner, public_text: public_key.clone() });
             }
-            RegistryEvent::ValidatorAdded { owner, operator_ids, public_key, shares, .. } => {
+            RegistryEvent::ValidatorAdded { owner, operator_ids, public_key, shares, cluster } => {
                 let nonce = self.nonce(owner);
                 let row = OwnerRow { owner: *owner, fee_recipient: *owner, next_nonce: 0 };
                 self.owners.entry(*owner).or_insert(row).next_nonce += 1;
                 let key = PublicKeyBytes::try_from(public_key.as_slice()).unwrap();
-                if scripted.signed_for == nonce {
+                if cluster.index == u64::from(nonce) {
                     let blob = ShareBlob::split(shares, operator_ids.len()).unwrap();
                     let members = operator_ids.iter().zip(blob.keys());
                     let committee =
@@ -109,9 +104,9 @@ impl Expected {
 
 /// The first blocks: operators, and the validators that stay.
 pub fn begin(chain: &mut Chain) {
-    chain.mine((1..=4).map(|id| operator_added(id).into()).collect(), Neighbours::Few(1));
+    chain.mine_among(&FOUR.map(operator_added), 1);
     let staying = (0..).zip(STAYING).map(|(nonce, validator)| registered(owner(1), nonce, validator));
-    chain.mine(staying.collect(), Neighbours::Few(0));
+    chain.mine(&staying.collect::<Vec<_>>());
 }
 
 /// Blocks at random. In `crowded` chains some blocks are so full that their filters say nothing.
@@ -137,27 +132,26 @@ pub fn go_on_from(
             block.push(event);
         }
         let neighbours = match random.random_range(0..40) {
-            0 if crowded => Neighbours::ReachedBound,
-            number => Neighbours::Few(if number < 20 { 0 } else { number % 4 }),
+            0 if crowded => CROWD,
+            0..20 => 0,
+            number => number % 4,
         };
-        chain.mine(block, neighbours);
+        chain.mine_among(&block, neighbours);
     }
 }
 
 /// Anything that may happen in this state.
-fn any(state: &Expected, random: &mut ChaCha8Rng) -> Scripted {
+fn any(state: &Expected, random: &mut ChaCha8Rng) -> RegistryEvent {
     let (validator, number) = MOVING[random.random_range(0..MOVING.len())];
     let of = owner(number);
     match random.random_range(0..10) {
-        0 => operator_added(state.operators.len() as u64 + 1).into(),
-        1 => {
-            RegistryEvent::FeeRecipientAddressUpdated { owner: of, recipient: owner(random.random()) }.into()
-        }
-        2 => liquidation(of, &FOUR).into(),
-        3 => reactivation(of, &FOUR).into(),
+        0 => operator_added(state.operators.len() as u64 + 1),
+        1 => RegistryEvent::FeeRecipientAddressUpdated { owner: of, recipient: owner(random.random()) },
+        2 => liquidation(of, &FOUR),
+        3 => reactivation(of, &FOUR),
         4 => registered(of, state.nonce(&of).wrapping_add(1), validator),
         _ if !state.validators.contains_key(&key(validator)) => registered(of, state.nonce(&of), validator),
-        5 => exit(of, &FOUR, validator).into(),
-        _ => removal(of, &FOUR, validator).into(),
+        5 => exit(of, &FOUR, validator),
+        _ => removal(of, &FOUR, validator),
     }
 }

@@ -9,7 +9,7 @@ use super::*;
 #[tokio::test(flavor = "multi_thread")]
 async fn funds_follow_a_cluster_that_changes_and_what_cannot_be_read_holds_nothing_up() {
     let mut world = World::with_operators(4).await;
-    let faulty = world.behind_a_faulty_client().await;
+    let faults = world.behind_a_faulty_client();
     let register = async |number: u8| {
         let (keystore, shares) = (format!("key-{number}"), format!("shares-{number}"));
         world.keystore(&keystore, number);
@@ -32,7 +32,7 @@ async fn funds_follow_a_cluster_that_changes_and_what_cannot_be_read_holds_nothi
 
     let second = register(2).await;
     for (round, omitted, expected) in [(100, second, first), (200, 0, second)] {
-        faulty.faults.omitted.store(u32::try_from(omitted).unwrap(), Ordering::SeqCst);
+        faults.omitted.store(u32::try_from(omitted).unwrap(), Ordering::SeqCst);
         for round in round..round + 2 {
             accounts.read(&client, &rules, round).await.unwrap();
         }

@@ -2,13 +2,12 @@
 
 mod accounting;
 mod ceremonies;
-mod faulty;
 mod refusals;
 mod sending;
 mod staking;
 
 use std::path::{Path, PathBuf};
-use std::sync::LazyLock;
+use std::sync::{Arc, LazyLock};
 
 use alloy_primitives::{Address, address, hex};
 use contracts_abi::dev_registry;
@@ -18,9 +17,9 @@ use crypto::rsa::OperatorPrivateKey;
 use jsonrpsee::rpc_params;
 use tempfile::TempDir;
 use test_support::anvil::{Anvil, KEYS};
+use test_support::execution::proxy::{self, Faults};
 use types::OperatorId;
 
-use self::faulty::Faulty;
 use super::Registry;
 use super::args::{ChainArgs, FundingArgs, SendArgs};
 use super::rpc::Rpc;
@@ -40,7 +39,7 @@ static OPERATORS: LazyLock<Vec<OperatorPrivateKey>> =
 
 /// An execution client with the registry, and a folder with the files of its users.
 struct World {
-    _anvil: Anvil,
+    anvil: Anvil,
     url: String,
     dir: TempDir,
 }
@@ -48,7 +47,7 @@ struct World {
 impl World {
     async fn start(arguments: &[&str]) -> Self {
         let anvil = Anvil::start(arguments);
-        let world = Self { url: anvil.url.clone(), _anvil: anvil, dir: tempfile::tempdir().unwrap() };
+        let world = Self { url: anvil.url.clone(), anvil, dir: tempfile::tempdir().unwrap() };
         world.place(&dev_registry::runtime_bytecode().unwrap()).await;
         world.write("network.toml", &network_file(31337), 0o644);
         world.write("password", PASSWORD, 0o600);
@@ -79,10 +78,10 @@ impl World {
     }
 
     /// From here on everything goes through a client that answers badly when it is told to.
-    async fn behind_a_faulty_client(&mut self) -> Faulty {
-        let faulty = Faulty::before(self.rpc().await).await;
-        self.url = format!("http://{}", faulty.address);
-        faulty
+    fn behind_a_faulty_client(&mut self) -> Arc<Faults> {
+        let (url, faults) = proxy::before(self.anvil.rpc, |_, _| None);
+        self.url = url;
+        faults
     }
 
     async fn registry(&self) -> Registry {

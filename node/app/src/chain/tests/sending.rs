@@ -26,13 +26,13 @@ async fn a_transaction_that_is_not_mined_is_named() {
 #[tokio::test(flavor = "multi_thread")]
 async fn bad_answers_do_not_end_the_wait_for_a_block() {
     let mut world = World::start(&[]).await;
-    let faulty = world.behind_a_faulty_client().await;
-    faulty.faults.receipts.store(2, Ordering::SeqCst);
+    let faults = world.behind_a_faulty_client();
+    faults.receipts.store(2, Ordering::SeqCst);
     let registered = world.register_operator(0).await.unwrap();
     assert!(matches!(registered, OperatorRegistered::Sent { operator_id: 1, .. }));
-    assert_eq!(faulty.faults.receipts.load(Ordering::SeqCst), 0);
+    assert_eq!(faults.receipts.load(Ordering::SeqCst), 0);
 
-    faulty.faults.sent.store(1, Ordering::SeqCst);
+    faults.sent.store(1, Ordering::SeqCst);
     let registered = world.register_operator(1).await.unwrap();
     assert!(matches!(registered, OperatorRegistered::Sent { operator_id: 2, .. }));
 }
@@ -40,8 +40,8 @@ async fn bad_answers_do_not_end_the_wait_for_a_block() {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_client_that_only_answers_badly_is_named_with_the_transaction() {
     let mut world = World::start(&[]).await;
-    let faulty = world.behind_a_faulty_client().await;
-    faulty.faults.receipts.store(u32::MAX, Ordering::SeqCst);
+    let faults = world.behind_a_faulty_client();
+    faults.receipts.store(u32::MAX, Ordering::SeqCst);
     let mut args = world.operator_args(0);
     args.send.wait_seconds = 0;
     let error = operator_register::register(&args, OUT).await.unwrap_err();

@@ -181,15 +181,15 @@ async fn a_registration_that_the_client_leaves_out_is_counted() {
     let Outcome::Sent { block, .. } = registered.bulk.transactions[0].outcome else {
         panic!("{registered:?}")
     };
-    let faulty = world.behind_a_faulty_client().await;
-    faulty.faults.omitted.store(u32::try_from(block).unwrap(), Ordering::SeqCst);
+    let faults = world.behind_a_faulty_client();
+    faults.omitted.store(u32::try_from(block).unwrap(), Ordering::SeqCst);
     let early = format!("{:#}", world.register("too-early.json").await.unwrap_err());
     assert!(early.contains("signed for nonce 0") && early.contains("next nonce is 1"), "{early}");
     let split = world.split(&["2.json"], &FOUR, "second.json").await.unwrap();
     assert_eq!((split.validators[0].owner_nonce, split.unchecked_blocks), (1, 0));
     world.register("second.json").await.unwrap();
 
-    faulty.faults.pruned.store(true, Ordering::SeqCst);
+    faults.pruned.store(true, Ordering::SeqCst);
     world.keystore("3.json", 3);
     let pruned = world.split(&["3.json"], &FOUR, "third.json").await.unwrap_err().to_string();
     assert!(pruned.contains("does not have the receipts of block"), "{pruned}");

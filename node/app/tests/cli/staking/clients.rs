@@ -1,41 +1,19 @@
 //! Execution clients that lag, ask for absurd fees or reorganise: no money is lost, and no failure passes for a success.
 
-use std::sync::Arc;
 use std::sync::atomic::{AtomicU32, Ordering};
 
-use tokio::runtime::Runtime;
+use test_support::execution::proxy;
 
 use super::*;
 
 impl Chain {
-    /// Puts a proxy before the execution client until the result is dropped. `hook` may change a request's parameters or answer it.
-    fn proxy(&mut self, hook: impl Fn(&str, &mut Value) -> Option<Value> + Send + Sync + 'static) -> Runtime {
-        let rpc = self.rpc;
-        let one = Arc::new(move |request: &Value| {
-            let method = request["method"].as_str().unwrap();
-            let mut params = request.get("params").cloned().unwrap_or(json!([]));
-            let (field, value) = match hook(method, &mut params).map_or_else(|| rpc.ask(method, &params), Ok)
-            {
-                Ok(result) => ("result", result),
-                Err(error) => ("error", json!({ "code": error.code, "message": error.message })),
-            };
-            json!({ "jsonrpc": "2.0", "id": request["id"], field: value })
-        });
-        let answer = move |body: String| {
-            let request: Value = serde_json::from_str(&body).unwrap();
-            let answer =
-                request.as_array().map_or_else(|| one(&request), |batch| batch.iter().map(&*one).collect());
-            std::future::ready(axum::Json(answer))
-        };
-        let runtime = Runtime::new().unwrap();
-        let listener = runtime.block_on(tokio::net::TcpListener::bind("127.0.0.1:0")).unwrap();
-        self.url = format!("http://{}", listener.local_addr().unwrap());
-        runtime.spawn(axum::serve(listener, axum::Router::new().fallback(answer)).into_future());
-        runtime
+    /// From now on, a proxy stands before the execution client. `hook` may change a request's parameters or answer it.
+    fn proxy(&mut self, hook: impl Fn(&str, &mut Value) -> Option<Value> + Send + Sync + 'static) {
+        self.url = proxy::before(self.rpc, hook).0;
     }
 
     /// A load balancer that answers these methods from a client whose head is `block`.
-    fn lagging(&mut self, block: u64, methods: &'static [&str]) -> Runtime {
+    fn lagging(&mut self, block: u64, methods: &'static [&str]) {
         let head = json!(U256::from(block));
         self.proxy(move |method, params| {
             if !methods.contains(&method) {
@@ -43,7 +21,7 @@ impl Chain {
             }
             *params = params.to_string().replace("\"latest\"", &head.to_string()).parse().unwrap();
             (method == "eth_blockNumber").then(|| head.clone())
-        })
+        });
     }
 }
 
@@ -62,11 +40,11 @@ fn fees_above_the_ceilings_are_refused() {
         gwei(130)
     );
 
-    let _greedy = chain.proxy(move |method, _| (method == "eth_maxPriorityFeePerGas").then(|| gwei(11)));
+    chain.proxy(move |method, _| (method == "eth_maxPriorityFeePerGas").then(|| gwei(11)));
     chain.refused(&format!("{call} --max-gas-price 200gwei"), "--max-tip");
     chain.ok(&format!("{call} --max-gas-price 200gwei --max-tip 11gwei"));
 
-    let _without_base_fee = chain.proxy(move |method, _| match method {
+    chain.proxy(move |method, _| match method {
         "eth_getBlockByNumber" => Some(json!({ "gasLimit": "0x1000000", "timestamp": "0x0" })),
         "eth_gasPrice" => Some(gwei(5_000)),
         _ => None,
@@ -89,13 +67,13 @@ fn a_lagging_head_does_not_hide_a_used_nonce() {
         &["eth_blockNumber", "eth_getBlockByNumber", "eth_getLogs"],
         &["eth_getBlockByNumber", "eth_getLogs"],
     ] {
-        let _proxy = chain.lagging(before, methods);
+        chain.lagging(before, methods);
         chain.refused(&format!("{late} --signer-key-file owner"), "out of date");
         chain.refused(&format!("{late} --safe-batch safe"), "out of date");
     }
     // A Safe's transaction count does not change with its calls.
     chain.rpc.call("anvil_setNonce", &json!([OWNER, "0x0"]));
-    let _proxy = chain.lagging(before, &["eth_blockNumber", "eth_getBlockByNumber"]);
+    chain.lagging(before, &["eth_blockNumber", "eth_getBlockByNumber"]);
     chain.refused(&format!("{late} --safe-batch safe"), "out of date");
 }
 
@@ -116,7 +94,7 @@ fn a_removal_skips_only_what_the_logs_confirm() {
     chain.ok(REGISTER);
     let direct = chain.url.clone();
     for behind in [1, 2] {
-        let _proxy = chain.lagging(chain.block() - behind, &["eth_call"]);
+        chain.lagging(chain.block() - behind, &["eth_call"]);
         chain.refused(remove, "contradicts itself");
     }
     chain.url = direct;
@@ -130,7 +108,7 @@ fn a_registration_skips_only_what_the_logs_confirm() {
     chain.keyshares("keys", &[FOUR]);
     chain.ok(REGISTER);
     chain.ok("validator remove --keyshares keys --signer-key-file owner");
-    let _proxy = chain.lagging(chain.block() - 1, &["eth_call"]);
+    chain.lagging(chain.block() - 1, &["eth_call"]);
     chain.refused(REGISTER, "contradicts itself");
 }
 
@@ -142,7 +120,7 @@ fn a_reorganisation_between_batches_stops_the_run() {
         chain.keyshares("keys", &[FOUR, OTHER]);
         let (rpc, seen) = (chain.rpc, AtomicU32::new(0));
         let snapshot = rpc.call("evm_snapshot", &json!([]));
-        let _proxy = chain.proxy(move |method, _| {
+        chain.proxy(move |method, _| {
             if method == moment && seen.fetch_add(1, Ordering::SeqCst) == 1 {
                 rpc.call("evm_revert", &json!([snapshot]));
                 rpc.call("eth_sendTransaction", &json!([{ "from": OWNER, "to": OWNER }]));

@@ -52,7 +52,7 @@ fn topics(name: &str, indexed: &[Vec<u8>]) -> Vec<Root> {
 }
 
 /// Topics and data of an event.
-pub(super) fn encode(event: &RegistryEvent) -> (Vec<Root>, Vec<u8>) {
+pub fn encode(event: &RegistryEvent) -> (Vec<Root>, Vec<u8>) {
     match event {
         RegistryEvent::OperatorAdded { operator_id, owner, public_key, fee } => {
             let wrapped = operator_key::wrap(std::str::from_utf8(public_key).unwrap());
@@ -94,15 +94,17 @@ pub(super) fn encode(event: &RegistryEvent) -> (Vec<Root>, Vec<u8>) {
 
 #[test]
 fn what_is_encoded_decodes_to_itself() {
+    use super::events::*;
+
     let events = [
-        super::operator_added(3),
+        operator_added(3),
         RegistryEvent::OperatorRemoved { operator_id: 3 },
-        super::registration(super::owner(1), 0, &super::FOUR, 50),
-        super::removal(super::owner(1), &super::FOUR, 50),
-        super::exit(super::owner(1), &super::FOUR, 50),
-        super::liquidation(super::owner(1), &super::FOUR),
-        super::reactivation(super::owner(1), &super::FOUR),
-        RegistryEvent::FeeRecipientAddressUpdated { owner: super::owner(1), recipient: super::owner(2) },
+        registration(owner(1), 0, &FOUR, 50),
+        removal(owner(1), &FOUR, 50),
+        exit(owner(1), &FOUR, 50),
+        liquidation(owner(1), &FOUR),
+        reactivation(owner(1), &FOUR),
+        RegistryEvent::FeeRecipientAddressUpdated { owner: owner(1), recipient: owner(2) },
     ];
     for event in events {
         let (topics, data) = encode(&event);

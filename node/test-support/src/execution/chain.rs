@@ -1,0 +1,157 @@
+//! An execution chain in memory, with branches, true bloom filters and receipts, and logs of other contracts between those of the registry.
+
+use std::time::UNIX_EPOCH;
+
+use alloy_primitives::{Bloom, U64, hex, keccak256};
+use contracts_abi::RegistryEvent;
+use serde_json::{Value, json};
+use types::{Address, Root};
+
+use super::abi::encode;
+use super::events::contract;
+
+/// Topics and data.
+pub type Log = (Vec<Root>, Vec<u8>);
+
+struct Block {
+    hash: Root,
+    parent: Root,
+    timestamp: u64,
+    bloom: Bloom,
+    logs: Vec<(Address, Log)>,
+    events: Vec<RegistryEvent>,
+}
+
+/// The blocks of the present branch.
+pub struct Chain {
+    blocks: Vec<Block>,
+    /// Makes the blocks of a branch differ from those of another.
+    branch: u64,
+    /// Unix seconds of block 0: now, so that heads are fresh.
+    time: u64,
+    /// The bloom filters deny the contract's logs, as a client does whose index is broken.
+    pub blind_blooms: bool,
+}
+
+impl Chain {
+    /// Block 0 only.
+    #[expect(clippy::new_without_default, reason = "one name is enough")]
+    pub fn new() -> Self {
+        let time = UNIX_EPOCH.elapsed().unwrap().as_secs();
+        let mut chain = Self { blocks: Vec::new(), branch: 0, time, blind_blooms: false };
+        chain.mine(&[]);
+        chain
+    }
+
+    fn at(&self, number: u64) -> Option<&Block> {
+        self.blocks.get(usize::try_from(number).ok()?)
+    }
+
+    /// The number of the newest block.
+    pub fn head(&self) -> u64 {
+        self.blocks.len() as u64 - 1
+    }
+
+    /// The hash of a block.
+    pub fn hash(&self, number: u64) -> Root {
+        self.at(number).unwrap().hash
+    }
+
+    /// The Unix seconds of a block.
+    pub fn time(&self, number: u64) -> u64 {
+        self.at(number).unwrap().timestamp
+    }
+
+    /// The events that a block was mined with.
+    pub fn events(&self, number: u64) -> &[RegistryEvent] {
+        self.at(number).map_or(&[], |block| &block.events)
+    }
+
+    /// One block with these events.
+    pub fn mine(&mut self, events: &[RegistryEvent]) {
+        self.mine_among(events, 0);
+    }
+
+    /// The same, with so many logs of other contracts.
+    pub fn mine_among(&mut self, events: &[RegistryEvent], strangers: u64) {
+        self.add(events.iter().map(encode).collect(), events, strangers);
+    }
+
+    /// One block with these logs.
+    pub fn mine_logs(&mut self, logs: Vec<Log>) {
+        self.add(logs, &[], 0);
+    }
+
+    /// Blocks without logs.
+    pub fn mine_empty(&mut self, count: u64) {
+        (0..count).for_each(|_| self.mine(&[]));
+    }
+
+    fn add(&mut self, own: Vec<Log>, events: &[RegistryEvent], strangers: u64) {
+        let (number, mut bloom) = (self.blocks.len() as u64, Bloom::ZERO);
+        let parent = self.blocks.last().map_or(Root::ZERO, |block| block.hash);
+        let mut logs: Vec<_> = own.into_iter().map(|log| (contract(), log)).collect();
+        for stranger in 0..strangers {
+            let name = keccak256([number, self.branch, stranger].map(u64::to_be_bytes).concat());
+            let topics = (0..4).map(|place| name ^ Root::repeat_byte(place)).collect();
+            // Before, between and after.
+            logs.insert(
+                usize::from(name[0]) % (logs.len() + 1),
+                (Address::from_word(name), (topics, Vec::new())),
+            );
+        }
+        let mut identity = [parent.as_slice(), &number.to_be_bytes(), &self.branch.to_be_bytes()].concat();
+        for (address, (topics, data)) in &logs {
+            bloom.accrue_raw_log(*address, topics);
+            identity.extend(topics.concat().iter().chain(data));
+        }
+        let (hash, timestamp) = (keccak256(identity), self.time + number);
+        self.blocks.push(Block { hash, parent, timestamp, bloom, logs, events: events.to_vec() });
+    }
+
+    /// Makes every block younger by so many seconds, or older.
+    pub fn shift(&mut self, seconds: i64) {
+        self.blocks
+            .iter_mut()
+            .for_each(|block| block.timestamp = block.timestamp.saturating_add_signed(seconds));
+    }
+
+    /// Drops the last `depth` blocks; what is mined next is another branch.
+    pub fn fork(&mut self, depth: u64) {
+        self.blocks.truncate(self.blocks.len() - usize::try_from(depth).unwrap());
+        self.branch += 1;
+    }
+
+    /// The block with this hash, if it is of the present branch.
+    pub fn number_of(&self, hash: Root) -> Option<u64> {
+        self.blocks.iter().position(|block| block.hash == hash).map(|index| index as u64)
+    }
+
+    /// A header as JSON-RPC tells it.
+    pub fn header(&self, number: u64) -> Value {
+        let Some(block) = self.at(number) else { return Value::Null };
+        json!({
+            "number": U64::from(number), "hash": block.hash, "parentHash": block.parent,
+            "timestamp": U64::from(block.timestamp), "logsBloom": if self.blind_blooms { Bloom::ZERO } else { block.bloom },
+        })
+    }
+
+    /// The logs of a block from the addresses that are wanted, in pairs that share a transaction.
+    pub fn logs(&self, number: u64, is_wanted: impl Fn(&Address) -> bool) -> Vec<Value> {
+        let Some(block) = self.at(number) else { return Vec::new() };
+        let log = |(index, (address, (topics, data))): (usize, &(Address, Log))| {
+            json!({
+                "address": address, "topics": topics, "data": hex::encode_prefixed(data),
+                "blockNumber": U64::from(number), "blockHash": block.hash,
+                "transactionIndex": U64::from(index / 2), "logIndex": U64::from(index), "removed": false,
+            })
+        };
+        block.logs.iter().enumerate().filter(|(_, (address, _))| is_wanted(address)).map(log).collect()
+    }
+
+    /// The receipts of a block.
+    pub fn receipts(&self, number: u64) -> Value {
+        let receipt = |logs| json!({ "status": "0x1", "logs": logs });
+        self.at(number).map_or(Value::Null, |_| self.logs(number, |_| true).chunks(2).map(receipt).collect())
+    }
+}

@@ -1,0 +1,443 @@
+//! A scripted execution client on a real socket, HTTP and WebSocket, that leaves out, cuts, refuses and lies as it is told to.
+
+use std::net::SocketAddr;
+use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::{Arc, Mutex, MutexGuard};
+use std::time::Duration;
+
+use alloy_primitives::{U64, keccak256};
+use axum::body::Body;
+use axum::extract::State;
+use axum::http::StatusCode;
+use axum::response::{IntoResponse, Response};
+use axum::serve::ListenerExt;
+use axum::{Json, Router, routing};
+use jsonrpsee::server::{BatchRequestConfig, Server, ServerConfig, ServerHandle, stop_channel};
+use jsonrpsee::types::ErrorObjectOwned;
+use jsonrpsee::{RpcModule, SubscriptionMessage};
+use rand::seq::SliceRandom as _;
+use rand::{Rng, SeedableRng};
+use rand_chacha::ChaCha8Rng;
+use serde_json::{Value, json, value::to_raw_value};
+use tokio::sync::broadcast;
+use types::Address;
+use url::Url;
+
+use super::chain::Chain;
+use super::{JSON, answer};
+use crate::rpc::{RpcError, number};
+
+/// What a client is like. Chances are in a thousand answers.
+#[derive(Clone, Copy, Debug, Default)]
+pub struct Script {
+    /// The chain that it says it serves.
+    pub chain_id: u64,
+    /// There is code at every address.
+    pub code: bool,
+    /// Blocks it says it is behind.
+    pub behind: u64,
+    /// What is shown of the chain ends this many blocks early.
+    pub hidden: u64,
+    /// Blocks between the newest and the finalized one.
+    pub unfinalized: u64,
+    /// It tells of new heads over WebSocket.
+    pub subscribes: bool,
+    /// It gives headers without transactions.
+    pub bare_headers: bool,
+    /// It gives receipts.
+    pub receipts: bool,
+    /// Calls in one batch.
+    pub most_calls: usize,
+    /// Blocks in one question of logs.
+    pub most_blocks: u64,
+    /// How more blocks are refused.
+    pub refusal: Refusal,
+    /// A range that ends beyond the head is answered, not refused.
+    pub overlooks_end: bool,
+    /// In which logs come.
+    pub order: Order,
+    /// This block is missing from the index of logs.
+    pub omitted: Option<u64>,
+    /// One block with events in so many is missing from it, always; 0 for none.
+    pub holes: u64,
+    /// Questions about one block are answered from the index too.
+    pub index_alone: bool,
+    /// Logs asked for by range say that this block has another hash.
+    pub renamed: Option<u64>,
+    /// Logs and receipts of blocks below are gone, and it does not say so.
+    pub pruned_below: u64,
+    /// It has headers and no logs: its index is broken, its history is pruned, or its provider limits these calls.
+    pub refuses_logs: bool,
+    /// The logs of the blocks above this one cannot be had.
+    pub unreadable_above: Option<u64>,
+    /// The answer about those does not come; otherwise it is a refusal.
+    pub is_silent: bool,
+    /// Chance that logs of a block are left out of a range.
+    pub omits: u32,
+    /// Chance that logs come twice.
+    pub repeats: u32,
+    /// Chance that the answer ends in the middle.
+    pub cuts: u32,
+    /// Chance that the connection breaks in the middle of the answer.
+    pub breaks: u32,
+    /// Chance that the answer comes late.
+    pub delays: u32,
+    /// Chance that another block is called the newest.
+    pub lies: u32,
+    /// Chance of "too many requests".
+    pub throttles: u32,
+}
+
+impl Script {
+    /// A client of the sample network that does what it must, and no more.
+    pub fn plain() -> Self {
+        let (most_calls, most_blocks, rest) = (usize::MAX, u64::MAX, Self::default());
+        Self {
+            chain_id: 31337,
+            code: true,
+            unfinalized: 64,
+            subscribes: true,
+            most_calls,
+            most_blocks,
+            ..rest
+        }
+    }
+}
+
+/// How a range that is too wide is refused.
+#[derive(Clone, Copy, Debug, Default)]
+pub enum Refusal {
+    /// HTTP 400 with an error in its body.
+    BadRequest,
+    /// HTTP 413.
+    TooLarge,
+    /// A JSON-RPC error.
+    #[default]
+    TooManyResults,
+    /// As if there had been no more logs.
+    CutSilently,
+}
+
+/// The order of logs is the reader's business.
+#[derive(Clone, Copy, Debug, Default)]
+#[expect(missing_docs, reason = "the names say it")]
+pub enum Order {
+    FirstToLast,
+    #[default]
+    LastToFirst,
+    Shuffled,
+}
+
+/// A chain that several clients serve.
+pub type Shared = Arc<Mutex<Chain>>;
+
+/// JSON-RPC code and words, and the HTTP status.
+type Refused = (i32, &'static str, u16);
+
+/// A client without its socket.
+pub struct Backend {
+    chain: Shared,
+    script: Mutex<Script>,
+    random: Mutex<ChaCha8Rng>,
+    bell: broadcast::Sender<()>,
+    /// How often logs were asked for.
+    pub log_calls: AtomicU64,
+}
+
+impl Backend {
+    /// A plain one with a chain of its own.
+    pub fn new(chain: Chain) -> Arc<Self> {
+        Self::with(Arc::new(Mutex::new(chain)), Script::plain(), 0)
+    }
+
+    /// One whose chances follow from this seed.
+    pub fn with(chain: Shared, script: Script, seed: u64) -> Arc<Self> {
+        let (random, bell) = (ChaCha8Rng::seed_from_u64(seed).into(), broadcast::Sender::new(16));
+        Arc::new(Self { chain, script: script.into(), random, bell, log_calls: AtomicU64::new(0) })
+    }
+
+    /// What it is like from now on.
+    pub fn script(&self) -> MutexGuard<'_, Script> {
+        self.script.lock().unwrap()
+    }
+
+    /// What it serves.
+    pub fn chain(&self) -> MutexGuard<'_, Chain> {
+        self.chain.lock().unwrap()
+    }
+
+    /// Changes the chain and tells of a new head.
+    pub fn change<R>(&self, work: impl FnOnce(&mut Chain) -> R) -> R {
+        let answer = work(&mut self.chain());
+        let _nobody = self.bell.send(());
+        answer
+    }
+
+    /// Blocks of the present chain whose events are missing from the index.
+    pub fn holes(&self) -> u64 {
+        self.turn(|turn| (0..=turn.chain.head()).filter(|number| turn.is_hole(*number)).count() as u64)
+    }
+
+    fn turn<R>(&self, work: impl FnOnce(&mut Turn<'_>) -> R) -> R {
+        let script = *self.script();
+        work(&mut Turn { script, chain: &self.chain(), random: &mut self.random.lock().unwrap() })
+    }
+
+    /// Counts a call, and waits while its answer does not come.
+    async fn arrives(&self, method: &str, parameters: &Value) {
+        if method == "eth_getLogs" {
+            self.log_calls.fetch_add(1, Ordering::SeqCst);
+            while self.turn(|turn| turn.script.is_silent && turn.withholds(&parameters[0])) {
+                tokio::time::sleep(Duration::from_millis(5)).await;
+            }
+        }
+    }
+}
+
+/// Script and chain as they are for one answer.
+struct Turn<'a> {
+    script: Script,
+    chain: &'a Chain,
+    random: &'a mut ChaCha8Rng,
+}
+
+impl Turn<'_> {
+    fn happens(&mut self, chance: u32) -> bool {
+        self.random.random_ratio(chance, 1000)
+    }
+
+    fn head(&self) -> u64 {
+        self.chain.head() - self.script.hidden
+    }
+
+    fn is_hole(&self, number: u64) -> bool {
+        let is_chosen = || u64::from(keccak256(self.chain.hash(number))[0]).is_multiple_of(self.script.holes);
+        self.script.omitted == Some(number)
+            || (self.script.holes > 0 && !self.chain.events(number).is_empty() && is_chosen())
+    }
+
+    /// The block that a filter names by its hash.
+    fn named(&self, filter: &Value) -> Option<u64> {
+        self.chain.number_of(filter["blockHash"].as_str()?.parse().unwrap())
+    }
+
+    fn withholds(&self, filter: &Value) -> bool {
+        let last = self.named(filter).or_else(|| filter.get("toBlock").map(number));
+        self.script.unreadable_above.is_some_and(|above| last > Some(above))
+    }
+
+    fn call(&mut self, method: &str, parameters: &Value) -> Result<Value, Refused> {
+        let (script, first) = (self.script, &parameters[0]);
+        Ok(match method {
+            "eth_chainId" => json!(U64::from(script.chain_id)),
+            "eth_syncing" if script.behind == 0 => json!(false),
+            "eth_syncing" => json!({ "currentBlock": "0x0", "highestBlock": U64::from(script.behind) }),
+            "eth_getCode" => json!(if script.code { "0x01" } else { "0x" }),
+            "eth_getBlockByNumber" => self.block(first),
+            "eth_getHeaderByNumber" if script.bare_headers => self.block(first),
+            "eth_getBlockReceipts" if script.receipts && number(first) < script.pruned_below => json!([]),
+            "eth_getBlockReceipts" if script.receipts => self.chain.receipts(number(first)),
+            "eth_getLogs" => self.logs(first)?.into(),
+            _ => return Err((-32601, "Method not found", 200)),
+        })
+    }
+
+    fn block(&mut self, name: &Value) -> Value {
+        let newest = match name.as_str().unwrap() {
+            "latest" => self.head(),
+            "finalized" => self.head().saturating_sub(self.script.unfinalized),
+            _ if number(name) > self.head() => return Value::Null,
+            _ => return self.chain.header(number(name)),
+        };
+        let lie = if self.happens(self.script.lies) { self.random.random_range(1..6) } else { 0 };
+        if self.random.random() {
+            return self.chain.header(newest.saturating_sub(lie));
+        }
+        // Some blocks further than there are.
+        let mut header = self.chain.header(newest);
+        header["number"] = json!(U64::from(newest + lie));
+        header
+    }
+
+    fn logs(&mut self, filter: &Value) -> Result<Vec<Value>, Refused> {
+        if self.script.refuses_logs || self.withholds(filter) {
+            return Err((-32000, "logs are not available", 200));
+        }
+        let mut logs = if filter["blockHash"].is_string() {
+            let number = self.named(filter).ok_or((-32000, "unknown block", 200))?;
+            if self.script.index_alone && self.is_hole(number) {
+                Vec::new()
+            } else {
+                self.of_block(filter, number)
+            }
+        } else {
+            self.of_range(filter)?
+        };
+        match self.script.order {
+            Order::FirstToLast => {}
+            Order::LastToFirst => logs.reverse(),
+            Order::Shuffled => logs.shuffle(self.random),
+        }
+        Ok(logs)
+    }
+
+    /// The logs of the filter's address that have one of its topics at each place.
+    fn of_block(&self, filter: &Value, number: u64) -> Vec<Value> {
+        let contract: Address = filter["address"].as_str().unwrap().parse().unwrap();
+        let mut logs =
+            self.chain.logs(number, |address| *address == contract && number >= self.script.pruned_below);
+        for (place, topics) in filter["topics"].as_array().into_iter().flatten().enumerate() {
+            logs.retain(|log| topics.as_array().is_none_or(|topics| topics.contains(&log["topics"][place])));
+        }
+        logs
+    }
+
+    fn of_range(&mut self, filter: &Value) -> Result<Vec<Value>, Refused> {
+        let (from, to) = (number(&filter["fromBlock"]), number(&filter["toBlock"]));
+        if to > self.head() && !self.script.overlooks_end {
+            return Err((-32602, "the range ends beyond the head", 200));
+        }
+        let to = match (to.min(self.head()), self.script.refusal) {
+            (to, _) if to.saturating_sub(from) < self.script.most_blocks => to,
+            (_, Refusal::BadRequest) => return Err((-32602, "the range is too wide", 400)),
+            (_, Refusal::TooLarge) => return Err((-32614, "limited to a smaller range", 413)),
+            (_, Refusal::TooManyResults) => {
+                return Err((-32005, "query returned more than 10000 results", 200));
+            }
+            (_, Refusal::CutSilently) => from + self.script.most_blocks - 1,
+        };
+        let mut logs = Vec::new();
+        for number in from..=to {
+            let mut own = if self.is_hole(number) { Vec::new() } else { self.of_block(filter, number) };
+            if !own.is_empty() && self.happens(self.script.omits) {
+                // All of them, or all but the first.
+                own.truncate(self.random.random_range(0..2).min(own.len() - 1));
+            }
+            if self.script.renamed == Some(number) {
+                own.iter_mut().for_each(|log| log["blockHash"] = json!(types::Root::repeat_byte(0xab)));
+            }
+            logs.extend(own);
+        }
+        Ok(if self.happens(self.script.repeats) { [logs.clone(), logs].concat() } else { logs })
+    }
+
+    /// The answer over HTTP, and by how many milliseconds it is late.
+    fn respond(&mut self, mut asked: Value) -> (Response, u64) {
+        if self.happens(self.script.throttles) {
+            return (StatusCode::TOO_MANY_REQUESTS.into_response(), 0);
+        }
+        let (is_batch, mut status) = (asked.is_array(), StatusCode::OK);
+        asked.as_array_mut().into_iter().for_each(|calls| calls.shuffle(self.random));
+        let mut text = if asked.as_array().is_some_and(|calls| calls.len() > self.script.most_calls) {
+            answer::<Value>(&Value::Null, |_, _| Err(RpcError::new(-32600, "batch too large")))
+        } else {
+            answer(&asked, |method, parameters| {
+                self.call(method, parameters).map_err(|(code, words, alone)| {
+                    status = StatusCode::from_u16(if is_batch { 200 } else { alone }).unwrap();
+                    RpcError::new(code, words)
+                })
+            })
+        };
+        let delay = if self.happens(self.script.delays) { self.random.random_range(1..60) } else { 0 };
+        let (is_cut, is_broken) = (self.happens(self.script.cuts), self.happens(self.script.breaks));
+        text.truncate(if is_cut || is_broken { text.len() / 2 } else { text.len() });
+        if is_broken {
+            let parts = [Ok(text), Err(std::io::Error::other("the connection broke"))];
+            return (Body::from_stream(futures::stream::iter(parts)).into_response(), delay);
+        }
+        ((status, JSON, text).into_response(), delay)
+    }
+}
+
+async fn over_http(State(backend): State<Arc<Backend>>, Json(asked): Json<Value>) -> Response {
+    for call in asked.as_array().map_or(std::slice::from_ref(&asked), Vec::as_slice) {
+        backend.arrives(call["method"].as_str().unwrap(), &call["params"]).await;
+    }
+    let (response, delay) = backend.turn(|turn| turn.respond(asked));
+    if delay > 0 {
+        tokio::time::sleep(Duration::from_millis(delay)).await;
+    }
+    response
+}
+
+fn over_websocket(backend: &Arc<Backend>) -> RpcModule<Backend> {
+    let mut module = RpcModule::from_arc(Arc::clone(backend));
+    let methods = "eth_chainId eth_syncing eth_getCode eth_getBlockByNumber eth_getHeaderByNumber eth_getBlockReceipts eth_getLogs";
+    for method in methods.split(' ') {
+        let registered = module.register_async_method(method, move |parameters, backend, _| async move {
+            let parameters: Value = parameters.parse().unwrap_or_default();
+            backend.arrives(method, &parameters).await;
+            let answer = backend.turn(|turn| {
+                match (turn.happens(turn.script.throttles), turn.happens(turn.script.breaks)) {
+                    (true, _) => Err((-32005, "too many requests", 200)),
+                    (_, true) => Err((-32603, "internal error", 200)),
+                    _ => turn.call(method, &parameters),
+                }
+            });
+            answer.map_err(|(code, words, _)| ErrorObjectOwned::owned(code, words, None::<()>))
+        });
+        registered.unwrap();
+    }
+    if backend.script().subscribes {
+        let (on, told, off) = ("eth_subscribe", "eth_subscription", "eth_unsubscribe");
+        let registered = module.register_subscription(on, told, off, |_, pending, backend, _| async move {
+            let (mut bell, header) = (backend.bell.subscribe(), backend.chain().header(0));
+            let sink = pending.accept().await?;
+            while bell.recv().await.is_ok() {
+                sink.send(SubscriptionMessage::from(to_raw_value(&header)?)).await?;
+            }
+            Ok(())
+        });
+        registered.unwrap();
+    }
+    module
+}
+
+/// A running server; it ends with the value.
+pub struct Running {
+    handle: ServerHandle,
+    /// Where it listens.
+    pub address: SocketAddr,
+}
+
+impl Running {
+    /// Serves on a free port.
+    pub async fn start(backend: &Arc<Backend>) -> Self {
+        Self::start_at(backend, "127.0.0.1:0".parse().unwrap()).await
+    }
+
+    /// Serves at this address.
+    pub async fn start_at(backend: &Arc<Backend>, address: SocketAddr) -> Self {
+        let (stop, handle) = stop_channel();
+        let calls = BatchRequestConfig::Limit(u32::try_from(backend.script().most_calls).unwrap_or(u32::MAX));
+        let config = ServerConfig::builder().ws_only().set_batch_request_config(calls).build();
+        let sockets = Server::builder()
+            .set_config(config)
+            .to_service_builder()
+            .build(over_websocket(backend), stop.clone());
+        let sockets = routing::get_service(sockets).handle_error(async |_| StatusCode::BAD_REQUEST);
+        let routes = Router::new().route("/", sockets.post(over_http)).with_state(Arc::clone(backend));
+        let listener = tokio::net::TcpListener::bind(address).await.unwrap();
+        let address = listener.local_addr().unwrap();
+        let listener = listener.tap_io(|connection| drop(connection.set_nodelay(true)));
+        tokio::spawn(axum::serve(listener, routes).with_graceful_shutdown(stop.shutdown()).into_future());
+        Self { handle, address }
+    }
+
+    /// Drops its connections; returns the address, which is free again.
+    pub async fn stop(self) -> SocketAddr {
+        self.handle.stop().unwrap();
+        self.handle.stopped().await;
+        self.address
+    }
+
+    /// Its URL for HTTP.
+    pub fn http(&self) -> Url {
+        format!("http://{}", self.address).parse().unwrap()
+    }
+
+    /// Its URL for WebSocket.
+    pub fn ws(&self) -> Url {
+        format!("ws://{}", self.address).parse().unwrap()
+    }
+}
