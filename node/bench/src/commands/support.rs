@@ -1,12 +1,10 @@
-//! What several measurements need: their argument, the `capstan` program, child processes and local servers.
+//! What several measurements need: their argument, the `capstan` program and child processes.
 
 use std::path::PathBuf;
 use std::process::Child;
 use std::time::{SystemTime, UNIX_EPOCH};
 
 use anyhow::{Context, Result, ensure};
-use axum::Router;
-use url::Url;
 
 /// The number after the measurement's name on the command line, or `default`.
 pub fn count_argument(default: usize) -> Result<usize> {
@@ -31,14 +29,6 @@ impl Drop for Process {
         let _ = self.0.kill();
         let _ = self.0.wait();
     }
-}
-
-/// Serves on a free loopback port until the runtime ends.
-pub async fn serve(router: Router) -> Result<Url> {
-    let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await?;
-    let url = format!("http://{}", listener.local_addr()?).parse()?;
-    tokio::spawn(async move { axum::serve(listener, router).await });
-    Ok(url)
 }
 
 pub fn unix_seconds() -> Result<u64> {

@@ -22,7 +22,6 @@ use url::Url;
 use super::beacon_chain::{
     BeaconChain, COMMITTEES, FIRST_INDEX, MEMBERS, SECONDS_PER_SLOT, SLOTS_PER_EPOCH, checkpoint, everybody,
 };
-use crate::commands::support;
 
 /// When in its slot a block becomes the head: about as late as on the main network.
 const HEAD: Duration = Duration::from_millis(1_500);
@@ -99,7 +98,8 @@ impl World {
 
     /// Answers one operator until the runtime ends.
     pub async fn serve(self: &Arc<Self>, operator: usize) -> Result<Url> {
-        support::serve(router().with_state(View { world: Arc::clone(self), operator })).await
+        let view = View { world: Arc::clone(self), operator };
+        Ok(test_support::http::serve(router().with_state(view)).await.parse()?)
     }
 }
 

@@ -10,12 +10,14 @@ use std::io::Write;
 use anyhow::{Context, Result};
 use bench::goals;
 use bench::verdict::Verdict;
+use contracts_abi::RegistryEvent;
+use test_support::execution::events::{liquidation, reactivation};
 use types::{Address, Slot};
 
 use super::beacon_chain::SLOTS_PER_EPOCH;
 use super::cluster::{Cluster, OWNER};
 use super::running::Running;
-use crate::commands::registry::chain::{exited, liquidated, reactivated, recipient};
+use crate::commands::registry::chain::{OPERATORS, log};
 use crate::commands::support::count_argument;
 
 const VALIDATORS: usize = 3_000;
@@ -41,11 +43,15 @@ async fn burst(cluster: Cluster, out: &mut impl Write) -> Result<Verdict> {
     let world = &running.world;
     let keys = &world.chain.validators;
     let leaving: BTreeSet<String> = keys.iter().take(EXITS).map(ToString::to_string).collect();
-    let mut logs = vec![recipient(OWNER, RECIPIENT)?];
+    let mut logs =
+        vec![log(&RegistryEvent::FeeRecipientAddressUpdated { owner: OWNER, recipient: RECIPIENT })];
     for key in keys.iter().take(EXITS) {
-        logs.push(exited(OWNER, key)?);
+        let (operator_ids, public_key) = (OPERATORS.into(), key.0.into());
+        logs.push(log(&RegistryEvent::ValidatorExited { owner: OWNER, operator_ids, public_key }));
     }
-    for (block, logs) in (0..).zip([logs, vec![liquidated(OWNER)?], vec![reactivated(OWNER)?]]) {
+    let [liquidated, reactivated] =
+        [liquidation, reactivation].map(|event| vec![log(&event(OWNER, &OPERATORS))]);
+    for (block, logs) in (0..).zip([logs, liquidated, reactivated]) {
         world.until(Slot(running.first.0 + block)).await?;
         running.execution.add(logs);
     }

@@ -31,7 +31,7 @@ impl Cluster {
         let keys: Vec<_> = operators.iter().map(|operator| operator.public_key().clone()).collect();
         let mut logs = Vec::new();
         for (id, key) in OPERATORS.into_iter().zip(&keys) {
-            logs.push(operator(id, &key.to_base64())?);
+            logs.push(operator(id, &key.to_base64()));
         }
         let registered: Vec<_> =
             (0..validators).into_par_iter().map(|nonce| register(nonce, &keys)).collect::<Result<_>>()?;
@@ -51,5 +51,5 @@ fn register(nonce: usize, operators: &[OperatorPublicKey]) -> Result<(PublicKeyB
         shares_data.extend(encrypt_share(operator, &share.secret)?);
     }
     let key = secret.public_key().to_bytes();
-    Ok((key, validator(OWNER, &key, &shares_data)?))
+    Ok((key, validator(OWNER, &key, shares_data)))
 }

@@ -1,11 +1,12 @@
 //! A chain with registrations, as an execution client tells it: headers and logs, as text that is made when it is asked for.
 
 use alloy_primitives::{Bloom, BloomInput, U256, hex, keccak256};
-use anyhow::{Context, Result};
-use contracts_abi::{operator_key, topic};
+use anyhow::Result;
+use contracts_abi::{Cluster, RegistryEvent};
 use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
 use std::sync::{PoisonError, RwLock};
+use test_support::execution::abi;
 use types::{Address, PublicKeyBytes, Root};
 
 use super::corpus::Registration;
@@ -51,19 +52,14 @@ pub struct Chain {
 impl Chain {
     /// Has the registrations evenly over all its blocks.
     pub fn new(shape: Shape, registrations: &[Registration]) -> Result<Self> {
-        let mut events = BTreeMap::from([(
-            shape.first,
-            OPERATORS
-                .iter()
-                .map(|id| operator(*id, &format!("operator {id}")))
-                .collect::<Result<Vec<_>>>()?,
-        )]);
+        let operators = OPERATORS.map(|id| operator(id, &format!("operator {id}")));
+        let mut events = BTreeMap::from([(shape.first, Vec::from(operators))]);
         let blocks = shape.head.saturating_sub(shape.first).saturating_sub(1);
         let count = u64::try_from(registrations.len())?.max(1);
         for (index, registration) in (0..).zip(registrations) {
             let place = blocks.saturating_mul(index) / count;
             let number = shape.first.saturating_add(1).saturating_add(place);
-            events.entry(number).or_default().push(self::registration(registration)?);
+            events.entry(number).or_default().push(self::registration(registration));
         }
         Ok(Self::of(shape, events, unix_seconds()?))
     }
@@ -176,81 +172,29 @@ fn foreign_logs() -> Vec<Log> {
     candidates.into_iter().find(hides).unwrap_or_default()
 }
 
-fn word(number: usize) -> Vec<u8> {
-    U256::from(number).to_be_bytes_vec()
-}
+/// The cluster, which nodes do not read.
+const CLUSTER: Cluster = Cluster { validator_count: 1, ..Cluster::NEW };
 
-fn bytes(content: &[u8]) -> Vec<u8> {
-    let mut encoded = [word(content.len()), content.to_vec()].concat();
-    encoded.resize(encoded.len().next_multiple_of(32), 0);
-    encoded
-}
-
-/// Values of any length with their places before them, then words.
-fn data(values: &[Vec<u8>], words: &[usize]) -> String {
-    let mut place = values.len().saturating_add(words.len()).saturating_mul(32);
-    let mut head = Vec::new();
-    for value in values {
-        head.extend(word(place));
-        place = place.saturating_add(value.len());
-    }
-    words.iter().for_each(|number| head.extend(word(*number)));
-    hex::encode_prefixed([head, values.concat()].concat())
+/// What the contract logs.
+pub fn log(event: &RegistryEvent) -> Log {
+    let (topics, data) = abi::encode(event);
+    Log { address: CONTRACT, topics, data: hex::encode_prefixed(data) }
 }
 
 /// An operator with this public key, as its text is.
-pub fn operator(id: u64, key: &str) -> Result<Log> {
-    let topics = vec![
-        topic("OperatorAdded").context("no such event")?,
-        Root::from(U256::from(id)),
-        Address::repeat_byte(0xee).into_word(),
-    ];
-    let data = data(&[bytes(&operator_key::wrap(key))], &[0]);
-    Ok(Log { address: CONTRACT, topics, data })
+pub fn operator(operator_id: u64, key: &str) -> Log {
+    let owner = Address::repeat_byte(0xee);
+    log(&RegistryEvent::OperatorAdded { operator_id, owner, public_key: key.into(), fee: U256::ZERO })
 }
 
-fn registration(registration: &Registration) -> Result<Log> {
+fn registration(registration: &Registration) -> Log {
     // Of four shares nobody here opens any.
     let shares = [registration.signature.0.to_vec(), vec![7; OPERATORS.len() * (48 + 256)]].concat();
-    validator(registration.owner(), &registration.key, &shares)
+    validator(registration.owner(), &registration.key, shares)
 }
-
-/// The four operators, as logs name them.
-fn operators() -> Result<Vec<u8>> {
-    let ids = OPERATORS.iter().map(|id| usize::try_from(*id)).collect::<Result<Vec<_>, _>>()?;
-    Ok([vec![ids.len()], ids].concat().into_iter().flat_map(word).collect())
-}
-
-/// What an owner did.
-fn log(event: &str, owner: Address, data: String) -> Result<Log> {
-    let topics = vec![topic(event).context("no such event")?, owner.into_word()];
-    Ok(Log { address: CONTRACT, topics, data })
-}
-
-/// The cluster, which nodes do not read: validators, two indices, active, balance.
-const CLUSTER: [usize; 5] = [1, 0, 0, 1, 0];
 
 /// A validator of the four operators. `shares` begin with the signature of owner and nonce.
-pub fn validator(owner: Address, key: &PublicKeyBytes, shares: &[u8]) -> Result<Log> {
-    log("ValidatorAdded", owner, data(&[operators()?, bytes(&key.0), bytes(shares)], &CLUSTER))
-}
-
-/// An owner's validator leaves the beacon chain.
-pub fn exited(owner: Address, key: &PublicKeyBytes) -> Result<Log> {
-    log("ValidatorExited", owner, data(&[operators()?, bytes(&key.0)], &[]))
-}
-
-/// An owner's cluster has no money left.
-pub fn liquidated(owner: Address) -> Result<Log> {
-    log("ClusterLiquidated", owner, data(&[operators()?], &CLUSTER))
-}
-
-/// An owner's cluster has money again.
-pub fn reactivated(owner: Address) -> Result<Log> {
-    log("ClusterReactivated", owner, data(&[operators()?], &CLUSTER))
-}
-
-/// An owner wants the fees elsewhere.
-pub fn recipient(owner: Address, to: Address) -> Result<Log> {
-    log("FeeRecipientAddressUpdated", owner, hex::encode_prefixed(to.into_word()))
+pub fn validator(owner: Address, key: &PublicKeyBytes, shares: Vec<u8>) -> Log {
+    let (operator_ids, public_key) = (OPERATORS.into(), key.0.into());
+    log(&RegistryEvent::ValidatorAdded { owner, operator_ids, public_key, shares, cluster: CLUSTER })
 }

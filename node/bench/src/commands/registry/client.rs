@@ -7,12 +7,14 @@ use anyhow::Result;
 use axum::Router;
 use axum::body::Bytes;
 use axum::extract::State;
+use axum::response::IntoResponse;
 use axum::routing::post;
 use serde_json::Value;
+use test_support::execution::{self, JSON};
+use test_support::rpc::RpcError;
 use url::Url;
 
 use super::chain::{Chain, number_of};
-use crate::commands::support;
 
 /// How long a client takes.
 #[derive(Clone, Copy, Default)]
@@ -25,40 +27,32 @@ pub struct Pace {
 
 /// Serves until the runtime ends.
 pub async fn serve(chain: Arc<Chain>, pace: Pace) -> Result<Url> {
-    support::serve(Router::new().route("/", post(answer)).with_state((chain, pace))).await
+    Ok(test_support::http::serve(Router::new().route("/", post(answer)).with_state((chain, pace)))
+        .await
+        .parse()?)
 }
 
-async fn answer(
-    State((chain, pace)): State<(Arc<Chain>, Pace)>,
-    body: Bytes,
-) -> ([(&'static str, &'static str); 1], String) {
-    let questions: Value = serde_json::from_slice(&body).unwrap_or_default();
-    let (text, blocks) = if let Some(all) = questions.as_array() {
-        let answers: Vec<String> = all.iter().map(|question| one(&chain, question)).collect();
-        (format!("[{}]", answers.join(",")), all.iter().filter(|question| reads_receipts(question)).count())
-    } else {
-        (one(&chain, &questions), usize::from(reads_receipts(&questions)))
-    };
-    let time =
-        pace.request.saturating_add(pace.block.saturating_mul(u32::try_from(blocks).unwrap_or(u32::MAX)));
+async fn answer(State((chain, pace)): State<(Arc<Chain>, Pace)>, body: Bytes) -> impl IntoResponse {
+    let mut time = pace.request;
+    let text = execution::answer(&serde_json::from_slice(&body).unwrap_or_default(), |method, parameters| {
+        // For these a client looks into the receipts of a block.
+        if method == "eth_getBlockReceipts" || parameters[0]["blockHash"].is_string() {
+            time = time.saturating_add(pace.block);
+        }
+        one(&chain, method, &parameters[0])
+    });
     if !time.is_zero() {
         tokio::time::sleep(time).await;
     }
-    ([("content-type", "application/json")], text)
+    (JSON, text)
 }
 
-/// Whether a client looks into the receipts of a block for it.
-fn reads_receipts(question: &Value) -> bool {
-    question["method"] == "eth_getBlockReceipts" || question["params"][0]["blockHash"].is_string()
-}
-
-fn one(chain: &Chain, question: &Value) -> String {
-    let (id, parameter) = (&question["id"], &question["params"][0]);
+fn one(chain: &Chain, method: &str, parameter: &Value) -> Result<String, RpcError> {
     let number = |value: &Value| {
         let digits = value.as_str().and_then(|text| text.strip_prefix("0x"));
         digits.and_then(|digits| u64::from_str_radix(digits, 16).ok())
     };
-    let result = match question["method"].as_str().unwrap_or_default() {
+    Ok(match method {
         "eth_chainId" => "\"0x7a69\"".to_owned(),
         "eth_syncing" => "false".to_owned(),
         "eth_getCode" => "\"0x01\"".to_owned(),
@@ -74,11 +68,6 @@ fn one(chain: &Chain, question: &Value) -> String {
                 |name: &str| of_block.or_else(|| number(&parameter[name])).unwrap_or_else(|| chain.head());
             format!("[{}]", chain.logs(bound("fromBlock")..=bound("toBlock")))
         }
-        _ => {
-            return format!(
-                "{{\"jsonrpc\":\"2.0\",\"id\":{id},\"error\":{{\"code\":-32601,\"message\":\"no such method\"}}}}"
-            );
-        }
-    };
-    format!("{{\"jsonrpc\":\"2.0\",\"id\":{id},\"result\":{result}}}")
+        _ => return Err(RpcError::new(-32601, "no such method")),
+    })
 }
