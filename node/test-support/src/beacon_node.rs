@@ -75,6 +75,7 @@ struct Script {
     /// Seconds by which the `Date` of answers is ahead.
     date_ahead: i64,
     is_down: bool,
+    forgets: bool,
     seen: Vec<Seen>,
 }
 
@@ -161,11 +162,14 @@ impl FakeNode {
 
     /// Sends bytes on every open event stream.
     pub fn send_event(&self, bytes: &str) {
+        assert!(self.offer_event(bytes) > 0, "nobody listens for events");
+    }
+
+    /// The same where there may be none; returns how many there are.
+    pub fn offer_event(&self, bytes: &str) -> usize {
         let script = self.script();
-        assert!(!script.streams.is_empty(), "nobody listens for events");
-        for stream in &script.streams {
-            let _ = stream.send(Ok(Bytes::copy_from_slice(bytes.as_bytes())));
-        }
+        script.streams.iter().for_each(|stream| drop(stream.send(Ok(bytes.to_owned().into()))));
+        script.streams.len()
     }
 
     /// Waits until the client has closed every event stream.
@@ -189,6 +193,11 @@ impl FakeNode {
     /// While it is down, it answers everything with 503 and sees nothing.
     pub fn set_down(&self, is_down: bool) {
         self.script().is_down = is_down;
+    }
+
+    /// From now on it keeps no requests, so that a long run does not fill the memory.
+    pub fn forget(&self) {
+        self.script().forgets = true;
     }
 
     /// Ends every open event stream.
@@ -242,7 +251,7 @@ impl Script {
         if self.is_down {
             return Ok(Answer::Json(503, "{}".to_owned()));
         }
-        self.seen.push(seen.clone());
+        self.seen.extend((!self.forgets).then(|| seen.clone()));
         if seen.path != PATH_EVENTS {
             // Of the patterns that fit, the longest is the last.
             let (_, queue) =

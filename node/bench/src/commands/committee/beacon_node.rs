@@ -1,21 +1,12 @@
 //! A beacon node of that chain: one address for each operator, so that it is known who submits what, and when.
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
-use std::convert::Infallible;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
 use anyhow::Result;
-use axum::body::Bytes;
-use axum::extract::{DefaultBodyLimit, Path, Query, State};
-use axum::http::{StatusCode, header};
-use axum::response::sse::{Event, Sse};
-use axum::response::{IntoResponse, Response};
-use axum::routing::{get, post};
-use axum::{Json, Router};
-use futures::Stream;
 use serde_json::{Value, json};
-use tokio::sync::watch;
+use test_support::beacon_node::{self as mock, Answer, FakeNode, Seen};
 use types::{Encode, Root, Slot, TreeHash};
 use url::Url;
 
@@ -42,19 +33,35 @@ pub struct Records {
 pub struct World {
     pub chain: BeaconChain,
     pub records: Mutex<Records>,
-    head: watch::Sender<Option<(Slot, Root)>>,
+    nodes: Mutex<Vec<FakeNode>>,
 }
 
-/// The world as one operator sees it.
-#[derive(Clone)]
-struct View {
-    world: Arc<World>,
+/// A request of one operator.
+struct Asked<'a> {
+    world: &'a World,
     operator: usize,
+    seen: &'a Seen,
+}
+
+impl Asked<'_> {
+    fn body(&self) -> Value {
+        serde_json::from_slice(&self.seen.body).unwrap_or_default()
+    }
+
+    /// The last part of the path.
+    fn last<T: std::str::FromStr + Default>(&self) -> T {
+        self.seen.path.rsplit('/').next().and_then(|text| text.parse().ok()).unwrap_or_default()
+    }
+
+    fn query<T: std::str::FromStr + Default>(&self, name: &str) -> T {
+        let mut pairs = self.seen.query.split('&').filter_map(|pair| pair.split_once('='));
+        pairs.find(|(key, _)| *key == name).and_then(|(_, text)| text.parse().ok()).unwrap_or_default()
+    }
 }
 
 impl World {
     pub fn new(chain: BeaconChain) -> Arc<Self> {
-        Arc::new(Self { chain, records: Mutex::default(), head: watch::Sender::new(None) })
+        Arc::new(Self { chain, records: Mutex::default(), nodes: Mutex::default() })
     }
 
     pub fn records(&self) -> std::sync::MutexGuard<'_, Records> {
@@ -70,7 +77,9 @@ impl World {
                 tokio::time::sleep(block).await;
                 let root = self.chain.propose(slot)?;
                 self.records().announced.insert(slot, Instant::now());
-                self.head.send_replace(Some((slot, root)));
+                for node in self.nodes.lock().unwrap_or_else(PoisonError::into_inner).iter() {
+                    node.offer_event(&head_event(slot, root));
+                }
             }
             let (_, into) = self.now()?;
             tokio::time::sleep(Duration::from_secs(SECONDS_PER_SLOT).saturating_sub(into)).await;
@@ -98,54 +107,56 @@ impl World {
 
     /// Answers one operator until the runtime ends.
     pub async fn serve(self: &Arc<Self>, operator: usize) -> Result<Url> {
-        let view = View { world: Arc::clone(self), operator };
-        Ok(test_support::http::serve(router().with_state(view)).await.parse()?)
+        let node = FakeNode::start().await;
+        node.forget();
+        for (path, answer) in ROUTES {
+            let world = Arc::clone(self);
+            node.on(path, Answer::By(Arc::new(move |seen| answer(&Asked { world: &world, operator, seen }))));
+        }
+        self.nodes.lock().unwrap_or_else(PoisonError::into_inner).push(node.clone());
+        Ok(node.url.parse()?)
     }
 }
 
-fn router() -> Router<View> {
-    let fixed =
-        |value: fn(&View) -> Value| get(move |State(view): State<View>| async move { Json(value(&view)) });
-    // Where a body is not read, the connection ends with the answer.
-    let taken = || post(|_: Bytes| async { StatusCode::OK });
-    Router::new()
-        .route("/eth/v1/node/version", fixed(|_| json!({"data": {"version": "Scripted/1"}})))
-        .route("/eth/v1/node/syncing", fixed(syncing))
-        .route("/eth/v1/beacon/genesis", fixed(genesis))
-        .route("/eth/v1/config/spec", fixed(|_| json!({"data": spec()})))
-        .route("/eth/v1/beacon/states/head/finality_checkpoints", fixed(finality))
-        .route("/eth/v1/beacon/states/head/validators", post(validators))
-        .route("/eth/v1/beacon/states/head/committees", get(committees))
-        .route("/eth/v1/beacon/headers/{block}", get(block_header))
-        .route("/eth/v1/beacon/blinded_blocks/{block}", get(blinded_block))
-        .route("/eth/v1/events", get(events))
-        .route("/eth/v1/validator/duties/attester/{epoch}", post(attesters))
-        .route("/eth/v1/validator/duties/sync/{epoch}", post(nobody))
-        .route("/eth/v1/validator/duties/proposer/{epoch}", get(nobody))
-        .route("/eth/v2/validator/duties/proposer/{epoch}", get(nobody))
-        .route("/eth/v1/validator/attestation_data", get(attestation_data))
-        .route("/eth/v2/validator/aggregate_attestation", get(aggregate))
-        .route("/eth/v2/beacon/pool/attestations", post(votes))
-        .route("/eth/v2/validator/aggregate_and_proofs", taken())
-        .route("/eth/v1/validator/beacon_committee_subscriptions", taken())
-        .route("/eth/v1/validator/sync_committee_subscriptions", taken())
-        .route("/eth/v1/validator/prepare_beacon_proposer", taken())
-        .route("/eth/v1/validator/register_validator", post(registrations))
-        .route("/eth/v1/beacon/pool/voluntary_exits", post(exits))
-        .layer(DefaultBodyLimit::disable())
+type Route = (&'static str, fn(&Asked<'_>) -> Answer);
+
+const ROUTES: [Route; 22] = [
+    (mock::PATH_VERSION, |_| data(&json!({"version": "Scripted/1"}))),
+    (mock::PATH_SYNCING, |asked| mock::report(asked.world.chain.head().0.0, 0, &[])),
+    (mock::PATH_GENESIS, genesis),
+    (mock::PATH_SPEC, |_| data(&json!(spec()))),
+    (mock::PATH_FINALITY, finality),
+    (mock::PATH_VALIDATORS, validators),
+    ("/eth/v1/beacon/states/head/committees", committees),
+    ("/eth/v1/beacon/headers/", block_header),
+    ("/eth/v1/beacon/blinded_blocks/", blinded_block),
+    ("/eth/v1/validator/duties/attester/", attesters),
+    ("/eth/v1/validator/duties/sync/", nobody),
+    ("/eth/v1/validator/duties/proposer/", nobody),
+    ("/eth/v2/validator/duties/proposer/", nobody),
+    (mock::PATH_DATA, |asked| data(&json!(asked.world.chain.data(Slot(asked.query("slot")))))),
+    ("/eth/v2/validator/aggregate_attestation", aggregate),
+    (mock::PATH_ATTESTATIONS, votes),
+    ("/eth/v2/validator/aggregate_and_proofs", |_| TAKEN),
+    ("/eth/v1/validator/beacon_committee_subscriptions", |_| TAKEN),
+    ("/eth/v1/validator/sync_committee_subscriptions", |_| TAKEN),
+    ("/eth/v1/validator/prepare_beacon_proposer", |_| TAKEN),
+    ("/eth/v1/validator/register_validator", registrations),
+    ("/eth/v1/beacon/pool/voluntary_exits", exits),
+];
+const TAKEN: Answer = Answer::Json(200, String::new());
+const NOT_FOUND: Answer = Answer::Json(404, String::new());
+
+fn data(data: &Value) -> Answer {
+    Answer::Json(200, format!("{{\"data\":{data}}}"))
 }
 
-fn syncing(view: &View) -> Value {
-    let (slot, _) = view.world.chain.head();
-    json!({"data": {"head_slot": slot.to_string(), "sync_distance": "0", "is_syncing": false, "is_optimistic": false, "el_offline": false}})
-}
-
-fn genesis(view: &View) -> Value {
-    json!({"data": {
-        "genesis_time": view.world.chain.genesis.to_string(),
+fn genesis(asked: &Asked<'_>) -> Answer {
+    data(&json!({
+        "genesis_time": asked.world.chain.genesis.to_string(),
         "genesis_validators_root": Root::repeat_byte(0x42),
         "genesis_fork_version": "0x00000000"
-    }})
+    }))
 }
 
 fn spec() -> BTreeMap<String, String> {
@@ -165,16 +176,17 @@ fn spec() -> BTreeMap<String, String> {
     spec
 }
 
-fn finality(view: &View) -> Value {
-    let epoch = view.world.chain.head().0.0 / SLOTS_PER_EPOCH;
+fn finality(asked: &Asked<'_>) -> Answer {
+    let epoch = asked.world.chain.head().0.0 / SLOTS_PER_EPOCH;
     let before = |epochs| checkpoint(epoch.saturating_sub(epochs));
-    json!({"data": {"previous_justified": before(2), "current_justified": before(1), "finalized": before(2)}})
+    data(&json!({"previous_justified": before(2), "current_justified": before(1), "finalized": before(2)}))
 }
 
-async fn validators(State(view): State<View>, Json(asked): Json<Value>) -> Json<Value> {
-    let known = (FIRST_INDEX..).zip(&view.world.chain.validators);
+fn validators(asked: &Asked<'_>) -> Answer {
+    let known = (FIRST_INDEX..).zip(&asked.world.chain.validators);
     let known: BTreeMap<String, u64> = known.map(|(index, key)| (key.to_string(), index)).collect();
-    let wanted = asked["ids"].as_array().into_iter().flatten().filter_map(Value::as_str);
+    let body = asked.body();
+    let wanted = items(&body["ids"]).filter_map(Value::as_str);
     let found = wanted.filter_map(|key| Some((key, known.get(key)?)));
     let data: Vec<Value> = found
         .map(|(key, index)| {
@@ -185,17 +197,13 @@ async fn validators(State(view): State<View>, Json(asked): Json<Value>) -> Json<
             }})
         })
         .collect();
-    Json(json!({"data": data, "execution_optimistic": false, "finalized": false}))
+    Answer::Json(200, json!({"data": data, "execution_optimistic": false, "finalized": false}).to_string())
 }
 
-fn number(query: &BTreeMap<String, String>, name: &str) -> u64 {
-    query.get(name).and_then(|text| text.parse().ok()).unwrap_or_default()
-}
-
-async fn committees(State(view): State<View>, Query(query): Query<BTreeMap<String, String>>) -> Json<Value> {
-    let slot = Slot(number(&query, "slot"));
+fn committees(asked: &Asked<'_>) -> Answer {
+    let slot = Slot(asked.query("slot"));
     let seats: BTreeMap<(u64, u64), u64> =
-        view.world.chain.seats(slot).map(|(number, seat)| ((seat.committee, seat.place), number)).collect();
+        asked.world.chain.seats(slot).map(|(number, seat)| ((seat.committee, seat.place), number)).collect();
     let member = |committee: u64, place: u64| {
         let others = committee.saturating_mul(MEMBERS).saturating_add(place);
         seats
@@ -209,110 +217,97 @@ async fn committees(State(view): State<View>, Query(query): Query<BTreeMap<Strin
             json!({"index": committee.to_string(), "slot": slot.to_string(), "validators": members})
         })
         .collect();
-    Json(json!({"data": data}))
+    self::data(&data.into())
 }
 
-async fn block_header(State(view): State<View>, Path(block): Path<Root>) -> Response {
-    let Some((slot, _)) = view.world.chain.block(block) else {
-        return StatusCode::NOT_FOUND.into_response();
-    };
-    Json(json!({"data": {"header": {"message": {"slot": slot.to_string()}}}})).into_response()
+fn block_header(asked: &Asked<'_>) -> Answer {
+    let found = asked.world.chain.block(asked.last());
+    found.map_or(NOT_FOUND, |(slot, _)| data(&json!({"header": {"message": {"slot": slot.to_string()}}})))
 }
 
-/// An answer in SSZ.
-fn in_ssz(bytes: Vec<u8>) -> Response {
-    ([(header::CONTENT_TYPE.as_str(), "application/octet-stream"), ("eth-consensus-version", "fulu")], bytes)
-        .into_response()
+fn in_ssz(bytes: Vec<u8>) -> Answer {
+    Answer::SszWith(bytes, &[("eth-consensus-version", "fulu")])
 }
 
-async fn blinded_block(State(view): State<View>, Path(block): Path<Root>) -> Response {
-    let found = view.world.chain.block(block);
-    found.map_or_else(|| StatusCode::NOT_FOUND.into_response(), |(_, ssz)| in_ssz(ssz))
+fn blinded_block(asked: &Asked<'_>) -> Answer {
+    asked.world.chain.block(asked.last()).map_or(NOT_FOUND, |(_, ssz)| in_ssz(ssz))
 }
 
-async fn events(State(view): State<View>) -> Sse<impl Stream<Item = Result<Event, Infallible>>> {
-    let heads = view.world.head.subscribe();
-    Sse::new(futures::stream::unfold(heads, |mut heads| async move {
-        heads.changed().await.ok()?;
-        let (slot, root) = (*heads.borrow_and_update())?;
-        let epoch = slot.0 / SLOTS_PER_EPOCH;
-        let data = json!({
-            "slot": slot.to_string(), "block": root, "state": Root::ZERO, "epoch_transition": slot.0 % SLOTS_PER_EPOCH == 0,
-            "previous_duty_dependent_root": checkpoint(epoch.saturating_sub(1)).root,
-            "current_duty_dependent_root": checkpoint(epoch).root, "execution_optimistic": false
-        });
-        Some((Ok(Event::default().event("head").data(data.to_string())), heads))
-    }))
+fn head_event(slot: Slot, root: Root) -> String {
+    let epoch = slot.0 / SLOTS_PER_EPOCH;
+    let data = json!({
+        "slot": slot.to_string(), "block": root, "state": Root::ZERO, "epoch_transition": slot.0.is_multiple_of(SLOTS_PER_EPOCH),
+        "previous_duty_dependent_root": checkpoint(epoch.saturating_sub(1)).root,
+        "current_duty_dependent_root": checkpoint(epoch).root, "execution_optimistic": false
+    });
+    format!("event: head\ndata: {data}\n\n")
 }
 
-async fn attesters(
-    State(view): State<View>,
-    Path(epoch): Path<u64>,
-    Json(asked): Json<Vec<String>>,
-) -> Json<Value> {
-    let numbers = asked.iter().filter_map(|index| index.parse::<u64>().ok()?.checked_sub(FIRST_INDEX));
-    let duty = |number: u64| {
-        let key = view.world.chain.validators.get(usize::try_from(number).ok()?)?;
-        let seat = BeaconChain::seat(number, epoch);
+fn attesters(asked: &Asked<'_>) -> Answer {
+    let duty = |index: &Value| {
+        let number = index.as_str()?.parse::<u64>().ok()?.checked_sub(FIRST_INDEX)?;
+        let key = asked.world.chain.validators.get(usize::try_from(number).ok()?)?;
+        let seat = BeaconChain::seat(number, asked.last());
         Some(json!({
-            "pubkey": key, "validator_index": FIRST_INDEX.saturating_add(number).to_string(), "slot": seat.slot.to_string(),
+            "pubkey": key, "validator_index": index, "slot": seat.slot.to_string(),
             "committee_index": seat.committee.to_string(), "committee_length": MEMBERS.to_string(),
             "committees_at_slot": COMMITTEES.to_string(), "validator_committee_index": seat.place.to_string()
         }))
     };
-    let data: Vec<Value> = numbers.filter_map(duty).collect();
-    let dependent = checkpoint(epoch.saturating_sub(1)).root;
-    Json(json!({"dependent_root": dependent, "execution_optimistic": false, "data": data}))
+    duties(asked, &items(&asked.body()).filter_map(duty).collect())
+}
+
+fn items(list: &Value) -> impl Iterator<Item = &Value> {
+    list.as_array().into_iter().flatten()
+}
+
+fn duties(asked: &Asked<'_>, data: &Value) -> Answer {
+    let dependent = checkpoint(asked.last::<u64>().saturating_sub(1)).root;
+    Answer::Json(
+        200,
+        json!({"dependent_root": dependent, "execution_optimistic": false, "data": data}).to_string(),
+    )
 }
 
 /// Of a million validators the cluster's hardly ever propose or sit in the sync committee.
-async fn nobody(Path(epoch): Path<u64>) -> Json<Value> {
-    let dependent = checkpoint(epoch.saturating_sub(1)).root;
-    Json(json!({"dependent_root": dependent, "execution_optimistic": false, "data": []}))
+fn nobody(asked: &Asked<'_>) -> Answer {
+    duties(asked, &json!([]))
 }
 
-async fn attestation_data(
-    State(view): State<View>,
-    Query(query): Query<BTreeMap<String, String>>,
-) -> Json<Value> {
-    Json(json!({"data": view.world.chain.data(Slot(number(&query, "slot")))}))
-}
-
-async fn aggregate(State(view): State<View>, Query(query): Query<BTreeMap<String, String>>) -> Response {
-    let data = view.world.chain.data(Slot(number(&query, "slot")));
-    let committee = number(&query, "committee_index");
-    let is_known =
-        query.get("attestation_data_root").is_some_and(|root| *root == data.tree_hash_root().to_string());
+fn aggregate(asked: &Asked<'_>) -> Answer {
+    let data = asked.world.chain.data(Slot(asked.query("slot")));
+    let committee: u64 = asked.query("committee_index");
+    let is_known = asked.query::<Root>("attestation_data_root") == data.tree_hash_root();
     match everybody(data, committee..committee.saturating_add(1)) {
         Ok(aggregate) if is_known => in_ssz(aggregate.as_ssz_bytes()),
-        Ok(_) | Err(_) => StatusCode::NOT_FOUND.into_response(),
+        Ok(_) | Err(_) => NOT_FOUND,
     }
 }
 
-async fn votes(State(view): State<View>, Json(votes): Json<Vec<Value>>) -> StatusCode {
-    let now = Instant::now();
+fn votes(asked: &Asked<'_>) -> Answer {
+    let (votes, now) = (asked.body(), Instant::now());
     let text = |value: &Value| value.as_str().and_then(|text| text.parse::<u64>().ok()).unwrap_or_default();
-    for vote in &votes {
+    for vote in items(&votes) {
         let slot = Slot(text(&vote["data"]["slot"]));
-        view.world.chain.vote(slot, text(&vote["attester_index"]));
-        let mut records = view.world.records();
+        asked.world.chain.vote(slot, text(&vote["attester_index"]));
+        let mut records = asked.world.records();
         if let Some(announced) = records.announced.get(&slot).copied() {
-            records.delays.entry((view.operator, slot)).or_insert(now.saturating_duration_since(announced));
+            records.delays.entry((asked.operator, slot)).or_insert(now.saturating_duration_since(announced));
         }
     }
-    StatusCode::OK
+    TAKEN
 }
 
-async fn registrations(State(view): State<View>, Json(registrations): Json<Vec<Value>>) -> StatusCode {
-    let text = |one: &Value, name| one["message"][name].as_str().map(str::to_lowercase);
-    let given =
-        registrations.iter().filter_map(|one| Some((text(one, "pubkey")?, text(one, "fee_recipient")?)));
-    view.world.records().registrations.entry(view.operator).or_default().extend(given);
-    StatusCode::OK
+fn registrations(asked: &Asked<'_>) -> Answer {
+    let (all, text) =
+        (asked.body(), |one: &Value, name| one["message"][name].as_str().map(str::to_lowercase));
+    let given = items(&all).filter_map(|one| Some((text(one, "pubkey")?, text(one, "fee_recipient")?)));
+    asked.world.records().registrations.entry(asked.operator).or_default().extend(given);
+    TAKEN
 }
 
-async fn exits(State(view): State<View>, Json(exit): Json<Value>) -> StatusCode {
-    let who = exit["message"]["validator_index"].as_str().map(str::to_owned);
-    view.world.records().exits.entry(view.operator).or_default().extend(who);
-    StatusCode::OK
+fn exits(asked: &Asked<'_>) -> Answer {
+    let who = asked.body()["message"]["validator_index"].as_str().map(str::to_owned);
+    asked.world.records().exits.entry(asked.operator).or_default().extend(who);
+    TAKEN
 }
