@@ -1,10 +1,10 @@
 //! A real execution client on a free port, ended with the test.
 
 use std::io::{BufRead, BufReader};
-use std::process::{Child, Command, Stdio};
+use std::process::{Command, Stdio};
 
-use crate::npm;
 use crate::rpc::Rpc;
+use crate::{Process, npm};
 
 /// Secret keys of the accounts that every anvil funds. Published; good for nothing else.
 pub const KEYS: [&str; 5] = [
@@ -17,7 +17,7 @@ pub const KEYS: [&str; 5] = [
 
 /// A running anvil; dropping it ends the process.
 pub struct Anvil {
-    process: Child,
+    _process: Process,
     /// Where it listens, on 127.0.0.1.
     pub port: u16,
     /// Its address for HTTP.
@@ -45,13 +45,6 @@ impl Anvil {
             .expect("anvil says where it listens");
         // What it says later is read and dropped, so that it never waits for a reader.
         std::thread::spawn(move || lines.for_each(drop));
-        Self { process, port, url: format!("http://127.0.0.1:{port}"), rpc: Rpc { port } }
-    }
-}
-
-impl Drop for Anvil {
-    fn drop(&mut self) {
-        self.process.kill().expect("anvil is ours to end");
-        self.process.wait().expect("anvil ended");
+        Self { _process: Process(process), port, url: format!("http://127.0.0.1:{port}"), rpc: Rpc { port } }
     }
 }

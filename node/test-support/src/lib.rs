@@ -12,8 +12,20 @@ pub mod fixture;
 pub mod http;
 pub mod npm;
 pub mod rpc;
+pub mod rules;
 pub mod seeded;
 pub mod vectors;
+
+/// A child process that is killed when this is dropped.
+pub struct Process(pub std::process::Child);
+
+impl Drop for Process {
+    fn drop(&mut self) {
+        // It may have ended by itself.
+        let _ = self.0.kill();
+        let _ = self.0.wait();
+    }
+}
 
 /// A file of `certificates/`: `server` (for localhost) is signed by `authority`, `own` by itself.
 pub fn certificate(name: &str) -> std::path::PathBuf {

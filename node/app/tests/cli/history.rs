@@ -1,39 +1,21 @@
 //! `capstan history` on the folder of a stopped node.
 
-use std::collections::BTreeMap;
 use std::path::Path;
 use std::sync::Arc;
 
 use crypto::bls::SecretKey;
 use serde_json::{Value, json};
 use store::{HistoryDb, HistoryTable, StoreError};
+use test_support::rules::{chain_rules, mainnet};
 use types::beacon::AttestationData;
-use types::rules::{BeaconGenesis, BeaconSpec};
-use types::{ChainRules, Checkpoint, CommitteeIndex, Epoch, NetworkRules, PublicKeyBytes, Root, Slot};
+use types::{ChainRules, Checkpoint, CommitteeIndex, Epoch, PublicKeyBytes, Root, Slot};
 use vault::{ArmShare, Arming, AttestationRequest, Floor, Vault};
 
 use crate::support::Place;
 
 /// The main network on a chain with this genesis validators root.
 fn chain(root: u8) -> Arc<ChainRules> {
-    let network = NetworkRules::builtin("mainnet").unwrap();
-    let text = |key: &str, value: &str| (key.to_owned(), value.to_owned());
-    let mut config = BTreeMap::from([
-        text("PRESET_BASE", "mainnet"),
-        text("SECONDS_PER_SLOT", "12"),
-        text("CONFIG_NAME", "mainnet"),
-    ]);
-    for (number, fork) in (1..).zip(["ALTAIR", "BELLATRIX", "CAPELLA", "DENEB", "ELECTRA"]) {
-        config.insert(format!("{fork}_FORK_EPOCH"), (number * 1000).to_string());
-        config.insert(format!("{fork}_FORK_VERSION"), format!("0x0{number}000000"));
-    }
-    let genesis = BeaconGenesis {
-        genesis_time: 0,
-        genesis_validators_root: Root::repeat_byte(root),
-        genesis_fork_version: "0x00000000".parse().unwrap(),
-    };
-    let beacon = BeaconSpec::new(&config, genesis).unwrap();
-    Arc::new(ChainRules::new(Arc::new(network), Arc::new(beacon)).unwrap())
+    Arc::new(chain_rules(mainnet(), 0, Root::repeat_byte(root), &[1000, 2000, 3000, 4000, 5000], &[]))
 }
 
 /// A history on the chain `root` in which one share signed votes from epoch 10 for these targets. Gives the share.

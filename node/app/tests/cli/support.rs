@@ -12,12 +12,7 @@ use tokio::net::TcpSocket;
 
 /// An address on this machine at which nobody answers: the tests hold the port, and do not listen.
 pub fn nowhere() -> &'static str {
-    static HELD: LazyLock<(TcpSocket, String)> = LazyLock::new(|| {
-        let socket = TcpSocket::new_v4().unwrap();
-        socket.bind((Ipv4Addr::LOCALHOST, 0).into()).unwrap();
-        let url = format!("http://{}", socket.local_addr().unwrap());
-        (socket, url)
-    });
+    static HELD: LazyLock<(TcpSocket, String)> = LazyLock::new(test_support::http::silent_port);
     &HELD.1
 }
 

@@ -1,11 +1,10 @@
 //! Recorded answers for the mock beacon node, and the crate's settings for tests.
 
 use beacon::{BeaconNodes, Budgets, Expectations, Settings};
-use std::net::SocketAddr;
 use std::time::Duration;
 pub use test_support::beacon_node::*;
+pub use test_support::http::silent_port;
 pub use test_support::until;
-use tokio::net::TcpSocket;
 
 pub const ATTESTER_DUTIES: &str = include_str!("../answers/attester_duties.json");
 pub const SYNC_DUTIES: &str = include_str!("../answers/sync_duties.json");
@@ -87,12 +86,4 @@ pub async fn probed(nodes: &[&FakeNode], agreement: usize) -> BeaconNodes {
 /// Waits until a node that is [`probed`] has given a sync report from now on, and that was read.
 pub async fn next_report(node: &FakeNode) {
     node.wait_for(PATH_SYNCING, node.seen(PATH_SYNCING).len() + 3).await;
-}
-
-/// A port that nobody listens at, and its address. It is the test's for as long as the socket is.
-pub fn silent_port() -> (TcpSocket, String) {
-    let socket = TcpSocket::new_v4().unwrap();
-    socket.bind(SocketAddr::from(([127, 0, 0, 1], 0))).unwrap();
-    let url = format!("http://{}", socket.local_addr().unwrap());
-    (socket, url)
 }

@@ -1,7 +1,6 @@
-//! What several measurements need: their argument, the `capstan` program and child processes.
+//! What several measurements need: their argument, the `capstan` program and the time.
 
 use std::path::PathBuf;
-use std::process::Child;
 use std::time::{SystemTime, UNIX_EPOCH};
 
 use anyhow::{Context, Result, ensure};
@@ -18,17 +17,6 @@ pub fn capstan() -> Result<PathBuf> {
     let path = std::env::current_exe()?.with_file_name("capstan");
     ensure!(path.exists(), "{} is missing: build the node first", path.display());
     Ok(path)
-}
-
-/// A child process that is killed when this is dropped.
-pub struct Process(pub Child);
-
-impl Drop for Process {
-    fn drop(&mut self) {
-        // It may have ended by itself.
-        let _ = self.0.kill();
-        let _ = self.0.wait();
-    }
 }
 
 pub fn unix_seconds() -> Result<u64> {

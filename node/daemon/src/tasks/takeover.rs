@@ -94,27 +94,13 @@ impl Takeover {
 mod tests {
     use operator::{Justified, SlotClock};
     use store::HistoryDb;
-    use types::rules::{BeaconGenesis, BeaconSpec};
-    use types::{CommitteeId, NetworkRules, Root, RunnerRole};
+    use test_support::rules::{chain_rules, mainnet};
+    use types::{CommitteeId, Root, RunnerRole};
 
     use super::*;
 
     fn chain() -> Arc<ChainRules> {
-        let config = [("PRESET_BASE", "mainnet"), ("SECONDS_PER_SLOT", "12"), ("CONFIG_NAME", "mainnet")];
-        let config = config.into_iter().map(|(key, value)| (key.to_owned(), value.to_owned()));
-        let forks =
-            (1..).zip(["ALTAIR", "BELLATRIX", "CAPELLA", "DENEB", "ELECTRA"]).flat_map(|(number, fork)| {
-                let version = (format!("{fork}_FORK_VERSION"), format!("0x0{number}000000"));
-                [(format!("{fork}_FORK_EPOCH"), number.to_string()), version]
-            });
-        let genesis = BeaconGenesis {
-            genesis_time: 0,
-            genesis_validators_root: Root::repeat_byte(1),
-            genesis_fork_version: "0x00000000".parse().unwrap(),
-        };
-        let beacon = BeaconSpec::new(&config.chain(forks).collect(), genesis).unwrap();
-        let network = NetworkRules::builtin("mainnet").unwrap();
-        Arc::new(ChainRules::new(Arc::new(network), Arc::new(beacon)).unwrap())
+        Arc::new(chain_rules(mainnet(), 0, Root::repeat_byte(1), &[1, 2, 3, 4, 5], &[]))
     }
 
     #[tokio::test]

@@ -14,14 +14,6 @@ fn chain() -> Chain {
     chain
 }
 
-/// A port of our own on which nobody listens, for as long as the socket is there.
-fn nowhere() -> (tokio::net::TcpSocket, url::Url) {
-    let socket = tokio::net::TcpSocket::new_v4().unwrap();
-    socket.bind("127.0.0.1:0".parse().unwrap()).unwrap();
-    let url = format!("http://{}", socket.local_addr().unwrap()).parse().unwrap();
-    (socket, url)
-}
-
 #[tokio::test(flavor = "multi_thread")]
 async fn a_client_of_another_chain_is_for_the_operator_to_decide() {
     let backend = Backend::new(chain());
@@ -80,7 +72,8 @@ async fn the_first_client_that_can_be_used_is_used() {
     behind.script().behind = 100;
     let (first, second) = (Running::start(&behind).await, Running::start(&ahead).await);
     let folder = tempfile::tempdir().unwrap();
-    let (_socket, nowhere) = nowhere();
+    let (_socket, nowhere) = test_support::http::silent_port();
+    let nowhere = nowhere.parse().unwrap();
     let urls = vec![nowhere, first.http(), second.http()];
     let node = Node::start(folder.path(), 1, urls, &Spy::new());
     let status = node.at_head(&ahead).await;

@@ -15,10 +15,10 @@ use crypto::rsa::{OperatorPrivateKey, encrypt_share};
 use operator::unix_millis;
 use store::HistoryDb;
 use tempfile::{TempDir, tempdir};
+use test_support::rules::{chain_rules, mainnet};
 use tokio::runtime::{Builder, Runtime};
 use tokio_util::sync::CancellationToken;
 use types::beacon::{AttestationData, BeaconBlockHeader};
-use types::rules::{BeaconGenesis, BeaconSpec};
 use types::{
     ChainRules, Checkpoint, CommitteeIndex, Epoch, ForkVersion, NetworkRules, PublicKeyBytes, Root, Slot,
     ValidatorIndex,
@@ -49,20 +49,8 @@ static KEY: LazyLock<Arc<OperatorPrivateKey>> =
 
 /// The main network with a fork in each of its first `forks` epochs.
 fn chain_with(root: u8, genesis_time: u64, forks: u8) -> Arc<ChainRules> {
-    let mut config = BTreeMap::from([("PRESET_BASE".to_owned(), "mainnet".to_owned())]);
-    for (number, fork) in
-        (1..=forks).zip(["ALTAIR", "BELLATRIX", "CAPELLA", "DENEB", "ELECTRA", "FULU", "GLOAS"])
-    {
-        config.insert(format!("{fork}_FORK_EPOCH"), number.to_string());
-        config.insert(format!("{fork}_FORK_VERSION"), format!("0x0{number}000000"));
-    }
-    let genesis = BeaconGenesis {
-        genesis_time,
-        genesis_validators_root: Root::repeat_byte(root),
-        genesis_fork_version: ForkVersion::default(),
-    };
-    let network = Arc::new(NetworkRules::builtin("mainnet").unwrap());
-    Arc::new(ChainRules::new(network, Arc::new(BeaconSpec::new(&config, genesis).unwrap())).unwrap())
+    let epochs: Vec<u64> = (1..=forks.into()).collect();
+    Arc::new(chain_rules(mainnet(), genesis_time, Root::repeat_byte(root), &epochs, &[]))
 }
 
 fn chain() -> Arc<ChainRules> {

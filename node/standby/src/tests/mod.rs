@@ -12,10 +12,11 @@ use std::time::Duration;
 use crypto::bls::SecretKey;
 use store::HistoryDb;
 use tempfile::TempDir;
+use test_support::rules::{chain_rules, mainnet};
 use test_support::until;
 use tokio::task::block_in_place;
 use types::beacon::{AttestationData, BeaconBlockHeader};
-use types::rules::{BeaconGenesis, BeaconSpec, ChainRules, NetworkRules};
+use types::rules::ChainRules;
 use types::{
     Checkpoint, CommitteeId, CommitteeIndex, Epoch, PublicKeyBytes, Root, RunnerRole, Slot, ValidatorIndex,
 };
@@ -34,21 +35,7 @@ const SLOT: Duration = Duration::from_millis(600);
 const LATE: Slot = Slot(u64::MAX);
 
 fn chain() -> Arc<ChainRules> {
-    let texts = [("PRESET_BASE", "mainnet"), ("CONFIG_NAME", "mainnet"), ("SECONDS_PER_SLOT", "12")];
-    let mut config = BTreeMap::from(texts.map(|(key, value)| (key.to_owned(), value.to_owned())));
-    for (number, fork) in (1..).zip(["ALTAIR", "BELLATRIX", "CAPELLA", "DENEB", "ELECTRA"]) {
-        config.extend([
-            (format!("{fork}_FORK_EPOCH"), "0".to_owned()),
-            (format!("{fork}_FORK_VERSION"), format!("0x0{number}000000")),
-        ]);
-    }
-    let genesis = BeaconGenesis {
-        genesis_time: 0,
-        genesis_validators_root: Root::repeat_byte(7),
-        genesis_fork_version: "0x00000000".parse().unwrap(),
-    };
-    let beacon = Arc::new(BeaconSpec::new(&config, genesis).unwrap());
-    Arc::new(ChainRules::new(Arc::new(NetworkRules::builtin("mainnet").unwrap()), beacon).unwrap())
+    Arc::new(chain_rules(mainnet(), 0, Root::repeat_byte(7), &[0; 5], &[]))
 }
 
 fn group(urls: &[&Url]) -> Group {

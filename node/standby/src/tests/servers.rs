@@ -1,11 +1,12 @@
 //! An etcd of one member, and a line to it that loses and delays requests.
 
 use std::net::TcpListener;
-use std::process::{Child, Command, Stdio};
+use std::process::{Command, Stdio};
 use std::sync::{Mutex, Once};
 
 use axum::body::Bytes;
 use axum::http::{StatusCode, Uri};
+use test_support::Process;
 
 use super::*;
 
@@ -13,7 +14,7 @@ const ETCD: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../scripts/etcd");
 
 pub(super) struct Server {
     pub url: Url,
-    child: Child,
+    _child: Process,
     _folder: TempDir,
 }
 
@@ -42,7 +43,7 @@ impl Server {
             .stderr(Stdio::null())
             .spawn()
             .unwrap();
-        let server = Self { url: url.parse().unwrap(), child, _folder: folder };
+        let server = Self { url: url.parse().unwrap(), _child: Process(child), _folder: folder };
         let group = server.group();
         until("etcd answers", async || group.state().await.is_ok()).await;
         server
@@ -54,12 +55,6 @@ impl Server {
 
     pub(super) fn node(&self, folder: TempDir) -> Node {
         Node::start(self.group(), folder, LONG)
-    }
-}
-
-impl Drop for Server {
-    fn drop(&mut self) {
-        let _gone = self.child.kill().and_then(|()| self.child.wait());
     }
 }
 

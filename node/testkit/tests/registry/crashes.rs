@@ -15,8 +15,7 @@ use rand::{Rng, SeedableRng};
 use rand_chacha::ChaCha8Rng;
 use test_support::execution::chain::Chain;
 use test_support::execution::client::{Backend, Running, Script, Shared};
-use test_support::until;
-use url::Url;
+use test_support::{Process, until};
 
 use super::{setting, sound};
 use crate::node::Node;
@@ -39,22 +38,11 @@ async fn child() {
     std::future::pending::<()>().await;
 }
 
-/// A process that follows, and everything that came of it. Killed when it is dropped.
-struct Follower(Child);
-
-impl Follower {
-    fn start(mut command: Command, folder: &Path, client: &Url) -> Self {
-        let arguments = ["--exact", "crashes::child", "--nocapture"];
-        let command = command.args(arguments).env(FOLDER, folder).env(CLIENT, client.as_str());
-        Self(command.stdout(Stdio::null()).spawn().unwrap())
-    }
-}
-
-impl Drop for Follower {
-    fn drop(&mut self) {
-        let _gone = self.0.kill();
-        let _gone = self.0.wait();
-    }
+/// A process that follows.
+fn follow(mut command: Command, folder: &Path, client: &Running) -> Process {
+    let arguments = ["--exact", "crashes::child", "--nocapture"];
+    let command = command.args(arguments).env(FOLDER, folder).env(CLIENT, client.http().as_str());
+    Process(command.stdout(Stdio::null()).spawn().unwrap())
 }
 
 fn this_program() -> std::path::PathBuf {
@@ -115,7 +103,7 @@ async fn a_process_that_is_killed_again_and_again_ends_where_the_chain_is() {
     let (start, mut random) = (Instant::now(), ChaCha8Rng::seed_from_u64(seed));
     let (world, folder) = (World::new(seed).await, tempfile::tempdir().unwrap());
     for _ in 0..count {
-        let follower = Follower::start(Command::new(this_program()), folder.path(), &world.client.http());
+        let follower = follow(Command::new(this_program()), folder.path(), &world.client);
         tokio::time::sleep(Duration::from_millis(random.random_range(20..600))).await;
         drop(follower);
     }
@@ -207,7 +195,7 @@ async fn a_disk_that_loses_power_holds_a_state_that_can_go_on() {
         let mut command = Command::new("strace");
         command.args(["-f", "-qq", "-e", "trace=fdatasync", "-o"]).arg(trace.path()).arg("-e");
         command.arg(format!("inject=fdatasync:signal=SIGSTOP:when={first}+")).arg(this_program());
-        let follower = Follower::start(command, folder.path(), &world.client.http());
+        let follower = follow(command, folder.path(), &world.client);
         until("the process", async || traced(&follower.0).is_some()).await;
         let process = traced(&follower.0).unwrap();
         until("the first sync", async || stops() > 0 && is_stopped(process)).await;

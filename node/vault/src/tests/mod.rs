@@ -11,14 +11,14 @@ mod permits;
 mod signing;
 mod stopping;
 
-use std::collections::BTreeMap;
 use std::path::Path;
 use std::sync::Arc;
 
 use crypto::bls::SecretKey;
 use store::HistoryDb;
+use test_support::rules::{chain_rules, mainnet};
 use types::beacon::AttestationData;
-use types::rules::{BeaconGenesis, BeaconSpec, ChainRules, NetworkRules};
+use types::rules::ChainRules;
 use types::{Checkpoint, CommitteeIndex, Epoch, PublicKeyBytes, Root, Slot};
 
 use crate::{ArmShare, Arming, AttestationRequest, Floor, Signer, Vault};
@@ -35,22 +35,7 @@ fn chain(root: u8) -> Arc<ChainRules> {
 
 /// The same with more in the beacon node's configuration.
 fn chain_with(genesis_validators_root: Root, more: &[(&str, &str)]) -> Arc<ChainRules> {
-    let network = NetworkRules::builtin("mainnet").unwrap();
-    let text = |key: &str, value: &str| (key.to_owned(), value.to_owned());
-    let mut config = BTreeMap::from([text("PRESET_BASE", "mainnet"), text("SECONDS_PER_SLOT", "12")]);
-    for (number, fork) in (1..).zip(["ALTAIR", "BELLATRIX", "CAPELLA", "DENEB", "ELECTRA"]) {
-        config.insert(format!("{fork}_FORK_EPOCH"), (number * 1000).to_string());
-        config.insert(format!("{fork}_FORK_VERSION"), format!("0x0{number}000000"));
-    }
-    config.insert("CONFIG_NAME".to_owned(), "mainnet".to_owned());
-    config.extend(more.iter().map(|(key, value)| text(key, value)));
-    let genesis = BeaconGenesis {
-        genesis_time: 0,
-        genesis_validators_root,
-        genesis_fork_version: "0x00000000".parse().unwrap(),
-    };
-    let beacon = BeaconSpec::new(&config, genesis).unwrap();
-    Arc::new(ChainRules::new(Arc::new(network), Arc::new(beacon)).unwrap())
+    Arc::new(chain_rules(mainnet(), 0, genesis_validators_root, &[1000, 2000, 3000, 4000, 5000], more))
 }
 
 fn open(folder: &Path) -> Vault {

@@ -9,9 +9,8 @@ use anyhow::{Context, Result, ensure};
 use bench::memory::resident_kib;
 use crypto::rsa::OperatorPrivateKey;
 use serde_json::Value;
+use test_support::Process;
 use url::Url;
-
-use crate::commands::support::Process;
 
 const HOST: Ipv4Addr = Ipv4Addr::LOCALHOST;
 /// Of the times in `/proc`: `USER_HZ`, the same on all systems that this runs on.

@@ -11,8 +11,9 @@ use std::time::{Duration, Instant};
 use anyhow::{Context, Result, ensure};
 use crypto::rsa::OperatorPrivateKey;
 use tempfile::TempDir;
+use test_support::Process;
 
-use crate::commands::support::{Process, capstan};
+use crate::commands::support::capstan;
 
 const OWNER: &str = "0x4242424242424242424242424242424242424242";
 /// A certificate of the tests; it is not looked at.

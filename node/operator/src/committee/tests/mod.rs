@@ -28,10 +28,11 @@ use duty::{AttestationIndex, CommitteeKeys, CommitteeRunner, OwnView, Setup, Val
 use journal::DutyLog;
 use network::{Network, NetworkConfig, NetworkEvent, NetworkHandle, Topic};
 use tempfile::TempDir;
+use test_support::rules::chain_rules;
 use tokio::net::TcpSocket;
 use tokio::sync::watch;
 use types::message::{QbftMessage, QbftMessageType, full_data_root};
-use types::rules::{BeaconGenesis, BeaconSpec, ChainRules, NetworkRules};
+use types::rules::{ChainRules, NetworkRules};
 use types::{
     BeaconDomainType, BeaconRole, BeaconVote, ByteList, Checkpoint, CommitteeDuty, CommitteeIndex, Encode,
     Epoch, List, MessageId, MsgType, OperatorId, PublicKeyBytes, Root, RunnerRole, SsvFork, SsvMessage,
@@ -80,31 +81,17 @@ const MEMBERS: [u64; 4] = [1, 2, 3, 4];
 const VALIDATOR: ValidatorIndex = ValidatorIndex(7);
 
 /// The forks up to Gloas.
-const TO_GLOAS: [&str; 7] = ["ALTAIR", "BELLATRIX", "CAPELLA", "DENEB", "ELECTRA", "FULU", "GLOAS"];
+const TO_GLOAS: [u64; 7] = [1, 2, 3, 4, 5, 6, 7];
 
 /// A chain that is a thousand slots old.
 pub(crate) fn chain() -> Arc<ChainRules> {
-    chain_of(&["ALTAIR", "BELLATRIX", "CAPELLA", "DENEB", "ELECTRA"])
+    chain_of(&TO_GLOAS[..5])
 }
 
-/// The same with these forks, an epoch after each other.
-fn chain_of(forks: &[&str]) -> Arc<ChainRules> {
-    let text = |key: &str, value: &str| (key.to_owned(), value.to_owned());
-    let config =
-        [text("PRESET_BASE", "minimal"), text("CONFIG_NAME", "minimal"), text("SECONDS_PER_SLOT", "3")];
-    let mut config: BTreeMap<_, _> = config.into_iter().collect();
-    for (number, fork) in (1..).zip(forks) {
-        config.insert(format!("{fork}_FORK_EPOCH"), number.to_string());
-        config.insert(format!("{fork}_FORK_VERSION"), format!("0x0{number}000000"));
-    }
-    let genesis = BeaconGenesis {
-        genesis_time: unix_millis() / 1000 - 3000,
-        genesis_validators_root: Root::repeat_byte(9),
-        genesis_fork_version: "0x00000000".parse().unwrap(),
-    };
-    let beacon = BeaconSpec::new(&config, genesis).unwrap();
-    let network = NetworkRules::from_toml(LOCAL).unwrap();
-    Arc::new(ChainRules::new(Arc::new(network), Arc::new(beacon)).unwrap())
+/// The same with the forks from Altair on in these epochs.
+fn chain_of(epochs: &[u64]) -> Arc<ChainRules> {
+    let (network, genesis) = (NetworkRules::from_toml(LOCAL).unwrap(), unix_millis() / 1000 - 3000);
+    Arc::new(chain_rules(network, genesis, Root::repeat_byte(9), epochs, &[]))
 }
 
 fn members() -> Vec<OperatorId> {

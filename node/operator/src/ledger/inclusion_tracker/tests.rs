@@ -1,11 +1,11 @@
 //! Chains of blocks against the ledger.
 
-use std::collections::{BTreeMap, HashMap};
+use std::collections::HashMap;
 use std::sync::Mutex;
 
 use duty::End;
+use test_support::rules::chain_rules;
 use types::beacon::AttestationData;
-use types::rules::{BeaconGenesis, BeaconSpec};
 use types::{
     BeaconRole, ChainRules, Checkpoint, Epoch, List, NetworkRules, PublicKeyBytes, ValidatorDuty,
     ValidatorIndex,
@@ -40,26 +40,13 @@ impl Blocks for Arc<Shelf> {
 }
 
 fn clock() -> Arc<SlotClock> {
-    let text = |key: &str, value: &str| (key.to_owned(), value.to_owned());
-    let mut config: BTreeMap<_, _> =
-        [text("PRESET_BASE", "minimal"), text("CONFIG_NAME", "minimal"), text("SECONDS_PER_SLOT", "3")]
-            .into();
-    for (number, fork) in (1..).zip(["ALTAIR", "BELLATRIX", "CAPELLA", "DENEB", "ELECTRA"]) {
-        config.insert(format!("{fork}_FORK_EPOCH"), number.to_string());
-        config.insert(format!("{fork}_FORK_VERSION"), format!("0x0{number}000000"));
-    }
-    let genesis = BeaconGenesis {
-        genesis_time: 1_700_000_000,
-        genesis_validators_root: Root::repeat_byte(9),
-        genesis_fork_version: "0x00000000".parse().unwrap(),
-    };
     let network = NetworkRules::from_toml(
         "name = \"local\"\npreset = \"minimal\"\nchain_id = 1\ndeploy_block = 1\nfollow_distance = 0\n\
          contract = \"0x00000000000000000000000000000000000000c0\"\nseconds_per_slot = 3\n\
          [domains]\nalan = \"0x00000402\"\n",
     );
-    let beacon = BeaconSpec::new(&config, genesis).unwrap();
-    Arc::new(SlotClock::new(Arc::new(ChainRules::new(Arc::new(network.unwrap()), Arc::new(beacon)).unwrap())))
+    let chain = chain_rules(network.unwrap(), 1_700_000_000, Root::repeat_byte(9), &[1, 2, 3, 4, 5], &[]);
+    Arc::new(SlotClock::new(Arc::new(chain)))
 }
 
 fn duty(slot: u64, role: BeaconRole) -> ValidatorDuty {

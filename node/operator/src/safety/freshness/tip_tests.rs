@@ -1,11 +1,11 @@
 //! The rule for the tip: against the floor of the next operators, against the rule for the cursor, and on chains with few blocks.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 use rand::rngs::StdRng;
 use rand::{Rng as _, SeedableRng as _};
 use registry::BlockRef;
-use types::rules::{BeaconGenesis, BeaconSpec};
+use test_support::rules::chain_rules;
 use types::{ChainRules, Epoch, NetworkRules, Root};
 use vault::Floor;
 
@@ -42,25 +42,13 @@ const fn time(slot: u64) -> u64 {
 impl Node {
     /// With a limit of so many slots.
     fn new(preset: &str, distance: u64, limit: Option<u64>) -> Self {
-        let network = Arc::new(
-            NetworkRules::from_toml(&format!(
+        let network = NetworkRules::from_toml(&format!(
                 "name = \"local\"\npreset = \"{preset}\"\nchain_id = 1\ndeploy_block = 1\nfollow_distance = {distance}\n\
                  contract = \"0x5FbDB2315678afecb367f032d93F642f64180aa3\"\nseconds_per_slot = {SLOT}\n[domains]\nalan = \"0x00000402\"\n"
             ))
-            .unwrap(),
-        );
-        let text = |key: &str, value: &str| (key.to_owned(), value.to_owned());
-        let mut config = BTreeMap::from([text("PRESET_BASE", preset), text("SECONDS_PER_SLOT", "12")]);
-        for (number, fork) in (1..).zip(["ALTAIR", "BELLATRIX", "CAPELLA", "DENEB", "ELECTRA"]) {
-            config.insert(format!("{fork}_FORK_VERSION"), format!("0x0{number}000000"));
-        }
-        let genesis = BeaconGenesis {
-            genesis_time: GENESIS,
-            genesis_validators_root: Root::repeat_byte(9),
-            genesis_fork_version: "0x00000000".parse().unwrap(),
-        };
-        let beacon = Arc::new(BeaconSpec::new(&config, genesis).unwrap());
-        let clock = SlotClock::new(Arc::new(ChainRules::new(Arc::clone(&network), beacon).unwrap()));
+.unwrap();
+        let chain = chain_rules(network, GENESIS, Root::repeat_byte(9), &[], &[]);
+        let (network, clock) = (Arc::clone(&chain.network), SlotClock::new(Arc::new(chain)));
         let (registry, statuses) = watch::channel(RegistryStatus::default());
         let limit = limit.map(|slots| Duration::from_secs(slots * SLOT));
         let freshness = Freshness::new(Arc::new(clock), statuses, limit);

@@ -11,13 +11,14 @@ use duty::runner::{Aggregate, AggregateObject, Fetch, Fetched, ShareObject, Subm
 use duty::{Effect, End, Input, Outcome, ValidatorKeys, recombine};
 use rand::SeedableRng;
 use rand::rngs::StdRng;
+use test_support::rules::chain_rules;
 use types::beacon::gloas::payload_attestation::PayloadAttestationData;
 use types::beacon::{
     AnyProposedBlock, AnySignedProposal, AttestationData, AttestationElectra, SyncCommitteeContribution,
     ValidatorRegistration, VoluntaryExit,
 };
 use types::preset::ByPreset;
-use types::rules::{BeaconGenesis, BeaconSpec, ForkSchedule, NetworkRules};
+use types::rules::{ForkSchedule, NetworkRules};
 use types::{
     Address, CommitteeId, CommitteeIndex, Decode, List, Minimal, OperatorId, PresetName, Root,
     SignatureBytes, SignedSsvMessage, TreeHash, signing,
@@ -41,26 +42,12 @@ const MEMBERS: [OperatorId; 4] = [OperatorId(1), OperatorId(2), OperatorId(3), O
 
 /// Boole from the epoch of the slot on, or never.
 fn chain(boole: bool) -> Arc<ChainRules> {
-    let mut config = BTreeMap::from([
-        ("PRESET_BASE".to_owned(), "minimal".to_owned()),
-        ("SECONDS_PER_SLOT".to_owned(), "3".to_owned()),
-    ]);
-    for (number, fork) in (1..).zip(["ALTAIR", "BELLATRIX", "CAPELLA", "DENEB", "ELECTRA", "FULU"]) {
-        config.insert(format!("{fork}_FORK_EPOCH"), "0".to_owned());
-        config.insert(format!("{fork}_FORK_VERSION"), format!("0x0{number}000000"));
-    }
-    let genesis = BeaconGenesis {
-        genesis_time: unix_millis() / 1_000 - 6_000,
-        genesis_validators_root: Root::repeat_byte(9),
-        genesis_fork_version: "0x00000000".parse().unwrap(),
-    };
     let mut network = NetworkRules::from_toml(LOCAL).unwrap();
     let domain = |fork| network.forks.domain(fork).unwrap();
     let (alan, next) = (domain(SsvFork::Alan), domain(SsvFork::Boole));
     let epoch = if boole { Epoch(2) } else { Epoch::FAR_FUTURE };
     network.forks = ForkSchedule::new(alan, Some((next, epoch))).unwrap();
-    let beacon = BeaconSpec::new(&config, genesis).unwrap();
-    Arc::new(ChainRules::new(Arc::new(network), Arc::new(beacon)).unwrap())
+    Arc::new(chain_rules(network, unix_millis() / 1_000 - 6_000, Root::repeat_byte(9), &[0; 6], &[]))
 }
 
 struct Operator {

@@ -6,7 +6,7 @@ use beacon::{
     AttesterDuties, AttesterDuty, ProposerDuties, ProposerDuty, PtcDuties, PtcDuty, SyncDuty, ValidatorStatus,
 };
 use duty::ValidatorKeys;
-use types::rules::{BeaconGenesis, BeaconSpec, NetworkRules};
+use test_support::rules::{chain_rules, mainnet};
 use types::{Address, CommitteeIndex, OperatorId, Root};
 
 use super::*;
@@ -28,20 +28,7 @@ pub(crate) fn gloas_chain(epoch: u64) -> ChainRules {
 }
 
 fn chain_with(more: &[(&str, &str)]) -> ChainRules {
-    let mut config = std::collections::BTreeMap::new();
-    config.insert("PRESET_BASE".to_owned(), "mainnet".to_owned());
-    for (number, fork) in (1..).zip(["ALTAIR", "BELLATRIX", "CAPELLA", "DENEB", "ELECTRA"]) {
-        config.insert(format!("{fork}_FORK_EPOCH"), number.to_string());
-        config.insert(format!("{fork}_FORK_VERSION"), format!("0x0{number}000000"));
-    }
-    config.extend(more.iter().map(|(key, value)| ((*key).to_owned(), (*value).to_owned())));
-    let genesis = BeaconGenesis {
-        genesis_time: 1_000,
-        genesis_validators_root: Root::repeat_byte(9),
-        genesis_fork_version: "0x00000000".parse().unwrap(),
-    };
-    let network = Arc::new(NetworkRules::builtin("mainnet").unwrap());
-    ChainRules::new(network, Arc::new(BeaconSpec::new(&config, genesis).unwrap())).unwrap()
+    chain_rules(mainnet(), 1_000, Root::repeat_byte(9), &[1, 2, 3, 4, 5], more)
 }
 
 fn key(number: u8) -> PublicKeyBytes {

@@ -2,14 +2,13 @@
 
 use super::*;
 
-use std::collections::BTreeMap;
-
 use beacon::{AttesterDuties, Expectations, Head, Settings};
 use crypto::bls::SecretKey;
 use duty::ValidatorKeys;
 use test_support::beacon_node::{Answer, FakeNode, PATH_DATA, PATH_FINALITY, PATH_VALIDATORS, Seen};
+use test_support::rules::{chain_rules, mainnet};
 use test_support::until;
-use types::rules::{BeaconGenesis, BeaconSpec, ChainRules};
+use types::rules::ChainRules;
 use types::{CommitteeId, CommitteeIndex, OperatorId, Root};
 use validation::RegistryView;
 
@@ -53,20 +52,8 @@ pub(crate) async fn beacon_node(own: PublicKeyBytes) -> FakeNode {
 
 /// A chain of the main network's rules that is a second into an epoch.
 fn chain() -> Arc<ChainRules> {
-    let mut config = BTreeMap::from([
-        ("PRESET_BASE".to_owned(), "mainnet".to_owned()),
-        ("SECONDS_PER_SLOT".to_owned(), "12".to_owned()),
-    ]);
-    for (number, fork) in (1..).zip(["ALTAIR", "BELLATRIX", "CAPELLA", "DENEB", "ELECTRA"]) {
-        config.insert(format!("{fork}_FORK_VERSION"), format!("0x0{number}000000"));
-    }
-    let genesis = BeaconGenesis {
-        genesis_time: unix_millis() / 1_000 - 10 * 384 - 1,
-        genesis_validators_root: Root::repeat_byte(9),
-        genesis_fork_version: "0x00000000".parse().unwrap(),
-    };
-    let beacon = BeaconSpec::new(&config, genesis).unwrap();
-    Arc::new(ChainRules::new(Arc::new(NetworkRules::builtin("mainnet").unwrap()), Arc::new(beacon)).unwrap())
+    let genesis = unix_millis() / 1_000 - 10 * 384 - 1;
+    Arc::new(chain_rules(mainnet(), genesis, Root::repeat_byte(9), &[], &[]))
 }
 
 fn secret(number: u8) -> SecretKey {
