@@ -43,10 +43,10 @@ impl Node {
     /// With a limit of so many slots.
     fn new(preset: &str, distance: u64, limit: Option<u64>) -> Self {
         let network = NetworkRules::from_toml(&format!(
-                "name = \"local\"\npreset = \"{preset}\"\nchain_id = 1\ndeploy_block = 1\nfollow_distance = {distance}\n\
-                 contract = \"0x5FbDB2315678afecb367f032d93F642f64180aa3\"\nseconds_per_slot = {SLOT}\n[domains]\nalan = \"0x00000402\"\n"
-            ))
-.unwrap();
+            "name = \"local\"\npreset = \"{preset}\"\nchain_id = 1\ndeploy_block = 1\nfollow_distance = {distance}\n\
+             contract = \"0x5FbDB2315678afecb367f032d93F642f64180aa3\"\nseconds_per_slot = {SLOT}\n[domains]\nalan = \"0x00000402\"\n"
+        ))
+        .unwrap();
         let chain = chain_rules(network, GENESIS, Root::repeat_byte(9), &[], &[]);
         let (network, clock) = (Arc::clone(&chain.network), SlotClock::new(Arc::new(chain)));
         let (registry, statuses) = watch::channel(RegistryStatus::default());
