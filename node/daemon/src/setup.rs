@@ -73,7 +73,7 @@ impl Setup {
     /// What protects the validators beside the signing history.
     #[must_use]
     pub const fn safety(&self) -> operator::Safety {
-        let SafetySection { doppelganger, second_copy, registry_max_age_s } = self.config.safety;
+        let SafetySection { doppelganger, second_copy, registry_max_age_s, .. } = self.config.safety;
         let registry_max_age = match registry_max_age_s {
             Some(seconds) => Some(Duration::from_secs(seconds)),
             None => None,

@@ -139,6 +139,7 @@ async fn start_tasks(
         None => (None, setup.operator_key.clone().map(Into::into)),
     };
     let vault = vault.map(|vault| vault.with_remote(signer.clone().map(|signer| signer as _)));
+    let vault = vault.map(|vault| vault.with_plain_blst(setup.config.safety.plain_blst));
     let signing = key.zip(vault.map(|vault| Arc::clone(control.vault.get_or_init(|| Arc::new(vault)))));
 
     let justified = Justified::default();

@@ -66,6 +66,9 @@ pub struct SignerArgs {
     /// Sign no voluntary exit, even if the validator's owner asked for it
     #[arg(long)]
     pub refuse_exits: bool,
+    /// Sign with the blst library alone, without Capstan's faster, unaudited arithmetic
+    #[arg(long)]
+    pub plain_blst: bool,
     /// Log filter: a level, or crate=level pairs
     #[arg(long, value_name = "FILTER", default_value = "info")]
     pub log_level: String,
@@ -113,7 +116,8 @@ pub async fn run(args: &SignerArgs, out: Output) -> anyhow::Result<()> {
         "make sure that no other signer of this operator runs, and begin with an empty data folder (see deploy/SIGNER.md)",
     )?;
     let vault =
-        ServedVault::open(HistoryDb::open(&args.data_dir).map_err(databases::unopened)?, MAX_SERVED_SHARES)?;
+        ServedVault::open(HistoryDb::open(&args.data_dir).map_err(databases::unopened)?, MAX_SERVED_SHARES)?
+            .with_plain_blst(args.plain_blst);
     let (listener, stop) = (args.listener().await?, stop_on_signals()?);
     let operator = types::Root::from(key.public_key().fingerprint());
     tracing::info!(address = listener.address(), network = network.name, %operator, "ready to sign");

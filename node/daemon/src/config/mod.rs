@@ -137,6 +137,8 @@ pub struct SafetySection {
     /// No vote and no block is signed while the last block that was read of the contract's chain is older, in seconds. An epoch when
     /// absent: the operators that a validator moves to wait for that long.
     pub registry_max_age_s: Option<u64>,
+    /// Signatures are made by `blst` alone, without our own faster arithmetic.
+    pub plain_blst: bool,
 }
 
 /// `[p2p]`

@@ -87,12 +87,17 @@ fn the_protections_are_switched_by_true_and_false() {
         layers.environment = variables;
         load(&layers).map(|loaded| loaded.config.safety)
     };
-    let section =
-        |doppelganger, second_copy| SafetySection { doppelganger, second_copy, registry_max_age_s: None };
+    let section = |doppelganger, second_copy| SafetySection {
+        doppelganger,
+        second_copy,
+        registry_max_age_s: None,
+        plain_blst: false,
+    };
     assert_eq!(safety("", vec![]).unwrap(), section(false, true));
     assert_eq!(safety("doppelganger = true", vec![]).unwrap(), section(true, true));
     let off = vec![variable("CAPSTAN__SAFETY__SECOND_COPY", "false")];
     assert_eq!(safety("second_copy = true", off).unwrap(), section(false, false));
+    assert!(safety("plain_blst = true", vec![]).unwrap().plain_blst);
     let age = |text| safety(text, vec![]).map(|safety| safety.registry_max_age_s);
     assert_eq!(age("registry_max_age_s = 300").unwrap(), Some(300));
     assert!(age("registry_max_age_s = 0").unwrap_err().to_string().contains("safety.registry_max_age_s"));
