@@ -71,6 +71,30 @@ fn certificates_of_the_machines_own_authorities_count() {
     assert_eq!(finding(&report, "beacon node")["ok"], true, "{report:#}");
 }
 
+/// The container image has no certificate store. "UnknownIssuer" shows that there were authorities to check against.
+#[test]
+fn the_public_authorities_are_known_without_a_certificate_store() {
+    let url = node::start_secured();
+    let place = place(&url);
+    for execution in [url.clone(), url.replace("https", "wss")] {
+        let mut command = place.command(&[
+            "run",
+            "--config",
+            "capstan.toml",
+            "--check",
+            "--json",
+            "--execution-url",
+            &execution,
+        ]);
+        let ended =
+            Ended::of(command.envs([("SSL_CERT_FILE", "/dev/null"), ("SSL_CERT_DIR", "")]).output().unwrap());
+        let report: Value = serde_json::from_str(&ended.stdout).unwrap();
+        for what in ["execution client", "beacon node"] {
+            assert!(finding(&report, what)["detail"].to_string().contains("UnknownIssuer"), "{report:#}");
+        }
+    }
+}
+
 /// After a first start as root, or with a volume that a container made.
 #[test]
 fn the_check_sees_a_data_folder_that_belongs_to_another_user() {

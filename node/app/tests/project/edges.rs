@@ -170,6 +170,21 @@ fn some_crates_stay_in_their_room() {
 }
 
 #[test]
+fn the_staking_library_brings_neither_the_node_nor_a_terminal() {
+    let arguments =
+        ["tree", "--locked", "--offline", "-p", "staking", "--edges", "normal,build", "--prefix", "none"];
+    let tree =
+        String::from_utf8(std::process::Command::new(env!("CARGO")).args(arguments).output().unwrap().stdout)
+            .unwrap();
+    let has = |name: &str| tree.lines().any(|line| line.split([' ', '-']).next() == Some(name));
+    let found: Vec<_> = ["clap", "libp2p", "sled", "redb", "axum", "indicatif", "rpassword"]
+        .into_iter()
+        .filter(|name| has(name))
+        .collect();
+    assert!(has("jsonrpsee") && found.is_empty(), "{found:?}");
+}
+
+#[test]
 fn the_lock_file_holds_nothing_of_ethers_providers() {
     let lock = std::fs::read_to_string(concat!(env!("CARGO_MANIFEST_DIR"), "/../../Cargo.lock")).unwrap();
     assert!(
