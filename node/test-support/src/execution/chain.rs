@@ -151,7 +151,7 @@ impl Chain {
 
     /// The receipts of a block.
     pub fn receipts(&self, number: u64) -> Value {
-        let receipt = |logs| json!({ "status": "0x1", "logs": logs });
+        let receipt = |logs: &[Value]| json!({ "status": "0x1", "logs": logs });
         self.at(number).map_or(Value::Null, |_| self.logs(number, |_| true).chunks(2).map(receipt).collect())
     }
 }

@@ -14,7 +14,7 @@ use contracts_abi::dev_registry;
 use crypto::bls::SecretKey;
 use crypto::keystore::{Kdf, Password, ValidatorKeystore};
 use crypto::rsa::OperatorPrivateKey;
-use jsonrpsee::rpc_params;
+use serde_json::json;
 use tempfile::TempDir;
 use test_support::anvil::{Anvil, KEYS};
 use test_support::execution::proxy::{self, Faults};
@@ -48,7 +48,7 @@ impl World {
     async fn start(arguments: &[&str]) -> Self {
         let anvil = Anvil::start(arguments);
         let world = Self { url: anvil.url.clone(), anvil, dir: tempfile::tempdir().unwrap() };
-        world.place(&dev_registry::runtime_bytecode().unwrap()).await;
+        world.place(&dev_registry::runtime_bytecode().unwrap());
         world.write("network.toml", &network_file(31337), 0o644);
         world.write("password", PASSWORD, 0o600);
         for (i, key) in KEYS.iter().enumerate() {
@@ -68,9 +68,8 @@ impl World {
         world
     }
 
-    async fn place(&self, code: &[u8]) {
-        let params = rpc_params![CONTRACT, hex::encode_prefixed(code)];
-        self.rpc().await.ask::<()>("anvil_setCode", params).await.unwrap();
+    fn place(&self, code: &[u8]) {
+        self.anvil.rpc.call("anvil_setCode", &json!([CONTRACT, hex::encode_prefixed(code)]));
     }
 
     async fn rpc(&self) -> Rpc {

@@ -22,11 +22,11 @@ async fn the_wrong_chain_or_contract_is_for_a_person_to_decide() {
     world.write("network.toml", &network_file(1), 0o644);
     expect(world.chain().open().await, "is on chain 31337, but network local is on chain 1", Exit::Decide);
     world.write("network.toml", &network_file(31337), 0o644);
-    world.place(&[]).await;
+    world.place(&[]);
     expect(world.chain().open().await, &format!("there is no contract at {CONTRACT}"), Exit::Decide);
     // One that answers nothing, and one that reverts.
     for code in [&[0x00][..], &[0x5f, 0x5f, 0xfd]] {
-        world.place(code).await;
+        world.place(code);
         expect(world.chain().open().await, "is not a registry this program knows", Exit::Decide);
     }
 }

@@ -5,7 +5,6 @@ use std::time::Duration;
 
 use alloy_primitives::{U64, U256};
 use contracts_abi::call::operator;
-use serde_json::Value;
 
 use super::*;
 use crate::chain::ChainError;
@@ -17,7 +16,7 @@ async fn a_transaction_that_is_not_mined_is_named() {
     let mut sender = world.sender(&registry, 0, Duration::ZERO).await;
     let error = sender.send(CONTRACT, operator::register("key", U256::ZERO, false)).await.unwrap_err();
     let ChainError::NotMined { hash, seconds: 0, last: None } = error else { panic!("{error}") };
-    world.rpc().await.ask::<Value>("evm_mine", rpc_params![]).await.unwrap();
+    world.anvil.rpc.call("evm_mine", &json!([]));
     let receipt = world.rpc().await.receipt(hash).await.unwrap();
     assert_eq!(receipt.unwrap().status, U64::from(1), "the message names the right transaction");
 }
@@ -64,7 +63,7 @@ async fn a_revert_in_the_block_is_told_in_words() {
     let (first, second) =
         (one.prepare(CONTRACT, call()).await.unwrap(), two.prepare(CONTRACT, call()).await.unwrap());
     let (first, second) = (one.hand_over(first).await.unwrap(), two.hand_over(second).await.unwrap());
-    world.rpc().await.ask::<Value>("evm_mine", rpc_params![]).await.unwrap();
+    world.anvil.rpc.call("evm_mine", &json!([]));
 
     let (mined, reverted) = match (one.outcome(&first).await, two.outcome(&second).await) {
         (Ok(mined), Err(reverted)) | (Err(reverted), Ok(mined)) => (mined, reverted),
@@ -102,7 +101,7 @@ async fn nothing_is_sent_behind_a_transaction_that_the_command_has_not_seen() {
     let prepared = other.prepare(CONTRACT, call("one")).await.unwrap();
     other.hand_over(prepared).await.map(drop).unwrap();
     assert!(matches!(sender().await.wait_for_pending().await, Err(ChainError::Pending { nonce: 0, .. })));
-    world.rpc().await.ask::<Value>("evm_mine", rpc_params![]).await.unwrap();
+    world.anvil.rpc.call("evm_mine", &json!([]));
     sender().await.wait_for_pending().await.unwrap();
     assert!(matches!(early.send(CONTRACT, call("two")).await, Err(ChainError::AccountInUse(_))));
 }

@@ -214,10 +214,9 @@ async fn shown_calls_do_what_sent_calls_do() {
     assert_eq!((*chain_id, *to, value.as_str()), (31337, CONTRACT, "77"));
     assert!(added(&world).await.is_empty(), "nothing was sent");
 
-    let rpc = world.rpc().await;
-    let transaction = serde_json::json!({ "from": account(1), "to": to, "value": "0x4d", "data": calldata });
-    rpc.ask::<alloy_primitives::B256>("eth_sendTransaction", rpc_params![transaction]).await.unwrap();
-    rpc.ask::<serde_json::Value>("evm_mine", rpc_params![]).await.unwrap();
+    let transaction = json!({ "from": account(1), "to": to, "value": "0x4d", "data": calldata });
+    world.anvil.rpc.call("eth_sendTransaction", &json!([transaction]));
+    world.anvil.rpc.call("evm_mine", &json!([]));
     assert_eq!(added(&world).await.len(), 1);
 }
 

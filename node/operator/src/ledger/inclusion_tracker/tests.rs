@@ -7,8 +7,7 @@ use duty::End;
 use test_support::rules::chain_rules;
 use types::beacon::AttestationData;
 use types::{
-    BeaconRole, ChainRules, Checkpoint, Epoch, List, NetworkRules, PublicKeyBytes, ValidatorDuty,
-    ValidatorIndex,
+    BeaconRole, Checkpoint, Epoch, List, NetworkRules, PublicKeyBytes, ValidatorDuty, ValidatorIndex,
 };
 
 use super::*;

@@ -6,7 +6,7 @@ use rand::rngs::StdRng;
 use rand::{Rng as _, SeedableRng as _};
 use registry::BlockRef;
 use test_support::rules::chain_rules;
-use types::{ChainRules, Epoch, NetworkRules, Root};
+use types::{Epoch, NetworkRules, Root};
 use vault::Floor;
 
 use super::*;
