@@ -48,6 +48,7 @@ pub use register::{Funding, Register, ValidatorsRegistered};
 pub use signing::{Signing, Wallet};
 pub use split::{Shares, Split, ValidatorKey};
 pub use types::{ForkVersion, NetworkRules, OperatorId, PublicKeyBytes};
+pub use url::Url;
 
 use chain::Registry;
 
