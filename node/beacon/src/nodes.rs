@@ -318,9 +318,14 @@ impl BeaconNodes {
 
     /// The fork in which the chain is now.
     pub(crate) fn fork_now(&self, call: Call) -> Result<BeaconFork, BeaconError> {
+        self.fork_of(call, self.slot_now(call)?)
+    }
+
+    /// The slot that our clock shows.
+    pub(crate) fn slot_now(&self, call: Call) -> Result<Slot, BeaconError> {
         let spec = self.spec(call)?;
         let seconds = (unix_micros() / 1_000_000).saturating_sub(spec.genesis.genesis_time);
-        self.fork_of(call, Slot(seconds.checked_div(spec.seconds_per_slot).unwrap_or_default()))
+        Ok(Slot(seconds.checked_div(spec.seconds_per_slot).unwrap_or_default()))
     }
 
     /// The fork of a slot on the chain.

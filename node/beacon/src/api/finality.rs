@@ -5,8 +5,9 @@ use crate::http::error::{BeaconError, CallError, NodeName};
 use crate::http::json::read_json;
 use crate::http::{Reply, Request};
 use crate::node::Node;
+use crate::node::health::Identity;
 use crate::nodes::BeaconNodes;
-use futures::future::join_all;
+use futures::future::{join, join_all};
 use serde::Deserialize;
 use std::sync::Arc;
 use std::time::Instant;
@@ -64,7 +65,8 @@ impl BeaconNodes {
     /// silences a share, and one that is too low lets it surround an earlier vote.
     ///
     /// # Errors
-    /// It is not known: too few nodes are synced and verified, they do not agree, or one that could dispute it has not answered.
+    /// It is not known: too few nodes are synced and verified, they do not agree, one that could dispute it has not answered,
+    /// or as many have told a later one, even if they are down or behind by now.
     pub async fn justified(&self) -> Result<Epoch, BeaconError> {
         let (poll, which) = (self.poll().await?, |finality: &Finality| finality.current_justified);
         let (needed, counted) = (self.agreement(), poll.count(which));
@@ -75,22 +77,61 @@ impl BeaconNodes {
             let rival = epochs().filter(|(epoch, _)| epoch != agreed).map(|(_, voices)| voices).max();
             rival.unwrap_or(0).saturating_add(poll.awaited) < needed
         };
-        agreed.filter(is_certain).ok_or_else(|| self.undecided(poll, which))
+        let Some(agreed) = agreed.filter(is_certain) else { return Err(self.undecided(poll, which)) };
+        let mut attempts = self.told_later(agreed);
+        if attempts.len() < needed {
+            attempts = self.first_untold(agreed)?.into_iter().collect();
+        }
+        if attempts.is_empty() {
+            return Ok(agreed);
+        }
+        Err(BeaconError::AllFailed { call: CALL, budget: self.budget(CALL).total, attempts })
     }
 
-    /// Asks all nodes in step. One that has failed for an epoch is not hoped for any more.
+    /// The nodes whose last word was a later justified epoch. A vote with that source may exist, whatever has become of them.
+    fn told_later(&self, agreed: Epoch) -> Vec<(NodeName, CallError)> {
+        let told = |node: &Arc<Node>| {
+            let epoch = node.health().justified.filter(|epoch| *epoch > agreed)?;
+            Some((node.name.clone(), CallError::ToldLater { epoch }))
+        };
+        self.all().iter().filter_map(told).collect()
+    }
+
+    /// A start forgets every word. So where one node is enough, a spare's counts only once the first node has told its own, or if none can be later.
+    fn first_untold(&self, agreed: Epoch) -> Result<Option<(NodeName, CallError)>, BeaconError> {
+        let slots = self.preset(CALL)?.slots_per_epoch();
+        let is_latest = self.slot_now(CALL)?.get() < agreed.get().saturating_add(2).saturating_mul(slots);
+        let is_awaited = |node: &&Arc<Node>| {
+            let is_left_out = self.supervision().left_out(node).is_some();
+            let health = node.health();
+            health.justified.is_none() && !is_left_out && !matches!(health.identity, Identity::Refused(_))
+        };
+        let all = self.all();
+        let first = all.first().filter(|_| self.agreement() == 1 && !is_latest).filter(is_awaited);
+        Ok(first.map(|node| (node.name.clone(), CallError::FirstUntold)))
+    }
+
+    /// Asks all verified nodes, and counts those in step. One that has failed for an epoch is not hoped for any more.
     async fn poll(&self) -> Result<Poll, BeaconError> {
-        let nodes = self.witnesses()?;
+        let [in_step, behind] = self.witnesses()?;
         let (request, deadline) =
             (&finality_request(), tokio::time::Instant::now() + self.budget(CALL).total);
         let ask = |node: Arc<Node>| async move {
             let answer = self.supervision().ask(&node, CALL, request, deadline, read_finality).await;
             (node, answer)
         };
+        let (in_step, behind) =
+            join(join_all(in_step.into_iter().map(ask)), join_all(behind.into_iter().map(ask))).await;
+        // A node that is behind may have lost blocks, so it takes no word back.
+        for (node, answer) in behind {
+            let mut health = node.health();
+            health.justified = health.justified.max(answer.ok().map(|told| told.current_justified.epoch));
+        }
         let mut poll = Poll::default();
-        for (node, answer) in join_all(nodes.into_iter().map(ask)).await {
+        for (node, answer) in in_step {
             match answer {
                 Ok(finality) => {
+                    node.health().justified = Some(finality.current_justified.epoch);
                     node.health().finality_fails_since = None;
                     poll.answers.push((node.name.clone(), finality));
                 }
@@ -108,9 +149,9 @@ impl BeaconNodes {
         Ok(poll)
     }
 
-    /// The synced and verified nodes that are at most an epoch behind. The measure is a head that as many have reached as must agree: a single
-    /// node on a wrong chain does not put the others behind.
-    fn witnesses(&self) -> Result<Vec<Arc<Node>>, BeaconError> {
+    /// The synced and verified nodes that are at most an epoch behind, and those further behind. The measure is a head that as many have reached as
+    /// must agree, and no later than our clock: a single node on a wrong chain, or with a block of the future, does not put the others behind.
+    fn witnesses(&self) -> Result<[Vec<Arc<Node>>; 2], BeaconError> {
         let with_head = |node: Arc<Node>| {
             let head = node.health().verified_head();
             head.map(|head| (head, node))
@@ -119,10 +160,11 @@ impl BeaconNodes {
             self.usable(CALL)?.into_iter().filter_map(with_head).collect();
         nodes.sort_by_key(|(head, _)| std::cmp::Reverse(*head));
         let measure = nodes.get(self.agreement().saturating_sub(1)).map(|(head, _)| *head);
-        let measure = measure.ok_or_else(|| self.no_usable_node(CALL))?;
+        let measure = measure.ok_or_else(|| self.no_usable_node(CALL))?.min(self.slot_now(CALL)?);
         let epoch = self.preset(CALL)?.slots_per_epoch();
-        nodes.retain(|(head, _)| head.saturating_add(epoch) >= measure);
-        Ok(nodes.into_iter().map(|(_, node)| node).collect())
+        let behind =
+            nodes.split_off(nodes.partition_point(|(head, _)| head.saturating_add(epoch) >= measure));
+        Ok([nodes, behind].map(|nodes| nodes.into_iter().map(|(_, node)| node).collect()))
     }
 
     fn undecided(&self, poll: Poll, which: fn(&Finality) -> Checkpoint) -> BeaconError {

@@ -133,6 +133,8 @@ fn refused_by_all(attempts: &[(NodeName, CallError)]) -> Option<(NodeName, Vec<I
         | CallError::Malformed(_)
         | CallError::Outvoted { .. }
         | CallError::Disputed { .. }
+        | CallError::ToldLater { .. }
+        | CallError::FirstUntold
         | CallError::Optimistic
         | CallError::Unverified { .. }
         | CallError::Busy

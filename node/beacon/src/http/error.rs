@@ -193,6 +193,17 @@ pub enum CallError {
         /// Nodes that must agree (`beacon.agreement`).
         needed: usize,
     },
+    /// The node has told a later justified epoch than the others have now.
+    #[error("it has told the later justified epoch {epoch}: if that was wrong, take it out of beacon.urls")]
+    ToldLater {
+        /// Its last word.
+        epoch: Epoch,
+    },
+    /// The first of the configured nodes has not told the justified epoch, and the others tell an old one.
+    #[error(
+        "it is the first of beacon.urls and has not told the justified epoch yet: mend it, or put a sound node first"
+    )]
+    FirstUntold,
     /// The node's head is not verified, so its word does not count.
     #[error("it is optimistic: its execution client has not verified its head")]
     Optimistic,
@@ -222,7 +233,7 @@ impl CallError {
             | Self::Malformed(_) => true,
             Self::Status { status, .. } => *status >= 500,
             Self::Busy | Self::Outvoted { .. } | Self::Disputed { .. } | Self::AnotherChain => false,
-            Self::Optimistic | Self::Unverified { .. } => false,
+            Self::ToldLater { .. } | Self::FirstUntold | Self::Optimistic | Self::Unverified { .. } => false,
         }
     }
 
@@ -270,6 +281,8 @@ impl CallError {
             | Self::Malformed(_)
             | Self::Outvoted { .. }
             | Self::Disputed { .. }
+            | Self::ToldLater { .. }
+            | Self::FirstUntold
             | Self::Optimistic
             | Self::Unverified { .. }
             | Self::Busy

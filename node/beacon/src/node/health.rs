@@ -8,7 +8,7 @@ use crate::node::sightings::Sightings;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
-use types::Slot;
+use types::{Epoch, Slot};
 
 /// Slots behind the clock beyond which a node was cut off; so many empty slots in a row are rare. As in the reference's health check.
 pub(crate) const FAR_BEHIND: u64 = 4;
@@ -71,6 +71,8 @@ pub struct Health {
     pub(crate) sightings: Sightings,
     /// The form of the question for validators that worked last.
     pub(crate) lookup: Lookup,
+    /// The justified epoch that it told last. It stands while the node is down, behind or optimistic.
+    pub justified: Option<Epoch>,
     /// Since when it fails to tell what is justified.
     pub finality_fails_since: Option<Instant>,
     /// Calls that it refused as syncing or optimistic, by name: until when they are not made again, and the refusal.
@@ -101,6 +103,7 @@ impl Default for Health {
             offline_head: None,
             sightings: Sightings::default(),
             lookup: Lookup::default(),
+            justified: None,
             finality_fails_since: None,
             resting: BTreeMap::new(),
             behind_at: None,

@@ -1,7 +1,7 @@
 //! The justified epoch of several nodes, on which source floors are built.
 
 use crate::support::*;
-use beacon::{BeaconError, BeaconNodes, Settings};
+use beacon::{BeaconError, BeaconNodes, Settings, unix_micros};
 use std::time::Duration;
 use types::{Epoch, Root};
 
@@ -63,7 +63,7 @@ async fn nodes_that_sync_or_are_optimistic_have_no_word() {
     let racing = node(100, 9, &[]).await;
     racing.on(PATH_FINALITY, checkpoints(9, true));
     for other in [node(100, 9, &["is_syncing"]).await, node(200, 9, &["is_optimistic"]).await, racing] {
-        assert_eq!(justified(1, &[&other, &sound]).await, Ok(10));
+        assert_eq!(justified(1, &[&sound, &other]).await, Ok(10));
         assert!(justified(1, &[&other]).await.is_err());
     }
 }
@@ -78,4 +78,49 @@ async fn a_node_that_could_dispute_it_is_waited_for_but_not_for_ever() {
     settings.budgets.keep_up = Duration::ZERO;
     let (nodes, _) = BeaconNodes::connect(&settings, ANYTHING).await.unwrap();
     assert_eq!(nodes.justified().await, Ok(Epoch(11)));
+}
+
+/// Makes it slot 100 by our clock, in epoch 12, for an hour.
+fn in_slot_100(nodes: &[&FakeNode]) {
+    let genesis = unix_micros() / 1_000_000 - 100 * 3_600;
+    for node in nodes {
+        node.on(PATH_GENESIS, changed(GENESIS, "genesis_time", &genesis.to_string()));
+        node.on(PATH_SPEC, changed(SPEC, "SECONDS_PER_SLOT", "3600"));
+    }
+}
+
+#[tokio::test]
+async fn a_dispute_does_not_end_because_the_node_with_the_later_epoch_drops_out() {
+    for dropped in [report(100, 0, &["is_optimistic"]), report(40, 0, &[]), Answer::Json(502, "{}".into())] {
+        let (high, low) = (node(100, 11, &[]).await, node(95, 10, &[]).await);
+        let nodes = probed(&[&high, &low], 1).await;
+        assert!(nodes.justified().await.is_err());
+        high.on(PATH_SYNCING, dropped);
+        high.on(PATH_FINALITY, checkpoints(3, false));
+        next_report(&high).await;
+        let error = nodes.justified().await.unwrap_err().to_string();
+        assert!(error.contains("has told the later justified epoch 11"), "{error}");
+        low.on(PATH_FINALITY, checkpoints(11, false));
+        assert_eq!(nodes.justified().await, Ok(Epoch(11)));
+    }
+}
+
+#[tokio::test]
+async fn a_spare_with_a_block_of_the_future_neither_lowers_nor_raises_it() {
+    for epoch in [3, 11] {
+        let (sound, ahead) = (node(100, 10, &[]).await, node(140, epoch, &[]).await);
+        in_slot_100(&[&sound, &ahead]);
+        assert!(justified(1, &[&sound, &ahead]).await.is_err());
+    }
+}
+
+#[tokio::test]
+async fn after_a_start_a_spare_alone_tells_only_an_epoch_than_which_none_is_later() {
+    let (silent, spare) = (node(100, 11, &["is_syncing"]).await, node(100, 10, &[]).await);
+    in_slot_100(&[&silent, &spare]);
+    let error = justified(1, &[&silent, &spare]).await.unwrap_err().to_string();
+    assert!(error.contains("the first of beacon.urls"), "{error}");
+    assert_eq!(justified(1, &[&spare, &silent]).await, Ok(10), "a silent spare is not waited for");
+    spare.on(PATH_FINALITY, checkpoints(11, false));
+    assert_eq!(justified(1, &[&silent, &spare]).await, Ok(11));
 }
