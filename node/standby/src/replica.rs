@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use tokio::task::spawn_blocking;
 use vault::Vault;
-use vault::group::{self, Position};
+use vault::group::{self, Position, SharedRow};
 
 use crate::error::StandbyError;
 use crate::group::{Head, StoredHead};
@@ -57,7 +57,8 @@ impl Replica {
         let Some(head) = self.member.group.begin_term(last, self.member.id, lease).await? else {
             return Ok(false);
         };
-        self.merge(head, 0).await?;
+        let (rows, vault) = (self.merge(head, 0).await?, Arc::clone(&self.vault));
+        spawn_blocking(move || vault.inherit_open_floors(&rows)).await??;
         let term = Term::new(Arc::clone(&self.member.group), head, self.member.lease_length);
         if share_all {
             let vault = Arc::clone(&self.vault);
@@ -70,7 +71,8 @@ impl Replica {
         Ok(true)
     }
 
-    async fn merge(&self, head: Head, since: i64) -> Result<(), StandbyError> {
+    /// Merges the rows that were written after a revision, and returns them.
+    async fn merge(&self, head: Head, since: i64) -> Result<Vec<SharedRow>, StandbyError> {
         let (rows, vault) = (self.member.group.rows(&head, since).await?, Arc::clone(&self.vault));
         let merge = move || {
             let joins = group::position(vault.history())?.is_none_or(|own| own.group != head.position.group);
@@ -80,7 +82,8 @@ impl Replica {
             {
                 return Err(StandbyError::SignedOutside(slot));
             }
-            Ok(group::merge(vault.history(), head.chain, head.position, &rows)?)
+            group::merge(vault.history(), head.chain, head.position, &rows)?;
+            Ok(rows)
         };
         spawn_blocking(merge).await?
     }

@@ -5,7 +5,9 @@ use types::{PublicKeyBytes, Root, Slot};
 
 use crate::backup::{HistoryBackup, RESTORED};
 use crate::error::HistoryError;
+use crate::floor::Floor;
 use crate::history::{self, MarksRow, Tables, read_triple, started_slot};
+use crate::vault::Vault;
 
 const MEMBERSHIP: &[u8] = b"group";
 /// The first byte of a shared key names the table of the row.
@@ -56,6 +58,41 @@ pub trait Fence: Send + Sync {
     fn record(&self, position: Position, rows: Vec<SharedRow>) -> Option<Position>;
 }
 
+impl Vault {
+    /// Opens the source floors that an earlier holder had open in its memory: it has shared those rows as disarmed. Call after [`merge`] with the
+    /// same rows, and before this machine signs.
+    ///
+    /// # Errors
+    /// A failure of the history.
+    pub fn inherit_open_floors(&self, rows: &[SharedRow]) -> Result<(), HistoryError> {
+        let floors = &self.keys.floors;
+        self.history.transact(|transaction| {
+            let mut tables = Tables(transaction);
+            for row in rows {
+                let Some((&MARKS, share)) = row.key.split_first() else { continue };
+                let (share, shared) = read_marks(share, &row.value)?;
+                if shared.armed {
+                    continue;
+                }
+                let (floor, open) =
+                    (Floor::now(shared.marks.target, shared.marks.slot, None), floors.get(&share));
+                let is_below =
+                    |own: &MarksRow| (own.armed || open.is_some()) && own.marks.source < floor.source;
+                if let Some(own) = tables.marks(&share)?.filter(is_below) {
+                    let certainty = open.map_or(floor.certainty, |open| open.certainty);
+                    floors.open(share, Floor { certainty, ..floor });
+                    tables.set_marks(&share, &MarksRow { armed: false, ..own })?;
+                }
+            }
+            Ok(())
+        })
+    }
+}
+
+fn read_marks(share: &[u8], value: &[u8]) -> Result<(PublicKeyBytes, MarksRow), HistoryError> {
+    PublicKeyBytes::try_from(share).ok().zip(MarksRow::decode(value).ok()).ok_or(HistoryError::SharedLayout)
+}
+
 impl Tables<'_, '_> {
     pub(crate) fn position(&mut self) -> Result<Option<Position>, HistoryError> {
         self.0.get(HistoryTable::Binding, MEMBERSHIP)?.map(|bytes| Position::decode(&bytes)).transpose()
@@ -81,8 +118,7 @@ impl Tables<'_, '_> {
     fn merge(&mut self, row: &SharedRow) -> Result<(), HistoryError> {
         match row.key.split_first() {
             Some((&MARKS, share)) => {
-                let share = PublicKeyBytes::try_from(share).map_err(|_| HistoryError::SharedLayout)?;
-                let shared = MarksRow::decode(&row.value).map_err(|_| HistoryError::SharedLayout)?;
+                let (share, shared) = read_marks(share, &row.value)?;
                 let old = self.marks(&share)?;
                 let first = old.and_then(|old| old.known_validator());
                 let merged = MarksRow {

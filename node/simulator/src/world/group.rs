@@ -154,7 +154,11 @@ impl Member {
         let (rows, chain) =
             (with(|world| world.etcd.rows()), clock.rules().beacon.genesis.genesis_validators_root);
         let merging = Arc::clone(vault);
-        spawn_blocking(move || group::merge(merging.history(), chain, position, &rows)).await.ok()?.ok()?;
+        let merge = move || {
+            group::merge(merging.history(), chain, position, &rows)?;
+            merging.inherit_open_floors(&rows)
+        };
+        spawn_blocking(merge).await.ok()?.ok()?;
         *self.known() = Known { term: Some(position), claim };
         if has_paused {
             self.write(group::rows(vault.history()).ok()?, None)?;

@@ -140,3 +140,19 @@ async fn no_order_of_takeovers_losses_and_crashes_grants_a_conflict() {
         }
     }
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn an_open_source_floor_holds_for_the_successor_and_a_closed_one_costs_it_no_vote() {
+    let server = Server::start().await;
+    let (first, second) = (server.node(founder(&server).await), server.node(folder()));
+    block_in_place(|| first.vault.raise_all(Floor::now(Epoch(20), Slot(640), None))).unwrap();
+    assert!(first.take_over_sharing(&server, true).await.unwrap());
+    assert!(second.take_over(&server).await.unwrap());
+    assert!(vote(&second.vault, (3, 21), 1).is_err(), "it would surround a vote made in the pause");
+    block_in_place(|| second.vault.settle(None, Some(Epoch(3)))).unwrap();
+    vote(&second.vault, (3, 21), 1).unwrap();
+
+    let third = server.node(folder());
+    assert!(third.take_over(&server).await.unwrap());
+    vote(&third.vault, (3, 22), 1).unwrap();
+}

@@ -52,7 +52,7 @@ fn share() -> ArmShare {
 }
 
 fn armed(vault: Vault) -> Vault {
-    vault.arm(vec![share()], Floor::now(Epoch(0), Slot(0), None), Arming::Resume).unwrap();
+    vault.arm(vec![share()], Floor::now(Epoch(0), Slot(0), Some(Epoch(0))), Arming::Resume).unwrap();
     vault
 }
 
@@ -138,6 +138,10 @@ impl Node {
 
     /// As if the lease of whoever holds it had just expired.
     async fn take_over(&self, server: &Server) -> Result<bool, StandbyError> {
+        self.take_over_sharing(server, false).await
+    }
+
+    async fn take_over_sharing(&self, server: &Server, share_all: bool) -> Result<bool, StandbyError> {
         let group = server.group();
         let state = group.state().await?;
         if let Some(holder) = state.holder {
@@ -147,7 +151,7 @@ impl Node {
             .take_over(
                 group.intact_head(&state, self.replica.position().await?).await?,
                 group.etcd.grant(LONG).await?,
-                false,
+                share_all,
             )
             .await
     }
