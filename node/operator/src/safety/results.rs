@@ -136,7 +136,9 @@ fn is_own(all: &Verdicts, committee: &CommitteeId, failure: &Failure) -> bool {
     let others = all.values().filter_map(|votes| votes.get(committee)?.as_ref());
     let leaders: BTreeSet<_> =
         others.filter(|other| other.tolerated_leaders.is_some()).flat_map(|other| &other.missing).collect();
+    // With few validators, or many committees, no committee shows enough leaders. Then only a vote that went well speaks for our beacon nodes.
     leaders.len() > tolerated
+        || (all.len() >= FAILED_SLOTS && all.values().flat_map(BTreeMap::values).all(Option::is_some))
 }
 
 fn count<T>(all: impl Iterator<Item = T>) -> u64 {
@@ -225,6 +227,22 @@ mod tests {
         assert_eq!((results.is_failing(), results.missing), (false, vec![OperatorId(4)]));
         watch.note(Slot(106), COMMITTEE, Some(led_by(3)));
         assert!(watch.at(Slot(108), 32).is_failing());
+    }
+
+    #[test]
+    fn a_node_whose_every_vote_is_refused_blames_no_leader() {
+        let watch = ResultWatch::default();
+        let failure = Failure {
+            reason: FailureReason::SubmissionRefused,
+            is_own: false,
+            missing: vec![OperatorId(4)],
+            tolerated_leaders: Some(1),
+        };
+        [100, 132].into_iter().for_each(|slot| watch.note(Slot(slot), COMMITTEE, Some(failure.clone())));
+        let results = watch.at(Slot(140), 32);
+        assert_eq!((results.is_failing(), results.failed_elsewhere), (true, 0));
+        watch.note(Slot(131), CommitteeId([2; 32]), None);
+        assert!(!watch.at(Slot(140), 32).is_failing(), "the beacon nodes take other votes");
     }
 
     #[test]
