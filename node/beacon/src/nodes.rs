@@ -150,7 +150,7 @@ impl BeaconNodes {
             .map(|node| NodeStatus::of(&node, best_head, self.supervision()))
             .collect();
         let events_dropped = self.inner.events_dropped.load(Ordering::Relaxed);
-        Status { nodes, agreement: self.agreement(), events_dropped }
+        Status { nodes, agreement: self.agreement(), slot: self.slot_now(Call::Syncing).ok(), events_dropped }
     }
 
     /// How long requests took since the start, by node and kind.

@@ -16,6 +16,8 @@ pub struct Status {
     pub nodes: Vec<NodeStatus>,
     /// So many nodes must agree on a vote (`beacon.agreement`).
     pub agreement: usize,
+    /// The slot of our clock, once the chain is known.
+    pub slot: Option<Slot>,
     /// Events dropped because the conductor did not keep up.
     pub events_dropped: u64,
 }
@@ -102,16 +104,27 @@ impl Status {
         self.nodes.iter().filter(|node| node.not_ready_because.is_none()).count() >= self.agreement
     }
 
-    /// Trouble that stops no duty: a spare node that is optimistic or lacks a fork, a wrong `Date`.
+    /// Trouble that stops no duty: a spare node that is optimistic or lacks a fork, a wrong `Date`, a block of the future.
     #[must_use]
     pub fn notes(&self) -> Vec<String> {
         let (is_ready, mut notes) = (self.is_ready(), Vec::new());
         for node in &self.nodes {
             let spare = node.outdated.clone().or_else(|| node.execution_problem()).filter(|_| is_ready);
-            let problems = spare.into_iter().chain(node.date_problem());
+            let problems = spare.into_iter().chain(node.date_problem()).chain(self.future_block(node));
             notes.extend(problems.map(|problem| format!("beacon node {}: {problem}", node.name)));
         }
         notes
+    }
+
+    /// That a node which answers is more than a slot ahead both of our clock and of another node, and what to do.
+    fn future_block(&self, node: &NodeStatus) -> Option<String> {
+        let head_of = |node: &NodeStatus| node.score.and(node.head_slot);
+        let measure = self.nodes.iter().filter_map(head_of).min()?.max(self.slot?);
+        let head = head_of(node).filter(|head| node.syncing.is_some() && *head > measure.next())?;
+        Some(format!(
+            "block of the future: it names slot {head}, which this machine's clock and another node have not reached. If the clock is \
+             right, take this node out of beacon.urls: new shares and takeovers may wait meanwhile"
+        ))
     }
 
     /// The newest head of all nodes.

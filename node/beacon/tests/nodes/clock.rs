@@ -59,3 +59,20 @@ async fn a_date_that_the_chain_bears_out_shows_our_clock_to_be_wrong_with_the_fi
         assert_eq!(status.nodes[0].wrong_date, None);
     }
 }
+
+#[tokio::test]
+async fn the_only_node_with_a_block_of_the_future_is_named() {
+    let (sound, ahead) = (FakeNode::start().await, FakeNode::start().await);
+    let genesis = unix_micros() / 1_000_000 - 100 * 3_600;
+    for (node, head) in [(&sound, 90), (&ahead, 140)] {
+        node.on(PATH_GENESIS, changed(GENESIS, "genesis_time", &genesis.to_string()));
+        node.on(PATH_SPEC, changed(SPEC, "SECONDS_PER_SLOT", "3600"));
+        node.on(PATH_SYNCING, report(head, 0, &[]));
+    }
+    let nodes = probed(&[&sound, &ahead], 1).await;
+    let named = || nodes.status().notes().into_iter().find(|note| note.contains("block of the future"));
+    assert!(named().unwrap().contains(&ahead.url));
+    ahead.on(PATH_SYNCING, report(100, 0, &[]));
+    next_report(&ahead).await;
+    assert_eq!(named(), None);
+}

@@ -6,7 +6,7 @@
 //! * the dates of the beacon nodes' answers ([`crate::safety::clock_offset`]), once they are known.
 //!
 //! Where they disagree the later time counts: a share that is armed too late in time loses votes, one that is armed too early may be slashed. Where it
-//! would lose too many there is no answer, and whoever asks tries again.
+//! would lose too many, or only some beacon nodes have a block of the future, there is no answer, and whoever asks tries again.
 
 use std::time::Duration;
 
@@ -44,6 +44,11 @@ pub(crate) enum ClockDoubt {
          systemd-timesyncd) runs here and there"
     )]
     AheadOfDates { millis: u64 },
+    #[error(
+        "this machine's clock is at slot {now}, and only some beacon nodes have a block of slot {said}: set the clock (chrony, \
+         systemd-timesyncd), or take the node that `capstan status` names out of beacon.urls"
+    )]
+    Disputed { now: Slot, said: Slot },
 }
 
 /// What the beacon nodes say of the time.
@@ -51,6 +56,8 @@ pub(crate) enum ClockDoubt {
 pub struct ChainWitness {
     /// The slot of the newest block that one of them knows.
     pub newest_block: Option<Slot>,
+    /// The slot that all of them have reached.
+    pub common_block: Option<Slot>,
     /// How far our clock is ahead of each of theirs, where it is known.
     pub clocks: Vec<ClockOffset>,
 }
@@ -61,10 +68,25 @@ impl ChainWitness {
     pub fn of(status: &Status) -> Self {
         // A node without a score is not known to be on our chain.
         let nodes = status.nodes.iter().filter(|node| node.score.is_some());
+        let heads = nodes.clone().filter_map(|node| Some((node.head_slot?, node.syncing)));
+        Self { clocks: nodes.filter_map(|node| node.clock).collect(), ..Self::of_heads(&heads) }
+    }
+
+    /// Of each node's head, and whether it syncs. One that does not answer says neither, and can take no head back: it yields to a synced one.
+    fn of_heads(heads: &(impl Iterator<Item = (Slot, Option<bool>)> + Clone)) -> Self {
+        let is_any_synced = heads.clone().any(|(_, syncing)| syncing == Some(false));
+        let heard = heads.clone().filter(|(_, syncing)| syncing.is_some() || !is_any_synced);
         Self {
-            newest_block: nodes.clone().filter_map(|node| node.head_slot).max(),
-            clocks: nodes.filter_map(|node| node.clock).collect(),
+            newest_block: heard.map(|(head, _)| head).max(),
+            common_block: heads.clone().map(|(head, _)| head).min(),
+            clocks: Vec::new(),
         }
+    }
+
+    /// The newest block, unless it is more than a slot ahead both of the slot that the clocks show and of another node's head.
+    pub(crate) fn undisputed_block(&self, dated: Slot) -> Option<Slot> {
+        self.newest_block
+            .filter(|head| self.common_block.is_none_or(|common| *head <= common.max(dated).next()))
     }
 
     /// Without the clocks, unless half of `nodes` have one. A beacon node's clock that runs fast is known sooner than the right ones.
@@ -128,7 +150,7 @@ impl SigningHorizon {
 /// clock that is ahead by less is late by no more than that.
 ///
 /// # Errors
-/// Our clock may be ahead, or is far behind what it is told.
+/// Our clock may be ahead, or is far behind what it is told, or behind what only some beacon nodes tell.
 pub(crate) fn current_slot(
     rules: &ChainRules,
     now: u64,
@@ -148,6 +170,10 @@ pub(crate) fn current_slot(
     let given = last_block.map_or(Slot(0), |time| slot_at(time.saturating_mul(1_000)));
     let dated = dated_slot(rules, now, witness);
     let (ours, latest) = (slot_at(now), dated.max(head).max(given));
+    // A slow clock that one node shares looks the same as a lie of the other. To believe either would store a wrong mark.
+    if witness.undisputed_block(dated).is_none() {
+        return Err(ClockDoubt::Disputed { now: ours, said: head });
+    }
     let tolerated = TOLERATED_EPOCHS.saturating_mul(rules.network.slots_per_epoch());
     if latest > head.saturating_add(gap.max(rules.network.slots_per_epoch()).min(tolerated)) {
         return Err(ClockDoubt::Ahead { now: latest, block: head });

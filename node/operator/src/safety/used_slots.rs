@@ -27,7 +27,8 @@ impl UsedSlots {
     ) -> Self {
         let reach = REACH_EPOCHS.saturating_mul(rules.network.slots_per_epoch());
         let last = rules.slot_at(now).map(|own| {
-            let others = [Some(dated_slot(rules, now, witness)), witness.newest_block, recorded];
+            let dated = dated_slot(rules, now, witness);
+            let others = [Some(dated), witness.undisputed_block(dated).or(witness.common_block), recorded];
             let last = others.into_iter().flatten().filter(|slot| *slot <= own.saturating_add(reach)).fold(own, Slot::max);
             if last > own {
                 tracing::warn!(
@@ -76,7 +77,8 @@ mod tests {
     /// A start in the middle of [`NOW`].
     fn start(head: u64, ahead_seconds: i64, recorded: u64) -> UsedSlots {
         let clocks = vec![ClockOffset { ahead_micros: ahead_seconds * 1_000_000, error_micros: 5_000 }];
-        let (rules, witness) = (chain(), ChainWitness { newest_block: Some(Slot(head)), clocks });
+        let (rules, witness) =
+            (chain(), ChainWitness { newest_block: Some(Slot(head)), clocks, common_block: None });
         UsedSlots::at_start(&rules, rules.slot_start_millis(NOW) + 6_000, &witness, Some(Slot(recorded)))
     }
 
@@ -104,7 +106,7 @@ mod tests {
     fn one_fast_clock_among_three_beacon_nodes_costs_no_slot() {
         let (rules, fast) = (chain(), ClockOffset { ahead_micros: -600_000_000, error_micros: 5_000 });
         let last = |nodes| {
-            let witness = ChainWitness { newest_block: None, clocks: vec![fast] };
+            let witness = ChainWitness { newest_block: None, clocks: vec![fast], common_block: None };
             let witness = witness.without_minority_clocks(nodes);
             UsedSlots::at_start(&rules, rules.slot_start_millis(NOW), &witness, None).last(NOW)
         };
@@ -112,8 +114,18 @@ mod tests {
     }
 
     #[test]
+    fn a_block_of_the_future_at_one_of_two_beacon_nodes_costs_no_slot() {
+        let (rules, newest_block) = (chain(), Some(Slot(1_040)));
+        let witness = ChainWitness { newest_block, common_block: Some(NOW), clocks: Vec::new() };
+        assert_eq!(
+            UsedSlots::at_start(&rules, rules.slot_start_millis(NOW), &witness, None).last(NOW),
+            Some(NOW)
+        );
+    }
+
+    #[test]
     fn nothing_is_used_before_genesis() {
-        let witness = ChainWitness { newest_block: Some(Slot(0)), clocks: Vec::new() };
+        let witness = ChainWitness { newest_block: Some(Slot(0)), ..ChainWitness::default() };
         assert!(!UsedSlots::at_start(&chain(), 0, &witness, None).contains(Slot(0)));
     }
 }

@@ -62,6 +62,7 @@ impl Status {
 
 pub struct NodeStatus {
     pub head_slot: Option<Slot>,
+    pub syncing: Option<bool>,
     pub score: Option<()>,
     pub clock: Option<ClockOffset>,
 }

@@ -223,6 +223,7 @@ impl World {
             ahead_micros.abs() > 500_000 && self.machines[host()].sightings.contradict(offset, times());
         let node = NodeStatus {
             head_slot: Some(self.scenario.any_slot(self.newest_block())),
+            syncing: Some(false),
             score: Some(()),
             clock: (!is_wrong_date).then_some(offset),
         };

@@ -28,7 +28,7 @@ impl World {
         let seen = Arc::clone(&head);
         let witness = move || {
             let newest_block = Some(Slot(seen.load(Ordering::Relaxed)));
-            ChainWitness { newest_block, clocks: Vec::new() }
+            ChainWitness { newest_block, ..ChainWitness::default() }
         };
         let armory = Armory::new(Arc::clone(&vault), clock.clone(), justified, witness);
         Self { clock, vault, head, armory }
