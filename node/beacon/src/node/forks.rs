@@ -111,6 +111,8 @@ pub enum ForkProblem {
         nodes: String,
         /// Fewer of the others answer than must agree.
         is_short: bool,
+        /// They are more than those that have it, so their first block after the fork stops all duties.
+        are_most: bool,
     },
     /// The beacon nodes contradict each other, or too few of them have it.
     NodesDiffer {
@@ -179,7 +181,7 @@ impl ForkNotice {
     }
 
     /// Whether somebody must act now for the node to go on with its duties: from a day before a fork that this process cannot follow, or
-    /// that too few beacon nodes are there for.
+    /// that too few beacon nodes are there for, or that most of them lack.
     #[must_use]
     pub fn is_urgent(&self) -> bool {
         self.is_urgent_at(unix_micros() / 1_000_000)
@@ -187,7 +189,7 @@ impl ForkNotice {
 
     fn is_urgent_at(&self, now: u64) -> bool {
         self.distance(now) >= Distance::Near
-            && !matches!(self.problem, ForkProblem::NodeLeftOut { is_short: false, .. })
+            && !matches!(self.problem, ForkProblem::NodeLeftOut { is_short: false, are_most: false, .. })
     }
 
     const fn distance(&self, now: u64) -> Distance {
@@ -211,12 +213,14 @@ impl fmt::Display for ForkNotice {
                 "the beacon chain's fork {fork} begins with epoch {epoch} ({date}), and this version of Capstan does not know it: upgrade \
                  Capstan before, it signs nothing from then on"
             ),
-            ForkProblem::NodeLeftOut { nodes, is_short } => write!(
+            ForkProblem::NodeLeftOut { nodes, is_short, are_most } => write!(
                 f,
                 "a beacon node lacks the fork {fork}, which begins with epoch {epoch} ({date}): {nodes}. Upgrade it, or take it out of \
                  beacon.urls: it is left out from an epoch before, and {}",
                 if *is_short {
                     "too few of the others answer (beacon.agreement)"
+                } else if *are_most {
+                    "since most beacon nodes lack the fork, all duties stop with their first block after it"
                 } else {
                     "duties go on with the others"
                 }
@@ -280,6 +284,7 @@ fn compare(spec: &BeaconSpec, started: &Schedule, nodes: &[Told], agreement: usi
             ForkProblem::NodeLeftOut {
                 nodes: others.iter().map(|node| node.name.as_str()).collect::<Vec<_>>().join(", "),
                 is_short: having.iter().filter(|node| !node.is_lost).count() < agreement,
+                are_most: others.len() > having.len(),
             }
         };
         Some(ForkNotice { fork: fork.clone(), epoch: earliest, begins_at: start_of(spec, earliest), problem })

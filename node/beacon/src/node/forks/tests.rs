@@ -121,6 +121,14 @@ fn a_node_without_the_fork_is_left_out_if_enough_others_have_it() {
 }
 
 #[test]
+fn a_fork_that_most_nodes_lack_is_urgent_before_it_stops_the_duties() {
+    let notices = told(&[], &[&OLD, &OLD, &[]]);
+    assert_eq!(effect(&notices), ("node_left_out", false, true));
+    assert!(notices[0].to_string().contains("all duties stop"), "{}", notices[0]);
+    assert_eq!(effect(&told(&[], &[&OLD, &[]])), ("node_left_out", false, false));
+}
+
+#[test]
 fn upgraded_nodes_that_are_down_do_not_take_the_fork_back() {
     let notices = told_with(1, &[], &[&OLD, &[]], |nodes| nodes[1].is_lost = true);
     assert_eq!(effect(&notices), ("node_left_out", false, true));
