@@ -17,7 +17,7 @@ pub(crate) struct Findings {
     pub sits_out: Option<Epoch>,
     /// The last slot of the future in which this operator has spoken.
     pub silent_until: Option<Slot>,
-    /// The slot of a block that every beacon node has reached.
+    /// The slot of a block that every synced beacon node has reached.
     pub reached: Option<Slot>,
     /// A kind of duty that was not known at two looks in a row.
     pub unknown_duties: Option<&'static str>,
@@ -36,11 +36,14 @@ impl Overview {
             }
             was_hanging = hang.is_some();
             let unknown = self.unknown_duties();
+            let nodes = context.beacon.status().nodes;
+            let heads = nodes.iter().map(|node| (node.score.and(node.head_slot), node.syncing));
+            let reached = reached(heads);
             let findings = Findings {
                 blocked_shares: self.blocked_shares(&context).await,
                 sits_out: self.sits_out(&context).await.or(self.findings.load().sits_out),
                 silent_until: self.silent_until(&context, &used).await,
-                reached: context.beacon.status().nodes.iter().filter_map(|node| node.head_slot).min(),
+                reached,
                 unknown_duties: unknown.filter(|_| was_unknown),
             };
             was_unknown = unknown.is_some();
@@ -100,5 +103,22 @@ impl Overview {
         let spoken = context.signer.last_votes(committees).await.into_iter().flatten().max();
         let now = self.clock.slot();
         spoken.max(used.last(now)).filter(|slot| *slot > now)
+    }
+}
+
+/// The lowest of these heads, each with whether its node syncs. One that does, or is down, has an old head, which says nothing of the time.
+fn reached(heads: impl Iterator<Item = (Option<Slot>, Option<bool>)>) -> Option<Slot> {
+    heads.filter(|(_, syncing)| *syncing == Some(false)).filter_map(|(head, _)| head).min()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_spare_that_is_down_or_syncs_does_not_hide_that_the_chain_is_ahead() {
+        let beside =
+            |syncing| reached([(Some(Slot(120)), Some(false)), (Some(Slot(90)), syncing)].into_iter());
+        assert_eq!([None, Some(true), Some(false)].map(beside), [120, 120, 90].map(|slot| Some(Slot(slot))));
     }
 }
