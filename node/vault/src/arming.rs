@@ -66,7 +66,7 @@ impl Vault {
                 if armed {
                     closed.extend(floors.get(&share.share).map(|open| (share.share, open)));
                 } else {
-                    floors.open(share.share, floor);
+                    floors.open(share.share, floor.up_to(marks.target));
                 }
                 let row = MarksRow { armed, validator: share.validator, marks };
                 if old != Some(row) {

@@ -111,6 +111,13 @@ impl Floor {
         Self::now(epoch, now.max(network.last_slot(waits)), justified)
     }
 
+    /// An open floor for a share with this target mark. That may be the end of a waiting period, of which a restart knows nothing else.
+    pub(crate) fn up_to(self, target: Epoch) -> Self {
+        let target = self.target.max(target);
+        let plain = if self.certainty == Certainty::OpenSource { target.saturating_sub(1) } else { Epoch(0) };
+        Self { source: self.source.max(plain), target, ..self }
+    }
+
     /// The marks to be stored for a share with this floor, each the higher of old and new.
     pub(crate) fn raise(self, old: Option<Marks>) -> Marks {
         let Self { source, target, slot, certainty } = self;

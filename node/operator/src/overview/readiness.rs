@@ -101,7 +101,7 @@ impl Status {
         }
         if (1..=self.open_sources).contains(&self.blocked_shares) {
             why.push(format!(
-                "justified epoch not known: {} shares cannot vote on this chain until the synced beacon nodes answer finality_checkpoints and agree",
+                "justified epoch not known: {} shares cannot vote on this chain until the synced beacon nodes answer finality_checkpoints and agree; the log names the node",
                 self.blocked_shares
             ));
         } else if let count @ 1.. = self.blocked_shares {

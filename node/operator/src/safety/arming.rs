@@ -8,7 +8,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
-use beacon::BeaconNodes;
+use beacon::{BeaconError, BeaconNodes};
 use registry::{ArmFailed, Armer, Arming, ExitRequest, HistoryMark, ShareKey, SharePlace, ShareToArm};
 use types::{Epoch, PublicKeyBytes, Slot};
 use vault::{ArmShare, Certainty, EncryptedShare, ExitError, Floor, HistoryError, Signer, Vault};
@@ -37,11 +37,12 @@ impl Justified {
         Some(self.0.load(Ordering::Relaxed)).filter(|epoch| *epoch != UNKNOWN).map(Epoch)
     }
 
-    /// Asks once. Nodes that are not synced, or do not answer, leave nothing known.
-    pub async fn refresh(&self, beacon: &BeaconNodes) {
+    /// Asks once. Nodes that are not synced, or do not answer, leave nothing known; then it returns what each has said.
+    pub async fn refresh(&self, beacon: &BeaconNodes) -> Option<BeaconError> {
         let answer = beacon.justified().await;
         let answer = answer.inspect_err(|error| tracing::debug!(%error, "the justified epoch is not known"));
-        self.0.store(answer.map_or(UNKNOWN, Epoch::get), Ordering::Relaxed);
+        self.0.store(answer.as_ref().map_or(UNKNOWN, |epoch| epoch.get()), Ordering::Relaxed);
+        answer.err()
     }
 }
 
@@ -78,8 +79,18 @@ impl Armory {
     pub async fn follow(self: Arc<Self>, beacon: BeaconNodes) -> HistoryError {
         let slot = Duration::from_millis(self.clock.rules().network.slot_millis());
         let asking = async {
+            let mut is_told = false;
             loop {
-                self.justified.refresh(&beacon).await;
+                let failure = self.justified.refresh(&beacon).await;
+                let shares = self.vault.open_floors(Certainty::OpenSource);
+                let failure = failure.filter(|_| shares > 0);
+                if let Some(error) = failure.as_ref().filter(|_| !is_told) {
+                    tracing::warn!(
+                        shares,
+                        "justified epoch not known, so new shares vote only on a chain that justifies: {error}"
+                    );
+                }
+                is_told = failure.is_some();
                 tokio::time::sleep(slot).await;
             }
         };

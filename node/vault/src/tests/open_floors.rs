@@ -57,6 +57,17 @@ fn a_restart_does_not_take_an_open_floor_for_none() {
 }
 
 #[test]
+fn a_restart_in_the_epoch_of_a_move_reopens_the_source_as_high_as_it_was() {
+    let folder = tempfile::tempdir().unwrap();
+    let moved = Floor::assigned(&chain(7).network, Epoch(120), Slot(120 * 32), None);
+    open(folder.path()).arm(vec![share(1)], moved, Arming::Anew).unwrap();
+    let vault = open(folder.path());
+    vault.arm(vec![share(1)], unknown(), Arming::Resume).unwrap();
+    assert!(!permits(&vault, 119, 122), "the former operators may have signed 120 to 121");
+    assert!(permits(&vault, 120, 122));
+}
+
+#[test]
 fn what_a_share_has_signed_outlasts_an_open_floor() {
     let folder = tempfile::tempdir().unwrap();
     let vault = super::armed(folder.path(), 1);
