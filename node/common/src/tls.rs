@@ -67,13 +67,13 @@ pub fn config(trust: Trust<'_>, identity: Option<&str>) -> Result<ClientConfig, 
 pub fn client(file: Option<&Path>) -> Result<ClientConfig, Unusable> {
     let Some(path) = file else { return config(Trust::Usual, None) };
     let made = text::read_pem(path).map_err(unusable).and_then(|pem| config(Trust::Also(&pem), None));
-    made.map_err(|why| Unusable(format!("{} holds no certificates that can be used: {why}", path.display())))
+    made.map_err(|why| Unusable(format!("{} cannot be used for certificates: {why}", path.display())))
 }
 
 fn certificates(pem: &str) -> Result<Vec<CertificateDer<'static>>, Unusable> {
     let all: Vec<_> =
         CertificateDer::pem_slice_iter(pem.as_bytes()).collect::<Result<_, _>>().map_err(unusable)?;
-    if all.is_empty() { Err(unusable("no PEM certificate")) } else { Ok(all) }
+    if all.is_empty() { Err(unusable("it holds no PEM certificate")) } else { Ok(all) }
 }
 
 fn unusable(why: impl std::fmt::Display) -> Unusable {

@@ -7,8 +7,9 @@ use types::{Address, PublicKeyBytes, Root, SignatureBytes};
 
 use crate::state::apply::{Judge, apply};
 use crate::state::digest::RowsDigest;
+use crate::state::nobody::Nobody;
+use crate::state::rows::ValidatorRow;
 use crate::state::{Change, State};
-use crate::{Nobody, ValidatorRow};
 
 /// A registry in memory. No share of its operator decrypts.
 pub struct Replay {

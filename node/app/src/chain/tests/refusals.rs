@@ -193,17 +193,17 @@ async fn key_shares_for_another_key_than_an_operators_own_are_not_registered() {
     assert_eq!(world.rpc().await.block_number().await.unwrap(), before, "nothing was sent");
 }
 
-/// The contract compares the bytes of the call, and nodes the text in them, which may be wrapped or bare.
+/// The contract compares the bytes of the call, and nodes the text that is wrapped in them.
 #[tokio::test(flavor = "multi_thread")]
 async fn an_operator_that_nodes_ignore_gets_no_shares() {
     use alloy_primitives::U256;
     let world = World::with_operators(4).await;
     let text = OPERATORS[0].public_key().to_base64();
     let mut call = contracts_abi::call::operator::register(&text, U256::ZERO, false);
-    // Selector and three words, then the key as a length and its bytes.
-    call.calldata.truncate(4 + 3 * 32);
-    call.calldata.extend(U256::from(text.len()).to_be_bytes::<32>());
-    call.calldata.extend(text.bytes().chain([0; 32]));
+    // Selector and three words, then the wrapped key as a length and its bytes. It gets one word more.
+    let (start, length) = (4 + 3 * 32, call.calldata.len() - (4 + 3 * 32));
+    call.calldata[start..start + 32].copy_from_slice(&U256::from(length).to_be_bytes::<32>());
+    call.calldata.extend([0; 32]);
     let registry = world.registry().await;
     world.sender(&registry, 0, std::time::Duration::from_secs(60)).await.send(CONTRACT, call).await.unwrap();
     world.keystore("key", 1);

@@ -213,7 +213,13 @@ async fn every_operator_must_be_heard_synced_and_able_to_sign() {
         ("/0/operators/operators/1/last_heard_slot", json!(91), 1, "operator 2: silent since slot 91"),
         (
             "/0/operators/operators/1",
-            json!({ "id": 2, "last_heard_slot": 91, "duties": 4, "took_part": 4 }),
+            json!(api::Operator {
+                id: 2,
+                last_heard_slot: Some(91),
+                duties: 4,
+                took_part: 4,
+                ..Default::default()
+            }),
             3,
             "missed no duty",
         ),
