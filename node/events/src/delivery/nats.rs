@@ -81,7 +81,7 @@ impl Nats {
         options = match &self.ca_file {
             // With settings of ours the library reads the system's store all the same, and fails on a file that it cannot read.
             Some(file) => options.add_root_certificates(file.clone()).require_tls(true),
-            None => options.tls_client_config(common::tls::client(None).map_err(unavailable)?),
+            None => options.tls_client_config(common::tls::client(None).map_err(unavailable)?).tls_optional(),
         };
         // The worker reconnects. A client that kept trying would deliver its buffered message at any later time.
         let options = options
