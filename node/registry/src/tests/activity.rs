@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use super::following::Node;
-use super::keeping::{at, events, setup, with_one_validator};
+use super::keeping::{at, events, one_validator, setup, with_one_validator};
 use super::*;
 use crate::keeper::{Keeper, Other};
 use crate::storage::activity::{Action, Activity, KEPT};
@@ -16,8 +16,7 @@ fn places(activity: &Activity) -> Vec<(u64, u64)> {
 
 #[test]
 fn events_are_committed_and_undone_with_their_blocks() {
-    let (folder, spy) = (tempfile::tempdir().unwrap(), Spy::new());
-    let mut keeper = with_one_validator(folder.path(), &spy);
+    let (folder, spy, mut keeper) = one_validator();
     let third = vec![
         registration(owner(1), 9, &FOUR, 51),
         with_bad_ciphertext(registration(owner(1), 2, &FOUR, 52), 0),

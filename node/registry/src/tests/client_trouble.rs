@@ -1,25 +1,15 @@
 //! Execution clients that are ill: the node degrades and says why; it ends only for what an operator must decide.
 
-use super::following::{Node, timing};
+use super::following::{Node, followed, served, short_chain, timing};
 use super::*;
 use crate::error::RegistryError;
 use crate::follower::handle::{Registry, RegistryConfig};
 use crate::follower::status::Problem;
 
-fn chain() -> Chain {
-    let mut chain = Chain::new();
-    chain.mine(&operators(4));
-    chain.mine(&[registration(owner(1), 0, &FOUR, 50)]);
-    chain.mine_empty(5);
-    chain
-}
-
 #[tokio::test(flavor = "multi_thread")]
 async fn a_client_of_another_chain_is_for_the_operator_to_decide() {
-    let backend = Backend::new(chain());
+    let (backend, server, folder) = served(short_chain(5)).await;
     backend.script().chain_id = 5;
-    let server = Running::start(&backend).await;
-    let folder = tempfile::tempdir().unwrap();
     let error = Node::start(folder.path(), 1, vec![server.http()], &Spy::new()).ended().await;
     assert!(matches!(error, RegistryError::OtherChain { found: 5, expected: 31337, .. }));
     assert!(error.operator_must_decide());
@@ -28,21 +18,15 @@ async fn a_client_of_another_chain_is_for_the_operator_to_decide() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn an_address_without_code_is_for_the_operator_to_decide() {
-    let backend = Backend::new(chain());
+    let (backend, server, folder) = served(short_chain(5)).await;
     backend.script().code = false;
-    let server = Running::start(&backend).await;
-    let folder = tempfile::tempdir().unwrap();
     let error = Node::start(folder.path(), 1, vec![server.ws()], &Spy::new()).ended().await;
     assert!(matches!(error, RegistryError::NoContract { .. }) && error.operator_must_decide());
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_client_that_changes_its_chain_later_is_passed_over() {
-    let backend = Backend::new(chain());
-    let server = Running::start(&backend).await;
-    let folder = tempfile::tempdir().unwrap();
-    let node = Node::start(folder.path(), 1, vec![server.http()], &Spy::new());
-    node.at_head(&backend).await;
+    let (backend, server, _folder, node) = followed(short_chain(5)).await;
     let address = server.stop().await;
     node.until(|status| matches!(status.problem, Some(Problem::Unreachable { .. }))).await;
     backend.script().chain_id = 5;
@@ -56,7 +40,7 @@ async fn a_client_that_changes_its_chain_later_is_passed_over() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_client_that_is_down_at_the_start_is_waited_for() {
-    let backend = Backend::new(chain());
+    let backend = Backend::new(short_chain(5));
     let address = Running::start(&backend).await.stop().await;
     let folder = tempfile::tempdir().unwrap();
     let url = format!("http://{address}").parse().unwrap();
@@ -68,7 +52,7 @@ async fn a_client_that_is_down_at_the_start_is_waited_for() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn the_first_client_that_can_be_used_is_used() {
-    let (ahead, behind) = (Backend::new(chain()), Backend::new(chain()));
+    let (ahead, behind) = (Backend::new(short_chain(5)), Backend::new(short_chain(5)));
     behind.script().behind = 100;
     let (first, second) = (Running::start(&behind).await, Running::start(&ahead).await);
     let folder = tempfile::tempdir().unwrap();
@@ -82,10 +66,8 @@ async fn the_first_client_that_can_be_used_is_used() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_lone_client_that_is_syncing_is_waited_for() {
-    let backend = Backend::new(chain());
+    let (backend, server, folder) = served(short_chain(5)).await;
     backend.script().behind = 100;
-    let server = Running::start(&backend).await;
-    let folder = tempfile::tempdir().unwrap();
     let node = Node::start(folder.path(), 1, vec![server.http()], &Spy::new());
     node.until(|status| matches!(status.problem, Some(Problem::ClientSyncing { behind: 100, .. }))).await;
     backend.script().behind = 0;
@@ -94,9 +76,7 @@ async fn a_lone_client_that_is_syncing_is_waited_for() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_client_that_falls_behind_what_was_read_is_waited_for() {
-    let backend = Backend::new(chain());
-    let server = Running::start(&backend).await;
-    let folder = tempfile::tempdir().unwrap();
+    let (backend, server, folder) = served(short_chain(5)).await;
     let node = Node::start(folder.path(), 1, vec![server.http()], &Spy::new());
     let before = node.at_head(&backend).await;
     backend.script().hidden = 3;
@@ -108,7 +88,7 @@ async fn a_client_that_falls_behind_what_was_read_is_waited_for() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_client_that_stands_still_is_left_for_one_that_goes_on() {
-    let (halted, alive) = (Backend::new(chain()), Backend::new(chain()));
+    let (halted, alive) = (Backend::new(short_chain(5)), Backend::new(short_chain(5)));
     let (first, second) = (Running::start(&halted).await, Running::start(&alive).await);
     let folder = tempfile::tempdir().unwrap();
     let timing =
@@ -124,9 +104,7 @@ async fn a_client_that_stands_still_is_left_for_one_that_goes_on() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn an_old_head_is_no_healthy_one() {
-    let backend = Backend::new(chain());
-    let server = Running::start(&backend).await;
-    let folder = tempfile::tempdir().unwrap();
+    let (backend, server, folder) = served(short_chain(5)).await;
     let mut timing = timing();
     timing.stale_after = std::time::Duration::ZERO;
     // The blocks of the test chain are from the future by their number of seconds; an hour ago is older than that.
@@ -138,10 +116,8 @@ async fn an_old_head_is_no_healthy_one() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn logs_that_a_range_left_out_are_found_by_the_bloom_filter() {
-    let backend = Backend::new(chain());
+    let (backend, server, folder) = served(short_chain(5)).await;
     backend.script().omitted = Some(2);
-    let server = Running::start(&backend).await;
-    let folder = tempfile::tempdir().unwrap();
     let node = Node::start(folder.path(), 1, vec![server.http()], &Spy::new());
     node.at_head(&backend).await;
     assert!(node.registry.set().validator(&key(50)).is_some());
@@ -158,13 +134,11 @@ async fn logs_that_a_range_left_out_are_found_by_the_bloom_filter() {
 async fn answers_that_contradict_each_other_are_asked_for_again() {
     // Near the head every header tells, deep in the past the last one of each range does.
     for (depth, most_blocks) in [(5, 2), (100, 1)] {
-        let mut chain = chain();
+        let mut chain = short_chain(5);
         chain.mine_empty(depth);
-        let backend = Backend::new(chain);
+        let (backend, server, folder) = served(chain).await;
         backend.script().renamed = Some(2);
         backend.script().most_blocks = most_blocks;
-        let server = Running::start(&backend).await;
-        let folder = tempfile::tempdir().unwrap();
         let node = Node::start(folder.path(), 1, vec![server.http()], &Spy::new());
         node.until(|status| matches!(status.problem, Some(Problem::Inconsistent { .. }))).await;
         assert!(node.registry.set().validators().is_empty());
@@ -195,7 +169,7 @@ fn urls_are_checked_before_anything_else() {
 /// It answers every question that a connection begins with, so it is the first that can be used, again and again.
 #[tokio::test(flavor = "multi_thread")]
 async fn a_client_that_has_headers_and_no_logs_is_left_for_one_that_has_both() {
-    let (ill, well) = (Backend::new(chain()), Backend::new(chain()));
+    let (ill, well) = (Backend::new(short_chain(5)), Backend::new(short_chain(5)));
     let (first, second) = (Running::start(&ill).await, Running::start(&well).await);
     let folder = tempfile::tempdir().unwrap();
     let node = Node::start(folder.path(), 1, vec![first.http(), second.http()], &Spy::new());
@@ -211,7 +185,7 @@ async fn a_client_that_has_headers_and_no_logs_is_left_for_one_that_has_both() {
 /// The same with a client whose answers contradict each other.
 #[tokio::test(flavor = "multi_thread")]
 async fn a_client_that_contradicts_itself_is_left_for_one_that_does_not() {
-    let (ill, well) = (Backend::new(chain()), Backend::new(chain()));
+    let (ill, well) = (Backend::new(short_chain(5)), Backend::new(short_chain(5)));
     ill.script().renamed = Some(2);
     let (first, second) = (Running::start(&ill).await, Running::start(&well).await);
     let folder = tempfile::tempdir().unwrap();

@@ -4,7 +4,7 @@ use std::sync::atomic::Ordering;
 
 use execution::BlockRef;
 
-use super::following::{Node, timing};
+use super::following::{Node, served, timing};
 use super::keeping::setup;
 use super::*;
 use crate::follower::status::Problem;
@@ -27,10 +27,8 @@ pub(super) const LOST: u64 = 43;
 #[tokio::test(flavor = "multi_thread")]
 async fn a_block_that_is_missing_from_the_index_is_found_in_the_history() {
     for receipts in [false, true] {
-        let backend = Backend::new(chain());
+        let (backend, server, folder) = served(chain()).await;
         (backend.script().omitted, backend.script().receipts) = (Some(LOST), receipts);
-        let server = Running::start(&backend).await;
-        let folder = tempfile::tempdir().unwrap();
         let node = Node::start(folder.path(), 1, vec![server.http()], &Spy::new());
         node.at_head(&backend).await;
         assert_eq!(node.registry.set().own_active().count(), 2, "with receipts: {receipts}");
@@ -138,10 +136,8 @@ async fn a_validator_that_turns_out_to_be_gone_stops() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_limit_is_learnt_once_and_not_with_each_question() {
-    let backend = Backend::new(chain());
+    let (backend, server, folder) = served(chain()).await;
     backend.script().most_blocks = 10;
-    let server = Running::start(&backend).await;
-    let folder = tempfile::tempdir().unwrap();
     let node = Node::start(folder.path(), 1, vec![server.http()], &Spy::new());
     node.at_head(&backend).await;
     let asked = backend.log_calls.load(Ordering::SeqCst);

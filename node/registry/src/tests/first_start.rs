@@ -1,8 +1,8 @@
 //! A first start on a long history: duties begin when the logs are read, and the headers follow.
 
 use super::completeness::{LOST, chain, repaired};
-use super::following::{Node, timing};
-use super::keeping::{events, setup};
+use super::following::{Node, followed, served, timing};
+use super::keeping::{events, fresh, setup, with_operators};
 use super::*;
 use crate::follower::handle::Timing;
 use crate::follower::status::Problem;
@@ -16,10 +16,9 @@ fn start(folder: &std::path::Path, server: &Running, spy: &Arc<Spy>) -> Node {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn duties_begin_before_a_long_history_is_proven_and_what_was_missing_is_found_then() {
-    let backend = Backend::new(chain());
+    let (backend, server, folder) = served(chain()).await;
     (backend.script().omitted, backend.script().receipts) = (Some(LOST), true);
-    let server = Running::start(&backend).await;
-    let (folder, spy) = (tempfile::tempdir().unwrap(), Spy::new());
+    let spy = Spy::new();
     let node = start(folder.path(), &server, &spy);
     repaired(&node).await;
     node.at_head(&backend).await;
@@ -35,10 +34,9 @@ async fn a_block_that_is_missing_among_the_newest_is_found_before_the_duties_beg
     let mut chain = chain();
     chain.mine(&[removal(owner(1), &FOUR, 51)]);
     chain.mine_empty(10);
-    let backend = Backend::new(chain);
+    let (backend, server, folder) = served(chain).await;
     (backend.script().omitted, backend.script().receipts) = (Some(244), true);
-    let server = Running::start(&backend).await;
-    let (folder, spy) = (tempfile::tempdir().unwrap(), Spy::new());
+    let spy = Spy::new();
     let node = start(folder.path(), &server, &spy);
     node.at_head(&backend).await;
     assert_eq!(node.registry.set().own_active().count(), 1);
@@ -47,10 +45,8 @@ async fn a_block_that_is_missing_among_the_newest_is_found_before_the_duties_beg
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_client_without_old_receipts_is_not_begun_with() {
-    let backend = Backend::new(chain());
+    let (backend, server, folder) = served(chain()).await;
     (backend.script().pruned_below, backend.script().receipts) = (100, true);
-    let server = Running::start(&backend).await;
-    let folder = tempfile::tempdir().unwrap();
     let node = start(folder.path(), &server, &Spy::new());
     node.until(|status| matches!(status.problem, Some(Problem::NotUsable { .. }))).await;
     assert!(node.registry.set().operators().is_empty(), "it is not believed");
@@ -58,11 +54,7 @@ async fn a_client_without_old_receipts_is_not_begun_with() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_node_that_follows_reads_headers_however_long_it_was_away() {
-    let backend = Backend::new(chain());
-    let server = Running::start(&backend).await;
-    let folder = tempfile::tempdir().unwrap();
-    let node = Node::start(folder.path(), 1, vec![server.http()], &Spy::new());
-    node.at_head(&backend).await;
+    let (backend, server, folder, node) = followed(chain()).await;
     node.kill().await;
     backend.change(|chain: &mut Chain| {
         chain.mine(&[removal(owner(1), &FOUR, 51)]);
@@ -78,8 +70,7 @@ async fn a_node_that_follows_reads_headers_however_long_it_was_away() {
 
 #[test]
 fn that_a_history_is_not_proven_is_remembered() {
-    let folder = tempfile::tempdir().unwrap();
-    let mut keeper = Keeper::open(&setup(folder.path(), 1, &Spy::new())).unwrap();
+    let (folder, _spy, mut keeper) = fresh();
     keeper.apply(&Range { is_proven: false, ..events(1, operators(4)) }).unwrap();
     keeper.apply(&events(2, vec![])).unwrap();
     assert!(!keeper.is_proven());
@@ -89,9 +80,7 @@ fn that_a_history_is_not_proven_is_remembered() {
 
 #[test]
 fn a_range_that_is_not_applied_takes_no_proof_away() {
-    let folder = tempfile::tempdir().unwrap();
-    let mut keeper = Keeper::open(&setup(folder.path(), 1, &Spy::new())).unwrap();
-    keeper.apply(&events(1, operators(4))).unwrap();
+    let (_folder, _spy, mut keeper) = with_operators(4);
     keeper.break_disk();
     let unproven = Range { is_proven: false, ..events(2, vec![]) };
     assert!(keeper.apply(&unproven).is_err());

@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use contracts_abi::RegistryEvent;
 use store::StoreError;
+use tempfile::TempDir;
 use tokio::task::JoinHandle;
 use types::Root;
 use types::rules::NetworkRules;
@@ -111,6 +112,30 @@ impl Node {
     }
 }
 
+/// A client of this chain, and a folder for a node.
+pub(super) async fn served(chain: Chain) -> (Arc<Backend>, Running, TempDir) {
+    let backend = Backend::new(chain);
+    let server = Running::start(&backend).await;
+    (backend, server, tempfile::tempdir().unwrap())
+}
+
+/// The same, and operator 1 in that folder, at the head.
+pub(super) async fn followed(chain: Chain) -> (Arc<Backend>, Running, TempDir, Node) {
+    let (backend, server, folder) = served(chain).await;
+    let node = Node::start(folder.path(), 1, vec![server.http()], &Spy::new());
+    node.at_head(&backend).await;
+    (backend, server, folder, node)
+}
+
+/// Operators, one validator, and so many empty blocks.
+pub(super) fn short_chain(empty: u64) -> Chain {
+    let mut chain = Chain::new();
+    chain.mine(&operators(4));
+    chain.mine(&[registration(owner(1), 0, &FOUR, 50)]);
+    chain.mine_empty(empty);
+    chain
+}
+
 /// A chain with four operators and 5 validators spread over 500 blocks.
 fn long_chain() -> Chain {
     let mut chain = Chain::new();
@@ -150,9 +175,7 @@ async fn history_then_live_over_http_and_websocket_give_one_digest() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_restart_goes_on_at_the_cursor() {
-    let backend = Backend::new(long_chain());
-    let server = Running::start(&backend).await;
-    let folder = tempfile::tempdir().unwrap();
+    let (backend, server, folder) = served(long_chain()).await;
     let node = Node::start(folder.path(), 1, vec![server.http()], &Spy::new());
     let before = node.at_head(&backend).await;
     node.kill().await;
@@ -181,9 +204,7 @@ async fn a_restart_goes_on_at_the_cursor() {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_dropped_connection_is_made_again_and_nothing_is_lost() {
     for websocket in [false, true] {
-        let backend = Backend::new(long_chain());
-        let server = Running::start(&backend).await;
-        let folder = tempfile::tempdir().unwrap();
+        let (backend, server, folder) = served(long_chain()).await;
         let url = if websocket { server.ws() } else { server.http() };
         let node = Node::start(folder.path(), 1, vec![url], &Spy::new());
         node.at_head(&backend).await;
@@ -204,10 +225,8 @@ async fn a_dropped_connection_is_made_again_and_nothing_is_lost() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_client_that_limits_its_answers_is_asked_for_less() {
-    let backend = Backend::new(long_chain());
+    let (backend, server, folder) = served(long_chain()).await;
     backend.script().most_blocks = 3;
-    let server = Running::start(&backend).await;
-    let folder = tempfile::tempdir().unwrap();
     let node = Node::start(folder.path(), 1, vec![server.http()], &Spy::new());
     let limited = node.at_head(&backend).await.digest;
     backend.script().most_blocks = u64::MAX;
@@ -218,9 +237,7 @@ async fn a_client_that_limits_its_answers_is_asked_for_less() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn the_registry_is_read_up_to_the_follow_distance() {
-    let backend = Backend::new(long_chain());
-    let server = Running::start(&backend).await;
-    let folder = tempfile::tempdir().unwrap();
+    let (backend, server, folder) = served(long_chain()).await;
     let rules = rules_with(contract(), 8);
     let node = Node::start_with(folder.path(), 1, vec![server.http()], &Spy::new(), rules, timing());
     let read = backend.chain().head() - 8;
@@ -235,10 +252,8 @@ async fn the_registry_is_read_up_to_the_follow_distance() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn shares_are_armed_before_their_validator_is_published() {
-    let backend = Backend::new(Chain::new());
+    let (backend, server, folder) = served(Chain::new()).await;
     backend.change(|chain| chain.mine(&operators(4)));
-    let server = Running::start(&backend).await;
-    let folder = tempfile::tempdir().unwrap();
     let spy = Spy::new();
     let node = Node::start(folder.path(), 1, vec![server.ws()], &spy);
     node.at_head(&backend).await;
@@ -262,10 +277,8 @@ async fn shares_are_armed_before_their_validator_is_published() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn exits_are_told_when_they_happen_and_not_from_the_past() {
-    let backend = Backend::new(long_chain());
+    let (backend, server, folder) = served(long_chain()).await;
     backend.change(|chain| chain.mine(&[exit(owner(1), &FOUR, 50)]));
-    let server = Running::start(&backend).await;
-    let folder = tempfile::tempdir().unwrap();
     let node = Node::start(folder.path(), 1, vec![server.ws()], &Spy::new());
     let mut exits = node.registry.exits();
     node.at_head(&backend).await;
@@ -278,10 +291,8 @@ async fn exits_are_told_when_they_happen_and_not_from_the_past() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_new_recipient_is_told_when_it_is_set_and_not_from_the_past() {
-    let backend = Backend::new(long_chain());
+    let (backend, server, folder) = served(long_chain()).await;
     backend.change(|chain| chain.mine(&[redirection(owner(1), 7)]));
-    let server = Running::start(&backend).await;
-    let folder = tempfile::tempdir().unwrap();
     let node = Node::start(folder.path(), 1, vec![server.ws()], &Spy::new());
     let mut changes = node.registry.recipient_changes();
     node.at_head(&backend).await;
@@ -304,9 +315,7 @@ async fn a_new_recipient_is_told_when_it_is_set_and_not_from_the_past() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn an_exit_that_is_asked_for_while_the_client_is_away_is_written_down() {
-    let backend = Backend::new(long_chain());
-    let server = Running::start(&backend).await;
-    let folder = tempfile::tempdir().unwrap();
+    let (backend, server, folder) = served(long_chain()).await;
     let spy = Spy::new();
     let node = Node::start(folder.path(), 1, vec![server.http()], &spy);
     node.at_head(&backend).await;
@@ -324,9 +333,7 @@ async fn an_exit_that_is_asked_for_while_the_client_is_away_is_written_down() {
 /// A history that takes no more writes takes them again after a restart only: until then the block waits.
 #[tokio::test(flavor = "multi_thread")]
 async fn an_exit_that_could_not_be_written_down_is_read_again_after_a_restart() {
-    let backend = Backend::new(long_chain());
-    let server = Running::start(&backend).await;
-    let folder = tempfile::tempdir().unwrap();
+    let (backend, server, folder) = served(long_chain()).await;
     let spy = Spy::new();
     let node = Node::start(folder.path(), 1, vec![server.ws()], &spy);
     node.at_head(&backend).await;
@@ -364,9 +371,7 @@ async fn logs_of_other_shape_are_skipped_and_counted() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn blocks_that_cannot_be_applied_are_tried_again() {
-    let backend = Backend::new(long_chain());
-    let server = Running::start(&backend).await;
-    let folder = tempfile::tempdir().unwrap();
+    let (backend, server, folder) = served(long_chain()).await;
     let spy = Spy::new();
     spy.fail(true);
     let node = Node::start(folder.path(), 1, vec![server.http()], &spy);
@@ -381,9 +386,7 @@ async fn blocks_that_cannot_be_applied_are_tried_again() {
 /// A chain without our operator gives a set without our shares, whatever else is in it.
 #[tokio::test(flavor = "multi_thread")]
 async fn an_operator_that_is_not_registered_has_no_shares() {
-    let backend = Backend::new(long_chain());
-    let server = Running::start(&backend).await;
-    let folder = tempfile::tempdir().unwrap();
+    let (backend, server, folder) = served(long_chain()).await;
     let node = Node::start(folder.path(), 9, vec![server.http()], &Spy::new());
     node.at_head(&backend).await;
     let set = node.registry.set();
@@ -416,11 +419,7 @@ async fn a_database_that_failed_is_opened_anew() {
 /// The registry of an older version is checked beside its use: that must not keep it from going on.
 #[tokio::test(flavor = "multi_thread")]
 async fn a_second_reading_whose_disk_failed_holds_nobody_up() {
-    let backend = Backend::new(long_chain());
-    let server = Running::start(&backend).await;
-    let folder = tempfile::tempdir().unwrap();
-    let node = Node::start(folder.path(), 1, vec![server.http()], &Spy::new());
-    node.at_head(&backend).await;
+    let (backend, server, folder, node) = followed(long_chain()).await;
     node.kill().await;
     super::forget_the_proof(folder.path());
     let (registry, mut follower) =

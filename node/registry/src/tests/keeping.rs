@@ -4,6 +4,7 @@ use std::path::Path;
 
 use contracts_abi::RegistryEvent;
 use execution::BlockRef;
+use tempfile::TempDir;
 use types::Root;
 
 use super::*;
@@ -52,11 +53,30 @@ pub(super) fn with_one_validator(folder: &Path, spy: &Arc<Spy>) -> Keeper {
     keeper
 }
 
+/// The keeper of operator 1 in a new folder.
+pub(super) fn fresh() -> (TempDir, Arc<Spy>, Keeper) {
+    let (folder, spy) = (tempfile::tempdir().unwrap(), Spy::new());
+    let keeper = Keeper::open(&setup(folder.path(), 1, &spy)).unwrap();
+    (folder, spy, keeper)
+}
+
+/// The same after block 1, with so many operators.
+pub(super) fn with_operators(count: u64) -> (TempDir, Arc<Spy>, Keeper) {
+    let (folder, spy, mut keeper) = fresh();
+    keeper.apply(&events(1, operators(count))).unwrap();
+    (folder, spy, keeper)
+}
+
+/// [`with_one_validator`] in a new folder.
+pub(super) fn one_validator() -> (TempDir, Arc<Spy>, Keeper) {
+    let (folder, spy) = (tempfile::tempdir().unwrap(), Spy::new());
+    let keeper = with_one_validator(folder.path(), &spy);
+    (folder, spy, keeper)
+}
+
 #[test]
 fn a_restart_finds_what_was_committed() {
-    let folder = tempfile::tempdir().unwrap();
-    let spy = Spy::new();
-    let mut keeper = Keeper::open(&setup(folder.path(), 1, &spy)).unwrap();
+    let (folder, spy, mut keeper) = fresh();
     keeper.apply(&events(5, operators(4))).unwrap();
     let report = keeper.apply(&events(6, vec![registration(owner(1), 0, &FOUR, 50)])).unwrap();
     assert!(report.changed);
@@ -94,8 +114,7 @@ fn operators_of_one_log_have_one_digest_that_tells_states_and_blocks_apart() {
     let [a, b, c] = digests[0];
     assert!(a != b && b != c);
 
-    let folder = tempfile::tempdir().unwrap();
-    let mut keeper = Keeper::open(&setup(folder.path(), 1, &Spy::new())).unwrap();
+    let (_folder, _spy, mut keeper) = fresh();
     log.iter().for_each(|range| drop(keeper.apply(range).unwrap()));
     keeper.apply(&events(8, vec![])).unwrap();
     assert_ne!(keeper.digest(), Some(c), "the block number is part of it");
@@ -103,9 +122,7 @@ fn operators_of_one_log_have_one_digest_that_tells_states_and_blocks_apart() {
 
 #[test]
 fn shares_are_armed_anew_with_each_return_and_let_go_with_each_leave() {
-    let folder = tempfile::tempdir().unwrap();
-    let spy = Spy::new();
-    let mut keeper = with_one_validator(folder.path(), &spy);
+    let (_folder, spy, mut keeper) = one_validator();
     spy.asked();
     let ours = vec![place(50, 1)];
     keeper.apply(&events(3, vec![liquidation(owner(1), &FOUR)])).unwrap();
@@ -162,10 +179,7 @@ fn a_signer_that_does_not_answer_makes_no_share_unusable() {
 
 #[test]
 fn blocks_whose_shares_cannot_be_armed_leave_no_trace() {
-    let folder = tempfile::tempdir().unwrap();
-    let spy = Spy::new();
-    let mut keeper = Keeper::open(&setup(folder.path(), 1, &spy)).unwrap();
-    keeper.apply(&events(1, operators(4))).unwrap();
+    let (folder, spy, mut keeper) = with_operators(4);
     let digest = keeper.digest();
     let added = events(2, vec![registration(owner(1), 0, &FOUR, 50), registration(owner(1), 1, &FOUR, 51)]);
     spy.fail(true);
@@ -181,9 +195,7 @@ fn blocks_whose_shares_cannot_be_armed_leave_no_trace() {
 
 #[test]
 fn a_commit_that_fails_leaves_neither_rows_nor_cursor() {
-    let folder = tempfile::tempdir().unwrap();
-    let spy = Spy::new();
-    let mut keeper = Keeper::open(&setup(folder.path(), 1, &spy)).unwrap();
+    let (folder, spy, mut keeper) = fresh();
     keeper.apply(&events(5, operators(4))).unwrap();
     let (digest, undo) = (keeper.digest(), keeper.known_blocks());
     keeper.break_disk();
@@ -209,8 +221,7 @@ fn a_commit_that_fails_leaves_neither_rows_nor_cursor() {
 
 #[test]
 fn blocks_are_applied_once_and_in_order() {
-    let folder = tempfile::tempdir().unwrap();
-    let mut keeper = Keeper::open(&setup(folder.path(), 1, &Spy::new())).unwrap();
+    let (_folder, _spy, mut keeper) = fresh();
     keeper.apply(&events(5, operators(4))).unwrap();
     for number in [4, 5] {
         assert!(matches!(keeper.apply(&events(number, vec![])), Err(KeeperError::NotAfter { .. })));
@@ -219,9 +230,7 @@ fn blocks_are_applied_once_and_in_order() {
 
 #[test]
 fn undecodable_logs_use_up_no_nonce() {
-    let folder = tempfile::tempdir().unwrap();
-    let mut keeper = Keeper::open(&setup(folder.path(), 1, &Spy::new())).unwrap();
-    keeper.apply(&events(1, operators(4))).unwrap();
+    let (_folder, _spy, mut keeper) = with_operators(4);
     let skipped = keeper.apply(&block(2, vec![None, Some(removal(owner(1), &FOUR, 50)), None])).unwrap();
     assert_eq!((skipped.skipped, skipped.changed), (3, false));
     keeper.apply(&events(3, vec![registration(owner(1), 0, &FOUR, 50)])).unwrap();
@@ -230,9 +239,7 @@ fn undecodable_logs_use_up_no_nonce() {
 
 #[test]
 fn bulk_registrations_take_consecutive_nonces_refused_ones_included() {
-    let folder = tempfile::tempdir().unwrap();
-    let mut keeper = Keeper::open(&setup(folder.path(), 1, &Spy::new())).unwrap();
-    keeper.apply(&events(1, operators(4))).unwrap();
+    let (_folder, _spy, mut keeper) = with_operators(4);
     let mut bulk: Vec<RegistryEvent> =
         (0..6).map(|nonce| registration(owner(1), nonce, &FOUR, 50 + u8::try_from(nonce).unwrap())).collect();
     bulk[2] = with_shares(bulk[2].clone(), |shares| shares[0] ^= 1);
@@ -245,9 +252,7 @@ fn bulk_registrations_take_consecutive_nonces_refused_ones_included() {
 
 #[test]
 fn exits_are_reported_with_their_block() {
-    let folder = tempfile::tempdir().unwrap();
-    let mut keeper = Keeper::open(&setup(folder.path(), 1, &Spy::new())).unwrap();
-    keeper.apply(&events(1, operators(5))).unwrap();
+    let (_folder, _spy, mut keeper) = with_operators(5);
     let added = vec![registration(owner(1), 0, &FOUR, 50), registration(owner(1), 1, &[2, 3, 4, 5], 51)];
     keeper.apply(&events(2, added)).unwrap();
     keeper.arrive().unwrap();
@@ -261,10 +266,7 @@ fn exits_are_reported_with_their_block() {
 /// The event is read once: the cursor does not go past it before the request is on disk.
 #[test]
 fn exits_of_our_validators_are_written_down_before_their_block_is_applied() {
-    let folder = tempfile::tempdir().unwrap();
-    let spy = Spy::new();
-    let mut keeper = Keeper::open(&setup(folder.path(), 1, &spy)).unwrap();
-    keeper.apply(&events(1, operators(5))).unwrap();
+    let (folder, spy, mut keeper) = with_operators(5);
     let added = vec![registration(owner(1), 0, &FOUR, 50), registration(owner(1), 1, &[2, 3, 4, 5], 51)];
     keeper.apply(&events(2, added)).unwrap();
     spy.asked();
@@ -288,9 +290,7 @@ fn exits_of_our_validators_are_written_down_before_their_block_is_applied() {
 
 #[test]
 fn new_recipients_are_reported_where_they_pay_for_validators_of_ours() {
-    let folder = tempfile::tempdir().unwrap();
-    let mut keeper = Keeper::open(&setup(folder.path(), 1, &Spy::new())).unwrap();
-    keeper.apply(&events(1, operators(5))).unwrap();
+    let (_folder, _spy, mut keeper) = with_operators(5);
     let added = vec![registration(owner(1), 0, &FOUR, 50), registration(owner(2), 0, &[2, 3, 4, 5], 51)];
     keeper.apply(&events(2, added)).unwrap();
     let told = |keeper: &mut Keeper, number, timestamp, recipient| {
@@ -309,9 +309,7 @@ fn new_recipients_are_reported_where_they_pay_for_validators_of_ours() {
 
 #[test]
 fn exits_of_the_history_are_nobodys_request() {
-    let folder = tempfile::tempdir().unwrap();
-    let spy = Spy::new();
-    let mut keeper = with_one_validator(folder.path(), &spy);
+    let (folder, spy, mut keeper) = one_validator();
     spy.asked();
     let told = |keeper: &mut Keeper, number, timestamp| {
         let mut range = events(number, vec![exit(owner(1), &FOUR, 50)]);
@@ -334,9 +332,7 @@ fn exits_of_the_history_are_nobodys_request() {
 
 #[test]
 fn going_back_restores_every_row_and_the_shares() {
-    let folder = tempfile::tempdir().unwrap();
-    let spy = Spy::new();
-    let mut keeper = with_one_validator(folder.path(), &spy);
+    let (folder, spy, mut keeper) = one_validator();
     let (digest, rows) = (keeper.digest(), keeper.set());
     let fees = RegistryEvent::FeeRecipientAddressUpdated { owner: owner(1), recipient: owner(9) };
     keeper.apply(&events(3, vec![removal(owner(1), &FOUR, 50), operator_added(5), fees])).unwrap();
@@ -360,8 +356,7 @@ fn going_back_restores_every_row_and_the_shares() {
 
 #[test]
 fn only_recent_blocks_can_be_gone_back_to() {
-    let folder = tempfile::tempdir().unwrap();
-    let mut keeper = Keeper::open(&setup(folder.path(), 1, &Spy::new())).unwrap();
+    let (folder, _spy, mut keeper) = fresh();
     for number in 1..=5 {
         keeper.apply(&events(number, vec![operator_added(number)])).unwrap();
     }
@@ -375,8 +370,7 @@ fn only_recent_blocks_can_be_gone_back_to() {
 
 #[test]
 fn skipped_events_of_one_range_are_bounded_on_disk() {
-    let folder = tempfile::tempdir().unwrap();
-    let mut keeper = Keeper::open(&setup(folder.path(), 1, &Spy::new())).unwrap();
+    let (folder, _spy, mut keeper) = fresh();
     keeper.apply(&block(1, vec![None; SKIPPED_KEPT + 3])).unwrap();
     drop(keeper);
     let kept = crate::storage::db::load_skipped(&store::RegistryDb::open(folder.path()).unwrap()).unwrap();

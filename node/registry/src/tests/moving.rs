@@ -2,7 +2,7 @@
 
 use contracts_abi::RegistryEvent;
 
-use super::keeping::{at, events, setup, with_one_validator};
+use super::keeping::{at, events, one_validator, setup, with_operators};
 use super::*;
 use crate::keeper::{Keeper, KeeperError, Range};
 
@@ -32,9 +32,7 @@ fn block_at(number: u64, timestamp: u64, all: Vec<RegistryEvent>) -> Range {
 
 #[test]
 fn a_share_is_armed_with_the_time_of_the_block_that_gave_it() {
-    let folder = tempfile::tempdir().unwrap();
-    let spy = Spy::new();
-    let mut keeper = with_one_validator(folder.path(), &spy);
+    let (folder, spy, mut keeper) = one_validator();
     assert_eq!(spy.since(), [Some(BLOCK_TIME)]);
     // Two moves in one range: the later one counts.
     let mut range =
@@ -57,9 +55,7 @@ fn a_share_is_armed_with_the_time_of_the_block_that_gave_it() {
 
 #[test]
 fn a_share_that_could_not_be_let_go_is_tried_again_with_any_block() {
-    let folder = tempfile::tempdir().unwrap();
-    let spy = Spy::new();
-    let mut keeper = with_one_validator(folder.path(), &spy);
+    let (_folder, spy, mut keeper) = one_validator();
     spy.asked();
     // The owner's removal needs the vault as well, for exits; a liquidation does not.
     spy.fail(true);
@@ -75,9 +71,7 @@ fn a_share_that_could_not_be_let_go_is_tried_again_with_any_block() {
 
 #[test]
 fn what_was_armed_for_blocks_that_are_not_applied_is_let_go() {
-    let folder = tempfile::tempdir().unwrap();
-    let spy = Spy::new();
-    let mut keeper = with_one_validator(folder.path(), &spy);
+    let (_folder, spy, mut keeper) = one_validator();
     spy.asked();
     keeper.break_disk();
     let failed = keeper.apply(&events(3, vec![registration(owner(1), 1, &FOUR, 51)]));
@@ -89,9 +83,7 @@ fn what_was_armed_for_blocks_that_are_not_applied_is_let_go() {
 /// A new split of the key: the old share is let go after the new one is armed, which the wait of the new one makes harmless.
 #[test]
 fn of_two_shares_of_a_validator_the_old_one_is_let_go_last() {
-    let folder = tempfile::tempdir().unwrap();
-    let spy = Spy::new();
-    let mut keeper = with_one_validator(folder.path(), &spy);
+    let (_folder, spy, mut keeper) = one_validator();
     keeper.arrive().unwrap();
     spy.asked();
     spy.since();
@@ -104,9 +96,7 @@ fn of_two_shares_of_a_validator_the_old_one_is_let_go_last() {
 
 #[test]
 fn an_exit_ends_with_the_registration_it_was_asked_for_under() {
-    let folder = tempfile::tempdir().unwrap();
-    let spy = Spy::new();
-    let mut keeper = with_one_validator(folder.path(), &spy);
+    let (_folder, spy, mut keeper) = one_validator();
     keeper.arrive().unwrap();
     spy.asked();
     let void = Asked::RemoveExits(vec![key(50)]);
@@ -132,9 +122,7 @@ fn an_exit_ends_with_the_registration_it_was_asked_for_under() {
 /// A chain that is read for the first time, beside a history that is not new, tells of removals that happened before the exit was asked for.
 #[test]
 fn removals_of_long_ago_cancel_no_exit() {
-    let folder = tempfile::tempdir().unwrap();
-    let spy = Spy::new();
-    let mut keeper = with_one_validator(folder.path(), &spy);
+    let (_folder, spy, mut keeper) = one_validator();
     spy.asked();
     keeper.apply(&events(3, vec![removal(owner(1), &FOUR, 50)])).unwrap();
     assert_eq!(spy.asked(), [Asked::Disarm(ours())]);
@@ -143,9 +131,7 @@ fn removals_of_long_ago_cancel_no_exit() {
 /// The commit of a removal failed and is on disk all the same.
 #[test]
 fn a_share_that_the_reopened_registry_does_not_know_is_let_go() {
-    let folder = tempfile::tempdir().unwrap();
-    let spy = Spy::new();
-    let mut keeper = with_one_validator(folder.path(), &spy);
+    let (folder, spy, mut keeper) = one_validator();
     keeper.apply(&events(3, vec![removal(owner(1), &FOUR, 50)])).unwrap();
     drop(keeper);
     spy.asked();
@@ -158,10 +144,8 @@ fn a_share_that_the_reopened_registry_does_not_know_is_let_go() {
 /// them. A vote does not name its validator, so what is signed for his is signed for the real one too.
 #[test]
 fn the_share_of_another_validator_is_not_armed() {
-    let folder = tempfile::tempdir().unwrap();
-    let spy = Spy::new();
+    let (folder, spy, mut keeper) = one_validator();
     let real = registration(owner(1), 0, &FOUR, 50);
-    let mut keeper = with_one_validator(folder.path(), &spy);
     spy.asked();
     let armed = |keeper: &Keeper| keeper.set().own_active().map(|(row, _)| row.key).collect::<Vec<_>>();
     keeper.apply(&events(3, vec![with_copied_shares(owner(2), 0, 51, &real)])).unwrap();
@@ -185,11 +169,8 @@ fn the_share_of_another_validator_is_not_armed() {
 /// A node that reads the history in one range has never armed the share of a validator that left long ago.
 #[test]
 fn a_share_that_came_and_went_in_one_range_is_remembered() {
-    let folder = tempfile::tempdir().unwrap();
-    let spy = Spy::new();
+    let (_folder, spy, mut keeper) = with_operators(4);
     let real = registration(owner(1), 0, &FOUR, 50);
-    let mut keeper = Keeper::open(&setup(folder.path(), 1, &spy)).unwrap();
-    keeper.apply(&events(1, operators(4))).unwrap();
     let copy = with_copied_shares(owner(2), 0, 40, &real);
     keeper.apply(&events(2, vec![real, removal(owner(1), &FOUR, 50), copy])).unwrap();
     assert_eq!(spy.asked(), []);

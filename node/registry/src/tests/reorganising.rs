@@ -1,17 +1,8 @@
 //! The chain goes another way.
 
-use super::following::Node;
+use super::following::{Node, followed, served, short_chain};
 use super::*;
 use crate::follower::status::Problem;
-
-/// Operators, one validator, and some empty blocks.
-fn chain() -> Chain {
-    let mut chain = Chain::new();
-    chain.mine(&operators(4));
-    chain.mine(&[registration(owner(1), 0, &FOUR, 50)]);
-    chain.mine_empty(10);
-    chain
-}
 
 /// The digest of a node that only ever saw the present branch.
 async fn digest_of_this_branch(backend: &Arc<Backend>, server: &Running) -> Option<types::Root> {
@@ -22,11 +13,9 @@ async fn digest_of_this_branch(backend: &Arc<Backend>, server: &Running) -> Opti
 #[tokio::test(flavor = "multi_thread")]
 async fn a_reorganised_registration_is_taken_back() {
     for websocket in [false, true] {
-        let backend = Backend::new(chain());
+        let (backend, server, folder) = served(short_chain(10)).await;
         backend.change(|chain| chain.mine(&[registration(owner(1), 1, &FOUR, 51)]));
         backend.change(|chain| chain.mine(&[liquidation(owner(1), &FOUR)]));
-        let server = Running::start(&backend).await;
-        let folder = tempfile::tempdir().unwrap();
         let url = if websocket { server.ws() } else { server.http() };
         let node = Node::start(folder.path(), 1, vec![url], &Spy::new());
         node.at_head(&backend).await;
@@ -48,10 +37,8 @@ async fn a_reorganised_registration_is_taken_back() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_branch_of_the_same_length_is_noticed() {
-    let backend = Backend::new(chain());
+    let (backend, server, folder) = served(short_chain(10)).await;
     backend.change(|chain| chain.mine(&[registration(owner(1), 1, &FOUR, 51)]));
-    let server = Running::start(&backend).await;
-    let folder = tempfile::tempdir().unwrap();
     let node = Node::start(folder.path(), 1, vec![server.http()], &Spy::new());
     node.at_head(&backend).await;
     backend.change(|chain| {
@@ -67,10 +54,8 @@ async fn a_branch_of_the_same_length_is_noticed() {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_shorter_branch_is_followed_at_once() {
     for (is_away, depth) in [(false, 3), (true, 3), (false, 390), (true, 390)] {
-        let backend = Backend::new(chain());
+        let (backend, server, folder) = served(short_chain(10)).await;
         backend.change(|chain| chain.mine_empty(400));
-        let server = Running::start(&backend).await;
-        let folder = tempfile::tempdir().unwrap();
         let start = || Node::start(folder.path(), 1, vec![server.http()], &Spy::new());
         let node = start();
         node.at_head(&backend).await;
@@ -97,10 +82,8 @@ async fn a_shorter_branch_is_followed_at_once() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_reorganisation_while_the_node_was_away_is_noticed_at_its_return() {
-    let backend = Backend::new(chain());
+    let (backend, server, folder) = served(short_chain(10)).await;
     backend.change(|chain| chain.mine(&[removal(owner(1), &FOUR, 50)]));
-    let server = Running::start(&backend).await;
-    let folder = tempfile::tempdir().unwrap();
     let node = Node::start(folder.path(), 1, vec![server.http()], &Spy::new());
     node.at_head(&backend).await;
     node.kill().await;
@@ -117,11 +100,7 @@ async fn a_reorganisation_while_the_node_was_away_is_noticed_at_its_return() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_chain_without_any_known_block_is_read_from_the_start() {
-    let backend = Backend::new(chain());
-    let server = Running::start(&backend).await;
-    let folder = tempfile::tempdir().unwrap();
-    let node = Node::start(folder.path(), 1, vec![server.http()], &Spy::new());
-    node.at_head(&backend).await;
+    let (backend, server, _folder, node) = followed(short_chain(10)).await;
     backend.change(|chain| {
         chain.fork(chain.head() + 1);
         chain.mine_empty(2);
@@ -138,9 +117,7 @@ async fn a_chain_without_any_known_block_is_read_from_the_start() {
 /// The registrations are in both branches, so nothing changes for our validator but the blocks.
 #[tokio::test(flavor = "multi_thread")]
 async fn duties_go_on_while_another_branch_is_read_from_the_start() {
-    let backend = Backend::new(chain());
-    let server = Running::start(&backend).await;
-    let folder = tempfile::tempdir().unwrap();
+    let (backend, server, folder) = served(short_chain(10)).await;
     let spy = Spy::new();
     let node = Node::start(folder.path(), 1, vec![server.http()], &spy);
     node.at_head(&backend).await;
@@ -170,7 +147,7 @@ async fn duties_go_on_while_another_branch_is_read_from_the_start() {
 /// A client that lost its data, or follows another fork, is no reason to read everything again.
 #[tokio::test(flavor = "multi_thread")]
 async fn a_client_that_knows_none_of_our_blocks_is_left_for_one_that_does() {
-    let (strange, sound) = (Backend::new(chain()), Backend::new(chain()));
+    let (strange, sound) = (Backend::new(short_chain(10)), Backend::new(short_chain(10)));
     let (first, second) = (Running::start(&strange).await, Running::start(&sound).await);
     let folder = tempfile::tempdir().unwrap();
     let spy = Spy::new();

@@ -4,7 +4,7 @@ use std::path::Path;
 
 use sha2::{Digest as _, Sha256};
 
-use super::following::Node;
+use super::following::{Node, served};
 use super::keeping::with_one_validator;
 use super::*;
 use crate::snapshot::{Difference, Snapshot, SnapshotError};
@@ -32,9 +32,7 @@ fn of_folder(folder: &Path) -> Snapshot {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_running_node_is_read_at_any_of_its_last_blocks() {
-    let backend = Backend::new(chain());
-    let server = Running::start(&backend).await;
-    let folder = tempfile::tempdir().unwrap();
+    let (backend, server, folder) = served(chain()).await;
     let node = Node::start(folder.path(), 1, vec![server.http()], &Spy::new());
     let status = node.at_head(&backend).await;
     let before = of_folder(folder.path());
