@@ -18,7 +18,6 @@ use duty::{CommitteeKeys, Effect, End, FailureReason, Input, SubmitError, recomb
 use qbft::Committee;
 use rand_chacha::ChaCha20Rng;
 use rand_chacha::rand_core::SeedableRng;
-use sha2::{Digest, Sha256};
 use types::beacon::gloas::payload_attestation::PayloadAttestationData;
 use types::beacon::gloas::preferences::{BuilderRequestAuth, ProposerPreferences};
 use types::{
@@ -27,7 +26,7 @@ use types::{
 };
 
 use deal::{Dealt, deal};
-use tag::Tag;
+use tag::signed_by;
 
 const SLOT: Slot = Slot(41);
 const VALIDATOR: ValidatorIndex = ValidatorIndex(100);
@@ -122,8 +121,7 @@ impl World {
             }
             Effect::Broadcast(unsigned) => {
                 node.sent += 1;
-                let tag = Tag::of(node.id, &Sha256::digest(unsigned.message.signed_bytes()).into());
-                let message = unsigned.signed(node.id, tag);
+                let message = signed_by(node.id, unsigned);
                 self.wire.extend((0..self.nodes.len()).map(|to| (to, message.clone())));
             }
             Effect::Recombine { stage, tasks } => {

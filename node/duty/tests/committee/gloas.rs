@@ -7,14 +7,7 @@ use crate::common::{Conduct, PAYLOAD_STATUS, Sim, vote};
 use crate::{VALIDATORS, assert_all_submitted};
 
 fn run(seed: u64, conducts: &[Conduct], rounds: usize) -> Sim {
-    let mut sim = Sim::with_index(seed, VALIDATORS, conducts, AttestationIndex::Decided);
-    sim.begin_all();
-    sim.deliver_all();
-    for _ in 1..rounds {
-        sim.time_out_all();
-        sim.deliver_all();
-    }
-    sim
+    Sim::with_index(seed, VALIDATORS, conducts, AttestationIndex::Decided).run(rounds)
 }
 
 #[test]

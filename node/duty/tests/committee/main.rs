@@ -19,14 +19,7 @@ const VALIDATORS: u64 = 3;
 const ENTRIES: usize = 4;
 
 fn run(seed: u64, conducts: &[Conduct], rounds: usize) -> Sim {
-    let mut sim = Sim::new(seed, VALIDATORS, conducts);
-    sim.begin_all();
-    sim.deliver_all();
-    for _ in 1..rounds {
-        sim.time_out_all();
-        sim.deliver_all();
-    }
-    sim
+    Sim::new(seed, VALIDATORS, conducts).run(rounds)
 }
 
 fn assert_all_submitted(sim: &Sim, place: usize) {

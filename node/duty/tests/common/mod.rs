@@ -19,7 +19,6 @@ use duty::{
 use qbft::{CUT_OFF_ROUND, Committee, Controller, RoundRobin};
 use rand_chacha::ChaCha20Rng;
 use rand_chacha::rand_core::{RngCore, SeedableRng};
-use sha2::{Digest, Sha256};
 use types::signing::{BeaconDomain, signing_root};
 use types::{
     BeaconRole, BeaconVote, ByteList, Checkpoint, CommitteeDuty, CommitteeId, CommitteeIndex, DomainType,
@@ -29,7 +28,7 @@ use types::{
 };
 
 use deal::{Dealt, deal};
-pub use tag::Tag;
+pub use tag::{Tag, signed_by};
 
 pub const SLOT: Slot = Slot(41);
 /// What beacon nodes say of the payload at Gloas: it is there.
@@ -181,6 +180,17 @@ impl Sim {
         }
     }
 
+    /// From the start to the end of `rounds` rounds.
+    pub fn run(mut self, rounds: usize) -> Self {
+        self.begin_all();
+        self.deliver_all();
+        for _ in 1..rounds {
+            self.time_out_all();
+            self.deliver_all();
+        }
+        self
+    }
+
     pub fn feed(&mut self, place: usize, input: Input) {
         if self.nodes[place].conduct == Conduct::Silent {
             return;
@@ -225,8 +235,7 @@ impl Sim {
                 if unsigned.message.msg_type == types::MsgType::Consensus {
                     node.spoke = true;
                 }
-                let tag = Tag::of(node.id, &Sha256::digest(unsigned.message.signed_bytes()).into());
-                let message = unsigned.signed(node.id, tag);
+                let message = signed_by(node.id, unsigned);
                 self.publish(&message);
             }
             Effect::PublishDecided(message) => self.publish(&message),
@@ -330,9 +339,7 @@ impl Sim {
 
     /// A message of this operator, with its tag.
     pub fn message(&self, place: usize, message: SsvMessage) -> SignedSsvMessage {
-        let id = self.nodes[place].id;
-        let tag = Tag::of(id, &Sha256::digest(message.signed_bytes()).into());
-        qbft::Unsigned { message, full_data: ByteList::empty() }.signed(id, tag)
+        signed_by(self.nodes[place].id, qbft::Unsigned { message, full_data: ByteList::empty() })
     }
 
     /// The message id of the committee's duties.

@@ -1,8 +1,8 @@
 //! A stand-in for RSA.
 
-use qbft::VerifySigner;
+use qbft::{Unsigned, VerifySigner};
 use sha2::{Digest, Sha256};
-use types::{ByteList, OperatorId, RsaSignature};
+use types::{ByteList, OperatorId, RsaSignature, SignedSsvMessage};
 
 /// Stands for RSA: 256 bytes that follow from the signer and the message.
 #[derive(Debug)]
@@ -19,4 +19,10 @@ impl VerifySigner for Tag {
     fn verify(&self, signer: OperatorId, digest: &[u8; 32], signature: &[u8]) -> bool {
         Self::of(signer, digest).as_slice() == signature
     }
+}
+
+/// A message of this operator, with its tag.
+pub fn signed_by(operator: OperatorId, unsigned: Unsigned) -> SignedSsvMessage {
+    let tag = Tag::of(operator, &Sha256::digest(unsigned.message.signed_bytes()).into());
+    unsigned.signed(operator, tag)
 }

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use qbft::container::MAX_MESSAGES;
 use qbft::{CUT_OFF_ROUND, Container, Controller, INSTANCE_CAPACITY};
-use types::{BeaconRole, OperatorId, Root, ValidatorIndex};
+use types::{BeaconRole, OperatorId, PartialSignatureMessages, Root, SsvFork, ValidatorIndex};
 
 use super::machine::{Claim, Machine};
 use super::standin::{MEMBERS, STANDING};
@@ -62,7 +62,7 @@ pub fn check_bounds<M: Machine>(machine: &M) {
             *held.entry(signer).or_default() += 1;
         }
         assert!(held.keys().all(|signer| STANDING.operators.contains(signer)));
-        assert!(held.values().all(|count| *count <= machine.per_signer()));
+        assert!(held.values().all(|count| *count <= PartialSignatureMessages::max_messages(SsvFork::Boole)));
     }
 }
 

@@ -10,10 +10,7 @@ use duty::{
 };
 use qbft::{CUT_OFF_ROUND, Committee, Controller};
 use types::signing::{BeaconDomain, signing_root};
-use types::{
-    BeaconRole, BeaconVote, Checkpoint, CommitteeDuty, DomainType, Epoch, PartialSignatureMessages, Root,
-    Round, SignedSsvMessage, SsvFork, TreeHash,
-};
+use types::{BeaconRole, BeaconVote, Checkpoint, CommitteeDuty, DomainType, Epoch, Root, SsvFork, TreeHash};
 
 use super::machine::{Claim, Done, Machine, Own, Turn, beacon, vault};
 use super::recipes::entry;
@@ -77,7 +74,7 @@ fn root_of(object: &SigningObject) -> Root {
     }
 }
 
-fn sign(request: &SignRequest, own: Own, rng: &mut Rng) -> Done<Input> {
+fn sign(request: &SignRequest, own: Own, rng: &mut Rng) -> Done {
     let claims: Vec<Claim> = request
         .tasks
         .iter()
@@ -99,7 +96,6 @@ fn sign(request: &SignRequest, own: Own, rng: &mut Rng) -> Done<Input> {
 }
 
 impl Machine for Attesting {
-    type Input = Input;
     type Recipe = SsvFork;
 
     fn new(fork: &SsvFork, own: Own) -> Self {
@@ -121,7 +117,7 @@ impl Machine for Attesting {
         Self { runner, view: self.view.clone() }
     }
 
-    fn step(&mut self, input: Input, own: Own, rng: &mut Rng) -> Turn<Input> {
+    fn step(&mut self, input: Input, own: Own, rng: &mut Rng) -> Turn {
         if let Input::View(Some(view)) = &input {
             self.view = Some(view.clone());
         }
@@ -162,22 +158,6 @@ impl Machine for Attesting {
         Turn { done, refused: step.refusal.is_some() }
     }
 
-    fn begin() -> Input {
-        Input::Begin
-    }
-    fn permitted(speak: bool) -> Input {
-        Input::ConsensusPermitted(speak)
-    }
-    fn message(message: SignedSsvMessage) -> Input {
-        Input::Message(message)
-    }
-    fn timeout(round: Round) -> Input {
-        Input::Timeout { round }
-    }
-    fn give_up() -> Input {
-        Input::GiveUp
-    }
-
     fn decides(&self) -> bool {
         true
     }
@@ -192,8 +172,5 @@ impl Machine for Attesting {
     }
     fn collectors(&self) -> Vec<&Collector> {
         vec![self.runner.signatures()]
-    }
-    fn per_signer(&self) -> usize {
-        PartialSignatureMessages::max_messages(SsvFork::Boole)
     }
 }

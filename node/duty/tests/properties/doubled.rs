@@ -2,14 +2,15 @@
 
 use duty::runner::{Past, Plan, Runner, ShareRequest};
 use duty::{Effect, Input, Stage};
-use types::beacon::{AttestationElectra, SyncCommitteeContribution};
+use types::beacon::AttestationElectra;
 use types::consensus_data::{AggregatorCommitteeConsensusData, AssignedAggregator};
 use types::message::full_data_root;
 use types::{
     BeaconFork, ByteList, CommitteeIndex, DataVersion, Encode, List, Mainnet, MsgType, QbftMessage,
-    QbftMessageType, Root, Round, SignatureBytes, SignedSsvMessage, SsvFork, SsvMessage, ValidatorIndex,
+    QbftMessageType, Round, SignatureBytes, SignedSsvMessage, SsvFork, SsvMessage, ValidatorIndex,
 };
 
+use crate::duties::contribution;
 use crate::recipes::aggregator_committee_plan;
 use crate::runner::{Recipe, Selects, setup};
 use crate::standin::{FIRST, QUORUM, SLOT, STANDING, own};
@@ -22,16 +23,6 @@ fn assigned(validator: u64, proof: u8, index: u64) -> AssignedAggregator {
         validator_index: ValidatorIndex(validator),
         selection_proof: SignatureBytes([proof; 96]),
         committee_index: CommitteeIndex(index),
-    }
-}
-
-fn contribution(subcommittee_index: u64) -> SyncCommitteeContribution<Mainnet> {
-    SyncCommitteeContribution {
-        slot: SLOT,
-        beacon_block_root: Root::repeat_byte(4),
-        subcommittee_index,
-        aggregation_bits: ssz::BitVector::new(),
-        signature: SignatureBytes([5; 96]),
     }
 }
 
@@ -48,7 +39,7 @@ fn data(aggregators: Vec<AssignedAggregator>, contributors: Vec<AssignedAggregat
         aggregators_committee_indexes: List::new(vec![CommitteeIndex(0)]).unwrap(),
         aggregated_attestations: List::new(vec![ByteList::new(attestation.as_ssz_bytes()).unwrap()]).unwrap(),
         contributors: List::new(contributors).unwrap(),
-        sync_committee_contributions: List::new(vec![contribution(0), contribution(1)]).unwrap(),
+        sync_committee_contributions: List::new(vec![contribution(0, 4, 5), contribution(1, 4, 5)]).unwrap(),
     }
 }
 

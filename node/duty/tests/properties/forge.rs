@@ -4,7 +4,6 @@
 use std::sync::Arc;
 
 use qbft::Unsigned;
-use sha2::{Digest, Sha256};
 use types::consensus_data::{AggregatorCommitteeConsensusData, Contributions, ProposerConsensusData};
 use types::message::full_data_root;
 use types::{
@@ -15,7 +14,7 @@ use types::{
 
 use super::seeded::Rng;
 use super::standin::{FIRST, SLOT, STANDING};
-use super::tag::Tag;
+use super::tag::{Tag, signed_by};
 
 /// How much it remembers.
 const MEMORY: usize = 96;
@@ -23,11 +22,6 @@ const MEMORY: usize = 96;
 pub struct Forger {
     own: OperatorId,
     heard: Vec<Arc<SignedSsvMessage>>,
-}
-
-pub fn signed_by(operator: OperatorId, unsigned: Unsigned) -> SignedSsvMessage {
-    let tag = Tag::of(operator, &Sha256::digest(unsigned.message.signed_bytes()).into());
-    unsigned.signed(operator, tag)
 }
 
 /// Another value in the own proposal, whatever it was to be.

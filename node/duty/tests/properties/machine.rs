@@ -1,7 +1,7 @@
 //! What the harness asks of a machine, whichever role it has.
 
 use duty::collector::Collector;
-use duty::{End, SubmitError, Withheld};
+use duty::{End, Input, SubmitError, Withheld};
 use qbft::{Controller, Unsigned};
 use types::{BeaconRole, OperatorId, Root, Round, SignatureBytes, SignedSsvMessage, ValidatorIndex};
 
@@ -28,10 +28,10 @@ pub struct Claim {
 }
 
 /// What a machine wants, with the answer it will get some time.
-pub enum Done<I> {
+pub enum Done {
     BeginConsensus,
-    Owed(I),
-    Sign(Vec<Claim>, I),
+    Owed(Input),
+    Sign(Vec<Claim>, Input),
     Send(Unsigned),
     Publish(SignedSsvMessage),
     Timer(Round),
@@ -39,25 +39,18 @@ pub enum Done<I> {
     Ended { entry: (ValidatorIndex, BeaconRole), end: End },
 }
 
-pub struct Turn<I> {
-    pub done: Vec<Done<I>>,
+pub struct Turn {
+    pub done: Vec<Done>,
     pub refused: bool,
 }
 
 pub trait Machine: Sized {
-    type Input: Clone;
     type Recipe;
 
     fn new(recipe: &Self::Recipe, own: Own) -> Self;
     /// A machine with the same progress.
     fn put_together(&self, recipe: &Self::Recipe, own: Own) -> Self;
-    fn step(&mut self, input: Self::Input, own: Own, rng: &mut Rng) -> Turn<Self::Input>;
-
-    fn begin() -> Self::Input;
-    fn permitted(speak: bool) -> Self::Input;
-    fn message(message: SignedSsvMessage) -> Self::Input;
-    fn timeout(round: Round) -> Self::Input;
-    fn give_up() -> Self::Input;
+    fn step(&mut self, input: Input, own: Own, rng: &mut Rng) -> Turn;
 
     /// Whether the duty has consensus.
     fn decides(&self) -> bool;
@@ -65,8 +58,6 @@ pub trait Machine: Sized {
     fn has_ended(&self) -> bool;
     fn controller(&self) -> &Controller;
     fn collectors(&self) -> Vec<&Collector>;
-    /// The most entries that one operator may have in a collector.
-    fn per_signer(&self) -> usize;
 }
 
 /// The vault's answer: a liar's is bad now and then, and any vault may refuse.

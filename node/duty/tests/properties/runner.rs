@@ -4,20 +4,15 @@ use std::sync::{Arc, LazyLock};
 
 use duty::collector::Collector;
 use duty::runner::{
-    Aggregate, Claim as Selected, Domains, Facts, Fetch, Fetched, Past, Plan, Progress, ProposalForm, Runner,
+    Claim as Selected, Domains, Facts, Fetch, Fetched, Past, Plan, Progress, ProposalForm, Runner,
     RunnerSetup, Selection, ShareObject, ShareRequest, Submission,
 };
 use duty::{Effect, Input, Milestone, Stage};
 use qbft::{CUT_OFF_ROUND, Committee, Controller};
-use types::beacon::{
-    AnyAttestation, AnyContribution, AnyContributionAndProof, AnyProposedBlock, Attestation, AttestationData,
-    AttestationElectra, SyncCommitteeContribution,
-};
-use types::{
-    BeaconFork, CommitteeIndex, DomainType, Epoch, Mainnet, PartialSignatureMessages, PresetName, Root,
-    Round, SignatureBytes, SignedSsvMessage, Slot, SsvFork,
-};
+use types::beacon::{AnyContribution, AnyContributionAndProof, AnyProposedBlock};
+use types::{BeaconFork, DomainType, Epoch, PresetName, Slot, SsvFork};
 
+use super::duties::{aggregate, contribution};
 use super::machine::{Claim, Done, Machine, Own, Turn, beacon, vault};
 use super::seeded::Rng;
 use super::standin::{SLOT, STANDING, recombine, whole};
@@ -75,42 +70,17 @@ fn answer(fetch: &Fetch, fork: BeaconFork, own: Own, rng: &mut Rng) -> Option<Fe
             Fetched::Block(Box::new(blocks[usize::from(own.head)].clone()))
         }
         Fetch::Aggregates { committees, subcommittees, .. } => {
-            let aggregates = committees.iter().map(|index| (*index, aggregate(*index, fork, own)));
-            let contributions = subcommittees.iter().map(|subcommittee| contribution(*subcommittee, own));
+            let aggregates =
+                committees.iter().map(|index| (*index, aggregate(*index, fork, own.head, own.head)));
+            let contributions = subcommittees.iter().map(|subcommittee| {
+                AnyContribution::Mainnet(contribution(*subcommittee, own.head, own.head))
+            });
             let missing = rng.one_in(20);
             Fetched::Aggregates {
                 aggregates: aggregates.skip(usize::from(missing)).collect(),
                 contributions: contributions.collect(),
             }
         }
-    })
-}
-
-fn aggregate(index: CommitteeIndex, fork: BeaconFork, own: Own) -> Aggregate {
-    let beacon_block_root = Root::repeat_byte(own.head);
-    let data = AttestationData { slot: SLOT, index, beacon_block_root, ..AttestationData::default() };
-    let signature = SignatureBytes([own.head; 96]);
-    if fork.has_electra_attestations() {
-        let aggregation_bits = ssz::BitList::with_capacity(8).unwrap();
-        let committee_bits = ssz::BitVector::new();
-        return Aggregate::Electra(AnyAttestation::Mainnet(AttestationElectra {
-            aggregation_bits,
-            data,
-            signature,
-            committee_bits,
-        }));
-    }
-    let aggregation_bits = ssz::BitList::with_capacity(8).unwrap();
-    Aggregate::Phase0(Attestation { aggregation_bits, data, signature })
-}
-
-fn contribution(subcommittee_index: u64, own: Own) -> AnyContribution {
-    AnyContribution::Mainnet(SyncCommitteeContribution::<Mainnet> {
-        slot: SLOT,
-        beacon_block_root: Root::repeat_byte(own.head),
-        subcommittee_index,
-        aggregation_bits: ssz::BitVector::new(),
-        signature: SignatureBytes([own.head; 96]),
     })
 }
 
@@ -138,7 +108,7 @@ fn subject(object: &ShareObject) -> (&'static str, u64) {
     }
 }
 
-fn sign(request: &ShareRequest, own: Own, rng: &mut Rng) -> Done<Input> {
+fn sign(request: &ShareRequest, own: Own, rng: &mut Rng) -> Done {
     let claim = |task: &duty::runner::ShareTask| Claim {
         validator: task.validator,
         subject: subject(&task.object),
@@ -149,7 +119,7 @@ fn sign(request: &ShareRequest, own: Own, rng: &mut Rng) -> Done<Input> {
     Done::Sign(claims, Input::Signed { stage: request.stage, signatures })
 }
 
-fn submit(submission: &Submission, rng: &mut Rng) -> Done<Input> {
+fn submit(submission: &Submission, rng: &mut Rng) -> Done {
     let slots = match submission {
         Submission::Block { slot, proposal } => {
             let signature = &proposal.as_ssz_bytes()[4..100];
@@ -200,7 +170,6 @@ pub struct Walking {
 }
 
 impl Machine for Walking {
-    type Input = Input;
     type Recipe = Recipe;
 
     fn new(recipe: &Recipe, own: Own) -> Self {
@@ -223,7 +192,7 @@ impl Machine for Walking {
         Self { runner, beacon_fork: recipe.beacon_fork }
     }
 
-    fn step(&mut self, input: Input, own: Own, rng: &mut Rng) -> Turn<Input> {
+    fn step(&mut self, input: Input, own: Own, rng: &mut Rng) -> Turn {
         let step = self.runner.step(input);
         let mut done = Vec::new();
         for effect in step.effects {
@@ -256,22 +225,6 @@ impl Machine for Walking {
         Turn { done, refused: step.refusal.is_some() }
     }
 
-    fn begin() -> Input {
-        Input::Begin
-    }
-    fn permitted(speak: bool) -> Input {
-        Input::ConsensusPermitted(speak)
-    }
-    fn message(message: SignedSsvMessage) -> Input {
-        Input::Message(message)
-    }
-    fn timeout(round: Round) -> Input {
-        Input::Timeout { round }
-    }
-    fn give_up() -> Input {
-        Input::GiveUp
-    }
-
     fn decides(&self) -> bool {
         !matches!(self.runner.plan(), Plan::Registration(..) | Plan::Exit(..))
     }
@@ -286,8 +239,5 @@ impl Machine for Walking {
     }
     fn collectors(&self) -> Vec<&Collector> {
         [Stage::Pre, Stage::Post].map(|stage| self.runner.signatures(stage)).to_vec()
-    }
-    fn per_signer(&self) -> usize {
-        PartialSignatureMessages::max_messages(SsvFork::Boole)
     }
 }

@@ -2,14 +2,15 @@
 
 use std::sync::Arc;
 
-use duty::End;
+use duty::{End, Input};
 use types::{OperatorId, Round, SignedSsvMessage};
 
 use super::books::{Ends, Roots, Seen, check_bounds};
-use super::forge::{Forger, bend_proposal, signed_by};
+use super::forge::{Forger, bend_proposal};
 use super::machine::{Done, Machine, Own};
 use super::seeded::Rng;
 use super::standin::{MEMBERS, SLOT, STANDING};
+use super::tag::signed_by;
 
 /// Enough for all messages of a committee in some rounds.
 const ACTIONS: usize = 600;
@@ -41,7 +42,7 @@ struct World<'a, M: Machine> {
     weather: Weather,
     nodes: Vec<Node<M>>,
     wire: Vec<(usize, Arc<SignedSsvMessage>)>,
-    owed: Vec<(usize, M::Input)>,
+    owed: Vec<(usize, Input)>,
     forger: Option<Forger>,
     roots: Roots,
 }
@@ -62,7 +63,7 @@ pub fn history<M: Machine>(recipe: &M::Recipe, rng: &mut Rng, seen: &mut Seen) {
         .collect();
     // A traitor runs two machines under one name.
     nodes.extend(traitor.map(|operator| node(recipe, operator, true, rng)));
-    let owed = (0..nodes.len()).map(|place| (place, M::begin())).collect();
+    let owed = (0..nodes.len()).map(|place| (place, Input::Begin)).collect();
     let forger = traitor.map(Forger::new);
     let (wire, roots) = (Vec::new(), Roots::default());
     World { recipe, rng, seen, weather, nodes, wire, owed, forger, roots }.run();
@@ -103,7 +104,7 @@ impl<M: Machine> World<'_, M> {
             }
         }
         for place in 0..self.nodes.len() {
-            self.feed(place, M::give_up());
+            self.feed(place, Input::GiveUp);
             let node = &self.nodes[place];
             node.ends.close(&node.machine);
             check_bounds(&node.machine);
@@ -119,7 +120,7 @@ impl<M: Machine> World<'_, M> {
             self.wire.swap_remove(pick)
         };
         self.seen.messages += 1;
-        self.feed(place, M::message(message.as_ref().clone()));
+        self.feed(place, Input::Message(message.as_ref().clone()));
     }
 
     fn trouble(&mut self) {
@@ -129,12 +130,12 @@ impl<M: Machine> World<'_, M> {
             4 => {
                 // A timer of another round than the one that runs.
                 let round = Round(self.rng.next() % 14);
-                self.feed(place, M::timeout(round));
+                self.feed(place, Input::Timeout { round });
             }
             5 => self.kill(place),
             6 | 7 => self.resume(place),
-            8 if self.rng.one_in(8) => self.feed(place, M::give_up()),
-            8 => self.feed(place, M::begin()),
+            8 if self.rng.one_in(8) => self.feed(place, Input::GiveUp),
+            8 => self.feed(place, Input::Begin),
             _ => self.forge(),
         }
     }
@@ -142,7 +143,7 @@ impl<M: Machine> World<'_, M> {
     fn time_out(&mut self, place: usize) {
         if let Some(round) = self.nodes[place].timer.take() {
             self.seen.timeouts += 1;
-            self.feed(place, M::timeout(round));
+            self.feed(place, Input::Timeout { round });
         }
     }
 
@@ -153,7 +154,7 @@ impl<M: Machine> World<'_, M> {
         let node = &mut self.nodes[place];
         node.machine = M::new(self.recipe, node.own);
         (node.ends, node.muted, node.timer) = (Ends::default(), node.spoke, None);
-        self.owed.push((place, M::begin()));
+        self.owed.push((place, Input::Begin));
     }
 
     /// A machine that may speak is replaced by one with the same progress.
@@ -193,7 +194,7 @@ impl<M: Machine> World<'_, M> {
         }
     }
 
-    fn feed(&mut self, place: usize, input: M::Input) {
+    fn feed(&mut self, place: usize, input: Input) {
         let node = &mut self.nodes[place];
         let own = node.own;
         let turn = node.machine.step(input, own, self.rng);
@@ -203,11 +204,11 @@ impl<M: Machine> World<'_, M> {
         }
     }
 
-    fn carry_out(&mut self, place: usize, own: Own, done: Done<M::Input>) {
+    fn carry_out(&mut self, place: usize, own: Own, done: Done) {
         match done {
             Done::BeginConsensus => {
                 let node = &mut self.nodes[place];
-                self.owed.push((place, M::permitted(!node.spoke)));
+                self.owed.push((place, Input::ConsensusPermitted(!node.spoke)));
                 node.spoke = true;
             }
             Done::Owed(input) => self.owed.push((place, input)),

@@ -7,32 +7,30 @@ use std::sync::Arc;
 use crypto::bls::{SecretKey, Signature, sign, verify};
 use crypto::threshold::CoefficientCache;
 use duty::runner::{
-    Aggregate, Claim, Domains, Facts, Fetch, Fetched, Past, Plan, Progress, ProposalForm, Runner,
-    RunnerSetup, Selection, ShareObject, ShareRequest, Submission,
+    Claim, Domains, Facts, Fetch, Fetched, Past, Plan, Progress, ProposalForm, Runner, RunnerSetup,
+    Selection, ShareObject, ShareRequest, Submission,
 };
 use duty::{CommitteeKeys, Effect, Input, Outcome, Stage, SubmitError, Withheld, recombine};
 use qbft::{CUT_OFF_ROUND, Committee, RoundRobin};
 use rand_chacha::ChaCha20Rng;
 use rand_chacha::rand_core::{RngCore, SeedableRng};
-use sha2::{Digest, Sha256};
 use types::beacon::block::contents::BeaconBlock;
 use types::beacon::gloas::body::BodyGloas;
 use types::beacon::gloas::payload::ExecutionPayloadEnvelope;
 use types::beacon::gloas::proposal::BlockContentsGloas;
 use types::beacon::{
-    AnyAttestation, AnyContribution, AnyProposedBlock, AnySignedProposal, Attestation, AttestationData,
-    AttestationElectra, ProposedBlock, SyncCommitteeContribution, ValidatorRegistration,
+    AnyContribution, AnyProposedBlock, AnySignedProposal, ProposedBlock, ValidatorRegistration,
 };
 use types::{
-    AggregatorCommitteeDuty, BeaconFork, BeaconRole, ByteList, CommitteeId, CommitteeIndex, DataVersion,
-    Decode, DomainType, Epoch, List, Mainnet, MsgType, OperatorId, PresetName, PublicKeyBytes, RefusalCode,
-    Root, Round, SignatureBytes, SignedSsvMessage, Slot, SsvFork, SsvMessage, Thresholds, TreeHash,
-    ValidatorIndex,
+    AggregatorCommitteeDuty, BeaconFork, BeaconRole, ByteList, CommitteeId, DataVersion, Decode, DomainType,
+    Epoch, List, Mainnet, MsgType, OperatorId, PresetName, PublicKeyBytes, RefusalCode, Root, Round,
+    SignatureBytes, SignedSsvMessage, Slot, SsvFork, SsvMessage, Thresholds, TreeHash, ValidatorIndex,
 };
 
 use crate::deal::{Dealt, deal};
 pub use crate::duties::{SLOT, entry};
-use crate::tag::Tag;
+use crate::duties::{aggregate, contribution};
+use crate::tag::{Tag, signed_by};
 
 const BLOCK: &[u8] = include_bytes!("../../../types/src/beacon/block/fixtures/capella.ssz");
 const GLOAS_BLOCK: &[u8] = include_bytes!("../../../types/src/beacon/gloas/fixtures/block.ssz");
@@ -259,8 +257,7 @@ impl World {
                 inputs.push_back(Input::Signed { stage: request.stage, signatures });
             }
             Effect::Broadcast(unsigned) => {
-                let tag = Tag::of(node.id, &Sha256::digest(unsigned.message.signed_bytes()).into());
-                let message = unsigned.signed(node.id, tag);
+                let message = signed_by(node.id, unsigned);
                 self.publish(&message);
             }
             Effect::PublishDecided(message) => self.publish(&message),
@@ -352,9 +349,7 @@ impl World {
     pub fn message(&self, place: usize, msg_type: MsgType, data: Vec<u8>) -> SignedSsvMessage {
         let msg_id = self.setups[0].message_id(&self.plan);
         let message = SsvMessage { msg_type, msg_id, data: ByteList::new(data).unwrap() };
-        let id = self.nodes[place].id;
-        let tag = Tag::of(id, &Sha256::digest(message.signed_bytes()).into());
-        qbft::Unsigned { message, full_data: ByteList::empty() }.signed(id, tag)
+        signed_by(self.nodes[place].id, qbft::Unsigned { message, full_data: ByteList::empty() })
     }
 
     /// The first refusal of this message.
@@ -436,35 +431,11 @@ fn answer(fetch: &Fetch, fork: BeaconFork, place: usize) -> Fetched {
             Fetched::Block(Box::new(block))
         }
         Fetch::Aggregates { committees, subcommittees, .. } => Fetched::Aggregates {
-            aggregates: committees.iter().map(|index| (*index, aggregate(*index, fork))).collect(),
-            contributions: subcommittees.iter().map(|subcommittee| contribution(*subcommittee)).collect(),
+            aggregates: committees.iter().map(|index| (*index, aggregate(*index, fork, 0, 3))).collect(),
+            contributions: subcommittees
+                .iter()
+                .map(|index| AnyContribution::Mainnet(contribution(*index, 4, 5)))
+                .collect(),
         },
     }
-}
-
-fn aggregate(index: CommitteeIndex, fork: BeaconFork) -> Aggregate {
-    let data = AttestationData { slot: SLOT, index, ..AttestationData::default() };
-    let signature = SignatureBytes([3; 96]);
-    if fork.has_electra_attestations() {
-        let aggregation_bits = ssz::BitList::with_capacity(8).unwrap();
-        let committee_bits = ssz::BitVector::new();
-        return Aggregate::Electra(AnyAttestation::Mainnet(AttestationElectra {
-            aggregation_bits,
-            data,
-            signature,
-            committee_bits,
-        }));
-    }
-    let aggregation_bits = ssz::BitList::with_capacity(8).unwrap();
-    Aggregate::Phase0(Attestation { aggregation_bits, data, signature })
-}
-
-fn contribution(subcommittee_index: u64) -> AnyContribution {
-    AnyContribution::Mainnet(SyncCommitteeContribution::<Mainnet> {
-        slot: SLOT,
-        beacon_block_root: Root::repeat_byte(4),
-        subcommittee_index,
-        aggregation_bits: ssz::BitVector::new(),
-        signature: SignatureBytes([5; 96]),
-    })
 }
