@@ -220,23 +220,19 @@ fn median(times: &mut [u64]) -> Option<u64> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use types::{BeaconRole, CommitteeIndex, Epoch, List, PublicKeyBytes, ValidatorDuty};
+    use types::{BeaconRole, CommitteeIndex, Epoch, PublicKeyBytes, ValidatorDuty};
 
     const MEMBERS: [u64; 4] = [2, 3, 5, 9];
 
     /// A duty of operators 2, 3, 5 and 9 in which these were heard, each so many milliseconds into the slot.
     fn record(slot: u64, outcome: Outcome, heard: &[(u64, u64)]) -> DutyRecord {
-        let duty = ValidatorDuty {
-            role: BeaconRole::Attester,
-            public_key: PublicKeyBytes([1; 48]),
-            slot: Slot(slot),
-            validator_index: ValidatorIndex(7),
-            committee_index: CommitteeIndex(1),
-            committee_length: 4,
-            committees_at_slot: 1,
-            validator_committee_index: 0,
-            validator_sync_committee_indices: List::empty(),
-        };
+        let duty = ValidatorDuty::without_committee(
+            BeaconRole::Attester,
+            PublicKeyBytes([1; 48]),
+            ValidatorIndex(7),
+            Slot(slot),
+        );
+        let duty = ValidatorDuty { committee_index: CommitteeIndex(1), ..duty };
         let mut record = DutyRecord::open(Epoch(slot / 32), CommitteeId([2; 32]), &duty).unwrap();
         record.operators = MEMBERS.map(OperatorId).to_vec();
         record.own_operator = Some(OperatorId(3));

@@ -197,22 +197,18 @@ mod tests {
     use super::*;
     use crate::steps::Micros;
     use types::{
-        BeaconRole, CommitteeId, CommitteeIndex, Epoch, List, OperatorId, PublicKeyBytes, Slot,
-        ValidatorDuty, ValidatorIndex,
+        BeaconRole, CommitteeId, CommitteeIndex, Epoch, OperatorId, PublicKeyBytes, Slot, ValidatorDuty,
+        ValidatorIndex,
     };
 
     fn record() -> DutyRecord {
-        let duty = ValidatorDuty {
-            role: BeaconRole::Attester,
-            public_key: PublicKeyBytes([2; 48]),
-            slot: Slot(9),
-            validator_index: ValidatorIndex(7),
-            committee_index: CommitteeIndex(1),
-            committee_length: 4,
-            committees_at_slot: 1,
-            validator_committee_index: 0,
-            validator_sync_committee_indices: List::empty(),
-        };
+        let duty = ValidatorDuty::without_committee(
+            BeaconRole::Attester,
+            PublicKeyBytes([2; 48]),
+            ValidatorIndex(7),
+            Slot(9),
+        );
+        let duty = ValidatorDuty { committee_index: CommitteeIndex(1), ..duty };
         let mut record = DutyRecord::open(Epoch(1), CommitteeId([3; 32]), &duty).unwrap();
         record.operators = [1, 2, 3, 4].map(OperatorId).to_vec();
         record

@@ -277,7 +277,7 @@ impl From<StoreError> for Halt {
 mod tests {
     use super::*;
     use types::{
-        BeaconRole, CommitteeId, CommitteeIndex, Epoch, List, PublicKeyBytes, ValidatorDuty, ValidatorIndex,
+        BeaconRole, CommitteeId, CommitteeIndex, Epoch, PublicKeyBytes, ValidatorDuty, ValidatorIndex,
     };
 
     fn record(slot: u64, validator: u64) -> DutyRecord {
@@ -285,17 +285,13 @@ mod tests {
     }
 
     fn record_of(role: BeaconRole, slot: u64, validator: u64) -> DutyRecord {
-        let duty = ValidatorDuty {
+        let duty = ValidatorDuty::without_committee(
             role,
-            public_key: PublicKeyBytes([2; 48]),
-            slot: Slot(slot),
-            validator_index: ValidatorIndex(validator),
-            committee_index: CommitteeIndex(1),
-            committee_length: 4,
-            committees_at_slot: 1,
-            validator_committee_index: 0,
-            validator_sync_committee_indices: List::empty(),
-        };
+            PublicKeyBytes([2; 48]),
+            ValidatorIndex(validator),
+            Slot(slot),
+        );
+        let duty = ValidatorDuty { committee_index: CommitteeIndex(1), ..duty };
         DutyRecord::open(Epoch(slot / 32), CommitteeId([3; 32]), &duty).unwrap()
     }
 

@@ -16,23 +16,19 @@ use api::{
 };
 use journal::{DutyRecord, Figures, Micros, Outcome};
 use types::{
-    BeaconRole, CommitteeId, CommitteeIndex, Epoch, List, OperatorId, PublicKeyBytes, Round, RunnerRole,
-    Slot, ValidatorDuty, ValidatorIndex,
+    BeaconRole, CommitteeId, CommitteeIndex, Epoch, OperatorId, PublicKeyBytes, Round, RunnerRole, Slot,
+    ValidatorDuty, ValidatorIndex,
 };
 
 /// An attestation of validator 7.
 fn record(slot: Slot) -> DutyRecord {
-    let duty = ValidatorDuty {
-        role: BeaconRole::Attester,
-        public_key: PublicKeyBytes([1; 48]),
+    let duty = ValidatorDuty::without_committee(
+        BeaconRole::Attester,
+        PublicKeyBytes([1; 48]),
+        ValidatorIndex(7),
         slot,
-        validator_index: ValidatorIndex(7),
-        committee_index: CommitteeIndex(1),
-        committee_length: 4,
-        committees_at_slot: 1,
-        validator_committee_index: 0,
-        validator_sync_committee_indices: List::empty(),
-    };
+    );
+    let duty = ValidatorDuty { committee_index: CommitteeIndex(1), ..duty };
     DutyRecord::open(Epoch(slot.get() / 8), CommitteeId([2; 32]), &duty).unwrap()
 }
 

@@ -2,8 +2,8 @@
 
 use journal::{DutyRecord, Outcome, RoundSpan, StartCause, Times};
 use types::{
-    BeaconRole, CommitteeId, CommitteeIndex, Epoch, List, OperatorId, PublicKeyBytes, Round, Slot,
-    ValidatorDuty, ValidatorIndex,
+    BeaconRole, CommitteeId, CommitteeIndex, Epoch, OperatorId, PublicKeyBytes, Round, Slot, ValidatorDuty,
+    ValidatorIndex,
 };
 
 pub(super) fn times(pairs: &[(u64, u64)]) -> Times {
@@ -12,17 +12,9 @@ pub(super) fn times(pairs: &[(u64, u64)]) -> Times {
 
 /// A duty that was scheduled.
 pub(super) fn scheduled(validator: u64, role: BeaconRole) -> DutyRecord {
-    let duty = ValidatorDuty {
-        role,
-        public_key: PublicKeyBytes([7; 48]),
-        slot: Slot(40),
-        validator_index: ValidatorIndex(validator),
-        committee_index: CommitteeIndex(1),
-        committee_length: 4,
-        committees_at_slot: 1,
-        validator_committee_index: 0,
-        validator_sync_committee_indices: List::empty(),
-    };
+    let duty =
+        ValidatorDuty::without_committee(role, PublicKeyBytes([7; 48]), ValidatorIndex(validator), Slot(40));
+    let duty = ValidatorDuty { committee_index: CommitteeIndex(1), ..duty };
     let mut record = DutyRecord::open(Epoch(5), CommitteeId([3; 32]), &duty).unwrap();
     record.operators = [1, 2, 3, 4].map(OperatorId).to_vec();
     record.own_operator = Some(OperatorId(2));

@@ -10,7 +10,7 @@ use journal::{DutyLog, DutyRecord, Figures, Outcome};
 use serde_json::Value;
 use tokio::runtime::Runtime;
 use types::{
-    BeaconRole, CommitteeId, CommitteeIndex, Epoch, List, OperatorId, PublicKeyBytes, Slot, ValidatorDuty,
+    BeaconRole, CommitteeId, CommitteeIndex, Epoch, OperatorId, PublicKeyBytes, Slot, ValidatorDuty,
     ValidatorIndex,
 };
 
@@ -18,17 +18,13 @@ use crate::support::{Place, nowhere};
 
 /// An attestation of this validator; those of odd validators failed, since operators 3 and 4 are down.
 fn record(slot: Slot, validator: u64) -> DutyRecord {
-    let duty = ValidatorDuty {
-        role: BeaconRole::Attester,
-        public_key: PublicKeyBytes([u8::try_from(validator).unwrap(); 48]),
+    let duty = ValidatorDuty::without_committee(
+        BeaconRole::Attester,
+        PublicKeyBytes([u8::try_from(validator).unwrap(); 48]),
+        ValidatorIndex(validator),
         slot,
-        validator_index: ValidatorIndex(validator),
-        committee_index: CommitteeIndex(1),
-        committee_length: 4,
-        committees_at_slot: 1,
-        validator_committee_index: 0,
-        validator_sync_committee_indices: List::empty(),
-    };
+    );
+    let duty = ValidatorDuty { committee_index: CommitteeIndex(1), ..duty };
     let mut record = DutyRecord::open(Epoch(slot.get() / 8), CommitteeId([2; 32]), &duty).unwrap();
     record.operators = [1, 2, 3, 4].map(OperatorId).to_vec();
     record.own_operator = Some(OperatorId(1));
