@@ -5,12 +5,13 @@ use std::io;
 use std::sync::Arc;
 use std::time::Duration;
 
+use crate::support::other::{asking, connect, drive, swarm};
 use crate::support::{Node, within};
 use futures::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt, StreamExt};
 use libp2p::identity::Keypair;
 use libp2p::request_response::{self, Codec, ProtocolSupport};
 use libp2p::swarm::{NetworkBehaviour, SwarmEvent};
-use libp2p::{PeerId, StreamProtocol, Swarm, SwarmBuilder, noise, ping, tcp, yamux};
+use libp2p::{PeerId, StreamProtocol, Swarm, ping};
 use network::{DropReason, NetworkEvent, Topic};
 use tokio::sync::{Mutex, mpsc};
 use types::{SsvFork, SubnetId};
@@ -90,28 +91,16 @@ where
 {
     let (frames, queue) = mpsc::channel(64);
     let feed = Feed { frames: Arc::new(Mutex::new(queue)) };
-    let protocol = (StreamProtocol::new("/meshsub/1.1.0"), ProtocolSupport::Full);
-    let config = request_response::Config::default().with_request_timeout(crate::support::DEADLINE);
-    let gossip = request_response::Behaviour::with_codec(feed, [protocol], config);
-    let swarm = SwarmBuilder::with_existing_identity(Keypair::generate_secp256k1())
-        .with_tokio()
-        .with_tcp(tcp::Config::new(), noise::Config::new, yamux::Config::default)
-        .unwrap()
-        .with_behaviour(|_| Announcer { gossip, ping })
-        .unwrap()
-        .build();
+    let gossip = asking(feed, &[("/meshsub/1.1.0", ProtocolSupport::Full)]);
+    let swarm = swarm(&Keypair::generate_secp256k1(), Announcer { gossip, ping });
     (swarm, frames)
 }
 
 /// Dials the node and opens the gossip stream.
 async fn open<P: NetworkBehaviour>(swarm: &mut Swarm<Announcer<P>>, node: &Node) -> PeerId {
-    swarm.dial(node.handle.address()).unwrap();
-    loop {
-        if let SwarmEvent::ConnectionEstablished { peer_id, .. } = swarm.select_next_some().await {
-            swarm.behaviour_mut().gossip.send_request(&peer_id, ());
-            return peer_id;
-        }
-    }
+    let peer = connect(swarm, node.handle.address()).await;
+    swarm.behaviour_mut().gossip.send_request(&peer, ());
+    peer
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -169,14 +158,9 @@ async fn a_peer_that_is_on_all_topics_of_two_forks_is_heard() {
         NetworkEvent::PeerSubscribed { topic, .. } if topic == last => Some(()),
         _ => None,
     });
-    let run = async {
-        loop {
-            swarm.select_next_some().await;
-        }
-    };
     tokio::select! {
         () = heard => {}
-        () = run => {}
+        () = drive(swarm) => {}
     }
 }
 

@@ -1,10 +1,11 @@
 //! Who breaks the rules loses score: by our verdict, or by the author rule of the wire.
 
+use crate::support::other::{gossip, swarm};
 use crate::support::{Node, pair, topic, within};
 use futures::StreamExt;
-use libp2p::gossipsub::{self, IdentTopic, MessageAuthenticity, ValidationMode};
+use libp2p::gossipsub::{self, IdentTopic, MessageAuthenticity};
 use libp2p::swarm::SwarmEvent;
-use libp2p::{Multiaddr, PeerId, SwarmBuilder, noise, tcp, yamux};
+use libp2p::{Multiaddr, PeerId};
 use network::{DisconnectReason, DropReason, NetworkEvent, PeerState, Verdict};
 
 #[tokio::test(flavor = "multi_thread")]
@@ -14,13 +15,7 @@ async fn a_rejected_message_costs_forty_and_the_rest_costs_the_connection() {
     let reason = loop {
         // A publication after the end of the connection reaches nobody; the end itself is the next event then.
         let _ = first.handle.publish(topic(114), rejected.to_be_bytes().to_vec()).await;
-        let event = second
-            .until(|event| match event {
-                NetworkEvent::Message(message) => Some(Ok(message)),
-                NetworkEvent::PeerDisconnected { reason, .. } => Some(Err(reason)),
-                _ => None,
-            })
-            .await;
+        let event = second.message_or_parting().await;
         let message = match event {
             Ok(message) => message,
             Err(reason) => break reason,
@@ -64,19 +59,7 @@ async fn ignoring_costs_nothing_and_accepting_pays() {
 
 /// A plain gossipsub node that publishes one message to the address in the given author mode, then stays connected.
 async fn rogue(address: Multiaddr, authenticity: MessageAuthenticity, key: libp2p::identity::Keypair) {
-    let config = gossipsub::ConfigBuilder::default()
-        .validation_mode(ValidationMode::None)
-        .build()
-        .expect("the configuration is valid");
-    let mut swarm = SwarmBuilder::with_existing_identity(key)
-        .with_tokio()
-        .with_tcp(tcp::Config::new(), noise::Config::new, yamux::Config::default)
-        .unwrap()
-        .with_behaviour(|_| {
-            Ok(gossipsub::Behaviour::<gossipsub::IdentityTransform>::new(authenticity, config)?)
-        })
-        .unwrap()
-        .build();
+    let mut swarm = swarm(&key, gossip(authenticity));
     let wire = IdentTopic::new("ssv.v2.114");
     swarm.behaviour_mut().subscribe(&wire).unwrap();
     swarm.dial(address).unwrap();

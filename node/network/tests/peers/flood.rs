@@ -4,15 +4,16 @@
 use std::sync::Arc;
 use std::{io, iter};
 
+use crate::support::other::{HANDSHAKE, asking, connect, drive, gossip, swarm};
 use crate::support::{Node, pair, rules_with, topic, within};
 use futures::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt, StreamExt};
 use libp2p::core::SignedEnvelope;
-use libp2p::gossipsub::{self, IdentTopic, MessageAuthenticity, ValidationMode};
+use libp2p::gossipsub::{self, IdentTopic, MessageAuthenticity};
 use libp2p::identity::Keypair;
 use libp2p::request_response::{self, Codec, ProtocolSupport};
 use libp2p::swarm::SwarmEvent;
 use libp2p::swarm::dial_opts::{DialOpts, PeerCondition};
-use libp2p::{Multiaddr, PeerId, StreamProtocol, Swarm, SwarmBuilder, noise, tcp, yamux};
+use libp2p::{PeerId, StreamProtocol, Swarm};
 use network::{
     DisconnectReason, DropReason, MAX_MESSAGE_BYTES, NetworkConfig, NetworkEvent, PeerState, SubnetBits,
     Verdict,
@@ -91,32 +92,7 @@ const IN_ONE_RPC: usize = 1500;
 type Rogue = Swarm<request_response::Behaviour<Spout>>;
 
 fn rogue(protocol: &'static str, spout: Spout) -> Rogue {
-    rogue_with(Keypair::generate_secp256k1(), &[(protocol, ProtocolSupport::Full)], spout)
-}
-
-fn rogue_with(key: Keypair, protocols: &[(&'static str, ProtocolSupport)], spout: Spout) -> Rogue {
-    SwarmBuilder::with_existing_identity(key)
-        .with_tokio()
-        .with_tcp(tcp::Config::new(), noise::Config::new, yamux::Config::default)
-        .unwrap()
-        .with_behaviour(|_| {
-            let protocols = protocols.iter().map(|(name, how)| (StreamProtocol::new(name), how.clone()));
-            let config = request_response::Config::default().with_request_timeout(crate::support::DEADLINE);
-            request_response::Behaviour::with_codec(spout, protocols, config)
-        })
-        .unwrap()
-        .with_swarm_config(|config| config.with_idle_connection_timeout(crate::support::DEADLINE))
-        .build()
-}
-
-/// Waits until the node has taken the connection.
-async fn connect(swarm: &mut Rogue, address: Multiaddr) -> PeerId {
-    swarm.dial(address).unwrap();
-    loop {
-        if let SwarmEvent::ConnectionEstablished { peer_id, .. } = swarm.select_next_some().await {
-            return peer_id;
-        }
-    }
+    swarm(&Keypair::generate_secp256k1(), asking(spout, &[(protocol, ProtocolSupport::Full)]))
 }
 
 async fn until_closed(swarm: &mut Rogue) {
@@ -202,11 +178,7 @@ async fn a_message_on_a_topic_that_is_not_ours_does_not_hide_it_on_its_own() {
     // What comes after them on the stream is there when they have been read.
     let marker = announcement(["ssv.v2.9".into()]);
     swarm.behaviour_mut().send_request(&peer, Pour::once([elsewhere.concat(), marker].concat()));
-    let run = tokio::spawn(async move {
-        loop {
-            swarm.select_next_some().await;
-        }
-    });
+    let run = tokio::spawn(drive(swarm));
     second.until_subscribed(rogue, topic(9)).await;
     assert_eq!(second.handle.drops().borrow().get(DropReason::TopicNotJoined), 2);
 
@@ -226,11 +198,7 @@ async fn as_many_messages_as_we_ask_for_may_come_in_one_rpc() {
     let bodies: Vec<Vec<u8>> = (0..IN_ONE_RPC).map(|number| number.to_be_bytes().to_vec()).collect();
     let answer = publications(&id, "ssv.v2.114", bodies.clone());
     swarm.behaviour_mut().send_request(&peer, Pour::once(answer));
-    let run = tokio::spawn(async move {
-        loop {
-            swarm.select_next_some().await;
-        }
-    });
+    let run = tokio::spawn(drive(swarm));
     for body in bodies {
         assert_eq!(node.message().await.data, body);
     }
@@ -273,11 +241,7 @@ async fn more_announcements_than_a_node_may_make_are_refused_together_and_foreig
     let surplus = announcement((0..128).chain(0..128).chain([0, 1]).map(name));
     let foreign = announcement(["ssv.v2.128".into(), "elsewhere".into(), name(7)]);
     swarm.behaviour_mut().send_request(&peer, Pour::once([surplus, foreign].concat()));
-    let run = tokio::spawn(async move {
-        loop {
-            swarm.select_next_some().await;
-        }
-    });
+    let run = tokio::spawn(drive(swarm));
     node.until_subscribed(rogue, topic(7)).await;
     let seven: SubnetBits = [topic(7).subnet].into_iter().collect();
     assert_eq!(node.record_of(rogue).await.subscribed, seven);
@@ -295,17 +259,17 @@ async fn places_for_those_that_dial_us_are_bounded_and_one_address_does_not_take
 
     let mut inside = Vec::new();
     for _ in 0..3 {
-        let mut swarm = rogue("/ssv/info/0.0.1", Spout::default());
+        let mut swarm = rogue(HANDSHAKE, Spout::default());
         connect(&mut swarm, node.handle.address()).await;
         inside.push(swarm);
     }
     for refused in 1..=2 {
-        let mut swarm = rogue("/ssv/info/0.0.1", Spout::default());
+        let mut swarm = rogue(HANDSHAKE, Spout::default());
         swarm.dial(node.handle.address()).unwrap();
         within(until_closed(&mut swarm)).await;
         within(drops.wait_for(|drops| drops.get(DropReason::ConnectionLimit) == refused)).await.unwrap();
     }
-    let mut sixth = rogue("/ssv/info/0.0.1", Spout::default());
+    let mut sixth = rogue(HANDSHAKE, Spout::default());
     sixth.dial(node.handle.address()).unwrap();
     within(until_closed(&mut sixth)).await;
     within(drops.wait_for(|drops| drops.get(DropReason::InboundRate) == 1)).await.unwrap();
@@ -336,20 +300,7 @@ fn envelope(key: &Keypair, subnets: &str) -> Vec<u8> {
 async fn a_peer_that_keeps_shaking_hands_is_let_go() {
     let mut node = Node::join(None).await;
     let key = Keypair::generate_secp256k1();
-    let mut swarm = SwarmBuilder::with_existing_identity(key.clone())
-        .with_tokio()
-        .with_tcp(tcp::Config::new(), noise::Config::new, yamux::Config::default)
-        .unwrap()
-        .with_behaviour(|_| {
-            let protocol = (StreamProtocol::new("/ssv/info/0.0.1"), ProtocolSupport::Outbound);
-            request_response::Behaviour::with_codec(
-                Spout::default(),
-                [protocol],
-                request_response::Config::default(),
-            )
-        })
-        .unwrap()
-        .build();
+    let mut swarm = swarm(&key, asking(Spout::default(), &[(HANDSHAKE, ProtocolSupport::Outbound)]));
     let peer = connect(&mut swarm, node.handle.address()).await;
     swarm.behaviour_mut().send_request(&peer, Pour::once(envelope(&key, OURS)));
     let mut answers = 0;
@@ -367,12 +318,7 @@ async fn a_peer_that_keeps_shaking_hands_is_let_go() {
     };
     within(shaking).await;
     assert_eq!(answers, 8);
-    let reason = node
-        .until(|event| match event {
-            NetworkEvent::PeerDisconnected { reason, .. } => Some(reason),
-            _ => None,
-        })
-        .await;
+    let reason = node.parted().await;
     assert_eq!(reason, DisconnectReason::HandshakeFailed);
     assert_eq!(node.handle.drops().borrow().get(DropReason::HandshakeTooOften), 1);
     let state = node.record_of(key.public().to_peer_id()).await.state;
@@ -383,9 +329,8 @@ async fn a_peer_that_keeps_shaking_hands_is_let_go() {
 async fn caller(node: &Node, subnets: &str, connections: usize) -> tokio::task::JoinHandle<()> {
     let key = Keypair::generate_secp256k1();
     // It takes our gossip, and says nothing there.
-    let protocols =
-        [("/ssv/info/0.0.1", ProtocolSupport::Outbound), ("/meshsub/1.1.0", ProtocolSupport::Inbound)];
-    let mut swarm = rogue_with(key.clone(), &protocols, Spout::default());
+    let protocols = [(HANDSHAKE, ProtocolSupport::Outbound), ("/meshsub/1.1.0", ProtocolSupport::Inbound)];
+    let mut swarm = swarm(&key, asking(Spout::default(), &protocols));
     let peer = connect(&mut swarm, node.handle.address()).await;
     swarm.behaviour_mut().send_request(&peer, Pour::once(envelope(&key, subnets)));
     let answered =
@@ -397,11 +342,7 @@ async fn caller(node: &Node, subnets: &str, connections: usize) -> tokio::task::
         swarm.dial(another.build()).unwrap();
         while !matches!(swarm.select_next_some().await, SwarmEvent::ConnectionEstablished { .. }) {}
     }
-    tokio::spawn(async move {
-        loop {
-            swarm.select_next_some().await;
-        }
-    })
+    tokio::spawn(drive(swarm))
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -426,18 +367,13 @@ async fn a_few_peers_with_many_connections_do_not_keep_newcomers_out() {
     for _ in 0..3 {
         callers.push(within(caller(&node, OTHERS, 1)).await);
     }
-    let mut late = rogue("/ssv/info/0.0.1", Spout::default());
+    let mut late = rogue(HANDSHAKE, Spout::default());
     late.dial(node.handle.address()).unwrap();
     within(until_closed(&mut late)).await;
     closed(4).await;
     // None is of use to us, so three make room.
     for _ in 0..3 {
-        let reason = node
-            .until(|event| match event {
-                NetworkEvent::PeerDisconnected { reason, .. } => Some(reason),
-                _ => None,
-            })
-            .await;
+        let reason = node.parted().await;
         assert_eq!(reason, DisconnectReason::NoSharedSubnet);
     }
     callers.push(within(caller(&node, OURS, 1)).await);
@@ -447,20 +383,9 @@ async fn a_few_peers_with_many_connections_do_not_keep_newcomers_out() {
 
 /// A gossipsub peer on the topic that takes nothing any more.
 async fn sleeper(node: &mut Node) -> Swarm<gossipsub::Behaviour> {
-    let config = gossipsub::ConfigBuilder::default()
-        .validation_mode(ValidationMode::None)
-        .max_transmit_size(MAX_MESSAGE_BYTES)
-        .build()
-        .unwrap();
     let key = Keypair::generate_secp256k1();
     let author = MessageAuthenticity::Author(key.public().to_peer_id());
-    let mut swarm = SwarmBuilder::with_existing_identity(key)
-        .with_tokio()
-        .with_tcp(tcp::Config::new(), noise::Config::new, yamux::Config::default)
-        .unwrap()
-        .with_behaviour(|_| Ok(gossipsub::Behaviour::new(author, config)?))
-        .unwrap()
-        .build();
+    let mut swarm = swarm(&key, gossip(author));
     swarm.behaviour_mut().subscribe(&IdentTopic::new("ssv.v2.114")).unwrap();
     swarm.dial(node.handle.address()).unwrap();
     let id = *swarm.local_peer_id();

@@ -1,12 +1,11 @@
 //! The handshake as another implementation speaks it: raw envelope bytes, half-close, answer before judgement.
 
-use crate::support::other::Raw;
+use crate::support::other::{HANDSHAKE, Raw, asking, swarm};
 use crate::support::{Node, within};
 use futures::StreamExt;
 use libp2p::identity::{Keypair, secp256k1};
 use libp2p::request_response::{self, Message, OutboundFailure, ProtocolSupport};
 use libp2p::swarm::SwarmEvent;
-use libp2p::{StreamProtocol, SwarmBuilder, noise, tcp, yamux};
 use network::{DisconnectReason, DropReason, NetworkEvent};
 
 /// The worked example, signed apart from this code: key 01..20, network 0x00000001.
@@ -24,16 +23,7 @@ async fn greet(node: &Node, envelope: Vec<u8>) -> Result<Vec<u8>, OutboundFailur
     let mut secret: [u8; 32] = std::array::from_fn(|i| u8::try_from(i + 1).unwrap());
     let secret = secp256k1::SecretKey::try_from_bytes(&mut secret).unwrap();
     let key = Keypair::from(secp256k1::Keypair::from(secret));
-    let mut swarm = SwarmBuilder::with_existing_identity(key)
-        .with_tokio()
-        .with_tcp(tcp::Config::new(), noise::Config::new, yamux::Config::default)
-        .unwrap()
-        .with_behaviour(|_| {
-            let protocol = (StreamProtocol::new("/ssv/info/0.0.1"), ProtocolSupport::Outbound);
-            request_response::Behaviour::with_codec(Raw, [protocol], request_response::Config::default())
-        })
-        .unwrap()
-        .build();
+    let mut swarm = swarm(&key, asking(Raw, &[(HANDSHAKE, ProtocolSupport::Outbound)]));
     swarm.dial(node.handle.address()).unwrap();
     loop {
         let event = swarm.select_next_some().await;

@@ -1,14 +1,13 @@
 //! A node comes back although its bootnodes are down.
 
 use std::fs;
-use std::net::IpAddr;
 use std::path::Path;
 use std::time::Duration;
 
-use network::{NetworkConfig, NetworkKey};
+use network::NetworkConfig;
 use types::SsvFork;
 
-use crate::support::{Node, other_rules, rules, topic, within};
+use crate::support::{Node, other_rules, restarting, rules, topic, within};
 
 fn keeping(file: &Path) -> NetworkConfig {
     NetworkConfig { peers_file: Some(file.to_owned()), ..NetworkConfig::loopback() }
@@ -99,17 +98,7 @@ async fn a_file_that_cannot_be_written_stops_nothing() {
 /// The first start after an upgrade.
 #[tokio::test(flavor = "multi_thread")]
 async fn without_a_file_the_search_learns_of_peers_that_ask_the_own_name() {
-    let key = NetworkKey::generate();
-    // An address of its own: no other test can take the ports while the node is down.
-    let address = IpAddr::from([127, 0, 0, 78]);
-    let with_ports = |tcp_port, udp_port| NetworkConfig {
-        key: NetworkKey::from_bytes(*key.to_bytes()).unwrap(),
-        listen: address,
-        external_address: Some(address),
-        tcp_port,
-        udp_port,
-        ..NetworkConfig::loopback()
-    };
+    let with_ports = restarting(78);
     let (before, peer) = (join(with_ports(0, 0)).await, Node::join(None).await);
     let record: enr::Enr<enr::CombinedKey> = before.handle.local_enr().parse().unwrap();
     peer.handle.meet(vec![before.handle.local_enr()]).await.unwrap();

@@ -1,12 +1,11 @@
 //! Nodes find each other by one record, shake hands and exchange messages.
 
 use std::collections::HashSet;
-use std::net::IpAddr;
 
-use crate::support::{Node, other_rules, pair, rules, rules_with, topic, within};
+use crate::support::{Node, other_rules, pair, restarting, rules, rules_with, topic, within};
 use network::{
-    DisconnectReason, DropReason, Network, NetworkConfig, NetworkEvent, NetworkKey, PeerState, PublishError,
-    StartError, SubnetBits, Topic, Verdict, message_id,
+    DisconnectReason, DropReason, Network, NetworkConfig, NetworkEvent, PeerState, PublishError, StartError,
+    SubnetBits, Topic, Verdict, message_id,
 };
 use types::SsvFork;
 
@@ -221,17 +220,7 @@ async fn topics_are_joined_and_left_while_running() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_first_node_that_restarts_is_found_again() {
-    let key = NetworkKey::generate();
-    // An address of its own: no other test can take the ports while the node is down.
-    let address = IpAddr::from([127, 0, 0, 77]);
-    let with_ports = |tcp_port, udp_port| NetworkConfig {
-        key: NetworkKey::from_bytes(*key.to_bytes()).unwrap(),
-        listen: address,
-        external_address: Some(address),
-        tcp_port,
-        udp_port,
-        ..NetworkConfig::loopback()
-    };
+    let with_ports = restarting(77);
     let first = Node::start(with_ports(0, 0), rules()).await;
     let record: enr::Enr<enr::CombinedKey> = first.handle.local_enr().parse().unwrap();
     let mut second = Node::join(Some(&first)).await;

@@ -22,13 +22,7 @@ async fn a_peer_whose_bar_is_over_begins_anew() {
     judge.until_subscribed(barred.id(), topic(114)).await;
     for number in 0_u32.. {
         let _ = barred.handle.publish(topic(114), number.to_be_bytes().to_vec()).await;
-        let event = judge
-            .until(|event| match event {
-                NetworkEvent::Message(message) => Some(Ok(message)),
-                NetworkEvent::PeerDisconnected { reason, .. } => Some(Err(reason)),
-                _ => None,
-            })
-            .await;
+        let event = judge.message_or_parting().await;
         match event {
             Ok(message) => judge.handle.verdict(message.receipt, Verdict::Reject("SignatureVerification")),
             Err(reason) => {

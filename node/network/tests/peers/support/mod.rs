@@ -3,11 +3,13 @@
 pub mod other;
 
 use std::future::Future;
+use std::net::IpAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
 use network::{
-    InboundMessage, Network, NetworkConfig, NetworkEvent, NetworkHandle, PeerId, PeerRecord, Topic,
+    DisconnectReason, InboundMessage, Network, NetworkConfig, NetworkEvent, NetworkHandle, NetworkKey,
+    PeerId, PeerRecord, Topic,
 };
 use tokio::sync::mpsc;
 use types::{NetworkRules, SsvFork, SubnetId};
@@ -30,6 +32,19 @@ pub fn other_rules() -> Arc<NetworkRules> {
 /// The rules of the local network with one line changed.
 pub fn rules_with(line: &str, other: &str) -> Arc<NetworkRules> {
     Arc::new(NetworkRules::from_toml(&LOCAL.replace(line, other)).unwrap())
+}
+
+/// The configuration of one node, by its ports. It has an address of its own: no other test can take the ports while the node is down.
+pub fn restarting(host: u8) -> impl Fn(u16, u16) -> NetworkConfig {
+    let (key, address) = (NetworkKey::generate(), IpAddr::from([127, 0, 0, host]));
+    move |tcp_port, udp_port| NetworkConfig {
+        key: NetworkKey::from_bytes(*key.to_bytes()).unwrap(),
+        listen: address,
+        external_address: Some(address),
+        tcp_port,
+        udp_port,
+        ..NetworkConfig::loopback()
+    }
 }
 
 pub fn topic(subnet: u8) -> Topic {
@@ -98,6 +113,25 @@ impl Node {
             _ => None,
         })
         .await
+    }
+
+    /// The next message, or why a peer left before it.
+    pub async fn message_or_parting(&mut self) -> Result<InboundMessage, DisconnectReason> {
+        self.until(|event| match event {
+            NetworkEvent::Message(message) => Some(Ok(message)),
+            NetworkEvent::PeerDisconnected { reason, .. } => Some(Err(reason)),
+            _ => None,
+        })
+        .await
+    }
+
+    /// Why the next peer leaves.
+    pub async fn parted(&mut self) -> DisconnectReason {
+        loop {
+            if let Err(reason) = self.message_or_parting().await {
+                return reason;
+            }
+        }
     }
 
     /// Waits until so many peers have finished the handshake.

@@ -8,11 +8,60 @@ use libp2p::gossipsub::{self, IdentTopic, MessageAuthenticity, ValidationMode};
 use libp2p::identity::Keypair;
 use libp2p::request_response::{self, Codec, Message, ProtocolSupport};
 use libp2p::swarm::{NetworkBehaviour, SwarmEvent};
-use libp2p::{StreamProtocol, Swarm, SwarmBuilder, noise, ping, tcp, yamux};
+use libp2p::{Multiaddr, PeerId, StreamProtocol, Swarm, SwarmBuilder, noise, ping, tcp, yamux};
 
+use super::DEADLINE;
+
+pub const HANDSHAKE: &str = "/ssv/info/0.0.1";
 const TOPIC: &str = "ssv.v2.114";
 /// Of the local network, on subnet 114.
 const INFO: &str = r#"{"Entries":["","0x00000402","{\"NodeVersion\":\"v2\",\"ExecutionNode\":\"\",\"ConsensusNode\":\"\",\"Subnets\":\"00000000000000000000000000000400\"}"]}"#;
+
+/// A peer with this key that does this and no more.
+pub fn swarm<B: NetworkBehaviour>(key: &Keypair, behaviour: B) -> Swarm<B> {
+    SwarmBuilder::with_existing_identity(key.clone())
+        .with_tokio()
+        .with_tcp(tcp::Config::new(), noise::Config::new, yamux::Config::default)
+        .unwrap()
+        .with_behaviour(|_| behaviour)
+        .unwrap()
+        .with_swarm_config(|config| config.with_idle_connection_timeout(DEADLINE))
+        .build()
+}
+
+/// Plain gossipsub that checks no signature.
+pub fn gossip(author: MessageAuthenticity) -> gossipsub::Behaviour {
+    let mut config = gossipsub::ConfigBuilder::default();
+    config.validation_mode(ValidationMode::None).max_transmit_size(network::MAX_MESSAGE_BYTES);
+    gossipsub::Behaviour::new(author, config.build().unwrap()).unwrap()
+}
+
+/// Streams of these protocols.
+pub fn asking<C: Codec<Protocol = StreamProtocol> + Clone + Send + 'static>(
+    codec: C,
+    protocols: &[(&'static str, ProtocolSupport)],
+) -> request_response::Behaviour<C> {
+    let protocols = protocols.iter().map(|(name, how)| (StreamProtocol::new(name), how.clone()));
+    let config = request_response::Config::default().with_request_timeout(DEADLINE);
+    request_response::Behaviour::with_codec(codec, protocols, config)
+}
+
+/// Dials, and waits until the node has taken the connection.
+pub async fn connect<B: NetworkBehaviour>(swarm: &mut Swarm<B>, address: Multiaddr) -> PeerId {
+    swarm.dial(address).unwrap();
+    loop {
+        if let SwarmEvent::ConnectionEstablished { peer_id, .. } = swarm.select_next_some().await {
+            return peer_id;
+        }
+    }
+}
+
+/// Keeps a peer alive for ever.
+pub async fn drive<B: NetworkBehaviour>(mut swarm: Swarm<B>) {
+    loop {
+        swarm.select_next_some().await;
+    }
+}
 
 #[derive(NetworkBehaviour)]
 pub struct Behaviour {
@@ -29,23 +78,9 @@ pub struct Other {
 
 impl Other {
     pub fn new(key: &Keypair) -> Self {
-        let mut swarm = SwarmBuilder::with_existing_identity(key.clone())
-            .with_tokio()
-            .with_tcp(tcp::Config::new(), noise::Config::new, yamux::Config::default)
-            .unwrap()
-            .with_behaviour(|key| {
-                let author = MessageAuthenticity::Author(key.public().to_peer_id());
-                let config =
-                    gossipsub::ConfigBuilder::default().validation_mode(ValidationMode::None).build()?;
-                let protocol = (StreamProtocol::new("/ssv/info/0.0.1"), ProtocolSupport::Full);
-                Ok(Behaviour {
-                    gossip: gossipsub::Behaviour::new(author, config)?,
-                    handshake: request_response::Behaviour::with_codec(Raw, [protocol], Default::default()),
-                    ping: ping::Behaviour::default(),
-                })
-            })
-            .unwrap()
-            .build();
+        let gossip = gossip(MessageAuthenticity::Author(key.public().to_peer_id()));
+        let handshake = asking(Raw, &[(HANDSHAKE, ProtocolSupport::Full)]);
+        let mut swarm = swarm(key, Behaviour { gossip, handshake, ping: ping::Behaviour::default() });
         swarm.behaviour_mut().gossip.subscribe(&IdentTopic::new(TOPIC)).unwrap();
         let info = INFO.as_bytes().to_vec();
         let envelope = SignedEnvelope::new(key, "ssv".into(), b"ssv/nodeinfo".to_vec(), info).unwrap();
