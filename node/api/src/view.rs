@@ -29,19 +29,29 @@ pub trait NodeView: Send + Sync + 'static {
     fn duties(&self, slot: Slot) -> Result<Vec<DutyRecord>, ViewError>;
 
     /// What the reasons mean for which duties fail.
-    fn reasons(&self) -> Reasons;
+    fn reasons(&self) -> Reasons {
+        Reasons::default()
+    }
 
     /// How duties ended and how long their steps took, since the node started.
-    fn figures(&self) -> Figures;
+    fn figures(&self) -> Figures {
+        Figures::default()
+    }
 
     /// The peers.
-    fn peers(&self) -> impl Future<Output = Peers> + Send;
+    fn peers(&self) -> impl Future<Output = Peers> + Send {
+        async { Peers::default() }
+    }
 
     /// Who the node is among them.
-    fn identity(&self) -> Identity;
+    fn identity(&self) -> Identity {
+        Identity::default()
+    }
 
     /// What is wrong with what the node depends on.
-    fn problems(&self) -> Problems;
+    fn problems(&self) -> Problems {
+        Problems::default()
+    }
 
     /// Every validator on the contract, in the order of their keys.
     fn registered(&self) -> Box<dyn Iterator<Item = RegisteredValidator> + Send> {

@@ -74,26 +74,6 @@ impl NodeView for Troubled {
     async fn counters(&self) -> Counters {
         Counters { lost_at_finality: 3, ..Counters::default() }
     }
-
-    fn reasons(&self) -> Reasons {
-        Reasons::default()
-    }
-
-    fn figures(&self) -> Figures {
-        Figures::default()
-    }
-
-    async fn peers(&self) -> Peers {
-        Peers::default()
-    }
-
-    fn identity(&self) -> Identity {
-        Identity::default()
-    }
-
-    fn problems(&self) -> Problems {
-        Problems::default()
-    }
 }
 
 async fn metrics_with(node: impl NodeView, lines: &[&str]) -> String {

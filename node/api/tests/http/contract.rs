@@ -67,25 +67,9 @@ impl NodeView for Busy {
         Ok(vec![record])
     }
 
-    fn reasons(&self) -> Reasons {
-        Reasons::default()
-    }
-
-    fn figures(&self) -> Figures {
-        Figures::default()
-    }
-
     async fn peers(&self) -> Peers {
         let node_version = Some("v\"} 1\n\0x".into());
         Peers { peers: vec![Peer { state: "connected".into(), node_version, ..Peer::default() }] }
-    }
-
-    fn identity(&self) -> Identity {
-        Identity::default()
-    }
-
-    fn problems(&self) -> Problems {
-        Problems::default()
     }
 }
 

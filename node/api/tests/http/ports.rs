@@ -3,8 +3,8 @@
 use std::net::SocketAddr;
 use std::sync::{Arc, Mutex, mpsc};
 
-use api::{Identity, NodeView, Peers, Problems, Reasons, Server, ServerError, Status, Validator, ViewError};
-use journal::{DutyRecord, Figures};
+use api::{NodeView, Server, ServerError, Status, Validator, ViewError};
+use journal::DutyRecord;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 use tokio::sync::Notify;
@@ -98,26 +98,6 @@ impl NodeView for Heavy {
 
     fn duties(&self, slot: Slot) -> Result<Vec<DutyRecord>, ViewError> {
         Node.duties(slot)
-    }
-
-    fn reasons(&self) -> Reasons {
-        Node.reasons()
-    }
-
-    fn figures(&self) -> Figures {
-        Node.figures()
-    }
-
-    async fn peers(&self) -> Peers {
-        Node.peers().await
-    }
-
-    fn identity(&self) -> Identity {
-        Node.identity()
-    }
-
-    fn problems(&self) -> Problems {
-        Node.problems()
     }
 }
 

@@ -4,9 +4,9 @@ use std::net::SocketAddr;
 use std::path::Path;
 use std::sync::Arc;
 
-use api::{Identity, NodeView, Peers, Problems, Reasons, Server, Status, Validator, ViewError};
+use api::{NodeView, Server, Status, Validator, ViewError};
 use duty::FailureReason;
-use journal::{DutyLog, DutyRecord, Figures, Outcome};
+use journal::{DutyLog, DutyRecord, Outcome};
 use serde_json::Value;
 use tokio::runtime::Runtime;
 use types::{
@@ -64,26 +64,6 @@ impl NodeView for Node {
 
     fn duties(&self, slot: Slot) -> Result<Vec<DutyRecord>, ViewError> {
         Ok(if slot.get().is_multiple_of(10) { vec![record(slot, 6), record(slot, 7)] } else { Vec::new() })
-    }
-
-    fn reasons(&self) -> Reasons {
-        Reasons::default()
-    }
-
-    fn figures(&self) -> Figures {
-        Figures::default()
-    }
-
-    async fn peers(&self) -> Peers {
-        Peers::default()
-    }
-
-    fn identity(&self) -> Identity {
-        Identity::default()
-    }
-
-    fn problems(&self) -> Problems {
-        Problems::default()
     }
 }
 
