@@ -9,16 +9,13 @@ mod example;
 
 use std::path::Path;
 
-use alloy_primitives::{U256, hex};
+use alloy_primitives::U256;
 use contracts_abi::{call, dev_registry};
 use crypto::keystore::{Kdf, ValidatorKeystore};
 use crypto::rsa::OperatorPrivateKey;
-use serde_json::json;
 use staking::chain::{Action, Caller, Registry};
 use staking::{Error, Password, SecretKey, Selected, Signing, Staking, Wallet};
-use test_support::anvil::{Anvil, KEYS};
-
-const CONTRACT: &str = "0x00000000000000000000000000000000000ca957";
+use test_support::anvil::{Anvil, KEYS, network_file};
 
 fn secret(number: u8) -> SecretKey {
     SecretKey::from_be_bytes(&U256::from(number).to_be_bytes::<32>()).unwrap()
@@ -32,15 +29,8 @@ async fn the_example_splits_registers_and_checks_validators() {
         common::files::write_new_secret(&path, text.as_bytes()).unwrap();
         path.display().to_string()
     };
-    anvil.rpc.call(
-        "anvil_setCode",
-        &json!([CONTRACT, hex::encode_prefixed(dev_registry::runtime_bytecode().unwrap())]),
-    );
-    let network = format!(
-        "name = 'local'\npreset = 'minimal'\nchain_id = 31337\ncontract = '{CONTRACT}'\ndeploy_block = 0\nfollow_distance = 0\n\
-         seconds_per_slot = 12\n[domains]\nalan = '0x00000402'\n"
-    );
-    let (network, account) = (write("network.toml", &network), write("account", KEYS[0]));
+    anvil.place(&dev_registry::runtime_bytecode().unwrap());
+    let (network, account) = (write("network.toml", &network_file(31337, 12)), write("account", KEYS[0]));
     let (rules, signer) =
         (staking::network(&network).unwrap(), || staking::read_account_key(Path::new(&account)).unwrap());
     let registry = Registry::open(&anvil.url, &rules).await.unwrap();

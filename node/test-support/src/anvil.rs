@@ -3,6 +3,9 @@
 use std::io::{BufRead, BufReader};
 use std::process::{Command, Stdio};
 
+use alloy_primitives::{Address, address, hex};
+use serde_json::json;
+
 use crate::rpc::Rpc;
 use crate::{Process, npm};
 
@@ -14,6 +17,17 @@ pub const KEYS: [&str; 5] = [
     "7c852118294e51e653712a81e05800f419141751be58f605c371e15141b007a6",
     "47e179ec197488593b187f80a00eb0da91f1b9d0b13f8733639f19c30a34926a",
 ];
+
+/// Where [`Anvil::place`] puts the registry.
+pub const CONTRACT: Address = address!("0x00000000000000000000000000000000000ca957");
+
+/// The network file of such a chain.
+pub fn network_file(chain_id: u64, seconds_per_slot: u64) -> String {
+    format!(
+        "name = \"local\"\npreset = \"minimal\"\nchain_id = {chain_id}\ncontract = \"{CONTRACT}\"\ndeploy_block = 0\n\
+         follow_distance = 0\nseconds_per_slot = {seconds_per_slot}\n[domains]\nalan = \"0x00000402\"\n"
+    )
+}
 
 /// A running anvil; dropping it ends the process.
 pub struct Anvil {
@@ -46,5 +60,10 @@ impl Anvil {
         // What it says later is read and dropped, so that it never waits for a reader.
         std::thread::spawn(move || lines.for_each(drop));
         Self { _process: Process(process), port, url: format!("http://127.0.0.1:{port}"), rpc: Rpc { port } }
+    }
+
+    /// Puts this code at [`CONTRACT`].
+    pub fn place(&self, code: &[u8]) {
+        self.rpc.call("anvil_setCode", &json!([CONTRACT, hex::encode_prefixed(code)]));
     }
 }

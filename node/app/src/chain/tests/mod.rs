@@ -9,14 +9,14 @@ mod staking;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, LazyLock};
 
-use alloy_primitives::{Address, address, hex};
+use alloy_primitives::{Address, hex};
 use contracts_abi::dev_registry;
 use crypto::bls::SecretKey;
 use crypto::keystore::{Kdf, Password, ValidatorKeystore};
 use crypto::rsa::OperatorPrivateKey;
 use serde_json::json;
 use tempfile::TempDir;
-use test_support::anvil::{Anvil, KEYS};
+use test_support::anvil::{Anvil, CONTRACT, KEYS, network_file};
 use test_support::execution::proxy::{self, Faults};
 use types::OperatorId;
 
@@ -29,7 +29,6 @@ use crate::commands::validator_register::{self, ValidatorRegisterArgs, Validator
 use crate::commands::validator_split::{self, ValidatorSplitArgs, ValidatorsSplit};
 use crate::output::Output;
 
-const CONTRACT: Address = address!("0x00000000000000000000000000000000000ca957");
 const PASSWORD: &str = "a password of tests";
 pub(super) const OUT: Output = Output::new(true);
 
@@ -48,8 +47,8 @@ impl World {
     async fn start(arguments: &[&str]) -> Self {
         let anvil = Anvil::start(arguments);
         let world = Self { url: anvil.url.clone(), anvil, dir: tempfile::tempdir().unwrap() };
-        world.place(&dev_registry::runtime_bytecode().unwrap());
-        world.write("network.toml", &network_file(31337), 0o644);
+        world.anvil.place(&dev_registry::runtime_bytecode().unwrap());
+        world.write("network.toml", &network_file(31337, 3), 0o644);
         world.write("password", PASSWORD, 0o600);
         for (i, key) in KEYS.iter().enumerate() {
             world.write(&format!("signer-{i}"), key, 0o600);
@@ -66,10 +65,6 @@ impl World {
             assert!(matches!(registered, OperatorRegistered::Sent { operator_id, .. } if operator_id == id));
         }
         world
-    }
-
-    fn place(&self, code: &[u8]) {
-        self.anvil.rpc.call("anvil_setCode", &json!([CONTRACT, hex::encode_prefixed(code)]));
     }
 
     async fn rpc(&self) -> Rpc {
@@ -181,13 +176,6 @@ impl World {
     async fn register(&self, file: &str) -> anyhow::Result<ValidatorsRegistered> {
         validator_register::register_all(&self.register_args(file), OUT).await
     }
-}
-
-fn network_file(chain_id: u64) -> String {
-    format!(
-        "name = \"local\"\npreset = \"minimal\"\nchain_id = {chain_id}\ncontract = \"{CONTRACT}\"\ndeploy_block = 0\n\
-         follow_distance = 0\nseconds_per_slot = 3\n[domains]\nalan = \"0x00000402\"\n"
-    )
 }
 
 fn write(path: &Path, content: &str, mode: u32) {

@@ -19,14 +19,14 @@ fn expect<T>(result: anyhow::Result<T>, words: &str, exit: Exit) {
 #[tokio::test(flavor = "multi_thread")]
 async fn the_wrong_chain_or_contract_is_for_a_person_to_decide() {
     let world = World::start(&[]).await;
-    world.write("network.toml", &network_file(1), 0o644);
+    world.write("network.toml", &network_file(1, 3), 0o644);
     expect(world.chain().open().await, "is on chain 31337, but network local is on chain 1", Exit::Decide);
-    world.write("network.toml", &network_file(31337), 0o644);
-    world.place(&[]);
+    world.write("network.toml", &network_file(31337, 3), 0o644);
+    world.anvil.place(&[]);
     expect(world.chain().open().await, &format!("there is no contract at {CONTRACT}"), Exit::Decide);
     // One that answers nothing, and one that reverts.
     for code in [&[0x00][..], &[0x5f, 0x5f, 0xfd]] {
-        world.place(code);
+        world.anvil.place(code);
         expect(world.chain().open().await, "is not a registry this program knows", Exit::Decide);
     }
 }

@@ -20,13 +20,12 @@ use contracts_abi::{RegistryEvent, call, decode, dev_registry};
 use crypto::bls::SecretKey;
 use crypto::rsa::OperatorPrivateKey;
 use serde_json::{Value, json};
-use test_support::anvil::{Anvil, KEYS};
+use test_support::anvil::{Anvil, CONTRACT, KEYS, network_file};
 use test_support::rpc::{self, Rpc};
 use types::OperatorId;
 
 use crate::support::{Ended, Place};
 
-const CONTRACT: Address = address!("0x00000000000000000000000000000000000ca957");
 /// Owns the operators; its key is in the file `operator`.
 const OPERATOR: Address = address!("0xf39Fd6e51aad88F6F4ce6aB8827279cffFb92266");
 /// Owns the validators; its key is in the file `owner`.
@@ -57,23 +56,16 @@ struct Chain {
 impl Chain {
     fn start(arguments: &[&str]) -> Self {
         let anvil = Anvil::start(arguments);
+        anvil.place(&dev_registry::runtime_bytecode().unwrap());
         let (url, rpc) = (anvil.url.clone(), anvil.rpc);
         let chain = Self { _anvil: anvil, url, rpc, place: Place::new() };
-        rpc.call(
-            "anvil_setCode",
-            &json!([CONTRACT, hex::encode_prefixed(dev_registry::runtime_bytecode().unwrap())]),
-        );
         chain.set("setAccounting(bool)", 1);
         chain.set("updateNetworkFee(uint256)", FEE);
         chain.set("updateLiquidationThresholdPeriod(uint64)", THRESHOLD_BLOCKS);
         for operator in OPERATORS.iter() {
             chain.administer(&call::operator::register(&operator.text, U256::from(FEE), false).calldata);
         }
-        let network = format!(
-            "name = \"local\"\npreset = \"minimal\"\nchain_id = 31337\ncontract = \"{CONTRACT}\"\ndeploy_block = 0\n\
-             follow_distance = 0\nseconds_per_slot = 12\n[domains]\nalan = \"0x00000402\"\n"
-        );
-        chain.place.write("network.toml", &network, 0o600);
+        chain.place.write("network.toml", &network_file(31337, 12), 0o600);
         chain.place.write("operator", KEYS[0], 0o600);
         chain.place.write("owner", KEYS[1], 0o600);
         chain
