@@ -13,7 +13,8 @@ const CHAIN_ID: u64 = 31337;
 const GAS_LIMIT: u64 = 25_000_000;
 
 pub struct Registry {
-    _anvil: Anvil,
+    #[allow(dead_code, reason = "the tests of `registry` read its port")]
+    pub anvil: Anvil,
     pub rpc: Rpc,
     pub address: Address,
 }
@@ -53,7 +54,7 @@ impl Registry {
     /// Deploys the committed code with the first account.
     pub fn deploy() -> Self {
         let anvil = Anvil::start(&["--no-mining"]);
-        let registry = Self { rpc: anvil.rpc, _anvil: anvil, address: Address::ZERO };
+        let registry = Self { rpc: anvil.rpc, anvil, address: Address::ZERO };
         let code = Call { calldata: dev_registry::bytecode().unwrap(), value: U256::ZERO };
         let address = registry.send_to(&account(0), None, code).contract.unwrap();
         Self { address, ..registry }

@@ -8,15 +8,17 @@
     reason = "a test stops at the first surprise"
 )]
 
+#[expect(dead_code, reason = "the rest is for the tests of the contract")]
+#[path = "../../../contracts-abi/tests/local_registry/support.rs"]
+mod support;
+
 use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
-use alloy_primitives::{U256, hex};
+use alloy_primitives::U256;
 use contracts_abi::call::{operator, validator};
-use contracts_abi::{
-    Call, Cluster, ClusterRef, Fees, Generation, RegistryEvent, Signer, Transaction, dev_registry,
-};
+use contracts_abi::{Call, Cluster, ClusterRef, Generation, RegistryEvent};
 use crypto::bls::SecretKey;
 use crypto::owner_nonce;
 use crypto::rsa::{OperatorPrivateKey, encrypt_share};
@@ -24,15 +26,15 @@ use registry::{
     ArmFailed, Armer, Arming, ExitRequest, HistoryMark, Registry, RegistryConfig, SharePlace, ShareToArm,
     Timing,
 };
-use serde_json::{Value, json};
+use serde_json::json;
 use store::{FileId, Generation as Commit};
-use test_support::anvil::{Anvil, KEYS};
 use test_support::rpc;
 use tokio::task::JoinHandle;
 use types::rules::NetworkRules;
 use types::{Address, OperatorId, PublicKeyBytes, Root};
 
-const CHAIN_ID: u64 = 31337;
+use support::{Registry as Chain, account};
+
 const FOUR: [u64; 4] = [1, 2, 3, 4];
 
 /// Arms everything and remembers nothing.
@@ -65,58 +67,14 @@ impl Armer for Willing {
     }
 }
 
-/// The chain with its contract and one account that calls it.
-struct Chain {
-    anvil: Anvil,
-    account: Signer,
-    contract: Address,
+/// Makes a call with the one account; it must succeed. Returns the events.
+fn send(chain: &Chain, call: Call) -> Vec<RegistryEvent> {
+    chain.send(&account(0), call).events()
 }
 
-impl Chain {
-    fn deploy() -> Self {
-        let anvil = Anvil::start(&["--no-mining"]);
-        let account = Signer::from_key(&hex::decode(KEYS[0]).unwrap().try_into().unwrap()).unwrap();
-        let chain = Self { anvil, account, contract: Address::ZERO };
-        let code = Call { calldata: dev_registry::bytecode().unwrap(), value: U256::ZERO };
-        let receipt = chain.send_to(None, code);
-        let contract = serde_json::from_value(receipt["contractAddress"].clone()).unwrap();
-        Self { contract, ..chain }
-    }
-
-    fn ask(&self, method: &str, parameters: &Value) -> Value {
-        self.anvil.rpc.call(method, parameters)
-    }
-
-    /// Signs, sends and mines a call of the contract; it must succeed. Returns the events.
-    fn send(&self, call: Call) -> Vec<RegistryEvent> {
-        let receipt = self.send_to(Some(self.contract), call);
-        let logs = receipt["logs"].as_array().unwrap().iter().map(rpc::log);
-        logs.map(|log| contracts_abi::decode(&log.topics, &log.data).unwrap().unwrap()).collect()
-    }
-
-    fn send_to(&self, to: Option<Address>, call: Call) -> Value {
-        let count = self.ask("eth_getTransactionCount", &json!([self.account.address(), "latest"]));
-        let nonce = rpc::number(&count);
-        let fees = Fees::Dynamic { max_fee_wei: 100_000_000_000, max_priority_fee_wei: 1 };
-        let transaction = Transaction { chain_id: CHAIN_ID, nonce, to, call, gas_limit: 25_000_000, fees };
-        let signed = self.account.sign(&transaction).unwrap();
-        self.ask("eth_sendRawTransaction", &json!([hex::encode_prefixed(&signed.raw)]));
-        self.ask("evm_mine", &json!([]));
-        let receipt = self.ask("eth_getTransactionReceipt", &json!([signed.hash]));
-        assert_eq!(receipt["status"], "0x1", "{receipt}");
-        receipt
-    }
-
-    fn head(&self) -> (u64, Root) {
-        let header = self.ask("eth_getBlockByNumber", &json!(["latest", false]));
-        (rpc::number(&header["number"]), serde_json::from_value(header["hash"].clone()).unwrap())
-    }
-
-    fn rules(&self) -> Arc<NetworkRules> {
-        let mut rules = NetworkRules::from_toml(include_str!("../../types/samples/local.toml")).unwrap();
-        rules.contract = self.contract;
-        Arc::new(rules)
-    }
+fn head(chain: &Chain) -> (u64, Root) {
+    let header = chain.rpc.call("eth_getBlockByNumber", &json!(["latest", false]));
+    (rpc::number(&header["number"]), serde_json::from_value(header["hash"].clone()).unwrap())
 }
 
 /// Four operators of one owner, and the cluster's tuple as the latest event left it.
@@ -159,7 +117,8 @@ impl Cluster4 {
     fn register(&mut self, chain: &Chain, numbers: &[u8]) {
         let list =
             (self.nonce..).zip(numbers).map(|(nonce, number)| self.assignment(*number, nonce)).collect();
-        let events = chain.send(validator::bulk_register(Generation::V2, list, self.reference(), U256::ZERO));
+        let events =
+            send(chain, validator::bulk_register(Generation::V2, list, self.reference(), U256::ZERO));
         self.nonce += numbers.len() as u64;
         self.follow(&events);
     }
@@ -172,12 +131,13 @@ struct Node {
 
 impl Node {
     fn start(folder: &Path, chain: &Chain, scheme: &str, key: &Arc<OperatorPrivateKey>) -> Self {
-        let rules = chain.rules();
+        let mut rules = NetworkRules::from_toml(include_str!("../../types/samples/local.toml")).unwrap();
+        rules.contract = chain.address;
         let mut timing = Timing::of(&rules);
         timing.backoff_least = Duration::from_millis(50);
         let config = RegistryConfig {
             folder: folder.to_owned(),
-            rules,
+            rules: Arc::new(rules),
             urls: vec![format!("{scheme}://127.0.0.1:{}", chain.anvil.port).parse().unwrap()],
             operator_key_text: key.public_key().to_base64(),
             timing,
@@ -189,7 +149,7 @@ impl Node {
 
     /// Waits for the chain's head and returns the digest there.
     async fn digest_at_head(&self, chain: &Chain) -> Root {
-        let head = chain.head();
+        let head = head(chain);
         let mut statuses = self.registry.statuses();
         let reached = statuses.wait_for(|status| {
             let block = status.block.map(|block| (block.number, block.hash));
@@ -225,9 +185,9 @@ async fn two_operators_follow_one_contract() {
     let chain = Chain::deploy();
     let keys: Vec<_> = (0..4).map(|_| Arc::new(OperatorPrivateKey::generate().unwrap())).collect();
     for key in &keys {
-        chain.send(operator::register(&key.public_key().to_base64(), U256::ZERO, false));
+        send(&chain, operator::register(&key.public_key().to_base64(), U256::ZERO, false));
     }
-    let mut cluster = Cluster4 { keys, owner: chain.account.address(), nonce: 0, tuple: Cluster::NEW };
+    let mut cluster = Cluster4 { keys, owner: account(0).address(), nonce: 0, tuple: Cluster::NEW };
     cluster.register(&chain, &[50, 51]);
 
     // History: one by WebSocket, one by polling.
@@ -241,12 +201,12 @@ async fn two_operators_follow_one_contract() {
 
     // Live: a registration for a used nonce is refused by the nodes, the next one takes the nonce after it.
     let stale = cluster.assignment(52, 0);
-    let events = chain.send(validator::register(Generation::V2, stale, cluster.reference(), U256::ZERO));
+    let events = send(&chain, validator::register(Generation::V2, stale, cluster.reference(), U256::ZERO));
     cluster.follow(&events);
     cluster.nonce += 1;
     cluster.register(&chain, &[53]);
     let removed = cluster.assignment(50, 0).public_key;
-    let events = chain.send(validator::remove(removed, cluster.reference()));
+    let events = send(&chain, validator::remove(removed, cluster.reference()));
     cluster.follow(&events);
     let live = first.digest_at_head(&chain).await;
     assert_eq!(live, second.digest_at_head(&chain).await);
@@ -255,14 +215,14 @@ async fn two_operators_follow_one_contract() {
 
     // Liquidated validators have no duties; their rows stay.
     let liquidation = contracts_abi::call::cluster::liquidate(cluster.owner, cluster.reference());
-    let events = chain.send(liquidation);
+    let events = send(&chain, liquidation);
     cluster.follow(&events);
     first.digest_at_head(&chain).await;
     assert!(first.active().is_empty() && first.registry.set().validators().len() == 2);
 
     // The chain goes another way: the liquidation is in no block any more.
-    chain.ask("anvil_reorg", &json!([1, []]));
-    chain.ask("evm_mine", &json!([]));
+    chain.rpc.call("anvil_reorg", &json!([1, []]));
+    chain.rpc.call("evm_mine", &json!([]));
     let digests = [first.digest_at_head(&chain).await, second.digest_at_head(&chain).await];
     assert_eq!(digests[0], digests[1]);
     assert_eq!(first.active(), [51, 53]);
