@@ -136,7 +136,7 @@ struct Validator {
 impl Validator {
     fn new(committee: &Committee) -> Self {
         let seen = SeenState::new(committee.rules.network.slots_per_epoch());
-        Self { committee: committee.shared(), seen }
+        Self { committee: committee.clone(), seen }
     }
 
     async fn run(mut self, mut node: Node, report: mpsc::Sender<(Vec<u8>, Outcome)>) {

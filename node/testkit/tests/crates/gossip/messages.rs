@@ -6,12 +6,11 @@ use std::time::{SystemTime, UNIX_EPOCH};
 
 use crypto::rsa::OperatorPrivateKey;
 use network::Topic;
-use types::rules::{BeaconGenesis, BeaconSpec};
 use types::{
-    ByteList, ChainRules, CommitteeId, DomainType, Encode, ForkVersion, List, MessageId, MsgType,
-    NetworkRules, OperatorId, PartialSignatureMessage, PartialSignatureMessages, PartialSignatureType,
-    PublicKeyBytes, QbftMessage, QbftMessageType, Root, Round, RunnerRole, SignatureBytes, SignedSsvMessage,
-    Slot, SsvFork, SsvMessage, SubnetId, ValidatorIndex,
+    ByteList, ChainRules, CommitteeId, DomainType, Encode, List, MessageId, MsgType, NetworkRules,
+    OperatorId, PartialSignatureMessage, PartialSignatureMessages, PartialSignatureType, PublicKeyBytes,
+    QbftMessage, QbftMessageType, Root, Round, RunnerRole, SignatureBytes, SignedSsvMessage, Slot, SsvFork,
+    SsvMessage, SubnetId, ValidatorIndex,
 };
 use validation::{CommitteeView, RegistryView, ValidatorView};
 
@@ -35,6 +34,7 @@ const LOCAL: &str = r#"
 pub const SLOT: Slot = Slot(3_299);
 
 /// Operators 1 to 4 form a committee of 1,200 validators; operator 5 is registered and has no part in it.
+#[derive(Clone)]
 pub struct Committee {
     pub rules: ChainRules,
     pub id: CommitteeId,
@@ -53,17 +53,6 @@ impl Committee {
             operators,
             validators: (0..1_200).map(ValidatorIndex).collect(),
             keys: Arc::new(keys),
-        }
-    }
-
-    /// The same committee for another task.
-    pub fn shared(&self) -> Self {
-        Self {
-            rules: self.rules.clone(),
-            id: self.id,
-            operators: self.operators.clone(),
-            validators: self.validators.clone(),
-            keys: Arc::clone(&self.keys),
         }
     }
 
@@ -110,17 +99,8 @@ impl RegistryView for Committee {
 /// A chain whose slot [`SLOT`] has just begun.
 fn rules() -> ChainRules {
     let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap().as_secs();
-    let genesis = BeaconGenesis {
-        genesis_time: now - SLOT.get() * 12 - 2,
-        genesis_validators_root: Root::ZERO,
-        genesis_fork_version: ForkVersion::default(),
-    };
-    let mut config = BTreeMap::from([("PRESET_BASE".to_owned(), "mainnet".to_owned())]);
-    for fork in ["ALTAIR", "BELLATRIX", "CAPELLA", "DENEB", "ELECTRA"] {
-        config.insert(format!("{fork}_FORK_VERSION"), "0x01000000".to_owned());
-    }
-    let beacon = BeaconSpec::new(&config, genesis).unwrap();
-    ChainRules::new(Arc::new(NetworkRules::from_toml(LOCAL).unwrap()), Arc::new(beacon)).unwrap()
+    let network = NetworkRules::from_toml(LOCAL).unwrap();
+    test_support::rules::chain_rules(network, now - SLOT.get() * 12 - 2, Root::ZERO, &[], &[])
 }
 
 /// A message with any part of it changed.
