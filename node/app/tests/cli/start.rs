@@ -9,12 +9,13 @@ mod signer;
 
 use std::io::{BufRead, BufReader, Read, Write};
 use std::net::TcpStream;
-use std::process::{Child, ChildStderr, Command, Stdio};
+use std::process::{ChildStderr, Command, Stdio};
 use std::sync::mpsc::{self, SyncSender};
 use std::thread;
 use std::time::Duration;
 
 use serde_json::Value;
+use test_support::Process;
 
 use crate::history::signed;
 use crate::node;
@@ -27,7 +28,7 @@ const PATIENCE: Duration = Duration::from_secs(60);
 /// A running node.
 struct Node<'a> {
     place: &'a Place,
-    process: Child,
+    process: Process,
     lines: BufReader<ChildStderr>,
     _alive: SyncSender<()>,
 }
@@ -51,7 +52,7 @@ impl<'a> Node<'a> {
                 signal("-KILL", pid);
             }
         });
-        Self { place, process, lines, _alive: alive }
+        Self { place, process: Process(process), lines, _alive: alive }
     }
 
     /// Reads the log until a line holds these words.
@@ -89,26 +90,18 @@ impl<'a> Node<'a> {
 
     /// Asks it to stop; it must end well.
     fn stop(mut self) {
-        signal("-TERM", self.process.id());
+        signal("-TERM", self.process.0.id());
         let mut rest = String::new();
         self.lines.read_to_string(&mut rest).unwrap();
-        assert_eq!(self.process.wait().unwrap().code(), Some(0), "{rest}");
+        assert_eq!(self.process.0.wait().unwrap().code(), Some(0), "{rest}");
     }
 
     /// It ends by itself. Gives the code and what it said at last.
     fn end(mut self) -> (i32, String) {
         let mut rest = String::new();
         self.lines.read_to_string(&mut rest).unwrap();
-        let code = self.process.wait().unwrap().code().unwrap();
+        let code = self.process.0.wait().unwrap().code().unwrap();
         (code, rest)
-    }
-}
-
-impl Drop for Node<'_> {
-    fn drop(&mut self) {
-        // It has ended already where the test went well.
-        let _ = self.process.kill();
-        let _ = self.process.wait();
     }
 }
 

@@ -15,7 +15,7 @@ fn a_running_node_is_backed_up_only_with_the_history_of_its_registry() {
         let mut node = Node::start(&place);
         node.until("beacon node is not ready");
         let ended = command(&place, &["backup", "--out", file]);
-        signal("-TERM", node.process.id());
+        signal("-TERM", node.process.0.id());
         node.end();
         ended
     };
@@ -49,7 +49,7 @@ fn a_reload_changes_all_or_nothing() {
     assert_eq!(node.status()["beacon"]["node"], second);
 
     place.write("capstan.toml", &format!("{config}[log]\nlevel = \"info,app=debug\""), 0o600);
-    signal("-HUP", node.process.id());
+    signal("-HUP", node.process.0.id());
     node.until("log.level");
     assert_eq!(command(&place, &["status", "--ready"]).code, 1);
     assert_eq!(command(&place, &["drain"]).code, 0);

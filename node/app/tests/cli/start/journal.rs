@@ -7,7 +7,7 @@ const RUN: &str = "trap '' XFSZ; exec \"$0\" run --config capstan.toml";
 
 /// Writes beyond this size fail, as on a full disk.
 fn limit_files(node: &Node<'_>, size: &str) {
-    let (pid, limit) = (node.process.id().to_string(), format!("--fsize={size}:"));
+    let (pid, limit) = (node.process.0.id().to_string(), format!("--fsize={size}:"));
     let ended = Command::new("prlimit").args(["--pid", &pid, &limit]).status();
     assert!(ended.is_ok_and(|ended| ended.success()), "prlimit: apt install util-linux");
 }

@@ -12,7 +12,7 @@ fn a_node_allows_no_core_dump_and_stops_well_with_unfinished_requests() {
     let place = place(nowhere());
     let mut node = Node::start(&place);
     node.until("beacon node is not ready");
-    let limits = std::fs::read_to_string(format!("/proc/{}/limits", node.process.id())).unwrap();
+    let limits = std::fs::read_to_string(format!("/proc/{}/limits", node.process.0.id())).unwrap();
     let core = limits.lines().find_map(|line| line.strip_prefix("Max core file size")).unwrap();
     assert_eq!(core.split_whitespace().collect::<Vec<_>>(), ["0", "0", "bytes"]);
 
