@@ -1,11 +1,9 @@
 //! A node that begins from a snapshot: it follows at once, and signs by nothing but what it has read itself.
 
-use std::path::Path;
-
-use super::following::{Node, timing};
+use super::first_start::start;
+use super::following::Node;
 use super::keeping::with_one_validator;
 use super::*;
-use crate::follower::handle::Timing;
 use crate::follower::status::{Problem, RegistryStatus};
 use crate::snapshot::{Snapshot, SnapshotError};
 use crate::storage::origin::Finding;
@@ -41,12 +39,6 @@ async fn snapshot_of(chain: Chain) -> Snapshot {
     let mut file = Vec::new();
     snapshot.write(&mut file).unwrap();
     Snapshot::read(&mut file.as_slice()).unwrap()
-}
-
-/// Most of the history is read from the client's index before the duties begin, as on a public network.
-fn start(folder: &Path, server: &Running, spy: &Arc<Spy>) -> Node {
-    let timing = Timing { proven_first: 20, ..timing() };
-    Node::start_with(folder, 1, vec![server.http()], spy, rules(), timing)
 }
 
 async fn found(node: &Node, wanted: Finding) {

@@ -8,8 +8,8 @@ use crate::follower::handle::Timing;
 use crate::follower::status::Problem;
 use crate::keeper::{Keeper, Range};
 
-/// Only the last 20 of some 240 blocks are proven before the duties begin.
-fn start(folder: &std::path::Path, server: &Running, spy: &Arc<Spy>) -> Node {
+/// Only the last 20 blocks are proven before the duties begin. The rest is read from the client's index, as on a public network.
+pub(super) fn start(folder: &std::path::Path, server: &Running, spy: &Arc<Spy>) -> Node {
     let timing = Timing { proven_first: 20, ..timing() };
     Node::start_with(folder, 1, vec![server.http()], spy, rules(), timing)
 }
