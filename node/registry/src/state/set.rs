@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use execution::BlockRef;
-use types::{Address, CommitteeId, OperatorId, PublicKeyBytes, Root};
+use types::{Address, OperatorId, PublicKeyBytes, Root};
 
 use crate::state::State;
 use crate::state::faults::ShareFault;
@@ -69,12 +69,6 @@ impl ValidatorSet {
         &self.validators
     }
 
-    /// One operator.
-    #[must_use]
-    pub fn operator(&self, id: OperatorId) -> Option<&Arc<OperatorRow>> {
-        self.operators.get(&id)
-    }
-
     /// One validator.
     #[must_use]
     pub fn validator(&self, key: &PublicKeyBytes) -> Option<&Arc<ValidatorRow>> {
@@ -104,16 +98,6 @@ impl ValidatorSet {
         self.own.iter().filter(|(_, share)| share.usable).filter_map(|(key, share)| {
             self.validators.get(key).filter(|row| !row.liquidated).map(|row| (row, share.key))
         })
-    }
-
-    /// Our committees, each with the validators we have duties for.
-    #[must_use]
-    pub fn own_committees(&self) -> BTreeMap<CommitteeId, Vec<Arc<ValidatorRow>>> {
-        let mut committees: BTreeMap<CommitteeId, Vec<Arc<ValidatorRow>>> = BTreeMap::new();
-        for (row, _) in self.own_active() {
-            committees.entry(row.committee_id()).or_default().push(Arc::clone(row));
-        }
-        committees
     }
 }
 
