@@ -45,6 +45,10 @@ impl Search {
         let work = || {
             while let Some(seed) = next() {
                 let history = history::run(&Scenario::of_seed(seed), self.injection);
+                if let Some(violation) = history.violation.as_ref().filter(|_| self.keep_going) {
+                    // A long run lists its failures only at the end.
+                    eprintln!("seed {seed} fails: {:?}", violation.invariant);
+                }
                 let (_, found) = &mut *lock();
                 found.totals.add(history.totals);
                 found.violations.extend(history.violation.map(|violation| (seed, violation)));
