@@ -133,7 +133,14 @@ impl Armory {
             return Ok(());
         }
         let now = self.present(None)?;
-        Ok(self.vault.raise_all(self.floor_without_history(now, self.justified.get()))?)
+        Ok(self.for_writing().raise_all(self.floor_without_history(now, self.justified.get()))?)
+    }
+
+    /// The vault, for a write that somebody waits for and repeats at a pace of their own. It need not wait for the next [look](Self::look) too.
+    fn for_writing(&self) -> &Vault {
+        // If the history still fails, the write says so.
+        let _ = self.vault.recover();
+        &self.vault
     }
 
     /// The floor of a share whose latest records are lost, or on another machine. They may hold the next block, signed with a clock that was ahead.
@@ -185,7 +192,7 @@ const fn signer(place: &SharePlace) -> Signer {
 impl Armer for Armory {
     fn claim(&self, given: &[SharePlace]) -> Result<Vec<SharePlace>, ArmFailed> {
         let signers: Vec<Signer> = given.iter().map(signer).collect();
-        let foreign = self.vault.claim(&signers)?;
+        let foreign = self.for_writing().claim(&signers)?;
         Ok(foreign.into_iter().map(|Signer { validator, share }| SharePlace { validator, share }).collect())
     }
 
@@ -210,10 +217,10 @@ impl Armer for Armory {
             Arming::Anew => vault::Arming::Anew,
         };
         if !plain.is_empty() {
-            self.vault.arm_each(plain, how)?;
+            self.for_writing().arm_each(plain, how)?;
         }
         if !encrypted.is_empty() {
-            self.vault.arm_encrypted(encrypted, how)?;
+            self.for_writing().arm_encrypted(encrypted, how)?;
         }
         if let (Err(doubt), shares @ 1..) = (now, self.vault.open_floors(Certainty::OpenTime)) {
             tracing::warn!(shares, "shares wait to be armed: {doubt}");
@@ -222,12 +229,12 @@ impl Armer for Armory {
     }
 
     fn disarm(&self, places: &[SharePlace]) -> Result<(), ArmFailed> {
-        self.vault.disarm(&places.iter().map(signer).collect::<Vec<_>>())?;
+        self.for_writing().disarm(&places.iter().map(signer).collect::<Vec<_>>())?;
         Ok(())
     }
 
     fn remove_exits(&self, validators: &[PublicKeyBytes]) -> Result<(), ArmFailed> {
-        Ok(self.vault.remove_exits(validators)?)
+        Ok(self.for_writing().remove_exits(validators)?)
     }
 
     fn keep_exits(&self, requests: &[ExitRequest]) -> Result<(), ArmFailed> {
@@ -235,7 +242,7 @@ impl Armer for Armory {
             return Ok(());
         }
         let exits: Vec<_> = requests.iter().map(|request| exits::pending(&self.clock, request)).collect();
-        for (exit, answer) in exits.iter().zip(self.vault.put_exits(&exits)?) {
+        for (exit, answer) in exits.iter().zip(self.for_writing().put_exits(&exits)?) {
             match answer {
                 Ok(is_new) if is_new => {
                     tracing::info!(validator = %exit.validator, slot = %exit.slot, "the owner asks for a voluntary exit");

@@ -1,3 +1,5 @@
+use std::sync::atomic::AtomicBool;
+
 use crypto::bls::SecretKey;
 use vault::Marks;
 
@@ -9,6 +11,7 @@ struct World {
     vault: Arc<Vault>,
     head: Arc<AtomicU64>,
     armory: Armory,
+    is_disk_broken: Arc<AtomicBool>,
 }
 
 impl World {
@@ -21,7 +24,7 @@ impl World {
         let mut rules = crate::schedule::plan::tests::chain();
         Arc::make_mut(&mut rules.beacon).genesis.genesis_time = time;
         let clock = SlotClock::new(Arc::new(rules));
-        let (vault, _) = Vault::on_faulty_disk(Arc::clone(clock.rules())).unwrap();
+        let (vault, is_disk_broken) = Vault::on_faulty_disk(Arc::clone(clock.rules())).unwrap();
         let (vault, head) = (Arc::new(vault), Arc::new(AtomicU64::new(clock.slot().get())));
         let justified = Justified::default();
         justified.0.store(clock.epoch().get().saturating_sub(1), Ordering::Relaxed);
@@ -31,7 +34,7 @@ impl World {
             ChainWitness { newest_block, ..ChainWitness::default() }
         };
         let armory = Armory::new(Arc::clone(&vault), clock.clone(), justified, witness);
-        Self { clock, vault, head, armory }
+        Self { clock, vault, head, armory, is_disk_broken }
     }
 
     fn arm(&self, number: u8, since: Option<u64>, arming: Arming) -> Result<(), ArmFailed> {
@@ -121,6 +124,16 @@ fn one_failed_question_for_the_justified_epoch_silences_no_share() {
     world.armory.justified.0.store(5, Ordering::Relaxed);
     world.armory.look().unwrap();
     assert_eq!(world.marks(1).unwrap().source, Epoch(5));
+}
+
+#[test]
+fn the_registry_does_not_wait_for_a_look_once_the_disk_works() {
+    let world = World::new();
+    world.is_disk_broken.store(true, Ordering::Relaxed);
+    assert!(world.arm(1, world.time_of(Slot(3)), Arming::Anew).is_err());
+    world.is_disk_broken.store(false, Ordering::Relaxed);
+    world.arm(1, world.time_of(Slot(3)), Arming::Anew).unwrap();
+    assert_eq!(world.vault.ready(), 1);
 }
 
 #[test]
