@@ -42,6 +42,12 @@ impl Context {
             | End::Failed(
                 FailureReason::Doppelganger | FailureReason::CommitteeLeft | FailureReason::NodeStopped,
             ) => return,
+            // A vote that it would not have signed anyway must not hide that this node had no data for it.
+            End::Failed(FailureReason::HeadUnverified | FailureReason::RegistryTooOld)
+                if self.views.has_missed(slot) && !self.freshness.age().is_too_old() =>
+            {
+                Some(Failure::own(FailureReason::NoAttestationData))
+            }
             // The registry is recent, so it is the validator that leaves.
             End::Failed(FailureReason::RegistryTooOld) if !self.freshness.age().is_too_old() => return,
             End::Submitted => None,

@@ -47,6 +47,11 @@ impl Views {
         self.last.load().as_deref().filter(|data| data.target.epoch == epoch).map(|data| data.source.epoch)
     }
 
+    /// Whether a slot is over, and no beacon node has given its vote or a later one.
+    pub(crate) fn has_missed(&self, slot: Slot) -> bool {
+        slot < self.clock.slot() && self.last.load().as_deref().is_none_or(|data| data.slot < slot)
+    }
+
     /// The vote of this slot. `None` if no beacon node gave one before the duty expired.
     pub(crate) async fn vote(&self, slot: Slot, head_source: Option<NodeId>) -> Option<Vote> {
         self.data(slot, head_source).await.as_ref().map(|data| self.vote_of(data, slot))

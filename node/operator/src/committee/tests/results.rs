@@ -29,6 +29,15 @@ async fn a_vote_without_the_own_beacon_node_has_failed_here() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn a_validator_that_leaves_does_not_hide_that_the_data_were_missing() {
+    let world = World::new().await;
+    let now = world.context.clock.slot();
+    let leaves = duty::End::Failed(duty::FailureReason::RegistryTooOld);
+    world.context.judge_vote(now.saturating_sub(1), world.committee.id, leaves);
+    assert_eq!(world.context.guards.results.at(now, 8).failed_here, 1);
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn a_vote_that_lacks_the_others_signatures_names_them() {
     let mut world = World::new().await;
     run(&mut world).await;
