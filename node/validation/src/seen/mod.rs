@@ -6,7 +6,7 @@
 //! Bounds, of each of the two memories. A signer's history holds `SLOTS_PER_EPOCH + 2` slots, and two more across forwarders; a slot pushes out the one that many slots before it. An entry
 //! (forwarder and message id) is dropped when nothing was committed to it for that many slots, and the longest unused
 //! entries are dropped while there are more than [`SeenState::MAX_SLOT_STATES`] slot states in all. Preferences are about the slots of two
-//! epochs, and an epoch more of them is kept. What is forgotten
+//! epochs, and an epoch more of them is kept. When the clock is set back, entries about slots that are now to come are dropped. What is forgotten
 //! makes the rules lenient and never punishes anyone.
 
 mod signer;
@@ -205,8 +205,10 @@ impl SeenState {
     /// the slot of the wall clock.
     ///
     /// # Errors
-    /// The rule it breaks now; nothing has changed then.
+    /// The rule it breaks now; nothing of it is remembered then.
     pub fn commit(&mut self, update: &Update, now: Slot) -> Result<(), Refusal> {
+        self.forwarded.forget_the_future(now);
+        self.by_id.forget_the_future(now);
         self.before(update).still_holds()?;
         self.forwarded.keep(&update.key, update, now);
         if !update.is_decided() {
@@ -247,6 +249,24 @@ impl<K: Hash + Eq + Clone> Memory<K> {
             let is_added = entry.record(*signer, update);
             self.slot_states = self.slot_states.saturating_add(usize::from(is_added));
         }
+    }
+
+    /// Signers whose clocks were ahead together with ours would be refused until those slots are over, and have their duties counted twice.
+    fn forget_the_future(&mut self, now: Slot) {
+        // Two threads may commit around the start of a slot.
+        let is_future = |slot: Slot| slot > now.next();
+        if !self.entries.peek_mru().is_some_and(|(_, newest)| is_future(newest.used_at)) {
+            return;
+        }
+        self.entries.retain(|_, entry| {
+            let is_invented = is_future(entry.used_at)
+                && entry.signers.iter().any(|(_, history)| is_future(history.highest_slot()));
+            if is_invented {
+                self.slot_states = self.slot_states.saturating_sub(entry.slot_states());
+            }
+            entry.used_at = entry.used_at.min(now);
+            !is_invented
+        });
     }
 
     /// Drops what is too old or too much, the longest unused first; never what was just committed.

@@ -69,6 +69,22 @@ fn unused_entries_expire() {
 }
 
 #[test]
+fn slots_to_come_are_forgotten_when_the_clock_is_set_back() {
+    let mut world = World::new();
+    let ahead = SLOT.saturating_add(15);
+    let aggregator = |world: &World, slot| world.consensus(RunnerRole::Aggregator, slot, Kind::Prepare);
+    let present = world.judge(&world.prepare_at(SLOT)).unwrap();
+    world.seen.commit(&present.update, ahead).unwrap();
+    world.accept(&aggregator(&world, ahead)).unwrap();
+    assert_eq!(world.refusal(&aggregator(&world, SLOT)), Some(Refusal::SlotAlreadyAdvanced));
+
+    world.accept(&world.prepare_at(SLOT).signed_by(&[4])).unwrap();
+    assert_eq!(world.refusal(&aggregator(&world, SLOT)), None);
+    assert_eq!(world.refusal(&world.prepare_at(SLOT)), Some(Refusal::DuplicatedMessage));
+    assert!(world.seen.recount().iter().all(|(counted, found)| counted == found));
+}
+
+#[test]
 fn the_longest_unused_entry_makes_room() {
     let mut world = World::new();
     world.seen = SeenState::bounded(32, 2);
