@@ -156,15 +156,23 @@ impl World {
         self.suffers(Fault::BeaconMisled).then(|| root(slot.min(self.scenario.slot(now_slot())).0, INVALID))
     }
 
-    /// Whether it is an invalid block that a beacon node of the current host has announced as optimistic.
+    /// Whether it is an invalid block that a beacon node of the current host has announced as optimistic, and none has taken for valid since.
     pub fn is_unverified(&self, block: Root) -> bool {
         let number = block.0[16..].first_chunk().copied().map_or(0, u64::from_be_bytes);
         let is_optimistic = |slot: u64| {
             self.incidents_at(slot * SLOT_MS)
                 .any(|incident| matches!(incident.fault, Fault::BeaconOptimistic | Fault::SpareOptimistic))
         };
-        block == root(number, INVALID)
-            && number.checked_sub(self.scenario.slot(0).0).is_some_and(is_optimistic)
+        let is_taken = |slot: u64| {
+            self.scenario.incidents.iter().any(|incident| {
+                let first = incident.ms.start.max(slot * SLOT_MS);
+                incident.fault == Fault::BeaconMisled
+                    && first <= now_ms()
+                    && incident.hits(self.machines[host()].name, first)
+            })
+        };
+        let slot = number.checked_sub(self.scenario.slot(0).0);
+        block == root(number, INVALID) && slot.is_some_and(|slot| is_optimistic(slot) && !is_taken(slot))
     }
 
     fn head(&self, slot: Slot) -> Root {

@@ -7,11 +7,11 @@ use std::time::{Duration, UNIX_EPOCH};
 use bytes::Bytes;
 use types::{Decode, MsgType, QbftMessage, QbftMessageType, RunnerRole, SignedSsvMessage};
 
-use super::{World, now_ms, now_slot, with};
+use super::{CLOCK_SPREAD, World, now_ms, with};
 use crate::doubles::network::{InboundMessage, NetworkEvent, PeerId, PublishError, Topic, Verdict};
 use crate::executor::{self, Host, draw, host, now};
 use crate::invariants::{Invariant, require};
-use crate::scenario::{Choice, Fault, Spread};
+use crate::scenario::{Choice, Fault, SLOT_MS, Spread};
 
 /// A set of hosts, one bit each.
 pub type Hosts = u64;
@@ -138,7 +138,8 @@ impl World {
     /// When the link takes the message; `None` if it loses it.
     fn departure(&self, delivery: Delivery, to: Host) -> Option<u64> {
         let links = self.scenario.links;
-        if now_slot() < links.lossy_until && draw(100) < links.loss_percent {
+        // A host whose clock is a little ahead has begun the first slot without loss already.
+        if now() + CLOCK_SPREAD < links.lossy_until * SLOT_MS * 1_000 && draw(100) < links.loss_percent {
             return None;
         }
         let mut departure = now();
