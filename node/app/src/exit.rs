@@ -8,21 +8,21 @@
 //! | 3 | an operator must decide: wrong network, wrong key, damaged or foreign history, a second live copy of this operator | choose; trying again does not help |
 
 use std::error::Error;
-use std::{fmt, io};
+use std::io;
 
 use common::text::NotText;
 use common::{Unusable, files};
+use crypto::keystore::KeystoreError;
 use daemon::errors::Decision;
 pub use daemon::errors::{decide, usage};
 use journal::LogError;
 use keyshares::file::FileError;
 use registry::{RegistryError, SnapshotError};
+use staking::ChainError;
 use store::StoreError;
 use types::RulesError;
 use vault::interchange::ImportError;
 use vault::{ArmError, HistoryError};
-
-use crate::chain;
 
 /// The code a process ends with.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -56,45 +56,41 @@ impl Exit {
     }
 }
 
-/// An error that may know the code; `None` leaves it to what caused it.
-trait ExitClass: Error + 'static {
-    fn exit(&self) -> Option<Exit>;
-}
-
-/// Classifies a cause; the outer `None` if it is of another type.
-type Classifier = fn(&(dyn Error + 'static)) -> Option<Option<Exit>>;
-
-fn classify<E: ExitClass>(cause: &(dyn Error + 'static)) -> Option<Option<Exit>> {
-    cause.downcast_ref::<E>().map(E::exit)
-}
-
-/// Every type that has a class.
-const CLASSIFIERS: &[Classifier] = &[
-    classify::<Unusable>,
-    classify::<Decision>,
-    classify::<files::FileError>,
-    classify::<ExitError>,
-    classify::<StoreError>,
-    classify::<HistoryError>,
-    classify::<ImportError>,
-    classify::<RegistryError>,
-    classify::<SnapshotError>,
-    classify::<LogError>,
-    classify::<RulesError>,
-    classify::<FileError>,
-    classify::<io::Error>,
-    classify::<chain::ChainError>,
-    classify::<staking::Error>,
-    classify::<beacon::ChainError>,
-    classify::<beacon::SettingsError>,
-    classify::<api::ServerError>,
-    classify::<network::StartError>,
-    classify::<crypto::keystore::KeystoreError>,
-];
-
-/// What one cause says about the code.
+/// What one cause says about the code; `None` leaves it to what caused it.
 fn class(cause: &(dyn Error + 'static)) -> Option<Exit> {
-    CLASSIFIERS.iter().find_map(|classify| classify(cause)).flatten()
+    fn by<E: Error + 'static>(cause: &(dyn Error + 'static), exit: fn(&E) -> Option<Exit>) -> Option<Exit> {
+        cause.downcast_ref().and_then(exit)
+    }
+    let classes = [
+        by(cause, |error: &ExitError| Some(error.exit)),
+        by(cause, |_: &Unusable| Some(Exit::Usage)),
+        by(cause, |_: &beacon::SettingsError| Some(Exit::Usage)),
+        by(cause, |_: &KeystoreError| Some(Exit::Usage)),
+        by(cause, |_: &Decision| Some(Exit::Decide)),
+        by(cause, |_: &beacon::ChainError| Some(Exit::Decide)),
+        by(cause, |error: &StoreError| decision(error.operator_must_decide())),
+        by(cause, |error: &HistoryError| decision(error.operator_must_decide())),
+        by(cause, |error: &ChainError| decision(error.needs_decision())),
+        by(cause, |error: &files::FileError| {
+            matches!(error, files::FileError::Unusable(_)).then_some(Exit::Usage)
+        }),
+        by(cause, |error: &FileError| (!matches!(error, FileError::Io { .. })).then_some(Exit::Usage)),
+        // A missing file may still come, as one on a disk that is mounted late does; another content does not come by itself.
+        by(cause, |error: &io::Error| error.get_ref()?.is::<NotText>().then_some(Exit::Usage)),
+        by(cause, |error: &LogError| if let LogError::Store(error) = error { class(error) } else { None }),
+        by(cause, |error: &RulesError| {
+            decision(matches!(error, RulesError::SpecMismatch { .. })).or(Some(Exit::Usage))
+        }),
+        by(cause, |error: &api::ServerError| {
+            configuration(error).filter(|_| matches!(error, api::ServerError::Listen { .. }))
+        }),
+        by(cause, |error: &network::StartError| configuration(error)),
+        by(cause, of_import),
+        by(cause, of_registry),
+        by(cause, of_snapshot),
+        by(cause, of_staking),
+    ];
+    classes.into_iter().flatten().next()
 }
 
 /// The code where trying again does not help.
@@ -113,170 +109,54 @@ fn configuration(cause: &(dyn Error + 'static)) -> Option<Exit> {
     Some(if is_address_not_free { Exit::Failed } else { Exit::Usage })
 }
 
-impl ExitClass for Unusable {
-    fn exit(&self) -> Option<Exit> {
-        Some(Exit::Usage)
+/// A document of another chain is a choice that someone made; one in another format or of the future is a wrong file.
+fn of_import(error: &ImportError) -> Option<Exit> {
+    match error {
+        ImportError::Version(_) | ImportError::Future { .. } => Some(Exit::Usage),
+        ImportError::OtherChain { .. } => Some(Exit::Decide),
+        ImportError::Unbound => None,
+        ImportError::History(error) => class(error),
     }
 }
 
-impl ExitClass for Decision {
-    fn exit(&self) -> Option<Exit> {
-        Some(Exit::Decide)
+fn of_registry(error: &RegistryError) -> Option<Exit> {
+    if matches!(error, RegistryError::Urls(_)) {
+        return Some(Exit::Usage);
     }
+    // The vault's failure comes in a box, since the registry does not know the vault.
+    if let RegistryError::Arm(failure) = error
+        && let Some(ArmError::History(error)) = failure.downcast_ref()
+    {
+        return class(error);
+    }
+    decision(error.operator_must_decide())
 }
 
-impl ExitClass for files::FileError {
-    fn exit(&self) -> Option<Exit> {
-        matches!(self, Self::Unusable(_)).then_some(Exit::Usage)
+fn of_snapshot(error: &SnapshotError) -> Option<Exit> {
+    if let SnapshotError::Registry(error) = error {
+        let is_absent = matches!(error, RegistryError::Store(StoreError::Missing { .. }));
+        return if is_absent { Some(Exit::Usage) } else { class(error) };
     }
+    if error.is_of_the_file() { Some(Exit::Usage) } else { decision(error.operator_must_decide()) }
 }
 
-impl ExitClass for StoreError {
-    fn exit(&self) -> Option<Exit> {
-        decision(self.operator_must_decide())
-    }
-}
-
-impl ExitClass for HistoryError {
-    fn exit(&self) -> Option<Exit> {
-        decision(self.operator_must_decide())
-    }
-}
-
-impl ExitClass for ImportError {
-    /// A document of another chain is a choice that someone made; one in another format or of the future is a wrong file.
-    fn exit(&self) -> Option<Exit> {
-        match self {
-            Self::Version(_) | Self::Future { .. } => Some(Exit::Usage),
-            Self::OtherChain { .. } => Some(Exit::Decide),
-            Self::Unbound => None,
-            Self::History(error) => error.exit(),
-        }
-    }
-}
-
-impl ExitClass for RegistryError {
-    fn exit(&self) -> Option<Exit> {
-        if matches!(self, Self::Urls(_)) {
-            return Some(Exit::Usage);
-        }
-        // The vault's failure comes in a box, since the registry does not know the vault.
-        if let Self::Arm(failure) = self
-            && let Some(ArmError::History(error)) = failure.downcast_ref()
-        {
-            return error.exit();
-        }
-        decision(self.operator_must_decide())
-    }
-}
-
-impl ExitClass for SnapshotError {
-    fn exit(&self) -> Option<Exit> {
-        if let Self::Registry(error) = self {
-            let is_absent = matches!(error, RegistryError::Store(StoreError::Missing { .. }));
-            return if is_absent { Some(Exit::Usage) } else { error.exit() };
-        }
-        if self.is_of_the_file() { Some(Exit::Usage) } else { decision(self.operator_must_decide()) }
-    }
-}
-
-impl ExitClass for LogError {
-    fn exit(&self) -> Option<Exit> {
-        match self {
-            Self::Store(error) => error.exit(),
-            Self::Encode(_) | Self::Decode { .. } => None,
-        }
-    }
-}
-
-impl ExitClass for RulesError {
-    fn exit(&self) -> Option<Exit> {
-        let is_other_network = matches!(self, Self::SpecMismatch { .. });
-        Some(if is_other_network { Exit::Decide } else { Exit::Usage })
-    }
-}
-
-impl ExitClass for FileError {
-    fn exit(&self) -> Option<Exit> {
-        (!matches!(self, Self::Io { .. })).then_some(Exit::Usage)
-    }
-}
-
-impl ExitClass for io::Error {
-    /// A missing file may still come, as one on a disk that is mounted late does; another content does not come by itself.
-    fn exit(&self) -> Option<Exit> {
-        self.get_ref().is_some_and(|inner| inner.is::<NotText>()).then_some(Exit::Usage)
-    }
-}
-
-impl ExitClass for chain::ChainError {
-    fn exit(&self) -> Option<Exit> {
-        decision(self.needs_decision())
-    }
-}
-
-impl ExitClass for staking::Error {
-    #[expect(clippy::wildcard_enum_match_arm, reason = "the others are failures, or have a cause that knows")]
-    fn exit(&self) -> Option<Exit> {
-        match self {
-            Self::Chain(error) => error.exit(),
-            Self::File(error) => error.exit(),
-            Self::Stopped { source, .. } => source.exit(),
-            Self::Argument(_) | Self::Declined => Some(Exit::Usage),
-            _ => None,
-        }
-    }
-}
-
-impl ExitClass for beacon::ChainError {
-    fn exit(&self) -> Option<Exit> {
-        Some(Exit::Decide)
-    }
-}
-
-impl ExitClass for beacon::SettingsError {
-    fn exit(&self) -> Option<Exit> {
-        Some(Exit::Usage)
-    }
-}
-
-impl ExitClass for api::ServerError {
-    fn exit(&self) -> Option<Exit> {
-        matches!(self, Self::Listen { .. }).then(|| configuration(self)).flatten()
-    }
-}
-
-impl ExitClass for network::StartError {
-    fn exit(&self) -> Option<Exit> {
-        configuration(self)
-    }
-}
-
-impl ExitClass for crypto::keystore::KeystoreError {
-    fn exit(&self) -> Option<Exit> {
-        Some(Exit::Usage)
+#[expect(clippy::wildcard_enum_match_arm, reason = "the others are failures, or have a cause that knows")]
+fn of_staking(error: &staking::Error) -> Option<Exit> {
+    match error {
+        staking::Error::Chain(error) => class(error),
+        staking::Error::File(error) => class(error),
+        staking::Error::Stopped { source, .. } => class(&**source),
+        staking::Error::Argument(_) | staking::Error::Declined => Some(Exit::Usage),
+        _ => None,
     }
 }
 
 /// A message with its code, which the result on standard output has reported already.
-#[derive(Debug)]
+#[derive(Debug, thiserror::Error)]
+#[error("{message}")]
 struct ExitError {
     exit: Exit,
     message: String,
-}
-
-impl fmt::Display for ExitError {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(&self.message)
-    }
-}
-
-impl Error for ExitError {}
-
-impl ExitClass for ExitError {
-    fn exit(&self) -> Option<Exit> {
-        Some(self.exit)
-    }
 }
 
 /// An error whose details stand in the command's result: no second document follows it.

@@ -229,35 +229,13 @@ impl ChainError {
     /// exit code 3 instead of 1.
     #[must_use]
     pub const fn needs_decision(&self) -> bool {
-        match self {
+        matches!(
+            self,
             Self::OtherChain { .. }
-            | Self::NoContract { .. }
-            | Self::OtherContract { .. }
-            | Self::MaybeRepeated(_) => true,
-            Self::Url { .. }
-            | Self::Unreachable { .. }
-            | Self::NotServed { .. }
-            | Self::Refused { .. }
-            | Self::Answer { .. }
-            | Self::Reverted(_)
-            | Self::NotTaken { .. }
-            | Self::Failed { .. }
-            | Self::NotMined { .. }
-            | Self::Pending { .. }
-            | Self::AccountInUse(_)
-            | Self::TooExpensive { .. }
-            | Self::Outdated { .. }
-            | Self::Contradiction(_)
-            | Self::MissingRegistration(_)
-            | Self::Reorganised { .. }
-            | Self::Signer(_)
-            | Self::NoToken
-            | Self::Logs(_)
-            | Self::UnknownOperator { .. }
-            | Self::RemovedOperator { .. }
-            | Self::IgnoredOperator { .. }
-            | Self::OperatorKey { .. } => false,
-        }
+                | Self::NoContract { .. }
+                | Self::OtherContract { .. }
+                | Self::MaybeRepeated(_)
+        )
     }
 }
 
