@@ -7,7 +7,7 @@ use std::time::{Duration, Instant};
 use types::rules::NetworkRules;
 use url::Url;
 
-use super::copy::TemporaryFolder;
+use super::copy::temporary_folder;
 use super::{Snapshot, SnapshotError};
 use crate::error::RegistryError;
 use crate::follower::handle::{Registry, RegistryConfig, Timing};
@@ -32,15 +32,15 @@ impl Snapshot {
         block: u64,
         mut progress: impl FnMut(u64),
     ) -> Result<Self, SnapshotError> {
-        let folder = TemporaryFolder::new()?;
+        let folder = temporary_folder()?;
         // So far behind the head there is nothing to read: this tells where the head is.
-        let head = read(&folder.0.join("head"), urls, rules, u64::MAX, &mut |_| {}).await?.head_block;
+        let head = read(folder.path().join("head"), urls, rules, u64::MAX, &mut |_| {}).await?.head_block;
         let head = head.unwrap_or_default();
         let Some(distance) = head.checked_sub(block) else {
             let reason = format!("the newest block there is {head}, before block {block}");
             return Err(SnapshotError::Clients { reason });
         };
-        let data = folder.0.join("data");
+        let data = folder.path().join("data");
         read(&data, urls, rules, distance, &mut progress).await?;
         match Self::of_data_folder(&data, Some(block)) {
             Err(SnapshotError::Block { .. }) => Self::of_data_folder(&data, None),
