@@ -4,12 +4,12 @@ use duty::runner::{Past, Runner};
 use duty::{Effect, Input, RecombineTask, Stage};
 use types::{BeaconFork, SignedSsvMessage, SsvFork};
 
-use crate::forge::signed_by;
 use crate::machine::{Done, Machine};
 use crate::recipes::aggregator_committee_plan;
 use crate::runner::{Recipe, Selects, Walking, setup};
 use crate::seeded::Rng;
 use crate::standin::{MEMBERS, own, recombine};
+use crate::tag::signed_by;
 
 /// An operator's selection proofs.
 fn proofs(recipe: &Recipe, place: usize) -> SignedSsvMessage {
@@ -17,7 +17,7 @@ fn proofs(recipe: &Recipe, place: usize) -> SignedSsvMessage {
     let mut rng = Rng::new(2);
     let mut machine = Walking::new(recipe, own(place));
     let mut signed = machine
-        .step(Walking::begin(), own(place), &mut rng)
+        .step(Input::Begin, own(place), &mut rng)
         .done
         .into_iter()
         .filter_map(|done| if let Done::Sign(_, answer) = done { Some(answer) } else { None });
