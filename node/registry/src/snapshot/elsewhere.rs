@@ -34,7 +34,7 @@ impl Snapshot {
     ) -> Result<Self, SnapshotError> {
         let folder = temporary_folder()?;
         // So far behind the head there is nothing to read: this tells where the head is.
-        let head = read(folder.path().join("head"), urls, rules, u64::MAX, &mut |_| {}).await?.head_block;
+        let head = read(&folder.path().join("head"), urls, rules, u64::MAX, &mut |_| {}).await?.head_block;
         let head = head.unwrap_or_default();
         let Some(distance) = head.checked_sub(block) else {
             let reason = format!("the newest block there is {head}, before block {block}");
