@@ -1,12 +1,13 @@
 //! Keeps the validators' status and their duties up to date: at start, ahead of each epoch and period, when the validator set changes, and
 //! when the chain reorganises under what duties depend on.
 //!
-//! Everything here is idempotent: each round asks for what is missing. A question that fails is asked again at the next slot. What the
+//! Everything here is idempotent: each round asks for what is missing. A question that fails is asked again after half a slot, and at the next. What the
 //! chain knows of validators takes many questions on a large network, so it is kept up to date beside the duties: these are asked for with
 //! what is known, and asked for again when more is.
 
 use std::collections::{BTreeSet, HashMap};
 use std::sync::Arc;
+use std::time::Duration;
 
 use arc_swap::ArcSwap;
 use beacon::{
@@ -141,13 +142,27 @@ impl DutyFetcher {
         self.registry_view.store(Arc::new(DirectoryView::new(&self.directory.load(), &self.statuses)));
     }
 
+    /// Waits for a round, and returns whether one has come. After one that failed it waits half a slot at most: an answer in the next round would
+    /// be too late for a block of that slot.
+    async fn wait(&self, round: &Notify, has_failed: bool) -> bool {
+        if has_failed {
+            let half = Duration::from_millis(self.clock.rules().network.slot_millis() / 2);
+            return tokio::time::timeout(half, round.notified()).await.is_ok();
+        }
+        round.notified().await;
+        true
+    }
+
     async fn keep_statuses(&self, due: &Due) {
-        let mut inquiry = Inquiry::default();
+        let (mut inquiry, mut has_failed) = (Inquiry::default(), false);
         loop {
-            due.statuses.notified().await;
+            let is_round = self.wait(&due.statuses, std::mem::take(&mut has_failed)).await;
             inquiry.begin(self.clock.epoch(), &self.directory.load(), &self.statuses);
-            if let Err(error) = self.inquire(&mut inquiry, due).await {
-                tracing::warn!(%error, "some validators could not be looked up; asking again at the next slot");
+            if let Err(error) = self.inquire(&mut inquiry, due).await
+                && is_round
+            {
+                tracing::warn!(%error, "some validators could not be looked up; asking again");
+                has_failed = true;
             }
         }
     }
@@ -187,9 +202,9 @@ impl DutyFetcher {
 
     /// Keeps one page up to date whenever it is woken.
     async fn keep(&self, due: &Due, page: Page) {
-        let mut sent = LastSent::default();
+        let (mut sent, mut has_failed) = (LastSent::default(), false);
         loop {
-            due.of(page).notified().await;
+            let is_round = self.wait(due.of(page), std::mem::take(&mut has_failed)).await;
             let epoch = self.clock.epoch();
             let done = match page {
                 Page::Attesters => self.attesters(epoch).await,
@@ -203,13 +218,14 @@ impl DutyFetcher {
                 Page::Subscriptions => self.subscribe(epoch, &mut sent).await,
             };
             match done {
-                Err(error) => {
-                    tracing::warn!(?page, %error, "duties could not be updated; asking again at the next slot");
+                Err(error) if is_round => {
+                    tracing::warn!(?page, %error, "duties could not be updated; asking again");
+                    has_failed = true;
                 }
                 Ok(()) if matches!(page, Page::Attesters | Page::SyncCommittees) => {
                     due.subscriptions.notify_one();
                 }
-                Ok(()) => {}
+                Ok(()) | Err(_) => {}
             }
         }
     }
