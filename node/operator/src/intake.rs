@@ -101,7 +101,10 @@ impl Intake {
             }
             return false;
         }
-        let since = (slot, said_from(self.context.clock.rules(), role, slot));
+        let rules = self.context.clock.rules();
+        // In a standby group the claims tell whose a slot is.
+        let gained = if identity.own_slots().is_some() { 0 } else { voice.slots_gained(rules) };
+        let since = (slot, said_from(rules, role, slot).saturating_sub(gained));
         if let Some(question) = question
             && *voice.presence().borrow() == Presence::AtWork
         {

@@ -156,10 +156,12 @@ impl Search<'_> {
         let is_due = self.wait(clock.start_of(next)).await;
         let slot = clock.slot();
         self.slots = self.slots.saturating_add(1);
-        // In a used slot no answer would count.
-        let found =
-            if is_due && !newcomer.used.contains(slot) { self.through(slot).await } else { Found::Nothing };
         let voice = context.identity.voice();
+        // In a used slot no answer would count, nor right after the clock has leapt.
+        let is_deaf = || context.identity.own_slots().is_none() && voice.slots_gained(clock.rules()) > 0;
+        let counts = is_due && !newcomer.used.contains(slot) && !is_deaf();
+        let found = if counts { self.through(slot).await } else { Found::Nothing };
+        let found = if is_deaf() { Found::Nothing } else { found };
         if voice.is_doubled() {
             std::future::pending::<()>().await;
         }

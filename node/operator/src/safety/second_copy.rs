@@ -25,12 +25,15 @@ use std::collections::{BTreeMap, HashSet};
 use std::fmt;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::time::{Duration, Instant};
 
 use tokio::sync::watch;
 use types::rules::{ChainRules, Opening};
 use types::{
     Decode, Epoch, MsgType, OperatorId, PartialSignatureMessages, QbftMessage, RunnerRole, Slot, SsvMessage,
 };
+
+use crate::clock::unix_millis;
 
 /// Own messages that are remembered: with 500 committees and 16 messages a slot each, those of sixteen slots.
 const REMEMBERED: usize = 1 << 17;
@@ -71,6 +74,8 @@ struct Memory {
     bound: usize,
     /// What was said up to this slot may be of an earlier process of this operator.
     start: Slot,
+    /// When that was set, on the steady clock and in Unix milliseconds.
+    begun: Option<(Instant, u64)>,
     /// The latest slot whose messages were forgotten.
     forgotten: Slot,
 }
@@ -78,7 +83,14 @@ struct Memory {
 impl Memory {
     /// A memory that judges nothing before it [`begins`](Self::begin).
     const fn with_bound(bound: usize) -> Self {
-        Self { said: BTreeMap::new(), count: 0, bound, start: Slot(u64::MAX), forgotten: Slot(0) }
+        Self {
+            said: BTreeMap::new(),
+            count: 0,
+            bound,
+            start: Slot(u64::MAX),
+            begun: None,
+            forgotten: Slot(0),
+        }
     }
 
     fn say(&mut self, slot: Slot, digest: Digest) {
@@ -143,7 +155,17 @@ impl Voice {
     /// Messages for slots after `start` count from now on. Without this call nobody is a second copy. To be called again with each search: after a
     /// start under a clock that was ahead nobody would be heard until that slot had come.
     pub(crate) fn begin(&self, start: Slot) {
-        self.memory().start = start;
+        let mut memory = self.memory();
+        (memory.start, memory.begun) = (start, Some((Instant::now(), unix_millis())));
+    }
+
+    /// Slots by which the clock was set forward since [`Self::begin`], if that is more than an epoch. It may have been behind then, by more than
+    /// the used slots cover, and an earlier process may have spoken for as much longer.
+    pub(crate) fn slots_gained(&self, rules: &ChainRules) -> u64 {
+        let Some((steady, wall)) = self.memory().begun else { return 0 };
+        let gain = Duration::from_millis(unix_millis().saturating_sub(wall)).saturating_sub(steady.elapsed());
+        let slots = u64::try_from(gain.as_millis()).unwrap_or(u64::MAX).div_ceil(rules.network.slot_millis());
+        if slots > rules.network.slots_per_epoch() { slots } else { 0 }
     }
 
     /// From now on this node is there in this way.
@@ -281,6 +303,19 @@ mod tests {
         let voice = Voice::default();
         voice.begin(Slot(start));
         voice
+    }
+
+    #[test]
+    fn a_clock_that_is_set_far_forward_moves_the_start_until_the_next_search() {
+        let (voice, rules) = (begun(10), crate::committee::tests::chain());
+        let slot = rules.network.slot_millis();
+        let gained = |millis| {
+            voice.memory().begun = Some((Instant::now(), unix_millis() - millis));
+            voice.slots_gained(&rules)
+        };
+        assert_eq!([2 * slot, 100 * slot - slot / 2].map(gained), [0, 100]);
+        voice.begin(Slot(110));
+        assert_eq!(voice.slots_gained(&rules), 0);
     }
 
     #[test]
