@@ -1,8 +1,9 @@
 //! What takes too long to find out for each question about the status, or must last a while before it counts. One look in each slot.
 
 use std::sync::Arc;
+use std::time::Duration;
 
-use types::{Epoch, Slot};
+use types::{CommitteeIndex, Epoch, Slot};
 
 use super::Overview;
 use crate::committee::context::Context;
@@ -27,7 +28,7 @@ impl Overview {
     /// Runs for ever.
     pub(crate) async fn check_up(self: Arc<Self>, context: Arc<Context>, used: UsedSlots) {
         let (mut was_unknown, mut was_hanging) = (false, false);
-        loop {
+        for looks in 1_u64.. {
             // In the middle of a slot its vote is over as a rule, and the duties of a new epoch have come.
             self.clock.sleep_into_next_slot().await;
             let hang = context.signer.hang();
@@ -40,7 +41,7 @@ impl Overview {
             let heads = nodes.iter().map(|node| (node.score.and(node.head_slot), node.syncing));
             let reached = reached(heads);
             let findings = Findings {
-                blocked_shares: self.blocked_shares(&context).await,
+                blocked_shares: self.blocked_shares(&context, looks).await,
                 sits_out: self.sits_out(&context).await.or(self.findings.load().sits_out),
                 silent_until: self.silent_until(&context, &used).await,
                 reached,
@@ -68,15 +69,31 @@ impl Overview {
 
     /// Before the first vote of an epoch its source is not known, so what was found in the last one holds. It does not hold longer: a machine that
     /// stands by asks for no votes, and must become eligible again.
-    async fn blocked_shares(&self, context: &Context) -> usize {
+    async fn blocked_shares(&self, context: &Context, looks: u64) -> usize {
         let (epoch, directory) = (self.clock.epoch(), self.directory.load_full());
-        let attests = |key| self.statuses.get(key).is_some_and(|validator| validator.attests_in(epoch));
+        // Those that cannot be looked up count too, or the node would be ready between their answer and the next look.
+        let attests = |key| {
+            self.statuses.get(key).map_or_else(|| !self.statuses.is_absent(key), |one| one.attests_in(epoch))
+        };
         let voting = directory.own_validators().filter(|own| !own.liquidated && attests(&own.public_key));
         let shares: Vec<_> = voting.map(|own| own.share).collect();
-        let (source, count) = (context.views.source_in(epoch), shares.len());
+        let (mut source, count) = (context.views.source_in(epoch), shares.len());
+        let mut holds = source.is_none() && context.views.source_in(epoch.saturating_sub(1)).is_some();
+        // After a start without duties, or a long gap in them, no vote has told the source.
+        let is_overdue = looks >= self.clock.rules().network.slots_per_epoch() && source.is_none() && !holds;
+        if is_overdue && count > 0 && context.identity.own_slots().is_none() {
+            source = self.ask_for_source(context).await;
+            holds = source.is_none();
+        }
         let blocked = context.signer.share_marks(shares).await.blocked(source, epoch);
-        let holds = source.is_none() && context.views.source_in(epoch.saturating_sub(1)).is_some();
         if holds { blocked.max(self.findings.load().blocked_shares.min(count)) } else { blocked }
+    }
+
+    /// Once, and not for long: the other findings wait.
+    async fn ask_for_source(&self, context: &Context) -> Option<Epoch> {
+        let patience = Duration::from_millis(self.clock.rules().network.slot_millis() / 12);
+        let question = context.beacon.attestation_data(self.clock.slot(), CommitteeIndex(0), None);
+        Some(tokio::time::timeout(patience, question).await.ok()?.ok()?.data.source.epoch)
     }
 
     /// The current epoch, if the history forbids every vote that is still to come in it. The waiting period of a new validator, which forbids
