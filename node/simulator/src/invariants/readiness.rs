@@ -94,7 +94,7 @@ impl World {
     }
 
     fn causes(&mut self) -> Vec<Cause> {
-        let (slot, epoch) = (now_slot(), self.scenario.epoch_of(now_slot()));
+        let epoch = self.scenario.epoch_of(now_slot());
         let marks: Vec<_> = (0..VALIDATORS).filter_map(|validator| self.marks(validator)).collect();
         let read = self.here().registry_slot.map(|read| self.scenario.chain.head(read.cast_signed()));
         let is_off = |incident: &Incident| {
@@ -105,6 +105,10 @@ impl World {
         // A node compares its marks with the chain of the time that its clock shows.
         let is_on_time = self.wall_clock().abs_diff(self.true_clock()) <= SLOT_MS * 1_000;
         let is_off = !is_on_time && self.incidents_at(now_ms()).any(is_off);
+        // Nothing but a block tells the time to a node whose beacon node is behind with it.
+        let step = self.shared_step().filter(|_| self.scenario.chain.empty.contains(&now_slot()));
+        let behind_ms = step.map_or(0, |(jump_ms, _)| jump_ms.min(0));
+        let known_slot = (now_ms().cast_signed() + behind_ms).div_euclid(SLOT_MS.cast_signed());
         let tells_source = !self.suffers(Fault::DataRefused)
             && self.scenario.has(Choice::EveryEpoch)
             && !self.is_equipped_with(Choice::Standby);
@@ -115,7 +119,7 @@ impl World {
             (Cause::ValidatorsUnknown, !machine.readiness.knows_validators),
             (
                 Cause::RegistryTooOld,
-                read.is_some_and(|read| read + SLOTS_PER_EPOCH.cast_signed() < slot.cast_signed()),
+                read.is_some_and(|read| read + SLOTS_PER_EPOCH.cast_signed() < known_slot),
             ),
             (Cause::ClockOff, is_off),
             (

@@ -52,11 +52,24 @@ impl Scenario {
     /// The first slot after an incident.
     fn end_of(&self, Incident { fault, ms, .. }: &Incident) -> u64 {
         let (end, unjustified) = (ms.end.div_ceil(SLOT_MS), &self.chain.unjustified);
+        if matches!(fault, Fault::Restore | Fault::Rebuild) && self.chain.skipped > 0 {
+            return self.date_disproved(ms.end).unwrap_or(end);
+        }
         if *fault != Fault::BeaconSplit || unjustified.is_empty() {
             return end;
         }
         // Who has voted with the other branch's source would surround that vote until the chain has caught up.
         end.max((unjustified.end.max(1).unsigned_abs() - 1) * SLOTS_PER_EPOCH + NEXT_EPOCH)
+    }
+
+    /// The slot in which a node that starts behind a `Date` that is ahead knows the time: it has seen three blocks, or the dates are right again.
+    fn date_disproved(&self, start_ms: u64) -> Option<u64> {
+        let is_ahead = |one: &&Incident| {
+            matches!(one.fault, Fault::WrongDate { ahead_ms: 1.. }) && one.ms.contains(&start_ms)
+        };
+        let right_ms = self.incidents.iter().filter(is_ahead).map(|one| one.ms.end).max()?;
+        let third = (0..3).fold(start_ms / SLOT_MS, |slot, _| self.chain.next_block(slot + 1));
+        Some(third.min(right_ms.div_ceil(SLOT_MS)))
     }
 
     /// Slots that a node may need after a fault.

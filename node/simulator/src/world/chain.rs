@@ -187,7 +187,7 @@ impl World {
     }
 
     /// How far the beacon node's clock is ahead, in milliseconds, and since when.
-    fn shared_step(&self) -> Option<(i64, u64)> {
+    pub fn shared_step(&self) -> Option<(i64, u64)> {
         self.incidents_at(now_ms()).find_map(|incident| {
             let Fault::ClockStep { jump_ms, is_shared: true } = incident.fault else { return None };
             Some((jump_ms, incident.ms.start))
