@@ -87,10 +87,9 @@ impl Context {
     }
 
     /// Records a slot before the first message in it, so that the next run stays out of it, whatever its settings. A standby group has its claims for that.
-    pub(crate) async fn record_slot(&self, slot: Slot, used: &UsedSlots) {
-        if self.identity.own_slots().is_none() {
-            self.signer.record_slot(slot, used.reach).await;
-        }
+    /// False if the write failed.
+    pub(crate) async fn record_slot(&self, slot: Slot, used: &UsedSlots) -> bool {
+        self.identity.own_slots().is_some() || self.signer.record_slot(slot, used.reach).await
     }
 
     /// Ends all duties of a committee whose task ends: nobody else would.

@@ -171,11 +171,13 @@ impl Signer {
     }
 
     /// See [`Vault::record_slot`]. After a failure the history refuses every write until it has recovered, so no consensus begins and nothing slashable is signed.
-    pub(crate) async fn record_slot(&self, slot: Slot, reach: u64) {
+    pub(crate) async fn record_slot(&self, slot: Slot, reach: u64) -> bool {
         let (vault, _wait) = (Arc::clone(&self.vault), self.waits.begin());
-        if let Ok(Err(error)) = tokio::task::spawn_blocking(move || vault.record_slot(slot, reach)).await {
+        let written = tokio::task::spawn_blocking(move || vault.record_slot(slot, reach)).await;
+        if let Ok(Err(error)) = &written {
             tracing::error!(%error, "the signing history cannot be written");
         }
+        matches!(written, Ok(Ok(())))
     }
 
     /// What these shares have signed so far.

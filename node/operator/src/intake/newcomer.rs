@@ -204,7 +204,10 @@ impl Search<'_> {
         }
         let Some(committee) = newcomer.place_to_ask(slot).await else { return false };
         newcomer.used.add(slot);
-        newcomer.context.record_slot(slot, &newcomer.used).await;
+        // The next run would take a replay of an unrecorded question for a second copy.
+        if !newcomer.context.record_slot(slot, &newcomer.used).await {
+            return false;
+        }
         let mut is_out = false;
         for (from, to, round) in QUESTIONS {
             let twelfth = newcomer.context.clock.rules().network.slot_millis() / TWELFTHS;
