@@ -116,10 +116,10 @@ impl ContractLogs {
         topics: &[Vec<Root>],
         progress: impl FnMut(Progress),
     ) -> Result<CompleteLogs, LogsError> {
-        self.read_within(Duration::MAX, topics, progress).await
+        self.read_within(Duration::MAX, topics, |_| true, progress).await
     }
 
-    /// The same, up to the block that is reached in this time.
+    /// The same, up to the block that is reached in this time, and only the logs that `keep` wants.
     ///
     /// # Errors
     /// As [`ContractLogs::read`].
@@ -127,6 +127,7 @@ impl ContractLogs {
         &mut self,
         patience: Duration,
         topics: &[Vec<Root>],
+        keep: impl Fn(&ContractLog) -> bool,
         mut progress: impl FnMut(Progress),
     ) -> Result<CompleteLogs, LogsError> {
         let began = Instant::now();
@@ -137,7 +138,8 @@ impl ContractLogs {
         loop {
             let place = self.clients.by_failures().first().copied().unwrap_or_default();
             let (name, before) = (self.clients.name(place), found.end);
-            let Err(error) = self.read_from(place, &query, &mut found, &mut progress, is_over).await else {
+            let Err(error) = self.read_from(place, (&query, &keep), &mut found, &mut progress, is_over).await
+            else {
                 return Ok(found);
             };
             self.clients.failed(&name);
@@ -159,7 +161,7 @@ impl ContractLogs {
     async fn read_from(
         &self,
         place: usize,
-        query: &Query,
+        (query, keep): (&Query, &impl Fn(&ContractLog) -> bool),
         found: &mut CompleteLogs,
         progress: &mut impl FnMut(Progress),
         is_over: impl Fn() -> bool,
@@ -175,7 +177,7 @@ impl ContractLogs {
             let last = head.number().min(first.saturating_add(WINDOW.saturating_sub(1)));
             let part = reading::read(&client, query, found.end, first..=last, &head).await?;
             for FoundBlock { logs, .. } in part.blocks {
-                found.logs.extend(logs.into_iter().map(ContractLog::from));
+                found.logs.extend(logs.into_iter().map(ContractLog::from).filter(keep));
             }
             found.holes.extend(part.holes);
             (found.end, found.time) = (Some(part.end.block()), part.end.timestamp());

@@ -3,10 +3,11 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use alloy_primitives::{Address, B256};
+use alloy_primitives::Address;
 use common::words::plural;
 use contracts_abi::{Cluster, ClusterRef, RegistryEvent, cluster_id, topic, topics_with_cluster};
 use crypto::rsa::OperatorPublicKey;
+use execution::ContractLog;
 use keyshares::acceptance::{self, Malformed};
 pub use keyshares::split::RegisteredOperator;
 use keyshares::{Item, nonce};
@@ -44,20 +45,25 @@ impl History {
     ) -> Result<Self, ChainError> {
         let of_operators: Vec<_> =
             ["OperatorAdded", "OperatorRemoved"].iter().filter_map(|name| topic(name)).collect();
-        let (mut kinds, mut about) = (topics_with_cluster(), vec![owner.into_word()]);
+        let (kinds, owner_word) = (topics_with_cluster(), owner.into_word());
         registry.warn_of_old_head().await?;
-        let mut others = Vec::new();
-        if !operators.is_empty() {
-            kinds.extend(&of_operators);
-            about.extend(operators.iter().map(|id| B256::left_padding_from(&id.get().to_be_bytes())));
-            // Nodes ignore an operator whose key another one has, so all are needed.
-            others = registry.logs(&vec![of_operators], Proof::None).await?.logs;
-        }
-        let Found { mut logs, unchecked, last_block } = registry.logs(&vec![kinds, about], proof).await?;
-        logs.append(&mut others);
-        logs.sort_by_key(|log| (log.block.number, log.index));
-        logs.dedup_by_key(|log| (log.block.number, log.index));
-        let decoded = |log: &execution::ContractLog| Some((log.block.number, event(log)?));
+        // Nodes ignore an operator whose key another one has, so all operators are needed, and from one reading: two may be of two branches.
+        let Found { logs, unchecked, last_block } = if !operators.is_empty() && proof == Proof::Whole {
+            // More logs in one pass cost less than a second pass over every header.
+            let is_wanted = |log: &ContractLog| {
+                log.topics.get(1) == Some(&owner_word)
+                    || log.topics.first().is_some_and(|kind| of_operators.contains(kind))
+            };
+            registry.logs_where(&vec![[kinds, of_operators.clone()].concat()], is_wanted, proof).await?
+        } else {
+            let mut found = registry.logs(&vec![kinds, vec![owner_word]], proof).await?;
+            if !operators.is_empty() {
+                found.logs.append(&mut registry.logs(&vec![of_operators], proof).await?.logs);
+                found.logs.sort_by_key(|log| (log.block.number, log.index));
+            }
+            found
+        };
+        let decoded = |log: &ContractLog| Some((log.block.number, event(log)?));
         let (blocks, events) = logs.iter().filter_map(decoded).unzip();
         Ok(Self { owner, events, blocks, unchecked_blocks: unchecked, last_block })
     }
@@ -140,7 +146,7 @@ impl History {
         ClusterRef { operator_ids, cluster: latest.map_or(Cluster::NEW, |(_, _, cluster)| cluster) }
     }
 
-    /// The operators with these ids, in the order asked for. They must be among those that were read.
+    /// The operators with these ids, in the order asked for. The history must have been read with operators.
     ///
     /// # Errors
     /// [`ChainError`]: an operator is unknown or removed, or registered something that is no key.

@@ -154,6 +154,16 @@ impl Registry {
 
     /// All logs with these topics from the contract's first block to the latest.
     pub async fn logs(&self, topics: &Topics, proof: Proof) -> Result<Found, ChainError> {
+        self.logs_where(topics, |_| true, proof).await
+    }
+
+    /// Those of them that `keep` wants.
+    pub(super) async fn logs_where(
+        &self,
+        topics: &Topics,
+        keep: impl Fn(&ContractLog) -> bool,
+        proof: Proof,
+    ) -> Result<Found, ChainError> {
         let out = &*self.out;
         let (first, latest) = (self.rules.deploy_block, self.rpc.block_number().await?);
         let total = latest.saturating_sub(first);
@@ -161,7 +171,7 @@ impl Registry {
         if proof != Proof::Whole {
             let mut read = delayed_progress(out, "reading the registry's events", total);
             let take = |done, listed: Vec<_>| {
-                logs.extend(listed.into_iter().map(placed));
+                logs.extend(listed.into_iter().filter(&keep).map(placed));
                 read(done);
             };
             self.rpc
@@ -181,12 +191,12 @@ impl Registry {
                 Arc::clone(&self.rules),
                 REQUEST_TIMEOUT,
             )?;
-            let found = complete.read_within(proof.time_limit(), topics, progress).await?;
+            let found = complete.read_within(proof.time_limit(), topics, &keep, progress).await?;
             if !found.holes.is_empty() {
                 out.note(format_args!(
                     "warning: the execution client left the events of {} out of its answers, so they were read from the chain: its index of \
                      logs is broken or not built yet",
-plural(found.holes.len(), "block")
+                    plural(found.holes.len(), "block")
                 ));
             }
             logs.extend(found.logs.into_iter().map(placed));

@@ -1,6 +1,8 @@
 //! Bad input gets an error that names the fix, and changes nothing on chain.
 
 use super::*;
+use crate::chain::history::History;
+use crate::chain::{ChainError, Proof};
 use crate::exit::Exit;
 
 /// The whole message and the exit code.
@@ -197,7 +199,7 @@ async fn key_shares_for_another_key_than_an_operators_own_are_not_registered() {
 #[tokio::test(flavor = "multi_thread")]
 async fn an_operator_that_nodes_ignore_gets_no_shares() {
     use alloy_primitives::U256;
-    let world = World::with_operators(4).await;
+    let mut world = World::with_operators(4).await;
     let text = OPERATORS[0].public_key().to_base64();
     let mut call = contracts_abi::call::operator::register(&text, U256::ZERO, false);
     // Selector and three words, then the wrapped key as a length and its bytes. It gets one word more.
@@ -208,4 +210,12 @@ async fn an_operator_that_nodes_ignore_gets_no_shares() {
     world.sender(&registry, 0, std::time::Duration::from_secs(60)).await.send(CONTRACT, call).await.unwrap();
     world.keystore("key", 1);
     expect(world.split(&["key"], &[2, 3, 4, 5], "out").await, "operator 5 is ignored by nodes", Exit::Failed);
+
+    // The client's index has lost the operator that was there first.
+    world.behind_a_faulty_client().omitted.store(1, std::sync::atomic::Ordering::SeqCst);
+    let (registry, ids) = (world.registry().await, [OperatorId(5)]);
+    for proof in [Proof::Whole, Proof::Within(std::time::Duration::MAX)] {
+        let found = History::read(&registry, account(1), &ids, proof).await.unwrap().operators(&ids);
+        assert!(matches!(found, Err(ChainError::IgnoredOperator { .. })), "{proof:?}");
+    }
 }
