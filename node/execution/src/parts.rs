@@ -118,7 +118,11 @@ impl Client {
     }
 
     /// The same one request after the other, for as long as it takes.
-    async fn logs_of(&self, query: &Query, numbers: RangeInclusive<u64>) -> Result<Vec<RawLog>, CallError> {
+    pub async fn logs_of(
+        &self,
+        query: &Query,
+        numbers: RangeInclusive<u64>,
+    ) -> Result<Vec<RawLog>, CallError> {
         let (mut from, last) = numbers.into_inner();
         let mut logs = Vec::new();
         while from <= last {

@@ -58,7 +58,8 @@ impl Rpc {
         let mut next = Some(first);
         while let Some(from) = next.filter(|from| *from <= last) {
             let to = from.saturating_add(WINDOW - 1).min(last);
-            let logs = self.client.all_logs(query, from..=to).await;
+            // One request at a time: hosted clients limit how many may be under way.
+            let logs = self.client.logs_of(query, from..=to).await;
             let mut logs = logs.map_err(|error| explained(&self.client.name, "eth_getLogs", error))?;
             logs.retain(|log| !log.removed);
             logs.sort_by_key(|log| (log.block().number, log.place()));
