@@ -225,6 +225,14 @@ pub enum ChainError {
 }
 
 impl ChainError {
+    /// Whether the client has answered with a no, as opposed to an answer that was lost.
+    pub(super) const fn is_refusal(&self) -> bool {
+        matches!(
+            self,
+            Self::Refused { .. } | Self::Reverted(_) | Self::Unreachable { cause: CallError::Throttled, .. }
+        )
+    }
+
     /// Whether a person must decide something (wrong network, wrong contract, a second payment) before the command can work:
     /// exit code 3 instead of 1.
     #[must_use]

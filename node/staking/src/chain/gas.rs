@@ -25,7 +25,7 @@ impl GasCeilings {
         };
         let tip = match rpc.max_priority_fee().await {
             Ok(tip) => check("tip", "--max-tip", tip, self.tip)?,
-            Err(ChainError::Refused { .. }) => DEFAULT_TIP.min(self.tip),
+            Err(error) if error.is_refusal() => DEFAULT_TIP.min(self.tip),
             Err(error) => return Err(error),
         };
         // Twice the base fee leaves room for six full blocks.

@@ -175,7 +175,7 @@ impl<'a> Sender<'a> {
         let unanswered = match self.registry.rpc.send_raw(&raw).await {
             Ok(_) => None,
             Err(error) if is_known(&error) => None,
-            Err(source @ (ChainError::Refused { .. } | ChainError::Reverted(_))) => {
+            Err(source) if source.is_refusal() => {
                 return Err(ChainError::NotTaken { hash, source: Box::new(source) });
             }
             Err(_) => Some(raw),

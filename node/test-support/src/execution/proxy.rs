@@ -1,8 +1,8 @@
 //! An execution client that answers some questions badly, in front of a good one.
 
-use std::sync::Arc;
 use std::sync::atomic::Ordering::SeqCst;
 use std::sync::atomic::{AtomicBool, AtomicU32};
+use std::sync::{Arc, OnceLock};
 
 use serde_json::{Value, json};
 
@@ -15,6 +15,8 @@ pub struct Faults {
     pub receipts: AtomicU32,
     /// Transactions that it takes without a word.
     pub sent: AtomicU32,
+    /// A method whose daily quota is used up.
+    pub over_quota: OnceLock<&'static str>,
     /// A block whose logs are missing from its answers for ranges.
     pub omitted: AtomicU32,
     /// It has no receipts any more, and answers as if there had been none.
@@ -33,6 +35,9 @@ pub fn before(
         let mut params = if params.is_null() { json!([]) } else { params.clone() };
         match (hook(method, &mut params), method) {
             (Some(answer), _) => Ok(answer),
+            (None, _) if faults.over_quota.get() == Some(&method) => {
+                Err(RpcError::new(-32005, "daily request rate exceeded"))
+            }
             (None, "eth_getTransactionReceipt") if takes_one(&faults.receipts) => {
                 Err(RpcError::new(-32000, "transaction indexing is in progress"))
             }

@@ -48,6 +48,14 @@ async fn a_client_that_only_answers_badly_is_named_with_the_transaction() {
     assert!(told.contains("transaction 0x") && told.contains("indexing is in progress"), "{told}");
 }
 
+#[tokio::test(flavor = "multi_thread")]
+async fn a_transaction_that_is_over_the_quota_is_not_called_sent() {
+    let mut world = World::start(&[]).await;
+    world.behind_a_faulty_client().over_quota.set("eth_sendRawTransaction").unwrap();
+    let error = world.register_operator(0).await.unwrap_err();
+    assert!(matches!(error.downcast_ref(), Some(ChainError::NotTaken { .. })), "{error:#}");
+}
+
 /// Two accounts register the same key in one block: both estimates succeed, one transaction is reverted in the block.
 ///
 /// The steps are taken in a fixed order, since the client estimates on top of what waits in its pool: an estimate made after
