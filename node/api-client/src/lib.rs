@@ -10,6 +10,7 @@ use std::time::Duration;
 use common::SafeUrl;
 use common::http::{self, BodyError};
 pub use lists::*;
+use reqwest::redirect::Policy;
 pub use reqwest::{Method, RequestBuilder};
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
@@ -75,9 +76,23 @@ impl Client {
     /// # Errors
     /// No HTTP client can be made.
     pub fn new(url: Url, max_answer: usize) -> Result<Self, Error> {
+        Self::with(url, max_answer, Policy::none())
+    }
+
+    /// The same for a node of one's own, which may stand behind a proxy that redirects.
+    ///
+    /// # Errors
+    /// As [`Self::new`].
+    pub fn of_own_node(url: Url, max_answer: usize) -> Result<Self, Error> {
+        Self::with(url, max_answer, Policy::default())
+    }
+
+    fn with(url: Url, max_answer: usize, redirects: Policy) -> Result<Self, Error> {
         let url = SafeUrl::from(url);
         let http = http::client().map_err(|error| error.0);
-        let http = http.and_then(|http| http.timeout(TIMEOUT).build().map_err(|error| http::cause(&error)));
+        let http = http.and_then(|http| {
+            http.redirect(redirects).timeout(TIMEOUT).build().map_err(|error| http::cause(&error))
+        });
         Ok(Self {
             http: http.map_err(|why| Error::Unreachable { node: url.to_string(), why })?,
             url,

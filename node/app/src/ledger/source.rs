@@ -112,7 +112,7 @@ impl Source {
     fn at(url: &str) -> anyhow::Result<Self> {
         let url = api_client::parse_url(url)
             .map_err(|_| usage("--api-url is not an address (http://HOST:PORT)"))?;
-        Ok(Self::Node { client: Client::new(url, MAX_ANSWER)? })
+        Ok(Self::Node { client: Client::of_own_node(url, MAX_ANSWER)? })
     }
 
     fn journal(folder: &Path, out: Output) -> anyhow::Result<Self> {

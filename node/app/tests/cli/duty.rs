@@ -5,9 +5,12 @@ use std::path::Path;
 use std::sync::Arc;
 
 use api::{NodeView, Server, Status, Validator, ViewError};
+use axum::http::Uri;
+use axum::response::Redirect;
 use duty::FailureReason;
 use journal::{DutyLog, DutyRecord, Outcome};
 use serde_json::Value;
+use test_support::http::{background, serve};
 use tokio::runtime::Runtime;
 use types::{
     BeaconRole, CommitteeId, CommitteeIndex, Epoch, OperatorId, PublicKeyBytes, Slot, ValidatorDuty,
@@ -91,6 +94,14 @@ fn config(place: &Place, port: u16) {
          [beacon]\nurls = [\"{nowhere}\"]\n[operator]\nkey_file = \"k\"\n[api]\nport = {port}\n"
     );
     place.write("capstan.toml", &config, 0o644);
+}
+
+#[test]
+fn a_node_behind_a_redirect_is_asked() {
+    let (place, (_node, address)) = (Place::new(), start("127.0.0.1:0"));
+    let onward = async move |uri: Uri| Redirect::permanent(&format!("http://{address}{uri}"));
+    let url = background(serve(axum::Router::new().fallback(onward)));
+    assert_eq!(place.json(&["duty", "40", "--api-url", &url])["duties"].as_array().unwrap().len(), 2);
 }
 
 #[test]
