@@ -8,8 +8,8 @@ use aws_lc_rs::rsa::{KeySize, Pkcs1PrivateDecryptingKey, PrivateDecryptingKey};
 use aws_lc_rs::signature::{KeyPair as _, RSA_PKCS1_SHA256, RsaKeyPair};
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
-use pkcs8::der::Encode as _;
 use pkcs8::der::asn1::AnyRef;
+use pkcs8::der::{Decode as _, Encode as _, SliceReader};
 use pkcs8::{AlgorithmIdentifierRef, ObjectIdentifier, PrivateKeyInfo};
 use zeroize::Zeroizing;
 
@@ -65,7 +65,9 @@ impl OperatorPrivateKey {
     }
 
     fn from_pkcs8(der: &[u8]) -> Result<Self, RsaError> {
-        let info = PrivateKeyInfo::try_from(der).ok().filter(|info| info.algorithm == RSA_ENCRYPTION);
+        // Bytes after the key are passed over, as OpenSSL does.
+        let info = SliceReader::new(der).and_then(|mut reader| PrivateKeyInfo::decode(&mut reader));
+        let info = info.ok().filter(|info| info.algorithm == RSA_ENCRYPTION);
         Self::from_pkcs1(Zeroizing::new(info.ok_or(RsaError::Key)?.private_key.to_vec()))
     }
 

@@ -41,7 +41,9 @@ fn public_key_text_is_reproduced_exactly() {
 
 #[test]
 fn both_private_forms_are_one_key() {
-    for text in [PRIVATE, PRIVATE_PKCS8] {
+    let (label, der) = pem::unwrap(PRIVATE_PKCS8).unwrap();
+    let padded = pem::wrap(label, &[der.as_slice(), &[0]].concat());
+    for text in [PRIVATE, PRIVATE_PKCS8, &padded] {
         let key = OperatorPrivateKey::from_pem(text).unwrap();
         assert_eq!(key.to_pem().as_str(), PRIVATE);
         assert_eq!(key.public_key().to_pem(), PUBLIC);
