@@ -93,6 +93,10 @@ impl Operators {
                 return Err(usage(format!("operator {} is there twice", entry.id)));
             }
         }
+        if let Some(path) = trust.ca_file {
+            // A file that is missing may still come, so it is no error of usage.
+            std::fs::File::open(path).with_context(|| format!("cannot read {}", path.display()))?;
+        }
         let tls = Some(common::tls::client(trust.ca_file)?).filter(|_| !trust.insecure);
         let client = || http::client_with(tls.clone()).timeout(TIMEOUT);
         let unmade = |error| usage(format!("no HTTPS client can be made: {}", http::cause(&error)));

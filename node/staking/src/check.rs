@@ -16,7 +16,7 @@ use url::Url;
 pub use self::deposits::DepositData;
 pub use self::report::{Candidate, Finding, Report};
 use crate::chain::Proof;
-use crate::{Error, Result, Selected, Staking};
+use crate::{Result, Selected, Staking};
 
 /// What to check validators against. What cannot be checked for want of a node stays unknown.
 #[derive(Debug, Clone)]
@@ -49,12 +49,7 @@ impl Staking {
     pub async fn check(&self, validators: &[Selected], check: &Check) -> Result<Report> {
         let (registry, mut by_owner) = (&self.registry, BTreeMap::<_, Vec<_>>::new());
         for one in validators {
-            let unnamed = || {
-                Error::Argument(
-                    "--public-key needs --owner: the account that registered the validators".to_owned(),
-                )
-            };
-            by_owner.entry(one.owner.ok_or_else(unnamed)?).or_default().push(one.clone());
+            by_owner.entry(one.owner()?).or_default().push(one.clone());
         }
         let deposits = check.deposits.as_ref().map(|data| data.read(registry)).transpose()?;
         let proof = if check.trust_logs { Proof::None } else { Proof::Whole };

@@ -61,6 +61,7 @@ fn operator_api(text: &str) -> Result<(OperatorId, Url), &'static str> {
 /// A validator is not ready (exit code 1), something is unknown (3), or the files or the chain cannot be read.
 pub async fn run(args: &ValidatorReadyArgs, out: Output) -> anyhow::Result<()> {
     let (named, mut check) = (args.selection.read()?, Check::default());
+    named.iter().try_for_each(|one| one.owner().map(drop))?;
     (check.days, check.trust_logs) = (args.days, args.trust_logs);
     (check.observer_api, check.operator_apis) = (args.listener.api_url.clone(), args.operator_api.clone());
     let DepositArgs { deposit_data, withdrawal, fork_version } = &args.deposits;

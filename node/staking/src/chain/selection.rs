@@ -16,6 +16,12 @@ pub struct Selected {
 }
 
 impl Selected {
+    #[doc(hidden)]
+    pub fn owner(&self) -> crate::Result<Address> {
+        let unnamed = "--public-key needs --owner: the account that registered the validators";
+        self.owner.ok_or_else(|| crate::Error::Argument(unnamed.to_owned()))
+    }
+
     /// All validators of a keyshares file.
     pub fn all(keyshares: &Keyshares) -> Vec<Self> {
         keyshares.shares.iter().cloned().map(Self::from).collect()
