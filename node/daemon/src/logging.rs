@@ -21,7 +21,9 @@ impl LogFilter {
 }
 
 /// Parts that were split off another, by the name that filters may still give them.
-const SPLIT_OFF: [(&str, &str); 5] = [
+const SPLIT_OFF: [(&str, &str); 7] = [
+    ("app::dkg", "ceremony"),
+    ("registry::execution", "execution"),
     ("app", "daemon"),
     ("app", "ceremony"),
     ("app", "staking"),
@@ -30,15 +32,16 @@ const SPLIT_OFF: [(&str, &str); 5] = [
 ];
 
 /// The directives that those parts take over from `level`. They go first, so that its own win.
-fn inherited(level: &str) -> String {
+fn inherited<'a>(level: &'a str) -> String {
     let directives = level
         .split(',')
         .map(|directive| directive.trim().split_once('=').unwrap_or((directive.trim(), "trace")));
-    let heirs = |(name, level)| {
-        SPLIT_OFF
-            .iter()
-            .filter(move |(former, _)| *former == name)
-            .map(move |(_, part)| format!("{part}={level},"))
+    let heirs = |(name, level): (&'a str, &'a str)| {
+        SPLIT_OFF.iter().filter_map(move |(former, part)| {
+            let module =
+                name.strip_prefix(former).filter(|rest| rest.is_empty() || rest.starts_with("::"))?;
+            Some(format!("{part}{module}={level},"))
+        })
     };
     directives.flat_map(heirs).collect()
 }
@@ -71,6 +74,8 @@ mod tests {
     #[test]
     fn a_filter_still_covers_what_was_split_off_its_part() {
         assert_eq!(inherited("warn, registry=debug,api"), "execution=debug,common=trace,");
-        assert_eq!(inherited("info,beacon=debug"), "");
+        assert_eq!(inherited("info,beacon=debug,apis"), "");
+        assert!(inherited("app::wire=debug").contains("daemon::wire=debug,"));
+        assert!(inherited("registry::execution=debug").starts_with("execution=debug,"));
     }
 }
