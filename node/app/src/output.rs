@@ -131,6 +131,11 @@ pub struct Progress {
 }
 
 impl Progress {
+    /// One more is done.
+    pub fn advance(&mut self) {
+        self.reach(self.done.saturating_add(1));
+    }
+
     /// So many are done.
     pub fn reach(&mut self, done: u64) {
         let before = std::mem::replace(&mut self.done, done);

@@ -106,7 +106,7 @@ impl Bulk {
     ///
     /// # Errors
     /// As [`Caller::make`]. The batches before the failed one stay done.
-    pub(crate) async fn run(
+    pub async fn run(
         registry: &Registry,
         mut caller: Caller<'_>,
         mut history: History,

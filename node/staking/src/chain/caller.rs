@@ -169,7 +169,7 @@ impl<'a> Caller<'a> {
     }
 
     /// Announces several calls: they get numbered files, and progress is shown in place of each transaction.
-    pub(super) fn plan(&mut self, calls: usize) {
+    pub fn plan(&mut self, calls: usize) {
         match &mut self.mode {
             Mode::Send(sender) if calls > 1 => sender.is_quiet = self.registry.out.draws_progress(),
             Mode::Safe { files, .. } if calls > 1 => {
