@@ -113,13 +113,20 @@ export class BeaconApi {
   }
 
   /**
-   * `{ status, exitEpoch }` of a validator in the head state.
+   * A validator in the head state; `ether` is its effective balance.
    * @param {number} index
    */
   async validator(index) {
-    /** @type {{ status: string, validator: { exit_epoch: string } }} */
+    /** @type {{ status: string, validator: { exit_epoch: string, effective_balance: string } }} */
     const { status, validator } = await this.#data(`/eth/v1/beacon/states/head/validators/${index}`);
-    return { status, exitEpoch: Number(validator.exit_epoch) };
+    return { status, exitEpoch: Number(validator.exit_epoch), ether: Number(validator.effective_balance) / 1e9 };
+  }
+
+  /** The consolidations that the head state has taken and not carried out yet. */
+  async pendingConsolidations() {
+    /** @type {{ source_index: string, target_index: string }[]} */
+    const pending = await this.#data("/eth/v1/beacon/states/head/pending_consolidations");
+    return pending.map((one) => ({ source: Number(one.source_index), target: Number(one.target_index) }));
   }
 
   /**

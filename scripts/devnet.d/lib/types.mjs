@@ -36,6 +36,7 @@
  * @property {string} name
  * @property {number[]} operators
  * @property {number} validators how many the beacon chain has
+ * @property {(validator: number) => number} [etherOf] their stakes at genesis, with 0x02 credentials that name account 0
  * @property {Range | null} helper the validators of the helper
  * @property {{ sync: boolean, votes: Window[] }} [helperOmits] its duties in the sync committee, and its votes of these slots
  * @property {Side[]} [sides]
@@ -43,6 +44,7 @@
  * @property {string[]} beacons names of the beacon nodes
  * @property {Forks} forks
  * @property {number} shardCommitteePeriod
+ * @property {number} [withdrawabilityDelay] epochs from an exit to the withdrawal or consolidation of the stake
  * @property {boolean} [isTimed]
  * @property {number[]} [doppelganger]
  * @property {{ quick: number, slow: number }} [timeouts] milliseconds

@@ -14,7 +14,6 @@ import { BeaconStateView, createBeaconStateView, isStatePostBellatrix } from "@l
 import { LogLevel, toRootHex } from "@lodestar/utils";
 import { generateKeyPair } from "@libp2p/crypto/keys";
 import { given } from "../../lib/given.mjs";
-import { addDepositRoute } from "./deposits.mjs";
 import { mockExecution, realExecution } from "./execution.mjs";
 import { createGenesis } from "./genesis.mjs";
 import { ssz, sszTypesFor } from "@lodestar/types";
@@ -26,6 +25,7 @@ import { adaptApi, adaptTypes, addBlockRoute, addRefusalRoute } from "./gloas.mj
 import { Gossip } from "./gossip.mjs";
 import { alwaysSynced, network, reportedSync } from "./offline.mjs";
 import { threads, yieldProcessor } from "./priority.mjs";
+import { addRequestRoutes } from "./requests.mjs";
 import { BeaconChain } from "../../node_modules/@lodestar/beacon-node/lib/chain/index.js";
 import { BeaconRestApiServer, getApi } from "../../node_modules/@lodestar/beacon-node/lib/api/index.js";
 import { IndexedError } from "../../node_modules/@lodestar/beacon-node/lib/api/impl/errors.js";
@@ -40,6 +40,7 @@ const { values: args } = parseArgs({
     "fulu-epoch": { type: "string", default: "0" },
     "gloas-epoch": { type: "string", default: "Infinity" },
     "shard-committee-period": { type: "string", default: "64" },
+    "withdrawability-delay": { type: "string", default: "256" },
     peer: { type: "string", multiple: true, default: [] },
     builder: { type: "string" },
     deposits: { type: "string" },
@@ -85,6 +86,7 @@ const { config, state, pubkeyCache } = createGenesis({
   fuluEpoch: Number(args["fulu-epoch"]),
   gloasEpoch: Number(args["gloas-epoch"]),
   shardCommitteePeriod: Number(args["shard-committee-period"]),
+  withdrawabilityDelay: Number(args["withdrawability-delay"]),
 });
 adaptTypes(config);
 const anchorState = createBeaconStateView({ anchorState: state, config, pubkeyCache, useNative: false });
@@ -183,7 +185,7 @@ const rest = new RestApiServer(
 gossip.listen(rest.routes, { chain, api });
 addBlockRoute(rest.routes);
 addRefusalRoute(rest.routes);
-addDepositRoute(rest.routes);
+addRequestRoutes(rest.routes);
 await rest.registerRoutes(VERSION);
 await rest.listen();
 

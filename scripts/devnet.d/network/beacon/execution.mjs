@@ -2,7 +2,7 @@
 // contract but no engine API, or a real client.
 import { defaultExecutionEngineHttpOpts, getExecutionEngineFromBackend, getExecutionEngineHttp } from "../../node_modules/@lodestar/beacon-node/lib/execution/engine/index.js";
 import { ExecutionEngineMockBackend } from "../../node_modules/@lodestar/beacon-node/lib/execution/engine/mock.js";
-import { includesDeposits } from "./deposits.mjs";
+import { includesRequests } from "./requests.mjs";
 /** @import { ExecutionEngineModules } from "../../node_modules/@lodestar/beacon-node/lib/execution/engine/http.js" */
 /** @import { ExecutionEngineMockOpts } from "../../node_modules/@lodestar/beacon-node/lib/execution/engine/mock.js" */
 
@@ -47,7 +47,7 @@ export function mockExecution(options, modules) {
   // private to the mock
   Object.assign(backend, { validBlocks: new StepsOfFour(backend["validBlocks"]) });
   paysWithdrawals(backend);
-  includesDeposits(backend);
+  includesRequests(backend);
   return getExecutionEngineFromBackend(backend, modules);
 }
 

@@ -16,10 +16,10 @@ import { getInteropState } from "../../node_modules/@lodestar/beacon-node/lib/no
 /** @import { BeaconStateFulu, CachedBeaconStateElectra } from "@lodestar/state-transition" */
 /** @import { DepositEntry } from "../../lib/types.mjs" */
 
-/** @typedef {{ secondsPerSlot: number, fuluEpoch: number, gloasEpoch: number, shardCommitteePeriod: number }} Chain */
+/** @typedef {{ secondsPerSlot: number, fuluEpoch: number, gloasEpoch: number, shardCommitteePeriod: number, withdrawabilityDelay?: number }} Chain */
 
 /** @param {Chain} chain */
-function chainConfig({ secondsPerSlot, fuluEpoch, gloasEpoch, shardCommitteePeriod }) {
+function chainConfig({ secondsPerSlot, fuluEpoch, gloasEpoch, shardCommitteePeriod, withdrawabilityDelay }) {
   // The genesis block has no payload beside it, on which the first block of Gloas could build.
   if (!(gloasEpoch > 0)) throw new Error("Gloas begins at epoch 1 or later");
   const preset = ACTIVE_PRESET === "minimal" ? minimalChainConfig : mainnetChainConfig;
@@ -37,6 +37,7 @@ function chainConfig({ secondsPerSlot, fuluEpoch, gloasEpoch, shardCommitteePeri
     SECONDS_PER_SLOT: secondsPerSlot,
     SLOT_DURATION_MS: secondsPerSlot * 1000,
     SHARD_COMMITTEE_PERIOD: shardCommitteePeriod,
+    MIN_VALIDATOR_WITHDRAWABILITY_DELAY: withdrawabilityDelay ?? preset.MIN_VALIDATOR_WITHDRAWABILITY_DELAY,
     // The operators hold this against the execution chain of their network file.
     DEPOSIT_CHAIN_ID: CHAIN_ID,
     DEPOSIT_NETWORK_ID: CHAIN_ID,

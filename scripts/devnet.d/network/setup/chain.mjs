@@ -1,5 +1,6 @@
 // The chain of a plan: execution client with the registry, operators and validators registered on it, beacon nodes. Who lives
 // on it is started after it.
+import { writeFileSync } from "node:fs";
 import path from "node:path";
 import { BeaconApi } from "../../lib/beacon-api.mjs";
 import { Capstan } from "../../lib/capstan.mjs";
@@ -62,6 +63,14 @@ export async function startChain({ layout, processes, program, secondsPerSlot, g
     step(`splitting validators ${first} to ${last} among operators ${members.join(" ")}, registering them for ${address}`);
     const transactions = await assignValidators(layout, capstan, { account, address, indices: range({ first, last }), operators: members });
     clusters.push({ account, address, operators: members, first, last, transactions });
+  }
+
+  if (plan.etherOf) {
+    const { compoundingDeposits } = await import("./deposits.mjs");
+    const deposits = layout.path("staking", "genesis.json");
+    const all = range({ first: 0, last: plan.validators - 1 });
+    writeFileSync(deposits, JSON.stringify(compoundingDeposits(all, { withdrawal: accounts.available_accounts[0], etherOf: plan.etherOf })));
+    beaconOptions = { ...beaconOptions, deposits };
   }
 
   const genesisTime = Math.floor(Date.now() / 1000) + genesisDelaySeconds;

@@ -32,7 +32,7 @@ export function startScript(processes, name, args) {
  * @param {{ genesisTime: number, secondsPerSlot: number } & BeaconOptions} input
  */
 export async function startBeacons(layout, processes, { genesisTime, secondsPerSlot, builder, isBlinded = false, deposits, engine, emptySlots = [], lostSlots = [] }) {
-  const { forks, shardCommitteePeriod, validators } = layout.plan;
+  const { forks, shardCommitteePeriod, withdrawabilityDelay, validators } = layout.plan;
   for (const { name, port } of layout.beacons) {
     const peers = layout.beacons.filter((other) => other.name !== name).flatMap(({ url }) => ["--peer", url]);
     startScript(processes, name, [
@@ -40,6 +40,7 @@ export async function startBeacons(layout, processes, { genesisTime, secondsPerS
       ...["--genesis-time", String(genesisTime), "--seconds-per-slot", String(secondsPerSlot), "--validators", String(validators)],
       ...["--fulu-epoch", String(forks.fulu), "--gloas-epoch", String(forks.gloas ?? Infinity)],
       ...["--shard-committee-period", String(shardCommitteePeriod), ...peers],
+      ...(withdrawabilityDelay === undefined ? [] : ["--withdrawability-delay", String(withdrawabilityDelay)]),
       ...(builder ? ["--builder", builder] : []),
       ...(deposits ? ["--deposits", deposits] : []),
       ...(engine ? ["--engine", engine.url, "--jwt-file", engine.jwtFile, "--execution-head", engine.head] : []),
@@ -56,11 +57,12 @@ export async function startBeacons(layout, processes, { genesisTime, secondsPerS
  * @param {Layout} layout
  * @param {Processes} processes
  * @param {Range} validators
+ * @param {{ name?: string, beaconUrl?: string }} [client] of a further one
  */
-export function startHelper(layout, processes, { first, last }) {
+export function startHelper(layout, processes, { first, last }, { name = "helper", beaconUrl = layout.beaconUrl } = {}) {
   const { sync = false, votes = [] } = layout.plan.helperOmits ?? {};
-  startScript(processes, "helper", [
-    ...["network/helper/helper.mjs", "--beacon", layout.beaconUrl, "--range", `${first}..${last}`, "--block-delay", String(blockDelayMillis(layout.plan))],
+  startScript(processes, name, [
+    ...["network/helper/helper.mjs", "--beacon", beaconUrl, "--range", `${first}..${last}`, "--block-delay", String(blockDelayMillis(layout.plan))],
     ...(sync ? ["--no-sync"] : []),
     ...votes.flatMap(({ from, to }) => ["--no-votes", `${from}..${to}`]),
   ]);
