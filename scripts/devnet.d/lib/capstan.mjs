@@ -24,7 +24,7 @@ const termsArgs = ({ networkFile, executionUrl, forkVersion, authorities, operat
 /** @typedef {{ networkFile: string, executionUrl: string, signerKeyFile: string }} Sender */
 
 /** @param {Sender} sender */
-const senderArgs = ({ networkFile, executionUrl, signerKeyFile }) => ["--network", networkFile, "--execution-url", executionUrl, "--signer-key-file", signerKeyFile];
+export const senderArgs = ({ networkFile, executionUrl, signerKeyFile }) => ["--network", networkFile, "--execution-url", executionUrl, "--signer-key-file", signerKeyFile];
 
 export class Capstan {
   /** @param {string} binary */
@@ -88,12 +88,14 @@ export class Capstan {
    * @param {string} input.keystores
    * @param {string} input.passwordFile
    * @param {string} input.out
+   * @param {boolean} [input.isMoving] the keys are registered already
    * @returns {Promise<unknown>}
    */
-  splitValidators({ networkFile, executionUrl, owner, operators, keystores, passwordFile, out }) {
+  splitValidators({ networkFile, executionUrl, owner, operators, keystores, passwordFile, out, isMoving = false }) {
     return this.json(
       ...["validator", "split", "--network", networkFile, "--execution-url", executionUrl, "--owner", owner],
       ...["--operators", operators.join(","), "--keystore", keystores, "--password-file", passwordFile, "--out", out],
+      ...(isMoving ? ["--moving"] : []),
     );
   }
 
