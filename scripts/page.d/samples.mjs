@@ -128,7 +128,21 @@ const failedDuty = (slot, index, changes = {}) => ({
 });
 
 /** @param {number} id @param {Partial<Cluster>} [changes] @returns {Cluster} */
-const cluster = (id, changes = {}) => ({ owner: hex(id, 20), operators: [1, 2, 3, 4], validators: 50, liquidated: false, asset: "ETH", balance: "1500000000000000000", runway_days: 200, problem: null, ...changes });
+const cluster = (id, changes = {}) => ({
+  owner: hex(id, 20),
+  operators: [1, 2, 3, 4],
+  validators: 50,
+  liquidated: false,
+  asset: "ETH",
+  balance: "1500000000000000000",
+  effective_balance: 1600,
+  expected_effective_balance: 1600,
+  runway_days: 200,
+  runway_days_at_declared_fees: null,
+  problem: null,
+  stake_problem: null,
+  ...changes,
+});
 
 /** @returns {Sample} */
 function good() {
