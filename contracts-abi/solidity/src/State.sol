@@ -29,8 +29,18 @@ abstract contract State is Errors, Events {
         uint256 fee;
     }
 
-    /// Fees are counted in units of this many base units, as the real registry packs them.
-    uint256 internal constant PACKING = 10_000_000;
+    /// The last report of a cluster's effective balance. `surplus` is the weight beyond 32 ether a validator:
+    /// validators come and go with 32 ether each, whatever they hold, so it stays until the next report.
+    struct Report {
+        uint64 surplus;
+        uint64 blockNum;
+    }
+
+    /// Fees are counted in units of this many base units, as the real registry packs ether. Its unit for
+    /// tokens is a multiple of this, so they are charged alike.
+    uint256 internal constant PACKING = 100_000;
+    /// The weight of 32 ether, which pays each fee once.
+    uint256 internal constant FULL_WEIGHT = 10_000;
     uint32 internal constant DEFAULT_VALIDATORS_PER_OPERATOR = 3000;
     /// Selector of `isWhitelisted(address,uint256)`, and the ERC-165 id of whitelisting contracts.
     bytes4 private constant IS_WHITELISTED = 0x830639ac;
@@ -64,6 +74,8 @@ abstract contract State is Errors, Events {
     bool internal isFirstGeneration;
     mapping(bytes32 => bool) internal paysInTokens;
     mapping(address => mapping(address => uint256)) public allowance;
+
+    mapping(bytes32 => Report) internal reports;
 
     // ---- operators -------------------------------------------------------------------------------
 
@@ -148,6 +160,20 @@ abstract contract State is Errors, Events {
         allowance[msg.sender][address(this)] -= amount;
     }
 
+    /// The effective balance on record, as a weight.
+    function recordedWeight(bytes32 id, Cluster memory c) internal view returns (uint256) {
+        return c.validatorCount * FULL_WEIGHT + reports[id].surplus;
+    }
+
+    function recordedEther(bytes32 id, Cluster memory c) internal view returns (uint32) {
+        return uint32((recordedWeight(id, c) * 32) / FULL_WEIGHT);
+    }
+
+    /// What a fee per validator comes to for the cluster, rounded down. Tokens are charged by the head.
+    function weighted(bytes32 id, Cluster memory c, uint256 fee) internal view returns (uint256) {
+        return paysInTokens[id] ? fee * c.validatorCount : (fee * recordedWeight(id, c)) / FULL_WEIGHT;
+    }
+
     function store(bytes32 id, Cluster memory c) internal {
         clusters[id] = clusterHash(c);
     }
@@ -190,32 +216,31 @@ abstract contract State is Errors, Events {
     }
 
     /// Charges a cluster up to this block. Without accounting its tuple keeps what it carries.
-    function settle(uint64[] memory ids, Cluster memory c) internal view {
+    function settle(bytes32 id, uint64[] memory ids, Cluster memory c) internal view {
         if (!accounting) return;
         uint64 index;
         for (uint256 i; i < ids.length; ++i) index += operatorIndex(operators[ids[i]]);
         uint64 feeIndex = currentNetworkFeeIndex();
-        uint256 usage = (uint256(index - c.index) + (feeIndex - c.networkFeeIndex)) * c.validatorCount * PACKING;
+        uint256 usage = (weighted(id, c, index - c.index) + weighted(id, c, feeIndex - c.networkFeeIndex)) * PACKING;
         c.balance = usage < c.balance ? c.balance - usage : 0;
         c.index = index;
         c.networkFeeIndex = feeIndex;
     }
 
-    /// Packed fees of the existing operators per block and validator; 0 without accounting.
+    /// Packed fees of the network and the existing operators per block and validator; 0 without accounting.
     function burnRate(uint64[] memory ids) internal view returns (uint256 rate) {
         if (!accounting) return 0;
+        rate = networkFee / PACKING;
         for (uint256 i; i < ids.length; ++i) {
             if (operators[ids[i]].exists) rate += operators[ids[i]].fee / PACKING;
         }
     }
 
     /// Of a settled cluster: is it below the collateral, or below what the next blocks will cost?
-    function liquidatable(uint64[] memory ids, Cluster memory c) internal view returns (bool) {
+    function liquidatable(bytes32 id, uint64[] memory ids, Cluster memory c) internal view returns (bool) {
         if (c.validatorCount == 0) return false;
         if (c.balance < minimumCollateral) return true;
-        if (!accounting) return false;
-        uint256 perBlock = (burnRate(ids) + networkFee / PACKING) * c.validatorCount * PACKING;
-        return c.balance < minimumBlocksBeforeLiquidation * perBlock;
+        return c.balance < weighted(id, c, minimumBlocksBeforeLiquidation * burnRate(ids)) * PACKING;
     }
 
     /// Pays out of the one pot: amounts of the token generation are not backed by ether, so a payout

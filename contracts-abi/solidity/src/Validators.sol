@@ -68,9 +68,9 @@ abstract contract Validators is State {
         uint32 added = uint32(publicKeys.length);
         engage(ids, added);
         cluster.balance += value;
-        settle(ids, cluster);
+        settle(id, ids, cluster);
         cluster.validatorCount += added;
-        if (liquidatable(ids, cluster)) revert InsufficientBalance();
+        if (liquidatable(id, ids, cluster)) revert InsufficientBalance();
         store(id, cluster);
         collect(id, value);
         for (uint256 i; i < publicKeys.length; ++i) {
@@ -140,10 +140,11 @@ abstract contract Validators is State {
         for (uint256 i; i < publicKeys.length; ++i) delete validatorPKs[ownValidator(publicKeys[i], operatorSet)];
         uint32 removed = uint32(publicKeys.length);
         if (cluster.active) {
-            settle(ids, cluster);
+            settle(id, ids, cluster);
             takeFromOperators(ids, removed);
         }
         cluster.validatorCount -= removed;
+        if (cluster.validatorCount == 0) reports[id].surplus = 0;
         store(id, cluster);
         for (uint256 i; i < publicKeys.length; ++i) emit ValidatorRemoved(msg.sender, ids, publicKeys[i], cluster);
     }

@@ -70,38 +70,41 @@ abstract contract Views is State {
     }
 
     function getEffectiveBalance(address owner, uint64[] calldata ids, Cluster memory c) external view returns (uint256) {
-        knownCluster(owner, ids, c);
+        bytes32 id = knownCluster(owner, ids, c);
         if (!c.active) revert ClusterIsLiquidated();
-        return 32 * c.validatorCount;
+        return recordedEther(id, c);
     }
 
     // Each of the next four says 0 of a cluster that pays in the other asset.
 
     function getBalance(address owner, uint64[] calldata ids, Cluster memory c) external view returns (uint256) {
-        return isLegacyCluster(knownCluster(owner, ids, c)) ? 0 : settledBalance(ids, c);
+        return settledBalance(owner, ids, c, false);
     }
 
     function getBalanceSSV(address owner, uint64[] calldata ids, Cluster memory c) external view returns (uint256) {
-        return isLegacyCluster(knownCluster(owner, ids, c)) ? settledBalance(ids, c) : 0;
+        return settledBalance(owner, ids, c, true);
     }
 
     function getBurnRate(address owner, uint64[] calldata ids, Cluster memory c) external view returns (uint256) {
-        return isLegacyCluster(knownCluster(owner, ids, c)) ? 0 : clusterBurnRate(ids, c);
+        return clusterBurnRate(owner, ids, c, false);
     }
 
     function getBurnRateSSV(address owner, uint64[] calldata ids, Cluster memory c) external view returns (uint256) {
-        return isLegacyCluster(knownCluster(owner, ids, c)) ? clusterBurnRate(ids, c) : 0;
+        return clusterBurnRate(owner, ids, c, true);
     }
 
-    function settledBalance(uint64[] calldata ids, Cluster memory c) private view returns (uint256) {
+    function settledBalance(address owner, uint64[] calldata ids, Cluster memory c, bool legacy) private view returns (uint256) {
+        bytes32 id = knownCluster(owner, ids, c);
+        if (isLegacyCluster(id) != legacy) return 0;
         if (!c.active) revert ClusterIsLiquidated();
-        settle(ids, c);
+        settle(id, ids, c);
         return c.balance;
     }
 
-    function clusterBurnRate(uint64[] calldata ids, Cluster memory c) private view returns (uint256) {
-        if (!accounting) return 0;
-        return (burnRate(ids) + networkFee / PACKING) * c.validatorCount * PACKING;
+    /// Rounded to a wei, where the charge is rounded to a packed unit.
+    function clusterBurnRate(address owner, uint64[] calldata ids, Cluster memory c, bool legacy) private view returns (uint256) {
+        bytes32 id = knownCluster(owner, ids, c);
+        return isLegacyCluster(id) == legacy ? weighted(id, c, burnRate(ids) * PACKING) : 0;
     }
 
     function isLiquidatable(
@@ -109,10 +112,10 @@ abstract contract Views is State {
         uint64[] calldata operatorIds,
         Cluster memory cluster
     ) external view returns (bool) {
-        knownCluster(owner, operatorIds, cluster);
+        bytes32 id = knownCluster(owner, operatorIds, cluster);
         if (!cluster.active) return false;
-        settle(operatorIds, cluster);
-        return liquidatable(operatorIds, cluster);
+        settle(id, operatorIds, cluster);
+        return liquidatable(id, operatorIds, cluster);
     }
 
     function isLiquidated(

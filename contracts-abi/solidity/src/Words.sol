@@ -18,6 +18,8 @@ abstract contract Errors {
     error ClusterDoesNotExist();
     error ClusterIsLiquidated();
     error ClusterNotLiquidatable();
+    error EBBelowMinimum();
+    error EBExceedsMaximum();
     error ETHTransferFailed();
     error EmptyPublicKeysList();
     error ExceedValidatorLimitWithData(uint64 operatorId);
@@ -36,6 +38,7 @@ abstract contract Errors {
     error OperatorsListNotUnique();
     error PublicKeysSharesLengthMismatch();
     error SameFeeChangeNotAllowed();
+    error StaleUpdate();
     error UnsortedOperatorsList();
     error ValidatorAlreadyExistsWithData(bytes publicKey);
     error ValidatorDoesNotExist();

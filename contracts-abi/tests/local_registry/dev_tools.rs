@@ -11,7 +11,7 @@ use crate::calls::{FOUR, NOTHING, assignment, error};
 use crate::support::{Registry, account};
 
 /// Calldata of any function of the artifact.
-fn dev_call(name: &str, arguments: &[Token]) -> Call {
+pub fn dev_call(name: &str, arguments: &[Token]) -> Call {
     let artifact: serde_json::Value = serde_json::from_str(dev_registry::ARTIFACT).unwrap();
     let abi: Abi = serde_json::from_value(artifact["abi"].clone()).unwrap();
     let calldata = abi.function(name).unwrap().encode_input(arguments).unwrap();
@@ -126,12 +126,12 @@ fn accounting_moves_the_tuple() {
     assert_eq!(first.cluster().balance, deposit, "nothing is owed before the first validator");
     registry.rpc.call("anvil_mine", &json!(["0x9"]));
     let second = registry.send(&staker, validator::register(Generation::V2, assignment(2), at(), NOTHING));
-    // Ten blocks, one validator, four operators at 2 units each and the network at 1, of 10^7 base units.
-    let owed = U256::from(10 * (4 * 2 + 1) * 10_000_000u64);
+    // Ten blocks, one validator, four operators at 200 units each and the network at 100, of 10^5 wei.
+    let owed = U256::from(10 * (4 * 200 + 100) * 100_000u64);
     assert_eq!(second.block - first.block, 10);
     assert_eq!(second.cluster().balance, deposit - owed);
-    assert_eq!(second.cluster().index - first.cluster().index, 10 * 4 * 2);
-    assert_eq!(second.cluster().network_fee_index - first.cluster().network_fee_index, 10);
+    assert_eq!(second.cluster().index - first.cluster().index, 10 * 4 * 200);
+    assert_eq!(second.cluster().network_fee_index - first.cluster().network_fee_index, 10 * 100);
 
     let mut guessed = at();
     guessed.cluster = first.cluster();

@@ -6,6 +6,7 @@
 mod artifact;
 mod calls;
 mod dev_tools;
+mod effective_balance;
 mod operators;
 mod reference_vectors;
 mod signatures;
