@@ -4,6 +4,8 @@
 
 pub mod anvil;
 #[cfg(feature = "http")]
+pub mod beacon_chain;
+#[cfg(feature = "http")]
 pub mod beacon_node;
 #[cfg(feature = "http")]
 pub mod execution;
