@@ -62,9 +62,13 @@ pub fn run(kind: &Kind, test: &str, mut one: impl FnMut(&mut Rng)) -> String {
     let (first, count) = (number("CAPSTAN_PROPERTY_SEED", FIRST_SEED), number(variable, *few));
     for seed in (0..count).map(|place| first.wrapping_add(place)) {
         if let Err(panic) = catch_unwind(AssertUnwindSafe(|| one(&mut Rng::new(seed)))) {
+            // Cargo names a test program by its target and a hash.
+            let program =
+                std::env::current_exe().unwrap().file_name().unwrap().to_string_lossy().into_owned();
+            let target = program.rsplit_once('-').map_or(program.as_str(), |(name, _)| name);
             println!(
                 "property {test}: FAILED at seed {seed:#x}; replay: CAPSTAN_PROPERTY_SEED={seed:#x} {variable}=1 \
-                 cargo test --release -p {package} --test properties {test} -- --exact --nocapture"
+                 cargo test --release -p {package} --test {target} {test} -- --exact --nocapture"
             );
             resume_unwind(panic);
         }
