@@ -10,6 +10,7 @@ pub(crate) mod liveness;
 pub(crate) mod payload_votes;
 pub(crate) mod payloads;
 pub(crate) mod preferences;
+pub(crate) mod queues;
 pub(crate) mod registrations;
 pub(crate) mod submissions;
 pub(crate) mod validators;

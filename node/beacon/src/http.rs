@@ -68,7 +68,7 @@ pub enum Encoding {
 pub struct Reply {
     /// How the body is encoded.
     pub encoding: Encoding,
-    /// The body, at most [`MAX_BODY`] bytes.
+    /// The body, at most as long as the request allows.
     pub body: Bytes,
     /// The fork of the object in the body (`Eth-Consensus-Version`), if it is said and known.
     pub version: Option<BeaconFork>,
@@ -91,6 +91,7 @@ pub struct Request {
     consensus_version: Option<&'static str>,
     blobs_included: bool,
     builder_url: Option<HeaderValue>,
+    max_body: usize,
 }
 
 impl Request {
@@ -102,6 +103,7 @@ impl Request {
             consensus_version: None,
             blobs_included: false,
             builder_url: None,
+            max_body: MAX_BODY,
         }
     }
 
@@ -128,6 +130,12 @@ impl Request {
     /// Asks for SSZ where the node has it.
     pub const fn prefer_ssz(mut self) -> Self {
         self.prefer_ssz = true;
+        self
+    }
+
+    /// Takes an answer of up to so many bytes, in place of [`MAX_BODY`].
+    pub const fn up_to(mut self, bytes: usize) -> Self {
+        self.max_body = bytes;
         self
     }
 
@@ -229,7 +237,7 @@ impl Http {
             merely_accepted: response.status() == StatusCode::ACCEPTED,
             body: Bytes::new(),
         };
-        Ok(Reply { body: read_body(response, MAX_BODY).await?, ..reply })
+        Ok(Reply { body: read_body(response, request.max_body).await?, ..reply })
     }
 
     /// How far our clock is ahead of the node's, by the dates of its answers.

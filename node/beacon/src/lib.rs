@@ -33,9 +33,10 @@ pub use api::duties::{AttesterDuties, AttesterDuty, ProposerDuties, ProposerDuty
 pub use api::finality::Finality;
 pub use api::payload_votes::{PtcDuties, PtcDuty};
 pub use api::preferences::BuilderPreferences;
+pub use api::queues::{PendingConsolidation, PendingDeposit, PendingWithdrawal};
 pub use api::registrations::ITEMS_PER_CALL;
 pub use api::submissions::{Attestations, CommitteeSubscription, SyncSubscription};
-pub use api::validators::{Validator, ValidatorStatus};
+pub use api::validators::{Balance, Validator, ValidatorStatus};
 pub use ask::broadcast::Submission;
 pub use ask::cache::DataAnswer;
 pub use http::address::different_nodes;

@@ -22,7 +22,43 @@ struct LivenessJson {
     is_live: bool,
 }
 
+#[derive(Deserialize)]
+struct RewardsJson {
+    total_rewards: Vec<RewardJson>,
+}
+
+/// Signed numbers in quotation marks. A missed vote costs something even in an inactivity leak, where a timely one earns nothing.
+#[derive(Deserialize)]
+struct RewardJson {
+    validator_index: Quoted,
+    source: String,
+    target: String,
+}
+
 impl BeaconNodes {
+    /// Whether a block has a timely attestation of these validators for an epoch that is too old for [`Self::liveness`].
+    ///
+    /// # Errors
+    /// See [`BeaconError`].
+    pub async fn attested(
+        &self,
+        epoch: Epoch,
+        validators: &[ValidatorIndex],
+    ) -> Result<Vec<(ValidatorIndex, bool)>, BeaconError> {
+        let (call, path) = (Call::Rewards, format!("/eth/v1/beacon/rewards/attestations/{}", epoch.0));
+        let indices: Vec<Quoted> = validators.iter().map(|index| Quoted(index.0)).collect();
+        let answer = self
+            .read(call, Request::post(path, encode(call, &indices)?), read_json::<Data<RewardsJson>>)
+            .await?;
+        let attested = |one: RewardJson| {
+            (
+                ValidatorIndex(one.validator_index.0),
+                !(one.source.starts_with('-') && one.target.starts_with('-')),
+            )
+        };
+        Ok(answer.data.total_rewards.into_iter().map(attested).collect())
+    }
+
     /// Whether these validators were seen at work in `epoch`, by any node; in the order of their indices. A validator of which no node
     /// said anything is missing in the answer. No validators, no call.
     ///

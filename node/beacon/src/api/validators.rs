@@ -10,9 +10,10 @@ use crate::node::Node;
 use crate::node::lookup::{KEYS_PER_POST, Lookup};
 use crate::nodes::BeaconNodes;
 use serde::Deserialize;
+use serde::de::DeserializeOwned;
 use std::sync::Arc;
 use tokio::time::Instant;
-use types::{Epoch, PublicKeyBytes, ValidatorIndex};
+use types::{Epoch, PublicKeyBytes, Root, ValidatorIndex};
 
 const PATH: &str = "/eth/v1/beacon/states/head/validators";
 
@@ -119,6 +120,19 @@ impl Validator {
     }
 }
 
+/// A validator with its stake, in gwei.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Balance {
+    /// Whose it is.
+    pub validator: Validator,
+    /// Where it is withdrawn to.
+    pub withdrawal_credentials: Root,
+    /// What counts for rewards.
+    pub effective: u64,
+    /// What it holds.
+    pub actual: u64,
+}
+
 impl BeaconNodes {
     /// What is known of these keys at the head; a key the chain does not know is missing in the answer. Asked in batches of
     /// 512, or in smaller ones and by GET where a node refuses that; the order of the answer is the nodes'.
@@ -126,6 +140,21 @@ impl BeaconNodes {
     /// # Errors
     /// See [`BeaconError`]; a batch that fails fails the call.
     pub async fn validators(&self, keys: &[PublicKeyBytes]) -> Result<Vec<Validator>, BeaconError> {
+        Ok(self.entries::<ValidatorJson>(keys).await?.into_iter().map(Validator::from).collect())
+    }
+
+    /// The same with their stakes, by keys or by indices.
+    ///
+    /// # Errors
+    /// As [`Self::validators`].
+    pub async fn balances(&self, ids: &[impl ToString + Sync]) -> Result<Vec<Balance>, BeaconError> {
+        Ok(self.entries::<BalanceJson>(ids).await?.into_iter().map(Balance::from).collect())
+    }
+
+    async fn entries<T: DeserializeOwned>(
+        &self,
+        keys: &[impl ToString + Sync],
+    ) -> Result<Vec<T>, BeaconError> {
         let mut found = Vec::with_capacity(keys.len());
         let call = Call::Validators;
         for batch in keys.chunks(KEYS_PER_POST) {
@@ -137,20 +166,20 @@ impl BeaconNodes {
     }
 
     /// Asks one node, in whichever form it takes.
-    async fn look_up(
+    async fn look_up<T: DeserializeOwned>(
         &self,
         node: &Node,
-        mut keys: &[PublicKeyBytes],
+        mut keys: &[impl ToString + Sync],
         deadline: Instant,
-    ) -> Result<Vec<Validator>, CallError> {
+    ) -> Result<Vec<T>, CallError> {
         let mut form = node.health().lookup;
         let mut found = Vec::new();
         while !keys.is_empty() {
             let (part, rest) = keys.split_at(form.keys().min(keys.len()));
-            let (request, read) = (request(form, part), read_json::<Data<Vec<ValidatorJson>>>);
+            let (request, read) = (request(form, part), read_json::<Data<Vec<T>>>);
             match self.supervision().ask(node, Call::Validators, &request, deadline, read).await {
                 Ok(answer) => {
-                    found.extend(answer.data.into_iter().map(Validator::from));
+                    found.extend(answer.data);
                     node.health().lookup = form;
                     keys = rest;
                 }
@@ -168,7 +197,7 @@ impl BeaconNodes {
     }
 }
 
-fn request(form: Lookup, keys: &[PublicKeyBytes]) -> Request {
+fn request(form: Lookup, keys: &[impl ToString]) -> Request {
     let ids: Vec<String> = keys.iter().map(ToString::to_string).collect();
     match form {
         Lookup::Post(_) => Request::post(PATH.into(), serde_json::json!({ "ids": ids }).to_string().into()),
@@ -189,6 +218,34 @@ struct ValidatorInnerJson {
     pubkey: PublicKeyBytes,
     activation_epoch: Quoted,
     exit_epoch: Quoted,
+}
+
+/// Apart from [`ValidatorJson`], so that no duty depends on these fields.
+#[derive(Deserialize)]
+struct BalanceJson {
+    index: Quoted,
+    status: String,
+    balance: Quoted,
+    validator: StakeJson,
+}
+
+#[derive(Deserialize)]
+struct StakeJson {
+    #[serde(flatten)]
+    inner: ValidatorInnerJson,
+    withdrawal_credentials: Root,
+    effective_balance: Quoted,
+}
+
+impl From<BalanceJson> for Balance {
+    fn from(BalanceJson { index, status, balance, validator }: BalanceJson) -> Self {
+        Self {
+            validator: ValidatorJson { index, status, validator: validator.inner }.into(),
+            withdrawal_credentials: validator.withdrawal_credentials,
+            effective: validator.effective_balance.0,
+            actual: balance.0,
+        }
+    }
 }
 
 impl From<ValidatorJson> for Validator {

@@ -79,11 +79,15 @@ pub enum Call {
     BlockVotes,
     /// `GET /eth/v1/events`
     Events,
+    /// `GET /eth/v1/beacon/states/head/pending_deposits`, `pending_consolidations` and `pending_partial_withdrawals`
+    Queues,
+    /// `POST /eth/v1/beacon/rewards/attestations/{epoch}`
+    Rewards,
 }
 
 impl Call {
     /// Every kind, in the order of the enum: for tables and metrics.
-    pub const ALL: [Self; 35] = [
+    pub const ALL: [Self; 37] = [
         Self::Genesis,
         Self::Spec,
         Self::Version,
@@ -119,6 +123,8 @@ impl Call {
         Self::Liveness,
         Self::BlockVotes,
         Self::Events,
+        Self::Queues,
+        Self::Rewards,
     ];
 
     /// The label used in logs, errors and metrics.
@@ -160,6 +166,8 @@ impl Call {
             Self::Liveness => "liveness",
             Self::BlockVotes => "block_votes",
             Self::Events => "events",
+            Self::Queues => "queues",
+            Self::Rewards => "rewards",
         }
     }
 
@@ -236,7 +244,9 @@ impl Call {
             | Self::Committees
             | Self::Liveness
             | Self::BlockVotes
-            | Self::Events => false,
+            | Self::Events
+            | Self::Queues
+            | Self::Rewards => false,
         }
     }
 }
@@ -344,7 +354,7 @@ impl Budgets {
             Call::CommitteeSubscriptions | Call::SyncSubscriptions | Call::BlockVotes => self.common,
             Call::RegisterValidators | Call::PrepareProposers | Call::SubmitExit => self.common,
             Call::AttesterDuties | Call::SyncDuties | Call::ProposerDuties | Call::PtcDuties => self.duties,
-            Call::Validators | Call::Committees | Call::Liveness => self.bulk,
+            Call::Validators | Call::Committees | Call::Liveness | Call::Queues | Call::Rewards => self.bulk,
             Call::AttestationData | Call::Header | Call::Aggregate | Call::Contribution => self.data,
             Call::PayloadAttestationData | Call::Payload => self.data,
             Call::ProduceBlock => self.block,
