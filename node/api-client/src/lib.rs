@@ -3,6 +3,7 @@
 //! The node may be a stranger's and of another version: answers are bounded, and a field that was added later needs a default.
 
 mod lists;
+mod stakes;
 mod status;
 
 use std::time::Duration;
@@ -14,6 +15,7 @@ use reqwest::redirect::Policy;
 pub use reqwest::{Method, RequestBuilder};
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
+pub use stakes::*;
 pub use status::*;
 use types::text::printable;
 use url::Url;
