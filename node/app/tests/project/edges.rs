@@ -54,7 +54,10 @@ fn table() -> BTreeMap<&'static str, Vec<&'static str>> {
         ("vault", vec!["types", "crypto", "store"]),
         ("execution", vec!["common", "types"]),
         ("api-client", vec!["common", "types"]),
-        ("staking", [WORDS, &["crypto", "dkg", "common", "keyshares", "execution", "api-client"]].concat()),
+        (
+            "staking",
+            [WORDS, &["crypto", "dkg", "common", "keyshares", "execution", "beacon", "api-client"]].concat(),
+        ),
         ("ceremony", vec!["types", "crypto", "dkg", "common", "keyshares", "staking"]),
         ("registry", vec!["common", "keyshares", "execution", "contracts-abi", "types", "crypto", "store"]),
         ("beacon", vec!["common", "types"]),

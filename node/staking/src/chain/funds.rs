@@ -75,6 +75,12 @@ impl Funds {
         }
     }
 
+    /// Whether anyone may liquidate it now.
+    #[must_use]
+    pub fn is_liquidatable(&self) -> bool {
+        !self.is_liquidated && self.balance < self.collateral
+    }
+
     /// What must be paid in for a runway of so many blocks.
     #[must_use]
     pub fn deposit_for(&self, blocks: u64) -> U256 {
@@ -136,8 +142,19 @@ impl Registry {
         Ok(Funds { asset, balance, burn_rate, collateral, is_liquidated: !tuple.active })
     }
 
+    /// The effective balance that registry v2 has of a cluster, in ether.
+    ///
+    /// # Errors
+    /// [`ChainError::Reverted`] if the cluster is liquidated or the tuple is not its latest; any other [`ChainError`].
+    pub async fn effective_balance(&self, owner: Address, cluster: &ClusterRef) -> Result<u64, ChainError> {
+        Ok(self.number(accounting::effective_balance_call(owner, cluster)).await?.saturating_to())
+    }
+
     /// The balance below which a cluster of this burn rate and size can be liquidated.
-    pub(super) async fn collateral(
+    ///
+    /// # Errors
+    /// [`ChainError`]
+    pub async fn collateral(
         &self,
         books: Books,
         burn_rate: U256,

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use alloy_primitives::{Address, U256};
+use api_client::MIN_ETHER;
 use common::words::plural;
 use contracts_abi::view::accounting::{self, Books};
 use contracts_abi::{Cluster, ClusterRef};
@@ -10,16 +11,18 @@ use types::OperatorId;
 
 use super::amount::Money;
 use super::error::ChainError;
-use super::funds::Funds;
+use super::funds::{Asset, Funds};
 use super::registry::Registry;
+use super::weight::burn_rate;
 
 /// Why v2 takes no payment for a cluster from before the upgrade.
 pub const NOT_MIGRATED: &str =
     "IncorrectClusterVersion: the cluster still pays in SSV; run `capstan cluster migrate` first";
 
+/// A call that leaves a runway of fewer days is warned of.
+pub const SHORT_RUNWAY_DAYS: u32 = 30;
+
 const SECONDS_PER_DAY: u64 = 86_400;
-/// v2 charges one fee for each 32 ether of effective balance.
-const ETHER_PER_FEE: u64 = 32;
 
 /// A cluster as it would be: active, paying in the registry's asset, with some more validators.
 #[derive(Debug, Clone, Copy)]
@@ -59,15 +62,32 @@ impl Registry {
         Ok(self.asset().money(self.number(accounting::network_fee_call()).await?))
     }
 
-    /// Quotes a new or existing cluster with `added` more validators.
-    ///
-    /// # Errors
-    /// [`ChainError`]
-    pub async fn quote(&self, owner: Address, cluster: &ClusterRef, added: u32) -> Result<Quote, ChainError> {
+    /// What 32 ether pay in a block: the network's fee and the operators'.
+    pub(super) async fn fee_of(&self, cluster: &ClusterRef) -> Result<U256, ChainError> {
         let mut fee = self.network_fee().await?.units;
         for id in &cluster.operator_ids {
             fee = fee.saturating_add(self.operator_terms(OperatorId(*id)).await?.fee);
         }
+        Ok(fee)
+    }
+
+    /// Quotes a new or existing cluster with `added` more validators of 32 ether, by the contract alone.
+    ///
+    /// # Errors
+    /// [`ChainError`]
+    pub async fn quote(&self, owner: Address, cluster: &ClusterRef, added: u32) -> Result<Quote, ChainError> {
+        self.quote_at(owner, cluster, 0, (added, MIN_ETHER * u64::from(added))).await
+    }
+
+    /// The same where the cluster's validators have at least `ether`, and the added ones `added_ether` together.
+    pub(super) async fn quote_at(
+        &self,
+        owner: Address,
+        cluster: &ClusterRef,
+        ether: u64,
+        (added, added_ether): (u32, u64),
+    ) -> Result<Quote, ChainError> {
+        let fee = self.fee_of(cluster).await?;
         let (asset, count) = (self.asset(), cluster.cluster.validator_count);
         let now =
             if cluster.cluster == Cluster::NEW { None } else { Some(self.funds(owner, cluster).await?) };
@@ -80,15 +100,22 @@ impl Registry {
             Some(legacy) => {
                 // The registry tells no effective balance of a liquidated cluster.
                 let ether = if legacy.is_liquidated {
-                    U256::from(u64::from(count) * ETHER_PER_FEE)
+                    u64::from(count) * MIN_ETHER
                 } else {
-                    self.number(accounting::effective_balance_call(owner, cluster)).await?
+                    self.effective_balance(owner, cluster).await?
                 };
-                let rate = fee.saturating_mul(ether).div_ceil(U256::from(ETHER_PER_FEE));
-                (U256::ZERO, rate, Some(NOT_MIGRATED))
+                (U256::ZERO, burn_rate(fee, ether), Some(NOT_MIGRATED))
             }
         };
-        let burn_rate = rate.saturating_add(fee.saturating_mul(U256::from(added)));
+        // Fees in SSV are by validator, whatever its balance.
+        let is_weighed = asset == Asset::Eth;
+        let rate = if is_weighed && ether > MIN_ETHER * u64::from(count) {
+            rate.max(burn_rate(fee, ether))
+        } else {
+            rate
+        };
+        let added_ether = if is_weighed { added_ether } else { MIN_ETHER * u64::from(added) };
+        let burn_rate = rate.saturating_add(burn_rate(fee, added_ether));
         let collateral = self.collateral(Books::Current, burn_rate, count.saturating_add(added)).await?;
         Ok(Quote { funds: Funds { asset, balance, burn_rate, collateral, is_liquidated: false }, obstacle })
     }

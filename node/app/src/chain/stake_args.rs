@@ -1,0 +1,37 @@
+//! Arguments that tell the validators' effective balance, by which registry v2 charges.
+
+use std::path::PathBuf;
+
+use clap::Args;
+use staking::chain::Registry;
+
+/// Where effective balances come from. The largest figure counts.
+#[derive(Debug, Clone, Default, Args)]
+pub struct StakeArgs {
+    /// HTTP API of a beacon node: tells the validators' effective balance, with what waits in the queues
+    #[arg(long, value_name = "URL")]
+    pub beacon_url: Option<String>,
+    /// deposit_data files that tell the validators' stake
+    #[arg(long, value_name = "FILE", num_args = 1..)]
+    pub deposit_data: Vec<PathBuf>,
+    /// The effective balance of each validator, in whole ether; where nothing tells it, 32 are assumed
+    #[arg(long, value_name = "ETHER", value_parser = clap::value_parser!(u32).range(32..=2048))]
+    pub effective_balance: Option<u32>,
+}
+
+impl StakeArgs {
+    /// The registry with these sources.
+    ///
+    /// # Errors
+    /// A file or the beacon node cannot be used.
+    pub async fn apply(&self, registry: Registry) -> anyhow::Result<Registry> {
+        let mut registry = registry.with_deposit_data(&self.deposit_data)?;
+        if let Some(ether) = self.effective_balance {
+            registry = registry.with_effective_balance(ether);
+        }
+        Ok(match &self.beacon_url {
+            Some(url) => registry.with_beacon_node(url).await?,
+            None => registry,
+        })
+    }
+}

@@ -1,0 +1,354 @@
+//! What the beacon chain knows of validators: their stake, what waits in its queues, and whether they are at work.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::{Arc, Weak};
+use std::time::Duration;
+
+use api_client::{COMPOUNDING, QueuedDeposit, Stake, StakedValidator};
+use beacon::{
+    Balance, BeaconError, BeaconNodes, Expectations, PendingConsolidation, PendingDeposit, PendingWithdrawal,
+    Settings,
+};
+use tokio::sync::Mutex;
+use tokio::time::{Instant, sleep, sleep_until, timeout};
+use types::rules::BeaconSpec;
+use types::{Epoch, ForkVersion, NetworkRules, PublicKeyBytes, Slot, ValidatorIndex};
+
+use crate::deposit_data;
+
+const CONNECT_TIMEOUT: Duration = Duration::from_secs(10);
+/// A reading of the queues is reused for so many times as long as it took: it is a large answer on the main network.
+const REUSE: u32 = 10;
+/// How long the beacon node may take to reach the execution client's head.
+const CATCH_UP_SLOTS: u64 = 4;
+/// Indices in each of the two samples of other validators, by which a beacon node shows that it sees attestations at all.
+const WITNESSES: u64 = 256;
+/// Slots after which an epoch has a block, as a rule.
+const EARLY_SLOTS: u64 = 3;
+
+/// Why the beacon chain's state is not known.
+#[derive(Debug, Clone, thiserror::Error)]
+#[error("the beacon node cannot be used: {0}")]
+pub struct BeaconFailure(String);
+
+impl From<BeaconError> for BeaconFailure {
+    fn from(error: BeaconError) -> Self {
+        Self(error.to_string())
+    }
+}
+
+/// Beacon nodes of the registry's chain. Clones share everything.
+#[derive(Debug, Clone)]
+pub struct Beacon {
+    nodes: BeaconNodes,
+    queues: Arc<Mutex<Option<Reading>>>,
+}
+
+/// The latest reading of the queues, and until when it is reused.
+type Reading = (Instant, Weak<Queues>);
+
+/// Not every beacon node has each of them.
+#[derive(Debug)]
+struct Queues {
+    deposits: Result<Vec<PendingDeposit>, BeaconFailure>,
+    consolidations: Result<Vec<PendingConsolidation>, BeaconFailure>,
+    withdrawals: Result<Vec<PendingWithdrawal>, BeaconFailure>,
+}
+
+/// What a beacon node saw of some validators in one epoch.
+#[derive(Debug, Clone, Default)]
+pub(crate) struct Sighting {
+    /// Those that were at work.
+    pub live: Vec<PublicKeyBytes>,
+    /// How many in a thousand others it saw at work. One that has just started sees few, and so does one that tells only of its own subnets.
+    pub seen: usize,
+}
+
+/// Validators to ask about.
+struct Sample {
+    own: BTreeMap<ValidatorIndex, PublicKeyBytes>,
+    /// Those, and the witnesses.
+    asked: Vec<ValidatorIndex>,
+}
+
+impl Sample {
+    fn judge(&self, answers: Vec<(ValidatorIndex, bool)>) -> Result<Sighting, BeaconFailure> {
+        let (answers, mut live, mut witnesses) = (BTreeMap::from_iter(answers), Vec::new(), 0);
+        for index in &self.asked {
+            let left_out = || BeaconFailure(format!("it does not say whether validator {index} is at work"));
+            match (answers.get(index).ok_or_else(left_out)?, self.own.get(index)) {
+                (true, Some(key)) => live.push(*key),
+                (true, None) => witnesses += 1,
+                (false, _) => {}
+            }
+        }
+        let others = self.asked.len().saturating_sub(self.own.len());
+        Ok(Sighting { live, seen: (witnesses * 1_000_usize).checked_div(others).unwrap_or(1_000) })
+    }
+}
+
+impl Beacon {
+    /// Over nodes that are looked after already.
+    #[must_use]
+    pub fn new(nodes: BeaconNodes) -> Self {
+        Self { nodes, queues: Arc::default() }
+    }
+
+    /// Connects to one node.
+    ///
+    /// # Errors
+    /// It does not answer, is syncing, or is on another chain.
+    pub async fn connect(url: &str, network: &NetworkRules) -> Result<Self, BeaconFailure> {
+        let settings = Settings::new(vec![url.to_owned()], Duration::from_millis(network.slot_millis()));
+        let nodes = BeaconNodes::start(&settings, Expectations::of(network, None));
+        let beacon = Self::new(nodes.map_err(|error| BeaconFailure(error.to_string()))?);
+        beacon.spec().await?;
+        Ok(beacon)
+    }
+
+    /// The chain's configuration.
+    ///
+    /// # Errors
+    /// No node is in step with this chain: what it says may be outdated.
+    pub async fn spec(&self) -> Result<Arc<BeaconSpec>, BeaconFailure> {
+        let spec = timeout(CONNECT_TIMEOUT, self.nodes.chain()).await.ok().transpose();
+        let spec = spec.map_err(|error| BeaconFailure(error.to_string()))?;
+        let best = self.nodes.status().nodes.into_iter().next();
+        match best.and_then(|node| Some(format!("{}: {}", node.name, node.not_ready_because?))) {
+            Some(why) => Err(BeaconFailure(why)),
+            None => spec.ok_or_else(|| BeaconFailure("it does not answer".to_owned())),
+        }
+    }
+
+    /// The slot by this machine's clock.
+    #[must_use]
+    pub fn slot(&self) -> Slot {
+        self.nodes.status().slot.unwrap_or_default()
+    }
+
+    /// The epoch by this machine's clock.
+    #[must_use]
+    pub fn epoch(&self, network: &NetworkRules) -> Epoch {
+        network.epoch_of(self.slot())
+    }
+
+    /// The stake of each of these keys, in their order.
+    ///
+    /// # Errors
+    /// [`BeaconFailure`]
+    pub async fn stakes(&self, keys: &[PublicKeyBytes]) -> Result<Vec<Stake>, BeaconFailure> {
+        let (stakes, unread) = self.known_stakes(keys).await?;
+        unread.map_or(Ok(stakes), Err)
+    }
+
+    /// The same as far as it can be read, and why a queue that matters to these validators could not be.
+    ///
+    /// # Errors
+    /// Not even the validators can be looked up.
+    pub async fn known_stakes(
+        &self,
+        keys: &[PublicKeyBytes],
+    ) -> Result<(Vec<Stake>, Option<BeaconFailure>), BeaconFailure> {
+        let fork = self.spec().await?.genesis.genesis_fork_version;
+        // The queues first: what leaves them meanwhile is then seen twice, and not never.
+        let queues = self.queues().await;
+        let mut stakes: BTreeMap<_, _> = keys.iter().map(|key| (*key, Stake::none(*key))).collect();
+        for balance in self.nodes.balances(keys).await? {
+            stakes
+                .entry(balance.validator.public_key)
+                .and_modify(|stake| stake.validator = Some(staked(&balance)));
+        }
+        let shared = Arc::clone(&queues);
+        let verify = move || {
+            for deposit in shared.deposits.iter().flatten() {
+                stakes.entry(deposit.pubkey).and_modify(|stake| enqueue(stake, deposit, fork));
+            }
+            stakes
+        };
+        let mut stakes =
+            tokio::task::spawn_blocking(verify).await.map_err(|error| BeaconFailure(error.to_string()))?;
+        let mut by_index: BTreeMap<_, _> =
+            stakes.values_mut().filter_map(|stake| Some((stake.validator.as_ref()?.index, stake))).collect();
+        let compounds =
+            by_index.values().filter_map(|stake| stake.credentials()).any(|of| of.0[0] == COMPOUNDING);
+        for PendingWithdrawal { validator_index, amount } in queues.withdrawals.iter().flatten() {
+            let add = |stake: &mut &mut Stake| {
+                stake.pending_withdrawals = stake.pending_withdrawals.saturating_add(*amount);
+            };
+            by_index.entry(*validator_index).and_modify(add);
+        }
+        // Last to first, since a target may give on what it has got.
+        let mut reached = BTreeMap::<u64, Vec<u64>>::new();
+        for &PendingConsolidation { source_index, target_index } in
+            queues.consolidations.iter().flatten().rev()
+        {
+            by_index.entry(source_index).and_modify(|stake| stake.consolidating_into = Some(target_index));
+            let mut targets = reached.get(&target_index).cloned().unwrap_or_default();
+            targets.extend(by_index.contains_key(&target_index).then_some(target_index));
+            reached.extend((!targets.is_empty()).then_some((source_index, targets)));
+        }
+        for source in self.nodes.balances(&reached.keys().collect::<Vec<_>>()).await? {
+            for target in reached.get(&source.validator.index.get()).into_iter().flatten() {
+                let add = |stake: &mut &mut Stake| {
+                    stake.consolidating_in = stake.consolidating_in.saturating_add(source.effective);
+                };
+                by_index.entry(*target).and_modify(add);
+            }
+        }
+        // The other two queues add to no validator that does not compound.
+        let others =
+            queues.consolidations.as_ref().err().or(queues.withdrawals.as_ref().err()).filter(|_| compounds);
+        let unread = queues.deposits.as_ref().err().or(others).cloned();
+        Ok((keys.iter().filter_map(|key| stakes.get(key).cloned()).collect(), unread))
+    }
+
+    /// The withdrawal credentials of a validator, without a reading of the queues.
+    pub(crate) async fn credentials_of(
+        &self,
+        key: PublicKeyBytes,
+    ) -> Result<Option<types::Root>, BeaconFailure> {
+        Ok(self.nodes.balances(&[key]).await?.first().map(|balance| balance.withdrawal_credentials))
+    }
+
+    /// Waits until the head has taken the requests of the execution block of this time. The queues are read anew afterwards.
+    pub(crate) async fn catch_up(
+        &self,
+        unix_seconds: u64,
+        network: &NetworkRules,
+    ) -> Result<(), BeaconFailure> {
+        let spec = self.spec().await?;
+        let slot = unix_seconds.saturating_sub(spec.genesis.genesis_time) / spec.seconds_per_slot.max(1);
+        // From Gloas on, the next block takes a payload's requests.
+        let is_later = spec.fork_at(self.epoch(network)) >= types::BeaconFork::Gloas;
+        let needed = Slot(slot.min(self.slot().get()).saturating_add(is_later.into()));
+        let until =
+            Instant::now() + Duration::from_secs(spec.seconds_per_slot.saturating_mul(CATCH_UP_SLOTS));
+        while self.nodes.status().nodes.first().and_then(|node| node.head_slot) < Some(needed) {
+            if Instant::now() >= until {
+                return Err(BeaconFailure(format!(
+                    "it is behind the execution client, and has no block of slot {needed} or later"
+                )));
+            }
+            sleep(Duration::from_millis(100)).await;
+        }
+        *self.queues.lock().await = None;
+        Ok(())
+    }
+
+    async fn queues(&self) -> Arc<Queues> {
+        let mut latest = self.queues.lock().await;
+        let began = Instant::now();
+        if let Some(queues) =
+            latest.as_ref().filter(|(until, _)| began < *until).and_then(|(_, queues)| queues.upgrade())
+        {
+            return queues;
+        }
+        let queues = Arc::new(Queues {
+            deposits: self.nodes.pending_deposits().await.map_err(Into::into),
+            consolidations: self.nodes.pending_consolidations().await.map_err(Into::into),
+            withdrawals: self.nodes.pending_withdrawals().await.map_err(Into::into),
+        });
+        let (until, kept) = (Instant::now() + began.elapsed() * REUSE, Arc::clone(&queues));
+        *latest = Some((until, Arc::downgrade(&queues)));
+        // The memory is freed with the end of the reuse, and not only by the next question.
+        tokio::spawn(async move {
+            sleep_until(until).await;
+            drop(kept);
+        });
+        queues
+    }
+
+    /// Which of these validators were at work in the previous and in this epoch; `None` if none of them is active.
+    pub(crate) async fn sightings(
+        &self,
+        keys: &[PublicKeyBytes],
+        slot: Slot,
+        network: &NetworkRules,
+    ) -> Result<Option<[Sighting; 2]>, BeaconFailure> {
+        let epoch = network.epoch_of(slot);
+        let previous = Epoch(epoch.get().saturating_sub(1));
+        let Some(sample) = self.sample(keys, previous, epoch).await? else { return Ok(None) };
+        let previous = sample.judge(self.nodes.liveness(previous, &sample.asked).await?)?;
+        let current = match self.nodes.liveness(epoch, &sample.asked).await {
+            // Prysm refuses an epoch until it has a block of it.
+            Err(_) if slot < network.first_slot(epoch).saturating_add(EARLY_SLOTS) => Sighting::default(),
+            answers => sample.judge(answers?)?,
+        };
+        Ok(Some([previous, current]))
+    }
+
+    /// The same for the epoch before the previous one, by the attestations in blocks. `None` where the node cannot tell.
+    pub(crate) async fn older_sighting(&self, keys: &[PublicKeyBytes], now: Epoch) -> Option<Sighting> {
+        let epoch = Epoch(now.get().checked_sub(2)?);
+        let sample = self.sample(keys, epoch, now).await.ok()??;
+        sample.judge(self.nodes.attested(epoch, &sample.asked).await.ok()?).ok()
+    }
+
+    /// Those of these keys that are not active yet, or only since this epoch.
+    pub(crate) async fn not_yet_active(
+        &self,
+        keys: &[PublicKeyBytes],
+        now: Epoch,
+    ) -> Result<Vec<PublicKeyBytes>, BeaconFailure> {
+        let known = self.nodes.validators(keys).await?.into_iter();
+        let begun: BTreeSet<_> =
+            known.filter(|one| one.activation_epoch < now).map(|one| one.public_key).collect();
+        Ok(keys.iter().filter(|key| !begun.contains(key)).copied().collect())
+    }
+
+    /// The latest epoch that is final.
+    pub(crate) async fn finalized(&self) -> Result<Epoch, BeaconFailure> {
+        Ok(self.nodes.finality().await?.finalized.epoch)
+    }
+
+    /// Those of these validators that are active at some time of these epochs, if any is, and others to compare with.
+    async fn sample(
+        &self,
+        keys: &[PublicKeyBytes],
+        first: Epoch,
+        last: Epoch,
+    ) -> Result<Option<Sample>, BeaconFailure> {
+        self.spec().await?;
+        let mut own = self.nodes.validators(keys).await?;
+        own.retain(|one| one.activation_epoch <= last && first < one.exit_epoch);
+        let own: BTreeMap<_, _> = own.iter().map(|one| (one.index, one.public_key)).collect();
+        let Some(highest) = own.keys().last() else { return Ok(None) };
+        let spread: BTreeSet<_> = (0..WITNESSES).flat_map(|n| [n, highest.get() / WITNESSES * n]).collect();
+        let others = self.nodes.balances(&Vec::from_iter(spread)).await?.into_iter().map(|one| one.validator);
+        let others = others.filter(|one| one.attests_in(first) && !own.contains_key(&one.index));
+        let asked = own.keys().copied().chain(others.map(|one| one.index)).collect();
+        Ok(Some(Sample { own, asked }))
+    }
+
+    /// Waits until a slot's attestations and aggregates have spread, and returns that slot.
+    pub(crate) async fn late_in_a_slot(&self, spec: &BeaconSpec) -> Slot {
+        let length = spec.seconds_per_slot.saturating_mul(1_000).max(1);
+        let now = common::time::unix_millis().saturating_sub(spec.genesis.genesis_time.saturating_mul(1_000));
+        let late = length * 5 / 6;
+        let slot = now / length + u64::from(now % length >= late);
+        sleep(Duration::from_millis(slot * length + late - now)).await;
+        Slot(slot)
+    }
+}
+
+fn staked(Balance { validator, withdrawal_credentials, effective, actual }: &Balance) -> StakedValidator {
+    StakedValidator {
+        index: validator.index.get(),
+        status: validator.status.name().to_owned(),
+        withdrawal_credentials: *withdrawal_credentials,
+        effective_balance: *effective,
+        balance: *actual,
+        activation_epoch: validator.activation_epoch.get(),
+        exit_epoch: validator.exit_epoch.get(),
+    }
+}
+
+/// Anybody can queue a deposit for any key. The chain checks the signature of one that would create the validator, and of no later one.
+fn enqueue(stake: &mut Stake, deposit: &PendingDeposit, fork: ForkVersion) {
+    let &PendingDeposit { pubkey, withdrawal_credentials, amount, signature } = deposit;
+    let is_signed =
+        |signature| deposit_data::is_signed(&pubkey, withdrawal_credentials, amount, &signature, fork);
+    if stake.credentials().is_some() || signature.is_none_or(is_signed) {
+        stake.pending_deposits.push(QueuedDeposit { withdrawal_credentials, amount });
+    }
+}
