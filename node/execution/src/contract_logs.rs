@@ -116,10 +116,11 @@ impl ContractLogs {
         topics: &[Vec<Root>],
         progress: impl FnMut(Progress),
     ) -> Result<CompleteLogs, LogsError> {
-        self.read_within(Duration::MAX, topics, |_| true, progress).await
+        self.read_within(Duration::MAX, topics, Some, CompleteLogs::default(), progress).await
     }
 
-    /// The same, up to the block that is reached in this time, and only the logs that `keep` wants.
+    /// The same, up to the block that is reached in this time, keeping of each log what `keep` returns. It goes on from `found`, an
+    /// earlier reading of the same logs whose last block is still in the chain.
     ///
     /// # Errors
     /// As [`ContractLogs::read`].
@@ -127,13 +128,13 @@ impl ContractLogs {
         &mut self,
         patience: Duration,
         topics: &[Vec<Root>],
-        keep: impl Fn(&ContractLog) -> bool,
+        keep: impl Fn(ContractLog) -> Option<ContractLog>,
+        mut found: CompleteLogs,
         mut progress: impl FnMut(Progress),
     ) -> Result<CompleteLogs, LogsError> {
         let began = Instant::now();
         let is_over = || began.elapsed() >= patience;
         let query = Query { contract: self.rules.contract, topics: topics.to_vec() };
-        let mut found = CompleteLogs::default();
         let mut attempts = ATTEMPTS.saturating_mul(u32::try_from(self.clients.count()).unwrap_or(u32::MAX));
         loop {
             let place = self.clients.by_failures().first().copied().unwrap_or_default();
@@ -161,7 +162,7 @@ impl ContractLogs {
     async fn read_from(
         &self,
         place: usize,
-        (query, keep): (&Query, &impl Fn(&ContractLog) -> bool),
+        (query, keep): (&Query, &impl Fn(ContractLog) -> Option<ContractLog>),
         found: &mut CompleteLogs,
         progress: &mut impl FnMut(Progress),
         is_over: impl Fn() -> bool,
@@ -177,7 +178,7 @@ impl ContractLogs {
             let last = head.number().min(first.saturating_add(WINDOW.saturating_sub(1)));
             let part = reading::read(&client, query, found.end, first..=last, &head).await?;
             for FoundBlock { logs, .. } in part.blocks {
-                found.logs.extend(logs.into_iter().map(ContractLog::from).filter(keep));
+                found.logs.extend(logs.into_iter().map(ContractLog::from).filter_map(keep));
             }
             found.holes.extend(part.holes);
             (found.end, found.time) = (Some(part.end.block()), part.end.timestamp());

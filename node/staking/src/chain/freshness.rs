@@ -30,6 +30,15 @@ impl Registry {
         operators: &[OperatorId],
         proof: Proof,
     ) -> crate::Result<History> {
+        self.current(caller, History::read(self, caller.account, operators, proof)).await
+    }
+
+    /// The same for any reading of it.
+    pub(crate) async fn current(
+        &self,
+        caller: &Caller<'_>,
+        reading: impl Future<Output = Result<History, ChainError>>,
+    ) -> crate::Result<History> {
         let account = caller.account;
         let sent = match caller.next_nonce() {
             Some(nonce) => nonce,
@@ -37,7 +46,7 @@ impl Registry {
         };
         // Asked first: the reading may take hours, and clients keep only the state of recent blocks.
         let head = self.head_with(account, sent).await?;
-        let history = History::read(self, account, operators, proof).await?;
+        let history = Box::pin(reading).await?;
         let block = history.last_block;
         if head.is_none_or(|head| block < head) || self.has_registered_after(account, block).await? {
             caller.refuse(ChainError::Outdated { account, block }.into())?;

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use alloy_primitives::Address;
+use alloy_primitives::{Address, B256};
 use common::words::plural;
 use contracts_abi::{Cluster, ClusterRef, RegistryEvent, cluster_id, topic, topics_with_cluster};
 use crypto::rsa::OperatorPublicKey;
@@ -13,6 +13,7 @@ pub use keyshares::split::RegisteredOperator;
 use keyshares::{Item, nonce};
 use types::{OperatorId, PublicKeyBytes};
 
+use super::claims::{self, Claim};
 use super::error::ChainError;
 use super::eth::event;
 use super::registry::{Found, Proof, Registry};
@@ -20,16 +21,27 @@ use super::registry::{Found, Proof, Registry};
 /// How long blocks are checked for omitted registrations before shares are made. Nothing is paid for yet.
 const CHECK_BEFORE_SHARES: Duration = Duration::from_secs(60);
 
+/// The events that name an owner in their second topic and tell of its clusters or its fee recipient.
+pub(super) fn kinds_of_owners() -> Vec<B256> {
+    topics_with_cluster().into_iter().chain(topic("FeeRecipientAddressUpdated")).collect()
+}
+
+pub(super) fn kinds_of_operators() -> Vec<B256> {
+    ["OperatorAdded", "OperatorRemoved"].into_iter().filter_map(topic).collect()
+}
+
 /// What the registry's events say of an owner and of some operators, oldest first. Each reading goes over the whole chain.
 pub struct History {
-    owner: Address,
+    /// Whose it is.
+    pub owner: Address,
     events: Vec<RegistryEvent>,
     /// The block of each event.
     blocks: Vec<u64>,
+    claims: BTreeMap<PublicKeyBytes, Claim>,
     /// Blocks in which the execution client may have left something out.
     pub unchecked_blocks: u64,
     /// The last block that was read.
-    pub(super) last_block: u64,
+    pub(crate) last_block: u64,
 }
 
 impl History {
@@ -43,29 +55,46 @@ impl History {
         operators: &[OperatorId],
         proof: Proof,
     ) -> Result<Self, ChainError> {
-        let of_operators: Vec<_> =
-            ["OperatorAdded", "OperatorRemoved"].iter().filter_map(|name| topic(name)).collect();
-        let (kinds, owner_word) = (topics_with_cluster(), owner.into_word());
-        registry.warn_of_old_head().await?;
-        // Nodes ignore an operator whose key another one has, so all operators are needed, and from one reading: two may be of two branches.
-        let Found { logs, unchecked, last_block } = if !operators.is_empty() && proof == Proof::Whole {
+        if !operators.is_empty() && proof == Proof::Whole {
             // More logs in one pass cost less than a second pass over every header.
-            let is_wanted = |log: &ContractLog| {
-                log.topics.get(1) == Some(&owner_word)
-                    || log.topics.first().is_some_and(|kind| of_operators.contains(kind))
-            };
-            registry.logs_where(&vec![[kinds, of_operators.clone()].concat()], is_wanted, proof).await?
-        } else {
-            let mut found = registry.logs(&vec![kinds, vec![owner_word]], proof).await?;
-            if !operators.is_empty() {
-                found.logs.append(&mut registry.logs(&vec![of_operators], proof).await?.logs);
-                found.logs.sort_by_key(|log| (log.block.number, log.index));
-            }
-            found
-        };
+            return Self::about(registry, owner, &[], proof).await;
+        }
+        registry.warn_of_old_head().await?;
+        let mut found = registry.logs(&vec![kinds_of_owners(), vec![owner.into_word()]], proof).await?;
+        if !operators.is_empty() {
+            // Nodes ignore an operator whose key another one has, so all are needed.
+            found.logs.append(&mut registry.logs(&vec![kinds_of_operators()], proof).await?.logs);
+            found.logs.sort_by_key(|log| (log.block.number, log.index));
+        }
+        Ok(Self::of(owner, &found, &[]))
+    }
+
+    /// Reads it with all operators, and with what any owner did with these keys.
+    ///
+    /// # Errors
+    /// As [`Self::read`].
+    pub async fn about(
+        registry: &Registry,
+        owner: Address,
+        keys: &[PublicKeyBytes],
+        proof: Proof,
+    ) -> Result<Self, ChainError> {
+        registry.warn_of_old_head().await?;
+        Ok(Self::of(owner, &registry.logs_about(owner, keys, proof).await?, keys))
+    }
+
+    fn of(owner: Address, found: &Found, keys: &[PublicKeyBytes]) -> Self {
         let decoded = |log: &ContractLog| Some((log.block.number, event(log)?));
-        let (blocks, events) = logs.iter().filter_map(decoded).unzip();
-        Ok(Self { owner, events, blocks, unchecked_blocks: unchecked, last_block })
+        let (blocks, events) = found.logs.iter().filter_map(decoded).unzip();
+        let claims = if keys.is_empty() { BTreeMap::new() } else { claims::of(&found.logs, owner, keys) };
+        Self {
+            owner,
+            events,
+            blocks,
+            claims,
+            unchecked_blocks: found.unchecked,
+            last_block: found.last_block,
+        }
     }
 
     /// Reads it for the nonce of new shares, and warns if not all blocks could be checked in time.
@@ -115,6 +144,37 @@ impl History {
             .into_iter()
             .filter_map(|(key, registration)| Some((key.try_into().ok()?, registration)))
             .collect()
+    }
+
+    /// What became of a key that the history was read about.
+    pub(crate) fn claim(&self, key: &PublicKeyBytes) -> Claim {
+        self.claims.get(key).cloned().unwrap_or_default()
+    }
+
+    /// The validators that one of the owner's clusters has now.
+    #[must_use]
+    pub fn validators_of(&self, ids: &[OperatorId]) -> Vec<PublicKeyBytes> {
+        let all = self.registrations().into_iter();
+        all.filter(|(_, registration)| registration.operators == ids).map(|(key, _)| key).collect()
+    }
+
+    /// The operators of each cluster that the owner has ever had.
+    #[must_use]
+    pub fn clusters(&self) -> Vec<Vec<OperatorId>> {
+        let own =
+            self.events.iter().filter_map(RegistryEvent::cluster).filter(|(owner, ..)| *owner == self.owner);
+        let all: BTreeSet<_> = own.map(|(_, ids, _)| ids).collect();
+        all.into_iter().map(|ids| ids.iter().copied().map(OperatorId).collect()).collect()
+    }
+
+    /// Where the rewards of the owner's blocks go.
+    #[must_use]
+    pub fn fee_recipient(&self) -> Address {
+        let named = |event: &RegistryEvent| {
+            let RegistryEvent::FeeRecipientAddressUpdated { owner, recipient } = event else { return None };
+            (*owner == self.owner).then_some(*recipient)
+        };
+        self.events.iter().rev().find_map(named).unwrap_or(self.owner)
     }
 
     /// The keys that the owner has removed at some time.
@@ -180,14 +240,14 @@ impl Registration<'_> {
 
 /// What nodes make of an operator.
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum Standing<'e> {
+pub(super) enum Standing<'e> {
     /// With the text of its key.
     Accepted(&'e [u8]),
     Ignored(Malformed),
     Removed,
 }
 
-fn apply<'e>(known: &mut BTreeMap<u64, Standing<'e>>, event: &'e RegistryEvent) {
+pub(super) fn apply<'e>(known: &mut BTreeMap<u64, Standing<'e>>, event: &'e RegistryEvent) {
     if let RegistryEvent::OperatorAdded { operator_id, public_key, .. } = event {
         let is_id_taken = matches!(known.get(operator_id), Some(Standing::Accepted(_)));
         let accepted = Standing::Accepted(public_key);

@@ -8,13 +8,16 @@ use alloy_primitives::{Address, U256};
 use common::Reporter;
 use common::words::plural;
 use contracts_abi::{Fault, Generation, view};
-use execution::{ContractLog, ContractLogs, Query};
+use execution::{BlockRef, CompleteLogs, ContractLog, ContractLogs, Query};
 use futures::{StreamExt, TryStreamExt, stream};
+use tokio::sync::Mutex;
 use types::{NetworkRules, PublicKeyBytes};
 
+use super::claims::Reading;
 use super::error::ChainError;
 use super::eth::Topics;
 use super::rpc::{REQUEST_TIMEOUT, Rpc};
+use super::weight::Sources;
 
 /// Views that are under way at the same time.
 pub(super) const VIEWS_AT_ONCE: usize = 8;
@@ -50,6 +53,8 @@ pub struct Found {
     pub unchecked: u64,
     /// The last block that was read.
     pub last_block: u64,
+    /// The last block that was verified.
+    pub verified: Option<BlockRef>,
 }
 
 /// A registry that was found where the network says it is.
@@ -64,6 +69,9 @@ pub struct Registry {
     /// Its network.
     pub rules: Arc<NetworkRules>,
     pub(crate) out: Arc<dyn Reporter>,
+    pub(super) sources: Sources,
+    /// The next reading of the same goes on from it: a move reads again while its validators are offline.
+    pub(super) latest: Mutex<Option<Reading>>,
 }
 
 /// Reports to `tracing`.
@@ -102,6 +110,8 @@ impl Registry {
             generation,
             rules: Arc::new(network.clone()),
             out: Arc::new(Log),
+            sources: Sources::default(),
+            latest: Mutex::default(),
         })
     }
 
@@ -135,6 +145,16 @@ impl Registry {
         self.rpc.block_number().await
     }
 
+    /// Whether an account is a contract, such as a Safe. One with a delegation (EIP-7702) still has its key.
+    pub(crate) async fn is_contract(&self, account: Address) -> Result<bool, ChainError> {
+        Ok(self.rpc.code(account).await?.first().is_some_and(|first| *first != 0xef))
+    }
+
+    /// The wei that an account holds, and what a unit of gas costs now.
+    pub(crate) async fn balance_and_gas_price(&self, account: Address) -> Result<(U256, U256), ChainError> {
+        Ok((self.rpc.balance(account).await?, U256::from(self.rpc.gas_price().await?)))
+    }
+
     /// Calls a view and decodes its answer.
     pub(super) async fn view<T>(
         &self,
@@ -154,14 +174,15 @@ impl Registry {
 
     /// All logs with these topics from the contract's first block to the latest.
     pub async fn logs(&self, topics: &Topics, proof: Proof) -> Result<Found, ChainError> {
-        self.logs_where(topics, |_| true, proof).await
+        self.logs_where(topics, Some, CompleteLogs::default(), proof).await
     }
 
-    /// Those of them that `keep` wants.
+    /// The same, keeping of each what `keep` returns. Logs are verified from the end of `earlier` on.
     pub(super) async fn logs_where(
         &self,
         topics: &Topics,
-        keep: impl Fn(&ContractLog) -> bool,
+        keep: impl Fn(ContractLog) -> Option<ContractLog>,
+        earlier: CompleteLogs,
         proof: Proof,
     ) -> Result<Found, ChainError> {
         let out = &*self.out;
@@ -171,14 +192,14 @@ impl Registry {
         if proof != Proof::Whole {
             let mut read = delayed_progress(out, "reading the registry's events", total);
             let take = |done, listed: Vec<_>| {
-                logs.extend(listed.into_iter().filter(&keep).map(placed));
+                logs.extend(listed.into_iter().filter_map(&keep).map(placed));
                 read(done);
             };
             self.rpc
                 .each_log(&Query { contract: self.address, topics: topics.clone() }, first..=latest, take)
                 .await?;
         }
-        let mut checked_to = None;
+        let mut verified = None;
         if proof != Proof::None {
             let mut checked = delayed_progress(
                 out,
@@ -191,7 +212,8 @@ impl Registry {
                 Arc::clone(&self.rules),
                 REQUEST_TIMEOUT,
             )?;
-            let found = complete.read_within(proof.time_limit(), topics, &keep, progress).await?;
+            let found =
+                Box::pin(complete.read_within(proof.time_limit(), topics, &keep, earlier, progress)).await?;
             if !found.holes.is_empty() {
                 out.note(format_args!(
                     "warning: the execution client left the events of {} out of its answers, so they were read from the chain: its index of \
@@ -200,13 +222,14 @@ impl Registry {
                 ));
             }
             logs.extend(found.logs.into_iter().map(placed));
-            checked_to = found.end.map(|end| end.number);
+            verified = found.end;
         }
+        let checked_to = verified.map(|end| end.number);
         let next = checked_to.map_or(first, |block| block.saturating_add(1));
         let unchecked = latest.saturating_add(1).saturating_sub(next);
         let listed_to = (proof != Proof::Whole).then_some(latest);
         let last_block = checked_to.max(listed_to).unwrap_or_default();
-        Ok(Found { logs: logs.into_values().collect(), unchecked, last_block })
+        Ok(Found { logs: logs.into_values().collect(), unchecked, last_block, verified })
     }
 }
 

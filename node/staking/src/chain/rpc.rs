@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use common::SafeUrl;
 use contracts_abi::Revert;
-use execution::{CallError, Client, ContractLog, Counter, Limits, Query};
+use execution::{BlockRef, CallError, Client, ContractLog, Counter, Limits, Query};
 use jsonrpsee::core::params::ArrayParams;
 use serde::de::DeserializeOwned;
 
@@ -45,6 +45,11 @@ impl Rpc {
         params: ArrayParams,
     ) -> Result<T, ChainError> {
         self.client.call(method, params).await.map_err(|error| explained(&self.client.name, method, error))
+    }
+
+    /// Whether a block is known to be in the client's chain.
+    pub(super) async fn has_block(&self, block: BlockRef) -> bool {
+        self.client.newest_of(&[block]).await.is_ok_and(|found| found.is_some())
     }
 
     /// Reads the logs of any range of blocks from the client's index. `take` gets the number of blocks done and the next logs, in order.
