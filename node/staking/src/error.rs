@@ -6,6 +6,7 @@ use common::words::{by_count, plural};
 use keyshares::nonce;
 use types::PublicKeyBytes;
 
+use crate::chain::beacon::BeaconFailure;
 use crate::chain::{ChainError, Money};
 
 /// Why a piece of work was not done. Nothing was sent, unless the error names a transaction or is [`Error::Stopped`].
@@ -19,6 +20,8 @@ pub enum Error {
     Chain(#[from] ChainError),
     #[error(transparent)]
     File(#[from] FileError),
+    #[error(transparent)]
+    Beacon(#[from] BeaconFailure),
     /// An argument cannot be used.
     #[error("{0}")]
     Argument(String),
@@ -50,7 +53,7 @@ pub enum Error {
     #[error("{first} and {second} hold the same key: leave one out")]
     DuplicateKey { first: String, second: String },
     #[error(
-        "validator {validator} is already registered by {owner}: leave its keystore out, or remove it first"
+        "validator {validator} is already registered by {owner}: leave its keystore out, or give --moving and use `capstan validator move`"
     )]
     AlreadyRegistered { validator: PublicKeyBytes, owner: Address },
     #[error(
@@ -59,6 +62,13 @@ pub enum Error {
     NotRegistered { validator: PublicKeyBytes, owner: Address },
     #[error("{0} has never registered any of these validators on this network: check the file and --network")]
     NeverRegistered(Address),
+    #[error(
+        "validator {validator} is registered by another owner, {holder}, so nodes would ignore this registration: use `capstan validator move`"
+    )]
+    OtherOwner { validator: PublicKeyBytes, holder: Address },
+    /// Validators are at work, or may be; the message says what would happen to them.
+    #[error("{0}")]
+    Live(String),
 }
 
 fn nonce_remedy(next: u64, signed: u64) -> String {

@@ -20,6 +20,17 @@ const MAX_VALIDATORS: usize = 500;
 /// Gas for one validator of 13 operators, with room to spare.
 const GAS_PER_VALIDATOR: u64 = 30_000;
 
+/// How validators leave.
+#[derive(Debug, Clone)]
+pub struct Leaving {
+    /// By exit or by removal.
+    pub work: Work,
+    /// The operators that they must have.
+    pub operators: Option<Vec<OperatorId>>,
+    /// Remove them even if the beacon node shows that they have not exited.
+    pub allow_live: bool,
+}
+
 /// What became of an exit or a removal.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub struct ValidatorsLeft {
@@ -59,7 +70,7 @@ impl Staking {
     /// Removes validators from their operators, who stop signing for them. May be called again after a failure.
     ///
     /// # Errors
-    /// As [`Self::exit`].
+    /// As [`Self::exit`]; with a beacon node, [`Error::Live`] for one that has not exited.
     pub async fn remove(&self, validators: &[Selected], signing: Signing) -> Result<ValidatorsLeft> {
         self.leave(Work::Remove, validators, None, signing).await
     }
@@ -73,7 +84,18 @@ impl Staking {
         operators: Option<Vec<OperatorId>>,
         signing: Signing,
     ) -> Result<ValidatorsLeft> {
-        let registry = &self.registry;
+        self.leave_as(Leaving { work, operators, allow_live: false }, named, signing).await
+    }
+
+    /// The same with every choice.
+    #[doc(hidden)]
+    pub async fn leave_as(
+        &self,
+        leaving: Leaving,
+        named: &[Selected],
+        signing: Signing,
+    ) -> Result<ValidatorsLeft> {
+        let (registry, Leaving { work, operators, allow_live }) = (&self.registry, leaving);
         let caller = Caller::open(registry, signing, named.iter().find_map(|one| one.owner)).await?;
         named.iter().filter_map(|one| one.owner).try_for_each(|owner| caller.must_be(owner))?;
         let history = registry.current_history(&caller, &[], Proof::None).await?;
@@ -87,6 +109,10 @@ impl Staking {
                 "an exit cannot be undone: {} will never validate again",
                 plural(registered.len(), "validator")
             ))?;
+        } else if !registered.is_empty() {
+            registry
+                .must_have_exited(&registered.iter().map(|one| one.key).collect::<Vec<_>>(), allow_live)
+                .await?;
         }
         let size = usize::try_from(registry.gas_for_validators().await? / GAS_PER_VALIDATOR)
             .unwrap_or(usize::MAX)

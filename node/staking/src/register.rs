@@ -11,11 +11,11 @@ use contracts_abi::{Call, Cluster, ClusterRef, Generation};
 use keyshares::batches::batches;
 use keyshares::{Item, Keyshares, nonce};
 use serde::Serialize;
-use types::OperatorId;
+use types::{OperatorId, PublicKeyBytes};
 
 use crate::chain::bulk::{Batch, Bulk, Work};
 use crate::chain::history::History;
-use crate::chain::{Action, Amount, Caller, ChainError, Funds, Money, Proof, Quote, Registry};
+use crate::chain::{Action, Added, Amount, Caller, ChainError, Funds, Money, Proof, Quote, Registry};
 use crate::{Error, Result, Signing, Staking};
 
 /// A balance covers a registration only if it also lasts while the transaction waits for its block.
@@ -56,12 +56,20 @@ pub struct Register {
     pub trust_logs: bool,
     /// Also write Safe files that cannot check that the file before them was executed.
     pub trust_order: bool,
+    /// Register validators even if the beacon node sees them at work. If anything else still signs for them, they get slashed.
+    pub allow_live: bool,
+    /// Register validators even if another owner has them. Nodes ignore such a registration, and it is paid for all the same.
+    pub ignore_other_owner: bool,
 }
 
 impl Register {
     /// With every check.
     pub const fn new(funding: Funding) -> Self {
-        Self { funding, trust_logs: false, trust_order: false }
+        Self { funding, trust_logs: false, trust_order: false, allow_live: false, ignore_other_owner: false }
+    }
+
+    pub(crate) const fn proof(self) -> Proof {
+        if self.trust_logs { Proof::None } else { Proof::Whole }
     }
 }
 
@@ -92,30 +100,41 @@ impl Staking {
     /// Registers validators. May be called again after a failure: what is registered already is passed over.
     ///
     /// # Errors
-    /// The shares do not pass their check, or are for another owner or nonce; the contract would refuse; a transaction does not get into a block.
+    /// The shares do not pass their check, or are for another owner or nonce; another owner has a validator, or the beacon
+    /// node sees one at work; the contract would refuse; a transaction does not get into a block.
     pub async fn register(
         &self,
         keyshares: &Keyshares,
         how: Register,
         signing: Signing,
     ) -> Result<ValidatorsRegistered> {
+        self.register_silent(keyshares, how, signing, false).await
+    }
+
+    /// The same; `is_silent` if the caller has seen that nothing else signs for them.
+    pub(crate) async fn register_silent(
+        &self,
+        keyshares: &Keyshares,
+        how: Register,
+        signing: Signing,
+        is_silent: bool,
+    ) -> Result<ValidatorsRegistered> {
         let (registry, all) = (&self.registry, &keyshares.shares);
         let owner = check(all)?;
-        let proof = if how.trust_logs { Proof::None } else { Proof::Whole };
         let caller = Caller::open(registry, signing, Some(owner)).await?;
         caller.must_be(owner)?;
-        let ids: Vec<_> = operators_in(all).iter().map(|(id, _)| *id).collect();
-        let history = registry.current_history(&caller, &ids, proof).await?;
+        let keys: Vec<_> = all.iter().map(|item| item.data.public_key).collect();
+        let history = registry.current(&caller, History::about(registry, owner, &keys, how.proof())).await?;
+        if !how.ignore_other_owner {
+            check_holders(&keys, &history)?;
+        }
         check_registered(all, &history)?;
         let (done, items) = all.split_at(count_done(registry, owner, all, &history).await?);
-        check_operators(&operators_in(items), &history)?;
-        check_nonce(items, &history)?;
-
-        let parts = batches(items, registry.gas_for_validators().await?);
-        let batches: Vec<_> = parts.iter().map(|part| batch(part)).collect();
-        // Scripts that run once for each call pay in each round; they see the value before they sign.
-        let paid = if caller.shows() { &[] } else { done };
-        let deposits = deposits(how.funding, registry, &caller, &history, paid, &batches).await?;
+        let Plan { parts, batches, deposits } =
+            Plan::of(registry, &caller, &history, how.funding, (done, items), &BTreeMap::new()).await?;
+        if !items.is_empty() && !is_silent {
+            registry.must_be_silent(&keys[done.len()..], how.allow_live).await?;
+        }
         caller.must_afford(&deposits).await?;
         let mut count = Work::Register.count_in_one_run(&caller, &batches);
         if !caller.sends() {
@@ -141,6 +160,57 @@ impl Staking {
         let bulk = Bulk::run(registry, caller, history, &batches, count, action).await?;
         Ok(ValidatorsRegistered { owner, already_registered: done.len(), bulk })
     }
+}
+
+/// The transactions that a registration takes.
+pub(crate) struct Plan<'a> {
+    parts: Vec<&'a [Item]>,
+    pub batches: Vec<Batch>,
+    /// What each pays.
+    pub deposits: Vec<U256>,
+}
+
+impl<'a> Plan<'a> {
+    /// For the `items` that follow those that are `done`. `freed` are places at operators that a removal will make first.
+    pub async fn of(
+        registry: &Registry,
+        caller: &Caller<'_>,
+        history: &History,
+        funding: Funding,
+        (done, items): (&[Item], &'a [Item]),
+        freed: &BTreeMap<OperatorId, u32>,
+    ) -> Result<Self> {
+        check_operators(&operators_in(items), history)?;
+        check_nonce(items, history)?;
+        let parts = batches(items, registry.gas_for_validators().await?);
+        let batches: Vec<_> = parts.iter().map(|part| batch(part)).collect();
+        // Scripts that run once for each call pay in each round; they see the value before they sign.
+        let paid = if caller.shows() { &[] } else { done };
+        let deposits = deposits(funding, registry, caller, history, paid, &batches, freed).await?;
+        Ok(Self { parts, batches, deposits })
+    }
+}
+
+/// Nodes run a key for the owner that registered it first, and ignore a second registration for good.
+pub(crate) fn check_holders(keys: &[PublicKeyBytes], history: &History) -> Result<()> {
+    for &validator in keys {
+        let claim = history.claim(&validator);
+        if let Some(holder) = claim.ignored_for {
+            return Err(Error::Keyshares(format!("validator {validator} {}", ignored_for(holder))));
+        }
+        if let Some(holder) = claim.holder.filter(|holder| *holder != history.owner) {
+            return Err(Error::OtherOwner { validator, holder });
+        }
+    }
+    Ok(())
+}
+
+/// What to say of a registration that came second.
+pub(crate) fn ignored_for(holder: Address) -> String {
+    format!(
+        "was registered while another owner, {holder}, had it, so nodes ignore it: split its key again with --moving, and use `capstan \
+         validator move`"
+    )
 }
 
 /// How many validators at the start of the file are registered, by both the logs and the contract's view.
@@ -194,17 +264,21 @@ async fn deposits(
     history: &History,
     paid: &[Item],
     batches: &[Batch],
+    freed: &BTreeMap<OperatorId, u32>,
 ) -> Result<Vec<U256>> {
-    let (mut by_cluster, mut by_operator) = (BTreeMap::<_, u32>::new(), BTreeMap::<_, u32>::new());
+    let (mut by_cluster, mut by_operator) = (BTreeMap::<_, Vec<_>>::new(), BTreeMap::<_, u32>::new());
     for Batch { operators, validators } in batches {
         let count = u32::try_from(validators.len()).unwrap_or(u32::MAX);
-        *by_cluster.entry(operators).or_default() += count;
+        by_cluster.entry(operators).or_default().extend(validators.iter().copied());
         operators.iter().for_each(|id| *by_operator.entry(*id).or_default() += count);
     }
+    by_operator
+        .iter_mut()
+        .for_each(|(id, count)| *count = count.saturating_sub(freed.get(id).copied().unwrap_or(0)));
     let (mut obstacles, mut deposits) =
         (registry.objections(caller.account, &by_operator).await?, BTreeMap::new());
     for (ids, added) in by_cluster {
-        let Quote { funds, obstacle } = registry.quote(caller.account, &history.cluster(ids), added).await?;
+        let Quote { funds, obstacle } = registry.quote_cluster(history, ids, Added::Keys(&added)).await?;
         let (cluster, mut deposit) = (listed(ids), funding.deposit(registry, &funds)?);
         let is_repeat = matches!(funding, Funding::Amount(_))
             && paid.iter().any(|item| item.payload.operator_ids == *ids);
@@ -241,7 +315,7 @@ macro_rules! unfit {
 }
 
 /// Every entry is good by itself, they have one owner, and nonces and keys follow each other without a gap or a repeat.
-fn check(items: &[Item]) -> Result<Address> {
+pub(crate) fn check(items: &[Item]) -> Result<Address> {
     let Some(first) = items.first() else { unfit!("holds no validators") };
     let (owner, mut nonce, mut keys) = (first.data.owner_address, first.data.owner_nonce, BTreeSet::new());
     for item in items {
@@ -262,13 +336,13 @@ fn check(items: &[Item]) -> Result<Address> {
 }
 
 /// A validator counts as done only if it is registered with this file's shares, at the nonce that they are signed for.
-fn check_registered(items: &[Item], history: &History) -> Result<()> {
+pub(crate) fn check_registered(items: &[Item], history: &History) -> Result<()> {
     let registrations = history.registrations();
     for item in items {
         let key = item.data.public_key;
         if let Some(other) = registrations.get(&key).filter(|registration| !registration.is_of(item)) {
             unfit!(
-                "validator {key} is registered with other shares (operators {}): remove it first",
+                "validator {key} is registered with other shares (operators {}): `capstan validator move` replaces them",
                 listed(&other.operators)
             );
         }

@@ -16,6 +16,7 @@ use types::OperatorId;
 
 use crate::chain::committee;
 use crate::chain::history::History;
+use crate::live::STOP_OLD_CLIENT;
 use crate::{Error, Result, Staking};
 
 /// A validator's secret key. It is wiped from memory once it is split.
@@ -37,12 +38,14 @@ pub struct Split {
     pub committees: Vec<Vec<OperatorId>>,
     /// The nonce of the first validator, when other shares of the owner are to be registered before these. Otherwise the owner's next one.
     pub first_nonce: Option<u16>,
+    /// The shares are for [`Staking::move_to`], so the owner may have the validators registered already.
+    pub is_moving: bool,
 }
 
 impl Split {
     /// For one committee and the owner's next nonces.
     pub fn new(owner: Address, operators: impl Into<Vec<OperatorId>>) -> Self {
-        Self { owner, committees: vec![operators.into()], first_nonce: None }
+        Self { owner, committees: vec![operators.into()], first_nonce: None, is_moving: false }
     }
 
     /// For each of so many validators, the place of its committee.
@@ -108,10 +111,13 @@ impl Staking {
             items.push(item);
             progress(n + 1);
         }
-        let keys: Vec<_> = items.iter().map(|item| item.data.public_key).collect();
-        let known = registry.has_validators(owner, &keys).await?;
-        if let Some((&validator, _)) = keys.iter().zip(known).find(|(_, is_known)| *is_known) {
-            return Err(Error::AlreadyRegistered { validator, owner });
+        if !split.is_moving {
+            let keys: Vec<_> = items.iter().map(|item| item.data.public_key).collect();
+            let known = registry.has_validators(owner, &keys).await?;
+            if let Some((&validator, _)) = keys.iter().zip(known).find(|(_, is_known)| *is_known) {
+                return Err(Error::AlreadyRegistered { validator, owner });
+            }
+            registry.out.note(format_args!("{STOP_OLD_CLIENT}"));
         }
         let keyshares = Keyshares::new(items, common::time::unix_millis());
         Ok(Shares { keyshares, registrations_before, unchecked_blocks: history.unchecked_blocks })

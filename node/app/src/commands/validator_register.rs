@@ -5,9 +5,10 @@ use std::path::PathBuf;
 use clap::Args;
 use keyshares::Keyshares;
 pub use staking::ValidatorsRegistered;
-use staking::{Error, Register};
+use staking::{Error, Register, Staking};
 
-use crate::chain::args::{ChainArgs, FundingArgs, SendArgs};
+use crate::chain::args::{ChainArgs, FundingArgs, RoundsArgs, SendArgs};
+use crate::chain::stake_args::StakeArgs;
 use crate::output::Output;
 
 /// Register the validators of a keyshares file
@@ -22,6 +23,12 @@ pub struct ValidatorRegisterArgs {
     /// What to pay into each cluster.
     #[command(flatten)]
     pub funding: FundingArgs,
+    /// The effective balance to pay for.
+    #[command(flatten)]
+    pub stake: StakeArgs,
+    /// Which refusals to override.
+    #[command(flatten)]
+    pub overrides: Overrides,
     /// Do not hold the owner's registrations against the blocks of the chain. One that the execution client leaves out then makes
     /// nodes refuse the validators, which are paid for all the same
     #[arg(long)]
@@ -29,9 +36,23 @@ pub struct ValidatorRegisterArgs {
     /// Also write Safe files that cannot check that the file before them was executed. If one fails, reject all later ones
     #[arg(long, requires = "safe_batch")]
     pub trust_order: bool,
+    /// Whether calls may be left for later runs.
+    #[command(flatten)]
+    pub rounds: RoundsArgs,
     /// How to send the calls.
     #[command(flatten)]
     pub send: SendArgs,
+}
+
+/// Refusals that prevent a loss, turned off.
+#[derive(Debug, Default, Args)]
+pub struct Overrides {
+    /// Register validators that the beacon node sees at work. If anything else still signs for them, they get slashed
+    #[arg(long)]
+    pub allow_live: bool,
+    /// Register validators that another owner has. Nodes ignore them, and they are paid for all the same
+    #[arg(long)]
+    pub ignore_other_owner: bool,
 }
 
 /// Runs the command. May be run again after a failure: what is registered already is passed over.
@@ -41,7 +62,8 @@ pub struct ValidatorRegisterArgs {
 /// refuses; a transaction does not get into a block.
 pub async fn run(args: &ValidatorRegisterArgs, out: Output) -> anyhow::Result<()> {
     let done = register_all(args, out).await?;
-    out.result(&done, &done)
+    out.result(&done, &done)?;
+    args.rounds.conclude(&done.bulk, out)
 }
 
 /// As [`run`], but returns the result instead of printing it.
@@ -52,7 +74,9 @@ pub async fn register_all(args: &ValidatorRegisterArgs, out: Output) -> anyhow::
     let file = Keyshares::read(&args.keyshares)?;
     let mut how = Register::new(args.funding.funding());
     (how.trust_logs, how.trust_order) = (args.trust_logs, args.trust_order);
-    match args.chain.staking(out).await?.register(&file, how, args.send.signing(out)?).await {
+    (how.allow_live, how.ignore_other_owner) = (args.overrides.allow_live, args.overrides.ignore_other_owner);
+    let staking = Staking::from(args.stake.apply(args.chain.registry(out).await?).await?);
+    match staking.register(&file, how, args.send.signing(out)?).await {
         Err(error @ (Error::Keyshares(_) | Error::WrongNonce { .. } | Error::WrongAccount { .. })) => {
             Err(anyhow::Error::new(error).context(format!("keyshares file {}", args.keyshares.display())))
         }

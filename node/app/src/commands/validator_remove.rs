@@ -1,10 +1,11 @@
 //! `capstan validator remove` and `exit`: the two ways in which validators leave.
 
 use clap::Args;
+use staking::Leaving;
 pub use staking::ValidatorsLeft;
 use types::OperatorId;
 
-use crate::chain::args::{ChainArgs, SelectionArgs, SendArgs, committee};
+use crate::chain::args::{ChainArgs, RoundsArgs, SelectionArgs, SendArgs, committee};
 use crate::chain::bulk::Work;
 use crate::output::Output;
 
@@ -25,6 +26,31 @@ pub struct ValidatorRemoveArgs {
     pub send: SendArgs,
 }
 
+/// Validators to remove
+#[derive(Debug, Args)]
+pub struct RemoveArgs {
+    #[command(flatten)]
+    of: ValidatorRemoveArgs,
+    /// HTTP API of a beacon node: validators that have not exited are then refused
+    #[arg(long, value_name = "URL", help_heading = None)]
+    beacon_url: Option<String>,
+    /// Remove them even if they have not exited: they are offline and penalised from then on
+    #[arg(long, help_heading = None)]
+    allow_live: bool,
+    #[command(flatten, next_help_heading = None)]
+    rounds: RoundsArgs,
+}
+
+/// Runs `validator remove`.
+///
+/// # Errors
+/// As [`run`]; the beacon node shows a validator that has not exited.
+pub async fn remove(args: &RemoveArgs, out: Output) -> anyhow::Result<()> {
+    let done = leave_with(Work::Remove, &args.of, args.beacon_url.as_deref(), args.allow_live, out).await?;
+    out.result(&done, &done)?;
+    args.rounds.conclude(&done.bulk, out)
+}
+
 /// Runs the command; `work` is [`Work::Remove`] or [`Work::Exit`].
 ///
 /// # Errors
@@ -40,7 +66,21 @@ pub async fn run(work: Work, args: &ValidatorRemoveArgs, out: Output) -> anyhow:
 /// # Errors
 /// As [`run`].
 pub async fn leave(work: Work, args: &ValidatorRemoveArgs, out: Output) -> anyhow::Result<ValidatorsLeft> {
+    leave_with(work, args, None, false, out).await
+}
+
+async fn leave_with(
+    work: Work,
+    args: &ValidatorRemoveArgs,
+    beacon_url: Option<&str>,
+    allow_live: bool,
+    out: Output,
+) -> anyhow::Result<ValidatorsLeft> {
     let operators = (!args.operators.is_empty()).then(|| committee(&args.operators)).transpose()?;
     let named = args.selection.read()?;
-    Ok(args.chain.staking(out).await?.leave(work, &named, operators, args.send.signing(out)?).await?)
+    let mut staking = args.chain.staking(out).await?;
+    if let Some(url) = beacon_url {
+        staking = staking.with_beacon_node(url).await?;
+    }
+    Ok(staking.leave_as(Leaving { work, operators, allow_live }, &named, args.send.signing(out)?).await?)
 }

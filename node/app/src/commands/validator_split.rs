@@ -45,6 +45,9 @@ pub struct ValidatorSplitArgs {
     /// left out
     #[arg(long, value_name = "N")]
     pub first_nonce: Option<u16>,
+    /// The shares are for `capstan validator move`, so the owner may have the validators registered already
+    #[arg(long)]
+    pub moving: bool,
     /// The version that the file states. The layout is the same, but each release of ssv-keys reads only its own
     #[arg(long, value_name = "VERSION", default_value = VERSION, value_parser = ["v1.1.0", VERSION])]
     pub file_version: String,
@@ -137,7 +140,8 @@ pub async fn split(args: &ValidatorSplitArgs, out: Output) -> anyhow::Result<Val
     let committees = committees(args)?;
     let paths = keystore_files(&args.keystore, out)?;
     let mut split = Split::new(args.owner, []);
-    (split.committees, split.first_nonce) = (committees.clone(), args.first_nonce);
+    (split.committees, split.first_nonce, split.is_moving) =
+        (committees.clone(), args.first_nonce, args.moving);
     let places = split.places(paths.len());
     let counts = places.chunk_by(usize::eq).map(|run| batches::count(run.len(), committees[run[0]].len()));
     let parts = batches::numbered(&args.out, counts.sum());

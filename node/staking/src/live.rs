@@ -1,0 +1,98 @@
+//! Guards for validators that are at work: a second signer gets them slashed, and without any they are penalised.
+
+use common::words::{by_count, plural};
+use types::PublicKeyBytes;
+
+use crate::chain::Registry;
+use crate::chain::beacon::{Beacon, Sighting};
+use crate::{Error, Result};
+
+/// For whoever splits or registers keys of which nothing is known.
+pub(crate) const STOP_OLD_CLIENT: &str = "warning: operators sign as soon as a validator is registered. If another validator client still has \
+     these keys, they get slashed: for validators that run already, use `capstan validator move`";
+/// How many in a thousand other validators a beacon node must see at work for its silence to be of use.
+const LEAST_SEEN: usize = 667;
+
+/// Names validators that were seen at work, if there are any.
+pub(crate) fn attested(live: &[PublicKeyBytes]) -> Option<String> {
+    live.first()
+        .map(|first| format!("{} attested lately (the first: {first})", plural(live.len(), "validator")))
+}
+
+impl Registry {
+    /// Those of these validators that were at work in this or the last epoch.
+    ///
+    /// # Errors
+    /// The beacon node sees too few others for silence to mean anything.
+    pub(crate) async fn lately_live(
+        &self,
+        beacon: &Beacon,
+        keys: &[PublicKeyBytes],
+    ) -> Result<Vec<PublicKeyBytes>> {
+        let slot = beacon.slot();
+        let Some([Sighting { mut live, mut seen }, current]) =
+            beacon.sightings(keys, slot, &self.rules).await?
+        else {
+            return Ok(Vec::new());
+        };
+        if seen < LEAST_SEEN
+            && let Some(older) = beacon.older_sighting(keys, self.rules.epoch_of(slot)).await
+        {
+            seen = seen.max(older.seen);
+            live.extend(older.live);
+        }
+        if seen < LEAST_SEEN {
+            return Err(Error::Live(format!(
+                "the beacon node saw only {} % of other validators at work, too few to tell silence: wait, or give another --beacon-url",
+                seen / 10
+            )));
+        }
+        live.extend(current.live);
+        live.sort_unstable();
+        live.dedup();
+        Ok(live)
+    }
+
+    /// Before a registration. It warns of what no beacon node can rule out.
+    pub(crate) async fn must_be_silent(&self, keys: &[PublicKeyBytes], is_allowed: bool) -> Result<()> {
+        if let Some(beacon) = self.beacon().filter(|_| !is_allowed) {
+            if let Some(why) = attested(&self.lately_live(beacon, keys).await?) {
+                return Err(Error::Live(format!(
+                    "{why}, and a second signer gets them slashed: use `capstan validator move`, which waits for their silence, or give --allow-live"
+                )));
+            }
+            if beacon.not_yet_active(keys, beacon.epoch(&self.rules)).await?.is_empty() {
+                return Ok(());
+            }
+        }
+        self.out.note(format_args!("{STOP_OLD_CLIENT}"));
+        Ok(())
+    }
+
+    /// Before a removal. Without a beacon node it only warns.
+    pub(crate) async fn must_have_exited(&self, keys: &[PublicKeyBytes], is_allowed: bool) -> Result<()> {
+        let Some(beacon) = self.beacon().filter(|_| !is_allowed) else {
+            self.out.note(format_args!(
+                "warning: a removed validator that has not exited is offline and penalised, and its operators can no longer exit it"
+            ));
+            return Ok(());
+        };
+        let staked = still_staked(beacon, keys).await?;
+        staked.first().map_or(Ok(()), |first| {
+            Err(Error::Live(format!(
+                "{} {} not exited (the first: {first}), and would be offline and penalised: exit first, use `capstan validator move`, or \
+                 give --allow-live",
+                plural(staked.len(), "validator"),
+                by_count(staked.len(), "has", "have")
+            )))
+        })
+    }
+}
+
+async fn still_staked(beacon: &Beacon, keys: &[PublicKeyBytes]) -> Result<Vec<PublicKeyBytes>> {
+    let mut stakes = beacon.stakes(keys).await?;
+    stakes.retain(|stake| {
+        stake.validator.as_ref().map_or(!stake.pending_deposits.is_empty(), |one| !one.has_exited())
+    });
+    Ok(stakes.iter().map(|stake| stake.public_key).collect())
+}
