@@ -1,21 +1,25 @@
 //! Whether validators will be run, asked before their stake is deposited.
 //!
-//! Three sources add findings to each validator: the chain ([`registration`]), running nodes ([`operators`]) and the deposit data
-//! ([`deposits`]). A validator's answer is the worst of its findings ([`report`]).
+//! Four sources add findings to each validator: the contract ([`registration`], [`funding`]), running nodes ([`operators`]), the beacon chain
+//! ([`stakes`]) and the deposit data ([`deposits`]). A validator's answer is the worst of its findings ([`report`]).
 
 mod deposits;
+mod funding;
 mod operators;
 mod registration;
 mod report;
+mod stakes;
 
 use std::collections::BTreeMap;
 
+use alloy_primitives::Address;
 use types::OperatorId;
 use url::Url;
 
 pub use self::deposits::DepositData;
 pub use self::report::{Candidate, Finding, Report};
 use crate::chain::Proof;
+use crate::chain::history::History;
 use crate::{Result, Selected, Staking};
 
 /// What to check validators against. What cannot be checked for want of a node stays unknown.
@@ -32,11 +36,32 @@ pub struct Check {
     pub deposits: Option<DepositData>,
     /// Count the owner's nonces from the execution client's logs without checking them against the blocks.
     pub trust_logs: bool,
+    /// The account that validators must withdraw to on the beacon chain, where there are no `deposits` to say it.
+    pub withdrawal: Option<Address>,
+    /// Whether the withdrawal credentials must be compounding (0x02) or must not (0x01).
+    pub compounding: Option<bool>,
+    /// The `deposits` are meant for validators that have their 32 ether already.
+    pub is_top_up: bool,
+    /// The account that the rewards of blocks must go to.
+    pub fee_recipient: Option<Address>,
+    /// Checks to leave out, by [`Finding::check`].
+    pub waived: Vec<String>,
 }
 
 impl Default for Check {
     fn default() -> Self {
-        Self { days: 30, observer_api: None, operator_apis: Vec::new(), deposits: None, trust_logs: false }
+        Self {
+            days: 30,
+            observer_api: None,
+            operator_apis: Vec::new(),
+            deposits: None,
+            trust_logs: false,
+            withdrawal: None,
+            compounding: None,
+            is_top_up: false,
+            fee_recipient: None,
+            waived: Vec::new(),
+        }
     }
 }
 
@@ -53,14 +78,26 @@ impl Staking {
         }
         let deposits = check.deposits.as_ref().map(|data| data.read(registry)).transpose()?;
         let proof = if check.trust_logs { Proof::None } else { Proof::Whole };
-        let mut validators = Vec::new();
+        let (mut validators, mut clusters) = (Vec::new(), Vec::new());
         for (owner, named) in &by_owner {
-            validators.extend(registration::check(registry, *owner, named, check.days, proof).await?);
+            let keys: Vec<_> = named.iter().map(|one| one.key).collect();
+            let history = History::about(registry, *owner, &keys, proof).await?;
+            validators.extend(registration::check(registry, &history, named, check).await?);
+            clusters.extend(funding::clusters(registry, &history, &keys).await?);
         }
         operators::check(registry, check, &mut validators).await?;
-        if let Some(deposits) = deposits {
-            deposits.check(&mut validators);
+        let views = stakes::Views::ask(registry, check, &clusters, &validators).await;
+        for cluster in &clusters {
+            funding::check(registry, cluster, &views, deposits.as_ref(), check.days, &mut validators).await?;
         }
+        match (deposits, check.withdrawal) {
+            (Some(deposits), _) => deposits.check(check, &views, &mut validators),
+            (None, Some(withdrawal)) => {
+                deposits::check_withdrawal(withdrawal, check, &views, &mut validators);
+            }
+            (None, None) => {}
+        }
+        validators.iter_mut().for_each(|one| one.waive(&check.waived));
         Ok(Report::of(validators))
     }
 }

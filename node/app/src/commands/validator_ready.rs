@@ -5,12 +5,14 @@ use std::path::PathBuf;
 use alloy_primitives::Address;
 use api_client::parse_url;
 use clap::Args;
+use clap::builder::PossibleValuesParser;
 use common::address;
-use staking::{Answer, Check, DepositData};
+use staking::{Answer, Check, DepositData, Finding, Staking};
 use types::{ForkVersion, OperatorId};
 use url::Url;
 
 use crate::chain::args::{ChainArgs, ListenerArgs, SelectionArgs};
+use crate::chain::stake_args::StakeArgs;
 use crate::exit::{Exit, reported};
 use crate::output::Output;
 
@@ -31,6 +33,18 @@ pub struct ValidatorReadyArgs {
     operator_api: Vec<(OperatorId, Url)>,
     #[command(flatten)]
     deposits: DepositArgs,
+    /// HTTP API of a beacon node: tells earlier deposits and effective balances. Otherwise the nodes above are asked
+    #[arg(long, value_name = "URL")]
+    beacon_url: Option<String>,
+    /// The effective balance of each validator of the clusters, in whole ether, if it will be more than the sources tell
+    #[arg(long, value_name = "ETHER", value_parser = clap::value_parser!(u32).range(32..=2048))]
+    effective_balance: Option<u32>,
+    /// The account that the rewards of blocks must go to
+    #[arg(long, value_name = "ADDRESS", value_parser = address::parse)]
+    fee_recipient: Option<Address>,
+    /// Checks to leave out
+    #[arg(long, value_name = "CHECK,..", value_delimiter = ',', value_parser = PossibleValuesParser::new(Finding::CHECKS))]
+    waive: Vec<String>,
     /// Count the owner's nonces from the execution client's logs without checking them against the blocks
     #[arg(long)]
     trust_logs: bool,
@@ -42,8 +56,14 @@ struct DepositArgs {
     #[arg(long, value_name = "FILE", num_args = 1.., requires = "withdrawal")]
     deposit_data: Vec<PathBuf>,
     /// The account that the deposits must withdraw to
-    #[arg(long, value_name = "ADDRESS", value_parser = address::parse, requires = "deposit_data")]
+    #[arg(long, value_name = "ADDRESS", value_parser = address::parse)]
     withdrawal: Option<Address>,
+    /// The kind that the withdrawal credentials must be
+    #[arg(long, value_name = "KIND", value_parser = ["0x01", "0x02"], requires = "withdrawal")]
+    credentials: Option<String>,
+    /// The deposits add to validators that have their 32 ETH already
+    #[arg(long, requires = "deposit_data")]
+    top_up: bool,
     /// Genesis fork version of the beacon chain, in hex. Needed for deposit data with a network file
     #[arg(long, value_name = "HEX")]
     fork_version: Option<ForkVersion>,
@@ -64,13 +84,22 @@ pub async fn run(args: &ValidatorReadyArgs, out: Output) -> anyhow::Result<()> {
     named.iter().try_for_each(|one| one.owner().map(drop))?;
     (check.days, check.trust_logs) = (args.days, args.trust_logs);
     (check.observer_api, check.operator_apis) = (args.listener.api_url.clone(), args.operator_api.clone());
-    let DepositArgs { deposit_data, withdrawal, fork_version } = &args.deposits;
-    check.deposits = withdrawal.map(|withdrawal| DepositData {
+    let DepositArgs { deposit_data, withdrawal, credentials, top_up, fork_version } = &args.deposits;
+    (check.withdrawal, check.fee_recipient, check.waived) =
+        (*withdrawal, args.fee_recipient, args.waive.clone());
+    (check.compounding, check.is_top_up) = (credentials.as_ref().map(|kind| kind == "0x02"), *top_up);
+    check.deposits = withdrawal.filter(|_| !deposit_data.is_empty()).map(|withdrawal| DepositData {
         files: deposit_data.clone(),
         withdrawal,
         fork_version: *fork_version,
     });
-    let report = args.chain.staking(out).await?.check(&named, &check).await?;
+    let stake = StakeArgs {
+        beacon_url: args.beacon_url.clone(),
+        deposit_data: Vec::new(),
+        effective_balance: args.effective_balance,
+    };
+    let report =
+        Staking::from(stake.apply(args.chain.registry(out).await?).await?).check(&named, &check).await?;
     out.result(&report, &report)?;
     match report.ready {
         Answer::Yes => Ok(()),

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 pub use api_client::parse_url;
-use api_client::{Client, Operator, Operators, Status, Validator, Validators};
+use api_client::{Client, Operator, Operators, Stake, Stakes, Status, Validator, Validators};
 use common::words::{by_count, listed};
 use serde::Serialize;
 use types::{OperatorId, PublicKeyBytes};
@@ -14,6 +14,8 @@ use super::registry::Registry;
 const MAX_ANSWER_BYTES: usize = 4 * 1024 * 1024;
 /// Keys or ids in one request: the URL stays below the 8 KiB that proxies take.
 const NAMES_AT_ONCE: usize = 64;
+/// A node gives up on a question after some seconds, and goes on reading a long deposit queue.
+const STAKES_ATTEMPTS: u32 = 10;
 
 /// The answer to a question that may be impossible to decide. The worst is the greatest.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize)]
@@ -122,6 +124,26 @@ impl Node {
                 self.ask(&format!("validators?limit={NAMES_AT_ONCE}&pubkeys={}", listed(keys))).await?;
             let named = page.validators.into_iter().take(keys.len());
             found.extend(named.filter_map(|one| Some((one.public_key.parse().ok()?, one))));
+        }
+        Ok(found)
+    }
+
+    /// What its beacon node holds for these keys now, in their order.
+    pub(crate) async fn stakes(&self, keys: &[PublicKeyBytes]) -> Result<Vec<Stake>, String> {
+        let mut found = Vec::with_capacity(keys.len());
+        for keys in keys.chunks(NAMES_AT_ONCE) {
+            let (path, mut attempts) = (format!("/v1/stakes?pubkeys={}", listed(keys)), 1..STAKES_ATTEMPTS);
+            let page: Stakes = loop {
+                match self.0.get(&path).await {
+                    Err(error @ api_client::Error::Refused { .. })
+                        if error.is_transient() && attempts.next().is_some() => {}
+                    answer => break answer.map_err(|error| error.to_string())?,
+                }
+            };
+            if !page.stakes.iter().map(|stake| &stake.public_key).eq(keys) {
+                return Err("the node answers about other validators".to_owned());
+            }
+            found.extend(page.stakes);
         }
         Ok(found)
     }

@@ -1,22 +1,23 @@
-//! Deposit data against the validators: one valid deposit for each, and none for any other key.
+//! Deposit data against the validators and the beacon chain: one valid deposit for each, none for any other key, and no stake that ends elsewhere.
 
 use std::collections::BTreeMap;
 use std::path::PathBuf;
 
 use alloy_primitives::{Address, U256};
-use common::files::FileError;
-use common::text;
-use dkg::terms::{Deposit, chain_of};
-use types::{ForkVersion, PublicKeyBytes};
+use api_client::{COMPOUNDING, GWEI_PER_ETHER, MIN_ETHER, QueuedDeposit, Stake, max_ether};
+use dkg::terms::chain_of;
+use types::{ForkVersion, PublicKeyBytes, Root};
 
-use super::report::Candidate;
+use super::Check;
+use super::report::{Candidate, Verdict};
+use super::stakes::Views;
 use crate::chain::nodes::Answer;
-use crate::chain::{Asset, Registry};
+use crate::chain::{Asset, Money, Registry};
+use crate::deposit_data::{self, Entry};
 use crate::{Error, Result};
 
-/// The largest file that is read: some 80,000 deposits.
-const MAX_FILE_BYTES: u64 = 64 * 1024 * 1024;
-const WEI_PER_GWEI: u64 = 1_000_000_000;
+const FULL: u64 = MIN_ETHER * GWEI_PER_ETHER;
+const ON_CHAIN: &str = "already on the beacon chain: the withdrawal address of its first deposit counts";
 
 /// The deposits that are to be made.
 #[derive(Debug, Clone)]
@@ -30,7 +31,7 @@ pub struct DepositData {
 }
 
 pub struct Deposits {
-    by_key: BTreeMap<PublicKeyBytes, Vec<Deposit>>,
+    by_key: BTreeMap<PublicKeyBytes, Vec<Entry>>,
     fork: ForkVersion,
     withdrawal: Address,
 }
@@ -40,29 +41,8 @@ impl DepositData {
         let warn = |warning| registry.out.note(format_args!("{warning}"));
         let fork = fork_version(&registry.rules.name, self.fork_version, warn)?;
         let mut by_key = BTreeMap::<_, Vec<_>>::new();
-        for path in &self.files {
-            let wrong = |why: String| {
-                Error::Argument(format!(
-                    "{} is not a deposit_data file (a JSON list of deposits): {why}",
-                    path.display()
-                ))
-            };
-            let text = text::read(path, MAX_FILE_BYTES).map_err(|source| FileError::Io {
-                what: format!("cannot read {}", path.display()),
-                source,
-            })?;
-            for mut deposit in
-                serde_json::from_str::<Vec<Deposit>>(&text).map_err(|error| wrong(error.to_string()))?
-            {
-                for root in [&mut deposit.deposit_message_root, &mut deposit.deposit_data_root] {
-                    *root = root.to_lowercase().trim_start_matches("0x").to_owned();
-                }
-                let key = deposit
-                    .pubkey
-                    .parse()
-                    .map_err(|_| wrong("a pubkey is not 48 bytes in hex".to_owned()))?;
-                by_key.entry(key).or_default().push(deposit);
-            }
+        for entry in deposit_data::read(&self.files)? {
+            by_key.entry(entry.key).or_default().push(entry);
         }
         Ok(Deposits { by_key, fork, withdrawal: self.withdrawal })
     }
@@ -84,18 +64,41 @@ fn fork_version(network: &str, given: Option<ForkVersion>, warn: impl FnOnce(Str
 }
 
 impl Deposits {
-    /// Adds a finding to each validator, and a validator for each deposit that has none: nobody is known to run it.
-    pub fn check(mut self, validators: &mut Vec<Candidate>) {
+    /// Queues the deposits behind what these validators have.
+    pub fn add_to(&self, stakes: &mut [Stake]) {
+        for stake in stakes {
+            let queued = |entry: &Entry| QueuedDeposit {
+                withdrawal_credentials: entry.credentials,
+                amount: entry.gwei,
+            };
+            stake
+                .pending_deposits
+                .extend(self.by_key.get(&stake.public_key).into_iter().flatten().map(queued));
+        }
+    }
+
+    /// Adds findings to each validator, and a validator for each deposit that has none: nobody is known to run it.
+    pub fn check(mut self, args: &Check, views: &Views, validators: &mut Vec<Candidate>) {
         for one in validators.iter_mut() {
-            let deposits = self.by_key.remove(&one.public_key).unwrap_or_default();
-            let verdict = match (self.judge(one, &deposits), &one.deposit_doubt) {
-                (Ok(words), None) => (Answer::Yes, words),
-                (Ok(words), Some(why)) => {
+            let (entries, doubt) =
+                (self.by_key.remove(&one.public_key).unwrap_or_default(), views.doubt(&one.operators));
+            let verdict = match (
+                self.judge(one, &entries, args, views),
+                doubt.as_ref().and(one.deposit_doubt.as_ref()),
+            ) {
+                (Ok((Answer::Yes, words)), Some(why)) => {
                     (Answer::Unknown, format!("{words}, but an earlier deposit is not ruled out: {why}"))
                 }
+                (Ok(verdict), _) => verdict,
                 (Err(why), _) => (Answer::No, why),
             };
             one.record("deposit", verdict);
+            if let Some(why) = doubt {
+                one.record(
+                    "deposit_queue",
+                    (Answer::Unknown, format!("an earlier deposit may wait in the queue: {why}")),
+                );
+            }
         }
         for key in self.by_key.into_keys() {
             let mut stray = Candidate::new(key, None);
@@ -107,33 +110,111 @@ impl Deposits {
         }
     }
 
-    fn judge(&self, validator: &Candidate, deposits: &[Deposit]) -> Result<String, String> {
-        let [deposit] = deposits else {
-            return Err(format!("the deposit data have {} deposits for it, not one", deposits.len()));
-        };
-        // Owner and nonce are no part of a deposit.
-        let verified = deposit.verify(validator.owner.unwrap_or(self.withdrawal), 0);
-        let (_, terms) = verified.map_err(|error| error.to_string())?;
-        if terms.fork != self.fork {
+    fn judge(
+        &self,
+        one: &Candidate,
+        entries: &[Entry],
+        args: &Check,
+        views: &Views,
+    ) -> Result<Verdict, String> {
+        let [entry] = entries else {
             return Err(format!(
-                "signed for another chain (fork version {}): the stake would be lost",
-                terms.fork
+                "the deposit data have {} deposits for it, not one: check one step at a time",
+                entries.len()
+            ));
+        };
+        entry.verify(self.fork)?;
+        credentials(entry.credentials, self.withdrawal, args)?;
+        let mut seen: Vec<_> = views.of(&one.public_key).cloned().collect();
+        if one.index.is_some() && seen.iter().all(|stake| stake.validator.is_none()) {
+            return Err(ON_CHAIN.to_owned());
+        }
+        seen.extend(seen.is_empty().then(|| Stake::none(one.public_key)));
+        let verdicts: Result<Vec<_>, _> = seen.iter().map(|stake| self.after(stake, entry, args)).collect();
+        Ok(verdicts?.into_iter().max().unwrap_or((Answer::Unknown, String::new())))
+    }
+
+    /// What becomes of a valid deposit behind what the key has already.
+    fn after(&self, stake: &Stake, entry: &Entry, args: &Check) -> Result<Verdict, String> {
+        let place = if stake.validator.is_some() { "on the beacon chain" } else { "in the deposit queue" };
+        let counting = stake.credentials().unwrap_or(entry.credentials);
+        let to = credentials(counting, self.withdrawal, args)
+            .map_err(|why| format!("an earlier deposit {place} counts, and it {why}"))?;
+        let (before, amount) = (stake.deposited(), ether(entry.gwei));
+        let (total, most) = (before.saturating_add(entry.gwei), max_ether(&counting));
+        if stake.validator.as_ref().is_some_and(|validator| validator.exit_epoch != u64::MAX) {
+            return Err("it has exited or is exiting: a deposit would stake nothing".to_owned());
+        }
+        let is_staked = before >= FULL
+            || stake.validator.as_ref().is_some_and(|validator| validator.activation_epoch != u64::MAX);
+        if is_staked && !args.is_top_up {
+            return Err(format!("already {place} with {}: to add to that, give --top-up", ether(before)));
+        }
+        if total > most * GWEI_PER_ETHER {
+            return Err(format!(
+                "{} on 0x{:02x} credentials, which stake at most {most} ETH: the rest earns nothing",
+                ether(total),
+                counting.0[0]
             ));
         }
-        let withdrawal = Address::from_word(terms.withdrawal_credentials);
-        if withdrawal != self.withdrawal {
-            return Err(format!("withdraws to {withdrawal}, not to {}", self.withdrawal));
+        let is_first = stake.credentials().is_none();
+        if is_first && entry.gwei == GWEI_PER_ETHER {
+            return Ok((Answer::Yes, format!("a first step of {amount}, {to}: check again before the rest")));
         }
-        if validator.index.is_some() {
-            return Err(
-                "already on the beacon chain: the withdrawal address of its first deposit counts".to_owned()
-            );
+        if total < FULL && !is_staked {
+            return Err(format!(
+                "{} in all, and it takes 32 ETH to become active; a first step is 1 ETH",
+                ether(total)
+            ));
         }
-        Ok(format!(
-            "{} each, withdrawing to {withdrawal}",
-            Asset::Eth.money(U256::from(terms.amount) * U256::from(WEI_PER_GWEI))
-        ))
+        Ok(match stake.validator {
+            _ if is_first => (Answer::Yes, format!("{amount} each, {to}")),
+            None => (
+                Answer::Unknown,
+                "its first deposit is still in the queue: check again once it is on the beacon chain"
+                    .to_owned(),
+            ),
+            Some(_) => (Answer::Yes, format!("{amount} more, {to}, as the beacon chain shows")),
+        })
     }
+}
+
+/// Holds the withdrawal address on the beacon chain against this one.
+pub fn check_withdrawal(withdrawal: Address, args: &Check, views: &Views, validators: &mut [Candidate]) {
+    for one in validators {
+        let judge =
+            |stake: &Stake| match stake.credentials().map(|found| credentials(found, withdrawal, args)) {
+                None => (Answer::Unknown, "the beacon chain has no deposit for it yet".to_owned()),
+                Some(Err(why)) => (Answer::No, why),
+                Some(Ok(to)) if stake.validator.is_none() => {
+                    (Answer::Unknown, format!("{to}, but its first deposit is still in the queue"))
+                }
+                Some(Ok(to)) => (Answer::Yes, to),
+            };
+        let doubt = views.doubt(&one.operators).map(|why| (Answer::Unknown, why));
+        let verdict = views.of(&one.public_key).map(judge).chain(doubt).max();
+        verdict.into_iter().for_each(|verdict| one.record("withdrawal", verdict));
+    }
+}
+
+/// Says where these credentials withdraw to, or what is wrong with that.
+fn credentials(found: Root, wanted: Address, args: &Check) -> Result<String, String> {
+    let (kind, address) = (found.0[0], Address::from_word(found));
+    if !(1..=COMPOUNDING).contains(&kind) {
+        Err(format!("has 0x{kind:02x} credentials, which name no withdrawal address"))
+    } else if address.is_zero() {
+        Err("withdraws to the zero address: the stake would be burnt".to_owned())
+    } else if address != wanted {
+        Err(format!("withdraws to {address}, not to {wanted}"))
+    } else if args.compounding.is_some_and(|compounding| compounding != (kind == COMPOUNDING)) {
+        Err(format!("has 0x{kind:02x} credentials, not the kind that was asked for"))
+    } else {
+        Ok(format!("withdrawing to {address} with 0x{kind:02x} credentials"))
+    }
+}
+
+fn ether(gwei: u64) -> Money {
+    Asset::Eth.money(U256::from(gwei) * U256::from(GWEI_PER_ETHER))
 }
 
 #[cfg(test)]

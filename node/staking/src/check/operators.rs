@@ -60,6 +60,16 @@ async fn ask_operator(
     id: OperatorId,
     keys: &[PublicKeyBytes],
 ) -> Result<(Status, Known), String> {
+    let (node, status) = open(registry, args, id).await?;
+    Ok((status, node.validators(keys).await?))
+}
+
+/// An operator's own node.
+pub(super) async fn open(
+    registry: &Registry,
+    args: &Check,
+    id: OperatorId,
+) -> Result<(Node, Status), String> {
     let given = args.operator_apis.iter().find(|(of, _)| *of == id);
     let (_, url) =
         given.ok_or_else(|| format!("only its own node knows; name it with --operator-api {id}=URL"))?;
@@ -67,7 +77,7 @@ async fn ask_operator(
     if status.operator.id != Some(id.get()) {
         return Err("the node given with --operator-api is not this operator's".to_owned());
     }
-    Ok((status, node.validators(keys).await?))
+    Ok((node, status))
 }
 
 /// An observer cannot vouch for shares, but it knows of an earlier deposit.

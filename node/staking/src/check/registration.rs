@@ -1,47 +1,45 @@
-//! What the chain says: is each validator registered so that nodes accept it, and is its cluster funded?
+//! What the chain says: is each validator registered so that nodes accept it, and where do its rewards go?
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 use alloy_primitives::Address;
-use common::words::{listed, plural};
+use common::words::plural;
 use keyshares::Item;
 use keyshares::split::Committee;
 use keyshares::verify::VerifyError;
-use types::{OperatorId, PublicKeyBytes};
+use types::PublicKeyBytes;
 
+use super::Check;
 use super::report::{Candidate, Verdict};
 use crate::chain::history::{History, RegisteredOperator, Registration};
 use crate::chain::nodes::Answer;
 use crate::chain::selection::Selected;
-use crate::chain::{ChainError, Funds, Proof, Registry};
+use crate::chain::{ChainError, Registry};
+use crate::register::ignored_for;
 
 /// Examines validators of one owner.
 pub async fn check(
     registry: &Registry,
-    owner: Address,
+    history: &History,
     named: &[Selected],
-    days: u32,
-    proof: Proof,
+    args: &Check,
 ) -> crate::Result<Vec<Candidate>> {
-    let history = History::read(registry, owner, &operators_of(registry, owner, named).await?, proof).await?;
-    let (registrations, head) = (history.registrations(), registry.block_number().await?);
-    let (mut clusters, mut candidates) = (BTreeMap::new(), Vec::new());
+    let (owner, registrations, head) =
+        (history.owner, history.registrations(), registry.block_number().await?);
+    let (recipient, mut committees, mut candidates) =
+        (fee_recipient(history, args), BTreeMap::new(), Vec::new());
     for Selected { key, item, .. } in named {
-        let mut one = Candidate::new(*key, Some(owner));
+        let (mut one, claim) = (Candidate::new(*key, Some(owner)), history.claim(key));
         if let Some(registration) = registrations.get(key) {
             let ids = &registration.operators;
-            if !clusters.contains_key(ids) {
-                let (answer, words) =
-                    funded(registry, &registry.funds(owner, &history.cluster(ids)).await?, days);
-                clusters.insert(
-                    ids,
-                    ((answer, format!("cluster {} of {owner} {words}", listed(ids))), history.operators(ids)),
-                );
-            }
-            let (funded, operators) = &clusters[ids];
+            let operators = committees.entry(ids).or_insert_with(|| history.operators(ids));
             (one.operators, one.block) = (ids.clone(), Some(registration.block));
-            one.record("registered", confirmed(registration.block, head, registry.rules.follow_distance));
-            one.record("funded", funded.clone());
+            let ignored = claim.ignored_for.map(|holder| (Answer::No, ignored_for(holder)));
+            one.record(
+                "registered",
+                ignored
+                    .unwrap_or_else(|| confirmed(registration.block, head, registry.rules.follow_distance)),
+            );
             let shares = match shares(*key, owner, registration, operators, item.as_ref()) {
                 Ok(()) => (
                     Answer::Yes,
@@ -50,27 +48,31 @@ pub async fn check(
                 Err(why) => (Answer::No, why),
             };
             one.record("shares", shares);
+            one.record("fee_recipient", recipient.clone());
         } else {
-            one.record("registered", (Answer::No, format!("not registered by {owner}")));
+            let other = claim.holder.map(|holder| format!(", but by {holder}")).unwrap_or_default();
+            one.record("registered", (Answer::No, format!("not registered by {owner}{other}")));
         }
         candidates.push(one);
     }
     Ok(candidates)
 }
 
-/// The operators whose keys are needed: those of the files, or else of the owner's registrations.
-async fn operators_of(
-    registry: &Registry,
-    owner: Address,
-    named: &[Selected],
-) -> Result<Vec<OperatorId>, ChainError> {
-    let mut ids: BTreeSet<_> =
-        named.iter().flat_map(|one| &one.item).flat_map(|item| item.payload.operator_ids.clone()).collect();
-    if ids.is_empty() {
-        let history = History::read(registry, owner, &[], Proof::None).await?;
-        ids.extend(history.registrations().into_values().flat_map(|registration| registration.operators));
+fn fee_recipient(history: &History, args: &Check) -> Verdict {
+    let recipient = history.fee_recipient();
+    match args.fee_recipient.filter(|wanted| *wanted != recipient) {
+        Some(wanted) => (
+            Answer::No,
+            format!(
+                "block rewards go to {recipient}, not to {wanted}: `capstan account fee-recipient` sets it"
+            ),
+        ),
+        None if recipient.is_zero() => (
+            Answer::No,
+            "block rewards go to the zero address: `capstan account fee-recipient` sets another".to_owned(),
+        ),
+        None => (Answer::Yes, format!("block rewards go to {recipient}")),
     }
-    Ok(ids.into_iter().collect())
 }
 
 fn confirmed(block: u64, head: u64, follow_distance: u64) -> Verdict {
@@ -80,18 +82,6 @@ fn confirmed(block: u64, head: u64, follow_distance: u64) -> Verdict {
             Answer::No,
             format!("in block {block}, which nodes read only after {}", plural(left, "more block")),
         ),
-    }
-}
-
-fn funded(registry: &Registry, funds: &Funds, days: u32) -> Verdict {
-    let missing = funds.asset.money(funds.deposit_for(registry.blocks_in(days)));
-    match registry.runway_days(funds) {
-        _ if funds.is_liquidated => (Answer::No, "is liquidated: reactivate it".to_owned()),
-        Some(left) if !missing.units.is_zero() => {
-            (Answer::No, format!("has a runway of {}: {missing} are missing for {days}", plural(left, "day")))
-        }
-        Some(left) => (Answer::Yes, format!("has a runway of {}", plural(left, "day"))),
-        None => (Answer::Yes, "pays no fees".to_owned()),
     }
 }
 

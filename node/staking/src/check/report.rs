@@ -25,10 +25,27 @@ pub type Verdict = (Answer, String);
 pub struct Finding {
     /// Whether it passed.
     pub answer: Answer,
-    /// Its name: `registered`, `funded`, `shares`, `operator_heard`, `operator_synced`, `operator_share` or `deposit`.
+    /// Its name: one of [`Self::CHECKS`].
     pub check: &'static str,
     /// The reason, for people.
     pub because: String,
+}
+
+impl Finding {
+    /// The names of all checks. More may come.
+    pub const CHECKS: &[&str] = &[
+        "registered",
+        "shares",
+        "funded",
+        "stake",
+        "fee_recipient",
+        "operator_heard",
+        "operator_synced",
+        "operator_share",
+        "deposit",
+        "deposit_queue",
+        "withdrawal",
+    ];
 }
 
 /// A validator under examination.
@@ -75,6 +92,11 @@ impl Candidate {
         let because = printable(&because, "", MAX_REASON);
         self.ready = self.ready.max(answer);
         self.causes.push(Finding { answer, check, because });
+    }
+
+    pub(super) fn waive(&mut self, checks: &[String]) {
+        self.causes.retain(|finding| !checks.iter().any(|check| check == finding.check));
+        self.ready = self.causes.iter().map(|finding| finding.answer).max().unwrap_or(Answer::Unknown);
     }
 }
 

@@ -1,8 +1,9 @@
-//! `validator ready` says yes only when everything was checked, and names each fault. The nodes here are made up; the part `pool` of the
+//! `validator ready` says yes only when everything was checked, and names each fault. The nodes here are made up; the scenario `pool` of the
 //! local network asks real ones.
 
 use std::sync::{Arc, Mutex};
 
+use api_client::Stake;
 use axum::extract::Path;
 use contracts_abi::call::validator::{Assignment, register};
 use contracts_abi::{Cluster, ClusterRef, Generation};
@@ -15,7 +16,7 @@ const READY: &str = "validator ready --keyshares keys";
 
 /// The command ends with this code, and a check that is not a yes has this reason.
 #[track_caller]
-fn expect(chain: &Chain, code: i32, words: &str, reason: &str) {
+pub(super) fn expect(chain: &Chain, code: i32, words: &str, reason: &str) {
     let told = chain.ends(code, words);
     let answer = if code == 1 { "no" } else { "unknown" };
     let fits = |check: &Value| check["answer"] == answer && check["because"].to_string().contains(reason);
@@ -115,6 +116,7 @@ fn node(id: u64, block: u64) -> Value {
         "status": status,
         "operators": { "slot": 100, "slots_per_epoch": 8, "operators": operators },
         "validators": { "validators": [validator], "total": 1 },
+        "stakes": { "stakes": [Stake::none(secret(0).public_key().to_bytes())] },
     })
 }
 
@@ -154,6 +156,10 @@ async fn a_deposit_is_the_first_only_if_the_listener_or_a_quorum_says_so() {
     let (_, words, answers) = serve_nodes(&chain).await;
     chain.place.write("deposits", &json!([deposit(0, 0, 1, OWNER)]).to_string(), 0o600);
     let words = format!("{words} --deposit-data deposits --withdrawal {OWNER} --fork-version 0x00000001");
+    // Nodes of a release that does not read the deposit queue.
+    (0..=4).for_each(|id| answers.lock().unwrap()[id]["stakes"] = Value::Null);
+    expect(&chain, 3, &words, "may wait in the queue");
+    let words = format!("{words} --waive deposit_queue");
     let set = |id: usize, field: &str, value| {
         answers.lock().unwrap()[id]["validators"]["validators"][0][field] = value;
     };
@@ -172,6 +178,26 @@ async fn a_deposit_is_the_first_only_if_the_listener_or_a_quorum_says_so() {
     expect(&chain, 3, &words, "an earlier deposit is not ruled out: the node at --api-url failed");
     set(2, "index", json!(7));
     expect(&chain, 1, &words, "already on the beacon chain");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn without_a_source_of_ones_own_the_queue_takes_a_quorum_and_the_worst_answer() {
+    let chain = registered();
+    let (url, words, answers) = serve_nodes(&chain).await;
+    chain.place.write("deposits", &json!([deposit(0, 0, 1, OWNER)]).to_string(), 0o600);
+    let words = words.replace(&format!("--api-url {url}/0"), "--waive operator_heard");
+    let words = format!("{words} --deposit-data deposits --withdrawal {OWNER} --fork-version 0x00000001");
+    let set = |field, value| *answers.lock().unwrap().pointer_mut(field).unwrap() = value;
+    set("/1/stakes", Value::Null);
+    chain.ok(&words);
+    set("/2/stakes/stakes", json!([]));
+    expect(&chain, 3, &words, "may wait in the queue");
+    let credentials = Terms::credentials(OPERATOR, false);
+    set(
+        "/3/stakes/stakes/0/pending_deposits",
+        json!([{ "withdrawal_credentials": credentials, "amount": 1 }]),
+    );
+    expect(&chain, 1, &words, "withdraws to 0xf39F");
 }
 
 #[test]

@@ -1,0 +1,123 @@
+//! Whether a cluster is funded for the effective balance that the oracles will report.
+
+use std::collections::BTreeSet;
+
+use alloy_primitives::Address;
+use api_client::{MIN_ETHER, Stake};
+use common::words::{listed, plural};
+use contracts_abi::ClusterRef;
+use types::{OperatorId, PublicKeyBytes};
+
+use super::deposits::Deposits;
+use super::report::{Candidate, Verdict};
+use super::stakes::Views;
+use crate::chain::history::History;
+use crate::chain::nodes::Answer;
+use crate::chain::{Asset, ChainError, Funds, Registry, Weight};
+
+/// A cluster of validators under examination.
+pub struct Cluster {
+    owner: Address,
+    pub operators: Vec<OperatorId>,
+    /// All of its validators: any of them can make it run dry.
+    pub keys: Vec<PublicKeyBytes>,
+    tuple: ClusterRef,
+    funds: Funds,
+}
+
+/// The clusters in which an owner has these validators.
+pub async fn clusters(
+    registry: &Registry,
+    history: &History,
+    keys: &[PublicKeyBytes],
+) -> Result<Vec<Cluster>, ChainError> {
+    let (registrations, mut found) = (history.registrations(), Vec::new());
+    let committees: BTreeSet<_> =
+        keys.iter().filter_map(|key| registrations.get(key)).map(|one| &one.operators).collect();
+    for ids in committees {
+        let tuple = history.cluster(ids);
+        let funds = registry.funds(history.owner, &tuple).await?;
+        found.push(Cluster {
+            owner: history.owner,
+            operators: ids.clone(),
+            keys: history.validators_of(ids),
+            tuple,
+            funds,
+        });
+    }
+    Ok(found)
+}
+
+/// Adds the findings to the cluster's validators.
+pub async fn check(
+    registry: &Registry,
+    cluster: &Cluster,
+    views: &Views,
+    deposits: Option<&Deposits>,
+    days: u32,
+    validators: &mut [Candidate],
+) -> Result<(), ChainError> {
+    let weigh = |mut stakes: Vec<Stake>| {
+        deposits.into_iter().for_each(|deposits| deposits.add_to(&mut stakes));
+        registry.weigh_seen(&stakes)
+    };
+    let unseen = || weigh(cluster.keys.iter().copied().map(Stake::none).collect());
+    let weight =
+        views.of_all(&cluster.keys).map(weigh).max_by_key(|weight| weight.ether).unwrap_or_else(unseen);
+    let funds = registry.at_stake(&cluster.tuple, cluster.funds, weight.ether).await?;
+    let named = |(answer, words): Verdict| {
+        (answer, format!("cluster {} of {} {words}", listed(&cluster.operators), cluster.owner))
+    };
+    let mut funded = named(funded(registry, &funds, days));
+    if funds.burn_rate > cluster.funds.burn_rate {
+        funded.1 = format!("once the oracles report {} ETH, {}", weight.ether, funded.1);
+    }
+    let stake = named(stake(weight, views.doubt(&cluster.operators)));
+    for one in validators
+        .iter_mut()
+        .filter(|one| one.owner == Some(cluster.owner) && one.operators == cluster.operators)
+    {
+        one.record("funded", funded.clone());
+        if funds.asset == Asset::Eth {
+            one.record("stake", stake.clone());
+        }
+    }
+    Ok(())
+}
+
+fn funded(registry: &Registry, funds: &Funds, days: u32) -> Verdict {
+    let missing = funds.asset.money(funds.deposit_for(registry.blocks_in(days)));
+    match registry.runway_days(funds) {
+        _ if funds.is_liquidated => (Answer::No, "is liquidated: reactivate it".to_owned()),
+        _ if funds.is_liquidatable() => (
+            Answer::No,
+            format!(
+                "can be liquidated, and loses its whole balance: {missing} are missing for {}",
+                plural(days, "day")
+            ),
+        ),
+        Some(left) if !missing.units.is_zero() => {
+            (Answer::No, format!("has a runway of {}: {missing} are missing for {days}", plural(left, "day")))
+        }
+        Some(left) => (Answer::Yes, format!("has a runway of {}", plural(left, "day"))),
+        None => (Answer::Yes, "pays no fees".to_owned()),
+    }
+}
+
+fn stake(Weight { ether, assumed, largest }: Weight, doubt: Option<String>) -> Verdict {
+    let validators = plural(assumed, "validator");
+    match doubt {
+        _ if assumed == 0 => (Answer::Yes, format!("has {ether} ETH of effective balance")),
+        Some(why) => (Answer::Unknown, format!("has {validators} of unknown effective balance: {why}")),
+        None if largest > MIN_ETHER => (
+            Answer::Unknown,
+            format!(
+                "has {validators} without a deposit beside larger ones: give all keyshares and deposit data together, or --effective-balance"
+            ),
+        ),
+        None => (
+            Answer::Yes,
+            format!("has {ether} ETH of effective balance, assuming 32 for {validators} without a deposit"),
+        ),
+    }
+}
