@@ -1,0 +1,71 @@
+//! `capstan validator move`: running validators into SSV, to other operators, to another owner, or out.
+
+use clap::Args;
+use keyshares::Keyshares;
+use staking::{Move, Staking};
+
+use crate::chain::args::{ChainArgs, FundingArgs, SelectionArgs, SendArgs};
+use crate::chain::stake_args::StakeArgs;
+use crate::exit::{Exit, reported, usage};
+use crate::output::Output;
+
+/// Move running validators
+#[derive(Debug, Args)]
+#[command(mut_arg("beacon_url", |arg| arg.required(true)))]
+pub struct ValidatorMoveArgs {
+    #[command(flatten)]
+    chain: ChainArgs,
+    #[command(flatten)]
+    selection: SelectionArgs,
+    /// Move the validators out of SSV. Otherwise --keyshares is the one file with their new shares
+    #[arg(long, conflicts_with_all = ["amount", "days"])]
+    out: bool,
+    #[command(flatten)]
+    funding: FundingArgs,
+    #[command(flatten)]
+    stake: StakeArgs,
+    /// How many epochs to wait for the old signer to stop
+    #[arg(long, value_name = "N", default_value_t = 10)]
+    max_epochs: u32,
+    #[command(flatten)]
+    risks: Risks,
+    /// Count nonces and owners from the execution client's logs without checking them against the blocks
+    #[arg(long)]
+    trust_logs: bool,
+    #[command(flatten)]
+    send: SendArgs,
+}
+
+#[derive(Debug, Args)]
+struct Risks {
+    /// Move validators that are not active yet. Delete their keys from every validator client first
+    #[arg(long)]
+    allow_pending: bool,
+    /// End a move out even while the chain does not finalise
+    #[arg(long, requires = "out")]
+    allow_unfinalized: bool,
+}
+
+/// Runs the command.
+///
+/// # Errors
+/// As `validator register` and `validator remove`; the move is not complete (exit code 3).
+pub async fn run(args: &ValidatorMoveArgs, out: Output) -> anyhow::Result<()> {
+    let named = args.selection.read()?;
+    let target = match args.selection.keyshares.as_slice() {
+        _ if args.out => None,
+        [file] => Some(Keyshares::read(file)?),
+        _ => return Err(usage("give the one keyshares file with the new shares, or --out")),
+    };
+    let mut how = Move::new(args.funding.funding());
+    (how.register.trust_logs, how.max_epochs) = (args.trust_logs, args.max_epochs);
+    (how.allow_pending, how.allow_unfinalized) = (args.risks.allow_pending, args.risks.allow_unfinalized);
+    let staking = Staking::from(args.stake.apply(args.chain.registry(out).await?).await?);
+    let signing = args.send.signing(out)?;
+    let moved = match &target {
+        Some(keyshares) => staking.move_to(keyshares, how, signing).await?,
+        None => staking.move_out(&named, how, signing).await?,
+    };
+    out.result(&moved, &moved)?;
+    moved.next.map_or(Ok(()), |_| Err(reported(Exit::Decide, "the move is not complete")))
+}

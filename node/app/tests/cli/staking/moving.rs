@@ -1,0 +1,266 @@
+//! Validators that are at work get neither a second signer nor none. The scenario `moves` of the local network does it with real operators.
+
+use contracts_abi::call::validator::{Assignment, register};
+use contracts_abi::{Cluster, ClusterRef, Generation};
+use test_support::beacon_chain::{BeaconChain, Config, ETHER, FAR_FUTURE, PATH_LIVENESS, credentials};
+use test_support::beacon_node::Answer;
+use test_support::http::background;
+
+use super::ready::expect;
+use super::stake::key;
+use super::*;
+
+/// Its key is in the file `heir`.
+const HEIR: Address = address!("0x3C44CdDdB6a900fa2b585dd299e03d12FA4293BC");
+const WITNESS: u64 = 9;
+
+/// Slots of a second, and the first validator at work beside a stranger's.
+struct World {
+    chain: Chain,
+    beacon: BeaconChain,
+}
+
+impl World {
+    fn start() -> Self {
+        let (chain, beacon) = (Chain::start(&[]), background(BeaconChain::start(Config::new(31337, 1))));
+        chain.place.write("network.toml", &network_file(31337, 1), 0o600);
+        chain.place.write("heir", KEYS[2], 0o600);
+        chain.keyshares("keys", &[FOUR]);
+        for n in [0, WITNESS] {
+            beacon.activate(key(n), credentials(1, OWNER), 32 * ETHER);
+            beacon.change(key(n), |one| one.live = 0..FAR_FUTURE);
+        }
+        Self { chain, beacon }
+    }
+
+    fn registered() -> Self {
+        let world = Self::start();
+        world.chain.ok(REGISTER);
+        world
+    }
+
+    /// The same where an epoch has just begun, and outlasts the test.
+    fn with_long_slots(self) -> Self {
+        let beacon = background(BeaconChain::start(Config::new(31337, 12)));
+        beacon.state().validators = self.beacon.state().validators.clone();
+        self.chain.place.write("network.toml", &network_file(31337, 12), 0o600);
+        Self { beacon, ..self }
+    }
+
+    /// Writes new shares of the first validator.
+    fn split(&self, file: &str, owner: Address, nonce: u64, ids: [usize; 4]) {
+        let operators = ids.map(|id| OPERATORS[id - 1].clone());
+        let item =
+            Committee { owner, operators: &operators }.split(&secret(0), nonce, &mut rand::rng()).unwrap();
+        Keyshares::new(vec![item], 0).write(&self.chain.place.path(file)).unwrap();
+    }
+
+    fn with(&self, words: &str) -> String {
+        format!("validator {words} --beacon-url {}", self.beacon.url())
+    }
+
+    /// A move that takes one look, and is not complete for this reason.
+    #[track_caller]
+    fn waits(&self, words: &str, reason: &str) {
+        let told = self.chain.ends(3, &format!("{} --max-epochs 0", self.with(words)));
+        assert!(told["next"].to_string().contains(reason), "{told}");
+    }
+
+    /// Its signer stopped long ago.
+    fn silence(&self) {
+        self.beacon.change(key(0), |one| one.live = 0..1);
+    }
+
+    fn mine(&self) {
+        self.chain.rpc.call("anvil_mine", &json!([8]));
+    }
+
+    /// The owners that the validator was added for, and `None` for each removal.
+    fn changes(&self) -> Vec<Option<Address>> {
+        let change = |event: RegistryEvent| {
+            if let RegistryEvent::ValidatorAdded { owner, .. } = event {
+                return Some(Some(owner));
+            }
+            matches!(event, RegistryEvent::ValidatorRemoved { .. }).then_some(None)
+        };
+        self.chain.events().into_iter().filter_map(change).collect()
+    }
+}
+
+#[test]
+fn a_live_validator_is_neither_registered_nor_removed_unless_told() {
+    let world = World::start();
+    let (register, remove) = (
+        world.with(&REGISTER["validator ".len()..]),
+        world.with("remove --keyshares keys --signer-key-file owner"),
+    );
+    world.chain.refused(&register, "attested lately");
+    world.chain.ok(&format!("{register} --allow-live"));
+    world.chain.refused(&remove, "has not exited");
+    world.beacon.change(key(0), |one| one.status = "exited_unslashed");
+    world.chain.ok(&remove);
+}
+
+#[test]
+fn a_key_is_held_by_the_first_owner_that_has_its_signature() {
+    let world = World::start();
+    // A stranger registers the owner's shares, which are not signed for him.
+    let shares =
+        Keyshares::read(&world.chain.place.path("keys")).unwrap().shares.remove(0).payload.shares_data;
+    let to = ClusterRef { operator_ids: vec![1, 2, 3, 4], cluster: Cluster::NEW };
+    let call = register(
+        Generation::V2,
+        Assignment { public_key: key(0).0.to_vec(), shares: shares.to_vec() },
+        to,
+        U256::from(10u64.pow(18)),
+    );
+    assert!(world.chain.transact(json!({ "from": OPERATOR, "to": CONTRACT, "data": hex::encode_prefixed(call.calldata), "value": call.value })));
+    world.chain.ok(REGISTER);
+
+    world.split("second", HEIR, 0, FOUR);
+    let second = "validator register --keyshares second --amount 1eth --signer-key-file heir";
+    world.chain.refused(second, "registered by another owner");
+    world.chain.ok(&format!("{second} --ignore-other-owner"));
+    assert!(
+        world
+            .chain
+            .notes("validator remove --keyshares keys --signer-key-file owner")
+            .contains("warning: a removed validator")
+    );
+    world.chain.refused(second, "so nodes ignore it");
+    expect(&world.chain, 1, "validator ready --keyshares second", "so nodes ignore it");
+}
+
+#[test]
+fn a_move_into_ssv_waits_for_two_silent_epochs() {
+    let (world, words) = (World::start(), "move --keyshares keys --days 30 --signer-key-file owner");
+    world.waits(words, "stop that validator client");
+    world.beacon.change(key(WITNESS), |one| one.live = 0..1);
+    world.silence();
+    world.chain.refused(&world.with(words), "too few to tell silence");
+    assert_eq!(world.changes(), []);
+
+    let last = world.beacon.config.epoch();
+    world.beacon.change(key(WITNESS), |one| one.live = 0..FAR_FUTURE);
+    world.beacon.change(key(0), |one| one.live = 0..last + 1);
+    world.chain.ok(&world.with(words));
+    assert!(world.beacon.config.slot() >= (last + 3) * 8 - 1);
+    world.chain.ok(&world.with(words));
+    assert_eq!(world.changes(), [Some(OWNER)]);
+}
+
+#[test]
+fn an_epoch_that_is_too_old_for_liveness_is_read_from_the_rewards() {
+    let (world, words) = (World::start(), "move --keyshares keys --days 30 --signer-key-file owner");
+    let world = world.with_long_slots();
+    world.silence();
+    let rewards = |own: &str| {
+        let one = |index: &str, gwei| json!({ "validator_index": index, "source": gwei, "target": gwei });
+        let answer = json!({ "data": { "total_rewards": [one("0", own), one("1", "9")] } });
+        world.beacon.node.on("/eth/v1/beacon/rewards/attestations/", Answer::ok(&answer.to_string()));
+    };
+    rewards("0");
+    world.waits(words, "1 of 2 whole epochs");
+    rewards("-9");
+    world.chain.ok(&format!("{} --max-epochs 0", world.with(words)));
+}
+
+#[test]
+fn nothing_is_removed_for_a_move_that_cannot_end() {
+    let world = World::registered();
+    let words = |more: &str| world.with(&format!("move --keyshares new {more} --signer-key-file owner"));
+    world.split("new", OWNER, 1, OTHER);
+    world.chain.refused(&words(""), "InsufficientBalance");
+    world.chain.refused(&words("--amount 99999eth"), "fund it first");
+    world.chain.ok("operator private --id 5 --signer-key-file operator");
+    world.chain.refused(&words("--days 30"), "does not admit");
+    world.split("late", OWNER, 2, FOUR);
+    world.chain.refused(&words("--days 30").replace("new", "late"), "next nonce is 1");
+    world.split("new", OWNER, 1, FOUR);
+    world.chain.rpc.call("anvil_setBalance", &json!([OWNER, "0x1"]));
+    world.chain.refused(&words(""), "fund it first");
+    world.chain.rpc.call("anvil_setBalance", &json!([OWNER, U256::from(10u64.pow(19))]));
+    world.beacon.change(key(WITNESS), |one| one.live = 0..1);
+    world.chain.refused(&words("--days 30"), "too few to tell silence");
+    world.beacon.node.on(PATH_LIVENESS, Answer::Json(400, "{}".to_owned()));
+    world.chain.refused(&words("--days 30"), "liveness");
+}
+
+#[test]
+fn a_move_to_other_operators_goes_on_where_it_stopped() {
+    let (world, words) = (World::registered(), "move --keyshares new --days 30 --signer-key-file owner");
+    world.split("new", OWNER, 1, OTHER);
+    world.waits(words, "attested lately");
+    world.silence();
+    world.waits(words, "to read the removal");
+    assert_eq!(world.changes(), [Some(OWNER), None]);
+    world.mine();
+    world.chain.ok(&world.with(words));
+    assert_eq!(world.changes(), [Some(OWNER), None, Some(OWNER)]);
+    // The old file is of no use any more, and must not undo the move.
+    world.chain.refused(&world.with(&words.replace("new", "keys")), "next nonce is 2");
+}
+
+#[test]
+fn a_move_to_another_owner_takes_both_signers() {
+    let world = World::registered();
+    world.split("new", HEIR, 0, FOUR);
+    let by = |signer: &str| format!("move --keyshares new --days 30 {signer}");
+    world.silence();
+    world.waits(&by("--signer-key-file heir"), "has not removed them yet");
+    world.chain.refused(&world.with(&by("--signer-key-file operator")), "the owner is 0x7099");
+    world.waits(&by(&format!("--safe-batch remove.json --from {OWNER}")), "execute the calls");
+    assert!(world.chain.execute("remove.json"));
+    world.waits(&by("--signer-key-file owner"), "signer of the new owner");
+    world.mine();
+    world.chain.ok(&world.with(&by("--signer-key-file heir")));
+    assert_eq!(world.changes(), [Some(OWNER), None, Some(HEIR)]);
+}
+
+#[test]
+fn a_move_out_ends_only_when_the_operators_have_stopped() {
+    let (world, words) = (World::start(), "move --out --keyshares keys --signer-key-file owner");
+    world.chain.refused(&world.with(words), "is not registered");
+    world.chain.ok(REGISTER);
+    world.waits(words, "attested lately");
+    assert_eq!(world.changes(), [Some(OWNER), None]);
+    world.silence();
+    world.mine();
+    // The recorded finality is of an early epoch.
+    let told = world.chain.ends(3, &format!("{} --max-epochs 2", world.with(words)));
+    assert!(told["next"].to_string().contains("not finalising"), "{told}");
+    assert_eq!(world.chain.ok(&format!("{} --allow-unfinalized", world.with(words)))["next"], Value::Null);
+}
+
+#[test]
+fn a_validator_that_is_not_active_yet_cannot_be_seen_to_be_silent() {
+    let (world, words) = (World::start(), "move --keyshares keys --days 30 --signer-key-file owner");
+    world.beacon.change(key(0), |one| (one.status, one.activation_epoch) = ("pending_queued", FAR_FUTURE));
+    world.chain.refused(&world.with(words), "--allow-pending");
+    assert!(
+        world
+            .chain
+            .notes(&world.with("register --keyshares keys --days 30 --calldata"))
+            .contains("they get slashed")
+    );
+    world.chain.ok(&format!("{} --allow-pending", world.with(words)));
+}
+
+/// Its owner may have rescued it with a client of his own.
+#[test]
+fn a_validator_of_a_liquidated_cluster_takes_two_silent_epochs() {
+    let world = World::registered();
+    world.chain.ok("cluster liquidate --operators 1,2,3,4 --signer-key-file owner");
+    world.split("new", OWNER, 1, OTHER);
+    let world = world.with_long_slots();
+    world.silence();
+    world.waits("move --keyshares new --days 30 --signer-key-file owner", "1 of 2 whole epochs");
+}
+
+#[test]
+fn a_safe_moves_no_more_than_it_can_sign_in_one_round() {
+    let world = World::start();
+    world.chain.keyshares("many", &[FOUR; 81]);
+    let told = world.chain.ends(2, &world.with("move --keyshares many --days 30 --safe-batch out.json"));
+    assert!(told.to_string().contains("one after the other"), "{told}");
+}

@@ -1,0 +1,292 @@
+//! Moves running validators: into SSV, to other operators, to another owner, and out.
+//!
+//! The order is always the same: check that the new registration will work, remove the old one, wait until the beacon chain shows that the old
+//! signer has stopped, register. Each step is read from the chains and nothing is stored, so a move that was interrupted is simply run again.
+
+mod rehearsal;
+mod silence;
+mod wait;
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::fmt;
+
+use alloy_primitives::Address;
+use keyshares::{Item, Keyshares};
+use serde::Serialize;
+use types::PublicKeyBytes;
+
+use self::wait::Wait;
+use crate::chain::beacon::Beacon;
+use crate::chain::bulk::Work;
+use crate::chain::history::History;
+use crate::chain::{Caller, Registry};
+use crate::leave::Leaving;
+use crate::{
+    Error, Funding, Register, Result, Selected, Signing, Staking, ValidatorsLeft, ValidatorsRegistered,
+    Wallet, register,
+};
+
+/// A registration fails for as little as a stranger's deposit between two batches, and the validators are offline meanwhile.
+const ATTEMPTS: u32 = 3;
+const EXECUTE: &str = "execute the calls, then run the same command again";
+
+/// How to move.
+#[derive(Debug, Clone, Copy)]
+#[non_exhaustive]
+pub struct Move {
+    /// How to register, where the move ends in SSV.
+    pub register: Register,
+    /// How many epochs to wait for another owner's removal and for silence.
+    pub max_epochs: u32,
+    /// Move validators into SSV that are not active yet. No other validator client may have their keys: that cannot be seen.
+    pub allow_pending: bool,
+    /// End a move out of SSV even while the chain does not finalise.
+    pub allow_unfinalized: bool,
+}
+
+impl Move {
+    /// With every check, waiting for up to ten epochs.
+    pub const fn new(funding: Funding) -> Self {
+        Self {
+            register: Register::new(funding),
+            max_epochs: 10,
+            allow_pending: false,
+            allow_unfinalized: false,
+        }
+    }
+}
+
+/// How far a move has come.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize)]
+#[non_exhaustive]
+pub struct Moved {
+    /// What is left to do; `None` if the move is complete.
+    pub next: Option<String>,
+    /// The removal, if this run made one.
+    pub removed: Option<ValidatorsLeft>,
+    /// The registration, if this run came so far.
+    pub registered: Option<ValidatorsRegistered>,
+}
+
+impl Moved {
+    fn unfinished(self, next: impl Into<String>) -> Self {
+        Self { next: Some(next.into()), ..self }
+    }
+}
+
+impl fmt::Display for Moved {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        self.removed.iter().try_for_each(|removed| writeln!(f, "{}", removed.to_string().trim_end()))?;
+        self.registered.iter().try_for_each(|registered| writeln!(f, "{registered}"))?;
+        match (&self.next, &self.registered) {
+            (Some(next), _) => write!(f, "not moved yet: {next}"),
+            (None, Some(_)) => {
+                f.write_str("moved: make sure that no old client can start with these keys again")
+            }
+            (None, None) => f.write_str("moved out: the keys may now start in one other validator client"),
+        }
+    }
+}
+
+/// One run of a move.
+struct Mover<'a> {
+    staking: &'a Staking,
+    registry: &'a Registry,
+    beacon: &'a Beacon,
+    signing: Signing,
+    /// Who signs in this run.
+    account: Address,
+    /// Who will own the validators; for a move out, who does.
+    owner: Address,
+    keys: Vec<PublicKeyBytes>,
+    how: Move,
+}
+
+impl Staking {
+    /// Moves validators to the owner and the operators of these shares, from wherever they run. Needs [`Self::with_beacon_node`].
+    ///
+    /// A validator client outside SSV is the caller's to stop; this waits for that. For another owner, call it with the old owner's `signing`,
+    /// which removes, and with the new owner's, which waits and registers. Call it again until [`Moved::next`] is `None`.
+    ///
+    /// # Errors
+    /// As [`Self::register`] and [`Self::remove`]. Nothing is removed if the registration is seen to fail.
+    pub async fn move_to(&self, keyshares: &Keyshares, how: Move, signing: Signing) -> Result<Moved> {
+        let (all, owner) = (&keyshares.shares, register::check(&keyshares.shares)?);
+        let mover = Mover::open(
+            self,
+            all.iter().map(|item| item.data.public_key).collect(),
+            Some(owner),
+            how,
+            signing,
+        )
+        .await?;
+        Box::pin(mover.to(keyshares)).await
+    }
+
+    /// Removes validators, and waits until their operators have stopped. Only once [`Moved::next`] is `None` may the keys start elsewhere.
+    ///
+    /// # Errors
+    /// As [`Self::remove`]; another owner has registered one of them.
+    pub async fn move_out(&self, validators: &[Selected], how: Move, signing: Signing) -> Result<Moved> {
+        let owner = validators.iter().find_map(|one| one.owner);
+        let mover =
+            Mover::open(self, validators.iter().map(|one| one.key).collect(), owner, how, signing).await?;
+        Box::pin(mover.out(validators)).await
+    }
+}
+
+impl<'a> Mover<'a> {
+    async fn open(
+        staking: &'a Staking,
+        keys: Vec<PublicKeyBytes>,
+        owner: Option<Address>,
+        how: Move,
+        signing: Signing,
+    ) -> Result<Self> {
+        let registry = &staking.registry;
+        let unnamed = || Error::Argument("a move needs a beacon node: give --beacon-url".to_owned());
+        let beacon = registry.beacon().ok_or_else(unnamed)?;
+        registry.out.note(format_args!("step: checking"));
+        // This waits for what an interrupted run has sent.
+        let account = Caller::open(registry, signing.clone(), owner).await?.account;
+        Ok(Self { staking, registry, beacon, signing, account, owner: owner.unwrap_or(account), keys, how })
+    }
+
+    async fn to(&self, keyshares: &Keyshares) -> Result<Moved> {
+        let (history, mut moved) = (self.rehearse(&keyshares.shares).await?, Moved::default());
+        let left = &self.keys[count_done(&keyshares.shares, &history)..];
+        let held = holders(left, &history);
+        if let Some(own) = held.get(&self.account) {
+            let note = "until the move ends, the new owner must register nothing else: that would use up the nonces of these shares";
+            self.registry.out.note(format_args!("{note}"));
+            let named: Vec<_> =
+                own.iter().map(|key| Selected { key: *key, owner: Some(self.account), item: None }).collect();
+            if !self.remove(&named, &mut moved).await? {
+                return Ok(moved.unfinished(EXECUTE));
+            }
+        } else if let Some(holder) = held.keys().next().filter(|_| self.account != self.owner) {
+            return Err(Error::WrongAccount {
+                owner: *holder,
+                account: self.account,
+                is_signer: self.sends(),
+            });
+        } else if !left.is_empty() {
+            // Before the user is told to stop the old client.
+            self.registry.lately_live(self.beacon, left).await?;
+        }
+        if self.account != self.owner {
+            return Ok(moved.unfinished(format!(
+                "run the same command with the signer of the new owner, {}",
+                self.owner
+            )));
+        }
+        if !left.is_empty() {
+            self.registry
+                .out
+                .note(format_args!("the rewards of their blocks will go to {}", history.fee_recipient()));
+            if let Some(why) = Wait::new(self, left, &held, false).run().await? {
+                return Ok(moved.unfinished(why));
+            }
+        }
+        let registered = self.register(keyshares).await?;
+        let is_done = self.sends() || registered.bulk.batches == 0;
+        moved.registered = Some(registered);
+        Ok(if is_done { moved } else { moved.unfinished(EXECUTE) })
+    }
+
+    async fn out(&self, named: &[Selected]) -> Result<Moved> {
+        let (history, mut moved) = (self.history().await?, Moved::default());
+        let (own, removed) = (self.registered_by(self.owner, &self.keys).await?, history.removed());
+        for validator in self.keys.iter().copied() {
+            if let Some(holder) = history.claim(&validator).holder.filter(|holder| *holder != self.owner) {
+                return Err(Error::WrongAccount {
+                    owner: holder,
+                    account: self.owner,
+                    is_signer: self.sends(),
+                });
+            }
+            if !own.contains(&validator) && !removed.contains(validator.0.as_slice()) {
+                return Err(Error::NotRegistered { validator, owner: self.owner });
+            }
+        }
+        if !own.is_empty() && !self.remove(named, &mut moved).await? {
+            return Ok(moved.unfinished(EXECUTE));
+        }
+        let held = Holders::from([(self.owner, self.keys.clone())]);
+        Ok(Moved { next: Wait::new(self, &self.keys, &held, true).run().await?, ..moved })
+    }
+
+    const fn sends(&self) -> bool {
+        matches!(self.signing.wallet, Wallet::Key(_) | Wallet::Remote(_))
+    }
+
+    async fn history(&self) -> Result<History> {
+        Ok(History::about(self.registry, self.owner, &self.keys, self.how.register.proof()).await?)
+    }
+
+    async fn registered_by(&self, owner: Address, keys: &[PublicKeyBytes]) -> Result<Vec<PublicKeyBytes>> {
+        let known = self.registry.has_validators(owner, keys).await?;
+        Ok(keys.iter().zip(known).filter(|(_, is_known)| *is_known).map(|(key, _)| *key).collect())
+    }
+
+    /// Returns whether the removal is in a block.
+    async fn remove(&self, named: &[Selected], moved: &mut Moved) -> Result<bool> {
+        // A beacon node that cannot show silence must be found out while the validators still run.
+        self.registry.lately_live(self.beacon, &self.keys).await?;
+        self.registry.out.note(format_args!("step: removing"));
+        let leaving = Leaving { work: Work::Remove, operators: None, allow_live: true };
+        moved.removed = Some(self.staking.leave_as(leaving, named, self.signing.clone()).await?);
+        self.registry.out.note(format_args!(
+            "a cluster that has no validators left keeps its balance until `capstan cluster withdraw --all`"
+        ));
+        Ok(self.sends())
+    }
+
+    async fn register(&self, keyshares: &Keyshares) -> Result<ValidatorsRegistered> {
+        self.registry.out.note(format_args!("step: registering"));
+        let mut attempts = 1..ATTEMPTS;
+        loop {
+            let error = match self
+                .staking
+                .register_silent(keyshares, self.how.register, self.signing.clone(), true)
+                .await
+            {
+                Ok(registered) => return Ok(registered),
+                Err(error) => error,
+            };
+            let may_pass = matches!(error, Error::Beacon(_) | Error::Stopped { .. })
+                || matches!(&error, Error::Chain(error) if !error.needs_decision());
+            if !may_pass || attempts.next().is_none() {
+                self.registry.out.note(format_args!(
+                    "warning: the validators are offline until the move ends: run the same command again"
+                ));
+                return Err(error);
+            }
+            self.registry.out.note(format_args!("trying again: {error}"));
+            tokio::time::sleep(std::time::Duration::from_millis(self.registry.rules.slot_millis() / 4)).await;
+        }
+    }
+}
+
+type Holders = BTreeMap<Address, Vec<PublicKeyBytes>>;
+
+/// How many validators at the start are registered with their new shares.
+fn count_done(all: &[Item], history: &History) -> usize {
+    let own = history.registrations();
+    all.iter()
+        .take_while(|item| {
+            own.get(&item.data.public_key).is_some_and(|registration| registration.is_of(item))
+        })
+        .count()
+}
+
+/// Who must remove which of these first. A registration of the new owner is in the way even if nodes ignore it.
+fn holders(keys: &[PublicKeyBytes], history: &History) -> Holders {
+    let (own, mut held) = (history.registrations(), Holders::new());
+    for key in keys {
+        let owners =
+            history.claim(key).holder.into_iter().chain(own.contains_key(key).then_some(history.owner));
+        BTreeSet::from_iter(owners).into_iter().for_each(|owner| held.entry(owner).or_default().push(*key));
+    }
+    held
+}

@@ -1,0 +1,99 @@
+//! The checks of a move's registration, made while the validators still run.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::path::PathBuf;
+
+use alloy_primitives::U256;
+use common::words::{by_count, plural};
+use keyshares::Item;
+use types::OperatorId;
+
+use super::{Mover, count_done};
+use crate::chain::history::History;
+use crate::chain::{Asset, Caller};
+use crate::register::{self, Plan};
+use crate::{Error, Result, Signing, Wallet};
+
+/// Gas of a registration at Amsterdam's prices, with room to spare: for each transaction, and for each byte of shares.
+const GAS_PER_BATCH: u64 = 1_000_000;
+const GAS_PER_BYTE: usize = 130;
+
+impl Mover<'_> {
+    /// Returns the new owner's history.
+    pub(super) async fn rehearse(&self, all: &[Item]) -> Result<History> {
+        let registry = self.registry;
+        // It never writes its file, and unlike a caller that shows calldata it stops at every objection.
+        let caller =
+            Caller::open(registry, Signing::new(Wallet::Safe(PathBuf::new())), Some(self.owner)).await?;
+        let reading = History::about(registry, self.owner, &self.keys, self.how.register.proof());
+        let history = registry.current(&caller, reading).await?;
+        let (done, items) = all.split_at(count_done(all, &history));
+        register::check_holders(&self.keys[..done.len()], &history)?;
+        register::check_registered(done, &history)?;
+        let mut freed = BTreeMap::<OperatorId, u32>::new();
+        for id in items.iter().flat_map(|item| history.claim(&item.data.public_key).operators) {
+            *freed.entry(id).or_default() += 1;
+        }
+        let plan =
+            Plan::of(registry, &caller, &history, self.how.register.funding, (done, items), &freed).await?;
+        caller.must_hold(&plan.deposits).await?;
+        if !items.is_empty() {
+            let sends = if self.account == self.owner {
+                self.sends()
+            } else {
+                !registry.is_contract(self.owner).await?
+            };
+            if sends {
+                self.must_afford_gas(&plan, items).await?;
+            } else if done.is_empty() {
+                must_take_one_round(&plan)?;
+            }
+            self.must_be_observable(&history, done.len()).await?;
+        }
+        Ok(history)
+    }
+
+    async fn must_afford_gas(&self, plan: &Plan<'_>, items: &[Item]) -> Result<()> {
+        let bytes: usize = items.iter().map(|item| item.payload.shares_data.len()).sum();
+        let gas =
+            U256::from(bytes * GAS_PER_BYTE) + U256::from(plan.batches.len()) * U256::from(GAS_PER_BATCH);
+        let (held, price) = self.registry.balance_and_gas_price(self.owner).await?;
+        let deposits = plan.deposits.iter().filter(|_| self.registry.asset() == Asset::Eth);
+        let needed = deposits.copied().fold(gas.saturating_mul(price), U256::saturating_add);
+        if held < needed {
+            return Err(Error::InsufficientFunds {
+                account: self.owner,
+                held: Asset::Eth.money(held),
+                needed: Asset::Eth.money(needed),
+            });
+        }
+        Ok(())
+    }
+
+    /// A client that has the key of a pending validator is silent until the activation.
+    async fn must_be_observable(&self, history: &History, done: usize) -> Result<()> {
+        let is_outside = |key: &&_| !history.claim(key).was_run && history.claim(key).holder.is_none();
+        let outside: Vec<_> = self.keys[done..].iter().filter(is_outside).copied().collect();
+        let pending = self.beacon.not_yet_active(&outside, self.beacon.epoch(&self.registry.rules)).await?;
+        pending.first().filter(|_| !self.how.allow_pending).map_or(Ok(()), |first| {
+            Err(Error::Live(format!(
+                "{} {} not active yet (the first: {first}), so a client that has the key cannot be seen: delete the keys from every validator \
+                 client, then give --allow-pending",
+                plural(pending.len(), "validator"),
+                by_count(pending.len(), "is", "are")
+            )))
+        })
+    }
+}
+
+/// Calls that are not sent take a round of signatures for each batch of a cluster, and the validators would be offline for all of them.
+fn must_take_one_round(plan: &Plan<'_>) -> Result<()> {
+    let clusters: BTreeSet<_> = plan.batches.iter().map(|batch| &batch.operators).collect();
+    if clusters.len() < plan.batches.len() {
+        return Err(Error::Argument(format!(
+            "this move takes {} transactions that cannot be signed together: move the numbered parts of the keyshares file one after the other",
+            plan.batches.len()
+        )));
+    }
+    Ok(())
+}

@@ -1,0 +1,82 @@
+//! How sure it is that a signer has stopped.
+//!
+//! A client that still runs goes unseen in an epoch about as often as other validators do. An epoch in which the beacon node saw nine in ten of
+//! them counts in full. Where it sees fewer, it takes more epochs to be as sure.
+
+use std::collections::BTreeMap;
+
+use types::Epoch;
+
+use crate::chain::beacon::Sighting;
+
+/// In a thousand: no epoch makes a running client less likely than this.
+const LEAST_UNSEEN: usize = 100;
+
+/// What was seen of some validators.
+#[derive(Debug, Default)]
+pub struct Silence {
+    /// The latest epoch in which one was at work.
+    pub last_live: Option<Epoch>,
+    /// The later epochs that are over, with how many in a thousand other validators were seen.
+    silent: BTreeMap<Epoch, usize>,
+}
+
+impl Silence {
+    /// Takes in a sighting. That of an epoch which is not over can only show life.
+    pub fn note(&mut self, epoch: Epoch, sighting: &Sighting, is_over: bool) {
+        if !sighting.live.is_empty() {
+            self.last_live = self.last_live.max(Some(epoch));
+        } else if is_over {
+            let seen = self.silent.entry(epoch).or_default();
+            *seen = sighting.seen.max(*seen);
+        }
+        self.silent.retain(|epoch, _| Some(*epoch) > self.last_live);
+    }
+
+    /// As how many full epochs the silence counts, up to 2.
+    pub fn epochs(&self) -> usize {
+        let unseen = self.silent.values().map(|seen| 1_000_usize.saturating_sub(*seen).max(LEAST_UNSEEN));
+        let in_a_million = unseen.fold(1_000_000, |chance, unseen| chance * unseen / 1_000);
+        [100_000, 10_000].into_iter().filter(|most| in_a_million <= *most).count()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use types::PublicKeyBytes;
+
+    use super::*;
+
+    /// After sightings of an epoch, of how many others, and of an own validator.
+    fn epochs(sightings: &[(u64, usize, bool)]) -> usize {
+        let mut silence = Silence::default();
+        for &(epoch, seen, is_live) in sightings {
+            silence.note(
+                Epoch(epoch),
+                &Sighting { live: Vec::from_iter(is_live.then_some(PublicKeyBytes([1; 48]))), seen },
+                true,
+            );
+        }
+        silence.epochs()
+    }
+
+    #[test]
+    fn only_epochs_after_the_last_sign_of_life_count() {
+        assert_eq!(epochs(&[(5, 990, true), (6, 990, false), (6, 990, false)]), 1);
+        assert_eq!(epochs(&[(6, 990, false), (7, 990, false)]), 2);
+        assert_eq!(epochs(&[(6, 990, false), (7, 990, false), (8, 10, true)]), 0);
+        assert_eq!(
+            epochs(&[(6, 990, true), (7, 990, false), (6, 1_000, false)]),
+            1,
+            "a sighting outweighs the blocks"
+        );
+    }
+
+    #[test]
+    fn a_beacon_node_that_sees_less_takes_longer() {
+        let needed = |seen| {
+            (1..100).find(|count| epochs(&Vec::from_iter((0..*count).map(|epoch| (epoch, seen, false)))) == 2)
+        };
+        assert_eq!([900, 800, 450, 0].map(needed), [Some(2), Some(3), Some(8), None]);
+    }
+}
