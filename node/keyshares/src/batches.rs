@@ -16,9 +16,10 @@ const fn limit(operators: usize) -> usize {
     }
 }
 
-/// The same where their gas is limited. One takes at most 64 gas for each byte of its shares (calldata, memory, log) and 35,000 besides.
+/// The same where their gas is limited. At the prices of Amsterdam one takes at most 40 gas for each byte of its shares (calldata, memory,
+/// log), and 135,000 besides, most of it for its new storage slot.
 fn limit_within(operators: usize, gas: u64) -> usize {
-    let each = ShareBlob::len_for(operators).saturating_mul(64).saturating_add(35_000);
+    let each = ShareBlob::len_for(operators).saturating_mul(40).saturating_add(135_000);
     (usize::try_from(gas).unwrap_or(usize::MAX) / each).clamp(1, limit(operators))
 }
 
@@ -80,4 +81,16 @@ pub fn write(
     }
     Keyshares::new(items, unix_millis).with_version(version).write(whole)?;
     Ok(written)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// With geth 1.17.11 under Amsterdam, 80 validators of four operators took 12.62 million gas.
+    #[test]
+    fn batches_fit_at_the_prices_of_amsterdam_and_stay_whole_on_public_networks() {
+        assert!(limit_within(4, 12_620_000) < 80);
+        assert_eq!([4, 7, 10, 13].map(|operators| limit_within(operators, 15_000_000)), [80, 40, 30, 20]);
+    }
 }

@@ -10,13 +10,12 @@ use types::{OperatorId, PublicKeyBytes};
 
 use super::caller::{Action, Caller};
 use super::error::ChainError;
+use super::gas::most_gas;
 use super::history::History;
 use super::outcome::Outcome;
 use super::registry::Registry;
 use crate::Error;
 
-/// The most gas that one transaction may use (EIP-7825).
-const TRANSACTION_GAS_CAP: u64 = 1 << 24;
 /// Gas of a call without its validators, at most: 13 operators, a new cluster, a Safe around it.
 const BASE_GAS: u64 = 1_000_000;
 
@@ -97,7 +96,7 @@ impl Registry {
     /// # Errors
     /// [`ChainError`]
     pub async fn gas_for_validators(&self) -> Result<u64, ChainError> {
-        Ok(self.rpc.gas_limit().await?.min(TRANSACTION_GAS_CAP).saturating_sub(BASE_GAS))
+        Ok(most_gas(&self.rpc).await?.saturating_sub(BASE_GAS))
     }
 }
 

@@ -1,4 +1,4 @@
-//! The gas price of a transaction: what the execution client suggests, within the user's ceilings.
+//! The gas of a transaction: its limit, and its price, which is what the execution client suggests within the user's ceilings.
 
 use contracts_abi::Fees;
 
@@ -8,6 +8,24 @@ use super::rpc::Rpc;
 const GWEI: u128 = 1_000_000_000;
 /// The tip where the client does not suggest one.
 const DEFAULT_TIP: u128 = GWEI;
+
+/// The most gas that one transaction may use (EIP-7825).
+const TRANSACTION_GAS_CAP: u64 = 1 << 24;
+/// What an estimate may lack in the registry. On the block that last settled the operators it lacks the writes that settle them again: under
+/// Amsterdam up to 15,000 for each of 13 operators, the network and the cluster.
+pub(super) const SETTLEMENT_GAS: u64 = 250_000;
+/// What it may lack in a system contract. Behind the requests of others, a request takes four storage slots that were never used.
+pub(super) const NEW_SLOTS_GAS: u64 = 500_000;
+
+/// The most gas that one transaction may have on this chain.
+pub(super) async fn most_gas(rpc: &Rpc) -> Result<u64, ChainError> {
+    Ok(rpc.gas_limit().await?.min(TRANSACTION_GAS_CAP))
+}
+
+/// The gas limit for a call: the state may change before it is mined. The reserve never makes it more than a client takes.
+pub(super) fn limit_for(estimate: u64, reserve: u64, most: u64) -> u64 {
+    estimate.saturating_add((estimate / 8).max(reserve)).min(most.max(estimate))
+}
 
 /// The most to pay for a unit of gas, in wei.
 #[derive(Debug, Clone, Copy)]
@@ -32,6 +50,27 @@ impl GasCeilings {
         let max_fee_wei = check_price(base.saturating_add(tip))?.saturating_add(base).min(self.price);
         Ok(Fees::Dynamic { max_fee_wei, max_priority_fee_wei: tip })
     }
+
+    /// `fees`, raised to outbid `rival` by this many percent as far as the ceilings allow. Clients want 10 % more of both price and tip.
+    pub fn above(self, fees: Fees, rival: Fees, percent: u128) -> Fees {
+        let raised = |wei: u128| wei.saturating_add(wei.saturating_mul(percent) / 100).saturating_add(1);
+        let ((price, tip), (rival_price, rival_tip)) = (price_and_tip(fees), price_and_tip(rival));
+        let price = price.max(raised(rival_price)).min(self.price);
+        match fees {
+            Fees::Legacy { .. } => Fees::Legacy { gas_price_wei: price },
+            Fees::Dynamic { .. } => Fees::Dynamic {
+                max_fee_wei: price,
+                max_priority_fee_wei: tip.max(raised(rival_tip)).min(self.tip).min(price),
+            },
+        }
+    }
+}
+
+const fn price_and_tip(fees: Fees) -> (u128, u128) {
+    match fees {
+        Fees::Legacy { gas_price_wei } => (gas_price_wei, gas_price_wei),
+        Fees::Dynamic { max_fee_wei, max_priority_fee_wei } => (max_fee_wei, max_priority_fee_wei),
+    }
 }
 
 fn check(what: &'static str, flag: &'static str, asked: u128, ceiling: u128) -> Result<u128, ChainError> {
@@ -48,4 +87,30 @@ fn check(what: &'static str, flag: &'static str, asked: u128, ceiling: u128) -> 
 
 fn in_gwei(wei: u128) -> String {
     format!("{}.{:09}", wei / GWEI, wei % GWEI).trim_end_matches('0').trim_end_matches('.').to_owned()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// EIP-8038 makes a write cost 10,000.
+    #[test]
+    fn the_reserve_settles_13_operators_and_never_passes_the_cap() {
+        let limit = |estimate| limit_for(estimate, SETTLEMENT_GAS, TRANSACTION_GAS_CAP);
+        assert!(limit(80_000) >= 80_000 + 15 * 10_000);
+        assert_eq!(limit(16_000_000), TRANSACTION_GAS_CAP);
+        assert_eq!(limit(17_000_000), 17_000_000, "the client is to refuse it, rather than the block");
+    }
+
+    #[test]
+    fn a_rival_is_outbid_only_up_to_the_ceilings() {
+        let fees = |max_fee_wei, max_priority_fee_wei| Fees::Dynamic { max_fee_wei, max_priority_fee_wei };
+        let ceilings = GasCeilings { price: 1_000, tip: 100 };
+        assert_eq!(ceilings.above(fees(500, 1), fees(100, 40), 15), fees(500, 47));
+        assert_eq!(ceilings.above(fees(50, 0), fees(50, 0), 100), fees(101, 1));
+        assert_eq!(
+            ceilings.above(fees(50, 1), Fees::Legacy { gas_price_wei: u128::MAX }, 15),
+            fees(1_000, 100)
+        );
+    }
 }
