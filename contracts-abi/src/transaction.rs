@@ -96,6 +96,7 @@ pub enum SignError {
 }
 
 /// An account's secret key. The key is wiped from memory when this is dropped.
+#[derive(Clone)]
 pub struct Signer(SigningKey);
 
 impl fmt::Debug for Signer {

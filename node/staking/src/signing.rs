@@ -9,6 +9,7 @@ use contracts_abi::Signer;
 const GWEI: u128 = 1_000_000_000;
 
 /// Who signs a call.
+#[derive(Clone)]
 #[non_exhaustive]
 pub enum Wallet {
     /// A key in this process; the call is sent.
@@ -22,6 +23,7 @@ pub enum Wallet {
 }
 
 /// Who signs, and within which limits.
+#[derive(Clone)]
 #[non_exhaustive]
 pub struct Signing {
     /// Who signs.
@@ -34,6 +36,12 @@ pub struct Signing {
     pub max_gas_price: u128,
     /// The highest tip per gas, in wei. Far lower than the price: an exaggerated base fee is refunded, a tip is not.
     pub max_tip: u128,
+    /// How many blocks must follow that of a transaction. A reorganisation is noticed only until then.
+    pub confirmations: u64,
+    /// Outbid the account's pending transaction instead of waiting for it. Only one of the two can get into a block.
+    pub replace_pending: bool,
+    /// Send only if this is the account's next nonce, so that an earlier transaction with it cannot be mined as well.
+    pub if_nonce: Option<u64>,
 }
 
 impl Signing {
@@ -45,6 +53,9 @@ impl Signing {
             wait: Duration::from_secs(180),
             max_gas_price: 100 * GWEI,
             max_tip: 10 * GWEI,
+            confirmations: 0,
+            replace_pending: false,
+            if_nonce: None,
         }
     }
 }

@@ -6,7 +6,6 @@ use alloy_primitives::{Address, U256};
 use common::files::write_new_secret;
 use contracts_abi::{Call, RegistryEvent, token};
 use keyshares::batches;
-use serde_json::Value;
 
 use super::error::ChainError;
 use super::funds::Asset;
@@ -30,12 +29,14 @@ pub struct Action {
     pub deposit: U256,
     /// A view of the registry that reverts until the call's turn has come. A Safe batch begins with it.
     pub guard: Option<Vec<u8>>,
+    /// A Safe makes it in one transaction with the call before it.
+    pub joins_previous: bool,
 }
 
 impl Action {
     /// A call to the registry that pays nothing.
     pub fn new(what: impl Into<String>, call: Call) -> Self {
-        Self { what: what.into(), call, to: None, deposit: U256::ZERO, guard: None }
+        Self { what: what.into(), call, to: None, deposit: U256::ZERO, guard: None, joins_previous: false }
     }
 
     /// The same, paying this into a cluster.
@@ -52,7 +53,8 @@ enum Mode<'a> {
     /// Files are written last, so that a refused call leaves none.
     Safe {
         files: Vec<PathBuf>,
-        batches: Vec<Value>,
+        /// The name and the calls of each.
+        batches: Vec<(String, Vec<(Address, Call)>)>,
     },
 }
 
@@ -64,8 +66,8 @@ pub struct Caller<'a> {
     mode: Mode<'a>,
     /// Deposits of calls that were prepared but not sent: the account must cover them all.
     unsent_deposits: U256,
-    /// A transaction of the account was pending when the command began.
-    had_pending: bool,
+    /// Makes the error that says why a fixed amount may have been moved just now, if it may.
+    doubt: Option<fn(Address) -> ChainError>,
 }
 
 impl<'a> Caller<'a> {
@@ -79,7 +81,10 @@ impl<'a> Caller<'a> {
         signing: Signing,
         default_account: Option<Address>,
     ) -> Result<Self> {
-        let (from, named, mut had_pending) = (signing.from, signing.from.or(default_account), false);
+        let (from, named, replaces) =
+            (signing.from, signing.from.or(default_account), signing.replace_pending);
+        let if_nonce = signing.if_nonce;
+        let mut doubt: Option<fn(Address) -> ChainError> = None;
         let safe = if let Wallet::Safe(file) = &signing.wallet { Some(file.clone()) } else { None };
         let (account, mode) = if let Some(mut sender) = Sender::open(registry, signing, named).await? {
             let signer = sender.address();
@@ -88,7 +93,18 @@ impl<'a> Caller<'a> {
                     "--from is {from}, but the signer key is that of {signer}"
                 )));
             }
-            had_pending = sender.wait_for_pending().await?;
+            if !replaces {
+                if sender.wait_for_pending().await? {
+                    doubt = Some(ChainError::MaybeRepeated);
+                }
+            } else if !sender.replace_pending().await? {
+                doubt = Some(ChainError::NothingToReplace);
+            } else if !registry.out.agrees("Cancel it?") {
+                return Err(Error::Declined);
+            }
+            if let Some((expected, next)) = if_nonce.zip(sender.next_nonce()).filter(|(a, b)| a != b) {
+                return Err(ChainError::OtherNonce { account: signer, expected, next }.into());
+            }
             (signer, Mode::Send(Box::new(sender)))
         } else {
             let unnamed =
@@ -96,7 +112,7 @@ impl<'a> Caller<'a> {
             let mode = safe.map_or(Mode::Show, |file| Mode::Safe { files: vec![file], batches: Vec::new() });
             (named.ok_or_else(unnamed)?, mode)
         };
-        Ok(Self { registry, account, mode, unsent_deposits: U256::ZERO, had_pending })
+        Ok(Self { registry, account, mode, unsent_deposits: U256::ZERO, doubt })
     }
 
     /// Whether calls are only shown.
@@ -118,9 +134,9 @@ impl<'a> Caller<'a> {
     /// For calls that move a fixed amount, which the contract would move a second time.
     ///
     /// # Errors
-    /// The command waited for a transaction, which may have been the same call of an interrupted run.
-    pub const fn must_not_repeat(&self) -> Result<(), ChainError> {
-        if self.had_pending { Err(ChainError::MaybeRepeated(self.account)) } else { Ok(()) }
+    /// The command waited for a transaction, or came too late to replace it. It may have been the same call of an interrupted run.
+    pub fn must_not_repeat(&self) -> Result<(), ChainError> {
+        self.doubt.map_or(Ok(()), |error| Err(error(self.account)))
     }
 
     /// Checks the sum of several deposits before the first is sent. Calls that are only prepared are added up as they come.
@@ -128,10 +144,12 @@ impl<'a> Caller<'a> {
     /// # Errors
     /// The account holds less.
     pub async fn must_afford(&self, deposits: &[U256]) -> Result<()> {
-        if self.sends() {
-            self.cover(deposits.iter().copied().fold(U256::ZERO, U256::saturating_add)).await?;
-        }
-        Ok(())
+        if self.sends() { self.must_hold(deposits).await } else { Ok(()) }
+    }
+
+    /// The same in every way of signing.
+    pub(crate) async fn must_hold(&self, deposits: &[U256]) -> Result<()> {
+        self.cover(deposits.iter().copied().fold(U256::ZERO, U256::saturating_add)).await.map(drop)
     }
 
     /// For calls that act on the caller's own validators or cluster.
@@ -184,7 +202,7 @@ impl<'a> Caller<'a> {
     /// # Errors
     /// The account cannot pay, the contract refuses, or the transaction does not get into a block.
     pub async fn make(&mut self, action: Action) -> Result<(Outcome, Vec<RegistryEvent>)> {
-        let Action { what, call, to, deposit, guard } = action;
+        let Action { what, call, to, deposit, guard, joins_previous } = action;
         let (to, chain_id) = (to.unwrap_or(self.registry.address), self.registry.chain_id);
         let approval = self.cover(deposit).await?;
         let refused_now = match self.registry.rpc.simulate(self.account, to, &call).await {
@@ -211,8 +229,11 @@ impl<'a> Caller<'a> {
                 Outcome::Shown(ShownCall { refused_now, approval, ..ShownCall::new(chain_id, to, &call) })
             }
             Mode::Safe { files, batches } => {
+                if !joins_previous || batches.is_empty() {
+                    batches.push((what, Vec::new()));
+                }
                 let safe_batch = files
-                    .get(batches.len())
+                    .get(batches.len() - 1)
                     .ok_or_else(|| Error::Argument("more calls than were planned".to_owned()))?
                     .clone();
                 if safe_batch.exists() {
@@ -223,8 +244,9 @@ impl<'a> Caller<'a> {
                 }
                 let guard =
                     guard.map(|calldata| (self.registry.address, Call { calldata, value: U256::ZERO }));
-                let calls: Vec<_> = guard.into_iter().chain(approval).chain([(to, call)]).collect();
-                batches.push(safe::batch(chain_id, self.account, &what, &calls, common::time::unix_millis()));
+                if let Some((_, calls)) = batches.last_mut() {
+                    calls.extend(guard.into_iter().chain(approval).chain([(to, call)]));
+                }
                 Outcome::Written { safe_batch }
             }
         };
@@ -259,7 +281,11 @@ impl<'a> Caller<'a> {
     /// The file system refuses.
     pub fn finish(self) -> Result<()> {
         let Mode::Safe { files, batches } = &self.mode else { return Ok(()) };
-        let write = |(file, batch): (&PathBuf, _)| write_new_secret(file, format!("{batch:#}\n").as_bytes());
-        Ok(files.iter().zip(batches).try_for_each(write)?)
+        for (file, (name, calls)) in files.iter().zip(batches) {
+            let batch =
+                safe::batch(self.registry.chain_id, self.account, name, calls, common::time::unix_millis());
+            write_new_secret(file, format!("{batch:#}\n").as_bytes())?;
+        }
+        Ok(())
     }
 }

@@ -5,6 +5,8 @@ use contracts_abi::Revert;
 use execution::CallError;
 use types::{OperatorId, PublicKeyBytes};
 
+use super::amount::Money;
+
 /// Why a contract command failed.
 #[derive(Debug, thiserror::Error)]
 #[non_exhaustive]
@@ -113,7 +115,7 @@ pub enum ChainError {
     },
     /// A transaction was sent but did not appear.
     #[error(
-        "transaction {hash} is not in a block after {seconds} s. It may still get there: look for it before you run the command again, or wait longer with --wait-seconds"
+        "transaction {hash} is not in a block after {seconds} s. It may still get there: look for it before you run the command again. --wait-seconds waits longer, and --replace-pending outbids it"
     )]
     NotMined {
         /// The transaction.
@@ -124,9 +126,136 @@ pub enum ChainError {
         #[source]
         last: Option<Box<ChainError>>,
     },
+    /// The client has lost a transaction, and nothing has used its nonce.
+    #[error(
+        "transaction {hash} was dropped by the execution client, but another node may still have it. Run the command again with --if-nonce {nonce}: then only one of the two can get into a block"
+    )]
+    Dropped {
+        /// The transaction.
+        hash: B256,
+        /// Its nonce.
+        nonce: u64,
+    },
+    /// The account is not where the caller expects it.
+    #[error(
+        "the next nonce of {account} is {next}, not {expected}, so nothing was sent: look at its transaction with nonce {expected}, which may have done the same"
+    )]
+    OtherNonce {
+        /// The signing account.
+        account: Address,
+        /// What was demanded.
+        expected: u64,
+        /// What it is.
+        next: u64,
+    },
+    /// Another contract call of the account was mined with the nonce.
+    #[error("transaction {hash} was replaced by {by}, {}", if *.is_same_call {
+        "which made the same call and is in a block: running the command again may repeat it"
+    } else {
+        "another call, which may have done the same: look at it before you run the command again"
+    })]
+    Replaced {
+        /// The transaction.
+        hash: B256,
+        /// The one that was mined.
+        by: B256,
+        /// Contract, value and calldata are the same.
+        is_same_call: bool,
+    },
+    /// A plain transfer, or a call that reverted, was mined with the nonce.
+    #[error(
+        "transaction {hash} was replaced by {by}, which did not make the call: run the command again if it is still wanted"
+    )]
+    Cancelled {
+        /// The transaction.
+        hash: B256,
+        /// The one that was mined.
+        by: B256,
+    },
+    /// The nonce is used by a transaction that is pending, or that cannot be found.
+    #[error(
+        "transaction {hash} was replaced by one that may do the same: look at the account's transaction with nonce {nonce} before you run the command again"
+    )]
+    NonceTaken {
+        /// The transaction.
+        hash: B256,
+        /// Its nonce.
+        nonce: u64,
+    },
+    /// A transaction is in a block, but too few blocks have followed.
+    #[error(
+        "transaction {hash} is in block {block}, but lacks its --confirmations: look at it later. Running the command again may repeat it"
+    )]
+    Unconfirmed {
+        /// The transaction.
+        hash: B256,
+        /// Its block.
+        block: u64,
+    },
+    /// The transaction that was to be replaced may have been mined, and may have been the same payment.
+    #[error(
+        "{0} has no pending transaction to replace. It may have been mined and have moved this amount already, so nothing was sent. Check the account: without --replace-pending the command moves the amount"
+    )]
+    NothingToReplace(Address),
+    /// Replacing the first pending transaction would let the others through.
+    #[error(
+        "{account} has {count} pending transactions, and replacing the first would let the others through: cancel them in the wallet that sent them"
+    )]
+    SeveralPending {
+        /// The signing account.
+        account: Address,
+        /// How many wait.
+        count: u64,
+    },
+    /// The ceilings do not allow the price of a replacement.
+    #[error(
+        "the pending transaction of {account} (nonce {nonce}) cannot be outbid: raise --max-gas-price and --max-tip"
+    )]
+    NotOutbid {
+        /// The signing account.
+        account: Address,
+        /// The pending transaction's.
+        nonce: u64,
+    },
+    /// A top-up found its cluster stopped.
+    #[error(
+        "the cluster is liquidated, so nothing was paid: a deposit does not start its validators, `capstan cluster reactivate` does. --allow-liquidated pays all the same"
+    )]
+    Liquidated,
+    /// A call would leave a cluster too little for its effective balance.
+    #[error("the runway would be too short: {0}. --allow-short-runway goes on all the same")]
+    ShortRunway(String),
+    /// The beacon chain would ignore a request of the withdrawal address, or do something else than was meant.
+    #[error("no request was made: validator {validator} {why} (--skip-unfit asks for the others)")]
+    UnfitRequest {
+        /// The first validator that does not fit.
+        validator: PublicKeyBytes,
+        /// Why, and what to do.
+        why: String,
+    },
+    /// A request costs more than the user allows.
+    #[error(
+        "the fee of a request is {fee}, above the ceiling of {ceiling}: wait until fewer requests are queued, or raise --max-fee"
+    )]
+    RequestFee {
+        /// What the system contract asks.
+        fee: Money,
+        /// The ceiling.
+        ceiling: Money,
+    },
+    /// A system contract has reverted, which it does only for want of its fee.
+    #[error(
+        "the fee of a request rose above the {0} that were offered, so it was not made: run the command again"
+    )]
+    RequestFeeRose(Money),
+    /// The chain is from before Prague, or the client does not have its state.
+    #[error(
+        "there is no system contract for requests at {0}: the chain is from before Prague, or the execution client is not synchronised"
+    )]
+    NoSystemContract(Address),
     /// An earlier transaction of the account is in no block yet.
     #[error(
-        "{account} has a pending transaction (nonce {nonce}) that may change what is to be done: wait longer with --wait-seconds, or replace it"
+        "{account} has a pending transaction (nonce {nonce}) that may change what is to be done: wait longer with --wait-seconds, or cancel it with --replace-pending"
     )]
     Pending {
         /// The signing account.
@@ -176,8 +305,10 @@ pub enum ChainError {
         "the execution client contradicts itself: its logs and its state disagree on whether validator {0} is registered. Run the command again, or use another client"
     )]
     Contradiction(PublicKeyBytes),
-    /// An earlier transaction of the run has left its block.
-    #[error("transaction {hash} can no longer be found in its block: the chain may have reorganised")]
+    /// A transaction of the run has left its block.
+    #[error(
+        "transaction {hash} can no longer be found in its block: the chain may have reorganised. It may get into another block: look for it before you run the command again"
+    )]
     Reorganised {
         /// The transaction.
         hash: B256,
@@ -233,7 +364,7 @@ impl ChainError {
         )
     }
 
-    /// Whether a person must decide something (wrong network, wrong contract, a second payment) before the command can work:
+    /// Whether a person must decide something (wrong network, wrong contract, a second payment, a liquidation) before the command can work:
     /// exit code 3 instead of 1.
     #[must_use]
     pub const fn needs_decision(&self) -> bool {
@@ -243,6 +374,15 @@ impl ChainError {
                 | Self::NoContract { .. }
                 | Self::OtherContract { .. }
                 | Self::MaybeRepeated(_)
+                | Self::NothingToReplace(_)
+                | Self::SeveralPending { .. }
+                | Self::Dropped { .. }
+                | Self::OtherNonce { .. }
+                | Self::Replaced { .. }
+                | Self::NonceTaken { .. }
+                | Self::Unconfirmed { .. }
+                | Self::Liquidated
+                | Self::ShortRunway(_)
         )
     }
 }

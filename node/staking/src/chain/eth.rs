@@ -1,11 +1,14 @@
 //! The `eth_` methods that the commands call, with typed results.
 
+use std::collections::BTreeMap;
+
 use alloy_primitives::{Address, B256, Bytes, U64, U128, U256};
-use contracts_abi::{Call, RegistryEvent, decode};
+use contracts_abi::{Call, Fees, RegistryEvent, decode};
 use execution::{ContractLog, Query, RawLog};
 use jsonrpsee::core::params::ArrayParams;
 use jsonrpsee::rpc_params;
 use serde::Deserialize;
+use serde::de::IgnoredAny;
 use serde_json::json;
 
 use super::error::ChainError;
@@ -19,6 +22,45 @@ pub struct Receipt {
     pub block_hash: B256,
     pub block_number: U64,
     pub logs: Vec<RawLog>,
+}
+
+/// A transaction in a block or in the client's pool.
+#[derive(Debug, Clone, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct Seen {
+    pub hash: B256,
+    pub from: Address,
+    pub nonce: U256,
+    pub to: Option<Address>,
+    #[serde(default)]
+    pub value: U256,
+    #[serde(default)]
+    pub input: Bytes,
+    gas_price: Option<U128>,
+    max_fee_per_gas: Option<U128>,
+    max_priority_fee_per_gas: Option<U128>,
+}
+
+impl Seen {
+    /// What it offers for gas.
+    pub fn fees(&self) -> Option<Fees> {
+        match self.max_fee_per_gas.zip(self.max_priority_fee_per_gas) {
+            Some((price, tip)) => {
+                Some(Fees::Dynamic { max_fee_wei: price.to(), max_priority_fee_wei: tip.to() })
+            }
+            None => Some(Fees::Legacy { gas_price_wei: self.gas_price?.to() }),
+        }
+    }
+}
+
+#[derive(Deserialize)]
+struct Body {
+    transactions: Vec<Seen>,
+}
+
+#[derive(Deserialize)]
+struct Pool {
+    pending: BTreeMap<String, Seen>,
 }
 
 /// The registry's event in a log. What does not decode has no effect anywhere, so it does not count here either.
@@ -124,6 +166,16 @@ impl Rpc {
         self.number("eth_estimateGas", rpc_params![request(from, to, call)]).await
     }
 
+    /// The same on the latest block: some clients estimate on top of their pool unless they are told.
+    pub async fn estimate_gas_without_pool(
+        &self,
+        from: Address,
+        to: Address,
+        call: &Call,
+    ) -> Result<u64, ChainError> {
+        self.number("eth_estimateGas", rpc_params![request(from, to, call), "latest"]).await
+    }
+
     /// The account's next transaction count, those that wait included.
     pub async fn next_nonce(&self, of: Address) -> Result<u64, ChainError> {
         self.number("eth_getTransactionCount", rpc_params![of, "pending"]).await
@@ -149,6 +201,24 @@ impl Rpc {
     /// `None` while the transaction is in no block.
     pub async fn receipt(&self, hash: B256) -> Result<Option<Receipt>, ChainError> {
         self.ask("eth_getTransactionReceipt", rpc_params![hash]).await
+    }
+
+    /// Whether the client has the transaction, in its pool or in a block.
+    pub async fn has_transaction(&self, hash: B256) -> Result<bool, ChainError> {
+        Ok(self.ask::<Option<IgnoredAny>>("eth_getTransactionByHash", rpc_params![hash]).await?.is_some())
+    }
+
+    /// The transactions of a block; none if the client does not have it.
+    pub async fn transactions_of(&self, block: u64) -> Result<Vec<Seen>, ChainError> {
+        let body: Option<Body> =
+            self.ask("eth_getBlockByNumber", rpc_params![U64::from(block), true]).await?;
+        Ok(body.map(|body| body.transactions).unwrap_or_default())
+    }
+
+    /// The account's transaction that waits with this nonce, if the client shows its pool. Many do not.
+    pub async fn pending(&self, of: Address, nonce: u64) -> Option<Seen> {
+        let pool: Pool = self.ask("txpool_contentFrom", rpc_params![of]).await.ok()?;
+        pool.pending.into_values().find(|one| one.nonce == U256::from(nonce))
     }
 
     async fn number(&self, method: &'static str, params: ArrayParams) -> Result<u64, ChainError> {

@@ -3,24 +3,23 @@
 use std::time::Duration;
 
 use alloy_primitives::{Address, B256};
-use common::Backoff;
-use contracts_abi::{Call, RegistryEvent, Revert, Transaction};
+use contracts_abi::{Call, Fees, RegistryEvent, Revert, SignedTransaction, Transaction};
 use tokio::time::{Instant, sleep};
 
 use super::error::ChainError;
-use super::eth::{Receipt, event};
-use super::gas::GasCeilings;
+use super::eth::{Seen, event};
+pub use super::fate::Sent;
+use super::fate::{POLL, is_known, is_outbid};
+use super::funds::Asset;
+use super::gas::{GasCeilings, NEW_SLOTS_GAS, SETTLEMENT_GAS, limit_for, most_gas};
 use super::registry::Registry;
+use super::system::Queue;
 use super::wallet::Wallet;
 use crate::Signing;
 
-/// The pause between requests for a receipt. It grows up to the maximum while they fail.
-const POLL: Duration = Duration::from_millis(250);
-const MAX_POLL: Duration = Duration::from_secs(4);
-/// How long a receipt that was seen before may be missing: another client behind a load balancer may get the block later.
-const RECHECK: Duration = Duration::from_secs(5);
-/// An estimate on the block that last settled the operators lacks the writes that settle them again.
-const SETTLEMENT_GAS: u64 = 100_000;
+/// By how many percent a pending transaction is outbid at first, and after each refusal.
+const FIRST_RAISE: u128 = 15;
+const NEXT_RAISE: u128 = 100;
 
 /// An account that calls the registry.
 pub struct Sender<'a> {
@@ -33,6 +32,8 @@ pub struct Sender<'a> {
     /// The hashes of this run's latest call to the registry and of its block.
     previous: Option<(B256, B256)>,
     wait: Duration,
+    confirmations: u64,
+    stuck: Option<Stuck>,
 }
 
 /// A call that is in a block and was accepted.
@@ -49,19 +50,16 @@ pub struct Mined {
 
 /// A signed transaction that nobody else has seen.
 pub struct Prepared {
-    to: Address,
-    call: Call,
-    raw: Vec<u8>,
-    hash: B256,
+    transaction: Transaction,
+    signed: SignedTransaction,
+    /// It has the nonce of a pending transaction.
+    replaces: bool,
 }
 
-/// A transaction that the execution client has, or may have.
-pub struct Sent {
-    to: Address,
-    call: Call,
-    hash: B256,
-    /// Without an answer it may have arrived all the same: it is handed over again until the client has it.
-    unanswered: Option<Vec<u8>>,
+/// A pending transaction whose place the next one takes.
+struct Stuck {
+    /// What it offers, if the client tells.
+    fees: Option<Fees>,
 }
 
 impl<'a> Sender<'a> {
@@ -78,7 +76,17 @@ impl<'a> Sender<'a> {
         };
         let (ceilings, wait) =
             (GasCeilings { price: signing.max_gas_price, tip: signing.max_tip }, signing.wait);
-        Ok(Some(Self { registry, wallet, ceilings, wait, is_quiet: false, previous: None, next_nonce: None }))
+        Ok(Some(Self {
+            registry,
+            wallet,
+            ceilings,
+            wait,
+            confirmations: signing.confirmations,
+            is_quiet: false,
+            previous: None,
+            next_nonce: None,
+            stuck: None,
+        }))
     }
 
     /// The account.
@@ -113,12 +121,32 @@ impl<'a> Sender<'a> {
         }
     }
 
+    /// Has the next transaction take the place of the account's pending one. Returns whether there is one.
+    pub async fn replace_pending(&mut self) -> Result<bool, ChainError> {
+        let (rpc, account) = (&self.registry.rpc, self.address());
+        let next = rpc.next_nonce(account).await?;
+        let nonce = rpc.mined_nonce(account).await?;
+        self.next_nonce = Some(nonce);
+        match next.saturating_sub(nonce) {
+            0 => return Ok(false),
+            1 => {}
+            count => return Err(ChainError::SeveralPending { account, count }),
+        }
+        let seen = rpc.pending(account, nonce).await;
+        let what = seen.as_ref().map_or_else(|| "the client does not tell what it is".to_owned(), described);
+        self.registry.out.note(format_args!(
+            "warning: if this command sends a transaction, it cancels the pending one of {account} (nonce {nonce}): {what}"
+        ));
+        self.stuck = Some(Stuck { fees: seen.as_ref().and_then(Seen::fees) });
+        Ok(true)
+    }
+
     /// The nonce of the next transaction. A gap means that the account did something which this run has not read, perhaps a registration
     /// that used up the owner's next nonce.
     async fn take_nonce(&mut self) -> Result<u64, ChainError> {
         let reported = self.registry.rpc.next_nonce(self.address()).await?;
         let nonce = self.next_nonce.unwrap_or(reported);
-        if reported > nonce {
+        if reported > nonce.saturating_add(self.stuck.is_some().into()) {
             return Err(ChainError::AccountInUse(self.address()));
         }
         self.next_nonce = Some(nonce.saturating_add(1));
@@ -144,90 +172,76 @@ impl<'a> Sender<'a> {
     /// Each batch builds on all before it. If the last one is still in its block, the earlier ones are still in theirs.
     async fn confirm_previous(&self) -> Result<(), ChainError> {
         let Some((hash, block_hash)) = self.previous else { return Ok(()) };
-        match self.wait_for(hash, None, RECHECK).await {
-            Ok(receipt) if receipt.block_hash == block_hash => Ok(()),
-            Ok(_) => Err(ChainError::Reorganised { hash, last: None }),
-            Err(ChainError::NotMined { last, .. }) => Err(ChainError::Reorganised { hash, last }),
-            Err(error) => Err(error),
-        }
+        self.registry.still_in(hash, block_hash).await
     }
 
     /// Asks what the call needs and signs it. Nothing is sent yet.
     pub async fn prepare(&mut self, to: Address, call: Call) -> Result<Prepared, ChainError> {
         let (rpc, from) = (&self.registry.rpc, self.address());
-        let estimate = rpc.estimate_gas(from, to, &call).await?;
-        let transaction = Transaction {
-            chain_id: self.registry.chain_id,
-            nonce: self.take_nonce().await?,
-            to: Some(to),
-            call: call.clone(),
-            // An eighth more: the state may change a little before the transaction is mined.
-            gas_limit: estimate.saturating_add((estimate / 8).max(SETTLEMENT_GAS)),
-            fees: self.ceilings.fees(rpc).await?,
+        let estimate = match self.stuck {
+            Some(_) => rpc.estimate_gas_without_pool(from, to, &call).await?,
+            None => rpc.estimate_gas(from, to, &call).await?,
         };
-        let signed = self.wallet.sign(&transaction).await?;
-        Ok(Prepared { to, call, raw: signed.raw, hash: signed.hash })
+        let is_request = Queue::ALL.iter().any(|queue| queue.address() == to);
+        let reserve = if is_request { NEW_SLOTS_GAS } else { SETTLEMENT_GAS };
+        let nonce = self.take_nonce().await?;
+        let (mut fees, stuck) = (self.ceilings.fees(rpc).await?, self.stuck.take());
+        if let Some(stuck) = &stuck {
+            fees = self.ceilings.above(fees, stuck.fees.unwrap_or(fees), FIRST_RAISE);
+        }
+        let gas_limit = limit_for(estimate, reserve, most_gas(rpc).await?);
+        let transaction =
+            Transaction { chain_id: self.registry.chain_id, nonce, to: Some(to), call, gas_limit, fees };
+        Ok(Prepared { signed: self.wallet.sign(&transaction).await?, transaction, replaces: stuck.is_some() })
     }
 
     /// Gives the transaction to the execution client: from here on it may be mined, whatever happens to us or to the answer.
     pub async fn hand_over(&self, prepared: Prepared) -> Result<Sent, ChainError> {
-        let Prepared { to, call, raw, hash } = prepared;
-        let unanswered = match self.registry.rpc.send_raw(&raw).await {
-            Ok(_) => None,
-            Err(error) if is_known(&error) => None,
-            Err(source) if source.is_refusal() => {
-                return Err(ChainError::NotTaken { hash, source: Box::new(source) });
+        let (Prepared { mut transaction, mut signed, replaces }, from) = (prepared, self.address());
+        let (rpc, nonce) = (&self.registry.rpc, transaction.nonce);
+        let is_answered = loop {
+            match rpc.send_raw(&signed.raw).await {
+                Ok(_) => break true,
+                Err(error) if replaces && error.is_refusal() && rpc.mined_nonce(from).await? > nonce => {
+                    return Err(ChainError::MaybeRepeated(from));
+                }
+                Err(error) if replaces && is_outbid(&error) => {
+                    let raised = self.ceilings.above(transaction.fees, transaction.fees, NEXT_RAISE);
+                    if std::mem::replace(&mut transaction.fees, raised) == raised {
+                        return Err(ChainError::NotOutbid { account: from, nonce });
+                    }
+                    signed = self.wallet.sign(&transaction).await?;
+                }
+                Err(error) if is_known(&error) => break true,
+                Err(source) if source.is_refusal() => {
+                    return Err(ChainError::NotTaken { hash: signed.hash, source: Box::new(source) });
+                }
+                Err(_) => break false,
             }
-            Err(_) => Some(raw),
         };
+        let (SignedTransaction { raw, hash }, Transaction { to, call, .. }) = (signed, transaction);
         if !self.is_quiet {
             self.registry.out.note(format_args!("transaction {hash} is sent, waiting for its block"));
         }
-        Ok(Sent { to, call, hash, unanswered })
+        Ok(Sent {
+            from,
+            nonce,
+            to: to.unwrap_or_default(),
+            call,
+            hash,
+            unanswered: (!is_answered).then_some(raw),
+        })
     }
 
     /// Waits until the transaction is in a block and tells what it did there.
     pub async fn outcome(&self, sent: &Sent) -> Result<Mined, ChainError> {
-        let receipt = self.wait_for(sent.hash, sent.unanswered.as_deref(), self.wait).await?;
+        let receipt = self.registry.fate(sent, self.wait, self.confirmations).await?;
         let (hash, block) = (sent.hash, receipt.block_number.to());
         if receipt.status.is_zero() {
             return Err(ChainError::Failed { hash, reason: self.reason(sent, block).await });
         }
         let events = receipt.logs.into_iter().filter_map(|log| event(&log.into())).collect();
         Ok(Mined { hash, block, block_hash: receipt.block_hash, events })
-    }
-
-    /// Only the deadline ends this: clients throttle, restart, and answer with errors while they index, and the transaction is out.
-    async fn wait_for(
-        &self,
-        hash: B256,
-        mut unanswered: Option<&[u8]>,
-        wait: Duration,
-    ) -> Result<Receipt, ChainError> {
-        let (began, mut pause) = (Instant::now(), Backoff::new(POLL, MAX_POLL));
-        loop {
-            let last = match self.registry.rpc.receipt(hash).await {
-                Ok(Some(receipt)) => return Ok(receipt),
-                Ok(None) => {
-                    pause.reset();
-                    None
-                }
-                Err(error) => {
-                    pause.failed();
-                    Some(Box::new(error))
-                }
-            };
-            let left = wait.saturating_sub(began.elapsed());
-            if left.is_zero() {
-                return Err(ChainError::NotMined { hash, seconds: wait.as_secs(), last });
-            }
-            if let Some(raw) = unanswered
-                && self.registry.rpc.send_raw(raw).await.map_or_else(|error| is_known(&error), |_| true)
-            {
-                unanswered = None;
-            }
-            sleep(pause.pause().min(left)).await;
-        }
     }
 
     /// Why a mined transaction was reverted: a receipt does not say, so the call is run again on its block.
@@ -239,11 +253,8 @@ impl<'a> Sender<'a> {
     }
 }
 
-/// Whether a client refuses a transaction because it has it.
-fn is_known(error: &ChainError) -> bool {
-    let ChainError::Refused { message, .. } = error else { return false };
-    let message = message.to_lowercase();
-    ["already known", "alreadyknown", "known transaction", "already imported"]
-        .iter()
-        .any(|words| message.contains(words))
+/// A pending transaction, for whoever is about to cancel it.
+fn described(Seen { hash, to, value, .. }: &Seen) -> String {
+    let to = to.map_or_else(|| "a new contract".to_owned(), |to| to.to_string());
+    format!("{hash}, with {} to {to}", Asset::Eth.money(*value))
 }

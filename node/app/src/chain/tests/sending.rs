@@ -53,7 +53,10 @@ async fn a_transaction_that_is_over_the_quota_is_not_called_sent() {
     let mut world = World::start(&[]).await;
     world.behind_a_faulty_client().over_quota.set("eth_sendRawTransaction").unwrap();
     let error = world.register_operator(0).await.unwrap_err();
-    assert!(matches!(error.downcast_ref(), Some(ChainError::NotTaken { .. })), "{error:#}");
+    assert!(
+        matches!(error.downcast_ref(), Some(::staking::Error::Chain(ChainError::NotTaken { .. }))),
+        "{error:#}"
+    );
 }
 
 /// Two accounts register the same key in one block: both estimates succeed, one transaction is reverted in the block.
