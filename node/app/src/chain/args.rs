@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
+use std::str::FromStr;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -9,6 +10,7 @@ use alloy_primitives::Address;
 use anyhow::Context;
 use clap::{ArgGroup, Args};
 use common::files::read_secret;
+use common::words::by_count;
 use common::{address, networks};
 use crypto::keystore::decrypt_account_key;
 use keyshares::Keyshares;
@@ -17,12 +19,12 @@ pub use staking::chain::committee;
 use staking::chain::nodes::{self, Activity, parse_url};
 use staking::chain::{Action, Caller, Funds, Registry, signer_key};
 use staking::{
-    Amount, Asset, ChainError, Funding, Money, Outcome, Selected, Signer, Signing, Staking, Wallet,
+    Amount, Asset, Bulk, ChainError, Funding, Money, Outcome, Selected, Signer, Signing, Staking, Wallet,
 };
 use types::{OperatorId, PublicKeyBytes};
 use url::Url;
 
-use crate::exit::usage;
+use crate::exit::{Exit, reported, usage};
 use crate::output::Output;
 use daemon::keys::operator_key::unreadable;
 use daemon::keys::password;
@@ -95,6 +97,15 @@ pub struct SendArgs {
     /// The highest tip (priority fee) per gas to pay; 10gwei if left out
     #[arg(long, value_name = "AMOUNT")]
     pub max_tip: Option<Amount>,
+    /// Wait until so many blocks have followed a transaction's, and notice a reorganisation until then
+    #[arg(long, value_name = "N", default_value_t = 0, value_parser = clap::value_parser!(u64).range(..=1_000), conflicts_with_all = ["calldata", "safe_batch"])]
+    pub confirmations: u64,
+    /// Outbid the account's pending transaction, which cancels it, instead of waiting for it
+    #[arg(long, conflicts_with_all = ["calldata", "safe_batch"])]
+    pub replace_pending: bool,
+    /// Send only if this is the account's next nonce: the safe way to repeat a dropped transaction
+    #[arg(long, value_name = "N", conflicts_with_all = ["calldata", "safe_batch"])]
+    pub if_nonce: Option<u64>,
 }
 
 impl SendArgs {
@@ -117,6 +128,8 @@ impl SendArgs {
             self.safe_batch.clone().map_or(Wallet::Calldata, Wallet::Safe)
         });
         (signing.from, signing.wait) = (self.from, self.wait());
+        (signing.confirmations, signing.replace_pending) = (self.confirmations, self.replace_pending);
+        signing.if_nonce = self.if_nonce;
         for (given, ceiling) in
             [(self.max_gas_price, &mut signing.max_gas_price), (self.max_tip, &mut signing.max_tip)]
         {
@@ -146,6 +159,43 @@ pub struct CallArgs {
     pub send: SendArgs,
 }
 
+/// Work whose calls cannot all be prepared at once.
+#[derive(Debug, Clone, Default, Args)]
+pub struct RoundsArgs {
+    /// With --calldata, end with exit code 0 although validators are left for a later run
+    #[arg(long, help_heading = "Signing")]
+    pub in_rounds: bool,
+}
+
+impl RoundsArgs {
+    /// Ends a command whose result has been printed. A script that sends the printed calls and stops must not take the work for done. Files
+    /// for a Safe go to people, who are told to come back.
+    ///
+    /// # Errors
+    /// Calls were printed and validators left out, and the caller has not said that it runs the command again.
+    pub fn conclude(&self, bulk: &Bulk, out: Output) -> anyhow::Result<()> {
+        let count = bulk.remaining;
+        if count == 0 || self.in_rounds {
+            return Ok(());
+        }
+        let left = format!(
+            "{count} {} left out: run the command again when these calls are in a block",
+            by_count(count, "validator is", "validators are")
+        );
+        if bulk.transactions.iter().any(|one| matches!(one.outcome, Outcome::Shown(_))) {
+            return Err(reported(Exit::Failed, format!("{left}. A script that does so gives --in-rounds")));
+        }
+        out.note(format_args!("warning: {left}"));
+        Ok(())
+    }
+}
+
+/// An amount that is about to be moved, with a warning if its unit seems to be forgotten.
+pub(crate) fn moved(amount: Amount) -> Amount {
+    amount.doubt().into_iter().for_each(|warning| Output::new(false).note(warning));
+    amount
+}
+
 /// What to pay into a cluster.
 #[derive(Debug, Clone, Default, Args)]
 pub struct FundingArgs {
@@ -167,7 +217,32 @@ impl FundingArgs {
     }
 
     pub(crate) fn funding(&self) -> Funding {
-        self.amount.map(Funding::Amount).or(self.days.map(Funding::Days)).unwrap_or_default()
+        self.amount.map(moved).map(Funding::Amount).or(self.days.map(Funding::Days)).unwrap_or_default()
+    }
+}
+
+/// Public keys in one argument, as a shell makes it of a file: between commas, blanks or line ends.
+#[derive(Debug, Clone)]
+pub struct KeyList(Vec<PublicKeyBytes>);
+
+impl From<PublicKeyBytes> for KeyList {
+    fn from(key: PublicKeyBytes) -> Self {
+        Self(vec![key])
+    }
+}
+
+impl FromStr for KeyList {
+    type Err = String;
+
+    fn from_str(text: &str) -> Result<Self, Self::Err> {
+        let items =
+            text.split(|letter: char| letter == ',' || letter == '\u{feff}' || letter.is_whitespace());
+        let read = |(number, item): (usize, &str)| {
+            item.parse::<PublicKeyBytes>().map_err(|why| format!("key {number}: {why}"))
+        };
+        let keys =
+            (1..).zip(items.filter(|item| !item.is_empty())).map(read).collect::<Result<Vec<_>, _>>()?;
+        if keys.is_empty() { Err("it holds no key".to_owned()) } else { Ok(Self(keys)) }
     }
 }
 
@@ -178,8 +253,8 @@ pub struct SelectionArgs {
     #[arg(long, value_name = "FILE", num_args = 1.., conflicts_with = "public_key")]
     pub keyshares: Vec<PathBuf>,
     /// The validators' public keys
-    #[arg(long, value_name = "KEY,KEY,..", value_delimiter = ',', required_unless_present = "keyshares")]
-    pub public_key: Vec<PublicKeyBytes>,
+    #[arg(long, value_name = "KEY,KEY,..", required_unless_present = "keyshares")]
+    pub public_key: Vec<KeyList>,
     /// The account that registered them, where no keyshares file or signer tells it
     #[arg(long, value_name = "ADDRESS", value_parser = address::parse)]
     pub owner: Option<Address>,
@@ -191,8 +266,12 @@ impl SelectionArgs {
     /// # Errors
     /// A file cannot be read, is empty or is another owner's, or two files disagree on a validator.
     pub fn read(&self) -> anyhow::Result<Vec<Selected>> {
-        let mut all: Vec<_> =
-            self.public_key.iter().map(|key| Selected { key: *key, owner: self.owner, item: None }).collect();
+        let mut all: Vec<_> = self
+            .public_key
+            .iter()
+            .flat_map(|list| &list.0)
+            .map(|key| Selected { key: *key, owner: self.owner, item: None })
+            .collect();
         for path in &self.keyshares {
             let (items, file) = (Keyshares::read(path)?.shares, path.display());
             if items.is_empty() {

@@ -41,7 +41,8 @@ registered, and pays --amount again only if the cluster's balance does not cover
 
 --calldata and --safe-batch prepare one call for each cluster. A second one carries the state that
 the first leaves, which depends on its block: run the command again when they are executed. For a
-single round, give each batch a new cluster with `capstan validator split --spread`.
+single round, give each batch a new cluster with `capstan validator split --spread`. If --calldata
+leaves validators out, the exit code is 1, unless you give --in-rounds.
 
 Before anything is sent or shown, the header of every block since the contract's deployment is
 read, since a registration of the owner that the execution client leaves out of its logs would

@@ -41,6 +41,15 @@ impl Amount {
             _ => Ok(asset.money(self.units)),
         }
     }
+
+    /// A warning if it is a number without a unit that is too small to be meant as base units.
+    #[doc(hidden)]
+    pub fn doubt(self) -> Option<String> {
+        let units = self.units;
+        (self.asset.is_none() && !units.is_zero() && units < U256::from(1_000_000_000_u64)).then(|| {
+            format!("warning: an amount without a unit is in base units, so {units} is next to nothing. For whole coins write {units}eth or {units}ssv")
+        })
+    }
 }
 
 impl From<U256> for Amount {

@@ -82,7 +82,7 @@ async fn nonces_go_on_after_removals_and_finished_work_is_passed_over() {
 
     let remove = ValidatorRemoveArgs {
         chain: world.chain(),
-        selection: SelectionArgs { public_key: vec![key(1)], ..SelectionArgs::default() },
+        selection: SelectionArgs { public_key: vec![key(1).into()], ..SelectionArgs::default() },
         operators: FOUR.map(OperatorId).to_vec(),
         send: world.signed_by(1),
     };

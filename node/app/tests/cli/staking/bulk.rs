@@ -5,7 +5,7 @@ use rand::Rng;
 use super::*;
 
 /// Blocks that take two validators each.
-const SMALL_BLOCKS: [&str; 2] = ["--gas-limit", "1300000"];
+const SMALL_BLOCKS: [&str; 2] = ["--gas-limit", "1400000"];
 
 const PREPARE: &str = "validator register --keyshares keys --amount 1eth --safe-batch";
 
@@ -49,11 +49,41 @@ fn a_registration_that_is_killed_twenty_times_ends_complete_and_pays_once() {
     );
 
     let exits = chain.ok("validator exit --keyshares keys --safe-batch exit");
-    assert_eq!((&exits["batches"], &exits["remaining"]), (&json!(5), &json!(0)));
-    assert!((1..=5).all(|n| chain.execute(&format!("exit-{n}"))));
-    assert_eq!(chain.ok("validator remove --keyshares keys --calldata")["remaining"], 34);
+    assert_eq!((&exits["batches"], &exits["remaining"]), (&json!(4), &json!(0)));
+    assert!((1..=4).all(|n| chain.execute(&format!("exit-{n}"))));
+    assert_eq!(chain.ends(1, "validator remove --keyshares keys --calldata")["remaining"], 31);
+    chain.ok("validator remove --keyshares keys --calldata --in-rounds");
     chain.ok("validator remove --keyshares keys --signer-key-file owner");
     assert_eq!(chain.cluster()["validators"], 0);
+}
+
+#[test]
+fn calldata_that_leaves_validators_out_is_no_success_unless_rounds_are_expected() {
+    let chain = Chain::start(&SMALL_BLOCKS);
+    chain.keyshares("keys", &[FOUR; 3]);
+    let show = "validator register --keyshares keys --amount 1eth --calldata";
+    let shown = chain.ends(1, show);
+    assert_eq!((&shown["remaining"], shown["transactions"].as_array().unwrap().len()), (&json!(1), 1));
+    assert_eq!(chain.ok(&format!("{show} --in-rounds")), shown);
+    assert!(chain.notes(&format!("{PREPARE} safe")).contains("warning: 1 validator is left out"));
+}
+
+#[test]
+fn a_list_of_keys_may_come_from_a_file_with_any_line_ends() {
+    let chain = Chain::start(&[]);
+    chain.keyshares("keys", &[FOUR; 3]);
+    chain.ok(REGISTER);
+    let [one, two, three] = [0, 1, 2].map(|n| secret(n).public_key().to_bytes().to_string());
+    let exit = |list: &str| {
+        let mut command =
+            chain.command(&format!("validator exit --calldata --owner {OWNER} --public-key {one}"));
+        Ended::of(command.args(["--public-key", list]).output().unwrap())
+    };
+    let shown: Value = serde_json::from_str(&exit(&format!(" {two}\r, {three}\r,\r,")).stdout).unwrap();
+    assert_eq!(shown["validators"], json!([one, two, three]));
+    for wrong in [",\r".to_owned(), format!("{two},0x12")] {
+        assert_eq!(exit(&wrong).code, 2, "{wrong}");
+    }
 }
 
 #[test]
