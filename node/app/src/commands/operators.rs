@@ -7,6 +7,8 @@ use std::fmt;
 use alloy_primitives::Address;
 use clap::{Args, ValueEnum};
 use common::address;
+use common::time::iso8601;
+use contracts_abi::view::accounting::DeclaredFee;
 use serde::Serialize;
 use types::OperatorId;
 
@@ -76,6 +78,7 @@ pub struct ListedOperator {
     owner: Address,
     fee: Money,
     fee_per_year: Money,
+    declared_fee: Option<FeeIncrease>,
     is_private: bool,
     whitelisting_contract: Option<Address>,
     validators: u32,
@@ -86,6 +89,29 @@ pub struct ListedOperator {
     pub activity: Activity,
 }
 
+/// A higher fee that an operator has declared and can still execute.
+#[derive(Debug, Serialize)]
+struct FeeIncrease {
+    fee: Money,
+    fee_per_year: Money,
+    execute_from: String,
+    execute_until: String,
+}
+
+impl FeeIncrease {
+    fn of(registry: &Registry, declared: DeclaredFee) -> Self {
+        let (fee, date) = (registry.asset().money(declared.fee), |seconds: u64| {
+            iso8601(seconds.min(u32::MAX.into()) * 1000)
+        });
+        Self {
+            fee,
+            fee_per_year: registry.per_year(fee),
+            execute_from: date(declared.from),
+            execute_until: date(declared.until),
+        }
+    }
+}
+
 impl OperatorList {
     /// Adds to the operators' terms what the listener has heard.
     pub(super) async fn of(
@@ -94,11 +120,12 @@ impl OperatorList {
         terms: &[OperatorTerms],
     ) -> anyhow::Result<Self> {
         let ids: Vec<_> = terms.iter().map(|terms| terms.id).collect();
-        let line = |(terms, activity): (&OperatorTerms, _)| ListedOperator {
+        let line = |((terms, increase), activity): ((&OperatorTerms, Option<_>), _)| ListedOperator {
             id: terms.id,
             owner: terms.owner,
             fee: terms.asset.money(terms.fee),
             fee_per_year: registry.per_year(terms.asset.money(terms.fee)),
+            declared_fee: increase.map(|declared| FeeIncrease::of(registry, declared)),
             is_private: terms.is_private,
             whitelisting_contract: terms.whitelisting_contract,
             validators: terms.validators,
@@ -106,7 +133,9 @@ impl OperatorList {
             is_removed: terms.is_removed,
             activity,
         };
-        let operators = terms.iter().zip(listener.activity(registry, &ids).await).map(line).collect();
+        let increases = registry.fee_increases(terms).await?;
+        let operators =
+            terms.iter().zip(increases).zip(listener.activity(registry, &ids).await).map(line).collect();
         Ok(Self { asset: registry.asset(), validator_limit: registry.validator_limit().await?, operators })
     }
 
@@ -144,6 +173,15 @@ impl fmt::Display for OperatorList {
                 one.id.get(),
                 one.fee_per_year
             )?;
+        }
+        for one in &self.operators {
+            if let Some(FeeIncrease { fee_per_year, execute_from, .. }) = &one.declared_fee {
+                writeln!(
+                    f,
+                    "fee increase: operator {} has declared {fee_per_year} a year, from {execute_from} on",
+                    one.id
+                )?;
+            }
         }
         self.unknown_because().iter().try_for_each(|why| writeln!(f, "unknown: {why}"))
     }

@@ -172,4 +172,21 @@ impl Registry {
     pub async fn declared_fee(&self, id: OperatorId) -> Result<Option<DeclaredFee>, ChainError> {
         self.view(accounting::declared_fee_call(id.get()), accounting::read_declared_fee).await
     }
+
+    /// For each of these operators, the higher fee that it has declared and can still execute.
+    ///
+    /// # Errors
+    /// [`ChainError`]
+    pub async fn fee_increases(
+        &self,
+        operators: &[OperatorTerms],
+    ) -> Result<Vec<Option<DeclaredFee>>, ChainError> {
+        let now = self.rpc.head_time().await?;
+        let views: Vec<_> = operators.iter().map(|one| self.declared_fee(one.id)).collect();
+        let declared: Vec<_> = stream::iter(views).buffered(VIEWS_AT_ONCE).try_collect().await?;
+        let increase = |(declared, one): (Option<DeclaredFee>, &OperatorTerms)| {
+            declared.filter(|declared| !one.is_removed && declared.fee > one.fee && declared.until >= now)
+        };
+        Ok(declared.into_iter().zip(operators).map(increase).collect())
+    }
 }

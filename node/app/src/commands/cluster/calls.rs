@@ -8,19 +8,22 @@ use common::words::{by_count, listed, plural};
 use contracts_abi::call::cluster;
 use contracts_abi::view::accounting::Books;
 use contracts_abi::{ClusterRef, Generation};
+use serde_json::json;
+use staking::{Staking, TopUp};
 use types::OperatorId;
 
 use super::help;
-use crate::chain::args::{CallArgs, FundingArgs, committee, conclude};
+use crate::chain::args::{CallArgs, FundingArgs, committee, conclude, moved};
 use crate::chain::history::History;
-use crate::chain::{Action, Amount, Caller, Funds, Money, Proof, Registry};
+use crate::chain::stake_args::StakeArgs;
+use crate::chain::{
+    Action, Added, Amount, Caller, ChainError, Funds, Money, NOT_MIGRATED, Proof, Registry, SHORT_RUNWAY_DAYS,
+};
+use crate::exit::{Exit, reported};
 use crate::output::Output;
 
 #[derive(Debug, Subcommand)]
 pub enum CallCommand {
-    /// Pay into a cluster of any owner
-    #[command(after_long_help = help::CLUSTER_DEPOSIT, group = ArgGroup::new("payment").args(["amount", "days"]).required(true))]
-    Deposit(PayArgs),
     /// Take from a cluster's balance
     #[command(after_long_help = help::CLUSTER_WITHDRAW)]
     Withdraw(WithdrawArgs),
@@ -55,7 +58,22 @@ pub struct PayArgs {
     #[command(flatten)]
     funding: FundingArgs,
     #[command(flatten)]
+    stake: StakeArgs,
+    #[command(flatten)]
     of: Target,
+}
+
+#[derive(Debug, Args)]
+#[command(group = ArgGroup::new("payment").args(["amount", "days"]).required(true))]
+pub struct DepositArgs {
+    /// Pay only if the runway is shorter than this; nine tenths of --days if left out
+    #[arg(long, value_name = "N", conflicts_with = "amount", value_parser = clap::value_parser!(u32).range(1..))]
+    below_days: Option<u32>,
+    /// With --days, also pay into a liquidated cluster, which does not start it
+    #[arg(long)]
+    allow_liquidated: bool,
+    #[command(flatten)]
+    pay: PayArgs,
 }
 
 #[derive(Debug, Args)]
@@ -70,6 +88,11 @@ pub struct WithdrawArgs {
     /// The whole balance, of a cluster without validators
     #[arg(long, group = "how_much")]
     all: bool,
+    /// Withdraw --amount although the oracles' next report would liquidate the cluster
+    #[arg(long)]
+    allow_short_runway: bool,
+    #[command(flatten)]
+    stake: StakeArgs,
     #[command(flatten)]
     of: Target,
 }
@@ -89,48 +112,84 @@ pub struct UpdateArgs {
     of: Target,
 }
 
-pub async fn run(command: &CallCommand, out: Output) -> anyhow::Result<()> {
-    let (CallCommand::Deposit(PayArgs { of, .. })
-    | CallCommand::Reactivate(PayArgs { of, .. })
-    | CallCommand::Migrate(PayArgs { of, .. })
-    | CallCommand::Withdraw(WithdrawArgs { of, .. })
-    | CallCommand::UpdateBalance(UpdateArgs { of, .. })
-    | CallCommand::Liquidate(of)) = command;
+pub async fn deposit(args: &DepositArgs, out: Output) -> anyhow::Result<()> {
+    let PayArgs { funding, stake, of } = &args.pay;
     let ids = committee(&of.operators)?;
-    let registry = of.call.chain.registry(out).await?;
+    let without_beacon = StakeArgs { beacon_url: None, ..stake.clone() };
+    let open =
+        async || anyhow::Ok(Staking::from(without_beacon.apply(of.call.chain.registry(out).await?).await?));
+    let (mut staking, mut stake_problem) = (open().await?, None);
+    // A fixed amount needs no beacon node, and a timer must pay while its beacon node is down.
+    if let Some(url) = stake.beacon_url.as_ref().filter(|_| funding.days.is_some()) {
+        staking = match staking.with_beacon_node(url).await {
+            Ok(staking) => staking,
+            Err(why) => {
+                stake_problem = Some(why.to_string());
+                open().await?
+            }
+        };
+    }
+    let mut how = TopUp::new(funding.funding());
+    (how.owner, how.below_days, how.allow_liquidated) = (of.owner, args.below_days, args.allow_liquidated);
+    match staking.top_up(&ids, how, of.call.send.signing(out)?).await {
+        Ok(mut done) => {
+            done.stake_problem = done.stake_problem.or(stake_problem);
+            out.result(&done, &done)?;
+            let short =
+                |why| reported(Exit::Failed, format!("the runway may be shorter than was counted, as {why}"));
+            done.stake_problem.map(short).map_or(Ok(()), Err)
+        }
+        Err(staking::Error::Chain(error @ ChainError::Liquidated)) => {
+            let because = error.to_string();
+            out.result(
+                &json!({ "action": null, "is_liquidated": true, "because": because }),
+                "nothing was sent",
+            )?;
+            Err(reported(Exit::Decide, because))
+        }
+        Err(error) => Err(error.into()),
+    }
+}
+
+pub async fn run(command: &CallCommand, out: Output) -> anyhow::Result<()> {
+    let (of, stake) = match command {
+        CallCommand::Reactivate(PayArgs { of, stake, .. })
+        | CallCommand::Migrate(PayArgs { of, stake, .. })
+        | CallCommand::Withdraw(WithdrawArgs { of, stake, .. }) => (of, Some(stake)),
+        CallCommand::UpdateBalance(UpdateArgs { of, .. }) | CallCommand::Liquidate(of) => (of, None),
+    };
+    let ids = committee(&of.operators)?;
+    let mut registry = of.call.chain.registry(out).await?;
     if registry.generation == Generation::V1
         && matches!(command, CallCommand::Migrate(_) | CallCommand::UpdateBalance(_))
     {
         bail!("this network's registry is v1, which has no such function: it came with v2");
     }
+    if let Some(stake) = stake {
+        registry = stake.apply(registry).await?;
+    }
     let caller = Caller::open(&registry, of.call.send.signing(out)?, of.owner).await?;
-    if let CallCommand::Deposit(PayArgs { funding: FundingArgs { amount: Some(_), .. }, .. })
-    | CallCommand::Withdraw(WithdrawArgs { amount: Some(_), .. }) = command
-    {
+    if let CallCommand::Withdraw(WithdrawArgs { amount: Some(_), .. }) = command {
         caller.must_not_repeat()?;
     }
     let owner = of.owner.unwrap_or(caller.account);
-    let cluster = History::read(&registry, owner, &[], Proof::None).await?.cluster(&ids);
+    let history = History::read(&registry, owner, &[], Proof::None).await?;
+    let cluster = history.cluster(&ids);
     let funds = registry.funds(owner, &cluster).await?;
-    let subject = Subject { registry: &registry, caller: &caller, owner, cluster, funds };
+    let subject =
+        Subject { registry: &registry, caller: &caller, history: &history, ids: &ids, owner, cluster, funds };
     let mut action = match command {
-        CallCommand::Deposit(args) => match subject.deposit(&args.funding, out)? {
+        CallCommand::Withdraw(args) => match subject.withdraw(args, out).await? {
             Some(action) => action,
             None => {
-                return out.result(
-                    &serde_json::json!({ "action": null, "from": caller.account }),
-                    "nothing to pay, so nothing was sent",
-                );
+                let nothing = json!({ "action": null, "from": caller.account });
+                return out.result(&nothing, "nothing to withdraw, so nothing was sent");
             }
         },
-        CallCommand::Withdraw(args) => subject.withdraw(args)?,
         CallCommand::Liquidate(_) => subject.liquidate()?,
         CallCommand::Reactivate(args) => subject.reactivate(&args.funding).await?,
         CallCommand::Migrate(args) => subject.migrate(&args.funding).await?,
-        CallCommand::UpdateBalance(UpdateArgs { block, effective_balance, proof, .. }) => Action::new(
-            format!("set the effective balance to {effective_balance} ETH"),
-            cluster::update_balance(owner, subject.cluster, *block, *effective_balance, proof),
-        ),
+        CallCommand::UpdateBalance(args) => subject.update_balance(args).await?,
     };
     action.what = format!("cluster {} of {owner}: {}", listed(&ids), action.what);
     conclude(caller, action, out).await
@@ -140,8 +199,11 @@ pub async fn run(command: &CallCommand, out: Output) -> anyhow::Result<()> {
 struct Subject<'a> {
     registry: &'a Registry,
     caller: &'a Caller<'a>,
+    history: &'a History,
+    ids: &'a [OperatorId],
     owner: Address,
     cluster: ClusterRef,
+    /// As the contract charges now.
     funds: Funds,
 }
 
@@ -150,33 +212,58 @@ impl Subject<'_> {
         self.registry.books(self.funds.asset) == Books::Legacy
     }
 
-    /// `None` if there is nothing to pay, so that `--days` can run on a timer.
-    fn deposit(self, funding: &FundingArgs, out: Output) -> anyhow::Result<Option<Action>> {
-        ensure!(!self.is_legacy(), crate::chain::NOT_MIGRATED);
-        if self.funds.is_liquidated {
-            out.note("warning: the cluster is liquidated, and a deposit does not start it: `capstan cluster reactivate` does");
-        }
-        let amount = funding.deposit(self.registry, &self.funds)?;
-        let call = cluster::deposit(self.registry.generation, self.owner, self.cluster, amount.units);
-        Ok((!amount.units.is_zero())
-            .then(|| Action::new(format!("deposit {amount}"), call).paying(amount.units)))
-    }
-
-    fn withdraw(self, args: &WithdrawArgs) -> anyhow::Result<Action> {
+    /// `None` if there is nothing beyond `--keep-days`, so that it can run on a timer.
+    async fn withdraw(self, args: &WithdrawArgs, out: Output) -> anyhow::Result<Option<Action>> {
         self.caller.must_be(self.owner)?;
-        let Funds { asset, balance, .. } = self.funds;
-        let needed =
-            |days| Funds { balance: U256::ZERO, ..self.funds }.deposit_for(self.registry.blocks_in(days));
+        let funds = self.registry.outlook(self.history, self.ids).await?;
+        let Funds { asset, balance, .. } = funds;
+        let needed = |days| Funds { balance: U256::ZERO, ..funds }.deposit_for(self.registry.blocks_in(days));
         let amount = match args.amount {
-            Some(amount) => amount.of(asset)?,
+            Some(amount) => moved(amount).of(asset)?,
             None => asset.money(balance.saturating_sub(args.keep_days.map_or(U256::ZERO, needed))),
         };
+        if amount.units.is_zero() && args.keep_days.is_some() {
+            return Ok(None);
+        }
         ensure!(
             !amount.units.is_zero(),
             "that leaves nothing to withdraw: the cluster holds {}",
             asset.money(balance)
         );
-        Ok(Action::new(format!("withdraw {amount}"), cluster::withdraw(self.cluster, amount.units)))
+        let left = Funds { balance: balance.saturating_sub(amount.units), ..funds };
+        // Below its own figure for the collateral, the contract refuses.
+        if !funds.is_liquidated && left.balance >= self.funds.collateral {
+            if left.is_liquidatable() && !args.allow_short_runway {
+                let why = format!(
+                    "{} would be left, and the cluster's effective balance needs a collateral of {}. The oracles' next report would liquidate it",
+                    asset.money(left.balance),
+                    asset.money(left.collateral)
+                );
+                return Err(ChainError::ShortRunway(why).into());
+            }
+            let is_short = |days: &u64| *days < SHORT_RUNWAY_DAYS.into();
+            if let Some(days) = self.registry.runway_days(&left).filter(is_short) {
+                out.note(format_args!(
+                    "warning: that leaves a runway of {}. After it, anyone may liquidate the cluster",
+                    plural(days, "day")
+                ));
+            }
+        }
+        Ok(Some(Action::new(format!("withdraw {amount}"), cluster::withdraw(self.cluster, amount.units))))
+    }
+
+    async fn update_balance(self, args: &UpdateArgs) -> anyhow::Result<Action> {
+        let ether = args.effective_balance;
+        let then = self.registry.at_stake(&self.cluster, self.funds, ether.into()).await?;
+        if !self.is_legacy() && then.is_liquidatable() {
+            self.caller.confirm(&format!(
+                "this may liquidate the cluster: it holds {}, and needs a collateral of {}",
+                then.asset.money(then.balance),
+                then.asset.money(then.collateral)
+            ))?;
+        }
+        let call = cluster::update_balance(self.owner, self.cluster, args.block, ether, &args.proof);
+        Ok(Action::new(format!("set the effective balance to {ether} ETH"), call))
     }
 
     fn liquidate(self) -> anyhow::Result<Action> {
@@ -191,7 +278,7 @@ impl Subject<'_> {
     }
 
     async fn reactivate(self, funding: &FundingArgs) -> anyhow::Result<Action> {
-        ensure!(!self.is_legacy(), crate::chain::NOT_MIGRATED);
+        ensure!(!self.is_legacy(), NOT_MIGRATED);
         let amount = self.opening_deposit(funding).await?;
         let call = cluster::reactivate(self.registry.generation, self.cluster, amount.units);
         Ok(Action::new(format!("reactivate with {amount}"), call).paying(amount.units))
@@ -207,7 +294,7 @@ impl Subject<'_> {
     /// What the owner pays into a cluster that starts anew.
     async fn opening_deposit(&self, funding: &FundingArgs) -> anyhow::Result<Money> {
         self.caller.must_be(self.owner)?;
-        let funds = self.registry.quote(self.owner, &self.cluster, 0).await?.funds;
+        let funds = self.registry.quote_cluster(self.history, self.ids, Added::Count(0)).await?.funds;
         let amount = funding.deposit(self.registry, &funds)?;
         if let Some(shortfall) = funds.shortfall(amount.units) {
             self.caller.refuse(staking::Error::WouldRevert(shortfall))?;

@@ -12,9 +12,10 @@ use types::OperatorId;
 use crate::chain::args::{ChainArgs, committee};
 use crate::chain::history::History;
 use crate::chain::nodes::{Answer, ListenerArgs};
-use crate::chain::{Money, Proof, Quote};
+use crate::chain::stake_args::StakeArgs;
+use crate::chain::{Added, Money, Proof, Quote};
 use crate::commands::operators::OperatorList;
-use crate::exit::{Exit, reported};
+use crate::exit::{Exit, reported, usage};
 use crate::output::Output;
 
 #[derive(Debug, Args)]
@@ -25,9 +26,9 @@ pub struct CheckArgs {
     /// The account that will register the validators
     #[arg(long, value_name = "ADDRESS", value_parser = address::parse)]
     owner: Address,
-    /// How many validators it will add
-    #[arg(long, value_name = "N", default_value_t = 1)]
-    validators: u32,
+    /// How many validators it will add; those of --deposit-data, or else 1, if left out
+    #[arg(long, value_name = "N")]
+    validators: Option<u32>,
     /// The runway to quote a deposit for
     #[arg(long, value_name = "N", default_value_t = 365)]
     days: u32,
@@ -35,6 +36,8 @@ pub struct CheckArgs {
     chain: ChainArgs,
     #[command(flatten)]
     listener: ListenerArgs,
+    #[command(flatten)]
+    stake: StakeArgs,
 }
 
 #[derive(Serialize)]
@@ -68,7 +71,7 @@ impl fmt::Display for Checked {
                 listed(&self.silent)
             )?;
         }
-        writeln!(f, "network fee       {} a year for each validator", self.network_fee_per_year)?;
+        writeln!(f, "network fee       {} a year for each validator of 32 ETH", self.network_fee_per_year)?;
         writeln!(
             f,
             "total cost        {} a year for {}",
@@ -83,13 +86,26 @@ impl fmt::Display for Checked {
 
 pub async fn run(args: &CheckArgs, out: Output) -> anyhow::Result<()> {
     let ids = committee(&args.operators)?;
-    let registry = args.chain.registry(out).await?;
+    let registry = args.stake.apply(args.chain.registry(out).await?).await?;
     let terms = registry.terms_of(&ids).await?;
     let history = History::read(&registry, args.owner, &ids, Proof::None).await?;
     let cluster = history.cluster(&ids);
-    let Quote { funds, obstacle } = registry.quote(args.owner, &cluster, args.validators).await?;
-    let mut obstacles =
-        registry.objections(args.owner, &ids.iter().map(|id| (*id, args.validators)).collect()).await?;
+    let registered = history.registrations();
+    let keys: Vec<_> = registry.deposited_keys().filter(|key| !registered.contains_key(key)).collect();
+    let (count, added) = if args.stake.deposit_data.is_empty() {
+        let count = args.validators.unwrap_or(1);
+        (count, Added::Count(count))
+    } else {
+        (u32::try_from(keys.len()).unwrap_or(u32::MAX), Added::Keys(&keys))
+    };
+    if args.validators.is_some_and(|given| given != count) {
+        return Err(usage(format!(
+            "--deposit-data holds {}: leave --validators out",
+            plural(count, "new validator")
+        )));
+    }
+    let Quote { funds, obstacle } = registry.quote_cluster(&history, &ids, added).await?;
+    let mut obstacles = registry.objections(args.owner, &ids.iter().map(|id| (*id, count)).collect()).await?;
     obstacles.extend(obstacle.map(str::to_owned));
     let bad_keys =
         terms.iter().filter(|one| !one.is_removed).filter_map(|one| history.operators(&[one.id]).err());
@@ -105,7 +121,7 @@ pub async fn run(args: &CheckArgs, out: Output) -> anyhow::Result<()> {
             .filter(|one| one.activity.heard == Answer::No)
             .map(|one| one.id)
             .collect(),
-        validators: cluster.cluster.validator_count.saturating_add(args.validators),
+        validators: cluster.cluster.validator_count.saturating_add(count),
         network_fee_per_year: registry.per_year(registry.network_fee().await?),
         cost_per_year: registry.per_year(money(funds.burn_rate)),
         balance: money(funds.balance),

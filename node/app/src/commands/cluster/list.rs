@@ -1,5 +1,6 @@
 //! `capstan cluster list`: the clusters of some owners, with balance and runway.
 
+use std::collections::BTreeSet;
 use std::fmt;
 
 use alloy_primitives::Address;
@@ -9,7 +10,9 @@ use common::words::{listed, plural};
 use serde::Serialize;
 
 use crate::chain::args::ChainArgs;
-use crate::chain::{Asset, Money};
+use crate::chain::history::History;
+use crate::chain::stake_args::StakeArgs;
+use crate::chain::{Asset, Money, Proof};
 use crate::output::Output;
 
 #[derive(Debug, Args)]
@@ -19,6 +22,8 @@ pub struct ListArgs {
     owner: Vec<Address>,
     #[command(flatten)]
     chain: ChainArgs,
+    #[command(flatten)]
+    stake: StakeArgs,
 }
 
 #[derive(Serialize)]
@@ -32,6 +37,11 @@ struct Listed {
     operators: Vec<u64>,
     validators: u32,
     is_liquidated: bool,
+    /// Anyone may liquidate it now.
+    is_liquidatable: bool,
+    /// The same once the oracles have reported its effective balance.
+    is_liquidatable_after_report: bool,
+    fee_recipient: Address,
     asset: Asset,
     balance: Money,
     collateral: Money,
@@ -55,34 +65,46 @@ impl fmt::Display for Clusters {
             )?;
             match one.runway_days {
                 _ if one.is_liquidated => f.write_str("LIQUIDATED"),
+                _ if one.is_liquidatable => f.write_str("LIQUIDATABLE"),
+                _ if one.is_liquidatable_after_report => {
+                    f.write_str("LIQUIDATABLE at the oracles' next report")
+                }
                 Some(days) => write!(f, "runway {} at {} a year", plural(days, "day"), one.cost_per_year),
                 None => f.write_str("pays no fees"),
             }?;
+            write!(f, "  fee recipient {}", one.fee_recipient)?;
         }
         Ok(())
     }
 }
 
 pub async fn run(args: &ListArgs, out: Output) -> anyhow::Result<()> {
-    let registry = args.chain.registry(out).await?;
-    let blocks = registry.rules.deploy_block..=registry.block_number().await?;
+    let registry = args.stake.apply(args.chain.registry(out).await?).await?;
     let mut clusters = Vec::new();
-    for (owner, cluster) in registry.cluster_changes(&args.owner, blocks).await? {
-        let funds = registry.funds(owner, &cluster).await?;
-        let money = |units| funds.asset.money(units);
-        clusters.push(Listed {
-            owner,
-            operators: cluster.operator_ids,
-            validators: cluster.cluster.validator_count,
-            is_liquidated: funds.is_liquidated,
-            asset: funds.asset,
-            balance: money(funds.balance),
-            collateral: money(funds.collateral),
-            burn_rate: money(funds.burn_rate),
-            cost_per_year: registry.per_year(money(funds.burn_rate)),
-            runway_blocks: funds.runway_blocks(),
-            runway_days: registry.runway_days(&funds),
-        });
+    for owner in args.owner.iter().copied().collect::<BTreeSet<_>>() {
+        let history = History::read(&registry, owner, &[], Proof::None).await?;
+        for ids in history.clusters() {
+            let cluster = history.cluster(&ids);
+            let charged = registry.funds(owner, &cluster).await?;
+            let funds = registry.outlook(&history, &ids).await?;
+            let money = |units| funds.asset.money(units);
+            clusters.push(Listed {
+                owner,
+                operators: cluster.operator_ids,
+                validators: cluster.cluster.validator_count,
+                is_liquidated: funds.is_liquidated,
+                is_liquidatable: charged.is_liquidatable(),
+                is_liquidatable_after_report: funds.is_liquidatable(),
+                fee_recipient: history.fee_recipient(),
+                asset: funds.asset,
+                balance: money(funds.balance),
+                collateral: money(funds.collateral),
+                burn_rate: money(funds.burn_rate),
+                cost_per_year: registry.per_year(money(funds.burn_rate)),
+                runway_blocks: funds.runway_blocks(),
+                runway_days: registry.runway_days(&funds),
+            });
+        }
     }
     let found = Clusters { clusters };
     out.result(&found, &found)
@@ -95,13 +117,16 @@ mod tests {
     use super::*;
 
     #[test]
-    fn one_cluster_validator_and_day_are_singular() {
+    fn one_is_singular_and_a_cluster_below_its_collateral_stands_out() {
         let money = Asset::Eth.money(U256::ZERO);
-        let one = Listed {
+        let one = || Listed {
             owner: Address::ZERO,
             operators: vec![1, 2, 3, 4],
             validators: 1,
             is_liquidated: false,
+            is_liquidatable: false,
+            is_liquidatable_after_report: false,
+            fee_recipient: Address::ZERO,
             asset: Asset::Eth,
             balance: money,
             collateral: money,
@@ -110,8 +135,10 @@ mod tests {
             runway_blocks: Some(7_200),
             runway_days: Some(1),
         };
-        let text = Clusters { clusters: vec![one] }.to_string();
+        let text = Clusters { clusters: vec![one()] }.to_string();
         assert!(text.starts_with("1 cluster\n"), "{text}");
         assert!(text.contains(" 1 validator ") && text.contains("runway 1 day at"), "{text}");
+        let text = Clusters { clusters: vec![Listed { is_liquidatable: true, ..one() }] }.to_string();
+        assert!(text.contains("LIQUIDATABLE") && !text.contains("runway"), "{text}");
     }
 }

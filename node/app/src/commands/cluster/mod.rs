@@ -17,8 +17,11 @@ pub enum ClusterCommand {
     Check(Box<check::CheckArgs>),
     /// The clusters of some owners, with balance and runway
     #[command(after_long_help = help::CLUSTER_LIST)]
-    List(list::ListArgs),
-    /// The commands that call the contract.
+    List(Box<list::ListArgs>),
+    /// Pay into a cluster of any owner
+    #[command(after_long_help = help::CLUSTER_DEPOSIT)]
+    Deposit(Box<calls::DepositArgs>),
+    /// The other commands that call the contract.
     #[command(flatten)]
     Call(Box<calls::CallCommand>),
 }
@@ -31,6 +34,7 @@ pub async fn run(command: &ClusterCommand, out: Output) -> anyhow::Result<()> {
     match command {
         ClusterCommand::Check(args) => check::run(args, out).await,
         ClusterCommand::List(args) => list::run(args, out).await,
+        ClusterCommand::Deposit(args) => calls::deposit(args, out).await,
         ClusterCommand::Call(command) => calls::run(command, out).await,
     }
 }

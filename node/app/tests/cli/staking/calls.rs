@@ -1,5 +1,9 @@
 //! Each call has its effect, or is refused with the contract's reason before anything is sent.
 
+use test_support::beacon_chain::{BeaconChain, Config, ETHER, PATH_DEPOSITS, credentials};
+use test_support::beacon_node::Answer;
+use test_support::http::background;
+
 use super::*;
 
 fn by_owner(words: &str) -> String {
@@ -72,6 +76,113 @@ fn a_cluster_is_funded_stopped_and_emptied_in_both_generations() {
     }
 }
 
+/// A cluster of one validator, paid for so many days at 32 ETH.
+fn funded_for(days: u32) -> Chain {
+    let chain = Chain::start(&[]);
+    chain.keyshares("keys", &[FOUR]);
+    chain.ok(&by_owner(&format!("validator register --keyshares keys --days {days}")));
+    chain
+}
+
+#[test]
+fn a_timer_pays_only_below_its_mark_and_notices_a_liquidation() {
+    let chain = funded_for(100);
+    chain.rpc.call("anvil_mine", &json!([3]));
+    let pays = |words: &str| !chain.ok(&of_cluster(&format!("deposit {words}")))["action"].is_null();
+    assert!(!pays("--days 100") && !pays("--days 110") && !pays("--days 365 --below-days 99"));
+    assert!(pays("--days 112") && pays("--days 113 --below-days 113"));
+    chain.ends(2, &of_cluster("deposit --days 10 --below-days 11"));
+
+    chain.ok(&of_cluster("liquidate"));
+    let before = chain.block();
+    let told = chain.ends(3, &of_cluster("deposit --days 30"));
+    assert_eq!(
+        (&told["is_liquidated"], &told["action"], chain.block()),
+        (&json!(true), &Value::Null, before)
+    );
+    for words in ["deposit --days 30 --allow-liquidated", "deposit --amount 1eth"] {
+        let paid = chain.ok(&of_cluster(words));
+        assert!(paid["is_liquidated"] == true && paid["transaction_hash"].is_string(), "{paid}");
+    }
+}
+
+#[test]
+fn a_timer_pays_while_its_beacon_node_fails_and_tells_of_an_empty_cluster() {
+    let chain = funded_for(2);
+    let beacon = background(BeaconChain::start(Config::new(31337, 12)));
+    beacon.activate(secret(0).public_key().to_bytes(), credentials(2, OWNER), 64 * ETHER);
+    beacon.node.on(PATH_DEPOSITS, Answer::Json(404, "{}".to_owned()));
+    let deposit = |days: u32, url: &str| of_cluster(&format!("deposit --days {days} --beacon-url {url}"));
+    // The second pays for 64 ETH, which the validators' route still tells.
+    for (days, url, runway) in [(100, "no-address", 99), (200, beacon.url(), 400)] {
+        let told = chain.ends(1, &deposit(days, url));
+        assert!(told["transaction_hash"].is_string() && told["stake_problem"].is_string(), "{told}");
+        assert_eq!(chain.cluster()["runway_days"], runway);
+    }
+    chain.ok(&by_owner("validator remove --keyshares keys"));
+    assert!(chain.notes(&of_cluster("deposit --days 30")).contains("warning: the cluster has no validators"));
+}
+
+#[test]
+fn a_short_runway_and_a_forgotten_unit_are_told() {
+    let chain = funded_for(40);
+    let days = |count: u64| 5 * FEE * 7200 * count;
+    assert!(!chain.notes(&of_cluster(&format!("withdraw --amount {}", days(5)))).contains("warning"));
+    assert!(
+        chain.notes(&of_cluster(&format!("withdraw --amount {}", days(10)))).contains("a runway of 24 days")
+    );
+    for call in ["deposit", "withdraw"] {
+        assert!(chain.notes(&of_cluster(&format!("{call} --amount 5"))).contains("write 5eth"));
+        assert!(!chain.notes(&of_cluster(&format!("{call} --amount 5wei"))).contains("write 5eth"));
+    }
+    assert!(chain.ok(&of_cluster("withdraw --keep-days 1"))["action"].is_string());
+    assert!(chain.ok(&of_cluster("withdraw --keep-days 1"))["action"].is_null());
+
+    assert_eq!(
+        (&chain.cluster()["is_liquidatable"], &chain.cluster()["fee_recipient"]),
+        (&json!(false), &json!(OWNER))
+    );
+    chain.ok(&by_owner(&format!("account fee-recipient --recipient {OPERATOR}")));
+    chain.set("updateLiquidationThresholdPeriod(uint64)", 10 * THRESHOLD_BLOCKS);
+    assert_eq!(
+        (&chain.cluster()["is_liquidatable"], &chain.cluster()["fee_recipient"]),
+        (&json!(true), &json!(OPERATOR))
+    );
+}
+
+#[test]
+fn cluster_commands_count_the_stake_that_the_oracles_have_not_reported() {
+    let chain = funded_for(5);
+    let beacon = background(BeaconChain::start(Config::new(31337, 12)));
+    beacon.activate(secret(0).public_key().to_bytes(), credentials(2, OWNER), 2048 * ETHER);
+    let seen = |words: &str| format!("{words} --beacon-url {}", beacon.url());
+    let listed = || chain.ok(&seen(&format!("cluster list --owner {OWNER}")))["clusters"][0].take();
+    let report = |block: u64| of_cluster(&format!("update-balance --block {block} --effective-balance 2048"));
+    let check = format!("cluster check --operators 1,2,3,4 --owner {OWNER} --validators 2");
+    let cost = |words: &str| units(&chain.ok(words)["cost_per_year"]) / U256::from(5 * FEE * 7200 * 365);
+    assert_eq!(
+        [cost(&check), cost(&seen(&check)), cost(&format!("{check} --effective-balance 320"))],
+        [3, 66, 21].map(U256::from)
+    );
+    let flags = ["is_liquidatable", "is_liquidatable_after_report"].map(|field| listed()[field].take());
+    assert_eq!(flags, [false, true]);
+    let shown = report(1).replace("--signer-key-file owner", &format!("--calldata --owner {OWNER}"));
+    assert!(chain.notes(&shown).contains("may liquidate the cluster"));
+
+    chain.ok(&seen(&of_cluster("deposit --days 50")));
+    assert_eq!(listed()["runway_days"], 49);
+    chain.ok(&seen(&of_cluster("withdraw --keep-days 20")));
+    assert_eq!(listed()["runway_days"], 19);
+    let too_much = seen(&of_cluster(&format!("withdraw --amount {}", 64 * 5 * FEE * 7200 * 20)));
+    assert!(chain.ends(3, &too_much).to_string().contains("report would liquidate it"));
+    chain.ok(&format!("{too_much} --allow-short-runway"));
+
+    chain.ok(&of_cluster("liquidate"));
+    chain.ok(&seen(&of_cluster("reactivate --days 10")));
+    chain.ok(&report(1));
+    assert_eq!(chain.cluster()["runway_days"], 9, "by the contract alone");
+}
+
 #[test]
 fn a_cluster_of_the_first_generation_is_read_and_migrated_after_the_upgrade() {
     let chain = Chain::start(&[]);
@@ -108,6 +219,11 @@ fn an_operators_terms_change_and_show_in_the_list() {
     chain.refused(&by_owner("operator private --id 2"), "CallerNotOwnerWithData");
     chain.ok(&of_operator("fee declare --fee 1.1gwei"));
     assert_eq!(shown("declared_fee")["fee"], "1100000000");
+    let increase = |words: &str| chain.ok(words)["operators"][1]["declared_fee"]["fee"].take();
+    assert_eq!(increase("operators"), "1100000000");
+    assert_eq!(increase(&format!("cluster check --operators 1,2,3,4 --owner {OWNER}")), "1100000000");
+    chain.ok(&of_operator("fee declare --fee 0.9gwei"));
+    assert_eq!(increase("operators"), Value::Null);
     chain.ok(&of_operator("fee cancel"));
     chain.refused(&of_operator("fee execute"), "NoFeeDeclared");
     chain.ok(&of_operator("fee declare --fee 1.1gwei"));

@@ -1,0 +1,160 @@
+//! Pays into a cluster, in a way that can run on a timer.
+
+use std::fmt;
+
+use alloy_primitives::Address;
+use api_client::Stake;
+use common::words::listed;
+use contracts_abi::call::cluster;
+use contracts_abi::view::accounting::Books;
+use serde::Serialize;
+use types::{OperatorId, PublicKeyBytes};
+
+use crate::chain::history::History;
+use crate::chain::{Action, Caller, ChainError, Money, NOT_MIGRATED, Outcome, Proof, Registry, committee};
+use crate::{Error, Funding, Result, Signing, Staking};
+
+/// What to pay into a cluster, and when.
+#[derive(Debug, Clone, Copy)]
+#[non_exhaustive]
+pub struct TopUp {
+    /// What to pay.
+    pub funding: Funding,
+    /// The cluster's owner, if it is not the paying account.
+    pub owner: Option<Address>,
+    /// With [`Funding::Days`], pay only if the runway is shorter than this. Nine tenths of those days if `None`, so that no transaction pays
+    /// less than its gas.
+    pub below_days: Option<u32>,
+    /// With [`Funding::Days`], also pay into a liquidated cluster. That does not start its validators.
+    pub allow_liquidated: bool,
+}
+
+impl TopUp {
+    /// Into the paying account's own cluster.
+    pub const fn new(funding: Funding) -> Self {
+        Self { funding, owner: None, below_days: None, allow_liquidated: false }
+    }
+}
+
+/// What became of a top-up.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[non_exhaustive]
+pub struct ToppedUp {
+    /// What the call does, for people; `None` if there was nothing to pay.
+    pub action: Option<String>,
+    /// The paying account.
+    pub from: Address,
+    /// What the call pays.
+    pub amount: Money,
+    /// The cluster's validators are stopped, and stay so.
+    pub is_liquidated: bool,
+    /// How many validators the cluster has.
+    pub validators: u32,
+    /// Why the beacon node could not tell the effective balance. The runway was counted without it, and may be too long.
+    pub stake_problem: Option<String>,
+    /// What became of the call.
+    #[serde(flatten)]
+    pub outcome: Option<Outcome>,
+}
+
+impl fmt::Display for ToppedUp {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match (&self.action, &self.outcome) {
+            (Some(action), Some(outcome)) => write!(f, "{action}: {outcome}"),
+            _ => f.write_str("nothing to pay, so nothing was sent"),
+        }
+    }
+}
+
+impl Staking {
+    /// Pays into the cluster of these operators. A runway is counted by effective balance: watch [`ToppedUp::stake_problem`].
+    ///
+    /// # Errors
+    /// [`ChainError::Liquidated`]; the contract would refuse; the transaction does not get into a block.
+    pub async fn top_up(&self, operators: &[OperatorId], how: TopUp, signing: Signing) -> Result<ToppedUp> {
+        let (registry, ids) = (&self.registry, committee(operators)?);
+        let days = if let Funding::Days(days) = how.funding { Some(days) } else { None };
+        if how.below_days > days {
+            return Err(Error::Argument("--below-days must not be more than --days".to_owned()));
+        }
+        let mut caller = Caller::open(registry, signing, how.owner).await?;
+        if days.is_none() {
+            caller.must_not_repeat()?;
+        }
+        let (from, owner) = (caller.account, how.owner.unwrap_or(caller.account));
+        let history = History::read(registry, owner, &[], Proof::None).await?;
+        let cluster = history.cluster(&ids);
+        let mut funds = registry.funds(owner, &cluster).await?;
+        let is_liquidated = funds.is_liquidated;
+        if is_liquidated && days.is_some() && !how.allow_liquidated {
+            return Err(ChainError::Liquidated.into());
+        }
+        if registry.books(funds.asset) == Books::Legacy {
+            return Err(Error::WouldRevert(NOT_MIGRATED.to_owned()));
+        }
+        if is_liquidated {
+            registry.out.note(format_args!("warning: the cluster is liquidated, and a deposit does not start it: `capstan cluster reactivate` does"));
+        }
+        let (mut is_due, mut stake_problem, validators) = (true, None, cluster.cluster.validator_count);
+        if let Some(days) = days {
+            if validators == 0 {
+                let others = history
+                    .clusters()
+                    .into_iter()
+                    .filter(|ids| history.cluster(ids).cluster.validator_count > 0);
+                let others: String =
+                    others.map(|ids| format!(". Cluster {} has some", listed(&ids))).collect();
+                registry.out.note(format_args!(
+                    "warning: the cluster has no validators, so check --operators{others}"
+                ));
+            }
+            funds = match registry.outlook(&history, &ids).await {
+                // The beacon node can only raise the payment, and no payment at all ends in a liquidation.
+                Err(Error::Beacon(why)) => {
+                    stake_problem = Some(why.to_string());
+                    let ether = ether_known(registry, &history.validators_of(&ids)).await;
+                    registry.at_stake(&cluster, funds, ether).await?
+                }
+                other => other?,
+            };
+            let mark =
+                how.below_days.map_or(registry.blocks_in(days) / 10 * 9, |days| registry.blocks_in(days));
+            is_due = !funds.deposit_for(mark).is_zero();
+        }
+        let amount = if is_due { how.funding } else { Funding::Nothing }.deposit(registry, &funds)?;
+        if amount.units.is_zero() {
+            return Ok(ToppedUp {
+                action: None,
+                from,
+                amount,
+                is_liquidated,
+                validators,
+                stake_problem,
+                outcome: None,
+            });
+        }
+        let what = format!("cluster {} of {owner}: deposit {amount}", listed(&ids));
+        let call = cluster::deposit(registry.generation, owner, cluster, amount.units);
+        let (outcome, _) = caller.make(Action::new(&what, call).paying(amount.units)).await?;
+        caller.finish()?;
+        Ok(ToppedUp {
+            action: Some(what),
+            from,
+            amount,
+            is_liquidated,
+            validators,
+            stake_problem,
+            outcome: Some(outcome),
+        })
+    }
+}
+
+/// The effective balance by what a failing beacon node still tells, and by the other sources.
+async fn ether_known(registry: &Registry, keys: &[PublicKeyBytes]) -> u64 {
+    let seen = match registry.beacon() {
+        Some(beacon) => beacon.known_stakes(keys).await.ok(),
+        None => None,
+    };
+    let stakes = seen.map_or_else(|| keys.iter().copied().map(Stake::none).collect(), |(stakes, _)| stakes);
+    registry.weigh_seen(&stakes).ether
+}
