@@ -31,10 +31,13 @@ use crate::commands::signer::{self, SignerArgs};
 use crate::commands::staking_help;
 use crate::commands::standby::{self, StandbyCommand};
 use crate::commands::status::{self, StatusArgs};
+use crate::commands::validator_move::{self, ValidatorMoveArgs};
 use crate::commands::validator_ready::{self, ValidatorReadyArgs};
 use crate::commands::validator_register::{self, ValidatorRegisterArgs};
-use crate::commands::validator_remove::{self, ValidatorRemoveArgs};
+use crate::commands::validator_remove::{self, RemoveArgs, ValidatorRemoveArgs};
+use crate::commands::validator_request::{self, RequestCommand};
 use crate::commands::validator_split::{self, ValidatorSplitArgs};
+use crate::commands::validator_status::{self, ValidatorStatusArgs};
 use crate::commands::validators::{self, ValidatorsArgs};
 use crate::output::Output;
 
@@ -160,12 +163,21 @@ pub enum ValidatorCommand {
     /// Whether registered validators are ready for their deposit
     #[command(after_long_help = staking_help::VALIDATOR_READY)]
     Ready(Box<ValidatorReadyArgs>),
+    /// Move running validators into SSV, to other operators or another owner, or out
+    #[command(after_long_help = staking_help::VALIDATOR_MOVE)]
+    Move(Box<ValidatorMoveArgs>),
+    /// How validators stand on the beacon chain, and what has become of an exit
+    #[command(after_long_help = staking_help::VALIDATOR_STATUS)]
+    Status(Box<ValidatorStatusArgs>),
+    /// Exit, withdraw or consolidate as the withdrawal address, without the operators
+    #[command(subcommand)]
+    Request(Box<RequestCommand>),
     /// Have the operators exit validators from the beacon chain
     #[command(after_long_help = staking_help::VALIDATOR_EXIT)]
     Exit(Box<ValidatorRemoveArgs>),
     /// Remove validators from their operators on chain
     #[command(after_long_help = examples::VALIDATOR_REMOVE)]
-    Remove(Box<ValidatorRemoveArgs>),
+    Remove(Box<RemoveArgs>),
 }
 
 /// `capstan network ...`
@@ -205,12 +217,19 @@ impl Cli {
                 block_on(validator_register::run(&args, out))
             }
             Command::Validator(ValidatorCommand::Remove(args)) => {
-                block_on(validator_remove::run(Work::Remove, &args, out))
+                block_on(validator_remove::remove(&args, out))
             }
             Command::Validator(ValidatorCommand::Exit(args)) => {
                 block_on(validator_remove::run(Work::Exit, &args, out))
             }
             Command::Validator(ValidatorCommand::Ready(args)) => block_on(validator_ready::run(&args, out)),
+            Command::Validator(ValidatorCommand::Move(args)) => {
+                block_on(Box::pin(validator_move::run(&args, out)))
+            }
+            Command::Validator(ValidatorCommand::Status(args)) => block_on(validator_status::run(&args, out)),
+            Command::Validator(ValidatorCommand::Request(command)) => {
+                block_on(validator_request::run(&command, out))
+            }
             Command::Cluster(command) => block_on(cluster::run(&command, out)),
             Command::Account(command) => block_on(account::run(&command, out)),
             Command::Dkg(command) => block_on(Box::pin(dkg::run(command, out))),

@@ -29,10 +29,13 @@ pub mod signer;
 pub(crate) mod staking_help;
 pub mod standby;
 pub mod status;
+pub mod validator_move;
 pub mod validator_ready;
 pub mod validator_register;
 pub mod validator_remove;
+pub mod validator_request;
 pub mod validator_split;
+pub mod validator_status;
 pub mod validators;
 
 use std::time::Duration;

@@ -54,29 +54,37 @@ Example:
       --id 7 --signer-key-file owner.key";
 
 pub(crate) const CLUSTER_CHECK: &str = "\
-Costs are for the whole cluster at today's fees, with 32 ETH for each new validator. The exit code
-is 1 if the owner cannot register with these operators; silent operators do not change it.
+Costs are for the whole cluster at today's fees. Registry v2 charges by effective balance: give
+--effective-balance or --deposit-data, or 32 ETH are assumed for each new validator. Declared fee
+increases are listed, and are not in the costs. The exit code is 1 if the owner cannot register
+with these operators; silent operators do not change it.
 
 Example:
   capstan cluster check --network mainnet --execution-url http://127.0.0.1:8545 \\
       --operators 1,2,3,4 --owner 0x0123456789abcdef0123456789abcdef01234567 --validators 80";
 
 pub(crate) const CLUSTER_LIST: &str = "\
-The runway is the time until anyone may liquidate the cluster, at today's fees.
+The runway is the time until anyone may liquidate the cluster, at today's fees. With --beacon-url
+it counts stake that the oracles have not reported yet. LIQUIDATABLE means that it is used up.
 
 Example:
   capstan cluster list --network mainnet --execution-url http://127.0.0.1:8545 \\
       --owner 0x0123456789abcdef0123456789abcdef01234567";
 
 pub(crate) const CLUSTER_DEPOSIT: &str = "\
-With --days nothing is sent if the runway is long enough already.
+With --days it can run on a timer: it pays only once the runway is below --below-days, and ends
+with exit code 3 without paying if the cluster is liquidated. Give --beacon-url, so that stake
+counts which the oracles have not reported yet.
 
 Example:
   capstan cluster deposit --network mainnet --execution-url http://127.0.0.1:8545 \\
-      --operators 1,2,3,4 --days 365 --signer-key-file owner.key";
+      --operators 1,2,3,4 --days 365 --below-days 90 --beacon-url http://127.0.0.1:5052 \\
+      --signer-key-file owner.key";
 
 pub(crate) const CLUSTER_WITHDRAW: &str = "\
-A cluster with validators must keep its collateral.
+A cluster with validators must keep its collateral. With --keep-days nothing is sent if the runway
+is no longer than that. Give --beacon-url, so that stake counts which the oracles have not
+reported yet.
 
 Example:
   capstan cluster withdraw --network mainnet --execution-url http://127.0.0.1:8545 \\
@@ -128,9 +136,23 @@ Example:
   capstan account approve --network mainnet --execution-url http://127.0.0.1:8545 \\
       --amount 300ssv --signer-key-file owner.key";
 
+pub(crate) const VALIDATOR_MOVE: &str = "\
+It checks that the new registration will work, removes the old one, waits until the beacon node
+has seen whole epochs without an attestation, and registers. Stop a validator client outside SSV
+once the command waits. For another owner, run it with each owner's signer. After an interruption,
+or with exit code 3, run the same command again. With --out, start the keys elsewhere only after
+exit code 0. `capstan validator split --moving` makes the new shares.
+
+Example:
+  capstan validator move --network mainnet --execution-url http://127.0.0.1:8545 \\
+      --beacon-url http://127.0.0.1:5052 --keyshares new.json --days 365 --signer-key-file key";
+
 pub(crate) const VALIDATOR_EXIT: &str = "\
 Asks the operators to sign voluntary exits. Keep the validators registered and funded until the
-beacon chain shows them as exited; then remove them. A request may be repeated.
+beacon chain shows them as exited; then remove them. A request may be repeated. `capstan validator
+status` shows what has become of it, and `capstan validator request exit` needs no operators.
+
+A person at a terminal is asked first, except with --json.
 
 Example:
   capstan validator exit --network mainnet --execution-url http://127.0.0.1:8545 \\
@@ -148,3 +170,49 @@ Example:
       --keyshares keyshares.json --deposit-data deposit_data.json \\
       --withdrawal 0x0123456789abcdef0123456789abcdef01234567 \\
       --api-url http://127.0.0.1:16000 --operator-api 1=https://one.example";
+
+pub(crate) const VALIDATOR_STATUS: &str = "\
+Shows status, balance and withdrawal address, what waits in the beacon chain's queues, and the
+requests that have not arrived there: an exit asked of the operators, with the reason why it
+waits, and those of the withdrawal address. It works for any validator, on SSV or not.
+
+Example:
+  capstan validator status --network mainnet --execution-url http://127.0.0.1:8545 \\
+      --beacon-url http://127.0.0.1:5052 --keyshares keyshares.json";
+
+pub(crate) const REQUEST_EXIT: &str = "\
+The signer must be the validators' withdrawal address (EIP-7002). Every validator is checked
+against the beacon node before the first request is made; those that are exiting are skipped.
+Validators have duties until their exit epoch, so keep them registered and funded until then.
+
+Example:
+  capstan validator request exit --network mainnet --execution-url http://127.0.0.1:8545 \\
+      --beacon-url http://127.0.0.1:5052 --keyshares keyshares.json --safe-batch exit.json";
+
+pub(crate) const REQUEST_WITHDRAWAL: &str = "\
+The signer must be the validators' withdrawal address (EIP-7002). At least 32 ETH stay in each
+validator. It can neither exit nor be consolidated until the withdrawal is paid.
+
+Example:
+  capstan validator request withdrawal --network mainnet --execution-url http://127.0.0.1:8545 \\
+      --beacon-url http://127.0.0.1:5052 --public-key 0xa99a... --amount 8eth \\
+      --signer-key-file withdrawal.key";
+
+pub(crate) const REQUEST_COMPOUNDING: &str = "\
+The signer must be the validators' withdrawal address (EIP-7251). A 0x02 validator stakes up to
+2048 ETH, its rewards included, and can be the target of a consolidation. There is no way back.
+
+Example:
+  capstan validator request compounding --network mainnet --execution-url http://127.0.0.1:8545 \\
+      --beacon-url http://127.0.0.1:5052 --public-key 0xa99a... --signer-key-file withdrawal.key";
+
+pub(crate) const REQUEST_CONSOLIDATION: &str = "\
+The signer must be the withdrawal address of the validators that give up their stake (EIP-7251).
+They exit, and the stake belongs to the target. The target's cluster is charged for it from the
+oracles' next report on, and is liquidated if it cannot pay: deposit first. To find that cluster,
+the registrations of all owners are read.
+
+Example:
+  capstan validator request consolidation --network mainnet \\
+      --execution-url http://127.0.0.1:8545 --beacon-url http://127.0.0.1:5052 \\
+      --public-key 0xa99a...,0xb89b... --target 0xa3a3... --signer-key-file withdrawal.key";

@@ -35,6 +35,8 @@ pub struct BeaconSpec {
     pub seconds_per_slot: u64,
     /// `DEPOSIT_CHAIN_ID`, where the node tells it.
     pub deposit_chain_id: Option<u64>,
+    /// `SHARD_COMMITTEE_PERIOD`: the epochs that a validator must have been active before it may exit.
+    pub shard_committee_period: u64,
     /// Genesis.
     pub genesis: BeaconGenesis,
     /// When each fork begins, and its version.
@@ -67,6 +69,7 @@ impl BeaconSpec {
             preset,
             seconds_per_slot,
             deposit_chain_id: config.number("DEPOSIT_CHAIN_ID")?,
+            shard_committee_period: config.number("SHARD_COMMITTEE_PERIOD")?.unwrap_or(256),
             genesis,
             forks,
             gas_limits,

@@ -1,0 +1,114 @@
+//! `capstan validator request`: what a withdrawal address asks of the beacon chain, without the operators.
+
+use alloy_primitives::U256;
+use clap::{Args, Subcommand};
+use common::words::plural;
+use staking::{Amount, Asset, Request, RequestLimits};
+use types::PublicKeyBytes;
+
+use super::staking_help as help;
+use super::validator_status::ValidatorStatusArgs;
+use crate::chain::args::SendArgs;
+use crate::exit::{Exit, reported, usage};
+use crate::output::Output;
+
+/// `capstan validator request ...`
+#[derive(Debug, Subcommand)]
+pub enum RequestCommand {
+    /// Exit validators, also when their operators are gone
+    #[command(after_long_help = help::REQUEST_EXIT)]
+    Exit(RequestArgs),
+    /// Withdraw a part of the balance of 0x02 validators
+    #[command(after_long_help = help::REQUEST_WITHDRAWAL)]
+    Withdrawal {
+        /// How much of each validator, such as 8eth
+        #[arg(long, value_name = "AMOUNT")]
+        amount: Amount,
+        /// Withdraw although an earlier withdrawal of a validator is still under way
+        #[arg(long)]
+        allow_repeat: bool,
+        /// Which validators, and how to ask.
+        #[command(flatten)]
+        args: RequestArgs,
+    },
+    /// Switch validators from 0x01 to 0x02 credentials
+    #[command(after_long_help = help::REQUEST_COMPOUNDING)]
+    Compounding(RequestArgs),
+    /// Move the whole stake of validators to another one
+    #[command(after_long_help = help::REQUEST_CONSOLIDATION)]
+    Consolidation {
+        /// The public key of the 0x02 validator that gets the stake
+        #[arg(long, value_name = "KEY")]
+        target: PublicKeyBytes,
+        /// Accept a target with another withdrawal address, which then owns the stake
+        #[arg(long)]
+        allow_other_address: bool,
+        /// Go on although the target's cluster is left with a runway of less than 30 days
+        #[arg(long)]
+        allow_short_runway: bool,
+        /// Which validators, and how to ask.
+        #[command(flatten)]
+        args: RequestArgs,
+    },
+}
+
+/// What every request takes.
+#[derive(Debug, Args)]
+pub struct RequestArgs {
+    #[command(flatten)]
+    validators: ValidatorStatusArgs,
+    /// The highest fee to pay the system contract for one request; 0.0001eth if left out
+    #[arg(long, value_name = "AMOUNT")]
+    max_fee: Option<Amount>,
+    /// Ask for the validators that fit although others do not; the exit code is then 1
+    #[arg(long)]
+    skip_unfit: bool,
+    #[command(flatten)]
+    send: SendArgs,
+}
+
+/// Runs the command.
+///
+/// # Errors
+/// The beacon chain would ignore a request; its fee is too high; a transaction does not get into a block.
+pub async fn run(command: &RequestCommand, out: Output) -> anyhow::Result<()> {
+    let mut limits = RequestLimits::default();
+    let (request, args) = match command {
+        RequestCommand::Exit(args) => (Request::Exit, args),
+        RequestCommand::Withdrawal { amount, allow_repeat, args } => {
+            limits.allow_repeat = *allow_repeat;
+            (Request::Withdrawal { gwei: whole_gwei(*amount)? }, args)
+        }
+        RequestCommand::Compounding(args) => (Request::Compounding, args),
+        RequestCommand::Consolidation { target, allow_other_address, allow_short_runway, args } => {
+            (limits.allow_other_address, limits.allow_short_runway) =
+                (*allow_other_address, *allow_short_runway);
+            (Request::Consolidation { target: *target }, args)
+        }
+    };
+    if let Some(fee) = args.max_fee {
+        limits.max_fee = fee.of(Asset::Eth)?.units;
+    }
+    let (staking, named) = args.validators.open(out).await?;
+    limits.skip_unfit = args.skip_unfit;
+    let keys: Vec<_> = named.iter().map(|one| one.key).collect();
+    let done = staking.request(request, &keys, limits, args.send.signing(out)?).await?;
+    out.result(&done, &done)?;
+    match done.unfit.len() {
+        0 => Ok(()),
+        count => {
+            Err(reported(Exit::Failed, format!("no request was made for {}", plural(count, "validator"))))
+        }
+    }
+}
+
+fn whole_gwei(amount: Amount) -> anyhow::Result<u64> {
+    let amount = amount.of(Asset::Eth)?;
+    let (gwei, rest) = amount.units.div_rem(U256::from(1_000_000_000_u64));
+    if !rest.is_zero() {
+        return Err(usage(format!(
+            "the beacon chain pays whole gwei, not {amount}: give --amount with a unit, such as 8eth"
+        )));
+    }
+    Ok(gwei.saturating_to())
+}

@@ -1,0 +1,359 @@
+//! What a withdrawal address can ask of the beacon chain without any operator: exits, partial withdrawals and consolidations.
+
+mod fit;
+mod runway;
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::fmt;
+
+use alloy_primitives::{Address, U256};
+use api_client::Stake;
+use common::words::plural;
+use contracts_abi::Call;
+use serde::Serialize;
+use types::PublicKeyBytes;
+
+use self::fit::{BeaconState, Fit};
+pub(crate) use self::fit::{exit_obstacle, withdrawal_address};
+use crate::chain::system::Queue;
+use crate::chain::{Action, Asset, Caller, ChainError, Money, Outcome, Registry};
+use crate::{Error, Result, Signing, Staking};
+
+const WEI_PER_GWEI: u64 = 1_000_000_000;
+/// The least that is offered as a fee, in wei: far less than the gas, and enough for a queue that grows by hundreds meanwhile.
+const LEAST_OFFER: u64 = WEI_PER_GWEI;
+/// Requests in one transaction of a Safe. Under Amsterdam each may take half a million gas.
+const PER_SAFE_FILE: usize = 25;
+
+/// What is asked for a validator.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
+#[serde(tag = "request", rename_all = "snake_case")]
+#[non_exhaustive]
+pub enum Request {
+    /// It exits, and its whole balance goes to the withdrawal address (EIP-7002).
+    Exit,
+    /// A part of the balance of a validator with 0x02 credentials goes to the withdrawal address (EIP-7002).
+    Withdrawal {
+        /// How much.
+        gwei: u64,
+    },
+    /// Its 0x01 credentials become 0x02, for good (EIP-7251).
+    Compounding,
+    /// It exits, and its stake goes to another validator (EIP-7251).
+    Consolidation {
+        /// That validator, which has 0x02 credentials.
+        target: PublicKeyBytes,
+    },
+}
+
+impl Request {
+    const fn queue(self) -> Queue {
+        match self {
+            Self::Exit | Self::Withdrawal { .. } => Queue::Withdrawals,
+            Self::Compounding | Self::Consolidation { .. } => Queue::Consolidations,
+        }
+    }
+
+    fn calldata(self, validator: PublicKeyBytes) -> Vec<u8> {
+        let second = match self {
+            Self::Exit => vec![0; 8],
+            Self::Withdrawal { gwei } => gwei.to_be_bytes().to_vec(),
+            Self::Compounding => validator.0.to_vec(),
+            Self::Consolidation { target } => target.0.to_vec(),
+        };
+        [&validator.0[..], &second].concat()
+    }
+
+    fn from_calldata(queue: Queue, calldata: &[u8]) -> Option<(PublicKeyBytes, Self)> {
+        let (validator, rest) = calldata.split_first_chunk::<48>()?;
+        let request = match queue {
+            Queue::Withdrawals => match u64::from_be_bytes(*rest.first_chunk()?) {
+                0 => Self::Exit,
+                gwei => Self::Withdrawal { gwei },
+            },
+            Queue::Consolidations => match rest.first_chunk::<48>()? {
+                target if target == validator => Self::Compounding,
+                target => Self::Consolidation { target: PublicKeyBytes(*target) },
+            },
+        };
+        Some((PublicKeyBytes(*validator), request))
+    }
+
+    /// What cannot be undone, for so many validators.
+    fn warning(self, count: usize) -> Option<String> {
+        let validators = plural(count, "validator");
+        match self {
+            Self::Exit => Some(format!(
+                "an exit cannot be undone: {validators} will never validate again. Duties go on until the exit epoch"
+            )),
+            Self::Withdrawal { .. } => None,
+            Self::Compounding => Some(format!(
+                "the switch to 0x02 cannot be undone: the rewards of {validators} are staked instead of paid out, and a cluster's fees grow with its stake"
+            )),
+            Self::Consolidation { target } => Some(format!(
+                "a consolidation cannot be undone: {validators} will never validate again, and the stake goes to {target}, with its operators and its withdrawal address"
+            )),
+        }
+    }
+}
+
+impl fmt::Display for Request {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Exit => f.write_str("exit"),
+            Self::Withdrawal { gwei } => write!(f, "withdrawal of {}", ether(*gwei)),
+            Self::Compounding => f.write_str("switch to 0x02"),
+            Self::Consolidation { target } => write!(f, "consolidation into {target}"),
+        }
+    }
+}
+
+/// Within which limits requests are made.
+#[derive(Debug, Clone, Copy)]
+#[non_exhaustive]
+pub struct RequestLimits {
+    /// The most to pay the system contract for one request, in wei. It refunds nothing.
+    pub max_fee: U256,
+    /// Ask for the validators that fit, and list the others in [`Requested::unfit`].
+    pub skip_unfit: bool,
+    /// Withdraw although an earlier withdrawal of the validator still waits.
+    pub allow_repeat: bool,
+    /// Consolidate into a validator with another withdrawal address, which then owns the stake.
+    pub allow_other_address: bool,
+    /// Consolidate although the target's cluster is left with a runway of less than 30 days.
+    pub allow_short_runway: bool,
+}
+
+impl Default for RequestLimits {
+    /// Every check, and up to 0.0001 ETH for a request.
+    fn default() -> Self {
+        Self {
+            max_fee: U256::from(100_000 * WEI_PER_GWEI),
+            skip_unfit: false,
+            allow_repeat: false,
+            allow_other_address: false,
+            allow_short_runway: false,
+        }
+    }
+}
+
+/// What became of the request for one validator.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[non_exhaustive]
+pub struct RequestOutcome {
+    /// The validator.
+    pub validator: PublicKeyBytes,
+    /// What the call pays the system contract.
+    pub fee: Money,
+    /// What became of the call.
+    #[serde(flatten)]
+    pub outcome: Outcome,
+}
+
+/// What became of the requests.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[non_exhaustive]
+pub struct Requested {
+    /// What was asked.
+    #[serde(flatten)]
+    pub request: Request,
+    /// The withdrawal address.
+    pub from: Address,
+    /// One for each validator that needed it, in order.
+    pub transactions: Vec<RequestOutcome>,
+    /// Validators for which it is done or under way already.
+    pub already_requested: Vec<PublicKeyBytes>,
+    /// Validators that were left out because the request does not fit, with the reason.
+    pub unfit: BTreeMap<PublicKeyBytes, String>,
+}
+
+impl fmt::Display for Requested {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        for RequestOutcome { validator, outcome, .. } in &self.transactions {
+            writeln!(f, "validator {validator}: {}: {outcome}", self.request)?;
+        }
+        if !self.already_requested.is_empty() {
+            writeln!(
+                f,
+                "{} skipped: done or under way already",
+                plural(self.already_requested.len(), "validator")
+            )?;
+        }
+        self.unfit
+            .iter()
+            .try_for_each(|(validator, why)| writeln!(f, "left out: validator {validator} {why}"))?;
+        f.write_str("`capstan validator status` shows whether the beacon chain has taken a request")
+    }
+}
+
+impl Staking {
+    /// Makes the same request for each of these validators, as their withdrawal address. Needs a beacon node: the beacon chain ignores in
+    /// silence what does not fit, so all are checked before the first is made. May be called again after a failure.
+    ///
+    /// # Errors
+    /// A request does not fit; the fee is above the limit; a transaction does not get into a block.
+    pub async fn request(
+        &self,
+        request: Request,
+        validators: &[PublicKeyBytes],
+        limits: RequestLimits,
+        signing: Signing,
+    ) -> Result<Requested> {
+        let registry = &self.registry;
+        let Some(first) = validators.first() else {
+            return Err(Error::Argument("name a validator".to_owned()));
+        };
+        // The system contract would read it as an exit.
+        if request == (Request::Withdrawal { gwei: 0 }) {
+            return Err(Error::Argument("a withdrawal of 0 is none: give at least 1gwei".to_owned()));
+        }
+        let beacon = registry.required_beacon()?;
+        // Where no signer tells the account, it is the first validator's address. If that has none, its own check says so.
+        let of_first = beacon.credentials_of(*first).await?.map_or(Address::ZERO, Address::from_word);
+        let mut caller = Caller::open(registry, signing, Some(of_first)).await?;
+        if matches!(request, Request::Withdrawal { .. }) {
+            caller.must_not_repeat()?;
+        }
+
+        let mut seen = BTreeSet::new();
+        let keys: Vec<_> = validators.iter().copied().filter(|key| seen.insert(*key)).collect();
+        let state = look(registry, caller.account, request, &keys, limits).await?;
+        let (mut wanted, mut already_requested, mut unfit) = (Vec::new(), Vec::new(), BTreeMap::new());
+        for validator in keys {
+            match state.judge(validator, request) {
+                Ok(Fit::Wanted) => wanted.push(validator),
+                Ok(Fit::Already) => already_requested.push(validator),
+                Err(why) if limits.skip_unfit => _ = unfit.insert(validator, why),
+                Err(why) => return Err(ChainError::UnfitRequest { validator, why }.into()),
+            }
+        }
+
+        let from = caller.account;
+        let mut transactions = Vec::with_capacity(wanted.len());
+        if !wanted.is_empty() {
+            offer(registry, request, limits).await?;
+            if let Request::Consolidation { target } = request {
+                Box::pin(runway::check(registry, &state, &wanted, target)).await?;
+            }
+            request.warning(wanted.len()).map_or(Ok(()), |warning| caller.confirm(&warning))?;
+            caller.plan(if caller.sends() { wanted.len() } else { wanted.len().div_ceil(PER_SAFE_FILE) });
+            for place in 0..wanted.len() {
+                transactions.push(match make(registry, &mut caller, request, &wanted, place, limits).await {
+                    Err(error) if place > 0 && caller.sends() => {
+                        Err(Error::Stopped { batch: place + 1, batches: wanted.len(), source: error.into() })
+                    }
+                    made => made,
+                }?);
+            }
+            caller.finish()?;
+        }
+        Ok(Requested { request, from, transactions, already_requested, unfit })
+    }
+}
+
+/// Reads what requests are judged by.
+async fn look(
+    registry: &Registry,
+    account: Address,
+    request: Request,
+    keys: &[PublicKeyBytes],
+    limits: RequestLimits,
+) -> Result<BeaconState> {
+    let beacon = registry.required_beacon()?;
+    // In this order, a request that moves on meanwhile is seen twice, and not never.
+    let queued = registry.queued_requests(&[account].into()).await?;
+    registry.await_requests(beacon).await?;
+    let stakes = match request {
+        // At worst these are ignored, and an exit may be the last way out.
+        Request::Exit | Request::Compounding => {
+            let (stakes, missing) = beacon.known_stakes(keys).await?;
+            if let Some(why) = missing {
+                registry.out.note(format_args!(
+                    "warning: what waits in the beacon chain's queues is not checked: {why}"
+                ));
+            }
+            stakes
+        }
+        Request::Withdrawal { .. } => beacon.stakes(keys).await?,
+        Request::Consolidation { target } => beacon.stakes(&[keys, &[target]].concat()).await?,
+    };
+    Ok(BeaconState {
+        account,
+        epoch: beacon.epoch(&registry.rules).get(),
+        least_age: beacon.spec().await?.shard_committee_period,
+        stakes: stakes.into_iter().map(|stake| (stake.public_key, stake)).collect(),
+        queued: queued.into_iter().map(|one| (one.validator, one.request)).collect(),
+        limits,
+    })
+}
+
+/// Makes the request for the validator at this place.
+async fn make(
+    registry: &Registry,
+    caller: &mut Caller<'_>,
+    request: Request,
+    validators: &[PublicKeyBytes],
+    place: usize,
+    limits: RequestLimits,
+) -> Result<RequestOutcome> {
+    let (validator, fee) = (validators[place], offer(registry, request, limits).await?);
+    let what =
+        format!("{request} for {}", plural((validators.len() - place).min(PER_SAFE_FILE), "validator"));
+    let action = Action {
+        to: Some(request.queue().address()),
+        joins_previous: !place.is_multiple_of(PER_SAFE_FILE),
+        ..Action::new(what, Call { calldata: request.calldata(validator), value: fee.units })
+    };
+    match caller.make(action).await {
+        Ok((outcome, _)) => Ok(RequestOutcome { validator, fee, outcome }),
+        Err(Error::Chain(ChainError::Reverted(_) | ChainError::Failed { .. })) => {
+            Err(ChainError::RequestFeeRose(fee).into())
+        }
+        Err(error) => Err(error),
+    }
+}
+
+/// What to pay for a request. The fee changes with each block, and a call that pays less reverts.
+async fn offer(registry: &Registry, request: Request, limits: RequestLimits) -> Result<Money, ChainError> {
+    let (fee, money) = (registry.request_fee(request.queue()).await?, |wei| Asset::Eth.money(wei));
+    if fee > limits.max_fee {
+        return Err(ChainError::RequestFee { fee: money(fee), ceiling: money(limits.max_fee) });
+    }
+    Ok(money(fee.saturating_add(fee).max(U256::from(LEAST_OFFER)).min(limits.max_fee)))
+}
+
+/// A request that waits in a system contract.
+pub(crate) struct QueuedRequest {
+    pub(crate) sender: Address,
+    pub(crate) validator: PublicKeyBytes,
+    pub(crate) request: Request,
+}
+
+impl Registry {
+    /// The requests of these senders that have not reached the beacon chain.
+    pub(crate) async fn queued_requests(
+        &self,
+        senders: &BTreeSet<Address>,
+    ) -> Result<Vec<QueuedRequest>, ChainError> {
+        let mut found = Vec::new();
+        for queue in Queue::ALL {
+            for (sender, calldata) in self.queued(queue, senders).await? {
+                let read = Request::from_calldata(queue, &calldata);
+                found.extend(read.map(|(validator, request)| QueuedRequest { sender, validator, request }));
+            }
+        }
+        Ok(found)
+    }
+
+    pub(crate) fn required_beacon(&self) -> Result<&crate::chain::beacon::Beacon> {
+        self.beacon().ok_or_else(|| Error::Argument("this needs a beacon node: give --beacon-url".to_owned()))
+    }
+}
+
+/// An amount of the beacon chain, for people.
+pub(crate) fn ether(gwei: u64) -> Money {
+    Asset::Eth.money(U256::from(gwei).saturating_mul(U256::from(WEI_PER_GWEI)))
+}
+
+/// The stakes of some validators, by key.
+type Stakes = BTreeMap<PublicKeyBytes, Stake>;
