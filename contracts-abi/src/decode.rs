@@ -93,6 +93,14 @@ fn typed(event: &'static Event, topics: &[B256], data: &[u8]) -> Result<Registry
         "OperatorRemoved" => {
             RegistryEvent::OperatorRemoved { operator_id: read!(shared::OperatorRemovedFilter).operator_id }
         }
+        "OperatorFeeDeclared" => {
+            let e = read!(shared::OperatorFeeDeclaredFilter);
+            RegistryEvent::OperatorFeeDeclared {
+                operator_id: e.operator_id,
+                owner: from_ethers_address(e.owner),
+                fee: from_ethers_u256(e.fee),
+            }
+        }
         "OperatorFeeExecuted" => {
             let e = read!(shared::OperatorFeeExecutedFilter);
             RegistryEvent::OperatorFeeExecuted {

@@ -4,7 +4,7 @@ use alloy_primitives::{Address, U256};
 
 use crate::cluster::Cluster;
 
-/// What the registry told. The first nine are what a node acts upon or reports; the next four it ignores, but a tool reads the
+/// What the registry told. The first ten are what a node acts upon or reports; the next four it ignores, but a tool reads the
 /// cluster's state from them.
 ///
 /// Fields are as the log has them: lengths, order and uniqueness are not checked, because the rules for that belong
@@ -26,6 +26,15 @@ pub enum RegistryEvent {
     OperatorRemoved {
         /// Which one.
         operator_id: u64,
+    },
+    /// An operator announced a new fee, which it may execute after a waiting period.
+    OperatorFeeDeclared {
+        /// Which operator.
+        operator_id: u64,
+        /// Its owner.
+        owner: Address,
+        /// Per block and validator.
+        fee: U256,
     },
     /// An operator's new fee took effect.
     OperatorFeeExecuted {
@@ -130,7 +139,7 @@ pub enum RegistryEvent {
         /// State of the cluster afterwards.
         cluster: Cluster,
     },
-    /// Another event of the contract: fee declarations, whitelists, administration. Not looked into.
+    /// Another event of the contract: whitelists, administration. Not looked into.
     Ignored {
         /// Its name.
         name: &'static str,
@@ -154,6 +163,7 @@ impl RegistryEvent {
             }
             Self::OperatorAdded { .. }
             | Self::OperatorRemoved { .. }
+            | Self::OperatorFeeDeclared { .. }
             | Self::OperatorFeeExecuted { .. }
             | Self::ValidatorExited { .. }
             | Self::FeeRecipientAddressUpdated { .. }

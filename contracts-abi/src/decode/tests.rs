@@ -45,6 +45,14 @@ fn validator_added_topics() -> Vec<B256> {
 }
 
 #[test]
+fn reads_a_declared_operator_fee() {
+    let topics = [topic("OperatorFeeDeclared").unwrap(), address_topic(OWNER), number_topic(7)];
+    let data = ethabi::encode(&[Token::Uint(1234.into()), Token::Uint(70.into())]);
+    let event = RegistryEvent::OperatorFeeDeclared { operator_id: 7, owner: OWNER, fee: U256::from(70) };
+    assert_eq!(decode(&topics, &data), Ok(Some(event)));
+}
+
+#[test]
 fn reads_a_new_operator_fee() {
     let topics = [topic("OperatorFeeExecuted").unwrap(), address_topic(OWNER), number_topic(7)];
     let data = ethabi::encode(&[Token::Uint(1234.into()), Token::Uint(70.into())]);
@@ -168,8 +176,8 @@ fn what_is_not_of_the_registry_is_none() {
 
 #[test]
 fn events_without_a_handler_are_named_and_not_looked_into() {
-    let topics = [topic("OperatorFeeDeclared").unwrap()];
-    assert_eq!(decode(&topics, &[1, 2, 3]), Ok(Some(RegistryEvent::Ignored { name: "OperatorFeeDeclared" })));
+    let topics = [topic("NetworkFeeUpdated").unwrap()];
+    assert_eq!(decode(&topics, &[1, 2, 3]), Ok(Some(RegistryEvent::Ignored { name: "NetworkFeeUpdated" })));
     assert_eq!(topic("OperatorMaximumFeeUpdated"), None, "the generations disagree");
 }
 

@@ -88,6 +88,7 @@ pub(crate) fn apply(state: &State, event: &RegistryEvent, judge: &Judge<'_>) -> 
         | RegistryEvent::ClusterWithdrawn { .. }
         | RegistryEvent::ClusterMigratedToEth { .. }
         | RegistryEvent::ClusterBalanceUpdated { .. }
+        | RegistryEvent::OperatorFeeDeclared { .. }
         | RegistryEvent::OperatorFeeExecuted { .. }
         | RegistryEvent::Ignored { .. } => Ok(Outcome::Ignored),
     };

@@ -87,6 +87,7 @@ pub fn encode(event: &RegistryEvent) -> (Vec<Root>, Vec<u8>) {
         | RegistryEvent::ClusterWithdrawn { .. }
         | RegistryEvent::ClusterMigratedToEth { .. }
         | RegistryEvent::ClusterBalanceUpdated { .. }
+        | RegistryEvent::OperatorFeeDeclared { .. }
         | RegistryEvent::OperatorFeeExecuted { .. }
         | RegistryEvent::Ignored { .. } => panic!("{event:?} is not needed here"),
     }
