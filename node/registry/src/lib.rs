@@ -65,7 +65,7 @@ pub use state::ports::{
 };
 pub use state::rows::{Member, OperatorRow, OwnerRow, ValidatorRow};
 pub use state::set::{ExitRequest, OwnShare, RecipientChange, ValidatorSet};
-pub use storage::activity::{Action, Activity, Entry, Finalized, Repair};
+pub use storage::activity::{Action, Activity, Entry, Finalized, RefusalReason, Refused, Repair};
 pub use storage::binding::unbind_history;
 pub use storage::db::LogPlace;
 pub use storage::origin::{Finding, Milestone, Origin};

@@ -78,7 +78,13 @@ impl ValidatorSet {
     /// Where a validator's rewards go: its owner's choice, or the owner.
     #[must_use]
     pub fn fee_recipient(&self, validator: &ValidatorRow) -> Address {
-        self.owners.get(&validator.owner).map_or(validator.owner, |row| row.fee_recipient)
+        self.fee_recipient_of(validator.owner)
+    }
+
+    /// The same for all validators of an owner.
+    #[must_use]
+    pub fn fee_recipient_of(&self, owner: Address) -> Address {
+        self.owners.get(&owner).map_or(owner, |row| row.fee_recipient)
     }
 
     /// Our share of a validator, if we are in its committee.

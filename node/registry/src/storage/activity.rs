@@ -1,4 +1,4 @@
-//! The newest contract events that took effect on the present branch, for the event log.
+//! The newest contract events that took effect on the present branch, and the registrations that were refused, for the event log.
 //!
 //! They are committed with the rows and the cursor, leave with a block that is undone, and are replaced by those of a second reading. The event log
 //! compares itself with them, so no crash between the two databases loses or doubles an event.
@@ -26,6 +26,8 @@ pub(crate) const KEPT: usize = 20_000;
 /// Rows of the cursor table.
 const SPAN: &[u8] = b"activity";
 const REPAIR: &[u8] = b"repair";
+/// Prefix, in the cursor table, of events that earlier versions do not know: they would refuse a database that had one among the others.
+const LATER_KINDS: &[u8] = b"event/";
 const LAYOUT: RegistryError = RegistryError::Layout { table: "activity" };
 
 /// The newest contract events. Cheap to clone.
@@ -72,6 +74,7 @@ pub struct Entry {
 pub enum Action {
     OperatorAdded { operator: OperatorId, owner: Address, fee: U256 },
     OperatorRemoved { operator: OperatorId },
+    OperatorFeeDeclared { operator: OperatorId, owner: Address, fee: U256 },
     OperatorFeeExecuted { operator: OperatorId, owner: Address, fee: U256 },
     ValidatorAdded { validator: PublicKeyBytes, owner: Address, operators: Vec<OperatorId> },
     ValidatorRemoved { validator: PublicKeyBytes, owner: Address, operators: Vec<OperatorId> },
@@ -79,6 +82,56 @@ pub enum Action {
     ClusterLiquidated { owner: Address, operators: Vec<OperatorId> },
     ClusterReactivated { owner: Address, operators: Vec<OperatorId> },
     FeeRecipientUpdated { owner: Address, recipient: Address },
+    ValidatorRefused(Box<Refused>),
+}
+
+/// A registration that the contract took and charges for, and that no node acts upon.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Refused {
+    /// `None` if it has not the length of a key.
+    pub validator: Option<PublicKeyBytes>,
+    /// The account that registered it.
+    pub owner: Address,
+    /// The operators that it names.
+    pub operators: Vec<OperatorId>,
+    /// The rule that it breaks.
+    pub reason: RefusalReason,
+}
+
+/// The rule that a registration breaks.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum RefusalReason {
+    /// Its operators are no committee.
+    Committee,
+    /// Its shares do not fit their number.
+    SharesLength,
+    /// It is not signed for this owner and nonce.
+    Signature,
+    /// Another owner has the validator.
+    OtherOwner,
+}
+
+impl RefusalReason {
+    /// `None` for what does not refuse a registration at every node.
+    const fn of(why: Malformed) -> Option<Self> {
+        match why {
+            Malformed::CommitteeEmpty
+            | Malformed::CommitteeTooLarge
+            | Malformed::CommitteeSize
+            | Malformed::CommitteeDuplicate
+            | Malformed::CommitteeUnknown => Some(Self::Committee),
+            Malformed::SharesLength => Some(Self::SharesLength),
+            Malformed::Signature => Some(Self::Signature),
+            Malformed::OtherOwner => Some(Self::OtherOwner),
+            Malformed::Undecodable
+            | Malformed::OperatorExists
+            | Malformed::OperatorKeyTaken
+            | Malformed::OperatorUnknown
+            | Malformed::OwnShare
+            | Malformed::ValidatorUnknown => None,
+        }
+    }
 }
 
 /// What a second reading corrected. Its cause may be older than [`Activity::first_block`].
@@ -99,11 +152,21 @@ pub struct Repair {
 impl Action {
     /// What an event did, if anything. The answer is the same at every operator: a share that only we cannot use is registered all the same.
     pub(crate) fn of(event: &RegistryEvent, outcome: Outcome) -> Option<Self> {
-        if matches!(outcome, Outcome::Skipped(why) if why != Malformed::OwnShare) {
-            return None;
-        }
         let ids = |ids: &[u64]| ids.iter().copied().map(OperatorId).collect();
         let key = |key: &[u8]| PublicKeyBytes::try_from(key).ok();
+        if let Outcome::Skipped(why) = outcome
+            && why != Malformed::OwnShare
+        {
+            let RegistryEvent::ValidatorAdded { owner, operator_ids, public_key, .. } = event else {
+                return None;
+            };
+            return Some(Self::ValidatorRefused(Box::new(Refused {
+                validator: key(public_key),
+                owner: *owner,
+                operators: ids(operator_ids),
+                reason: RefusalReason::of(why)?,
+            })));
+        }
         Some(match event {
             // A cluster without validators has no row that could change.
             RegistryEvent::ClusterLiquidated { owner, operator_ids, .. } => {
@@ -118,6 +181,9 @@ impl Action {
             }
             RegistryEvent::OperatorRemoved { operator_id } => {
                 Self::OperatorRemoved { operator: OperatorId(*operator_id) }
+            }
+            RegistryEvent::OperatorFeeDeclared { operator_id, owner, fee } => {
+                Self::OperatorFeeDeclared { operator: OperatorId(*operator_id), owner: *owner, fee: *fee }
             }
             RegistryEvent::OperatorFeeExecuted { operator_id, owner, fee } => {
                 Self::OperatorFeeExecuted { operator: OperatorId(*operator_id), owner: *owner, fee: *fee }
@@ -151,6 +217,17 @@ impl Action {
     }
 }
 
+impl Entry {
+    /// Where it is stored.
+    fn row(&self, place: LogPlace) -> (RegistryTable, Vec<u8>) {
+        if matches!(self.action, Action::ValidatorRefused(_) | Action::OperatorFeeDeclared { .. }) {
+            (RegistryTable::Cursor, [LATER_KINDS, &place.key()].concat())
+        } else {
+            (RegistryTable::Activity, place.key())
+        }
+    }
+}
+
 impl Activity {
     /// Reads what is stored. A registry of an older version, or from a snapshot, has no events up to its cursor.
     pub(crate) fn load(db: &RegistryDb, cursor: Option<BlockRef>) -> Result<Self, RegistryError> {
@@ -160,10 +237,13 @@ impl Activity {
         };
         let repair = db.get(RegistryTable::Cursor, REPAIR)?.map(|bytes| decode(&bytes)).transpose()?;
         let mut entries = BTreeMap::new();
-        db.visit::<RegistryError>(RegistryTable::Activity, &[], |key, value| {
-            entries.insert(LogPlace::from_key(key).ok_or(LAYOUT)?, Arc::new(decode(value)?));
-            Ok(())
-        })?;
+        for (table, prefix) in [(RegistryTable::Cursor, LATER_KINDS), (RegistryTable::Activity, &[])] {
+            db.visit::<RegistryError>(table, prefix, |key, value| {
+                let place = key.strip_prefix(prefix).and_then(LogPlace::from_key).ok_or(LAYOUT)?;
+                entries.insert(place, Arc::new(decode(value)?));
+                Ok(())
+            })?;
+        }
         Ok(Self {
             first_block,
             highest_block,
@@ -209,9 +289,12 @@ impl Activity {
             return Ok(());
         }
         for changed in changes(&stored.entries, &self.entries) {
-            match changed.after {
-                Some(entry) => batch.put(RegistryTable::Activity, changed.key.key(), encode(&*entry)?),
-                None => batch.remove(RegistryTable::Activity, changed.key.key()),
+            if let Some((table, key)) = changed.before.map(|entry| entry.row(changed.key)) {
+                batch.remove(table, key);
+            }
+            if let Some(entry) = changed.after {
+                let (table, key) = entry.row(changed.key);
+                batch.put(table, key, encode(&*entry)?);
             }
         }
         Ok(())

@@ -6,7 +6,7 @@ use super::following::Node;
 use super::keeping::{at, events, one_validator, setup, with_one_validator};
 use super::*;
 use crate::keeper::{Keeper, Other};
-use crate::storage::activity::{Action, Activity, KEPT};
+use crate::storage::activity::{Action, Activity, KEPT, RefusalReason};
 use crate::storage::db::LogPlace;
 
 /// The places after the four operators.
@@ -30,11 +30,7 @@ fn events_are_committed_and_undone_with_their_blocks() {
     spy.fail(false);
     keeper.apply(&events(3, third)).unwrap();
     let before = keeper.activity().clone();
-    assert_eq!(
-        places(&before),
-        [(2, 0), (3, 1), (3, 2), (3, 3)],
-        "not the wrong nonce, nor the same recipient again"
-    );
+    assert_eq!(places(&before), [(2, 0), (3, 0), (3, 1), (3, 2), (3, 3)], "not the same recipient again");
     drop(keeper);
 
     let mut keeper = Keeper::open(&setup(folder.path(), 1, &spy)).unwrap();
@@ -43,6 +39,32 @@ fn events_are_committed_and_undone_with_their_blocks() {
     drop(keeper);
     let keeper = Keeper::open(&setup(folder.path(), 1, &spy)).unwrap();
     assert_eq!((places(keeper.activity()), keeper.activity().highest_block), (vec![(2, 0)], 3));
+}
+
+#[test]
+fn refusals_and_declared_fees_are_kept_where_earlier_versions_do_not_look() {
+    let (folder, spy, mut keeper) = one_validator();
+    let fee = alloy_primitives::U256::from(7);
+    let third = vec![
+        registration(owner(2), 0, &FOUR, 50),
+        registration(owner(2), 9, &FOUR, 51),
+        RegistryEvent::OperatorFeeDeclared { operator_id: 2, owner: owner(3), fee },
+        removal(owner(2), &FOUR, 50),
+    ];
+    keeper.apply(&events(3, third)).unwrap();
+    let actions: Vec<_> = keeper.activity().entries.values().skip(5).map(|entry| &entry.action).collect();
+    let [Action::ValidatorRefused(taken), Action::ValidatorRefused(unsigned), declared] = actions[..] else {
+        panic!("{actions:?}")
+    };
+    assert_eq!((taken.owner, taken.reason), (owner(2), RefusalReason::OtherOwner));
+    assert_eq!(unsigned.reason, RefusalReason::Signature);
+    assert_eq!(*declared, Action::OperatorFeeDeclared { operator: OperatorId(2), owner: owner(3), fee });
+    let before = keeper.activity().clone();
+    drop(keeper);
+
+    let rows = store::RegistryDb::open(folder.path()).unwrap().rows(store::RegistryTable::Activity, &[]);
+    assert_eq!(rows.unwrap().len(), 5);
+    assert_eq!(*Keeper::open(&setup(folder.path(), 1, &spy)).unwrap().activity(), before);
 }
 
 #[test]
