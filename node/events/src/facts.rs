@@ -36,8 +36,10 @@ macro_rules! facts {
 facts! {
     "operator.registered" OperatorRegistered(OperatorFee) "An operator was registered in the contract."
     "operator.removed" OperatorRemoved(OperatorRemoval) "An operator was removed from the contract."
+    "operator.fee_declared" OperatorFeeDeclared(OperatorFee) "An operator announced a new fee, as it must before an increase."
     "operator.fee_changed" OperatorFeeChanged(OperatorFee) "An operator's new fee took effect."
     "validator.assigned" ValidatorAssigned(Assignment) "A validator was registered with these operators."
+    "validator.refused" ValidatorRefused(Refusal) "The contract took a registration and charges for it, but no operator runs the validator."
     "validator.removed" ValidatorRemoved(Assignment) "A validator was removed from these operators."
     "validator.exit_requested" ValidatorExitRequested(Assignment) "The owner asked the operators for a voluntary exit."
     "cluster.liquidated" ClusterLiquidated(ClusterChange) "A cluster was liquidated; its duties stop."
@@ -49,6 +51,7 @@ facts! {
     "validator.exited" ValidatorExited(ValidatorChange) "A validator has left the beacon chain, or was slashed."
     "validator.slashed" ValidatorSlashed(ValidatorChange) "The beacon chain has slashed a validator. Somebody must act at once."
     "cluster.runway_low" ClusterRunwayLow(LowRunway) "A cluster's balance lasts less than 30 days, 7 days or 1 day."
+    "cluster.runway_falling" ClusterRunwayFalling(FallingRunway) "A cluster will soon pay more: for a larger effective balance, or a declared fee."
     "duty.missed" DutyMissed(MissedDuty) "A duty failed at this node, or its result did not reach the chain."
     "duty.gap" DutyGap(Interruption) "This node does duties again after an interruption. Those that it missed in these slots may have no event."
     "proposal.made" ProposalMade(Duty) "A beacon node accepted a validator's block."
@@ -113,6 +116,18 @@ pub(crate) struct Assignment {
 }
 
 #[derive(Serialize, JsonSchema)]
+pub(crate) struct Refusal {
+    /// Null if what was registered has not the length of a key.
+    pub validator: Option<PublicKeyBytes>,
+    /// `other_owner`, `signature`, `shares_length` or `committee`.
+    pub reason: &'static str,
+    /// The cause and the remedy, for people.
+    pub because: &'static str,
+    #[serde(flatten)]
+    pub cluster: ClusterChange,
+}
+
+#[derive(Serialize, JsonSchema)]
 pub(crate) struct ClusterChange {
     pub owner: Account,
     pub operators: Vec<OperatorId>,
@@ -152,6 +167,24 @@ pub(crate) struct LowRunway {
     pub runway_days: u64,
     /// The threshold that was crossed.
     pub below_days: u64,
+}
+
+#[derive(Serialize, JsonSchema)]
+pub(crate) struct FallingRunway {
+    pub owner: Account,
+    pub operators: Vec<OperatorId>,
+    /// `effective_balance` or `declared_fee`.
+    pub cause: &'static str,
+    /// Who has declared the fee; null for another cause.
+    pub operator: Option<OperatorId>,
+    /// Whole days until the cluster can be liquidated, if it paid more from now on.
+    pub runway_days: u64,
+    /// The same by what it pays now; null if that is nothing.
+    pub contract_runway_days: Option<u64>,
+    /// What the contract charges for, in ETH; null if it does not tell.
+    pub effective_balance: Option<u64>,
+    /// What the beacon chain will have once its queues are through, in ETH; null if that is not known.
+    pub expected_effective_balance: Option<u64>,
 }
 
 #[derive(Serialize, JsonSchema)]

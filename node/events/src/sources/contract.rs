@@ -4,14 +4,15 @@
 use std::cell::LazyCell;
 use std::collections::{BTreeMap, BTreeSet};
 
-use registry::{Action, Activity, Entry, LogPlace, ValidatorSet};
+use registry::{Action, Activity, Entry, LogPlace, RefusalReason, Refused, ValidatorSet};
 use serde::{Deserialize, Serialize};
 use store::JournalTable;
 use types::{Address, OperatorId, Root};
 
 use crate::event::{FinalAt, Stored, unix_millis};
 use crate::facts::{
-    Assignment, ClusterChange, ContractLog, Fact, FeeRecipient, Gap, OperatorFee, OperatorRemoval, Repair,
+    Assignment, ClusterChange, ContractLog, Fact, FeeRecipient, Gap, OperatorFee, OperatorRemoval, Refusal,
+    Repair,
 };
 use crate::log::Transaction;
 use crate::{EventLog, EventsError};
@@ -196,11 +197,19 @@ fn fact(place: LogPlace, entry: &Entry, operators_of: impl Fn(&Address) -> Vec<O
         Action::OperatorRemoved { operator } => {
             Fact::OperatorRemoved(OperatorRemoval { operator, log: log() })
         }
+        Action::OperatorFeeDeclared { operator, owner, fee } => {
+            Fact::OperatorFeeDeclared(priced(operator, owner, fee.to_string()))
+        }
         Action::OperatorFeeExecuted { operator, owner, fee } => {
             Fact::OperatorFeeChanged(priced(operator, owner, fee.to_string()))
         }
         Action::ValidatorAdded { validator, owner, operators } => {
             Fact::ValidatorAssigned(assignment(validator, owner, operators))
+        }
+        Action::ValidatorRefused(refused) => {
+            let Refused { validator, owner, operators, reason } = *refused;
+            let (reason, because) = words_of(reason);
+            Fact::ValidatorRefused(Refusal { validator, reason, because, cluster: cluster(owner, operators) })
         }
         Action::ValidatorRemoved { validator, owner, operators } => {
             Fact::ValidatorRemoved(assignment(validator, owner, operators))
@@ -218,5 +227,27 @@ fn fact(place: LogPlace, entry: &Entry, operators_of: impl Fn(&Address) -> Vec<O
             operators: operators_of(&owner),
             log: log(),
         }),
+    }
+}
+
+/// Its name in events, and what it means for the owner.
+const fn words_of(reason: RefusalReason) -> (&'static str, &'static str) {
+    match reason {
+        RefusalReason::OtherOwner => (
+            "other_owner",
+            "another owner has registered this validator: remove this registration, then use `capstan validator move`",
+        ),
+        RefusalReason::Signature => (
+            "signature",
+            "the shares are not signed for this owner and its next nonce: remove the validator, and register new shares",
+        ),
+        RefusalReason::SharesLength => (
+            "shares_length",
+            "the shares have the wrong length for these operators: remove the validator, and register new shares",
+        ),
+        RefusalReason::Committee => (
+            "committee",
+            "these are not 4, 7, 10 or 13 operators that nodes know: remove the validator, and register it with others",
+        ),
     }
 }

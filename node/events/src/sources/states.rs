@@ -41,6 +41,16 @@ pub struct ScheduledFork {
     pub problem: Option<String>,
 }
 
+/// A cluster in ids and keys.
+pub(super) fn cluster_name(owner: Address, operators: &[OperatorId]) -> String {
+    format!("{owner:#x}:{}", CommitteeId::of(operators))
+}
+
+/// Days since 1970.
+pub(super) fn today() -> u64 {
+    unix_millis() / DAY_MILLIS
+}
+
 impl EventLog {
     /// Lets `update` change the stored state of each of the `present` things of one kind, and forgets all others: that bounds the table.
     pub(super) fn update_states<T, S: Serialize + DeserializeOwned + Default + Clone + PartialEq>(
@@ -76,9 +86,7 @@ impl EventLog {
     /// # Errors
     /// The journal failed; the next call reports what this one could not.
     pub fn report_runways(&self, clusters: Vec<ClusterRunway>) -> Result<(), EventsError> {
-        let named = clusters
-            .into_iter()
-            .map(|one| (format!("{:#x}:{}", one.owner, CommitteeId::of(&one.operators)), one));
+        let named = clusters.into_iter().map(|one| (cluster_name(one.owner, &one.operators), one));
         self.update_states("cluster", named, |transaction, name, cluster, reported: &mut Option<u64>| {
             let Some(runway_days) = cluster.days else { return Ok(()) };
             let below = LOW_RUNWAYS.into_iter().find(|threshold| runway_days < *threshold);
@@ -90,7 +98,7 @@ impl EventLog {
                     runway_days,
                     below_days,
                 };
-                let day = unix_millis() / DAY_MILLIS;
+                let day = today();
                 transaction
                     .report(format_args!("{name}:{below_days}:{day}"), &Fact::ClusterRunwayLow(low))?;
             }

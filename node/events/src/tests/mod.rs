@@ -2,6 +2,7 @@
 
 mod contract;
 mod nats;
+mod outlook;
 mod reading;
 mod schemas;
 mod sources;

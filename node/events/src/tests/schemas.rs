@@ -2,14 +2,14 @@
 
 use std::collections::BTreeSet;
 
-use registry::{Action, Activity, ValidatorSet};
+use registry::{Action, Activity, RefusalReason, Refused, ValidatorSet};
 use types::{Address, OperatorId};
 
 use super::contract::activity;
 use super::*;
-use crate::Cursor;
+use crate::{Cursor, FilterText};
 
-fn schema_problem(events: &[Event]) -> String {
+pub(super) fn schema_problem(events: &[Event]) -> String {
     let script = "import('./schemas.mjs').then((m) => process.stdout.write(m.schemaProblem(JSON.parse(process.argv[1]))))";
     let ended = std::process::Command::new("node")
         .args(["-e", script, &serde_json::to_string(events).unwrap()])
@@ -40,4 +40,27 @@ fn rare_events_fit_their_schemas() {
     assert_eq!(schema_problem(&events), "");
     events[0].data["left_out"] = "one".into();
     assert!(schema_problem(&events).contains("left_out"));
+}
+
+#[test]
+fn a_refusal_reaches_the_owner_that_was_refused_and_leaves_with_its_block() {
+    let (owner, reason) = (Address::repeat_byte(0xcd), RefusalReason::OtherOwner);
+    let refused = Refused { validator: None, owner, operators: vec![OperatorId(1)], reason };
+    let fee = "7".parse().unwrap();
+    let declared = Action::OperatorFeeDeclared { operator: OperatorId(1), owner: Address::ZERO, fee };
+    let (journal, mut both) = (Journal::new(), activity(&[(4, 0xa4), (5, 0xa5)]));
+    let actions = [Action::ValidatorRefused(Box::new(refused)), declared];
+    for (entry, action) in Arc::make_mut(&mut both.entries).values_mut().zip(actions) {
+        Arc::make_mut(entry).action = action;
+    }
+    for step in [both, activity(&[])] {
+        journal.log.report_contract(&step, None, &ValidatorSet::empty()).unwrap();
+    }
+    assert_eq!(journal.kinds()[..2], ["validator.refused", "operator.fee_declared"]);
+    assert_eq!(schema_problem(&journal.all()), "");
+    let filter = FilterText { owners: format!("{owner:#x}"), ..FilterText::default() }.parse().unwrap();
+    let found = journal.log.read(Start::After(Cursor::default()), &filter, 9).unwrap().events;
+    let kinds: Vec<_> = found.iter().map(|event| event.kind.as_str()).collect();
+    assert_eq!(kinds, ["validator.refused", "event.reverted"]);
+    assert_eq!(found[0].data["reason"], "other_owner");
 }

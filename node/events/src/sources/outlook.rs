@@ -1,0 +1,115 @@
+//! Clusters that will soon pay more: for an effective balance that the oracles have not reported yet, or for a declared fee.
+//!
+//! Anybody can top up a validator, and compounding ones grow by themselves, so a balance is reported in steps of [`STEP_PERCENT`]. An id names the
+//! figure and the day: beacon nodes that differ for a while cause no repeats.
+
+use std::collections::BTreeMap;
+
+use serde::{Deserialize, Serialize};
+use types::{Address, OperatorId};
+
+use super::states::{cluster_name, today};
+use crate::event::Stored;
+use crate::facts::{Fact, FallingRunway};
+use crate::{EventLog, EventsError};
+
+/// A balance is reported when it exceeds the contract's and the last reported one by more than this.
+const STEP_PERCENT: u64 = 5;
+
+/// What a cluster pays now, and what it will. Runways are whole days, balances ETH; what is not known is `None`.
+#[derive(Debug, Clone, Default)]
+pub struct ClusterOutlook {
+    /// Its owner.
+    pub owner: Address,
+    /// Its operators.
+    pub operators: Vec<OperatorId>,
+    /// What the contract charges for.
+    pub effective_balance: Option<u64>,
+    /// What the beacon chain will have.
+    pub expected_effective_balance: Option<u64>,
+    /// By the former.
+    pub contract_runway_days: Option<u64>,
+    /// By the larger of the two.
+    pub runway_days: Option<u64>,
+    /// The higher fees that its operators have declared.
+    pub raises: Vec<FeeRaise>,
+    /// With those too.
+    pub runway_days_at_declared_fees: Option<u64>,
+}
+
+/// An open declaration of a higher fee.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct FeeRaise {
+    /// Whose.
+    pub operator: OperatorId,
+    /// The new fee, in decimal.
+    pub fee: String,
+    /// When it lapses, in Unix seconds.
+    pub until: u64,
+}
+
+#[derive(Clone, Default, PartialEq, Serialize, Deserialize)]
+struct Reported {
+    /// The last reported balance, or the lowest one since.
+    ether: u64,
+    /// The last reported declaration of each operator.
+    raises: BTreeMap<u64, FeeRaise>,
+}
+
+impl ClusterOutlook {
+    fn fact(&self, operator: Option<OperatorId>, runway_days: u64) -> Fact {
+        Fact::ClusterRunwayFalling(FallingRunway {
+            owner: self.owner.into(),
+            operators: self.operators.clone(),
+            cause: if operator.is_some() { "declared_fee" } else { "effective_balance" },
+            operator,
+            runway_days,
+            contract_runway_days: self.contract_runway_days,
+            effective_balance: self.effective_balance,
+            expected_effective_balance: self.expected_effective_balance,
+        })
+    }
+
+    /// The event of a balance that is news, with its part of the id.
+    fn new_balance(&self, reported: &mut Reported) -> Option<(String, Fact)> {
+        let (charged, expected) = self.effective_balance.zip(self.expected_effective_balance)?;
+        reported.ether = reported.ether.min(expected);
+        let days = self.runway_days.filter(|days| Some(*days) < self.contract_runway_days)?;
+        let mark = charged.max(reported.ether).saturating_mul(100 + STEP_PERCENT);
+        (expected.saturating_mul(100) > mark).then(|| {
+            reported.ether = expected;
+            (expected.to_string(), self.fact(None, days))
+        })
+    }
+
+    /// The same of declared fees.
+    fn new_raises(&self, reported: &mut Reported) -> Vec<(String, Fact)> {
+        let Some(days) = self.runway_days_at_declared_fees else { return Vec::new() };
+        let is_news = |raise: &&FeeRaise| {
+            reported.raises.insert(raise.operator.get(), (*raise).clone()).as_ref() != Some(*raise)
+        };
+        let event = |raise: &FeeRaise| {
+            (format!("{}:{}", raise.operator, raise.fee), self.fact(Some(raise.operator), days))
+        };
+        self.raises.iter().filter(is_news).map(event).collect()
+    }
+}
+
+impl EventLog {
+    /// Reports the clusters whose runway is about to fall.
+    ///
+    /// # Errors
+    /// The journal failed; the next call reports what this one could not.
+    pub fn report_outlooks(&self, clusters: &[ClusterOutlook]) -> Result<(), EventsError> {
+        let named = clusters.iter().map(|one| (cluster_name(one.owner, &one.operators), one));
+        self.update_states("outlook", named, |transaction, name, cluster, reported: &mut Reported| {
+            for (figure, fact) in
+                cluster.new_balance(reported).into_iter().chain(cluster.new_raises(reported))
+            {
+                let id = self.id(format_args!("{}:{name}:{figure}:{}", fact.kind(), today()));
+                transaction.append(&Stored::new(id, &fact)?)?;
+            }
+            Ok(())
+        })
+    }
+}
