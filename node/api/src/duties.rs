@@ -32,9 +32,8 @@ pub struct Duties {
     pub next: Option<String>,
 }
 
-/// What is asked for.
+/// What is asked for. Other parameters are ignored.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields)]
 pub struct DutiesQuery {
     /// The first slot.
     #[schemars(required)]

@@ -1,4 +1,5 @@
-//! The parameters of a route. Unknown parameters are refused: a mistyped filter would otherwise answer with everything.
+//! The parameters of a route. Unknown parameters are refused: a mistyped filter would otherwise answer with everything. The routes of the first
+//! release ignore them, as the scripts of that time expect.
 
 use std::error::Error;
 
@@ -43,7 +44,7 @@ impl Params for NoParams {
     const HINT: &'static str = "this route takes no query parameters";
 }
 
-/// Parameters are ignored: scrapers and probes add their own.
+/// Parameters are ignored: scrapers, probes and scripts add their own.
 #[derive(Deserialize, JsonSchema)]
 pub(crate) struct IgnoredParams {}
 

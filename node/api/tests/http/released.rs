@@ -37,3 +37,12 @@ async fn every_released_metric_has_its_type() {
     let missing: Vec<_> = released.filter(|line| !text.contains(&format!("# TYPE {line}\n"))).collect();
     assert!(missing.is_empty(), "{missing:?}");
 }
+
+#[tokio::test]
+async fn the_first_routes_ignore_unknown_parameters() {
+    let base = start().await;
+    for path in ["/v1/status?", "/v1/duties?from_slot=1&to_slot=2&", "/v1/peers?", "/metrics?"] {
+        let (plain, more) = (get(format!("{base}{path}")).await, get(format!("{base}{path}_=1&x")).await);
+        assert_eq!((more.0, more.1), (200, plain.1), "{path}");
+    }
+}
