@@ -31,6 +31,15 @@ pub struct Validator {
     /// Whether the beacon chain has slashed it; no longer once its stake can be withdrawn.
     #[serde(default)]
     pub slashed: bool,
+    /// The block in which its owner asked for its exit, while the beacon chain does not have that exit.
+    #[serde(default)]
+    pub exit_requested_at_block: Option<u64>,
+    /// Its effective balance on the beacon chain, in ETH; none until that was read.
+    #[serde(default)]
+    pub effective_balance: Option<u64>,
+    /// Where it withdraws to, 0x-hex. The first byte is the kind: 0x02 compounds.
+    #[serde(default)]
+    pub withdrawal_credentials: Option<String>,
 }
 
 impl Validator {

@@ -12,16 +12,26 @@ let clusters = [];
 /** @param {Cluster} one */
 const days = (one) => (one.liquidated ? -1 : (one.runway_days ?? 1e9));
 /** @param {Cluster} one */
-const levelOf = (one) => (one.liquidated ? "bad" : days(one) < LOW_DAYS || one.problem ? "watch" : "good");
+const levelOf = (one) => (one.liquidated ? "bad" : days(one) < LOW_DAYS || one.problem || one.stake_problem ? "watch" : "good");
+
+/** @param {Cluster} one */
+function remarks({ effective_balance: charged, expected_effective_balance: expected, runway_days_at_declared_fees: raised, problem, stake_problem: unasked }) {
+  return [
+    charged !== null && expected !== null && expected > charged && `Counted for ${expected} ETH; the contract charges for ${charged} until the oracles report.`,
+    raised !== null && `${plural(raised, "day")} at the fees that its operators have declared.`,
+    unasked && `The runway may be shorter: the beacon chain cannot be asked (${unasked}).`,
+    problem,
+  ].filter(Boolean).join(" ");
+}
 
 /** @param {Cluster} one */
 function block(one) {
-  const { liquidated, runway_days: runway, balance, asset, problem } = one;
+  const { liquidated, runway_days: runway, balance, asset } = one;
   const title = liquidated ? "Liquidated" : runway !== null ? `${plural(runway, "day")} of runway` : balance ? "Pays no fees" : "Funds not read yet";
   const funds = balance ? `, ${Number((Number(balance) / 1e18).toPrecision(4))} ${asset}` : "";
   const advice = days(one) < LOW_DAYS ? `Its owner must ${liquidated ? "reactivate it" : "deposit"}.` : "";
   const about = `${short(one.owner)} with ${operators(one.operators)}: ${plural(one.validators, "validator")}${funds}`;
-  return make("li", { "data-level": levelOf(one) }, make("h3", {}, title), make("p", { class: "advice" }, advice), make("p", {}, problem ?? ""), make("p", { class: "aside" }, about));
+  return make("li", { "data-level": levelOf(one) }, make("h3", {}, title), make("p", { class: "advice" }, advice), make("p", {}, remarks(one)), make("p", { class: "aside" }, about));
 }
 
 function show() {

@@ -86,8 +86,12 @@ export interface Cluster {
   liquidated: boolean;
   asset: string | null;
   balance: string | null;
+  effective_balance: number | null;
+  expected_effective_balance: number | null;
   runway_days: number | null;
+  runway_days_at_declared_fees: number | null;
   problem: string | null;
+  stake_problem: string | null;
 }
 
 export interface Reason {

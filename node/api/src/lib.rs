@@ -30,6 +30,7 @@ mod series;
 mod server;
 mod signer;
 mod slots;
+mod stakes;
 mod standby;
 mod validators;
 mod view;
@@ -37,9 +38,10 @@ mod view;
 pub use api_client::{
     Balance, BeaconNode, BeaconStatus, Clock, Completeness, Doppelganger, Fork, Lag, Operator,
     OperatorStatus, Operators, PeersStatus, RegistrationDifference, RegistryAge, RegistryStatus, Results,
-    Safety, Signer, Snapshot, Standby, StandbyMachine, Status, Validator, Validators, ValidatorsStatus,
+    Safety, Signer, Snapshot, Stake, StakedValidator, Stakes, Standby, StandbyMachine, Status, Validator,
+    Validators, ValidatorsStatus,
 };
-pub use clusters::{Cluster, Clusters, LOW_RUNWAY_DAYS};
+pub use clusters::{Cluster, Clusters, DeclaredFee, LOW_RUNWAY_DAYS};
 pub use committees::{Committee, Committees, Member};
 pub use counters::{BeaconRequests, Counters, Counts, Exchanged};
 pub use duties::{Duties, DutiesQuery, MAX_RECORDS, MAX_SLOTS};

@@ -6,7 +6,7 @@ use crate::http::node::Node;
 use crate::http::params::{IgnoredParams, NoParams};
 use crate::http::table::RouteTable;
 use crate::view::NodeView;
-use crate::{clusters, decideds, duties, go_node, metrics, operators, probes, slots, validators};
+use crate::{clusters, decideds, duties, go_node, metrics, operators, probes, slots, stakes, validators};
 
 /// What monitoring systems and service managers ask.
 pub(crate) fn monitoring<V: NodeView>() -> RouteTable<V> {
@@ -20,11 +20,12 @@ pub(crate) fn monitoring<V: NodeView>() -> RouteTable<V> {
 pub(crate) fn all<V: NodeView>() -> RouteTable<V> {
     let decided = "Which operators signed each duty, as the Go node's exporter answers";
     monitoring()
-        .get("/v1/status", "How the node is", async |node: Node<V>, NoParams {}| {
+        .get("/v1/status", "How the node is", async |node: Node<V>, IgnoredParams {}| {
             Ok(Json(node.view.status().await))
         })
         .get("/v1/validators", "Validators with their state and its cause", validators::answer)
         .get("/v1/clusters", "Clusters with balance, runway and each operator's part", clusters::answer)
+        .get("/v1/stakes", "Balances, credentials and queued deposits of up to 64 keys", stakes::answer)
         .get("/v1/operators", "Operators with fee, privacy and participation", operators::answer)
         .get("/v1/committees", "Who takes part in each committee", async |node: Node<V>, NoParams {}| {
             let slot = node.view.status().await.slot;
@@ -35,7 +36,7 @@ pub(crate) fn all<V: NodeView>() -> RouteTable<V> {
         .get("/v1/reasons", "Why duties fail, and what to do", async |node: Node<V>, NoParams {}| {
             Ok(Json(node.view.reasons()))
         })
-        .get("/v1/peers", "Connected and recent peers", async |node: Node<V>, NoParams {}| {
+        .get("/v1/peers", "Connected and recent peers", async |node: Node<V>, IgnoredParams {}| {
             Ok(Json(node.view.peers().await))
         })
         .get("/v1/node/identity", "Identity, as the Go node answers", async |node: Node<V>, NoParams {}| {

@@ -1,10 +1,11 @@
 //! What the API asks of the node.
 
 use api_client::Operator;
+use api_client::Stake;
 use api_client::Status;
 use api_client::Validator;
 use journal::{DutyRecord, Figures};
-use types::Slot;
+use types::{PublicKeyBytes, Slot};
 
 use crate::clusters::Cluster;
 use crate::counters::Counters;
@@ -61,6 +62,11 @@ pub trait NodeView: Send + Sync + 'static {
     /// The clusters of this node's validators, without their `committee`.
     fn clusters(&self) -> Vec<Cluster> {
         Vec::new()
+    }
+
+    /// What the beacon chain has of these keys now, in their order, or why it cannot be asked.
+    fn stakes(&self, _: &[PublicKeyBytes]) -> impl Future<Output = Result<Vec<Stake>, String>> + Send {
+        async { Err("there is no beacon node".to_owned()) }
     }
 
     /// Every operator on the contract, by id, without `duties` and `took_part`.

@@ -6,7 +6,7 @@
 use std::sync::Arc;
 
 use axum::http::StatusCode;
-use tokio::sync::Mutex;
+use tokio::sync::{Mutex, Semaphore};
 use types::Slot;
 
 use crate::committees::{self, Committees, Tallies};
@@ -15,8 +15,13 @@ use crate::http::answer::Refusal;
 use crate::proposals::MissedProposals;
 use crate::view::{NodeView, ViewError};
 
+/// Questions that are with the beacon nodes at a time.
+pub(crate) const BEACON_TURNS: usize = 2;
+
 pub(crate) struct Node<V> {
     pub view: Arc<V>,
+    /// For questions that are passed on to the beacon nodes.
+    pub beacon_turns: Arc<Semaphore>,
     turn: Arc<Mutex<()>>,
     recent: Arc<Mutex<Option<Arc<Recent>>>>,
 }
@@ -31,13 +36,19 @@ pub(crate) struct Recent {
 
 impl<V> Clone for Node<V> {
     fn clone(&self) -> Self {
-        Self { view: Arc::clone(&self.view), turn: Arc::clone(&self.turn), recent: Arc::clone(&self.recent) }
+        Self {
+            view: Arc::clone(&self.view),
+            beacon_turns: Arc::clone(&self.beacon_turns),
+            turn: Arc::clone(&self.turn),
+            recent: Arc::clone(&self.recent),
+        }
     }
 }
 
 impl<V: NodeView> Node<V> {
     pub(crate) fn new(view: Arc<V>) -> Self {
-        Self { view, turn: Arc::default(), recent: Arc::default() }
+        let beacon_turns = Arc::new(Semaphore::new(BEACON_TURNS));
+        Self { view, beacon_turns, turn: Arc::default(), recent: Arc::default() }
     }
 
     /// Does `work` off the I/O threads.

@@ -1,6 +1,6 @@
 //! Validators, clusters and operators of a node in slot 64, on a contract with 5,000 validators.
 
-use api::{Cluster, OnChain, Operator, RegisteredValidator};
+use api::{Cluster, OnChain, Operator, RegisteredValidator, Stake, Stakes};
 use serde_json::{Value, json};
 use types::Address;
 
@@ -46,8 +46,15 @@ impl NodeView for Busy {
             operators: vec![1, 2, 3, 4],
             committee_id: CommitteeId([2; 32]).to_string(),
             runway_days: Some(12),
+            effective_balance: Some(32),
+            expected_effective_balance: Some(2_048),
+            stake_problem: Some("it is syncing".into()),
             ..Cluster::default()
         }]
+    }
+
+    async fn stakes(&self, keys: &[PublicKeyBytes]) -> Result<Vec<Stake>, String> {
+        Ok(keys.iter().map(|key| Stake::none(*key)).collect())
     }
 
     fn operators(&self) -> Vec<Operator> {
@@ -149,7 +156,33 @@ async fn metrics_tell_of_an_epoch_without_submissions_and_keep_a_peers_text_in_i
         "ssv_runner_submissions{ssv_beacon_role=\"ATTESTER\"} 0",
         r#"ssv_p2p_peers_per_version{ssv_node_version="v\"} 1x"} 1"#,
         &format!("capstan_cluster_runway_days{{owner=\"0x{}\",operators=\"1,2,3,4\"}} 12", "ab".repeat(20)),
+        &format!(
+            "capstan_cluster_unreported_ether{{owner=\"0x{}\",operators=\"1,2,3,4\"}} 2016",
+            "ab".repeat(20)
+        ),
+        "capstan_clusters_unread 1",
     ] {
         assert!(text.lines().any(|other| other == line), "{line} is missing in {text}");
     }
+}
+
+#[tokio::test]
+async fn stakes_are_told_of_up_to_64_keys_in_their_order_and_never_guessed() {
+    let base = serve(Busy).await;
+    let keys = |count: u8| (0..count).rev().map(|byte| PublicKeyBytes([byte; 48])).collect::<Vec<_>>();
+    let path = |count| {
+        format!(
+            "stakes?pubkeys={}",
+            keys(count).iter().map(ToString::to_string).collect::<Vec<_>>().join(",")
+        )
+    };
+    let answer: Stakes = serde_json::from_value(ask(&base, &path(64)).await).unwrap();
+    assert_eq!(answer.stakes.iter().map(|stake| stake.public_key).collect::<Vec<_>>(), keys(64));
+    for (path, words) in [(path(65), "at most 64"), (path(0), "96 hex digits"), ("stakes".into(), "pubkeys")]
+    {
+        let (code, body) = get(format!("{base}/v1/{path}")).await;
+        assert!(code == 400 && body.contains(words), "{body}");
+    }
+    let (code, body) = get(format!("{}/v1/{}", start().await, path(1))).await;
+    assert!(code == 503 && body.contains("no beacon node"), "{body}");
 }

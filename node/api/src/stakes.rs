@@ -1,0 +1,115 @@
+//! `GET /v1/stakes`: what the beacon chain has of any keys, asked at the time of the request.
+//!
+//! **Bound**: [`BEACON_TURNS`](crate::http::node::BEACON_TURNS) questions at a time, each for [`LONGEST_QUESTION`], however many clients ask or hang up.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use api_client::Stakes;
+use axum::Json;
+use axum::http::StatusCode;
+use schemars::JsonSchema;
+use serde::Deserialize;
+use tokio::time::timeout;
+use types::PublicKeyBytes;
+
+use crate::http::answer::Refusal;
+use crate::http::node::Node;
+use crate::http::params::Params;
+use crate::http::values::Value;
+use crate::view::NodeView;
+
+/// Keys of one request at most.
+const MAX_KEYS: usize = 64;
+/// How long a request waits: less than our own client does.
+const PATIENCE: Duration = Duration::from_secs(8);
+/// A question outlives its request, so that a slow reading of the deposit queue serves the next one.
+const LONGEST_QUESTION: Duration = Duration::from_secs(120);
+
+#[derive(Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct StakesQuery {
+    /// Up to 64 validator keys, separated by commas. They need not be registered.
+    #[schemars(extend("pattern" = format!("^{0}(,{0}){{0,{1}}}$", <[u8; 48]>::pattern(), MAX_KEYS - 1)))]
+    pubkeys: String,
+}
+
+impl Params for StakesQuery {
+    const HINT: &'static str = "there is pubkeys, validator keys separated by commas";
+}
+
+impl StakesQuery {
+    fn keys(&self) -> Result<Vec<PublicKeyBytes>, String> {
+        if self.pubkeys.split(',').count() > MAX_KEYS {
+            return Err(format!("at most {MAX_KEYS} keys a question: ask in parts"));
+        }
+        self.pubkeys.split(',').map(|text| Value::read(text).map(PublicKeyBytes)).collect()
+    }
+}
+
+pub(crate) async fn answer<V: NodeView>(node: Node<V>, params: StakesQuery) -> Result<Json<Stakes>, Refusal> {
+    let keys = params.keys().map_err(Refusal::bad_request)?;
+    let ask = async move {
+        let turn = Arc::clone(&node.beacon_turns).acquire_owned().await.ok()?;
+        let question = tokio::spawn(async move {
+            let _turn = turn;
+            timeout(LONGEST_QUESTION, node.view.stakes(&keys)).await
+        });
+        question.await.ok()?.ok()
+    };
+    let answer = timeout(PATIENCE, ask).await.ok().flatten();
+    match answer.unwrap_or_else(|| Err("the beacon node has not answered yet; ask again".to_owned())) {
+        Ok(stakes) => Ok(Json(Stakes { stakes })),
+        Err(why) => Err(Refusal::new(
+            StatusCode::SERVICE_UNAVAILABLE,
+            format!("the beacon chain cannot be asked: {why}"),
+        )),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::sync::atomic::{AtomicUsize, Ordering};
+
+    use api_client::{Stake, Status, Validator};
+
+    use super::*;
+    use crate::http::node::BEACON_TURNS;
+    use crate::view::ViewError;
+
+    /// Its beacon node never answers. It counts the questions.
+    #[derive(Default)]
+    struct Hanging(AtomicUsize);
+
+    impl NodeView for Hanging {
+        async fn status(&self) -> Status {
+            Status::default()
+        }
+
+        fn validators(&self) -> Vec<Validator> {
+            Vec::new()
+        }
+
+        fn duties(&self, _: types::Slot) -> Result<Vec<journal::DutyRecord>, ViewError> {
+            Ok(Vec::new())
+        }
+
+        async fn stakes(&self, _: &[PublicKeyBytes]) -> Result<Vec<Stake>, String> {
+            self.0.fetch_add(1, Ordering::SeqCst);
+            std::future::pending().await
+        }
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_beacon_node_that_hangs_gets_few_questions_and_holds_no_request() {
+        let node = Node::new(Arc::new(Hanging::default()));
+        let ask = || answer(node.clone(), StakesQuery { pubkeys: "01".repeat(48) });
+        for _ in 0..BEACON_TURNS + 3 {
+            assert!(ask().await.unwrap_err().to_string().contains("ask again"));
+        }
+        assert_eq!(node.view.0.load(Ordering::SeqCst), BEACON_TURNS);
+        tokio::time::sleep(LONGEST_QUESTION).await;
+        ask().await.unwrap_err();
+        assert_eq!(node.view.0.load(Ordering::SeqCst), BEACON_TURNS + 1);
+    }
+}
