@@ -78,6 +78,15 @@ fn troubles(cluster: &Cluster) -> Vec<String> {
     let runway = cluster.runway_days.filter(|days| *days < LOW_RUNWAY_DAYS);
     let mut found: Vec<_> =
         runway.map(|days| format!("{} of runway", plural(days, "day"))).into_iter().collect();
+    if let Some(ether) = cluster.unreported_ether().filter(|ether| *ether > 0 && runway.is_some()) {
+        found.push(format!("that counts {ether} ETH which the oracles have not reported yet"));
+    }
+    let raised = cluster.runway_days_at_declared_fees;
+    found.extend(raised.map(|days| format!("{} at declared fees", plural(days, "day"))));
+    let unasked = cluster.stake_problem.as_ref();
+    found.extend(
+        unasked.map(|problem| format!("effective balance not read, so the runway may be shorter: {problem}")),
+    );
     found.extend(cluster.problem.as_ref().map(|problem| format!("funds not read: {problem}")));
     if let Some(committee) = &cluster.committee {
         match committee.taking_part.checked_sub(committee.quorum) {
@@ -267,6 +276,27 @@ mod tests {
         let expected =
             "0xa1 with 1,2: 29 days of runway; no operator to spare; operator 2 took part in 1 of 10 duties";
         assert!(text.contains("2, 1 in need") && text.ends_with(expected), "{text}");
+    }
+
+    #[test]
+    fn what_will_shorten_a_runway_is_named() {
+        let growing = Cluster {
+            effective_balance: Some(32),
+            expected_effective_balance: Some(2_048),
+            runway_days: Some(300),
+            ..Cluster::default()
+        };
+        assert_eq!(troubles(&growing), [""; 0]);
+        for (cluster, words) in [
+            (Cluster { runway_days: Some(0), ..growing.clone() }, "that counts 2016 ETH"),
+            (
+                Cluster { runway_days_at_declared_fees: Some(280), ..growing.clone() },
+                "280 days at declared fees",
+            ),
+            (Cluster { stake_problem: Some("syncing".into()), ..growing }, "may be shorter: syncing"),
+        ] {
+            assert!(troubles(&cluster).join("; ").contains(words), "{words}");
+        }
     }
 
     #[test]
