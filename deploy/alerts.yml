@@ -142,7 +142,7 @@ groups:
         labels: { severity: ticket }
         annotations:
           summary: "{{ $labels.instance }} cannot read the funds of {{ $value }} clusters, so it cannot warn of their liquidation"
-          description: "`capstan status` says why. The execution client has to answer eth_call, and have the logs of the cluster's last change."
+          description: "`capstan status` says why. The execution client has to answer eth_call, and have the logs of the cluster's last change; the beacon node has to give its queues."
 
       - alert: CapstanCommitteeWithoutQuorum
         expr: capstan_committee_spare_operators < 0
@@ -213,6 +213,14 @@ groups:
         annotations:
           summary: "Operator {{ $labels.operator }} registers our validators with builders in another way: {{ $labels.differs }}"
           description: "Registrations need a quorum over one and the same. Agree on proposals.gas_limit with that operator."
+
+      - alert: CapstanLiquidationAhead
+        expr: capstan_cluster_unreported_ether > 0 and capstan_cluster_runway_days < 7 and on (instance, job) capstan_observer == 1
+        for: 2m
+        labels: { severity: page }
+        annotations:
+          summary: "The cluster of {{ $labels.owner }} with operators {{ $labels.operators }} cannot pay for {{ $value }} more ETH"
+          description: "The oracles' next report may liquidate it. Its owner has to deposit into it now."
 
       - alert: CapstanClusterLiquidated
         expr: capstan_clusters_liquidated > 0 and on (instance, job) capstan_observer == 1

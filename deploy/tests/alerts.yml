@@ -148,6 +148,22 @@ tests:
           - { labels: '{alertname="CapstanNothingObserved"}', value: 1 }
           - { labels: '{alertname="CapstanNotIncluded"}', value: 1 }
 
+  - name: only an observer pages for a stake that its cluster cannot pay for
+    interval: 1m
+    input_series:
+      - { series: 'capstan_observer{job="capstan", instance="o"}', values: '1x9' }
+      - { series: 'capstan_cluster_unreported_ether{job="capstan", instance="o", owner="short"}', values: '2016x9' }
+      - { series: 'capstan_cluster_runway_days{job="capstan", instance="o", owner="short"}', values: '0x9' }
+      - { series: 'capstan_cluster_unreported_ether{job="capstan", instance="o", owner="funded"}', values: '2016x9' }
+      - { series: 'capstan_cluster_runway_days{job="capstan", instance="o", owner="funded"}', values: '7x9' }
+      - { series: 'capstan_cluster_unreported_ether{job="capstan", instance="a", owner="short"}', values: '2016x9' }
+      - { series: 'capstan_cluster_runway_days{job="capstan", instance="a", owner="short"}', values: '0x9' }
+    promql_expr_test:
+      - expr: 'count by (instance, owner) (ALERTS{alertname="CapstanLiquidationAhead", alertstate="firing"})'
+        eval_time: 5m
+        exp_samples:
+          - { labels: '{instance="o", owner="short"}', value: 1 }
+
   - name: only subscribers in trouble raise alerts
     interval: 1m
     input_series:
