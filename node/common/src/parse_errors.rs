@@ -12,18 +12,36 @@ pub fn json(text: &str, error: &serde_json::Error) -> String {
         return why;
     }
     match text.trim_start().chars().next() {
-        Some('{') if error.is_eof() => {
-            format!("it ends too early, in line {}: it was not copied whole; {AGAIN}", error.line())
-        }
-        Some('{') => {
-            let odd = odd_letter(text, error.line()).filter(|_| error.is_syntax());
-            format!("{}; {AGAIN}", odd.unwrap_or_else(|| without_content(&error.to_string())))
-        }
+        Some('{') => damage(text, error),
         Some('[') => {
             "it holds a list, as deposit data do, where one object belongs: name another file".to_owned()
         }
         _ => format!("it does not begin with {{, as such files do: name another file, or {AGAIN}"),
     }
+}
+
+/// The same for a text that should be a JSON list.
+#[must_use]
+pub fn json_list(text: &str, error: &serde_json::Error) -> String {
+    if let Some(why) = beginning(text) {
+        return why;
+    }
+    if !text.trim_start().starts_with(['[', '{']) {
+        return format!("it does not begin with [, as such files do: name another file, or {AGAIN}");
+    }
+    if error.is_data() {
+        return format!("{}; name another file, or {AGAIN}", without_content(&error.to_string()));
+    }
+    damage(text, error)
+}
+
+/// What is wrong with a JSON text that begins as it should.
+fn damage(text: &str, error: &serde_json::Error) -> String {
+    if error.is_eof() {
+        return format!("it ends too early, in line {}: it was not copied whole; {AGAIN}", error.line());
+    }
+    let odd = odd_letter(text, error.line()).filter(|_| error.is_syntax());
+    format!("{}; {AGAIN}", odd.unwrap_or_else(|| without_content(&error.to_string())))
 }
 
 /// What is wrong with a text that should hold a secret key in PEM or base64, and what to do.
