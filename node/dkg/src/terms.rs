@@ -5,8 +5,12 @@ use tree_hash_derive::TreeHash;
 use types::signing::{BeaconDomainType, compute_domain, signing_root};
 use types::{Address, ByteList, ForkVersion, PublicKeyBytes, Root, SignatureBytes, TreeHash};
 
-/// The least and the most that a validator's deposit can be, in gwei: 32 and 2048 ether.
-const AMOUNTS: std::ops::RangeInclusive<u64> = 32_000_000_000..=2_048_000_000_000;
+/// The least that the deposit contract takes, in gwei: 1 ether.
+pub const LEAST_DEPOSIT: u64 = 1_000_000_000;
+/// What a validator needs to become active, in gwei: 32 ether.
+pub const LEAST_STAKE: u64 = 32_000_000_000;
+/// What a ceremony signs for: up to 2048 ether, beyond which no balance earns.
+const AMOUNTS: std::ops::RangeInclusive<u64> = LEAST_DEPOSIT..=2_048_000_000_000;
 /// The `deposit_cli_version` of a deposit file; launchpads check it.
 const DEPOSIT_TOOL: &str = "2.7.0";
 /// The public chains and their genesis fork versions.
@@ -22,6 +26,11 @@ const CHAINS: [(&str, ForkVersion); 5] = [
 #[must_use]
 pub fn chain_of(name: &str) -> Option<ForkVersion> {
     CHAINS.iter().find(|(known, _)| *known == name).map(|(_, fork)| *fork)
+}
+
+/// The genesis fork versions of all public chains.
+pub fn public_forks() -> impl Iterator<Item = ForkVersion> {
+    CHAINS.into_iter().map(|(_, fork)| fork)
 }
 
 /// What all operators sign for.
@@ -42,12 +51,15 @@ pub struct Terms {
 /// Why terms are invalid.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum TermsError {
-    /// Outside 32 to 2048 ether.
-    #[error("an amount of {0} gwei: it must be between 32 and 2048 ether")]
+    /// Outside 1 to 2048 ether.
+    #[error("an amount of {0} gwei: it must be between 1 and 2048 ether")]
     Amount(u64),
     /// Not `01` or `02`, eleven zeros, address.
     #[error("withdrawal credentials must be 01 or 02, eleven zero bytes, and an address")]
     Credentials,
+    /// What is withdrawn there is burnt. A script gets this address from any contract's field that is not set yet.
+    #[error("the withdrawal address is the zero address: the stake would be lost")]
+    Withdrawal,
     /// Nobody.
     #[error("the zero address cannot own a validator")]
     Owner,
@@ -81,6 +93,9 @@ impl Terms {
         if !matches!(kind, 1 | 2) || rest.iter().take(11).any(|byte| *byte != 0) {
             return Err(TermsError::Credentials);
         }
+        if rest == [0; 31] {
+            return Err(TermsError::Withdrawal);
+        }
         if !AMOUNTS.contains(&self.amount) {
             return Err(TermsError::Amount(self.amount));
         }
@@ -88,6 +103,12 @@ impl Terms {
             return Err(TermsError::Owner);
         }
         Ok(())
+    }
+
+    /// Whether the deposit is too small to make an active validator by itself. `ssv-dkg` signs no such one.
+    #[must_use]
+    pub const fn is_partial(&self) -> bool {
+        self.amount < LEAST_STAKE
     }
 
     /// Credentials of an address; `is_compounding` for a validator whose balance may grow beyond 32 ether.
@@ -111,6 +132,13 @@ impl Terms {
         DepositMessage { pubkey: validator, withdrawal_credentials, amount }.tree_hash_root()
     }
 
+    /// The root of a validator's deposit with its signature, which the deposit contract checks.
+    #[must_use]
+    pub fn deposit_data_root(&self, validator: PublicKeyBytes, signature: SignatureBytes) -> Root {
+        let (withdrawal_credentials, amount) = (self.withdrawal_credentials, self.amount);
+        DepositData { pubkey: validator, withdrawal_credentials, amount, signature }.tree_hash_root()
+    }
+
     /// What the validator signs for its deposit.
     #[must_use]
     pub fn deposit_signing_root(&self, validator: PublicKeyBytes) -> Root {
@@ -121,19 +149,13 @@ impl Terms {
     /// The signed deposit, in the form of its file.
     #[must_use]
     pub fn deposit(&self, validator: PublicKeyBytes, signature: SignatureBytes, network: &str) -> Deposit {
-        let data = DepositData {
-            pubkey: validator,
-            withdrawal_credentials: self.withdrawal_credentials,
-            amount: self.amount,
-            signature,
-        };
         Deposit {
             pubkey: hex::encode(validator.0),
             withdrawal_credentials: hex::encode(self.withdrawal_credentials),
             amount: self.amount,
             signature: hex::encode(signature.0),
             deposit_message_root: hex::encode(self.deposit_message_root(validator)),
-            deposit_data_root: hex::encode(data.tree_hash_root()),
+            deposit_data_root: hex::encode(self.deposit_data_root(validator, signature)),
             fork_version: hex::encode(self.fork.0),
             network_name: network.to_owned(),
             deposit_cli_version: DEPOSIT_TOOL.to_owned(),

@@ -389,3 +389,33 @@ fn a_version_is_shown_without_control_characters() {
         crate::initiator::read_pong(Answer::Body(pong), &committee(&IDS).members()[0]).unwrap();
     assert_eq!(version, "v1[2Jforged");
 }
+
+/// An initiator of another make need not check what ours does.
+#[test]
+fn both_sides_refuse_a_deposit_that_would_be_lost() {
+    use crate::initiator::RequestError;
+    use crate::message::Init;
+    use crate::terms::TermsError;
+
+    let mut world = World::new(&IDS);
+    let burnt = |is_compounding| Terms {
+        withdrawal_credentials: Terms::credentials(Address::ZERO, is_compounding),
+        ..terms(0)
+    };
+    let of = |amount| (Terms { amount, ..terms(0) }, TermsError::Amount(amount));
+    for (wrong, why) in [
+        (burnt(false), TermsError::Withdrawal),
+        (burnt(true), TermsError::Withdrawal),
+        of(999_999_999),
+        of(2_048_000_000_001),
+    ] {
+        let seed = world.seed();
+        let asked = Asked::init(&world.initiator, committee(&IDS), wrong, seed);
+        assert_eq!(asked.err(), Some(RequestError::Terms(why)));
+        let Terms { fork, owner, nonce, amount, .. } = wrong;
+        let (operators, withdrawal_credentials) = (committee(&IDS).to_operators(), wrong.credential_bytes());
+        let init = Init { operators, threshold: 3, withdrawal_credentials, fork, owner, nonce, amount };
+        let body = world.initiator.message(Kind::INIT, seed, &init).unwrap();
+        assert_eq!(world.ask(OperatorId(1), Path::Init, &body), Err(Refusal::Terms(why)));
+    }
+}
