@@ -7,7 +7,16 @@ use crypto::rsa::{OperatorPrivateKey, OperatorPublicKey, RsaError};
 use types::{ByteList, Encode};
 
 use crate::bundle::{SessionId, sha256};
-use crate::message::{CeremonyId, Hash, KeyText, Kind, Round, SignedTransport, Transport, Version};
+use crate::message::{CeremonyId, Hash, KeyText, Kind, Round, SignedTransport, Transport, Version, decode};
+
+/// Versions that are taken for one protocol.
+const COMPATIBLE: [&[u8]; 2] = [b"v3.1.0", b"v3.1.1"];
+
+/// Whether programs that announce these versions can hold a ceremony together.
+#[must_use]
+pub fn is_compatible(one: &[u8], other: &[u8]) -> bool {
+    one == other || (COMPATIBLE.contains(&one) && COMPATIBLE.contains(&other))
+}
 
 /// An RSA key and the name under which it signs: an operator's registered one, or what an initiator made for one run. No `Debug`.
 pub struct Signer {
@@ -17,7 +26,7 @@ pub struct Signer {
 }
 
 impl Signer {
-    /// Takes a key. The version is what the other side's must be equal to, byte for byte.
+    /// Takes a key. The version is the one that its messages announce.
     #[must_use]
     pub fn new(key: impl Into<Arc<OperatorPrivateKey>>, version: Version) -> Self {
         let key = key.into();
@@ -61,7 +70,19 @@ impl Signer {
         data: Vec<u8>,
     ) -> Result<Vec<u8>, RsaError> {
         let data = ByteList::new(data).map_err(|_| RsaError::Library)?;
-        let message = Transport { kind, identifier, data, version: self.version.clone() };
+        self.seal(Transport { kind, identifier, data, version: self.version.clone() })
+    }
+
+    /// One of our messages again, announcing another version: `ssv-dkg` takes none but its own. It names the same ceremony.
+    ///
+    /// # Errors
+    /// [`RsaError::Library`], also for what is no message.
+    pub fn reissue(&self, body: &[u8], version: Version) -> Result<Vec<u8>, RsaError> {
+        let signed: SignedTransport = decode(body, body.len()).map_err(|_| RsaError::Library)?;
+        self.seal(Transport { version, ..signed.message })
+    }
+
+    fn seal(&self, message: Transport) -> Result<Vec<u8>, RsaError> {
         let signature = self.sign(&message.as_ssz_bytes())?;
         Ok(SignedTransport { message, signer: self.text.clone(), signature }.as_ssz_bytes())
     }

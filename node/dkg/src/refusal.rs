@@ -18,7 +18,7 @@ pub enum Refusal {
     /// A message of another kind than the path is for.
     #[error("a message of kind {0} does not belong here")]
     Kind(u64),
-    /// The versions must be equal.
+    /// The versions are not [compatible](crate::envelope::is_compatible).
     #[error("wrong version: remote {theirs} local {ours}")]
     Version {
         /// The initiator's.

@@ -10,7 +10,7 @@ use zeroize::Zeroizing;
 
 use crate::ceremony::{Ceremony, Old};
 use crate::committee::{Committee, Member};
-use crate::envelope::{ceremony_id, owner_hash};
+use crate::envelope::{ceremony_id, is_compatible, owner_hash};
 use crate::message::{
     CeremonyId, Exchange, Hash, Init, KeyText, Kind, ReshareMessage, ResignMessage, SignedByOwner,
     SignedTransport, decode, limits, printable,
@@ -60,7 +60,7 @@ impl Operator {
         if signed.message.kind != kind {
             return Err(Refusal::Kind(signed.message.kind.0));
         }
-        if signed.message.version != *self.signer.version() {
+        if !is_compatible(&signed.message.version, self.signer.version()) {
             let (theirs, ours) = (printable(&signed.message.version), printable(self.signer.version()));
             return Err(Refusal::Version { theirs, ours });
         }

@@ -116,3 +116,18 @@ fn many_validators_get_new_shares_at_once() {
         assert_eq!(before.key, after.key);
     }
 }
+
+#[test]
+fn a_request_in_a_compatible_version_begins_the_same_ceremony() {
+    let ids = [1, 2, 3, 4];
+    let mut world = World::new(&ids);
+    let seed = world.seed();
+    let (asked, body) = Asked::init(&world.initiator, committee(&ids), terms(0), seed).unwrap();
+    let [next, unknown] = [b"v3.1.1", b"v3.2.0"].map(|version| {
+        world.initiator.reissue(&body, Version::try_from(version.as_slice()).unwrap()).unwrap()
+    });
+    assert!(matches!(world.ask(OperatorId(1), Path::Init, &unknown), Err(Refusal::Version { .. })));
+    let mut answers = world.post([1, 2].map(OperatorId), Path::Init, &next, &honest);
+    answers.extend(world.post([3, 4].map(OperatorId), Path::Init, &body, &honest));
+    check(&world.go_on(asked, answers, &honest).unwrap(), 0);
+}
