@@ -46,7 +46,13 @@ impl SignedProof {
     /// # Errors
     /// It is another file.
     pub fn of_validators(json: &[u8]) -> serde_json::Result<Vec<Vec<Self>>> {
-        serde_json::from_slice(json).map(|proofs| vec![proofs]).or_else(|_| serde_json::from_slice(json))
+        // The form is told before it is parsed, so that an error is one of that form.
+        let is_of_many = json.iter().filter(|byte| !byte.is_ascii_whitespace()).nth(1) == Some(&b'[');
+        if is_of_many {
+            serde_json::from_slice(json)
+        } else {
+            serde_json::from_slice(json).map(|proofs| vec![proofs])
+        }
     }
 }
 
