@@ -8,16 +8,13 @@ use std::time::Duration;
 
 use anyhow::Context;
 use common::connections::{self, Connection, Limits, Place};
-use common::text;
 use rustls::ServerConfig;
-use rustls::pki_types::pem::PemObject;
-use rustls::pki_types::{CertificateDer, PrivateKeyDer};
 use tokio::net::{TcpListener, TcpStream};
 use tokio::time::timeout;
 use tokio_rustls::TlsAcceptor;
 
+use super::certificate::Certificate;
 use super::handler::Handler;
-use crate::usage;
 
 /// A handshake may take as long as a connection may be idle.
 const LIMITS: Limits = Limits {
@@ -38,24 +35,13 @@ pub struct Server {
     tls: TlsAcceptor,
 }
 
-/// Reads certificates and key for a server.
+/// Reads certificates and key for a server, which reads them again when they change.
 ///
 /// # Errors
 /// A file cannot be read, or they do not belong together.
 pub fn tls(certificates: &Path, key: &Path) -> anyhow::Result<Arc<ServerConfig>> {
-    let unusable = |path: &Path, why: &dyn std::fmt::Display| {
-        usage(format!("{} cannot be used for HTTPS: {why}", path.display()))
-    };
-    let read = |path| text::read_pem(path).map_err(|error| unusable(path, &error));
-    let chain: Result<Vec<_>, _> = CertificateDer::pem_slice_iter(read(certificates)?.as_bytes()).collect();
-    let chain = chain.map_err(|error| unusable(certificates, &error))?;
-    if chain.is_empty() {
-        return Err(unusable(certificates, &"there is no certificate in it"));
-    }
-    let secret =
-        PrivateKeyDer::from_pem_slice(read(key)?.as_bytes()).map_err(|error| unusable(key, &error))?;
-    let config = ServerConfig::builder().with_no_client_auth().with_single_cert(chain, secret);
-    Ok(Arc::new(config.map_err(|error| unusable(certificates, &error))?))
+    let certificate = Arc::new(Certificate::open(certificates, key)?);
+    Ok(Arc::new(ServerConfig::builder().with_no_client_auth().with_cert_resolver(certificate)))
 }
 
 impl Server {
