@@ -6,13 +6,16 @@ use std::time::{Duration, Instant};
 
 use anyhow::Context;
 use common::http::{self, BodyError};
-use common::text;
+use common::{parse_errors, text};
+use crypto::rsa::OperatorPublicKey;
 use dkg::committee::{Committee, Member};
-use dkg::initiator::{Answer, Answers};
+use dkg::envelope::is_compatible;
+use dkg::initiator::{Answer, Answers, read_pong};
+use dkg::message::limits;
 use futures::future::join_all;
 use reqwest::{Client, StatusCode};
 use serde::Deserialize;
-use tokio::time::sleep;
+use tokio::time::{sleep, timeout};
 use types::OperatorId;
 use url::Url;
 
@@ -23,6 +26,8 @@ const TIMEOUT: Duration = Duration::from_secs(30);
 /// An operator that has too much to do is asked again for so long: its limits are by the minute.
 const RETRY_FOR: Duration = Duration::from_secs(75);
 const RETRY_PAUSE: Duration = Duration::from_secs(5);
+/// How long an operator has to tell its version. One that does not is asked in ours.
+const VERSION_TIMEOUT: Duration = Duration::from_secs(5);
 /// The largest file of operators that is read.
 const MAX_FILE: u64 = 16 * 1024 * 1024;
 
@@ -62,7 +67,8 @@ pub fn read(path: &Path) -> anyhow::Result<Vec<Entry>> {
     let text = text::read(path, MAX_FILE).with_context(|| format!("cannot read {}", path.display()))?;
     serde_json::from_str(&text).map_err(|error| {
         let form = "a list of {\"id\": 1, \"public_key\": \"LS0t..\", \"ip\": \"https://host:3030\"}";
-        usage(format!("{} is not a file of operators, {form}: {error}", path.display()))
+        let why = parse_errors::json_list(&text, &error);
+        usage(format!("{} is not a file of operators, {form}: {why}", path.display()))
     })
 }
 
@@ -86,7 +92,10 @@ impl Operators {
     pub fn new(entries: &[Entry], trust: Trust<'_>) -> anyhow::Result<Self> {
         let mut known = BTreeMap::new();
         for entry in entries {
-            let member = Member::new(entry.id, entry.public_key.as_bytes());
+            // Messages have one layout of a key's text; files and the registry have several.
+            let key = entry.public_key.parse::<OperatorPublicKey>();
+            let text = key.map_or_else(|_| entry.public_key.clone(), |key| key.to_base64());
+            let member = Member::new(entry.id, text.as_bytes());
             let member = member.map_err(|error| usage(error.to_string()))?;
             let url = address(&entry.ip).map_err(|why| usage(format!("operator {}: {why}", entry.id)))?;
             if known.insert(entry.id, (member, url)).is_some() {
@@ -134,13 +143,38 @@ impl Operators {
         body: &[u8],
         limit: usize,
     ) -> Answers {
+        self.post_timed(to, path, body, limit).await.0
+    }
+
+    /// As [`Self::post`], and how long each took.
+    pub async fn post_timed(
+        &self,
+        to: impl IntoIterator<Item = OperatorId>,
+        path: &str,
+        body: &[u8],
+        limit: usize,
+    ) -> (Answers, BTreeMap<OperatorId, Duration>) {
         // One copy for all of them.
-        let body = axum::body::Bytes::copy_from_slice(body);
+        let (body, began) = (axum::body::Bytes::copy_from_slice(body), Instant::now());
         let ask = |id| {
             let body = body.clone();
-            async move { (id, self.ask(id, path, Some(body), limit).await) }
+            async move {
+                let answer = self.ask(id, path, Some(body), limit).await;
+                ((id, answer), (id, began.elapsed()))
+            }
         };
-        join_all(to.into_iter().map(ask)).await.into_iter().collect()
+        join_all(to.into_iter().map(ask)).await.into_iter().unzip()
+    }
+
+    /// The operators that announce another version than ours but a compatible one, with that version.
+    pub async fn other_versions(&self, ours: &[u8]) -> BTreeMap<OperatorId, String> {
+        let ask = async |(member, _): (&Member, &Url)| {
+            let answer = timeout(VERSION_TIMEOUT, self.ping(member.id, limits::ANSWER)).await.ok()?;
+            let (_, theirs) = read_pong(answer, member).ok()?;
+            (theirs.as_bytes() != ours && is_compatible(theirs.as_bytes(), ours))
+                .then_some((member.id, theirs))
+        };
+        join_all(self.all().map(ask)).await.into_iter().flatten().collect()
     }
 
     /// Asks an operator whether it is there.
@@ -193,8 +227,10 @@ fn explain(error: &reqwest::Error) -> String {
         return format!("no answer within {} s", TIMEOUT.as_secs());
     }
     let reason = http::cause(error);
-    let hint = if reason.contains("certificate") || reason.contains("UnknownIssuer") {
-        " (--ca-file takes those of more authorities, or the operator's own)"
+    let hint = if reason.contains("not valid for name") || reason.contains("NotValidForName") {
+        " (use an address that the certificate names, or --insecure: operators sign their messages all the same)"
+    } else if reason.contains("certificate") || reason.contains("UnknownIssuer") {
+        " (--ca-file takes those of more authorities, or the operator's own; --insecure takes any)"
     } else {
         ""
     };

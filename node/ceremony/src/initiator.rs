@@ -1,6 +1,8 @@
 //! The initiator's side of ceremonies: many at once, each step sent to all participants.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
+use std::num::NonZeroUsize;
+use std::time::Instant;
 
 use anyhow::Context;
 use common::Reporter;
@@ -11,15 +13,15 @@ use dkg::initiator::{self, Answer, Answers, Asked, Resigned, split_answers};
 use dkg::message::{CeremonyId, ReshareMessage, ResignMessage, limits};
 use dkg::output::Validator;
 use dkg::terms::Terms;
-use futures::{StreamExt, TryStreamExt, stream};
+use futures::future::join_all;
+use futures::{StreamExt, TryFutureExt, TryStreamExt, stream};
 use rand::RngCore;
+use tokio::sync::Semaphore;
 use types::OperatorId;
 
 use super::client::Operators;
 use super::files::{self, ValidatorFiles};
-
-/// Ceremonies at once. Operators of the reference need twenty seconds for each and let 200 begin in a minute.
-const AT_ONCE: usize = 50;
+use super::pace::{Dealing, PER_REPETITION, TRIES, may_be_load};
 
 /// The initiator.
 pub struct Initiator<'o> {
@@ -27,6 +29,10 @@ pub struct Initiator<'o> {
     pub operators: &'o Operators,
     /// Signs its requests, with a key that was made for this run.
     pub signer: Signer,
+    /// The operators that are asked in another version than the signer's: see [`Operators::other_versions`].
+    pub versions: BTreeMap<OperatorId, String>,
+    /// How many ceremonies are held at once.
+    pub at_once: NonZeroUsize,
     /// The chain's name, for the files.
     pub network: String,
     /// For progress and warnings.
@@ -53,12 +59,56 @@ impl Initiator<'_> {
     /// Which operator did what.
     pub async fn init(&self, committee: &Committee, terms: Vec<Terms>) -> anyhow::Result<Results> {
         let total = u64::try_from(terms.len())?;
-        let ceremonies = terms.into_iter().map(|terms| async move {
-            let (asked, body) = Asked::init(&self.signer, committee.clone(), terms, seed())?;
-            let answers = self.operators.post(committee.ids(), "init", &body, limits::ANSWER).await;
-            self.go_on(asked, answers).await
-        });
+        let repetitions = Semaphore::new(self.at_once.get().div_ceil(PER_REPETITION));
+        let ceremonies = terms.into_iter().map(|terms| self.new_key(committee, terms, &repetitions));
         self.all(ceremonies, total).await
+    }
+
+    /// Nothing of a failed try is used: the next one makes another key.
+    async fn new_key(
+        &self,
+        committee: &Committee,
+        terms: Terms,
+        repetitions: &Semaphore,
+    ) -> anyhow::Result<Validator> {
+        let (mut tries, mut turn) = (1, None);
+        loop {
+            let (asked, body) = Asked::init(&self.signer, committee.clone(), terms, seed())?;
+            let answers = self.begin(committee.ids(), "init", &body, limits::ANSWER).await?;
+            match self.go_on(asked, answers).await {
+                Err(failure) if tries < TRIES && may_be_load(&failure) => self
+                    .out
+                    .note(format_args!("{failure}. Trying the validator with nonce {} again", terms.nonce)),
+                made => return Ok(made?),
+            }
+            tries += 1;
+            if turn.is_none() {
+                turn = Some(repetitions.acquire().await?);
+            }
+        }
+    }
+
+    /// Sends the request that begins ceremonies, to each operator in its version. Later messages' versions are not looked at.
+    async fn begin(
+        &self,
+        to: impl Iterator<Item = OperatorId>,
+        path: &str,
+        body: &[u8],
+        limit: usize,
+    ) -> anyhow::Result<Answers> {
+        let mut by_version = BTreeMap::<_, Vec<_>>::new();
+        to.for_each(|id| by_version.entry(self.versions.get(&id)).or_default().push(id));
+        let mut posts = Vec::new();
+        for (version, ids) in by_version {
+            let own = match version {
+                Some(version) => Some(self.signer.reissue(body, crate::version(version)?)?),
+                None => None,
+            };
+            posts.push(
+                async move { self.operators.post(ids, path, own.as_deref().unwrap_or(body), limit).await },
+            );
+        }
+        Ok(join_all(posts).await.into_iter().flatten().collect())
     }
 
     /// Signs anew for existing keys of one committee.
@@ -72,7 +122,7 @@ impl Initiator<'_> {
         signature: &[u8],
     ) -> anyhow::Result<Results> {
         let (resigned, body) = Resigned::ask(&self.signer, messages, signature, seed())?;
-        let answers = self.operators.post(committee.ids(), "resign", &body, limits::ANSWERS).await;
+        let answers = self.begin(committee.ids(), "resign", &body, limits::ANSWERS).await?;
         let validators = resigned.outputs(answers, &mut rand::rng())?;
         self.results(validators)
     }
@@ -114,11 +164,11 @@ impl Initiator<'_> {
         let (ceremonies, body) = initiator::reshare(&self.signer, messages, signature, seed())?;
         let first = ceremonies.first().context("there is no validator")?;
         let participants = first.participants().filter(|id| !without.contains(id));
-        let mut answers = self.operators.post(participants, "reshare", &body, limits::ANSWERS).await;
+        let mut answers = self.begin(participants, "reshare", &body, limits::ANSWERS).await?;
         answers.extend(without.iter().map(|id| (*id, Answer::Silent("it was not asked".to_owned()))));
         let total = ceremonies.len();
         let ceremonies = ceremonies.into_iter().zip(split_answers(answers, total));
-        let ceremonies = ceremonies.map(|(asked, answers)| self.go_on(asked, answers));
+        let ceremonies = ceremonies.map(|(asked, answers)| self.go_on(asked, answers).err_into());
         self.all(ceremonies, u64::try_from(total)?).await
     }
 
@@ -129,7 +179,7 @@ impl Initiator<'_> {
         total: u64,
     ) -> anyhow::Result<Results> {
         let (mut progress, mut done) = (self.out.begin("ceremonies", total), 0);
-        let made = stream::iter(ceremonies).buffered(AT_ONCE).inspect_ok(|_| {
+        let made = stream::iter(ceremonies).buffered(self.at_once.get()).inspect_ok(|_| {
             done += 1;
             progress(done);
         });
@@ -138,14 +188,16 @@ impl Initiator<'_> {
         self.results(validators)
     }
 
-    async fn go_on(&self, mut asked: Asked, answers: Answers) -> anyhow::Result<Validator> {
+    async fn go_on(&self, mut asked: Asked, answers: Answers) -> Result<Validator, Failure> {
         let body = asked.exchanges(&self.signer, answers)?;
         let participants: Vec<OperatorId> = asked.participants().collect();
-        let answers = self.operators.post(participants, "dkg", &body, limits::ANSWER).await;
+        let began = Instant::now();
+        let (answers, answered) = self.operators.post_timed(participants, "dkg", &body, limits::ANSWER).await;
         let body = asked.deals(&self.signer, answers)?;
+        let dealing = Dealing { answered, passed_on: began.elapsed() };
         let committee: Vec<OperatorId> = asked.committee().ids().collect();
         let answers = self.operators.post(committee, "dkg", &body, limits::ANSWER).await;
-        Ok(asked.outputs(answers, &mut rand::rng())?)
+        asked.outputs(answers, &mut rand::rng()).map_err(|failure| dealing.explain(failure))
     }
 
     /// The files of all validators, checked.
@@ -165,7 +217,7 @@ impl Initiator<'_> {
     pub async fn hand_over(&self, results: &Results) -> anyhow::Result<()> {
         let Results { made, validators } = results;
         let each = validators.iter().zip(made).map(|(validator, made)| self.hand_over_one(validator, made));
-        stream::iter(each).buffered(AT_ONCE).try_collect::<()>().await
+        stream::iter(each).buffered(self.at_once.get()).try_collect::<()>().await
     }
 
     /// An operator that does not keep the files has its share all the same: it is in the proofs.

@@ -1,17 +1,19 @@
 //! The I/O of key ceremonies, whose rules are in [`dkg`]: the operator's HTTPS server, the initiator's client, and the files of both.
 
+mod certificate;
 pub mod client;
 mod concurrency;
 pub mod files;
 pub mod handler;
 pub mod initiator;
+pub mod pace;
 mod rate_limit;
 mod replay_cache;
 pub mod server;
 
 use dkg::message::Version;
 
-/// The version that `ssv-dkg` announces today. Both sides refuse any other than their own.
+/// The version of `ssv-dkg` that is announced unless told otherwise.
 pub const VERSION: &str = "v3.1.0";
 
 /// A version from the command line or the configuration.

@@ -49,6 +49,9 @@ pub enum Fault {
     /// Others say that it dealt badly.
     #[error("dealt badly, says operator {}", names(.0))]
     BadDeal(Vec<OperatorId>),
+    /// Its deals took so many seconds that others complained of not having them.
+    #[error("took {0} s to deal")]
+    Slow(u64),
     /// It has another validator in mind.
     #[error("signed for another validator, {0}")]
     ValidatorKey(PublicKeyBytes),

@@ -1,6 +1,7 @@
 //! Operators behind their servers on this machine, and the commands that ask them.
 
 mod bad;
+mod mixed;
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -289,6 +290,58 @@ async fn an_operators_own_certificate_is_believed_when_it_is_given() {
     let listed = fs::read_to_string(&file).unwrap().replace("127.0.0.1", "localhost");
     fs::write(&file, listed).unwrap();
     assert!(world.command(&ping("own.pem")).await.is_err(), "under another name");
+    fs::copy(certificate("own.pem"), world.path("ca.pem")).unwrap();
+    let error = world.run("init --operators 1,2,3,4 --first-nonce 0", OWNER, "none").await.unwrap_err();
+    assert!(error.to_string().contains("an address that the certificate names, or --insecure"), "{error}");
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_renewed_certificate_is_served_once_its_key_is_there_too() {
+    let world = World::new().await;
+    let put = |name: &str, end: &str| {
+        fs::copy(certificate(&format!("{name}.{end}")), world.path(&format!("tls.{end}"))).unwrap();
+    };
+    put("server", "pem");
+    put("server", "key");
+    let tls = tls(&world.path("tls.pem"), &world.path("tls.key")).unwrap();
+    let server = Server::bind((Ipv4Addr::LOCALHOST, 0).into(), tls).await.unwrap();
+    let file = world.path("operators.json");
+    let listed = fs::read_to_string(&file).unwrap();
+    fs::write(&file, listed.replace(&world.addresses[&1], &format!("https://{}", server.address()))).unwrap();
+    let key = OperatorPrivateKey::from_pem(&KEYS[0]).unwrap();
+    tokio::spawn(
+        server.serve(handler(1, key, &execution_client(), world.path("kept")), std::future::pending()),
+    );
+    let is_believed = async |authorities: &str| {
+        let (file, authorities) = (file.display(), certificate(authorities));
+        let words = format!("ping --operators-file {file} --operators 1 --ca-file {}", authorities.display());
+        world.command(&words).await.is_ok()
+    };
+    assert!(is_believed("authority.pem").await && !is_believed("own.pem").await);
+    put("own", "pem");
+    assert!(is_believed("authority.pem").await, "half a renewal changes nothing");
+    put("own", "key");
+    assert!(is_believed("own.pem").await && !is_believed("authority.pem").await);
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_spoilt_file_is_refused_with_its_cause() {
+    let world = World::new().await;
+    let (operators, proofs) = (world.path("operators.json"), world.path("proofs.json"));
+    let resign = format!("resign --operators 1,2,3,4 --first-nonce 0 --proofs {}", proofs.display());
+    for (text, cause) in [
+        ("```json\n[]\n```", "code block"),
+        ("// ours\n[]", "does not begin with ["),
+        ("[{", "ends too early"),
+        ("[{}]", "missing field"),
+    ] {
+        for (file, words) in [(&operators, "init --operators 1,2,3,4 --first-nonce 0"), (&proofs, &resign)] {
+            fs::write(file, text).unwrap();
+            let error = world.run(words, OWNER, "none").await.unwrap_err();
+            assert!(error.to_string().contains(cause), "{text}: {error}");
+            assert_eq!(crate::exit::Exit::of(&error), crate::exit::Exit::Usage);
+        }
+    }
 }
 
 /// The node has duties to do meanwhile: another program on the port must not end it.

@@ -1,14 +1,16 @@
 //! Arguments of the commands that start a ceremony.
 
+use std::num::NonZeroUsize;
 use std::path::PathBuf;
 
 use ::dkg::envelope::Signer;
-use ::dkg::terms::{Terms, chain_of};
+use ::dkg::terms::{LEAST_STAKE, Terms, chain_of};
 use alloy_primitives::Address;
 use anyhow::Context;
 use ceremony::client::{self, Entry, Operators, Trust};
 use ceremony::files;
 use ceremony::initiator::Initiator;
+use ceremony::pace::AT_ONCE;
 use ceremony::{VERSION, version};
 use clap::Args;
 use common::address;
@@ -39,9 +41,12 @@ pub struct ReachArgs {
     /// Take any certificate. Messages are signed by the operators all the same, but anybody on the way can read and stop them
     #[arg(long)]
     pub insecure: bool,
-    /// The version to announce; operators refuse any but their own
+    /// The version to announce; operators refuse any but their own. Those of v3.1.0 and v3.1.1 are each asked in theirs
     #[arg(long, value_name = "TEXT", default_value = VERSION)]
     pub protocol_version: String,
+    /// How many ceremonies to hold at once. Take fewer if they fail as too slow
+    #[arg(long, value_name = "N", default_value_t = AT_ONCE, value_parser = clap::value_parser!(u8).range(1..=100))]
+    pub at_once: u8,
 }
 
 /// What the validators will be.
@@ -63,8 +68,11 @@ pub struct TermsArgs {
     #[arg(long)]
     pub compounding: bool,
     /// What will be deposited for each validator: from 32 to 2048 ether, in gwei
-    #[arg(long, value_name = "GWEI", default_value_t = 32_000_000_000)]
+    #[arg(long, value_name = "GWEI", default_value_t = LEAST_STAKE)]
     pub amount: u64,
+    /// Sign one step of a deposit in two: --amount may be as little as 1 ether. Operators of ssv-dkg refuse less than 32
+    #[arg(long, requires = "amount")]
+    pub partial: bool,
     /// Nonce of the first validator. The owner's next nonce on the chain if left out
     #[arg(long, value_name = "N")]
     pub first_nonce: Option<u16>,
@@ -153,7 +161,13 @@ impl ChainState {
             amount: args.amount,
         };
         terms.check().map_err(|error| usage(error.to_string()))?;
-        if !args.compounding && args.amount > 32_000_000_000 {
+        if terms.is_partial() && !args.partial {
+            return Err(usage(format!(
+                "an amount of {} gwei: a validator needs 32 ether. For one step of a deposit in two, give --partial",
+                terms.amount
+            )));
+        }
+        if !args.compounding && args.amount > LEAST_STAKE {
             return Err(usage("more than 32 ether do nothing without --compounding"));
         }
         Ok(terms)
@@ -171,7 +185,7 @@ impl ChainState {
                 let url = reach.operator_url.iter().find(|(id, _)| *id == operator.id).map(|(_, url)| url);
                 let listed = entries.iter_mut().find(|entry| entry.id == operator.id);
                 match (url, listed) {
-                    (_, Some(entry)) if entry.public_key != operator.text => {
+                    (_, Some(entry)) if !operator.has_key(&entry.public_key) => {
                         return Err(usage(format!(
                             "operator {} has another key on the chain than in the file: get a new file",
                             entry.id
@@ -198,20 +212,23 @@ impl ReachArgs {
         Operators::new(entries, Trust { ca_file: self.ca_file.as_deref(), insecure: self.insecure })
     }
 
-    /// Generates the initiator's key for this run, which signs its requests.
+    /// Generates the initiator's key for this run, which signs its requests, and asks the operators for their versions.
     ///
     /// # Errors
     /// No key can be made.
-    pub fn initiator<'o>(
+    pub async fn initiator<'o>(
         &self,
         operators: &'o Operators,
         network: String,
         out: Output,
     ) -> anyhow::Result<Initiator<'o>> {
         let key = OperatorPrivateKey::generate().context("no key for this ceremony can be made")?;
+        let signer = Signer::new(key, version(&self.protocol_version)?);
         Ok(Initiator {
             operators,
-            signer: Signer::new(key, version(&self.protocol_version)?),
+            versions: operators.other_versions(signer.version()).await,
+            signer,
+            at_once: NonZeroUsize::new(self.at_once.into()).unwrap_or(NonZeroUsize::MIN),
             network,
             out: Box::new(out),
         })

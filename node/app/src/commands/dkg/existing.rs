@@ -10,7 +10,7 @@ use ::dkg::terms::Terms;
 use alloy_primitives::{Address, Bytes};
 use anyhow::{Context, bail};
 use clap::Args;
-use common::text;
+use common::{parse_errors, text};
 use serde::Serialize;
 use types::{Encode, OperatorId};
 
@@ -102,8 +102,10 @@ impl fmt::Display for ToSign {
 /// Reads the proofs of one validator or of many.
 fn read(path: &Path) -> anyhow::Result<Vec<Vec<SignedProof>>> {
     let text = text::read(path, MAX_PROOFS).with_context(|| format!("cannot read {}", path.display()))?;
-    let all = SignedProof::of_validators(text.as_bytes())
-        .map_err(|error| usage(format!("{} is not a proofs.json of a ceremony: {error}", path.display())))?;
+    let all = SignedProof::of_validators(text.as_bytes()).map_err(|error| {
+        let why = parse_errors::json_list(&text, &error);
+        usage(format!("{} is not a proofs.json of a ceremony: {why}", path.display()))
+    })?;
     match all.len() {
         0 => Err(usage(format!("there is no proof in {}", path.display()))),
         count if count > MAX_VALIDATORS => Err(usage(format!(
@@ -172,9 +174,9 @@ pub async fn resign(args: &ResignArgs, out: Output) -> anyhow::Result<()> {
     let Some(signature) = signature(owned, reach, &first, &messages, out).await? else {
         return Ok(());
     };
-    let initiator = reach.initiator(&operators, network, out)?;
-    let results = initiator.resign(&committee, messages, &signature).await?;
-    super::finish(&initiator, &terms.out, results, first.owner, out).await
+    let initiator = reach.initiator(&operators, network, out).await?;
+    let results = initiator.resign(&committee, messages, &signature).await;
+    super::finish(&initiator, &terms.out, results, &first, out).await
 }
 
 /// Runs `capstan dkg reshare`.
@@ -194,7 +196,7 @@ pub async fn reshare(args: &ReshareArgs, out: Output) -> anyhow::Result<()> {
     let Some(signature) = signature(owned, reach, &first, &messages, out).await? else {
         return Ok(());
     };
-    let initiator = reach.initiator(&operators, network, out)?;
-    let results = initiator.reshare(messages, &signature).await?;
-    super::finish(&initiator, &terms.out, results, first.owner, out).await
+    let initiator = reach.initiator(&operators, network, out).await?;
+    let results = initiator.reshare(messages, &signature).await;
+    super::finish(&initiator, &terms.out, results, &first, out).await
 }

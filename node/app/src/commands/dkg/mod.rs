@@ -1,5 +1,6 @@
 //! `capstan dkg ...`: validator keys that never exist whole.
 
+mod advice;
 pub mod args;
 pub mod existing;
 pub mod init;
@@ -9,6 +10,7 @@ pub mod ping;
 use std::fmt;
 use std::path::{Path, PathBuf};
 
+use ::dkg::terms::Terms;
 use alloy_primitives::Address;
 use ceremony::files::{self, KEYSHARES, ValidatorFiles};
 use ceremony::initiator::{Initiator, Results};
@@ -78,14 +80,15 @@ pub struct MadeValidator {
     pub owner_nonce: u64,
 }
 
-/// Writes the files of a ceremony, gives the operators theirs, and tells of them.
+/// Writes the files of a ceremony, gives the operators theirs, and tells of them; or says what to do about its failure.
 async fn finish(
     initiator: &Initiator<'_>,
     parent: &Path,
-    results: Results,
-    owner: Address,
+    results: anyhow::Result<Results>,
+    terms: &Terms,
     out: Output,
 ) -> anyhow::Result<()> {
+    let results = results.map_err(|error| advice::with_remedy(error, terms))?;
     let made = results.made.as_slice();
     let folder = files::write(parent, made, "")?;
     initiator.hand_over(&results).await?;
@@ -102,7 +105,13 @@ async fn finish(
         _ => folder.join(KEYSHARES),
     };
     let validators = made.iter().map(item).collect();
-    let done = Finished { folder, keyshares, owner, operators, validators };
+    if terms.is_partial() {
+        out.note(
+            "note: these deposits activate no validator by themselves; `capstan dkg resign --partial --amount ...` signs the other step. \
+             Register the key shares of one of the two ceremonies, and keep those",
+        );
+    }
+    let done = Finished { folder, keyshares, owner: terms.owner, operators, validators };
     out.result(&done, &done)
 }
 

@@ -54,7 +54,7 @@ pub struct OperatorArgs {
     /// Folder for the files of finished ceremonies
     #[arg(long, value_name = "FOLDER", default_value = "ceremonies")]
     pub out: PathBuf,
-    /// The version to announce; initiators with another are refused
+    /// The version to announce; initiators with another are refused, but v3.1.0 and v3.1.1 count as one
     #[arg(long, value_name = "TEXT", default_value = VERSION)]
     pub protocol_version: String,
 }

@@ -3,9 +3,11 @@
 use std::fmt;
 use std::path::PathBuf;
 
+use ::dkg::envelope::is_compatible;
 use ::dkg::initiator::read_pong;
 use ::dkg::message::limits;
 use anyhow::bail;
+use ceremony::VERSION;
 use ceremony::client::{self, Operators, Trust};
 use clap::Args;
 use common::words::by_count;
@@ -31,6 +33,9 @@ pub struct PingArgs {
     /// Take any certificate
     #[arg(long)]
     pub insecure: bool,
+    /// The version that the ceremony will announce; operators that would refuse it are not ready
+    #[arg(long, value_name = "TEXT", default_value = VERSION)]
+    pub protocol_version: String,
 }
 
 /// What came back.
@@ -47,7 +52,7 @@ pub struct Pong {
     pub id: OperatorId,
     /// Its address.
     pub url: String,
-    /// The version it speaks; absent when it is not ready.
+    /// The version it speaks; absent when it does not answer as an operator.
     pub version: Option<String>,
     /// Whether its execution client answers, which it needs for keys that are there.
     pub is_chain_connected: bool,
@@ -71,7 +76,13 @@ pub async fn run(args: &PingArgs, out: Output) -> anyhow::Result<()> {
     let ping = async |(member, url): (&::dkg::committee::Member, &url::Url)| {
         let read = read_pong(operators.ping(member.id, limits::ANSWER).await, member);
         let (version, is_chain_connected, problem) = match read {
-            Ok((pong, version)) => (Some(version), pong.is_chain_connected, None),
+            Ok((pong, version)) => {
+                let ours = &args.protocol_version;
+                let problem = (!is_compatible(version.as_bytes(), ours.as_bytes())).then(|| {
+                    format!("speaks version {version}, not {ours}: it must change, or the ceremony needs --protocol-version")
+                });
+                (Some(version), pong.is_chain_connected, problem)
+            }
             Err(fault) => (None, false, Some(fault.to_string())),
         };
         Pong { id: member.id, url: url.to_string(), version, is_chain_connected, problem }

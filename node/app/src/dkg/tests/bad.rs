@@ -1,11 +1,14 @@
 //! Each operator in turn does not do its part: the command ends in time, names it and why, and nothing is left of the ceremony.
 
 use std::convert::Infallible;
+use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Instant;
 
-use ::dkg::message::{Kind, Output as OperatorOutput, SignedTransport, decode};
+use ::dkg::bundle::{Responses, SessionId};
+use ::dkg::message::{BundleMessage, Init, Kind, Output as OperatorOutput, SignedTransport, decode};
 use axum::body::{Body, to_bytes};
 use axum::response::Response;
+use crypto::bls::SecretKey;
 use futures::future::join_all;
 use hyper::Request;
 use hyper::body::Incoming;
@@ -15,7 +18,7 @@ use hyper_util::rt::TokioIo;
 use tokio::net::TcpListener;
 use tokio::time::sleep;
 use tokio_rustls::TlsAcceptor;
-use types::TreeHash;
+use types::{ByteList, TreeHash};
 
 use super::*;
 
@@ -30,6 +33,14 @@ pub enum Conduct {
     OtherOwner,
     /// Joins, and then refuses to go on.
     Leaves,
+    /// As `ssv-dkg` of this version: it takes no other, and no deposit below 32 ether.
+    Reference(&'static str),
+    /// Says that the first so many ceremonies failed.
+    Fails(usize),
+    /// Refuses a ceremony while it is in another.
+    OneAtATime,
+    /// Deals after ten seconds, and then complains of everybody, as `ssv-dkg` does when deals are late.
+    Overloaded,
 }
 
 /// As [`Server::serve`], for an operator of which others hear something else than it says.
@@ -40,7 +51,9 @@ pub async fn serve(
     conduct: Conduct,
 ) {
     let tls = TlsAcceptor::from(tls_of("server"));
+    let counts = Arc::new(Counts::default());
     while let Ok((stream, from)) = listener.accept().await {
+        let counts = Arc::clone(&counts);
         let (tls, handler, key) = (tls.clone(), Arc::clone(&handler), Arc::clone(&key));
         tokio::spawn(async move {
             let Ok(stream) = tls.accept(stream).await else { return };
@@ -48,14 +61,17 @@ pub async fn serve(
                 return;
             }
             let service = service_fn(|request: Request<Incoming>| {
-                let (handler, key) = (Arc::clone(&handler), Arc::clone(&key));
+                let (handler, key, counts) = (Arc::clone(&handler), Arc::clone(&key), Arc::clone(&counts));
                 async move {
-                    if matches!(conduct, Conduct::Leaves) && request.uri().path() == "/dkg" {
-                        return Ok(Response::builder().status(400).body(Body::from("no")).unwrap());
+                    let (parts, body) = request.into_parts();
+                    let body = to_bytes(Body::new(body), limits::RESHARE).await.unwrap();
+                    if let Some(why) = conduct.refusal(parts.uri.path(), &body, &counts) {
+                        return Ok(Response::builder().status(400).body(Body::from(why)).unwrap());
                     }
-                    let (parts, body) = handler.answer(from.ip(), request.map(Body::new)).await.into_parts();
+                    let request = Request::from_parts(parts, Body::from(body));
+                    let (parts, body) = handler.answer(from.ip(), request).await.into_parts();
                     let body = to_bytes(body, limits::ANSWER).await.unwrap();
-                    let body = conduct.change(&key, body.to_vec()).await;
+                    let body = conduct.change(&key, body.to_vec(), &counts).await;
                     Ok::<_, Infallible>(Response::from_parts(parts, Body::from(body)))
                 }
             });
@@ -64,19 +80,71 @@ pub async fn serve(
     }
 }
 
+/// An operator's ceremonies.
+#[derive(Default)]
+struct Counts {
+    begun: AtomicUsize,
+    ended: AtomicUsize,
+}
+
 impl Conduct {
-    async fn change(self, key: &Arc<OperatorPrivateKey>, body: Vec<u8>) -> Vec<u8> {
+    fn refusal(self, path: &str, body: &[u8], counts: &Counts) -> Option<String> {
+        match (self, path) {
+            (Self::Leaves, "/dkg") => Some("no".to_owned()),
+            (Self::OneAtATime, "/init") => {
+                let is_busy =
+                    counts.begun.fetch_add(1, Ordering::SeqCst) > counts.ended.load(Ordering::SeqCst);
+                is_busy.then(|| "busy".to_owned())
+            }
+            (Self::Reference(own), "/init" | "/resign" | "/reshare") => {
+                let message = decode::<SignedTransport>(body, body.len()).unwrap().message;
+                let theirs = String::from_utf8_lossy(&message.version);
+                if theirs != own {
+                    return Some(format!("wrong version: remote {theirs} local {own}"));
+                }
+                let init = decode::<Init>(&message.data, limits::INIT).ok();
+                init.filter(|init| init.amount < 32_000_000_000)
+                    .map(|_| "the amount is out of range".to_owned())
+            }
+            _ => None,
+        }
+    }
+
+    async fn change(self, key: &Arc<OperatorPrivateKey>, body: Vec<u8>, counts: &Counts) -> Vec<u8> {
         if matches!(self, Self::Late) {
             sleep(Duration::from_secs(40)).await;
         }
         let Ok(signed) = decode::<SignedTransport>(&body, limits::ANSWER) else { return body };
         let message = signed.message;
+        let signer = Signer::new(Arc::clone(key), version(VERSION).unwrap());
+        if let Self::Reference(own) = self {
+            return signer.reissue(&body, version(own).unwrap()).unwrap();
+        }
+        if matches!(self, Self::Overloaded) && message.kind == Kind::KYBER {
+            sleep(Duration::from_secs(10)).await;
+        }
         if message.kind != Kind::OUTPUT {
             return body;
         }
+        let before = counts.ended.fetch_add(1, Ordering::SeqCst);
         let mut output: OperatorOutput = decode(&message.data, limits::ANSWER).unwrap();
         match self {
-            Self::Silent | Self::Late | Self::Leaves => {}
+            Self::Fails(first) if before < first => {
+                return signer.message(Kind::ERROR, message.identifier, &output).unwrap();
+            }
+            Self::Overloaded => {
+                let others: Vec<_> = (1..=4).map(OperatorId).filter(|id| *id != output.operator).collect();
+                let any = SecretKey::from_be_bytes(&[1; 32]).unwrap();
+                let json = Responses::complain(output.operator, &others, SessionId([0; 32]), &any).to_json();
+                let complaint = BundleMessage { kind: Kind::RESPONSES, data: ByteList::new(json).unwrap() };
+                return signer.message(Kind::KYBER, message.identifier, &complaint).unwrap();
+            }
+            Self::Silent
+            | Self::Late
+            | Self::Leaves
+            | Self::Reference(_)
+            | Self::Fails(_)
+            | Self::OneAtATime => {}
             Self::WrongSignature => output.deposit_signature = output.nonce_signature,
             Self::OtherOwner => {
                 output.proof.proof.owner = OTHER_OWNER;
@@ -84,7 +152,6 @@ impl Conduct {
                 output.proof.signature = key.sign_pss(root.as_slice()).unwrap();
             }
         }
-        let signer = Signer::new(Arc::clone(key), version(VERSION).unwrap());
         signer.message(Kind::OUTPUT, message.identifier, &output).unwrap()
     }
 }

@@ -1,0 +1,107 @@
+//! Ceremonies with operators that behave as those of `ssv-dkg` do: of one version, for whole deposits, and impatient.
+
+use super::*;
+use crate::exit::Exit;
+
+const INIT: &str = "init --operators 1,2,3,4 --first-nonce 0";
+
+impl World {
+    async fn ping(&self, words: &str) -> anyhow::Result<()> {
+        self.command(&format!(
+            "ping --operators-file {} --insecure {words}",
+            self.path("operators.json").display()
+        ))
+        .await
+    }
+
+    /// The arguments by which the owner asks about the one validator of this ceremony.
+    fn owned(&self, ceremony: &Path) -> String {
+        let proofs = folders(ceremony).remove(0).join("proofs.json");
+        format!("--proofs {} --signer-key-file {}", proofs.display(), self.path("owner.key").display())
+    }
+
+    async fn failure(&self, words: &str) -> String {
+        let error = self.run(words, OWNER, "none").await.unwrap_err();
+        assert!(Exit::of(&error) == Exit::Failed && !self.path("none").exists(), "{error}");
+        error.to_string()
+    }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_deposit_is_signed_in_two_steps_unless_an_operator_cannot() {
+    let world = World::new().await;
+    let small = format!("{INIT} --amount 1000000000");
+    let unasked = world.run(&small, OWNER, "none").await.unwrap_err();
+    assert!(Exit::of(&unasked) == Exit::Usage && unasked.to_string().contains("--partial"), "{unasked}");
+    let first = world.run(&format!("{small} --partial"), OWNER, "first").await.unwrap().unwrap();
+    let rest = format!(
+        "resign --operators 1,2,3,4 --first-nonce 0 --amount 31000000000 --partial {}",
+        world.owned(&first)
+    );
+    let second = world.run(&rest, OWNER, "second").await.unwrap().unwrap();
+    let [first, second] = [first, second].map(|folder| made(&folders(&folder)[0]).deposit);
+    assert_eq!((first.amount, second.amount), (1_000_000_000, 31_000_000_000));
+    assert_eq!((first.pubkey, first.withdrawal_credentials), (second.pubkey, second.withdrawal_credentials));
+    assert_eq!(world.kept(1), 2);
+
+    let world = World::with("server", Some((3, Conduct::Reference(VERSION)))).await;
+    let error = world.failure(&format!("{small} --partial")).await;
+    assert!(error.starts_with("operator 3 refused") && error.contains("sign no deposit below 32"), "{error}");
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn each_operator_is_asked_in_its_version_and_ping_agrees_with_the_ceremony() {
+    let world = World::with("server", Some((3, Conduct::Reference("v3.1.1")))).await;
+    world.ping("").await.unwrap();
+    let owned = world.owned(&world.run(INIT, OWNER, "first").await.unwrap().unwrap());
+    for (words, out) in [("resign", "again"), ("reshare --new-operators 2,3,4,5", "others")] {
+        let words = format!("{words} --operators 1,2,3,4 --first-nonce 1 {owned}");
+        world.run(&words, OWNER, out).await.unwrap().unwrap();
+    }
+
+    let world = World::with("server", Some((3, Conduct::Reference("v3.0.3")))).await;
+    assert_eq!(world.ping("").await.unwrap_err().to_string(), "1 operator is not ready for a ceremony");
+    world.ping("--operators 3 --protocol-version v3.0.3").await.unwrap();
+    let error = world.failure(INIT).await;
+    assert!(error.contains("local v3.0.3") && error.contains("--protocol-version"), "{error}");
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_ceremony_that_fails_is_tried_three_times() {
+    let world = World::with("server", Some((2, Conduct::Fails(2)))).await;
+    let folder = world.run(INIT, OWNER, "first").await.unwrap().unwrap();
+    assert_eq!((made(&folders(&folder)[0]).shares.data.owner_nonce, world.kept(1)), (0, 1));
+    let error = World::with("server", Some((2, Conduct::Fails(3)))).await.failure(INIT).await;
+    assert!(
+        error.starts_with("operator 2 says that the ceremony failed") && error.contains("--at-once"),
+        "{error}"
+    );
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn ceremonies_can_be_held_one_by_one() {
+    let world = World::with("server", Some((2, Conduct::OneAtATime))).await;
+    let folder =
+        world.run(&format!("{INIT} --validators 3 --at-once 1"), OWNER, "first").await.unwrap().unwrap();
+    assert_eq!(folders(&folder).len(), 3);
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn late_deals_are_not_called_bad() {
+    let error = World::with("server", Some((2, Conduct::Overloaded))).await.failure(INIT).await;
+    assert!(error.contains("operator 2 took ") && error.contains("too slow: "), "{error}");
+    assert!(!error.contains("dealt badly") && error.contains("--at-once"), "{error}");
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_key_is_taken_in_any_layout_of_its_text() {
+    let world = World::new().await;
+    let file = world.path("operators.json");
+    let key = OperatorPrivateKey::from_pem(&KEYS[0]).unwrap().public_key().clone();
+    // Base64 of 459 bytes has no padding: its last four letters are the last two dashes and the line end.
+    let (whole, listed) = (key.to_base64(), fs::read_to_string(&file).unwrap());
+    let without_line_end = format!("{}LS0=", whole.strip_suffix("LS0K").unwrap());
+    fs::write(&file, listed.replace(&whole, &without_line_end)).unwrap();
+    let folder = world.run(INIT, OWNER, "first").await.unwrap().unwrap();
+    assert_eq!(made(&folders(&folder)[0]).shares.data.operators[0].operator_key, whole);
+}
