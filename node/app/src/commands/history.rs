@@ -5,7 +5,8 @@
 
 use std::collections::BTreeSet;
 use std::fmt::{self, Display};
-use std::path::{Path, PathBuf};
+use std::fs::ReadDir;
+use std::path::{Path, PathBuf, absolute};
 use std::sync::Arc;
 
 use anyhow::Context;
@@ -33,7 +34,7 @@ use crate::output::Output;
 const MAX_DOCUMENT: u64 = 1024 * 1024 * 1024;
 
 const LOST_HISTORY_REMEDY: &str = "put the newest copy of `history.redb` there, or run `capstan restore`, and import then; only if there is \
-    neither copy nor backup, and no other copy of this operator is running, move `registry` and `history.lock` away and import again";
+    neither copy nor backup, and no other copy of this operator is running, move `registry` and `history.lock` away and import again with --new";
 
 /// `capstan history ...`
 #[derive(Debug, Subcommand)]
@@ -84,16 +85,23 @@ pub struct ExportArgs {
 #[derive(Debug, Args)]
 #[command(after_long_help = "\
 Marks are raised and never lowered: importing twice, or something older, is harmless. All of the
-document is taken over, or nothing. This works before the first start too. Entries under a
-validator's key hold for this operator's share of it, and not for other operators. A document of
-another chain is refused, and so is one with epochs that have not come yet.
+document is taken over, or nothing. Entries under a validator's key hold for this operator's share
+of it, and not for other operators. A document of another chain is refused, and so is one with
+epochs that have not come yet.
 
-Example:
-  capstan history import --config capstan.toml history.json")]
+This works before the first start too: with --config in its data folder or in an empty one, and
+with --new in any.
+
+Examples:
+  capstan history import --config capstan.toml history.json
+  capstan history import --data-dir signer-data --new history.json")]
 pub struct ImportArgs {
     /// The stopped node
     #[command(flatten)]
     pub node: NodeArgs,
+    /// Begin a history if the folder has none
+    #[arg(long)]
+    pub new: bool,
     /// The document: EIP-3076, format version 5
     #[arg(value_name = "FILE")]
     pub file: PathBuf,
@@ -129,6 +137,22 @@ fn not_usable(error: StoreError, folder: &Path) -> anyhow::Error {
         ));
     }
     unopened(error)
+}
+
+/// Whether more than `--data-dir` says that this is a node's folder. Marks in a mistyped one protect nothing, and a script would go on
+/// to start the node.
+fn is_confirmed(folder: &Path, config: Option<&Loaded>) -> bool {
+    let traces = ["history.redb", "history.lock", DatabaseFile::Registry.name()];
+    if traces.iter().any(|name| folder.join(name).symlink_metadata().is_ok()) {
+        return true;
+    }
+    let Some(Loaded { config, .. }) = config else { return false };
+    let [given, configured] =
+        [folder, &config.data_dir].map(|path| path.canonicalize().or_else(|_| absolute(path)));
+    // A unit or an image may name the folder in a variable, which a shell does not have. Somebody has made it for the node then.
+    let is_empty =
+        |mut files: ReadDir| files.all(|file| file.is_ok_and(|file| file.file_name() == "lost+found"));
+    given.ok() == configured.ok() || folder.read_dir().is_ok_and(is_empty)
 }
 
 /// The history to import into, created if the node has not run yet. With a configuration, a new one is bound to the beacon nodes' chain.
@@ -183,7 +207,13 @@ async fn import(args: &ImportArgs, out: Output) -> anyhow::Result<()> {
     let document = read(&args.file)?;
     let now = beacon::unix_micros() / 1_000_000;
     let (folder, config) = args.node.resolve()?;
-    let (data_dir, new_folder) = (std::path::absolute(&folder)?, !folder.exists());
+    let (data_dir, new_folder) = (absolute(&folder)?, !folder.exists());
+    if !args.new && !is_confirmed(&folder, config.as_ref()) {
+        return Err(usage(format!(
+            "there is no history database in {}: correct --data-dir, or give --new if the node has never run",
+            data_dir.display()
+        )));
+    }
     let db = open_or_create(&folder, config, out).await?;
     let accounts = interchange::show(&db)?;
     let unused_history = accounts.iter().all(|account| account.validator.is_none());

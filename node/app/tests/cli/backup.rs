@@ -110,17 +110,27 @@ fn a_history_is_imported_before_the_first_start() {
     let place = place(&node::start());
     signed(&place.path("old"), 7, &[20]);
     place.json(&["history", "export", "--data-dir", "old", "--out", "history.json"]);
-    let checked = place.run(&[
-        "history",
-        "import",
-        "history.json",
-        "--config",
-        "capstan.toml",
-        "--data-dir",
-        "checked",
-    ]);
-    assert_eq!(checked.code, 3, "the beacon node is on another chain: {}", checked.stderr);
-    place.json(&["history", "import", "history.json", "--data-dir", "data"]);
+    let import = |words: &str| {
+        let words = format!("history import history.json {words}");
+        place.run(&words.split(' ').collect::<Vec<_>>())
+    };
+    fs::create_dir(place.path("empty")).unwrap();
+    for mistyped in [
+        "--data-dir dtaa",
+        "--data-dir empty",
+        "--config capstan.toml --data-dir dtaa",
+        "--config capstan.toml --data-dir .",
+    ] {
+        let refused = import(mistyped);
+        assert!(refused.code == 2 && refused.stderr.contains("--new"), "{mistyped}: {}", refused.stderr);
+    }
+    assert!(!place.path("dtaa").exists() && !place.path("history.redb").exists());
+    for folder in ["", " --data-dir data", " --data-dir empty"] {
+        let checked = import(&format!("--config capstan.toml{folder}"));
+        assert_eq!(checked.code, 3, "the beacon node is on another chain: {}", checked.stderr);
+        fs::remove_dir_all(place.path(if folder.ends_with("empty") { "empty" } else { "data" })).unwrap();
+    }
+    place.json(&["history", "import", "history.json", "--data-dir", "data", "--new"]);
     assert_eq!(share(&place)["target"], 20);
 }
 
@@ -143,7 +153,8 @@ fn an_import_says_if_no_node_has_run_in_the_folder() {
     let place = Place::new();
     signed(&place.path("data"), 7, &[20]);
     place.json(&["history", "export", "--data-dir", "data", "--out", "history.json"]);
-    let import = |folder| place.run(&["history", "import", "history.json", "--data-dir", folder]).stdout;
+    let import =
+        |folder| place.run(&["history", "import", "history.json", "--new", "--data-dir", folder]).stdout;
     let said = import("dtaa");
     assert!(said.contains(&format!("made the new folder {}", place.path("dtaa").display())), "{said}");
     assert!(import("dtaa").contains("no node has signed"));

@@ -161,7 +161,7 @@ fn imported(target: u64) -> Place {
         }],
     });
     place.write("history.json", &document.to_string(), 0o600);
-    place.json(&["history", "import", "history.json", "--data-dir", "data"]);
+    place.json(&["history", "import", "history.json", "--data-dir", "data", "--new"]);
     place
 }
 
