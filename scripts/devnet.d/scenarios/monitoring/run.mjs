@@ -21,13 +21,21 @@ import { slash } from "./slashing.mjs";
 /** @import { Network } from "../../network/network.mjs" */
 /** @import { Fault } from "../../network/stand-in.mjs" */
 
+const [FUNDED, LIQUIDATED] = STATUSES.clusters;
+
 /**
- * Under today's rules, which the published dashboard is made for.
+ * Under today's rules, which the published dashboard is made for. One validator has stake that no oracle reports.
  * @satisfies {Plan}
  */
-export const MONITORING = { ...STATUSES, name: "monitoring", forks: { fulu: 0 }, doppelganger: [2], asksBuilder: true };
+export const MONITORING = {
+  ...STATUSES,
+  name: "monitoring",
+  forks: { fulu: 0 },
+  doppelganger: [2],
+  asksBuilder: true,
+  etherOf: (validator) => (validator === LIQUIDATED.first ? 64 : 32),
+};
 
-const [FUNDED, LIQUIDATED] = MONITORING.clusters;
 const STACK = process.env.CAPSTAN_SSV_STACK;
 const DASHBOARDS = path.join(repository, "deploy", "grafana");
 /** Panels of the published dashboard that may be empty: they show rejected messages and the like. */
@@ -133,16 +141,17 @@ class Run {
 
   async funds() {
     const { net } = this;
-    net.report.section("a garbled share, a liquidated cluster, and one with little runway");
+    net.report.section("a garbled share, a cluster that cannot pay for its stake and is liquidated, and one with little runway");
     await registerGarbled(net);
-    await liquidate(net, LIQUIDATED);
     const burnRate = NETWORK_FEE * BigInt(range(FUNDED).length);
     await topUp(net, FUNDED, burnRate * BigInt(((RUNWAY_DAYS + 0.5) * 86_400_000) / net.slotMillis));
     await send(net, { account: 0, data: wordCalldata("setAccounting", 1), name: "start of accounting" });
     await send(net, { account: 0, data: wordCalldata("updateNetworkFee", NETWORK_FEE), name: "network fee" });
+    await this.claimAlerts({ CapstanLiquidationAhead: OBSERVER });
+    await liquidate(net, LIQUIDATED);
     const told = await waitFor("runway at the observer", async () => {
       /** @type {{ clusters: { runway_days: number | null, burn_rate: string }[] }} */
-      const { clusters } = await request(`${net.layout.apiUrl(OBSERVER)}/v1/clusters`);
+      const { clusters } = await request(`${net.layout.apiUrl(OBSERVER)}/v1/clusters?owners=${net.state.accounts[FUNDED.account]}`);
       return clusters.find((cluster) => cluster.runway_days !== null);
     });
     net.report.check("the observer tells the runway that was paid for", told.runway_days === RUNWAY_DAYS && told.burn_rate === String(burnRate), `${told.runway_days} days at ${told.burn_rate} wei a block`);
