@@ -84,7 +84,7 @@ export async function allSteps(dir) {
     ...scenarios.filter(([name, scenario]) => scenario.isOnRequest && name !== "slow").map(([name, scenario]) => ({
       ...check(`part-${name}`, name),
       group: "part",
-      setup: name === "geth" ? ["scripts/setup", "--geth"] : undefined,
+      setup: ["geth", "large"].includes(name) ? ["scripts/setup", "--geth"] : undefined,
       needs: scenario.needs,
     })),
     check("slow", "slow"),

@@ -12,16 +12,16 @@ const GAS = "0x7a120";
 const SELECTORS = { deposit: "45f47188", setFeeRecipientAddress: "dbcdc2cc", exitValidator: "3877322b", liquidate: "bf0f2fb2", removeOperator: "2e168e0e", setAccounting: "db0b2be2", updateNetworkFee: "1f1f9fd5", updateLiquidationThresholdPeriod: "6512447d" };
 /** Topic 0 of `ValidatorAdded`. */
 const VALIDATOR_ADDED = "0x48a3ea0796746043948f6341d17ff8200937b99262a0b48c2663b951ed7114e5";
-const WORD_DIGITS = 64;
+export const WORD_DIGITS = 64;
 /** A cluster's tuple is five words; in `ValidatorAdded` it stands behind the offsets of operators, key and shares. */
-const CLUSTER_WORDS = 5;
+export const CLUSTER_WORDS = 5;
 const OFFSETS_BEFORE_CLUSTER = 3;
 
 /** @param {number | bigint | string} number */
-const word = (number) => BigInt(number).toString(16).padStart(WORD_DIGITS, "0");
+export const word = (number) => BigInt(number).toString(16).padStart(WORD_DIGITS, "0");
 
 /** @param {number[]} numbers */
-const list = (numbers) => `${word(numbers.length)}${numbers.map(word).join("")}`;
+export const list = (numbers) => `${word(numbers.length)}${numbers.map(word).join("")}`;
 
 /**
  * The call that asks for the exit of a validator from the cluster of `operators`.
@@ -121,11 +121,12 @@ async function registeredTuple({ layout, state }, owner) {
 }
 
 /**
- * From now on the registry charges mainnet's network fee and asks for its collateral.
+ * From now on the registry charges mainnet's network fee for a block, and asks for a collateral of as many days as mainnet does.
  * @param {Network} net
  */
 export async function chargeFees(net) {
-  const calls = [SELECTORS.setAccounting + word(1), SELECTORS.updateNetworkFee + word(3_360_000_000), SELECTORS.updateLiquidationThresholdPeriod + word(50_120)];
+  const period = Math.round((50_120 * 12) / net.state.secondsPerSlot);
+  const calls = [SELECTORS.setAccounting + word(1), SELECTORS.updateNetworkFee + word(3_360_000_000), SELECTORS.updateLiquidationThresholdPeriod + word(period)];
   for (const call of calls) await send(net, { account: 0, data: `0x${call}`, name: "change of fees" });
 }
 

@@ -18,8 +18,12 @@ import { GETH, beforeGeth, runGeth } from "./geth/run.mjs";
 import { FORKS as GLOAS_FORKS, runGloas } from "./gloas/run.mjs";
 import { INSTALL, beforeInstall, needsContainers, runInstall } from "./install/run.mjs";
 import { KILLS, runKills } from "./kills/run.mjs";
+import { LARGE } from "./large/plan.mjs";
+import { runLarge } from "./large/run.mjs";
 import { MONITORING, runMonitoring } from "./monitoring/run.mjs";
 import { runMoved } from "./moved/run.mjs";
+import { MOVES } from "./moves/plan.mjs";
+import { runMoves } from "./moves/run.mjs";
 import { runPool } from "./pool/run.mjs";
 import { beforeRelay, runRelay } from "./relay/run.mjs";
 import { SIGNER, runSigner } from "./signer/run.mjs";
@@ -106,5 +110,7 @@ export const SCENARIOS = {
   signer: { plan: SIGNER, run: runSigner, secondsPerSlot: 5, isOnRequest: true },
   // A slot for each execution block, as the runway assumes.
   pool: { plan: POOL, run: runPool, secondsPerSlot: 2, isOnRequest: true },
+  large: { plan: LARGE, needs: needsGeth, run: runLarge, secondsPerSlot: 2, isOnRequest: true },
+  moves: { plan: MOVES, run: runMoves, isOnRequest: true },
   slow: { plan: { ...settled("slow", { fulu: 0, boole: 1 }), timeouts: PUBLIC_TIMEOUTS }, run: runSlow, secondsPerSlot: 12, isOnRequest: true, isOpenEnded: true },
 };

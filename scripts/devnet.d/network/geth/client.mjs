@@ -39,12 +39,17 @@ const filesOf = (layout) => ({
 });
 
 /**
- * That of geth's development mode, which has the system contracts, up to Osaka.
+ * The genesis of geth's development mode, which has the system contracts. Its addresses are in lower case, without `0x`.
+ * @returns {Promise<{ config: Record<string, unknown>, alloc: Record<string, { code?: string }> }>}
+ */
+export const developmentGenesis = async () => JSON.parse(await outputOf(PROGRAM, ["--dev", "dumpgenesis"]));
+
+/**
+ * The same up to Osaka.
  * @param {string[]} funded addresses
  */
 async function genesisWith(funded) {
-  /** @type {{ config: Record<string, unknown>, alloc: Record<string, unknown> }} */
-  const { config, alloc, ...rest } = JSON.parse(await outputOf(PROGRAM, ["--dev", "dumpgenesis"]));
+  const { config, alloc, ...rest } = await developmentGenesis();
   const { amsterdamTime: _amsterdam, bogotaTime: _bogota, ...forks } = config;
   const funds = Object.fromEntries(funded.map((address) => [address, { balance: quantity(FUNDS) }]));
   return { ...rest, config: { ...forks, chainId: CHAIN_ID }, gasLimit: quantity(GAS_LIMIT), alloc: { ...alloc, ...funds } };
