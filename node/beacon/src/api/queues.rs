@@ -59,7 +59,7 @@ impl BeaconNodes {
     /// # Errors
     /// See [`BeaconError`].
     pub async fn pending_deposits(&self) -> Result<Vec<PendingDeposit>, BeaconError> {
-        let call = Call::Queues;
+        let call = Call::Stakes;
         let reply =
             self.read(call, request("pending_deposits").prefer_ssz(), |reply| Ok(reply.clone())).await?;
         // Tens of megabytes are not parsed on a thread that duties wait for.
@@ -72,7 +72,7 @@ impl BeaconNodes {
     /// # Errors
     /// See [`BeaconError`].
     pub async fn pending_consolidations(&self) -> Result<Vec<PendingConsolidation>, BeaconError> {
-        self.read(Call::Queues, request("pending_consolidations"), read_list).await
+        self.read(Call::Stakes, request("pending_consolidations"), read_list).await
     }
 
     /// The partial withdrawals that wait.
@@ -80,7 +80,7 @@ impl BeaconNodes {
     /// # Errors
     /// See [`BeaconError`].
     pub async fn pending_withdrawals(&self) -> Result<Vec<PendingWithdrawal>, BeaconError> {
-        self.read(Call::Queues, request("pending_partial_withdrawals"), read_list).await
+        self.read(Call::Stakes, request("pending_partial_withdrawals"), read_list).await
     }
 }
 

@@ -140,7 +140,12 @@ impl BeaconNodes {
     /// # Errors
     /// See [`BeaconError`]; a batch that fails fails the call.
     pub async fn validators(&self, keys: &[PublicKeyBytes]) -> Result<Vec<Validator>, BeaconError> {
-        Ok(self.entries::<ValidatorJson>(keys).await?.into_iter().map(Validator::from).collect())
+        Ok(self
+            .entries::<ValidatorJson>(Call::Validators, keys)
+            .await?
+            .into_iter()
+            .map(Validator::from)
+            .collect())
     }
 
     /// The same with their stakes, by keys or by indices.
@@ -148,17 +153,18 @@ impl BeaconNodes {
     /// # Errors
     /// As [`Self::validators`].
     pub async fn balances(&self, ids: &[impl ToString + Sync]) -> Result<Vec<Balance>, BeaconError> {
-        Ok(self.entries::<BalanceJson>(ids).await?.into_iter().map(Balance::from).collect())
+        Ok(self.entries::<BalanceJson>(Call::Stakes, ids).await?.into_iter().map(Balance::from).collect())
     }
 
     async fn entries<T: DeserializeOwned>(
         &self,
+        call: Call,
         keys: &[impl ToString + Sync],
     ) -> Result<Vec<T>, BeaconError> {
         let mut found = Vec::with_capacity(keys.len());
-        let call = Call::Validators;
         for batch in keys.chunks(KEYS_PER_POST) {
-            let ask = |node: Arc<Node>, deadline| async move { self.look_up(&node, batch, deadline).await };
+            let ask =
+                |node: Arc<Node>, deadline| async move { self.look_up(&node, call, batch, deadline).await };
             let (_, validators) = first_good(self.usable(call)?, call, self.budget(call), ask).await?;
             found.extend(validators);
         }
@@ -169,6 +175,7 @@ impl BeaconNodes {
     async fn look_up<T: DeserializeOwned>(
         &self,
         node: &Node,
+        call: Call,
         mut keys: &[impl ToString + Sync],
         deadline: Instant,
     ) -> Result<Vec<T>, CallError> {
@@ -177,7 +184,7 @@ impl BeaconNodes {
         while !keys.is_empty() {
             let (part, rest) = keys.split_at(form.keys().min(keys.len()));
             let (request, read) = (request(form, part), read_json::<Data<Vec<T>>>);
-            match self.supervision().ask(node, Call::Validators, &request, deadline, read).await {
+            match self.supervision().ask(node, call, &request, deadline, read).await {
                 Ok(answer) => {
                     found.extend(answer.data);
                     node.health().lookup = form;

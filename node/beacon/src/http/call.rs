@@ -79,8 +79,8 @@ pub enum Call {
     BlockVotes,
     /// `GET /eth/v1/events`
     Events,
-    /// `GET /eth/v1/beacon/states/head/pending_deposits`, `pending_consolidations` and `pending_partial_withdrawals`
-    Queues,
+    /// `GET /eth/v1/beacon/states/head/pending_deposits`, `pending_consolidations` and `pending_partial_withdrawals`, and `validators` for their balances
+    Stakes,
     /// `POST /eth/v1/beacon/rewards/attestations/{epoch}`
     Rewards,
 }
@@ -123,7 +123,7 @@ impl Call {
         Self::Liveness,
         Self::BlockVotes,
         Self::Events,
-        Self::Queues,
+        Self::Stakes,
         Self::Rewards,
     ];
 
@@ -166,7 +166,7 @@ impl Call {
             Self::Liveness => "liveness",
             Self::BlockVotes => "block_votes",
             Self::Events => "events",
-            Self::Queues => "queues",
+            Self::Stakes => "stakes",
             Self::Rewards => "rewards",
         }
     }
@@ -245,7 +245,7 @@ impl Call {
             | Self::Liveness
             | Self::BlockVotes
             | Self::Events
-            | Self::Queues
+            | Self::Stakes
             | Self::Rewards => false,
         }
     }
@@ -354,7 +354,7 @@ impl Budgets {
             Call::CommitteeSubscriptions | Call::SyncSubscriptions | Call::BlockVotes => self.common,
             Call::RegisterValidators | Call::PrepareProposers | Call::SubmitExit => self.common,
             Call::AttesterDuties | Call::SyncDuties | Call::ProposerDuties | Call::PtcDuties => self.duties,
-            Call::Validators | Call::Committees | Call::Liveness | Call::Queues | Call::Rewards => self.bulk,
+            Call::Validators | Call::Committees | Call::Liveness | Call::Stakes | Call::Rewards => self.bulk,
             Call::AttestationData | Call::Header | Call::Aggregate | Call::Contribution => self.data,
             Call::PayloadAttestationData | Call::Payload => self.data,
             Call::ProduceBlock => self.block,
