@@ -1,7 +1,7 @@
 //! Validators on the SSV registry, for staking pools and other programs: what `capstan validator ...` does, with the same checks.
 //!
 //! [`Staking`] splits keys among operators, registers the shares, checks that the validators will be run before their stake is deposited,
-//! and exits or removes them. It prints nothing and asks nobody: warnings go to [`tracing`], or to a [`Reporter`] of yours. It needs a tokio
+//! and moves, exits or removes them. It prints nothing and asks nobody: warnings go to [`tracing`], or to a [`Reporter`] of yours. It needs a tokio
 //! runtime. `examples/register.rs` is a whole program.
 //!
 //! ```no_run
@@ -21,15 +21,23 @@
 #[doc(hidden)]
 pub mod chain;
 mod check;
+mod deposit_data;
 mod error;
 mod leave;
+mod live;
+mod moving;
 mod register;
+mod requests;
 mod signing;
 mod split;
+mod status;
+mod top_up;
 
+use std::path::PathBuf;
 use std::sync::Arc;
 
 pub use alloy_primitives::{Address, U256};
+pub use chain::beacon::BeaconFailure;
 pub use chain::bulk::{Batch, BatchOutcome, Bulk};
 pub use chain::nodes::Answer;
 pub use chain::selection::Selected;
@@ -43,10 +51,16 @@ pub use crypto::bls::SecretKey;
 pub use crypto::keystore::Password;
 pub use error::{Error, Result};
 pub use keyshares::{Item, Keyshares};
+#[doc(hidden)]
+pub use leave::Leaving;
 pub use leave::ValidatorsLeft;
+pub use moving::{Move, Moved};
 pub use register::{Funding, Register, ValidatorsRegistered};
+pub use requests::*;
 pub use signing::{Signing, Wallet};
 pub use split::{Shares, Split, ValidatorKey};
+pub use status::{ExitRequest, ValidatorStatus};
+pub use top_up::{TopUp, ToppedUp};
 pub use types::{ForkVersion, NetworkRules, OperatorId, PublicKeyBytes};
 pub use url::Url;
 
@@ -70,6 +84,29 @@ impl Staking {
     #[must_use]
     pub fn with_reporter(self, reporter: Arc<dyn Reporter>) -> Self {
         self.registry.with_reporter(reporter).into()
+    }
+
+    /// The same with a beacon node. Costs then follow the validators' effective balance, and validators that are at work are neither
+    /// registered nor removed.
+    ///
+    /// # Errors
+    /// [`Error::Beacon`]
+    pub async fn with_beacon_node(self, url: &str) -> Result<Self> {
+        Ok(self.registry.with_beacon_node(url).await?.into())
+    }
+
+    /// The same, reckoning costs with the stake in these `deposit_data` files.
+    ///
+    /// # Errors
+    /// One cannot be read.
+    pub fn with_deposit_data(self, files: &[PathBuf]) -> Result<Self> {
+        Ok(self.registry.with_deposit_data(files)?.into())
+    }
+
+    /// The same, reckoning costs with at least so many ether for each validator. Without any of these three, 32 are assumed.
+    #[must_use]
+    pub fn with_effective_balance(self, ether: u32) -> Self {
+        self.registry.with_effective_balance(ether).into()
     }
 }
 

@@ -80,3 +80,26 @@ async fn the_example_splits_registers_and_checks_validators() {
     let removed = tokio::spawn(async move { staking.remove(&first, signing).await }).await.unwrap().unwrap();
     assert_eq!(removed.validators, [secret(1).public_key().to_bytes()]);
 }
+
+/// Pools run these in tasks of their own. It is the compiler that checks this.
+#[expect(dead_code, reason = "it is never called")]
+fn the_work_can_be_spawned(
+    staking: &staking::Staking,
+    shares: &staking::Keyshares,
+    signing: &staking::Signing,
+) -> impl Send {
+    let funding = staking::Funding::Nothing;
+    async move {
+        let (how, named) = (staking::Move::new(funding), staking::Selected::all(shares));
+        drop(staking.register(shares, how.register, signing.clone()).await);
+        drop(staking.check(&named, &staking::Check::default()).await);
+        drop(staking.move_to(shares, how, signing.clone()).await);
+        drop(staking.move_out(&named, how, signing.clone()).await);
+        drop(staking.top_up(&[], staking::TopUp::new(funding), signing.clone()).await);
+        drop(
+            staking
+                .request(staking::Request::Exit, &[], staking::RequestLimits::default(), signing.clone())
+                .await,
+        );
+    }
+}

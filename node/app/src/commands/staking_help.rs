@@ -74,7 +74,8 @@ Example:
 pub(crate) const CLUSTER_DEPOSIT: &str = "\
 With --days it can run on a timer: it pays only once the runway is below --below-days, and ends
 with exit code 3 without paying if the cluster is liquidated. Give --beacon-url, so that stake
-counts which the oracles have not reported yet.
+counts which the oracles have not reported yet. If that node fails, it pays without it and ends
+with exit code 1.
 
 Example:
   capstan cluster deposit --network mainnet --execution-url http://127.0.0.1:8545 \\

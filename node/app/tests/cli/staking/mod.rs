@@ -5,7 +5,12 @@
 mod bulk;
 mod calls;
 mod clients;
+mod fate;
+mod model;
+mod moving;
 mod ready;
+mod requests;
+mod stake;
 
 use std::io::{BufRead, BufReader};
 use std::process::Stdio;
