@@ -11,6 +11,7 @@ use config::{ConfigError, FileFormat, Format, Map, Source, Value, ValueKind};
 use super::NodeConfig;
 use super::effective::{self, Row};
 use super::keys::{KEYS, Key, PREFIX};
+use super::observer;
 use super::problem::Problem;
 use super::relations;
 use crate::errors::usage;
@@ -70,11 +71,18 @@ pub fn load(layers: &Layers) -> anyhow::Result<Loaded> {
         builder.add_source(Given::environment(&layers.environment)).add_source(Given::flags(&layers.flags));
     let merged = builder.build().map_err(|error| unreadable(&error))?;
     let base = layers.file.as_deref().and_then(Path::parent).unwrap_or_else(|| Path::new("")).to_owned();
-    let (rows, values) = effective::check(merged.cache, &base).map_err(|problems| refused(&problems))?;
+    let (mut rows, values) = effective::check(merged.cache, &base).map_err(|problems| refused(&problems))?;
     let merged =
         config::Config::builder().add_source(Given(values)).build().map_err(|error| unreadable(&error))?;
-    let config: NodeConfig = merged.try_deserialize().map_err(|error| unreadable(&error))?;
+    let mut config: NodeConfig = merged.try_deserialize().map_err(|error| unreadable(&error))?;
     relations::check(&config, &rows).map_err(|problems| refused(&problems))?;
+    let is_default_key = |row: &&mut Row| row.key == "p2p.key_file" && row.source == "default";
+    if let Some(row) = rows.iter_mut().find(is_default_key)
+        && config.observer.selection().is_observer()
+    {
+        config.p2p.key_file = observer::key_file(&config.data_dir, &config.p2p.key_file);
+        row.value = config.p2p.key_file.display().to_string();
+    }
     Ok(Loaded { config, rows })
 }
 

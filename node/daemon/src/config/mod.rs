@@ -145,7 +145,7 @@ pub struct SafetySection {
 #[derive(Debug, Clone, PartialEq, Eq, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct P2pSection {
-    /// The network key file; created at the first start.
+    /// The network key file; created at the first start. An observer's is in its data folder by default.
     pub key_file: PathBuf,
     /// Address to listen on.
     pub listen: IpAddr,

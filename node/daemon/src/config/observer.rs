@@ -1,9 +1,11 @@
 //! `[observer]`: whose validators a node without an operator key follows.
 
 use std::collections::BTreeSet;
+use std::path::{Path, PathBuf};
 
 use operator::Selection;
 use serde::Deserialize;
+use store::DatabaseFile;
 use types::{Address, COMMITTEE_SIZES, OperatorId};
 
 /// `[observer]`
@@ -53,6 +55,17 @@ impl ObserverSection {
             clusters: self.clusters.iter().flat_map(|text| cluster(text)).collect(),
         }
     }
+}
+
+/// Where an observer has its network key unless it is told: in its data folder, since `usual`, an operator's default, may be that of an
+/// operator in the same folder. An observer that has its key at `usual` already keeps it, unless an operator's data lie beside it.
+pub(super) fn key_file(data_dir: &Path, usual: &Path) -> PathBuf {
+    let (own, usual_data) = (data_dir.join("network.key"), usual.with_file_name("data"));
+    let has_run = data_dir.join(DatabaseFile::Journal.name()).exists();
+    let mut beside = std::fs::read_dir(common::files::folder_of(usual)).into_iter().flatten().flatten();
+    let is_of_an_operator = beside.any(|entry| entry.path().join("history.redb").exists());
+    let is_its_key = usual.exists() && !is_of_an_operator && (has_run || data_dir == usual_data);
+    if is_its_key && !own.exists() { usual.to_owned() } else { own }
 }
 
 fn owner(text: &str) -> Result<Address, String> {

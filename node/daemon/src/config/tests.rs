@@ -402,3 +402,30 @@ fn an_observer_needs_no_operator_key_and_takes_none() {
     let both = with(&[("OBSERVER__OPERATORS", "7"), ("OPERATOR__KEY_FILE", "key")]);
     assert!(both.unwrap_err().contains("an observer has no operator"));
 }
+
+#[test]
+fn an_observer_has_its_network_key_in_its_data_folder_unless_it_has_one_already() {
+    let (operator, _) = FILE.split_once("[operator]").unwrap();
+    let observer = format!("{operator}[observer]\noperators = ['7']\n");
+    let apart = observer.replace("\"data\"", "'own'");
+    for (text, there, expected) in [
+        (FILE, &[][..], "network.key"),
+        (&observer, &[], "data/network.key"),
+        (&observer, &["network.key"], "network.key"),
+        (&apart, &["network.key"], "own/network.key"),
+        (&apart, &["network.key", "own/journal"], "network.key"),
+        (&apart, &["network.key", "own/journal", "own/network.key"], "own/network.key"),
+        (&apart, &["network.key", "own/journal", "data-1/history.redb"], "own/network.key"),
+        (&format!("{apart}[p2p]\nkey_file = 'network.key'"), &[], "network.key"),
+    ] {
+        let folder = tempfile::tempdir().unwrap();
+        for file in there.iter().map(|name| folder.path().join(name)) {
+            fs::create_dir_all(file.parent().unwrap()).unwrap();
+            fs::write(file, "").unwrap();
+        }
+        let Loaded { config, rows } = load(&layers(folder.path(), text)).unwrap();
+        assert_eq!(config.p2p.key_file, folder.path().join(expected), "{there:?}");
+        let shown = rows.iter().find(|row| row.key == "p2p.key_file").unwrap();
+        assert_eq!(Path::new(&shown.value), config.p2p.key_file);
+    }
+}
