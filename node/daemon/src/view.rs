@@ -6,6 +6,7 @@
 mod beacon_nodes;
 mod contract;
 mod counters;
+mod exits;
 mod health;
 mod remote_signer;
 pub(crate) mod standby_group;
@@ -16,7 +17,7 @@ use std::sync::atomic::AtomicU64;
 
 use api::{
     Balance, Clock, Completeness, Doppelganger, Fork, Identity, NodeView, OperatorStatus, Peer, Peers,
-    PeersStatus, Problems, Reason, Reasons, RegistrationDifference, RegistryStatus, Safety, Status,
+    PeersStatus, Problems, Reason, Reasons, RegistrationDifference, RegistryStatus, Safety, Stake, Status,
     VALIDATOR_STATES, Validator, ValidatorsStatus, ViewError,
 };
 use arc_swap::ArcSwapOption;
@@ -26,9 +27,12 @@ use journal::{DutyLog, DutyRecord, Figures};
 use network::{NetworkHandle, PeerRecord, PeerState, SubnetBits};
 use operator::{AssignedValidator, Overview, RegistryAge, SlotClock};
 use registry::{Problem, Registry, ValidatorSet};
+use staking::chain::beacon::Beacon;
 use tokio_util::sync::CancellationToken;
-use types::{OperatorId, Slot, SubnetId, ValidatorIndex};
+use tokio_util::task::AbortOnDropHandle;
+use types::{OperatorId, PublicKeyBytes, Slot, SubnetId, ValidatorIndex};
 
+use crate::keys::network_key::KeyLock;
 use crate::readiness::{self, Registration};
 use crate::tasks::accounting::{Accounting, operator_ids};
 
@@ -40,6 +44,10 @@ pub struct View {
     pub fingerprint: Option<[u8; 32]>,
     /// The beacon nodes.
     pub beacon: BeaconNodes,
+    /// The same, for questions about stakes. All share its reading of the queues.
+    pub stakes: Beacon,
+    /// The runtime of the node's own tasks; the API has others.
+    pub runtime: tokio::runtime::Handle,
     /// The journal of duties.
     pub log: DutyLog,
     /// The event log and its subscribers.
@@ -52,6 +60,8 @@ pub struct View {
     pub standby: Option<Arc<standby::Member>>,
     /// Proposals that turned out to be lost only in the finalized chain.
     pub lost_at_finality: AtomicU64,
+    /// On the network key's file.
+    pub key_lock: KeyLock,
     /// Cancelled when the node stops.
     pub stop: CancellationToken,
 }
@@ -211,6 +221,7 @@ impl NodeView for View {
         let validators = conductor.as_ref().map(|conductor| self.described(conductor)).unwrap_or_default();
         let is_at_work = conductor.is_some() && known.is_some_and(|known| known.operator().is_some());
         let mut notes = Vec::from_iter(health::slashing_note(&validators));
+        notes.extend(self.key_lock.conflict());
         notes.extend(readiness::notes(&validators, is_at_work));
         notes.extend(conductor.iter().flat_map(operator::Status::notes).chain(beacon.notes()));
         if conductor
@@ -270,7 +281,22 @@ impl NodeView for View {
     }
 
     fn validators(&self) -> Vec<Validator> {
-        self.conductor().map(|conductor| self.described(&conductor)).unwrap_or_default()
+        let mut all = self.conductor().map(|conductor| self.described(&conductor)).unwrap_or_default();
+        if let Some(known) = self.known.load_full() {
+            known.add_stakes_and_exits(&mut all);
+        }
+        all
+    }
+
+    async fn stakes(&self, keys: &[PublicKeyBytes]) -> Result<Vec<Stake>, String> {
+        // A beacon node that is behind knows nothing of the newest deposits.
+        if let Some(obstacle) = beacon_nodes::obstacle(&self.beacon.status()) {
+            return Err(obstacle);
+        }
+        // Connections belong to the runtime that opens them, and duties may use these next.
+        let (beacon, keys) = (self.stakes.clone(), keys.to_vec());
+        let question = AbortOnDropHandle::new(self.runtime.spawn(async move { beacon.stakes(&keys).await }));
+        question.await.map_err(|error| error.to_string())?.map_err(|error| error.to_string())
     }
 
     fn registered(&self) -> Box<dyn Iterator<Item = api::RegisteredValidator> + Send> {
@@ -378,6 +404,7 @@ fn validator(one: AssignedValidator, set: &ValidatorSet, active: Option<&str>) -
         operators: row.map(|row| operator_ids(row)).unwrap_or_default(),
         liquidated: row.is_some_and(|row| row.liquidated),
         slashed: one.slashed,
+        ..Validator::default()
     }
 }
 

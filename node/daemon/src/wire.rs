@@ -16,6 +16,7 @@ use journal::DutyLog;
 use network::Network;
 use operator::{Armory, ChainWitness, Justified, SlotClock};
 use registry::{Armer, Nobody, Registry, RegistryConfig, ShareOpener, Timing};
+use staking::chain::beacon::Beacon;
 use standby::Election;
 use store::{HistoryDb, JournalDb};
 use tokio::signal::unix::Signal;
@@ -28,6 +29,7 @@ use crate::control::reload::Reloader;
 use crate::control::server::{Controlled, ExitCodeOf, Socket};
 use crate::databases;
 use crate::events::{self, EventSettings};
+use crate::keys::network_key::KeyLock;
 use crate::lifecycle::Tasks;
 use crate::lock_wait::when_free;
 use crate::setup::{Setup, key_text};
@@ -76,6 +78,8 @@ async fn start_tasks(
     let member = standby_group::member(&setup)?;
     let Databases { journal, history, history_at_start, chain, is_in_group } =
         Databases::open(setup.config.data_dir.clone(), key.is_some()).await?;
+    // After the databases: of a second node in one data folder, that is what to tell.
+    let key_lock = KeyLock::take(&setup.config.p2p.key_file, key.is_none()).await?;
     // The vault refuses too, but only once a beacon node has answered.
     if is_in_group && member.is_none() {
         return Err(vault::HistoryError::InGroup.into());
@@ -92,12 +96,15 @@ async fn start_tasks(
         network_name: setup.rules.name.clone(),
         fingerprint: key.as_ref().map(OperatorPublicKey::fingerprint),
         beacon: beacon.clone(),
+        stakes: Beacon::new(beacon.clone()),
+        runtime: tokio::runtime::Handle::current(),
         events: event_settings.open(&journal, &setup.rules, &stop).await?,
         log: DutyLog::new(journal),
         known: ArcSwapOption::empty(),
         overview: Arc::clone(&overview),
         standby: member.clone(),
         lost_at_finality: 0.into(),
+        key_lock,
         stop: stop.clone(),
     });
     let mut servers = vec![("api", server)];
@@ -193,10 +200,16 @@ async fn start_tasks(
         Box::pin(stop.run_until_cancelled(follower.run())).await.unwrap_or(Ok(())).map_err(Into::into)
     });
     tasks.open("accounting", STOP_TIMEOUT, |stop| {
-        let follow =
-            accounting.follow(execution_urls, Arc::clone(&setup.rules), registry.clone(), selection.clone());
+        let rules = || Arc::clone(&setup.rules);
+        let stakes = accounting.clone().follow_stakes(
+            view.stakes.clone(),
+            rules(),
+            registry.clone(),
+            selection.clone(),
+        );
+        let funds = accounting.follow(execution_urls, rules(), registry.clone(), selection.clone());
         async move {
-            stop.run_until_cancelled(follow).await;
+            stop.run_until_cancelled(futures::future::join(stakes, funds)).await;
             Ok(())
         }
     });

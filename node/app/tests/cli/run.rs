@@ -173,3 +173,26 @@ fn a_node_whose_clients_are_down_waits_and_stops_when_asked() {
     assert_eq!(node.wait().unwrap().code(), Some(0), "{rest}");
     assert!(rest.contains("SIGTERM"), "{rest}");
 }
+
+#[test]
+fn a_read_only_network_key_that_is_in_use_stops_an_observer_and_no_operator() {
+    let place = place(nowhere());
+    place.write("network.key", &"11".repeat(32), 0o400);
+    let mut first =
+        place.command(&["run", "--config", "capstan.toml"]).stderr(Stdio::piped()).spawn().unwrap();
+    let mut lines = BufReader::new(first.stderr.take().unwrap()).lines();
+    assert!(lines.any(|line| line.unwrap().contains("answering")), "the node ended by itself");
+    // On the same port, so that they end in any case.
+    let operator = place.run(&["run", "--config", "capstan.toml", "--data-dir", "other"]);
+    let config = std::fs::read_to_string(place.path("capstan.toml")).unwrap();
+    let keys = "[operator]\nkey_file = \"operator.json\"\npassword_file = \"operator.pass\"\n[p2p]";
+    let config = config.replace(keys, "[observer]\noperators = ['7']\n[p2p]\nkey_file = 'network.key'");
+    place.write("observer.toml", &config, 0o644);
+    let observer = place.run(&["run", "--config", "observer.toml", "--data-dir", "observed"]);
+    first.kill().unwrap();
+    first.wait().unwrap();
+    for (ended, code, came_to_its_port) in [(observer, 3, false), (operator, 1, true)] {
+        assert!(ended.stderr.contains("network.key is in use"), "{}", ended.stderr);
+        assert_eq!((ended.code, ended.stderr.contains("cannot listen")), (code, came_to_its_port));
+    }
+}

@@ -8,7 +8,8 @@ use std::time::Duration;
 
 use api::NodeView;
 use events::sources::{
-    Absences, ClusterRunway, OwnValidator, ReadinessEvents, ScheduledFork, ValidatorState, Vote,
+    Absences, ClusterOutlook, ClusterRunway, FeeRaise, OwnValidator, ReadinessEvents, ScheduledFork,
+    ValidatorState, Vote,
 };
 use events::{EventLog, EventsError};
 use operator::{AssignedValidator, Cause};
@@ -124,7 +125,14 @@ impl Watcher {
         // Finding the clusters takes a pass over all validators of the network.
         let epoch = Some(known.clock.rules().network.epoch_of(now));
         if self.runways_of != epoch {
-            log.report_runways(view.clusters().into_iter().filter_map(runway).collect())?;
+            let clusters: Vec<_> = view.clusters().into_iter().filter_map(outlook).collect();
+            log.report_outlooks(&clusters)?;
+            let runway = |one: ClusterOutlook| ClusterRunway {
+                owner: one.owner,
+                operators: one.operators,
+                days: one.runway_days,
+            };
+            log.report_runways(clusters.into_iter().map(runway).collect())?;
             self.runways_of = epoch;
         }
         self.count_votes(view, log, now)
@@ -182,10 +190,24 @@ fn own_validator(one: &AssignedValidator, set: &ValidatorSet, has_waiting: bool)
     })
 }
 
-fn runway(cluster: api::Cluster) -> Option<ClusterRunway> {
-    let operators = cluster.operators.into_iter().map(OperatorId).collect();
-    let owner = cluster.owner.parse().ok()?;
-    (!cluster.liquidated).then_some(ClusterRunway { owner, operators, days: cluster.runway_days })
+fn outlook(cluster: api::Cluster) -> Option<ClusterOutlook> {
+    let raise = |one: api::DeclaredFee| FeeRaise {
+        operator: OperatorId(one.operator),
+        fee: one.fee,
+        until: one.until,
+    };
+    // After a start the contract's runway alone would look like a deposit, and the true one be reported again.
+    let is_asked = cluster.expected_effective_balance.is_some() || cluster.stake_problem.is_some();
+    (!cluster.liquidated).then_some(ClusterOutlook {
+        owner: cluster.owner.parse().ok()?,
+        operators: cluster.operators.into_iter().map(OperatorId).collect(),
+        effective_balance: cluster.effective_balance,
+        expected_effective_balance: cluster.expected_effective_balance,
+        contract_runway_days: cluster.contract_runway_days,
+        runway_days: cluster.runway_days.filter(|_| is_asked),
+        raises: cluster.declared_fees.into_iter().map(raise).collect(),
+        runway_days_at_declared_fees: cluster.runway_days_at_declared_fees,
+    })
 }
 
 fn forks(view: &View, known: &Known) -> Vec<ScheduledFork> {

@@ -1,12 +1,20 @@
-//! Creates and reads the file of the secp256k1 key that identifies the node among peers.
+//! Creates, reads and locks the file of the secp256k1 key that identifies the node among peers.
 
-use std::path::Path;
+use std::fs::{File, TryLockError};
+use std::path::{Path, PathBuf};
+use std::time::Duration;
 
 use anyhow::Context;
 use common::files::{Secret, read_secret, write_new_secret};
 use common::hex_key;
 use network::NetworkKey;
 use zeroize::Zeroizing;
+
+use crate::errors::decide;
+
+/// A node that ends may close its databases a moment before this file.
+const LOCK_TRIES: u32 = 10;
+const LOCK_PAUSE: Duration = Duration::from_millis(300);
 
 /// Makes a key and writes it to a new file.
 ///
@@ -33,4 +41,58 @@ pub fn read(path: &Path) -> anyhow::Result<NetworkKey> {
         )
     })?;
     NetworkKey::from_bytes(*bytes).with_context(|| format!("network key file {}", path.display()))
+}
+
+/// Tells other nodes that a key file is in use: two with one peer id push each other off their peers. The file is only read, so it may be a
+/// read-only secret. Where the file system has no locks, the node runs without.
+pub struct KeyLock {
+    path: PathBuf,
+    /// `None` if it cannot be opened.
+    file: Option<File>,
+}
+
+impl KeyLock {
+    /// An observer is refused a key that is in use. An operator is only told: having few peers is better than doing no duties.
+    pub(crate) async fn take(path: &Path, is_observer: bool) -> anyhow::Result<Self> {
+        let lock = Self { path: path.to_owned(), file: File::open(path).ok() };
+        for _ in 0..LOCK_TRIES {
+            if lock.conflict().is_none() {
+                return Ok(lock);
+            }
+            tokio::time::sleep(LOCK_PAUSE).await;
+        }
+        match lock.conflict() {
+            Some(conflict) if is_observer => return Err(decide(conflict)),
+            Some(conflict) => tracing::error!("{conflict}"),
+            None => {}
+        }
+        Ok(lock)
+    }
+
+    /// Takes the lock if it is free, or says that another process has it.
+    pub(crate) fn conflict(&self) -> Option<String> {
+        matches!(self.file.as_ref()?.try_lock(), Err(TryLockError::WouldBlock)).then(|| {
+            format!(
+                "the network key {} is in use by another node, and two with one key lose their peers: give one of them a file of its own \
+                 with p2p.key_file (CAPSTAN__P2P__KEY_FILE); it is made at the start",
+                self.path.display()
+            )
+        })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[tokio::test]
+    async fn an_operator_takes_the_lock_over_when_the_other_node_has_gone() {
+        let file = tempfile::NamedTempFile::new().unwrap();
+        let observer = KeyLock::take(file.path(), true).await.unwrap();
+        let operator = KeyLock::take(file.path(), false).await.unwrap();
+        assert!(observer.conflict().is_none() && operator.conflict().is_some());
+        drop(observer);
+        assert_eq!(operator.conflict(), None);
+        assert!(KeyLock::take(file.path(), true).await.is_err());
+    }
 }

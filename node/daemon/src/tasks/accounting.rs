@@ -1,10 +1,14 @@
-//! What the contract's views say of this node's clusters and of all operators: funds, fees, privacy. No duty depends on it.
+//! What the contract's views say of this node's clusters and of all operators: funds, fees, privacy; and what the clusters will pay once
+//! the oracles have reported their [stakes](weights) and declared fees apply. No duty depends on it.
 //!
 //! The contract keeps only a hash of a cluster's tuple, and its views refuse any other than the latest. So a tuple is taken from the logs, searching
 //! back from the head, and used until it is refused: a wrong answer of a client cannot become a wrong balance.
 //!
 //! **Bounds**: one entry for each cluster of this node and each operator. In a slot, [`NEW_AT_ONCE`] that were never read are asked about, and one that
-//! was, if that is an epoch ago.
+//! was, if that is an epoch ago. One whose stake or fees have changed counts as never read.
+
+mod outlook;
+mod weights;
 
 use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
@@ -12,12 +16,19 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use contracts_abi::ClusterRef;
+use contracts_abi::view::accounting::DeclaredFee;
 use operator::Selection;
-use registry::{ValidatorRow, ValidatorSet};
+use registry::{Action, Activity, ValidatorRow, ValidatorSet};
 use staking::chain::{self, ChainError, Funds, OperatorTerms};
 use types::{Address, NetworkRules, OperatorId};
 
+pub use self::outlook::Outlook;
+pub use self::weights::Members;
+use self::weights::Weights;
+
 const NEW_AT_ONCE: usize = 64;
+/// Contract events that are searched for new fees. What a burst hides is read when its turn comes.
+const NEWEST_EVENTS: usize = 1_000;
 /// Blocks of the first step back from the head; each further step is four times as long.
 const FIRST_STEP: u64 = 1_000;
 
@@ -59,6 +70,8 @@ pub struct ClusterAccount {
     misses: u32,
     /// With the block at which they were read.
     pub funds: Option<(u64, Funds)>,
+    /// What will become of them.
+    pub outlook: Option<Outlook>,
     /// Why the last attempt failed.
     pub problem: Option<String>,
 }
@@ -67,12 +80,14 @@ pub struct ClusterAccount {
 struct OperatorAccount {
     due: u64,
     terms: Option<(u64, OperatorTerms)>,
+    declared: Option<DeclaredFee>,
 }
 
 #[derive(Default)]
 struct Accounts {
     clusters: BTreeMap<ClusterKey, ClusterAccount>,
     operators: BTreeMap<OperatorId, OperatorAccount>,
+    weights: Weights,
 }
 
 /// What was read so far. Cheap to clone.
@@ -100,7 +115,7 @@ impl Accounting {
     ) {
         let mut urls = configured.borrow_and_update().clone().into_iter().cycle();
         let (mut client, mut sets) = (None, registry.sets());
-        let (mut resume, mut pause) = (0, 1);
+        let (mut resume, mut pause, mut activity) = (0, 1, registry.activity());
         sets.mark_changed();
         for round in 1_u64.. {
             tokio::time::sleep(Duration::from_millis(rules.slot_millis())).await;
@@ -114,6 +129,9 @@ impl Accounting {
             if sets.has_changed().unwrap_or(false) {
                 let set = sets.borrow_and_update().clone();
                 self.keep(clusters_of(&set, &selection), set.operators().keys().copied());
+            }
+            if activity.has_changed().unwrap_or(false) {
+                activity.borrow_and_update().iter().for_each(|activity| self.notice_fees(activity));
             }
             let read = async {
                 let open = match client.take() {
@@ -146,6 +164,7 @@ impl Accounting {
     ) {
         let mut accounts = self.lock();
         let mut before = std::mem::take(&mut *accounts);
+        accounts.weights = before.weights;
         for (key, membership) in clusters {
             let account = before.clusters.remove(&key).unwrap_or_default();
             let due = if account.membership == membership { account.due } else { 0 };
@@ -153,6 +172,20 @@ impl Accounting {
         }
         accounts.operators =
             operators.map(|id| (id, before.operators.remove(&id).unwrap_or_default())).collect();
+    }
+
+    /// Has those operators read again that have declared or changed a fee since they were read.
+    fn notice_fees(&self, activity: &Activity) {
+        let mut accounts = self.lock();
+        for (place, entry) in activity.entries.iter().rev().take(NEWEST_EVENTS) {
+            if let Action::OperatorFeeDeclared { operator, .. } | Action::OperatorFeeExecuted { operator, .. } =
+                &entry.action
+                && let Some(account) = accounts.operators.get_mut(operator)
+                && account.terms.as_ref().is_some_and(|(block, _)| *block < place.block)
+            {
+                account.due = 0;
+            }
+        }
     }
 
     /// Reads what is due in this round; false if some of it could not be read. What fails waits its turn again, and holds nothing else up.
@@ -179,7 +212,8 @@ impl Accounting {
         for id in operators {
             self.lock().operators.entry(id).or_default().due = next;
             let Ok(terms) = client.operator_terms(id).await else { return Ok(false) };
-            self.lock().operators.entry(id).or_default().terms = Some((head, terms));
+            let Ok(declared) = client.declared_fee(id).await else { return Ok(false) };
+            self.lock().note_terms((head, terms), declared);
         }
         Ok(unread.is_empty())
     }
@@ -200,14 +234,26 @@ impl Accounting {
             for (owner, tuple) in tuples {
                 let funds = match client.funds(owner, &tuple).await {
                     Err(ChainError::Reverted(_)) => continue,
-                    answer => Some((head, answer?)),
+                    answer => answer?,
                 };
                 let key = (owner, tuple.operator_ids.clone());
+                let (expected, raises) = self.lock().prospects(&key);
+                let outlook = Some(Outlook::read(client, (owner, &tuple), funds, expected, raises).await?);
                 unread.retain(|other| *other != key);
-                let membership = self.cluster(&key).membership;
-                let account =
-                    ClusterAccount { membership, tuple: Some(tuple), due, misses: 0, funds, problem: None };
-                self.lock().clusters.insert(key, account);
+                let (membership, funds) = (self.cluster(&key).membership, Some((head, funds)));
+                let mut accounts = self.lock();
+                // The beacon chain may have been read meanwhile.
+                let due = if accounts.weights.ether(&key) == expected { due } else { 0 };
+                let account = ClusterAccount {
+                    membership,
+                    tuple: Some(tuple),
+                    due,
+                    misses: 0,
+                    funds,
+                    outlook,
+                    problem: None,
+                };
+                accounts.clusters.insert(key, account);
             }
             wanted.retain(|key| unread.contains(key));
             if wanted.is_empty() || end <= deployed {
@@ -229,7 +275,38 @@ impl Accounting {
     }
 }
 
+impl Accounts {
+    /// Notes what was read of an operator. Its clusters are read again if it changes what they pay, or will.
+    fn note_terms(&mut self, terms: (u64, OperatorTerms), declared: Option<DeclaredFee>) {
+        let (id, fee) = (terms.1.id, terms.1.fee);
+        let account = self.operators.entry(id).or_default();
+        let is_other_fee = account.terms.replace(terms).is_some_and(|(_, before)| before.fee != fee);
+        if std::mem::replace(&mut account.declared, declared) != declared || is_other_fee {
+            let own = self.clusters.iter_mut().filter(|((_, operators), _)| operators.contains(&id.get()));
+            own.for_each(|(_, account)| account.outdate());
+        }
+    }
+
+    /// A cluster's effective balance by the beacon chain, and the increases that its operators can still execute.
+    fn prospects(&self, key: &ClusterKey) -> (Option<u64>, Vec<(OperatorTerms, DeclaredFee)>) {
+        let now = operator::unix_millis() / 1_000;
+        let raise = |id: &u64| {
+            let account = self.operators.get(&OperatorId(*id))?;
+            let ((_, terms), declared) = account.terms.as_ref().zip(account.declared)?;
+            (declared.fee > terms.fee && declared.until >= now).then(|| (terms.clone(), declared))
+        };
+        (self.weights.ether(key), key.1.iter().filter_map(raise).collect())
+    }
+}
+
 impl ClusterAccount {
+    /// Has it read in the next round, unless it waits after a miss.
+    const fn outdate(&mut self) {
+        if self.misses == 0 {
+            self.due = 0;
+        }
+    }
+
     /// A search may cover the whole chain, so the pause grows to 4,096 slots.
     fn miss(&mut self, round: u64, problem: &str) {
         self.due = round.saturating_add(4_u64.pow(self.misses.min(6)));

@@ -3,12 +3,14 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use api::{Cluster, OnChain, Operator, RegisteredValidator};
+use api::{Cluster, DeclaredFee, OnChain, Operator, RegisteredValidator, Validator};
+use api_client::GWEI_PER_ETHER;
 use operator::Overview;
 use registry::{Problem, RegistryStatus, ValidatorRow};
-use types::{CommitteeId, NetworkRules, OperatorId};
+use staking::chain::Funds;
+use types::{CommitteeId, NetworkRules, OperatorId, PublicKeyBytes};
 
-use super::{Known, hex};
+use super::{Known, exits, hex};
 use crate::tasks::accounting::{clusters_of, operator_ids};
 
 const SECONDS_OF_A_DAY: u64 = 86_400;
@@ -36,16 +38,46 @@ impl Known {
         })
     }
 
+    /// Adds what the last reading of the beacon chain had of each, and the exits that it lacks.
+    pub(super) fn add_stakes_and_exits(&self, validators: &mut [Validator]) {
+        let activity = self.registry.activity().borrow().clone();
+        let (stakes, requests) =
+            (self.accounting.stakes(), activity.as_ref().map(exits::requested).unwrap_or_default());
+        let now = self.clock.rules().network.epoch_of(self.clock.slot());
+        for one in validators {
+            let Ok(key) = one.public_key.parse::<PublicKeyBytes>() else { continue };
+            let stake = stakes.get(&key);
+            let on_chain = stake.and_then(|stake| stake.validator.as_ref());
+            one.effective_balance = on_chain.map(|known| known.effective_balance / GWEI_PER_ETHER);
+            one.withdrawal_credentials = on_chain.map(|known| hex(known.withdrawal_credentials.as_slice()));
+            if let Some(block) = requests.get(&key) {
+                exits::note_request(one, *block, stake, now);
+            }
+        }
+    }
+
     pub(super) fn clusters(&self) -> Vec<Cluster> {
         let (set, seconds_per_block) = (self.registry.set(), self.clock.rules().network.seconds_per_slot);
         let (mut clusters, head) = (Vec::new(), self.registry.status().head_block.unwrap_or(0));
+        let stake_problem = self.accounting.stake_problem();
         for (key, membership) in clusters_of(&set, &self.selection) {
             let account = self.accounting.cluster(&key);
             let ((block, funds), (owner, operators)) = (account.funds.unzip(), key);
-            let active = funds.filter(|funds| !funds.is_liquidated && !membership.liquidated);
+            let outlook = account.outlook.as_ref();
             // It goes on shrinking while the funds cannot be read.
             let passed = block.map_or(0, |block| head.saturating_sub(block));
-            let runway = active.and_then(|funds| Some(funds.runway_blocks()?.saturating_sub(passed)));
+            let days = |funds: Option<Funds>| {
+                let blocks =
+                    funds.filter(|funds| !funds.is_liquidated && !membership.liquidated)?.runway_blocks()?;
+                Some(blocks.saturating_sub(passed).saturating_mul(seconds_per_block) / SECONDS_OF_A_DAY)
+            };
+            let raises =
+                outlook.iter().flat_map(|outlook| &outlook.raises).map(|(id, declared)| DeclaredFee {
+                    operator: id.get(),
+                    fee: declared.fee.to_string(),
+                    from: declared.from,
+                    until: declared.until,
+                });
             let members: Vec<_> = operators.iter().copied().map(OperatorId).collect();
             clusters.push(Cluster {
                 cluster_id: contracts_abi::cluster_id(owner, &operators).to_string(),
@@ -56,10 +88,17 @@ impl Known {
                 liquidated: membership.liquidated,
                 asset: funds.map(|funds| funds.asset.name().to_owned()),
                 balance: funds.map(|funds| funds.balance.to_string()),
-                burn_rate: funds.map(|funds| funds.burn_rate.to_string()),
-                runway_days: runway.map(|blocks| blocks.saturating_mul(seconds_per_block) / SECONDS_OF_A_DAY),
+                effective_balance: outlook.and_then(|outlook| outlook.ether),
+                expected_effective_balance: outlook.and_then(|outlook| outlook.expected),
+                burn_rate: outlook.map(|outlook| outlook.at_stake.burn_rate.to_string()),
+                runway_days: days(outlook.map(|outlook| outlook.at_stake)),
+                contract_runway_days: days(funds),
+                declared_fees: raises.collect(),
+                runway_days_at_declared_fees: days(outlook.and_then(|outlook| outlook.at_declared_fees)),
+                fee_recipient: hex(set.fee_recipient_of(owner).as_slice()),
                 block,
                 problem: account.problem,
+                stake_problem: stake_problem.clone().filter(|_| !membership.liquidated),
                 committee: None,
             });
         }

@@ -2,7 +2,12 @@
 
 use std::sync::atomic::Ordering;
 
-use daemon::tasks::accounting::{Accounting, Membership};
+use ::staking::chain::beacon::Beacon;
+use alloy_primitives::{U256, keccak256};
+use contracts_abi::call;
+use daemon::tasks::accounting::{Accounting, Members, Membership};
+use test_support::beacon_chain::{BeaconChain, Config, Deposit, ETHER, PATH_DEPOSITS, credentials};
+use test_support::beacon_node::Answer;
 
 use super::*;
 
@@ -38,4 +43,76 @@ async fn funds_follow_a_cluster_that_changes_and_what_cannot_be_read_holds_nothi
         }
         assert_eq!((read_at(), accounts.cluster(&real).problem.is_some()), (Some(expected), omitted > 0));
     }
+}
+
+/// Has account 0, which owns the registry and the operators, make a call.
+async fn administer(world: &World, calldata: &[u8]) {
+    // An estimate is made a block earlier, when other slots may be written.
+    let call = json!({ "from": account(0), "to": CONTRACT, "data": hex::encode_prefixed(calldata), "gas": "0x100000" });
+    let hash = world.anvil.rpc.call("eth_sendTransaction", &json!([call]));
+    loop {
+        if let Some(status) = world.anvil.rpc.call("eth_getTransactionReceipt", &json!([hash])).get("status")
+        {
+            return assert_eq!(status, "0x1", "{call}");
+        }
+        tokio::task::yield_now().await;
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_top_up_and_a_declared_fee_are_counted_before_the_contract_charges_for_them() {
+    const FEE: u64 = 1_000_000_000;
+    let world = World::start(&[]).await;
+    for operator in &OPERATORS[..4] {
+        let key = operator.public_key().to_base64();
+        administer(&world, &call::operator::register(&key, U256::from(FEE), false).calldata).await;
+    }
+    world.keystore("key", 1);
+    world.split(&["key"], &[1, 2, 3, 4], "shares").await.unwrap();
+    world.register("shares").await.unwrap();
+    administer(&world, &[&keccak256("setAccounting(bool)")[..4], &U256::ONE.to_be_bytes::<32>()].concat())
+        .await;
+
+    let (client, key) = (world.registry().await, secret(1).public_key().to_bytes());
+    let chain = BeaconChain::start(Config::new(31337, 3)).await;
+    let beacon = Beacon::connect(chain.url(), &client.rules).await.unwrap();
+    let (accounts, cluster) = (Accounting::default(), (account(1), vec![1, 2, 3, 4]));
+    let members: Members = [(cluster.clone(), vec![key])].into();
+    accounts.keep([(cluster.clone(), Membership::default())].into(), (1..=4).map(OperatorId));
+    let outlook_in = async |round| {
+        assert!(accounts.read(&client, &client.rules, round).await.unwrap());
+        accounts.cluster(&cluster).outlook.unwrap()
+    };
+    let unweighed = outlook_in(1).await;
+    let rate = unweighed.at_stake.burn_rate;
+    assert!(rate >= U256::from(4 * FEE));
+    assert_eq!((unweighed.ether, unweighed.expected), (Some(32), None));
+
+    let compounding = credentials(2, account(1));
+    chain.activate(key, compounding, 32 * ETHER);
+    chain.queue_deposit(Deposit::unsigned(key, compounding, 288 * ETHER));
+    assert!(accounts.read_stakes(&beacon, &members).await);
+    let topped_up = outlook_in(2).await;
+    assert_eq!((topped_up.ether, topped_up.expected), (Some(32), Some(320)));
+    assert_eq!((topped_up.at_stake.burn_rate, topped_up.at_declared_fees), (rate * U256::from(10), None));
+
+    administer(&world, &call::operator::declare_fee(1, U256::from(2 * FEE)).calldata).await;
+    // The operator's turn, and then at once the cluster's, which had just been read.
+    outlook_in(100).await;
+    let raised = outlook_in(101).await.at_declared_fees.unwrap();
+    assert_eq!(raised.burn_rate, (rate + U256::from(FEE)) * U256::from(10));
+
+    // Without the queue a balance is seen all the same, and a top-up that was seen is not forgotten.
+    chain.node.on(PATH_DEPOSITS, Answer::Json(404, String::new()));
+    let beacon = Beacon::connect(chain.url(), &client.rules).await.unwrap();
+    for (round, balance, expected) in [(110, 32, 320), (120, 2_048, 2_048)] {
+        chain.change(key, |validator| validator.effective_balance = balance * ETHER);
+        assert!(!accounts.read_stakes(&beacon, &members).await && accounts.stake_problem().is_some());
+        assert_eq!(outlook_in(round).await.expected, Some(expected));
+    }
+
+    chain.node.set_down(true);
+    assert!(!accounts.read_stakes(&beacon, &members).await);
+    assert!(accounts.stake_problem().is_some());
+    assert_eq!(outlook_in(200).await.expected, Some(2_048), "the last reading stands");
 }

@@ -1,0 +1,174 @@
+//! The effective balance of this node's clusters by the beacon chain, with the deposits and consolidations that wait there.
+//!
+//! The deposit queue of the main network has tens of megabytes, so all validators are asked about at once, and seldom.
+//!
+//! **Bound**: one [`Stake`] for each validator of this node.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::time::Duration;
+
+use api_client::{MIN_ETHER, Stake, cluster_ether};
+use operator::Selection;
+use registry::ValidatorSet;
+use staking::chain::beacon::Beacon;
+use types::{NetworkRules, PublicKeyBytes};
+
+use super::{Accounting, ClusterKey, operator_ids};
+
+/// Epochs between two readings: 51 minutes. A consolidation waits for over a day, and the oracles report a few times a day.
+const EPOCHS_BETWEEN: u64 = 8;
+/// Networks with shorter epochs than this are local ones, whose queues are small and quick: they are read in each epoch.
+const PUBLIC_EPOCH: u64 = 32;
+
+/// The validators of each cluster.
+pub type Members = BTreeMap<ClusterKey, Vec<PublicKeyBytes>>;
+
+#[derive(Default)]
+pub(super) struct Weights {
+    stakes: Arc<BTreeMap<PublicKeyBytes, Stake>>,
+    /// Of the clusters of which any validator was asked about.
+    ether: BTreeMap<ClusterKey, u64>,
+    problem: Option<String>,
+}
+
+impl Weights {
+    pub(super) fn ether(&self, key: &ClusterKey) -> Option<u64> {
+        self.ether.get(key).copied()
+    }
+}
+
+/// When the beacon chain is read, in rounds of a slot.
+#[derive(Default)]
+struct Timetable {
+    /// Of the next reading.
+    due: u64,
+    /// From when on a new validator is a reason for one: anybody can register any number.
+    earliest: u64,
+    /// Failures in a row.
+    failures: u32,
+}
+
+impl Timetable {
+    const fn is_due(&self, round: u64, has_new: bool) -> bool {
+        round >= if has_new { self.earliest } else { self.due }
+    }
+
+    fn note(&mut self, round: u64, epoch: u64, is_read: bool) {
+        let usual = if epoch < PUBLIC_EPOCH { epoch } else { epoch.saturating_mul(EPOCHS_BETWEEN) };
+        self.failures = if is_read { 0 } else { self.failures.saturating_add(1) };
+        let retry = 2_u64.saturating_pow(self.failures).min(usual);
+        let (earliest, due) = if is_read { (epoch, usual) } else { (retry, retry) };
+        (self.earliest, self.due) = (round.saturating_add(earliest), round.saturating_add(due));
+    }
+}
+
+fn members(set: &ValidatorSet, selection: &Selection) -> Members {
+    let mut members = Members::new();
+    for row in set.validators().values().filter(|row| selection.contains(set, row)) {
+        members.entry((row.owner, operator_ids(row))).or_default().push(row.key);
+    }
+    members
+}
+
+impl Accounting {
+    /// What the beacon chain had of this node's validators at the last reading.
+    pub(crate) fn stakes(&self) -> Arc<BTreeMap<PublicKeyBytes, Stake>> {
+        Arc::clone(&self.lock().weights.stakes)
+    }
+
+    /// Why the last reading of the beacon chain failed.
+    pub fn stake_problem(&self) -> Option<String> {
+        self.lock().weights.problem.clone()
+    }
+
+    /// Reads the beacon chain whenever that is due, for ever.
+    pub(crate) async fn follow_stakes(
+        self,
+        beacon: Beacon,
+        rules: Arc<NetworkRules>,
+        registry: registry::Registry,
+        selection: Selection,
+    ) {
+        let (mut sets, mut own, mut timetable) = (registry.sets(), Members::new(), Timetable::default());
+        sets.mark_changed();
+        for round in 0_u64.. {
+            tokio::time::sleep(Duration::from_millis(rules.slot_millis())).await;
+            if registry.status().block_time.is_none() {
+                continue;
+            }
+            if sets.has_changed().unwrap_or(false) {
+                let set = sets.borrow_and_update().clone();
+                own = members(&set, &selection);
+                self.weigh(&own);
+            }
+            let known = self.stakes();
+            let has_new = own.values().flatten().any(|key| !known.contains_key(key));
+            if !own.is_empty() && timetable.is_due(round, has_new) {
+                timetable.note(round, rules.slots_per_epoch(), self.read_stakes(&beacon, &own).await);
+            }
+        }
+    }
+
+    /// Asks about these validators and no others; false if anything could not be read. A failure lowers no figure.
+    pub async fn read_stakes(&self, beacon: &Beacon, members: &Members) -> bool {
+        let keys: Vec<_> = members.values().flatten().copied().collect();
+        let (read, failure) =
+            Box::pin(beacon.known_stakes(&keys)).await.unwrap_or_else(|why| (Vec::new(), Some(why)));
+        let before = self.stakes();
+        let kept = keys.iter().filter(|_| failure.is_some()).filter_map(|key| before.get(key).cloned());
+        let mut stakes = BTreeMap::<_, Stake>::new();
+        for stake in kept.chain(read) {
+            if stakes.get(&stake.public_key).is_none_or(|old| old.expected_ether() < stake.expected_ether()) {
+                stakes.insert(stake.public_key, stake);
+            }
+        }
+        if let (Some(error), None) = (&failure, self.stake_problem()) {
+            tracing::warn!(%error, "stakes cannot be read, so runways may be shorter than is shown");
+        }
+        self.lock().weights.stakes = Arc::new(stakes);
+        self.lock().weights.problem = failure.as_ref().map(ToString::to_string);
+        self.weigh(members);
+        failure.is_none()
+    }
+
+    /// Sums up each cluster. The funds of those that have changed are read again.
+    fn weigh(&self, members: &Members) {
+        let stakes = self.stakes();
+        let weight = |(cluster, keys): (&ClusterKey, &Vec<PublicKeyBytes>)| {
+            let known: Vec<_> = keys.iter().filter_map(|key| stakes.get(key).cloned()).collect();
+            let unknown = u64::try_from(keys.len().saturating_sub(known.len())).ok()?;
+            let ether = cluster_ether(&known).saturating_add(unknown.saturating_mul(MIN_ETHER));
+            (!known.is_empty()).then(|| (cluster.clone(), ether))
+        };
+        let ether: BTreeMap<_, _> = members.iter().filter_map(weight).collect();
+        let accounts = &mut *self.lock();
+        for (key, account) in &mut accounts.clusters {
+            if ether.get(key) != accounts.weights.ether.get(key) {
+                account.outdate();
+            }
+        }
+        accounts.weights.ether = ether;
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// The rounds with a reading, of the first 600 on the main network.
+    fn readings(has_new: bool, is_read: bool) -> Vec<u64> {
+        let mut timetable = Timetable::default();
+        let reads = |round: &u64| {
+            timetable.is_due(*round, has_new).then(|| timetable.note(*round, 32, is_read)).is_some()
+        };
+        (0..600).filter(reads).collect()
+    }
+
+    #[test]
+    fn the_queues_are_read_seldom_whatever_is_registered_or_fails() {
+        assert_eq!(readings(false, true), [0, 256, 512]);
+        assert_eq!(readings(true, true)[..3], [0, 32, 64]);
+        assert_eq!(readings(true, false), [0, 2, 6, 14, 30, 62, 126, 254, 510]);
+    }
+}
