@@ -2,8 +2,10 @@
 
 use std::fmt::Display;
 use std::os::unix::fs::MetadataExt;
-use std::path::{Path, PathBuf};
-use std::sync::{Arc, Mutex, PoisonError};
+use std::path::Path;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
+use std::thread;
+use std::time::Duration;
 
 use common::text;
 use rustls::crypto::aws_lc_rs::default_provider;
@@ -14,47 +16,68 @@ use rustls::sign::CertifiedKey;
 
 use crate::usage;
 
-/// Tells one content of a file from the next: inode, length and time of the last change. `None` while it is missing.
+/// How often the files are looked at.
+const INTERVAL: Duration = Duration::from_secs(1);
+
+/// Tells one content of a file from the next: inode, length and time of the last change. `None` for what is missing, or is no regular
+/// file: a pipe can be read only once.
 type Stamp = Option<(u64, u64, i64, i64)>;
 
 /// A certificate chain and its key, as their files last held a usable pair.
 #[derive(Debug)]
-pub(crate) struct Certificate {
-    chain: PathBuf,
-    key: PathBuf,
-    served: Mutex<([Stamp; 2], Arc<CertifiedKey>)>,
-}
+pub(crate) struct Certificate(Mutex<Arc<CertifiedKey>>);
 
 impl Certificate {
-    /// Reads the files for the first time.
-    pub fn open(chain: &Path, key: &Path) -> anyhow::Result<Self> {
-        let served = Mutex::new(([chain, key].map(stamp), read(chain, key)?));
-        Ok(Self { chain: chain.to_owned(), key: key.to_owned(), served })
+    /// Reads the files, and follows them until it is dropped. That takes a thread: a disk that hangs must not hold up the node's duties.
+    pub fn open(chain: &Path, key: &Path) -> anyhow::Result<Arc<Self>> {
+        let stamps = [chain, key].map(stamp);
+        let certificate = Arc::new(Self(Mutex::new(read(chain, key)?)));
+        let (followed, chain, key) = (Arc::downgrade(&certificate), chain.to_owned(), key.to_owned());
+        thread::Builder::new()
+            .name("certificate".to_owned())
+            .spawn(move || follow(&followed, &chain, &key, stamps))?;
+        Ok(certificate)
+    }
+
+    fn pair(&self) -> MutexGuard<'_, Arc<CertifiedKey>> {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
 impl ResolvesServerCert for Certificate {
-    /// Looking at two files costs far less than the handshake that asks.
     fn resolve(&self, _: ClientHello<'_>) -> Option<Arc<CertifiedKey>> {
-        let mut served = self.served.lock().unwrap_or_else(PoisonError::into_inner);
-        let (seen, pair) = &mut *served;
-        let now = [self.chain.as_path(), &self.key].map(stamp);
-        if *seen != now {
-            *seen = now;
-            match read(&self.chain, &self.key) {
-                Ok(renewed) => {
-                    tracing::info!(file = %self.chain.display(), "serving a renewed certificate for key ceremonies");
-                    *pair = renewed;
-                }
-                Err(error) => tracing::warn!("{error:#}: the certificate from before is still served"),
-            }
+        Some(Arc::clone(&self.pair()))
+    }
+}
+
+/// Files that cannot be used are tried again and again, and warned of once.
+fn follow(certificate: &Weak<Certificate>, chain: &Path, key: &Path, mut served: [Stamp; 2]) {
+    let mut warned = served;
+    loop {
+        thread::sleep(INTERVAL);
+        let Some(certificate) = certificate.upgrade() else { return };
+        let now = [chain, key].map(stamp);
+        if now == served || now.contains(&None) {
+            continue;
         }
-        Some(Arc::clone(pair))
+        match read(chain, key) {
+            Ok(renewed) => {
+                tracing::info!(file = %chain.display(), "serving a renewed certificate for key ceremonies");
+                *certificate.pair() = renewed;
+                served = now;
+            }
+            Err(error) if now != warned => {
+                tracing::warn!("{error:#}: the certificate from before is still served");
+                warned = now;
+            }
+            Err(_) => {}
+        }
     }
 }
 
 fn stamp(path: &Path) -> Stamp {
-    path.metadata().ok().map(|file| (file.ino(), file.len(), file.ctime(), file.ctime_nsec()))
+    let file = path.metadata().ok().filter(std::fs::Metadata::is_file)?;
+    Some((file.ino(), file.len(), file.ctime(), file.ctime_nsec()))
 }
 
 fn read(certificates: &Path, key: &Path) -> anyhow::Result<Arc<CertifiedKey>> {

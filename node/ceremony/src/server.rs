@@ -40,7 +40,7 @@ pub struct Server {
 /// # Errors
 /// A file cannot be read, or they do not belong together.
 pub fn tls(certificates: &Path, key: &Path) -> anyhow::Result<Arc<ServerConfig>> {
-    let certificate = Arc::new(Certificate::open(certificates, key)?);
+    let certificate = Certificate::open(certificates, key)?;
     Ok(Arc::new(ServerConfig::builder().with_no_client_auth().with_cert_resolver(certificate)))
 }
 

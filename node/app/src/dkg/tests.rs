@@ -319,9 +319,17 @@ async fn a_renewed_certificate_is_served_once_its_key_is_there_too() {
     };
     assert!(is_believed("authority.pem").await && !is_believed("own.pem").await);
     put("own", "pem");
+    // The server looks once a second.
+    tokio::time::sleep(Duration::from_secs(2)).await;
     assert!(is_believed("authority.pem").await, "half a renewal changes nothing");
     put("own", "key");
-    assert!(is_believed("own.pem").await && !is_believed("authority.pem").await);
+    let renewed = async {
+        while !is_believed("own.pem").await {
+            tokio::time::sleep(Duration::from_millis(200)).await;
+        }
+    };
+    timeout(Duration::from_secs(120), renewed).await.unwrap();
+    assert!(!is_believed("authority.pem").await);
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
