@@ -5,7 +5,6 @@
 
 use std::collections::BTreeSet;
 use std::fmt::{self, Display};
-use std::fs::ReadDir;
 use std::path::{Path, PathBuf, absolute};
 use std::sync::Arc;
 
@@ -89,8 +88,7 @@ document is taken over, or nothing. Entries under a validator's key hold for thi
 of it, and not for other operators. A document of another chain is refused, and so is one with
 epochs that have not come yet.
 
-This works before the first start too: with --config in its data folder or in an empty one, and
-with --new in any.
+This works before the first start too: in the data folder of --config, and with --new in any.
 
 Examples:
   capstan history import --config capstan.toml history.json
@@ -149,10 +147,7 @@ fn is_confirmed(folder: &Path, config: Option<&Loaded>) -> bool {
     let Some(Loaded { config, .. }) = config else { return false };
     let [given, configured] =
         [folder, &config.data_dir].map(|path| path.canonicalize().or_else(|_| absolute(path)));
-    // A unit or an image may name the folder in a variable, which a shell does not have. Somebody has made it for the node then.
-    let is_empty =
-        |mut files: ReadDir| files.all(|file| file.is_ok_and(|file| file.file_name() == "lost+found"));
-    given.ok() == configured.ok() || folder.read_dir().is_ok_and(is_empty)
+    given.ok() == configured.ok()
 }
 
 /// The history to import into, created if the node has not run yet. With a configuration, a new one is bound to the beacon nodes' chain.

@@ -119,16 +119,16 @@ fn a_history_is_imported_before_the_first_start() {
         "--data-dir dtaa",
         "--data-dir empty",
         "--config capstan.toml --data-dir dtaa",
-        "--config capstan.toml --data-dir .",
+        "--config capstan.toml --data-dir empty",
     ] {
         let refused = import(mistyped);
         assert!(refused.code == 2 && refused.stderr.contains("--new"), "{mistyped}: {}", refused.stderr);
     }
-    assert!(!place.path("dtaa").exists() && !place.path("history.redb").exists());
-    for folder in ["", " --data-dir data", " --data-dir empty"] {
+    assert!(!place.path("dtaa").exists() && !place.path("empty/history.redb").exists());
+    for folder in ["", " --data-dir data"] {
         let checked = import(&format!("--config capstan.toml{folder}"));
         assert_eq!(checked.code, 3, "the beacon node is on another chain: {}", checked.stderr);
-        fs::remove_dir_all(place.path(if folder.ends_with("empty") { "empty" } else { "data" })).unwrap();
+        fs::remove_dir_all(place.path("data")).unwrap();
     }
     place.json(&["history", "import", "history.json", "--data-dir", "data", "--new"]);
     assert_eq!(share(&place)["target"], 20);
