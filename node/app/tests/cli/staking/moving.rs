@@ -176,6 +176,7 @@ fn nothing_is_removed_for_a_move_that_cannot_end() {
     world.chain.refused(&words("--days 30"), "does not admit");
     world.split("late", OWNER, 2, FOUR);
     world.chain.refused(&words("--days 30").replace("new", "late"), "next nonce is 1");
+    std::fs::remove_file(world.chain.place.path("new")).unwrap();
     world.split("new", OWNER, 1, FOUR);
     world.chain.rpc.call("anvil_setBalance", &json!([OWNER, "0x1"]));
     world.chain.refused(&words(""), "fund it first");
