@@ -3,7 +3,6 @@
 //!
 //! `CAPSTAN_PROPERTY_POOLS` says how many histories are lived through, and `CAPSTAN_PROPERTY_SEED` which is the first.
 
-#![allow(clippy::print_stdout, reason = "a history that fails shows its steps")]
 #![allow(clippy::print_stdout, reason = "the history of a failure is its output")]
 
 mod judge;
