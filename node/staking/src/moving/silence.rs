@@ -33,6 +33,15 @@ impl Silence {
         self.silent.retain(|epoch, _| Some(*epoch) > self.last_live);
     }
 
+    /// Takes in what blocks hold of an epoch. That outweighs a sighting of it: Lodestar counts an attestation for the epoch of the block that
+    /// includes it, so the last ones of an epoch seem to be of the next.
+    pub fn note_blocks(&mut self, epoch: Epoch, sighting: &Sighting) {
+        if sighting.live.is_empty() && self.last_live == Some(epoch) {
+            self.last_live = epoch.get().checked_sub(1).map(Epoch);
+        }
+        self.note(epoch, sighting, true);
+    }
+
     /// As how many full epochs the silence counts, up to 2.
     pub fn epochs(&self) -> usize {
         let unseen = self.silent.values().map(|seen| 1_000_usize.saturating_sub(*seen).max(LEAST_UNSEEN));
@@ -65,11 +74,17 @@ mod tests {
         assert_eq!(epochs(&[(5, 990, true), (6, 990, false), (6, 990, false)]), 1);
         assert_eq!(epochs(&[(6, 990, false), (7, 990, false)]), 2);
         assert_eq!(epochs(&[(6, 990, false), (7, 990, false), (8, 10, true)]), 0);
-        assert_eq!(
-            epochs(&[(6, 990, true), (7, 990, false), (6, 1_000, false)]),
-            1,
-            "a sighting outweighs the blocks"
-        );
+    }
+
+    #[test]
+    fn blocks_outweigh_a_sighting_of_their_own_epoch_alone() {
+        let (silent, mut silence) = (Sighting { live: Vec::new(), seen: 990 }, Silence::default());
+        silence.note(Epoch(6), &Sighting { live: vec![PublicKeyBytes([1; 48])], seen: 990 }, true);
+        silence.note(Epoch(7), &silent, true);
+        silence.note_blocks(Epoch(5), &silent);
+        assert_eq!(silence.epochs(), 1);
+        silence.note_blocks(Epoch(6), &silent);
+        assert_eq!(silence.epochs(), 2);
     }
 
     #[test]

@@ -137,11 +137,11 @@ impl<'a> Wait<'a> {
     async fn ask_the_blocks(&mut self, now: Epoch, needed: usize) {
         let epoch = Epoch(now.get().saturating_sub(2));
         if self.silence.epochs() < needed
-            && self.silence.last_live < Some(epoch)
+            && self.silence.last_live <= Some(epoch)
             && self.asked_in != Some(now)
             && let Some(sighting) = self.mover.beacon.older_sighting(self.keys, now).await
         {
-            self.silence.note(epoch, &sighting, true);
+            self.silence.note_blocks(epoch, &sighting);
             self.asked_in = Some(now);
         }
     }
