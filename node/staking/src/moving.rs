@@ -248,7 +248,7 @@ impl<'a> Mover<'a> {
         loop {
             let error = match self
                 .staking
-                .register_silent(keyshares, self.how.register, self.signing.clone(), true)
+                .register_with(keyshares, self.how.register, self.signing.clone(), true)
                 .await
             {
                 Ok(registered) => return Ok(registered),

@@ -108,11 +108,11 @@ impl Staking {
         how: Register,
         signing: Signing,
     ) -> Result<ValidatorsRegistered> {
-        self.register_silent(keyshares, how, signing, false).await
+        self.register_with(keyshares, how, signing, false).await
     }
 
     /// The same; `is_silent` if the caller has seen that nothing else signs for them.
-    pub(crate) async fn register_silent(
+    pub(crate) async fn register_with(
         &self,
         keyshares: &Keyshares,
         how: Register,

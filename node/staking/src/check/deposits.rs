@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::path::PathBuf;
 
-use alloy_primitives::{Address, U256};
+use alloy_primitives::Address;
 use api_client::{COMPOUNDING, GWEI_PER_ETHER, MIN_ETHER, QueuedDeposit, Stake, max_ether};
 use dkg::terms::chain_of;
 use types::{ForkVersion, PublicKeyBytes, Root};
@@ -11,9 +11,10 @@ use types::{ForkVersion, PublicKeyBytes, Root};
 use super::Check;
 use super::report::{Candidate, Verdict};
 use super::stakes::Views;
+use crate::chain::Registry;
 use crate::chain::nodes::Answer;
-use crate::chain::{Asset, Money, Registry};
 use crate::deposit_data::{self, Entry};
+use crate::requests::ether;
 use crate::{Error, Result};
 
 const FULL: u64 = MIN_ETHER * GWEI_PER_ETHER;
@@ -211,10 +212,6 @@ fn credentials(found: Root, wanted: Address, args: &Check) -> Result<String, Str
     } else {
         Ok(format!("withdrawing to {address} with 0x{kind:02x} credentials"))
     }
-}
-
-fn ether(gwei: u64) -> Money {
-    Asset::Eth.money(U256::from(gwei) * U256::from(GWEI_PER_ETHER))
 }
 
 #[cfg(test)]

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use api_client::{GWEI_PER_ETHER, Stake, cluster_ether};
+use api_client::{GWEI_PER_ETHER, MAX_ETHER, Stake, cluster_ether};
 use common::words::{listed, plural};
 use types::PublicKeyBytes;
 
@@ -12,7 +12,7 @@ use crate::Result;
 use crate::chain::history::History;
 use crate::chain::{ChainError, Proof, Registry, SHORT_RUNWAY_DAYS};
 
-const MAX_EFFECTIVE_BALANCE: u64 = 2_048 * GWEI_PER_ETHER;
+const MAX_EFFECTIVE_BALANCE: u64 = MAX_ETHER * GWEI_PER_ETHER;
 
 /// Tells what comes of it, and refuses to leave the target's cluster short.
 pub(super) async fn check(
