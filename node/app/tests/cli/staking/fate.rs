@@ -93,22 +93,12 @@ fn a_transaction_that_has_left_the_pool_is_not_said_to_wait() {
         [(false, 3, "was dropped"), (true, 3, "was replaced by one that may do the same")]
     {
         let mut chain = stalled();
-        let (rpc, once) = (chain.rpc, std::sync::Once::new());
-        let hook = move |method: &str, _: &mut Value| {
-            if method == "eth_getTransactionReceipt" {
-                once.call_once(|| {
-                    rpc.call("anvil_dropAllTransactions", &json!([]));
-                    if is_replaced {
-                        rpc.call(
-                            "eth_sendTransaction",
-                            &json!([{ "from": OWNER, "to": OWNER, "nonce": "0x1" }]),
-                        );
-                    }
-                });
+        let hook = drop_it_and(chain.rpc, move |rpc| {
+            if is_replaced {
+                rpc.call("eth_sendTransaction", &json!([{ "from": OWNER, "to": OWNER, "nonce": "0x1" }]));
             }
-            None
-        };
-        chain.url = proxy::before(rpc, hook).0;
+        });
+        chain.url = proxy::before(chain.rpc, hook).0;
         let told = chain.ends(code, &format!("{DEPOSIT} --wait-seconds 0")).to_string();
         assert!(told.contains(words), "{told}");
     }
@@ -128,18 +118,11 @@ fn a_dropped_payment_is_repeated_only_while_its_nonce_is_unused() {
 #[test]
 fn a_cancellation_counts_only_with_its_confirmations() {
     let mut chain = stalled();
-    let (rpc, once) = (chain.rpc, std::sync::Once::new());
-    let hook = move |method: &str, _: &mut Value| {
-        if method == "eth_getTransactionReceipt" {
-            once.call_once(|| {
-                rpc.call("anvil_dropAllTransactions", &json!([]));
-                rpc.call("eth_sendTransaction", &json!([{ "from": OWNER, "to": OWNER, "nonce": "0x1" }]));
-                rpc.call("evm_mine", &json!([]));
-            });
-        }
-        None
-    };
-    chain.url = proxy::before(rpc, hook).0;
+    let hook = drop_it_and(chain.rpc, move |rpc| {
+        rpc.call("eth_sendTransaction", &json!([{ "from": OWNER, "to": OWNER, "nonce": "0x1" }]));
+        rpc.call("evm_mine", &json!([]));
+    });
+    chain.url = proxy::before(chain.rpc, hook).0;
     chain.place.write("network.toml", &network_file(31337, 3), 0o600);
     let told = chain.ends(3, &format!("{DEPOSIT} --wait-seconds 0 --confirmations 1")).to_string();
     assert!(told.contains("look at the account's transaction with nonce 1"), "{told}");
@@ -153,7 +136,7 @@ fn a_late_receipt_is_no_replacement() {
         let is_by_hash = matches!(method, "eth_getTransactionReceipt" | "eth_getTransactionByHash");
         is_by_hash.then(|| rpc.call("evm_mine", &json!([]))).map(|_| Value::Null)
     };
-    chain.url = proxy::before(rpc, hook).0;
+    chain.url = proxy::before(chain.rpc, hook).0;
     let told = chain.ends(1, &format!("{DEPOSIT} --wait-seconds 0")).to_string();
     assert!(told.contains("look for it before you run the command again"), "{told}");
 }
@@ -222,7 +205,7 @@ fn nothing_is_replaced_where_more_could_be_paid() {
         }
         None
     };
-    chain.url = proxy::before(rpc, hook).0;
+    chain.url = proxy::before(chain.rpc, hook).0;
     assert!(chain.ends(3, &replace).to_string().contains("has just been mined"));
     assert_eq!(chain.paid(), 3 * ETH);
 
@@ -230,4 +213,21 @@ fn nothing_is_replaced_where_more_could_be_paid() {
         rpc.call("eth_sendTransaction", &json!([{ "from": OWNER, "to": OWNER, "nonce": nonce }]));
     }
     assert!(chain.ends(3, &replace).to_string().contains("has 2 pending transactions"));
+}
+
+/// A hook that empties the pool when the first receipt is asked for, and then does this.
+fn drop_it_and(
+    rpc: Rpc,
+    then: impl Fn(Rpc) + Send + Sync,
+) -> impl Fn(&str, &mut Value) -> Option<Value> + Send + Sync {
+    let once = std::sync::Once::new();
+    move |method, _| {
+        if method == "eth_getTransactionReceipt" {
+            once.call_once(|| {
+                rpc.call("anvil_dropAllTransactions", &json!([]));
+                then(rpc);
+            });
+        }
+        None
+    }
 }
