@@ -1,11 +1,11 @@
 //! The last slot in which this node may have sent a message of any kind.
 
 use store::HistoryTable;
-use types::Slot;
+use types::{CommitteeId, RunnerRole, Slot};
 
 use crate::error::HistoryError;
 use crate::history::{Tables, stored_slot};
-use crate::vault::Vault;
+use crate::vault::{Consensus, Vault};
 
 const LAST_SLOT: &[u8] = b"last_slot";
 
@@ -24,12 +24,26 @@ impl Vault {
     /// # Errors
     /// A failure of the history.
     pub fn record_slot(&self, slot: Slot, reach: u64) -> Result<(), HistoryError> {
+        self.record_slot_and_starts(slot, reach, &[], slot).map(drop)
+    }
+
+    /// [`Vault::record_slot`] with `reach` and [`Vault::begin_consensus_within`] with `starts_reach`, in one transaction.
+    ///
+    /// # Errors
+    /// A failure of the history: the node must not speak.
+    pub fn record_slot_and_starts(
+        &self,
+        slot: Slot,
+        reach: u64,
+        committees: &[(CommitteeId, RunnerRole)],
+        starts_reach: Slot,
+    ) -> Result<Vec<Consensus>, HistoryError> {
         self.history.transact(|transaction| {
             let last = Tables(&mut *transaction).slot(HistoryTable::Binding, LAST_SLOT)?;
             if !last.is_some_and(|last| (slot..=slot.saturating_add(reach)).contains(&last)) {
                 transaction.put(HistoryTable::Binding, LAST_SLOT, &slot.get().to_le_bytes())?;
             }
-            Ok(())
+            self.start_all(&mut Tables(transaction), committees, slot, starts_reach)
         })
     }
 }

@@ -229,22 +229,30 @@ impl Vault {
         slot: Slot,
         reach: Slot,
     ) -> Result<Vec<Consensus>, HistoryError> {
-        self.history.transact(|transaction| {
-            let mut tables = Tables(transaction);
-            let mut begin = |(committee, role): &(CommitteeId, RunnerRole)| {
-                let last = tables.start(committee, *role, slot, reach)?;
-                Ok(last.map_or(Consensus::Started, |last| Consensus::AlreadyStarted { last }))
-            };
-            let answers = committees.iter().map(&mut begin).collect::<Result<Vec<_>, HistoryError>>()?;
-            if let Some(fence) = &self.fence {
-                let started =
-                    committees.iter().zip(&answers).filter(|(_, answer)| **answer == Consensus::Started);
-                let rows = started
-                    .map(|((committee, role), _)| SharedRow::started(&started_key(committee, *role), slot));
-                tables.replicate(&**fence, rows.collect())?;
-            }
-            Ok(answers)
-        })
+        self.history.transact(|transaction| self.start_all(&mut Tables(transaction), committees, slot, reach))
+    }
+
+    /// Records the starts in this transaction, and in the shared history if there is one.
+    pub(crate) fn start_all(
+        &self,
+        tables: &mut Tables<'_, '_>,
+        committees: &[(CommitteeId, RunnerRole)],
+        slot: Slot,
+        reach: Slot,
+    ) -> Result<Vec<Consensus>, HistoryError> {
+        let mut begin = |(committee, role): &(CommitteeId, RunnerRole)| {
+            let last = tables.start(committee, *role, slot, reach)?;
+            Ok(last.map_or(Consensus::Started, |last| Consensus::AlreadyStarted { last }))
+        };
+        let answers = committees.iter().map(&mut begin).collect::<Result<Vec<_>, HistoryError>>()?;
+        if let Some(fence) = &self.fence {
+            let started =
+                committees.iter().zip(&answers).filter(|(_, answer)| **answer == Consensus::Started);
+            let rows = started
+                .map(|((committee, role), _)| SharedRow::started(&started_key(committee, *role), slot));
+            tables.replicate(&**fence, rows.collect())?;
+        }
+        Ok(answers)
     }
 
     /// The latest slot in whose consensus this operator has spoken, in this process or an earlier one.
