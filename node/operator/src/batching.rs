@@ -1,5 +1,6 @@
 //! Requests that come at the same moment, handled together. Nothing here knows of duties.
 
+pub(crate) mod cohort;
 pub(crate) mod gathered;
 pub(crate) mod single_flight;
 pub(crate) mod submissions;

@@ -2,7 +2,7 @@
 //!
 //! Everything that happens to a committee comes through its mailbox, in order: the duties of its slots, the messages of its
 //! operators, timers, and the answers to what its machines asked for. So the machines need no lock, and what one committee
-//! waits for delays no other. Each duty has a name, which its messages carry ([`RunId`]): the committee's vote, its aggregation, and
+//! waits for delays no other, but for the bounded waits of [`vote_batches`]. Each duty has a name, which its messages carry ([`RunId`]): the committee's vote, its aggregation, and
 //! those of single validators run side by side.
 //!
 //! **Bounds**: the mailbox holds [`MAILBOX`] events, the last [`RESERVED`] places of which are not for messages, and of one operator's messages a
@@ -28,6 +28,7 @@ pub(crate) mod signer;
 pub(crate) mod submit;
 pub(crate) mod unfinished_exits;
 pub(crate) mod views;
+pub(crate) mod vote_batches;
 
 use std::collections::btree_map::Entry;
 use std::collections::{BTreeMap, VecDeque};
@@ -40,6 +41,7 @@ use tokio::sync::mpsc;
 use tokio::sync::mpsc::error::TrySendError;
 use types::{CommitteeId, Round, RunnerRole, SignedSsvMessage, Slot};
 
+use crate::batching::cohort::Expected;
 use crate::clock::unix_micros;
 use crate::committee::context::Context;
 use crate::committee::early::{Early, MOST_VALIDATORS};
@@ -72,6 +74,8 @@ pub(crate) enum CommitteeEvent {
     Timeout { id: RunId, round: Round },
     /// The answer to an effect.
     Answer { id: RunId, input: Input },
+    /// The same with whole signatures of a vote, whose submission other committees wait for.
+    WholeVotes { id: RunId, input: Input, place: Expected },
     /// A new slot: expired duties end.
     Tick { slot: Slot },
     /// The chain has what this duty was for, or it was cancelled: it ends, and its record has its outcome.
@@ -230,6 +234,11 @@ impl Committee {
             }
             CommitteeEvent::Timeout { id, round } => self.feed(id, Input::Timeout { round }).await,
             CommitteeEvent::Answer { id, input } => self.feed(id, input).await,
+            CommitteeEvent::WholeVotes { id, input, place } => {
+                self.interpreter.submitting = Some(place);
+                self.feed(id, input).await;
+                self.interpreter.submitting = None;
+            }
             CommitteeEvent::Tick { slot } => self.tick(slot).await,
             CommitteeEvent::Done(id) => self.leave(id),
             CommitteeEvent::Leave => self.end_all(FailureReason::CommitteeLeft),
@@ -327,6 +336,7 @@ impl Committee {
         let (mut inputs, mut has_news) = (VecDeque::from([input]), false);
         while let Some(input) = inputs.pop_front() {
             let is_patient = matches!(input, Input::Signed { stage, .. } if can_wait(id.role(), stage));
+            self.interpreter.note_failures(id.slot, &input);
             let step = run.step(input);
             if let Some(refusal) = &step.refusal {
                 tracing::debug!(slot = %id.slot, role = ?id.role(), committee = %self.id, %refusal, "input refused");
@@ -357,9 +367,9 @@ impl Committee {
                 }
             }
         }
-        if run.has_ended() {
+        if run.has_ended() && !run.is_signing {
             self.leave(id);
-        } else if has_news {
+        } else if has_news || run.has_ended() {
             self.context.journal.write(id.slot, self.id);
         }
     }

@@ -20,10 +20,11 @@ use crate::committee::consensus_starts::ConsensusStarts;
 use crate::committee::context::{Context, sign_together, together};
 use crate::committee::patience::patience;
 use crate::committee::proposals::Proposals;
-use crate::committee::recombiner::Recombiner;
+use crate::committee::recombiner::{Recombiner, Worker};
 use crate::committee::routes::Routes;
 use crate::committee::signer::Signer;
 use crate::committee::views::Views;
+use crate::committee::vote_batches::{Patiences, VoteBatches};
 use crate::drops::Drops;
 use crate::intake::Intake;
 use crate::intake::newcomer::Newcomer;
@@ -186,7 +187,9 @@ impl Conductor {
             .with_pool(identity.is_local().then(|| pool.clone()));
         let (aggregates, contributions, registering) = together(&beacon, rules.network.slot_millis());
         let patience = patience(rules.network.slot_millis());
-        let recombiner = Recombiner::start(pool.clone(), patience);
+        let (worker, patiences) = (Worker::new(pool.clone()), Patiences::of(rules.network.slot_millis()));
+        let recombiner = Recombiner::start(worker.clone(), patience);
+        let votes = VoteBatches::start(patiences, Arc::clone(&clock), &signer, worker, beacon.clone());
         let context = Arc::new(Context {
             clock: Arc::clone(&clock),
             identity,
@@ -201,6 +204,7 @@ impl Conductor {
             journal: JournalWriter::start(ledger, log.clone()),
             directory: Arc::clone(&directory),
             recombiner,
+            votes,
             drops: Drops::default(),
             registrations: Registrations::default(),
             aggregates,

@@ -20,6 +20,7 @@ use journal::StartCause;
 use tokio::sync::watch;
 use types::{BeaconRole, CommitteeId, Epoch, PublicKeyBytes, RunnerRole, Slot, ValidatorDuty};
 
+use crate::committee::consensus_starts::record_ahead;
 use crate::committee::context::Context;
 use crate::committee::deadlines;
 use crate::committee::portions;
@@ -253,11 +254,10 @@ impl Schedule {
         }
         exits::end_finished(&self.context, &self.routes).await;
         self.add_exits(slot, &snapshot, &mut plans);
-        if !plans.is_empty() {
-            self.context.record_slot(slot, &self.used).await;
-        }
-        for (id, plan) in plans {
-            let Assigned { at_once, vote, refused } = self.assign(slot, (id, &plan), &snapshot, &share_marks);
+        let assign = |(id, plan)| (id, self.assign(slot, (id, &plan), &snapshot, &share_marks));
+        let mut assigned: Vec<_> = plans.into_iter().map(assign).collect();
+        self.record(slot, &mut assigned).await;
+        for (id, Assigned { at_once, vote, refused }) in assigned {
             for (duty, refusal) in refused {
                 tracing::error!(%slot, committee = %id, validator = %duty.validator_index, role = ?duty.role, %refusal, "duty refused");
             }
@@ -278,6 +278,17 @@ impl Schedule {
             votes.extend(waits.map(|vote| (mailbox, vote)));
         }
         votes
+    }
+
+    /// One write before the first message of a slot: that the slot is used, and the start of each consensus in it. A standby group has its claims
+    /// for the former.
+    async fn record(&self, slot: Slot, assigned: &mut [(CommitteeId, Assigned)]) {
+        let is_used = !assigned.is_empty() && self.context.identity.own_slots().is_none();
+        let mut duties = Vec::new();
+        for (id, Assigned { at_once, vote, .. }) in assigned {
+            duties.extend(at_once.iter_mut().chain(vote).map(|duty| (*id, duty)));
+        }
+        record_ahead(&self.context.signer, slot, is_used.then_some(self.used.reach), duties).await;
     }
 
     /// Opens the records of duties; those that follow from an event of the contract may be of an earlier slot.

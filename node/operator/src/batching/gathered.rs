@@ -9,6 +9,7 @@ use std::time::Duration;
 
 use tokio::sync::{mpsc, oneshot};
 
+use super::cohort::in_order;
 use super::{QUEUE, next_batch};
 
 /// A handle to the task that gathers questions of type `Q`, each answered by an `A`.
@@ -17,21 +18,14 @@ pub(crate) struct Gathered<Q, A>(mpsc::Sender<(Q, oneshot::Sender<A>)>);
 impl<Q: Send + 'static, A: Send + 'static> Gathered<Q, A> {
     /// Starts the task, which hands what comes within `pause` to one call of `work`; it ends with the returned handle. `work` answers in the order of
     /// the questions; the next ones do not wait for it.
-    pub(crate) fn start<F>(pause: Duration, work: impl Fn(Vec<Q>) -> F + Send + 'static) -> Self
+    pub(crate) fn start<F>(pause: Duration, work: impl Fn(Vec<Q>) -> F + Clone + Send + 'static) -> Self
     where
         F: Future<Output = Vec<A>> + Send + 'static,
     {
         let (sender, mut asked) = mpsc::channel::<(Q, oneshot::Sender<A>)>(QUEUE);
         tokio::spawn(async move {
             while let Some(batch) = next_batch(&mut asked, pause).await {
-                let (questions, askers): (Vec<_>, Vec<_>) = batch.into_iter().unzip();
-                let answers = work(questions);
-                tokio::spawn(async move {
-                    for (asker, answer) in askers.into_iter().zip(answers.await) {
-                        // The duty may be over.
-                        let _ = asker.send(answer);
-                    }
-                });
+                tokio::spawn(in_order(batch, work.clone()));
             }
         });
         Self(sender)

@@ -89,7 +89,7 @@ fn by_fork<T>(requests: Vec<Request<T>>) -> BTreeMap<BeaconFork, Vec<Request<T>>
 }
 
 /// Who waits for an answer, and for how many objects.
-type Owner = (usize, oneshot::Sender<Result<Refused, BeaconError>>);
+pub(crate) type Owner = (usize, oneshot::Sender<Result<Refused, BeaconError>>);
 
 fn unpack<T>(requests: Vec<Request<T>>) -> (Vec<T>, Vec<Owner>) {
     let (mut objects, mut owners) = (Vec::new(), Vec::new());
@@ -101,7 +101,7 @@ fn unpack<T>(requests: Vec<Request<T>>) -> (Vec<T>, Vec<Owner>) {
 }
 
 /// Tells each what became of its part.
-fn answer(owners: Vec<Owner>, result: &Result<Refused, BeaconError>) {
+pub(crate) fn answer(owners: Vec<Owner>, result: &Result<Refused, BeaconError>) {
     let mut start = 0_usize;
     for (count, owner) in owners {
         let end = start.saturating_add(count);

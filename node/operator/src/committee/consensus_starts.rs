@@ -1,4 +1,5 @@
-//! Records the start of a consensus in the signing history before its first message is sent. Duties that begin together share one write.
+//! Records the start of a consensus in the signing history before its first message is sent. The schedule does that for all duties of a slot in
+//! one write ([`record_ahead`]). A duty for which that has failed tries again when it begins ([`ConsensusStarts`]).
 //!
 //! **Bound**: [`QUEUE`] requests wait; who comes then waits for a place.
 
@@ -9,6 +10,7 @@ use tokio::sync::{mpsc, oneshot};
 use types::{CommitteeId, MessageId, RunnerRole, Slot};
 use vault::Consensus;
 
+use crate::committee::run::Assignment;
 use crate::committee::signer::Signer;
 
 /// Requests that wait.
@@ -42,6 +44,30 @@ fn voice(committee: CommitteeId, id: &MessageId) -> CommitteeId {
     CommitteeId(digest.into())
 }
 
+/// Writes down that this node speaks in the consensus of these duties of `slot`, and notes in each whether it may. With `used_reach` the
+/// same write records the slot as used.
+pub(crate) async fn record_ahead(
+    signer: &Signer,
+    slot: Slot,
+    used_reach: Option<u64>,
+    duties: Vec<(CommitteeId, &mut Assignment)>,
+) {
+    let speaking =
+        duties.into_iter().filter(|(_, duty)| duty.machine.has_consensus() && duty.id().slot == slot);
+    let (speakers, duties): (Vec<_>, Vec<_>) = speaking
+        .map(|(committee, duty)| {
+            let speaker = Speaker::of(slot, committee, &duty.id().message_id);
+            ((speaker.voice, speaker.role), duty)
+        })
+        .unzip();
+    if speakers.is_empty() && used_reach.is_none() {
+        return;
+    }
+    for (duty, answer) in duties.into_iter().zip(signer.begin_consensus(speakers, slot, used_reach).await) {
+        duty.is_start_recorded = answer == Consensus::Started;
+    }
+}
+
 type Request = (Speaker, oneshot::Sender<bool>);
 
 /// A handle to the task that writes.
@@ -72,7 +98,7 @@ async fn write(signer: Signer, mut requests: mpsc::Receiver<Request>) {
         }
         for (slot, requests) in by_slot {
             let speakers = requests.iter().map(|(speaker, _)| (speaker.voice, speaker.role)).collect();
-            let answers = signer.begin_consensus(speakers, slot).await;
+            let answers = signer.begin_consensus(speakers, slot, None).await;
             for (place, (speaker, answer)) in requests.into_iter().enumerate() {
                 let begun = answers.get(place).copied();
                 if let Some(Consensus::AlreadyStarted { last }) = begun {

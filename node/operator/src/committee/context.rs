@@ -20,6 +20,7 @@ use crate::committee::proposals::Proposals;
 use crate::committee::recombiner::Recombiner;
 use crate::committee::signer::{Answer, SignJob, Signer};
 use crate::committee::views::Views;
+use crate::committee::vote_batches::VoteBatches;
 use crate::drops::Drops;
 use crate::ledger::Ledger;
 use crate::ledger::journal_writer::JournalWriter;
@@ -43,6 +44,8 @@ pub(crate) struct Context {
     pub signer: Signer,
     /// Signs in batches, for duties that can wait a moment.
     pub signing: Gathered<SignJob, Vec<Answer>>,
+    /// What the votes of all committees share.
+    pub votes: VoteBatches,
     pub views: Views,
     pub ledger: Arc<Ledger>,
     pub journal: JournalWriter,

@@ -21,12 +21,14 @@ use types::{
     Wire,
 };
 
+use crate::batching::cohort::Expected;
 use crate::clock::{unix_micros, unix_millis};
 use crate::committee::CommitteeEvent;
 use crate::committee::cast_votes::CastVotes;
 use crate::committee::context::Context;
 use crate::committee::fetch::{fetch, observe};
 use crate::committee::patience::can_wait;
+use crate::committee::recombiner::{FEW_ROOTS, Parts, has_failure};
 use crate::committee::run::{Run, RunId, warn};
 use crate::committee::signer::{Answer, SignJob};
 use crate::committee::submit::{submit, submit_votes};
@@ -53,6 +55,10 @@ pub(crate) struct Interpreter {
     context: Arc<Context>,
     mailbox: WeakSender<CommitteeEvent>,
     cast_votes: Arc<CastVotes>,
+    /// Before this slot the committee's votes are recombined by themselves.
+    apart_until: Slot,
+    /// The place among those who submit, while the machine is told of whole signatures.
+    pub submitting: Option<Expected>,
 }
 
 impl Interpreter {
@@ -61,7 +67,22 @@ impl Interpreter {
         context: Arc<Context>,
         mailbox: WeakSender<CommitteeEvent>,
     ) -> Self {
-        Self { committee, context, mailbox, cast_votes: Arc::default() }
+        Self {
+            committee,
+            context,
+            mailbox,
+            cast_votes: Arc::default(),
+            apart_until: Slot(0),
+            submitting: None,
+        }
+    }
+
+    /// The search for bad partial signatures delays their whole batch, so a committee that had some stays out of the others' for a while.
+    pub(crate) fn note_failures(&mut self, slot: Slot, input: &Input) {
+        if matches!(input, Input::Recombined { results, .. } if has_failure(results)) {
+            let slots = self.context.clock.rules().network.slots_per_epoch().saturating_mul(APART_EPOCHS);
+            self.apart_until = self.apart_until.max(slot.saturating_add(slots));
+        }
     }
 
     /// What the committee votes for.
@@ -76,6 +97,11 @@ impl Interpreter {
             Effect::BeginConsensus => {
                 if id.role() == RunnerRole::Committee {
                     self.cast_votes.begin(id.slot);
+                    run.places = self.context.votes.expect(id.slot);
+                    run.places.recombining.take_if(|_| id.slot < self.apart_until);
+                }
+                if std::mem::take(&mut run.is_start_recorded) {
+                    return Some(Input::ConsensusPermitted(true));
                 }
                 self.begin_consensus(run);
             }
@@ -281,11 +307,16 @@ impl Interpreter {
         }
     }
 
-    fn sign_vote(&self, run: &Run, request: SignRequest) {
+    fn sign_vote(&self, run: &mut Run, request: SignRequest) {
         let (context, signers, slot) = (Arc::clone(&self.context), Arc::clone(&run.signers), run.id.slot);
-        let committee = self.committee;
+        let (committee, mut place) = (self.committee, run.places.signing.take());
+        run.is_signing = true;
         self.answer_later(run.id, async move {
-            let signed = context.signer.sign(signers, request).await;
+            if context.signer.has_unverified(&request) {
+                place = None;
+                context.signer.wait_until_verified(&request).await;
+            }
+            let signed = context.votes.signing.ask(slot, (signers, request), place).await.unwrap_or_default();
             // The others may complete the vote, but then they have no operator to spare.
             if let Some(withheld) = signed.iter().find_map(|one| one.signature.err()) {
                 context.judge_vote(slot, committee, End::Failed(withheld.reason()));
@@ -335,26 +366,40 @@ impl Interpreter {
     /// Each of few roots is worked on by itself, so that the attestations (one root from Electra on) go out before the sync
     /// committee messages are whole. Many roots share one batch. What comes before consensus is one batch: which validators are
     /// selected is decided with the first whole signatures.
-    fn recombine(&self, run: &Run, stage: Stage, tasks: Vec<RecombineTask>) {
+    fn recombine(&self, run: &mut Run, stage: Stage, tasks: Vec<RecombineTask>) {
         let batches = match stage {
             Stage::Pre => vec![tasks],
             Stage::Post => by_root(tasks),
         };
         let (can_wait, priority) = (can_wait(run.id.role(), stage), Priority::of(run.id.role()));
+        let (id, place) = (run.id, run.places.recombining.take());
+        let is_shared = id.role() == RunnerRole::Committee && id.slot >= self.apart_until;
         for tasks in batches {
-            let (context, keys) = (Arc::clone(&self.context), Arc::clone(&run.keys));
-            self.answer_later(run.id, async move {
-                let results = context.recombiner.recombine((keys, tasks), can_wait, priority).await?;
-                Some(Input::Recombined { stage, results })
+            let context = Arc::clone(&self.context);
+            let parts = Parts { committee: self.committee, keys: Arc::clone(&run.keys), tasks };
+            if !is_shared {
+                self.answer_later(id, async move {
+                    let results = context.recombiner.recombine(parts, can_wait, priority).await?;
+                    Some(Input::Recombined { stage, results })
+                });
+                continue;
+            }
+            let (mailbox, place) = (self.mailbox.clone(), place.clone());
+            tokio::spawn(async move {
+                let answer = context.votes.recombining.ask(id.slot, (id.slot, parts), place).await;
+                if let Some(((results, place), mailbox)) = answer.zip(mailbox.upgrade()) {
+                    let input = Input::Recombined { stage, results };
+                    let _ = mailbox.send(CommitteeEvent::WholeVotes { id, input, place }).await;
+                }
             });
         }
     }
 
     fn submit_votes(&self, id: RunId, submission: duty::VoteSubmission) {
-        let context = Arc::clone(&self.context);
+        let (context, place) = (Arc::clone(&self.context), self.submitting.clone());
         let (mailbox, cast_votes) = (self.mailbox.clone(), Arc::clone(&self.cast_votes));
         tokio::spawn(async move {
-            let answers = submit_votes(&context, submission).await;
+            let answers = submit_votes(&context, submission, place).await;
             if answers.iter().flat_map(|(objects, _)| objects).any(|(_, role)| *role == BeaconRole::Attester)
             {
                 cast_votes.end(id.slot);
@@ -380,7 +425,9 @@ impl Interpreter {
 async fn own_view(context: &Context, shares: &[PublicKeyBytes], slot: Slot, vote: Vote) -> OwnView {
     let head = vote.beacon.block_root;
     let slot_block = (context.beacon.slot_of(head) == Some(slot)).then_some(head);
-    OwnView { slot_block, ..OwnView::new(vote, context.signer.watermarks(shares).await) }
+    // Without an answer the node stops, and the history has the last word in any case.
+    let marks = context.votes.marks.ask(slot, shares.to_vec(), None).await.unwrap_or_default();
+    OwnView { slot_block, ..OwnView::new(vote, marks) }
 }
 
 /// An exit never expires, and a share that waits, a failed history and a remote signer's outage all pass. So a refused one is tried again in every
@@ -414,8 +461,8 @@ async fn answer(mailbox: &WeakSender<CommitteeEvent>, id: RunId, input: Input) {
 /// The part of a slot for which the own view is waited for before consensus begins without it; what a healthy node takes is a tenth of it.
 const VIEW_PATIENCE: u64 = 48;
 
-/// Roots that are worked on one by one; with more of them the shared batch saves more than the order gains.
-const FEW_ROOTS: usize = 2;
+/// Epochs for which a committee is recombined by itself after a signature that did not verify. Each validator votes once in each.
+const APART_EPOCHS: u64 = 64;
 
 /// The tasks of each root, in the order in which roots appear; all in one if there are many roots.
 fn by_root(tasks: Vec<RecombineTask>) -> Vec<Vec<RecombineTask>> {

@@ -43,6 +43,15 @@ impl Machine {
         }
     }
 
+    /// Whether the operators have to agree on something.
+    pub(crate) const fn has_consensus(&self) -> bool {
+        match self {
+            Self::Vote(_) => true,
+            Self::SignOnly(_) => false,
+            Self::Runner(machine) => !matches!(machine.plan(), Plan::Registration(..) | Plan::Exit(..)),
+        }
+    }
+
     /// What is registered with builders, if that is the duty.
     pub(crate) const fn registration(&self) -> Option<&ValidatorRegistration> {
         match self {

@@ -1,16 +1,25 @@
 //! From partial signatures to whole ones, on the crypto pool.
 
+use std::collections::BTreeSet;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
 use crypto::threshold::CoefficientCache;
 use duty::{CommitteeKeys, RecombineTask, Recombined, recombine_each};
+use types::CommitteeId;
 
 use crate::batching::gathered::Gathered;
 use crate::pool::{CryptoPool, Priority};
 
-/// Signatures of one duty to be put together, with the keys of its committee.
-pub(crate) type Parts = (Arc<CommitteeKeys>, Vec<RecombineTask>);
+/// Roots that are worked on one by one; with more of them the shared batch saves more than the order gains.
+pub(crate) const FEW_ROOTS: usize = 2;
+
+/// Signatures of one duty to be put together.
+pub(crate) struct Parts {
+    pub committee: CommitteeId,
+    pub keys: Arc<CommitteeKeys>,
+    pub tasks: Vec<RecombineTask>,
+}
 
 /// Recombines and verifies, at once or together with what else comes soon: many signatures of one root are verified for little more than one.
 pub(crate) struct Recombiner {
@@ -20,8 +29,7 @@ pub(crate) struct Recombiner {
 
 impl Recombiner {
     /// `pause` is how long duties that can wait are batched.
-    pub(crate) fn start(pool: CryptoPool, pause: Duration) -> Self {
-        let worker = Worker { pool, coefficients: Arc::default() };
+    pub(crate) fn start(worker: Worker, pause: Duration) -> Self {
         let patient = worker.clone();
         let gathered = Gathered::start(pause, move |all| {
             let worker = patient.clone();
@@ -45,27 +53,70 @@ impl Recombiner {
     }
 }
 
+/// Does the mathematics.
 #[derive(Clone)]
-struct Worker {
+pub(crate) struct Worker {
     pool: CryptoPool,
     coefficients: Arc<Coefficients>,
+    /// How many signatures each batch had.
+    #[cfg(test)]
+    pub batches: Arc<Mutex<Vec<usize>>>,
 }
 
 impl Worker {
-    /// The signatures of each duty, in their order; `None` while the node stops.
-    async fn recombine(&self, all: Vec<Parts>, priority: Priority) -> Option<Vec<Vec<Recombined>>> {
-        let mut cache = self.coefficients.take();
-        let work = move || {
-            let tasks: Vec<_> =
-                all.iter().flat_map(|(keys, tasks)| tasks.iter().map(|task| (keys.as_ref(), task))).collect();
-            let mut made = recombine_each(&tasks, &mut cache, &mut rand::rng()).into_iter();
-            let results = all.iter().map(|(_, tasks)| made.by_ref().take(tasks.len()).collect()).collect();
-            (results, cache)
-        };
-        let (results, cache) = self.pool.run_at(priority, work).await.ok()?;
-        self.coefficients.give_back(cache);
-        Some(results)
+    pub(crate) fn new(pool: CryptoPool) -> Self {
+        Self {
+            pool,
+            coefficients: Arc::default(),
+            #[cfg(test)]
+            batches: Arc::default(),
+        }
     }
+
+    /// The signatures of each duty, in their order; `None` while the node stops.
+    pub(crate) async fn recombine(
+        &self,
+        all: Vec<Parts>,
+        priority: Priority,
+    ) -> Option<Vec<Vec<Recombined>>> {
+        let worker = self.clone();
+        self.pool.run_at(priority, move || worker.with_own_verdicts(&all)).await.ok()
+    }
+
+    /// A batch stops looking for the good parts of an operator with many bad ones. That must not cost another committee its quorum, so a
+    /// committee in which something fails is judged again by itself.
+    fn with_own_verdicts(&self, all: &[Parts]) -> Vec<Vec<Recombined>> {
+        let mut results = self.batch(&all.iter().collect::<Vec<_>>());
+        let failed = all.iter().zip(&results).filter(|(_, results)| has_failure(results));
+        let failed: BTreeSet<_> = failed.map(|(parts, _)| parts.committee).collect();
+        if failed.len() > 1 {
+            for committee in failed {
+                let (own, places): (Vec<_>, Vec<_>) = all
+                    .iter()
+                    .zip(&mut results)
+                    .filter(|(parts, results)| parts.committee == committee && has_failure(results))
+                    .unzip();
+                places.into_iter().zip(self.batch(&own)).for_each(|(place, results)| *place = results);
+            }
+        }
+        results
+    }
+
+    fn batch(&self, all: &[&Parts]) -> Vec<Vec<Recombined>> {
+        let tasks: Vec<_> =
+            all.iter().flat_map(|parts| parts.tasks.iter().map(|task| (parts.keys.as_ref(), task))).collect();
+        #[cfg(test)]
+        self.batches.lock().unwrap_or_else(PoisonError::into_inner).push(tasks.len());
+        let mut cache = self.coefficients.take();
+        let mut made = recombine_each(&tasks, &mut cache, &mut rand::rng()).into_iter();
+        self.coefficients.give_back(cache);
+        all.iter().map(|parts| made.by_ref().take(parts.tasks.len()).collect()).collect()
+    }
+}
+
+/// Whether a signature did not verify.
+pub(crate) fn has_failure(results: &[Recombined]) -> bool {
+    results.iter().any(|one| one.result.is_err())
 }
 
 /// Caches of Lagrange coefficients, lent to whoever recombines, so that no lock is held over mathematics.

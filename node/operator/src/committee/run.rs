@@ -15,6 +15,7 @@ use types::{
 use crate::clock::{SlotClock, unix_micros};
 use crate::committee::consensus_starts::Speaker;
 use crate::committee::machine::Machine;
+use crate::committee::vote_batches::Places;
 use crate::ledger::Ledger;
 use crate::ledger::scope::Scope;
 
@@ -39,9 +40,19 @@ pub(crate) struct Assignment {
     pub keys: Arc<CommitteeKeys>,
     /// The shares that sign for them.
     pub signers: Arc<HashMap<ValidatorIndex, vault::Signer>>,
+    /// The signing history has recorded, for this very assignment, that the node speaks in its consensus.
+    pub is_start_recorded: bool,
 }
 
 impl Assignment {
+    pub(crate) const fn new(
+        machine: Machine,
+        keys: Arc<CommitteeKeys>,
+        signers: Arc<HashMap<ValidatorIndex, vault::Signer>>,
+    ) -> Self {
+        Self { machine, keys, signers, is_start_recorded: false }
+    }
+
     /// The name of the duty.
     pub(crate) fn id(&self) -> RunId {
         RunId { slot: self.machine.slot(), message_id: self.machine.message_id() }
@@ -58,6 +69,12 @@ pub(crate) struct Run {
     pub signers: Arc<HashMap<ValidatorIndex, vault::Signer>>,
     /// The beacon node that told of the head of the slot: it has that head, so it is asked first.
     pub head_source: Option<NodeId>,
+    /// As in its [`Assignment`].
+    pub is_start_recorded: bool,
+    /// Where the votes of other committees wait for this one.
+    pub places: Places,
+    /// The own partial signatures of a vote are being made. They are published even if the other operators have completed it by then.
+    pub is_signing: bool,
     machine: Machine,
     timer: Option<AbortHandle>,
     /// What was told of this vote so far: that something was submitted, that something failed or was late.
@@ -67,12 +84,24 @@ pub(crate) struct Run {
 impl Run {
     pub(crate) fn new(committee: CommitteeId, assignment: Assignment) -> Self {
         let id = assignment.id();
-        let Assignment { machine, keys, signers } = assignment;
+        let Assignment { machine, keys, signers, is_start_recorded } = assignment;
         let role = id.role();
         let one = machine.entries().first().filter(|_| !role.is_committee_role());
         let validator = one.map(|duty| duty.validator_index);
         let scope = Scope { slot: id.slot, committee, role, validator };
-        Self { id, scope, keys, signers, head_source: None, machine, timer: None, told: (false, false) }
+        Self {
+            id,
+            scope,
+            keys,
+            signers,
+            head_source: None,
+            is_start_recorded,
+            places: Places::default(),
+            is_signing: false,
+            machine,
+            timer: None,
+            told: (false, false),
+        }
     }
 
     /// Who speaks in the consensus of this duty.
@@ -129,6 +158,11 @@ impl Run {
     }
 
     pub(crate) fn step(&mut self, input: Input) -> Step {
+        self.is_signing &= !matches!(input, Input::VotesSigned(_) | Input::GiveUp);
+        // Without the own signatures this vote needs more of the others', so nobody waits for it.
+        if matches!(&input, Input::VotesSigned(all) if all.iter().all(|one| one.signature.is_err())) {
+            self.places = Places::default();
+        }
         self.machine.step(input)
     }
 

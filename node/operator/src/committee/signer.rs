@@ -1,6 +1,6 @@
 //! The vault as the conductor uses it: off the I/O threads, because it waits for the disk and computes.
 
-use std::collections::{BTreeSet, HashMap, HashSet};
+use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -57,6 +57,8 @@ impl ShareMarks {
 
 /// What a duty wants signed, with the shares it may use.
 pub(crate) type SignJob = (Arc<HashMap<ValidatorIndex, vault::Signer>>, ShareRequest);
+/// What a decided vote wants signed, with the shares it may use.
+pub(crate) type VoteJob = (Arc<HashMap<ValidatorIndex, vault::Signer>>, SignRequest);
 /// A partial signature, or why there is none.
 pub(crate) type Answer = Result<SignatureBytes, Withheld>;
 
@@ -114,36 +116,41 @@ impl Signer {
         self.beacon.as_ref().is_some_and(|beacon| beacon.is_unverified(head))
     }
 
-    /// Whether the head or the target of a decided vote stays unverified. An optimistic node may tell of a block a moment before a healthy one has verified it.
-    async fn stays_unverified(&self, request: &SignRequest) -> bool {
+    /// Whether the head or the target of a decided vote is unverified.
+    pub(crate) fn has_unverified(&self, request: &SignRequest) -> bool {
         let blocks = |task: &SigningTask| match task.object {
             SigningObject::Attestation(data) => [data.beacon_block_root, data.target.root],
             SigningObject::SyncMessage(block) => [block; 2],
         };
         let blocks: BTreeSet<_> = request.tasks.iter().flat_map(blocks).collect();
+        blocks.into_iter().any(|block| self.is_unverified(block))
+    }
+
+    /// Waits a while for them to be verified. An optimistic node may tell of a block a moment before a healthy one has verified it.
+    pub(crate) async fn wait_until_verified(&self, request: &SignRequest) {
+        let pause = Duration::from_millis(self.clock.rules().network.slot_millis() / LOOKS_A_SLOT);
         for _ in 0..LOOKS {
-            if !blocks.iter().any(|block| self.is_unverified(*block)) {
-                return false;
+            if !self.has_unverified(request) {
+                return;
             }
-            tokio::time::sleep(Duration::from_millis(
-                self.clock.rules().network.slot_millis() / LOOKS_A_SLOT,
-            ))
-            .await;
+            tokio::time::sleep(pause).await;
         }
-        true
     }
 
     /// Writes down that these speak in the consensus of a slot, in one write. Answers in their order; none if nothing could be written:
-    /// then nobody must speak.
+    /// then nobody must speak. With `used_reach` that write also records the slot, as [`Self::record_slot`] does.
     pub(crate) async fn begin_consensus(
         &self,
         speakers: Vec<(CommitteeId, RunnerRole)>,
         slot: Slot,
+        used_reach: Option<u64>,
     ) -> Vec<Consensus> {
         let (vault, reach, _wait) = (Arc::clone(&self.vault), self.reach(), self.waits.begin());
-        let begun =
-            tokio::task::spawn_blocking(move || vault.begin_consensus_within(&speakers, slot, reach)).await;
-        match begun {
+        let write = move || match used_reach {
+            Some(used_reach) => vault.record_slot_and_starts(slot, used_reach, &speakers, reach),
+            None => vault.begin_consensus_within(&speakers, slot, reach),
+        };
+        match tokio::task::spawn_blocking(write).await {
             Ok(Ok(answers)) => answers,
             Ok(Err(error)) => {
                 tracing::error!(%slot, %error, "the start of consensus could not be recorded: no consensus messages are sent");
@@ -199,15 +206,18 @@ impl Signer {
         }
     }
 
-    /// What these shares have signed so far, in their order. A share without a record gets a mark that refuses everything.
-    pub(crate) async fn watermarks(&self, shares: &[PublicKeyBytes]) -> Vec<Watermark> {
+    /// What the shares of each list have signed so far, in their order. A share without a record gets a mark that refuses everything.
+    pub(crate) async fn watermarks(&self, lists: Vec<Vec<PublicKeyBytes>>) -> Vec<Vec<Watermark>> {
         const CLOSED: Watermark = Watermark { source: Epoch(u64::MAX), target: Epoch(u64::MAX) };
-        let share_marks = self.share_marks(shares.to_vec()).await;
+        let share_marks = self.share_marks(lists.concat()).await;
         let mark = |share| {
             let marks = share_marks.0.get(share)?;
             Some(Watermark { source: marks.source, target: marks.target })
         };
-        shares.iter().map(|share| mark(share).unwrap_or(CLOSED)).collect()
+        lists
+            .iter()
+            .map(|shares| shares.iter().map(|share| mark(share).unwrap_or(CLOSED)).collect())
+            .collect()
     }
 
     /// How many shares can sign.
@@ -247,19 +257,21 @@ impl Signer {
         self.vault.stopped().into_iter().collect()
     }
 
-    /// Makes the partial signatures of a decided vote: attestations by permit, all in one transaction of the history.
-    pub(crate) async fn sign(
-        &self,
-        signers: Arc<HashMap<ValidatorIndex, vault::Signer>>,
-        request: SignRequest,
-    ) -> Vec<Signed> {
-        let is_unverified = self.stays_unverified(&request).await;
+    /// Makes the partial signatures of decided votes, in their order: attestations by permit, all in one transaction of the history.
+    pub(crate) async fn sign_votes(&self, jobs: Vec<VoteJob>) -> Vec<Vec<Signed>> {
         let (vault, now, _wait) = (Arc::clone(&self.vault), self.horizon().votes, self.waits.begin());
-        let (request, withheld) = self.withhold_votes(request, &signers, is_unverified);
-        let work = move || sign(&vault, now, &signers, &request);
-        let mut signed = tokio::task::spawn_blocking(work).await.unwrap_or_default();
-        signed.extend(withheld);
-        signed
+        let sort = |(signers, request): VoteJob| {
+            let (request, withheld) = self.withhold_votes(request, &signers);
+            ((signers, request), withheld)
+        };
+        let (jobs, mut answers): (Vec<_>, Vec<_>) = jobs.into_iter().map(sort).unzip();
+        let signed = tokio::task::spawn_blocking(move || sign_votes(&vault, now, &jobs)).await;
+        for (job, signed) in signed.unwrap_or_default() {
+            if let Some(answers) = answers.get_mut(job) {
+                answers.push(signed);
+            }
+        }
+        answers
     }
 
     /// Takes out the votes that must not be signed now.
@@ -267,9 +279,8 @@ impl Signer {
         &self,
         request: SignRequest,
         signers: &HashMap<ValidatorIndex, vault::Signer>,
-        is_unverified: bool,
     ) -> (SignRequest, Vec<Signed>) {
-        let slot = request.slot;
+        let (slot, is_unverified) = (request.slot, self.has_unverified(&request));
         let is_covered = |task: &SigningTask| {
             signers
                 .get(&task.validator)
@@ -341,36 +352,36 @@ impl Signer {
     }
 }
 
-fn sign(
-    vault: &Vault,
-    now: Slot,
-    signers: &HashMap<ValidatorIndex, vault::Signer>,
-    request: &SignRequest,
-) -> Vec<Signed> {
+/// A validator, and the number of the job that it is in.
+type Voter = (usize, ValidatorIndex);
+
+/// Each answer comes with the number of its job.
+fn sign_votes(vault: &Vault, now: Slot, jobs: &[VoteJob]) -> Vec<(usize, Signed)> {
     let (mut attesters, mut votes) = (Vec::new(), Vec::new());
-    let mut by_block: HashMap<Root, (Vec<ValidatorIndex>, Vec<vault::Signer>)> = HashMap::new();
-    for task in &request.tasks {
-        let Some(signer) = signers.get(&task.validator).copied() else { continue };
-        match &task.object {
-            SigningObject::Attestation(data) => {
-                attesters.push(task.validator);
-                votes.push(AttestationRequest { signer, data: *data });
-            }
-            SigningObject::SyncMessage(block) => {
-                let (members, keys) = by_block.entry(*block).or_default();
-                members.push(task.validator);
-                keys.push(signer);
+    let mut by_block: BTreeMap<(Slot, Root), (Vec<Voter>, Vec<vault::Signer>)> = BTreeMap::new();
+    for (job, (signers, request)) in jobs.iter().enumerate() {
+        for task in &request.tasks {
+            let Some(signer) = signers.get(&task.validator).copied() else { continue };
+            match &task.object {
+                SigningObject::Attestation(data) => {
+                    attesters.push((job, task.validator));
+                    votes.push(AttestationRequest { signer, data: *data });
+                }
+                SigningObject::SyncMessage(block) => {
+                    let (members, keys) = by_block.entry((request.slot, *block)).or_default();
+                    members.push((job, task.validator));
+                    keys.push(signer);
+                }
             }
         }
     }
     let mut signed = attestations(vault, now, attesters, &votes);
-    for (block, (members, keys)) in by_block {
-        let answers = vault.sign_sync_messages(request.slot, block, &keys);
+    for ((slot, block), (members, keys)) in by_block {
+        let answers = vault.sign_sync_messages(slot, block, &keys);
         log_refusals("sync committee messages", &answers);
-        signed.extend(members.into_iter().zip(answers).map(|(validator, answer)| Signed {
-            validator,
-            role: BeaconRole::SyncCommittee,
-            signature: answer.map(|signed| signed.signature).map_err(|_| Withheld::Refused),
+        signed.extend(members.into_iter().zip(answers).map(|((job, validator), answer)| {
+            let signature = answer.map(|signed| signed.signature).map_err(|_| Withheld::Refused);
+            (job, Signed { validator, role: BeaconRole::SyncCommittee, signature })
         }));
     }
     signed
@@ -387,10 +398,11 @@ fn log_refusals<T>(what: &'static str, answers: &[Result<T, vault::Refused>]) {
 fn attestations(
     vault: &Vault,
     now: Slot,
-    attesters: Vec<ValidatorIndex>,
+    attesters: Vec<Voter>,
     votes: &[AttestationRequest],
-) -> Vec<Signed> {
-    let answer = |validator, signature| Signed { validator, role: BeaconRole::Attester, signature };
+) -> Vec<(usize, Signed)> {
+    let answer =
+        |(job, validator), signature| (job, Signed { validator, role: BeaconRole::Attester, signature });
     let (mut permitted, mut permits, mut signed) = (Vec::new(), Vec::new(), Vec::new());
     let answers = vault.permit_attestations(now, votes);
     log_refusals("attestations", &answers);

@@ -1,23 +1,26 @@
 //! Signed objects, in the form of the beacon fork, to the beacon nodes.
 
+use std::collections::BTreeMap;
 use std::fmt;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU32, Ordering};
 use std::time::Duration;
 
-use beacon::{Attestations, BeaconError, Call, CallError};
+use beacon::{Attestations, BeaconError, BeaconNodes, Call, CallError};
 use duty::collector::SignatureSlot;
 use duty::runner::{AggregateObject, ShareObject, SignedShareObject};
 use duty::{SignedObject, SigningObject, SubmitError};
+use futures::future::join_all;
 use ssz::BitList;
 use types::beacon::gloas::payload_attestation::PayloadAttestationMessage;
 use types::beacon::gloas::proposal::SignedEnvelopeContents;
 use types::beacon::{
     AnySignedProposal, Attestation, SignedVoluntaryExit, SingleAttestation, SyncCommitteeMessage,
 };
-use types::{BeaconRole, RunnerRole, Slot, ValidatorIndex};
+use types::{BeaconRole, ChainRules, RunnerRole, Slot, ValidatorIndex};
 
-use crate::batching::submissions::Refused;
+use crate::batching::cohort::{Asked, Cohort, Expected};
+use crate::batching::submissions::{self, Refused};
 use crate::clock::{SlotClock, unix_millis};
 use crate::committee::context::Context;
 use crate::committee::deadlines;
@@ -32,18 +35,22 @@ pub(crate) type Answer<K> = (Vec<K>, Result<(), SubmitError>);
 /// The name of a vote or sync committee message in its duty.
 type Entry = (ValidatorIndex, BeaconRole);
 
-/// Submits all votes or all sync committee messages; the answer says for each what became of it.
+/// Gathers the requests of committees: each has all its attestations, or all its sync committee messages.
+pub(crate) type VoteRequests = Cohort<Arc<[SignedObject]>, Result<Refused, BeaconError>>;
+type VoteRequest = Asked<Arc<[SignedObject]>, Result<Refused, BeaconError>>;
+
+/// Submits all votes or all sync committee messages, with those of other committees; the answer says for each what became of it.
 pub(crate) async fn submit_votes(
     context: &Arc<Context>,
     submission: duty::VoteSubmission,
+    place: Option<Expected>,
 ) -> Vec<Answer<Entry>> {
-    let objects = submission.objects;
-    let is_sync = objects.first().is_some_and(|object| object.duty.role == BeaconRole::SyncCommittee);
+    let (slot, objects) = (submission.slot, Arc::<[_]>::from(submission.objects));
+    let stopping = BeaconError::Unsendable { call: Call::SubmitAttestations, why: "the node stops" };
     let result =
-        if is_sync { sync_messages(context, &objects).await } else { attestations(context, &objects).await };
+        context.votes.submitting.ask(slot, Arc::clone(&objects), place).await.unwrap_or(Err(stopping));
     let all: Vec<_> = objects.iter().map(|object| (object.duty.validator_index, object.duty.role)).collect();
-    let slot = submission.slot;
-    if !is_sync && result.as_ref().is_err_and(is_unanswered) {
+    if !is_sync(&objects) && result.as_ref().is_err_and(is_unanswered) {
         tokio::spawn(submit_again(Arc::clone(context), slot, objects));
     }
     answers(all, result, |entry, said| {
@@ -51,9 +58,64 @@ pub(crate) async fn submit_votes(
     })
 }
 
+/// Starts one request for each kind of vote and each head: a beacon node may hold a request back until it knows the head.
+pub(crate) fn submit_together(beacon: &BeaconNodes, rules: &Arc<ChainRules>, batch: Vec<VoteRequest>) {
+    let mut groups = BTreeMap::<_, Vec<_>>::new();
+    for (number, request) in batch.into_iter().enumerate() {
+        let Some(first) = request.0.first() else { continue };
+        let key = match first.object {
+            SigningObject::SyncMessage(head) => (true, head, None),
+            SigningObject::Attestation(data) => {
+                // Before Electra a vote whose duty is malformed is left out, which would shift the places of all after it.
+                let is_single = rules.forks_at(data.slot).beacon.has_electra_attestations();
+                (false, data.beacon_block_root, (!is_single).then_some(number))
+            }
+        };
+        groups.entry(key).or_default().push(request);
+    }
+    for group in groups.into_values() {
+        tokio::spawn(submit_group(beacon.clone(), Arc::clone(rules), group));
+    }
+}
+
+async fn submit_group(beacon: BeaconNodes, rules: Arc<ChainRules>, group: Vec<VoteRequest>) {
+    let all: Vec<_> = group.iter().flat_map(|(objects, _)| objects.iter().cloned()).collect();
+    let result = send_votes(&beacon, &rules, &all).await;
+    if group.len() > 1 && result.as_ref().is_err_and(was_refused) {
+        // No node said which vote is at fault, so each committee gets an answer of its own.
+        let (beacon, rules) = (&beacon, &rules);
+        let alone = |(objects, asker): VoteRequest| async move {
+            // The duty may be over.
+            let _ = asker.send(send_votes(beacon, rules, &objects).await);
+        };
+        join_all(group.into_iter().map(alone)).await;
+    } else {
+        submissions::answer(
+            group.into_iter().map(|(objects, asker)| (objects.len(), asker)).collect(),
+            &result,
+        );
+    }
+}
+
+fn is_sync(objects: &[SignedObject]) -> bool {
+    objects.first().is_some_and(|object| object.duty.role == BeaconRole::SyncCommittee)
+}
+
+async fn send_votes(
+    beacon: &BeaconNodes,
+    rules: &ChainRules,
+    objects: &[SignedObject],
+) -> Result<Refused, BeaconError> {
+    if is_sync(objects) {
+        sync_messages(beacon, objects).await
+    } else {
+        attestations(beacon, rules, objects).await
+    }
+}
+
 /// Offers attestations once a slot until a beacon node answers, for an epoch at most: the other operators' nodes may have been down too.
 /// Their duty does not wait for this.
-async fn submit_again(context: Arc<Context>, slot: Slot, objects: Vec<SignedObject>) {
+async fn submit_again(context: Arc<Context>, slot: Slot, objects: Arc<[SignedObject]>) {
     let network = &context.clock.rules().network;
     for _ in 0..network.slots_per_epoch() {
         tokio::time::sleep(Duration::from_millis(network.slot_millis())).await;
@@ -62,7 +124,10 @@ async fn submit_again(context: Arc<Context>, slot: Slot, objects: Vec<SignedObje
             return;
         }
         if context.beacon.status().is_ready()
-            && !attestations(&context, &objects).await.as_ref().is_err_and(is_unanswered)
+            && !attestations(&context.beacon, context.clock.rules(), &objects)
+                .await
+                .as_ref()
+                .is_err_and(is_unanswered)
         {
             tracing::info!(%slot, count = objects.len(), "attestations submitted again after an outage");
             return;
@@ -294,17 +359,20 @@ fn split<K: Copy + PartialEq>(all: &[K], failures: &Refused, note: impl Fn(K, &s
     answers.into_iter().filter(|(objects, _)| !objects.is_empty()).collect()
 }
 
-async fn attestations(context: &Context, objects: &[SignedObject]) -> Result<Refused, BeaconError> {
-    let rules = context.clock.rules();
+async fn attestations(
+    beacon: &BeaconNodes,
+    rules: &ChainRules,
+    objects: &[SignedObject],
+) -> Result<Refused, BeaconError> {
     let slot = objects.first().map_or_else(Default::default, |object| object.duty.slot);
     let fork = rules.beacon.fork_at(rules.network.epoch_of(slot));
     if fork.has_electra_attestations() {
         let single: Vec<_> = objects.iter().filter_map(single).collect();
-        let done = context.beacon.submit_attestations(fork, Attestations::Single(&single)).await;
+        let done = beacon.submit_attestations(fork, Attestations::Single(&single)).await;
         return done.map(|done| done.refused);
     }
     let committee: Vec<_> = objects.iter().filter_map(in_committee).collect();
-    let done = context.beacon.submit_attestations(fork, Attestations::Committee(&committee)).await;
+    let done = beacon.submit_attestations(fork, Attestations::Committee(&committee)).await;
     done.map(|done| done.refused)
 }
 
@@ -326,7 +394,7 @@ fn in_committee(object: &SignedObject) -> Option<Attestation> {
     Some(Attestation { aggregation_bits, data: *data, signature: object.signature })
 }
 
-async fn sync_messages(context: &Context, objects: &[SignedObject]) -> Result<Refused, BeaconError> {
+async fn sync_messages(beacon: &BeaconNodes, objects: &[SignedObject]) -> Result<Refused, BeaconError> {
     let message = |object: &SignedObject| {
         let SigningObject::SyncMessage(beacon_block_root) = &object.object else { return None };
         Some(SyncCommitteeMessage {
@@ -337,7 +405,7 @@ async fn sync_messages(context: &Context, objects: &[SignedObject]) -> Result<Re
         })
     };
     let messages: Vec<_> = objects.iter().filter_map(message).collect();
-    context.beacon.submit_sync_messages(&messages).await.map(|done| done.refused)
+    beacon.submit_sync_messages(&messages).await.map(|done| done.refused)
 }
 
 #[cfg(test)]

@@ -94,7 +94,7 @@ impl RunnerFactory<'_> {
         let (keys, signers) = keys_and_signers(plan.votes.iter(), plan);
         let duty = CommitteeDuty { slot: self.slot, validator_duties: plan.votes.clone() };
         let machine = CommitteeRunner::new(self.vote_setup(Arc::clone(&keys)), duty)?;
-        Ok(Assignment { machine: Machine::Vote(Box::new(machine)), keys, signers })
+        Ok(Assignment::new(Machine::Vote(Box::new(machine)), keys, signers))
     }
 
     fn runner(&self, plan: &Plan, runner_plan: RunnerPlan, assigned: &mut Assigned) {
@@ -108,11 +108,7 @@ impl RunnerFactory<'_> {
             self.runner_setup(runner_plan.role(), runner_plan.slot(), Arc::clone(&keys), highest_block);
         match Runner::new(setup, runner_plan, Past::default()) {
             Ok(machine) => {
-                assigned.at_once.push(Assignment {
-                    machine: Machine::Runner(Box::new(machine)),
-                    keys,
-                    signers,
-                });
+                assigned.at_once.push(Assignment::new(Machine::Runner(Box::new(machine)), keys, signers));
             }
             Err(refusal) => assigned.refuse(&entries, &refusal),
         }
@@ -139,7 +135,7 @@ impl RunnerFactory<'_> {
         match SignOnly::new(setup, duty.clone(), objects) {
             Ok(machine) => {
                 let machine = Machine::SignOnly(Box::new(machine));
-                assigned.at_once.push(Assignment { machine, keys, signers });
+                assigned.at_once.push(Assignment::new(machine, keys, signers));
             }
             Err(refusal) => assigned.refuse(&[duty], &refusal),
         }

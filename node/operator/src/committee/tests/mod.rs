@@ -14,6 +14,7 @@ mod registered;
 mod results;
 mod second_copy;
 mod submitted;
+mod together;
 mod unknown_fork;
 
 use std::net::SocketAddr;
@@ -49,9 +50,10 @@ use crate::committee::consensus_starts::ConsensusStarts;
 use crate::committee::context::{sign_together, together};
 use crate::committee::machine::Machine;
 use crate::committee::proposals::Proposals;
-use crate::committee::recombiner::Recombiner;
+use crate::committee::recombiner::{Recombiner, Worker};
 use crate::committee::signer::Signer;
 use crate::committee::views::Views;
+use crate::committee::vote_batches::{Patiences, VoteBatches};
 use crate::drops::Drops;
 use crate::ledger::Ledger;
 use crate::ledger::journal_writer::JournalWriter;
@@ -119,6 +121,7 @@ fn share(operator: OperatorId) -> vault::Signer {
 struct World {
     context: Arc<Context>,
     vault: Arc<Vault>,
+    worker: Worker,
     /// Breaks the disk of the signing history.
     broken: Arc<AtomicBool>,
     /// Says how far the contract is read.
@@ -194,10 +197,16 @@ impl World {
         let signer = Signer::new(Arc::clone(&vault), Arc::clone(&clock), watch.clone(), freshness.clone());
         let (aggregates, contributions, registering) = together(&beacon, rules.network.slot_millis());
         let pool = CryptoPool::start().unwrap();
+        let worker = Worker::new(pool.clone());
+        // No wait ends by time: a test that expects a question brings it.
+        let long = Duration::from_secs(3_600);
+        let patience = crate::batching::cohort::Patience { for_each: long, longest: long };
+        let patiences = Patiences { signing: patience, recombining: patience, submitting: patience };
         let context = Arc::new(Context {
+            votes: VoteBatches::start(patiences, Arc::clone(&clock), &signer, worker.clone(), beacon.clone()),
             clock: Arc::clone(&clock),
             identity: Identity::new(own, Arc::clone(&rsa[place(own)])).with_lease(lease),
-            recombiner: Recombiner::start(pool.clone(), Duration::ZERO),
+            recombiner: Recombiner::start(worker.clone(), Duration::ZERO),
             pool,
             network,
             beacon: beacon.clone(),
@@ -229,6 +238,7 @@ impl World {
         Self {
             context,
             vault,
+            worker,
             broken,
             registry,
             committee,
@@ -266,11 +276,17 @@ impl World {
         let shares = members().into_iter().map(|operator| (operator, share(operator).share));
         let parsed = Arc::new(ValidatorKeys::parse(&public(50), shares).unwrap());
         let keys: Arc<CommitteeKeys> = Arc::new(std::iter::once((VALIDATOR, parsed)).collect());
+        let duties = vec![self.assignment_of(self.setup(keys), VALIDATOR, share(self.own))];
+        CommitteeEvent::Prepare { slot: self.slot, duties }
+    }
+
+    /// The vote of one validator in this slot, scheduled.
+    fn assignment_of(&self, setup: Setup, validator: ValidatorIndex, signer: vault::Signer) -> Assignment {
         let duty = ValidatorDuty {
             role: BeaconRole::Attester,
-            public_key: public(50),
+            public_key: signer.validator,
             slot: self.slot,
-            validator_index: VALIDATOR,
+            validator_index: validator,
             committee_index: CommitteeIndex(0),
             committee_length: 4,
             committees_at_slot: 1,
@@ -278,12 +294,11 @@ impl World {
             validator_sync_committee_indices: List::empty(),
         };
         let epoch = self.context.clock.rules().network.epoch_of(self.slot);
-        self.context.ledger.schedule(epoch, id(), std::slice::from_ref(&duty));
+        self.context.ledger.schedule(epoch, setup.committee_id, std::slice::from_ref(&duty));
         let duty = CommitteeDuty { slot: self.slot, validator_duties: vec![duty] };
-        let machine = CommitteeRunner::new(self.setup(Arc::clone(&keys)), duty).unwrap();
-        let signers = Arc::new(HashMap::from([(VALIDATOR, share(self.own))]));
-        let machine = Machine::Vote(Box::new(machine));
-        CommitteeEvent::Prepare { slot: self.slot, duties: vec![Assignment { machine, keys, signers }] }
+        let keys = Arc::clone(&setup.keys);
+        let machine = Machine::Vote(Box::new(CommitteeRunner::new(setup, duty).unwrap()));
+        Assignment::new(machine, keys, Arc::new(HashMap::from([(validator, signer)])))
     }
 
     /// The name of the vote of this slot.
@@ -307,7 +322,7 @@ impl World {
     }
 
     async fn view(&self) -> CommitteeEvent {
-        let watermarks = self.context.signer.watermarks(&[share(self.own).share]).await;
+        let watermarks = self.context.signer.watermarks(vec![vec![share(self.own).share]]).await.remove(0);
         let view = OwnView::whole(self.vote(), watermarks);
         CommitteeEvent::Answer { id: self.id(), input: Input::View(Some(view)) }
     }
@@ -330,19 +345,40 @@ impl World {
         signers: impl IntoIterator<Item = OperatorId>,
         full_data: Vec<u8>,
     ) -> CommitteeEvent {
-        let msg_id = self.id().message_id;
+        self.said_in(self.id(), msg_type, signers, full_data)
+    }
+
+    /// The same in any vote of this slot.
+    fn said_in(
+        &self,
+        id: RunId,
+        msg_type: QbftMessageType,
+        signers: impl IntoIterator<Item = OperatorId>,
+        full_data: Vec<u8>,
+    ) -> CommitteeEvent {
         let word = QbftMessage {
             msg_type,
             height: self.slot,
             round: Round(1),
-            identifier: ByteList::new(msg_id.0.to_vec()).unwrap(),
+            identifier: ByteList::new(id.message_id.0.to_vec()).unwrap(),
             root: full_data_root(&self.vote().as_ssz_bytes()),
             data_round: Round(0),
             round_change_justification: List::empty(),
             prepare_justification: List::empty(),
         };
-        let data = ByteList::new(word.as_ssz_bytes()).unwrap();
-        let ssv_message = SsvMessage { msg_type: MsgType::Consensus, msg_id, data };
+        self.signed(id, MsgType::Consensus, word.as_ssz_bytes(), signers, full_data)
+    }
+
+    /// Any message of these operators.
+    fn signed(
+        &self,
+        id: RunId,
+        msg_type: MsgType,
+        data: Vec<u8>,
+        signers: impl IntoIterator<Item = OperatorId>,
+        full_data: Vec<u8>,
+    ) -> CommitteeEvent {
+        let ssv_message = SsvMessage { msg_type, msg_id: id.message_id, data: ByteList::new(data).unwrap() };
         let (mut signatures, mut operator_ids) = (List::empty(), List::empty());
         for operator in signers {
             let signature = self.rsa[place(operator)].sign(&ssv_message.signed_bytes()).unwrap();
@@ -351,7 +387,7 @@ impl World {
         }
         let full_data = ByteList::new(full_data).unwrap();
         let message = SignedSsvMessage { signatures, operator_ids, ssv_message, full_data };
-        CommitteeEvent::Message { id: self.id(), message }
+        CommitteeEvent::Message { id, message }
     }
 
     /// Lets the time pass in which the duty is worth something.
@@ -365,7 +401,9 @@ impl World {
         loop {
             let letter = self.inbox.recv().await.unwrap();
             let answer = match &letter {
-                CommitteeEvent::Answer { input, .. } => Some(input.clone()),
+                CommitteeEvent::Answer { input, .. } | CommitteeEvent::WholeVotes { input, .. } => {
+                    Some(input.clone())
+                }
                 CommitteeEvent::Prepare { .. }
                 | CommitteeEvent::Begin(..)
                 | CommitteeEvent::Message { .. }

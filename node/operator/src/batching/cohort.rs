@@ -1,0 +1,261 @@
+//! Questions of one slot that come spread over some time, answered together.
+//!
+//! Whoever will ask soon says so ([`GuestList::expect`]). A question waits only while others are expected, and for a bounded time ([`Patience`]).
+//! Questions also gather while the batch before them is worked on, for a bounded time too.
+//!
+//! **Bound**: [`QUEUE`] questions wait to be seen; who comes then waits for a place. A batch that has [`BATCH`] of them waits for no more.
+
+use std::collections::BTreeMap;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::time::Duration;
+
+use tokio::sync::{Notify, mpsc, oneshot};
+use tokio::time::{Instant, timeout, timeout_at};
+use types::Slot;
+
+use super::{BATCH, QUEUE};
+
+/// How long a question waits for others.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct Patience {
+    /// After the newest question, for each one that is still expected: few who never come cost little.
+    pub for_each: Duration,
+    /// After the oldest question, however many are expected.
+    pub longest: Duration,
+}
+
+/// A question, and where its answer goes.
+pub(crate) type Asked<Q, A> = (Q, oneshot::Sender<A>);
+
+/// A handle to the task that gathers questions of type `Q`, each answered by an `A`.
+pub(crate) struct Cohort<Q, A> {
+    questions: mpsc::Sender<(Slot, Asked<Q, A>)>,
+    list: GuestList,
+}
+
+/// Who is expected, by slot. Shared by its clones.
+#[derive(Clone, Default)]
+pub(crate) struct GuestList(Arc<(Mutex<BTreeMap<Slot, Coming>>, Notify)>);
+
+#[derive(Clone, Copy)]
+struct Coming {
+    count: u32,
+    /// From then on nobody waits for them.
+    until: Instant,
+}
+
+/// A question is expected for as long as this lives.
+pub(crate) struct Expected {
+    list: GuestList,
+    slot: Slot,
+    until: Instant,
+}
+
+impl GuestList {
+    /// Says that a question of this slot is coming, and until when it is worth waiting for.
+    pub(crate) fn expect(&self, slot: Slot, until: Instant) -> Expected {
+        let mut all = self.lock();
+        let coming = all.entry(slot).or_insert(Coming { count: 0, until });
+        *coming = Coming { count: coming.count.saturating_add(1), until: coming.until.max(until) };
+        Expected { list: self.clone(), slot, until }
+    }
+
+    // The lock is held for plain map operations that do not panic half-way.
+    fn lock(&self) -> MutexGuard<'_, BTreeMap<Slot, Coming>> {
+        self.0.0.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+impl Clone for Expected {
+    fn clone(&self) -> Self {
+        self.list.expect(self.slot, self.until)
+    }
+}
+
+impl Drop for Expected {
+    fn drop(&mut self) {
+        let mut all = self.list.lock();
+        if let Some(coming) = all.get_mut(&self.slot) {
+            coming.count = coming.count.saturating_sub(1);
+            if coming.count == 0 {
+                all.remove(&self.slot);
+            }
+        }
+        self.list.0.1.notify_one();
+    }
+}
+
+impl<Q: Send + 'static, A: Send + 'static> Cohort<Q, A> {
+    /// Starts the task, which hands the questions of a slot to `work`; it ends with the returned handle.
+    pub(crate) fn start<F>(patience: Patience, work: impl Fn(Vec<Asked<Q, A>>) -> F + Send + 'static) -> Self
+    where
+        F: Future<Output = ()> + Send + 'static,
+    {
+        let ((questions, asked), list) = (mpsc::channel(QUEUE), GuestList::default());
+        tokio::spawn(gather(asked, list.clone(), patience, work));
+        Self { questions, list }
+    }
+
+    /// Who is expected here.
+    pub(crate) const fn guests(&self) -> &GuestList {
+        &self.list
+    }
+
+    /// Asks; `None` while the node stops, or where `work` had no answer. `expected` has announced this question.
+    pub(crate) async fn ask(&self, slot: Slot, question: Q, expected: Option<Expected>) -> Option<A> {
+        let (asker, answered) = oneshot::channel();
+        self.questions.send((slot, (question, asker))).await.ok()?;
+        // Not earlier: the others would leave without it.
+        drop(expected);
+        answered.await.ok()
+    }
+}
+
+/// Answers each question with what stands at its place in the result of `work`.
+pub(crate) async fn in_order<Q, A, F: Future<Output = Vec<A>>>(
+    batch: Vec<Asked<Q, A>>,
+    work: impl FnOnce(Vec<Q>) -> F,
+) {
+    let (questions, askers): (Vec<_>, Vec<_>) = batch.into_iter().unzip();
+    for (asker, answer) in askers.into_iter().zip(work(questions).await) {
+        // The duty may be over.
+        let _ = asker.send(answer);
+    }
+}
+
+/// The questions of one slot that wait.
+struct Waiting<T> {
+    questions: Vec<T>,
+    oldest: Instant,
+    newest: Instant,
+}
+
+impl<T> Waiting<T> {
+    fn due(&self, coming: Option<&Coming>, patience: Patience) -> Instant {
+        let Some(coming) = coming.filter(|_| self.questions.len() < BATCH) else { return self.oldest };
+        let quiet = patience.for_each.saturating_mul(coming.count);
+        (self.newest + quiet).min(self.oldest + patience.longest).min(coming.until)
+    }
+}
+
+async fn gather<T, F: Future<Output = ()> + Send + 'static>(
+    mut asked: mpsc::Receiver<(Slot, T)>,
+    list: GuestList,
+    patience: Patience,
+    work: impl Fn(Vec<T>) -> F,
+) {
+    let (mut slots, mut first) = (BTreeMap::<Slot, Waiting<T>>::new(), None);
+    loop {
+        // In this order: who is not expected any more has asked.
+        let (coming, now) = (list.lock().clone(), Instant::now());
+        let more = std::iter::from_fn(|| asked.try_recv().ok()).take(QUEUE);
+        for (slot, question) in first.take().into_iter().chain(more) {
+            let waiting =
+                slots.entry(slot).or_insert(Waiting { questions: Vec::new(), oldest: now, newest: now });
+            waiting.questions.push(question);
+            waiting.newest = now;
+        }
+        let next = slots.iter().map(|(slot, waiting)| (waiting.due(coming.get(slot), patience), *slot)).min();
+        match next {
+            Some((due, slot)) if due <= now => {
+                let batch = slots.remove(&slot).map(|waiting| waiting.questions).unwrap_or_default();
+                // Work that hangs goes on by itself.
+                let _ = timeout(patience.longest, tokio::spawn(work(batch))).await;
+            }
+            Some((due, _)) => tokio::select! {
+                biased;
+                Some(question) = asked.recv() => first = Some(question),
+                _ = timeout_at(due, list.0.1.notified()) => {}
+            },
+            None => match asked.recv().await {
+                Some(question) => first = Some(question),
+                None => return,
+            },
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use futures::future::join_all;
+    use tokio::time::sleep;
+
+    use super::*;
+
+    const SLOT: Slot = Slot(9);
+    const PATIENCE: Patience = Patience { for_each: millis(40), longest: millis(250) };
+    const FAR: u64 = 60_000;
+
+    const fn millis(count: u64) -> Duration {
+        Duration::from_millis(count)
+    }
+
+    /// On a paused clock: questions come at these times, `absent` more are expected and never come, nobody is waited for after `until`,
+    /// and a batch takes `work`. Returns the beginning and the size of each batch.
+    async fn batches(times: &[u64], absent: usize, until: u64, work: u64) -> Vec<(u128, usize)> {
+        let (start, begun) = (Instant::now(), Arc::new(Mutex::new(Vec::new())));
+        let noted = Arc::clone(&begun);
+        let cohort = Cohort::start(PATIENCE, move |batch: Vec<Asked<u64, u64>>| {
+            noted.lock().unwrap().push((start.elapsed().as_millis(), batch.len()));
+            in_order(batch, move |questions| async move {
+                sleep(millis(work)).await;
+                questions
+            })
+        });
+        let expect = || cohort.guests().expect(SLOT, start + millis(until));
+        let _absent: Vec<_> = (0..absent).map(|_| expect()).collect();
+        let ask = |time: &u64| {
+            let (cohort, expected, time) = (&cohort, expect(), *time);
+            async move {
+                sleep(millis(time)).await;
+                assert_eq!(cohort.ask(SLOT, time, Some(expected)).await, Some(time));
+            }
+        };
+        join_all(times.iter().map(ask)).await;
+        begun.lock().unwrap().clone()
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn one_alone_does_not_wait_and_nobody_waits_after_the_last_has_come() {
+        assert_eq!(batches(&[7], 0, FAR, 0).await, [(7, 1)]);
+        assert_eq!(batches(&[7, 20, 50], 0, FAR, 0).await, [(50, 3)]);
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn thirty_one_that_come_within_400_ms_are_two_batches() {
+        let times: Vec<_> = (0..31).map(|number| number * 13).collect();
+        assert_eq!(batches(&times, 0, FAR, 2).await, [(250, 20), (390, 11)]);
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn who_never_comes_holds_the_others_for_a_bounded_time() {
+        assert_eq!(batches(&[0, 10], 1, FAR, 0).await, [(50, 2)]);
+        assert_eq!(batches(&[0, 10], 100, FAR, 0).await, [(250, 2)]);
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn near_the_deadline_nobody_is_waited_for() {
+        assert_eq!(batches(&[0, 10, 30], 100, 20, 0).await, [(20, 2), (30, 1)]);
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn questions_gather_behind_slow_work_and_pass_work_that_hangs() {
+        assert_eq!(batches(&[0, 10, 20], 0, 0, 100).await, [(0, 1), (100, 2)]);
+        assert_eq!(batches(&[0, 10, 20], 0, 0, FAR).await, [(0, 1), (250, 2)]);
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn nobody_waits_for_another_slot_or_for_one_who_has_left() {
+        let cohort = Cohort::start(PATIENCE, |batch| in_order(batch, std::future::ready::<Vec<u8>>));
+        let start = Instant::now();
+        let expected = cohort.guests().expect(SLOT, start + millis(FAR));
+        assert_eq!((cohort.ask(SLOT.next(), 1, None).await, start.elapsed()), (Some(1), millis(0)));
+        let leave = async {
+            sleep(millis(5)).await;
+            drop(expected);
+        };
+        let (answer, ()) = tokio::join!(cohort.ask(SLOT, 2, None), leave);
+        assert_eq!((answer, start.elapsed()), (Some(2), millis(5)));
+        assert!(cohort.guests().lock().is_empty());
+    }
+}

@@ -1,0 +1,288 @@
+//! Committees that vote in one slot share commits, verifications and requests, and a bad one costs the others nothing.
+
+use crypto::{bls, shamir};
+use duty::RecombineTask;
+use journal::Outcome;
+use test_support::beacon_node::{Answer, FakeNode, PATH_ATTESTATIONS, Seen};
+use test_support::until;
+use tokio::time::Instant;
+use types::beacon::AttestationData;
+use types::{PartialSignatureMessage, PartialSignatureMessages, PartialSignatureType, SignatureBytes};
+
+use super::unknown_fork::{AHEAD, prepare_a_vote, world_under};
+use super::*;
+use crate::committee::consensus_starts::record_ahead;
+use crate::committee::recombiner::Parts;
+use crate::pool::Priority;
+use crate::state::duty_fetcher::tests::beacon_node;
+
+const COUNT: u8 = 8;
+/// The validator of the committee that a test spoils.
+const BAD: ValidatorIndex = ValidatorIndex(103);
+
+/// A validator with a committee of its own. All committees have the world's operators; the first has the world's name too.
+struct Voter {
+    index: ValidatorIndex,
+    committee: CommitteeId,
+    run: RunId,
+    signer: vault::Signer,
+    shares: BTreeMap<OperatorId, SecretKey>,
+    keys: Arc<CommitteeKeys>,
+}
+
+impl Voter {
+    fn new(world: &World, number: u8) -> Self {
+        let (index, key) = (ValidatorIndex(100 + u64::from(number)), 60 + number);
+        let committee = if number == 0 { id() } else { CommitteeId([number; 32]) };
+        let shares = shamir::split(&secret(key), &members(), 3, &mut rand::rng()).unwrap();
+        let shares: BTreeMap<_, _> = shares.into_iter().map(|share| (share.operator, share.secret)).collect();
+        let public_shares = shares.iter().map(|(operator, share)| (*operator, share.public_key().to_bytes()));
+        let keys = Arc::new(ValidatorKeys::parse(&public(key), public_shares).unwrap());
+        let domain = world.context.clock.rules().network.domain_at(world.slot);
+        Self {
+            index,
+            committee,
+            run: RunId {
+                slot: world.slot,
+                message_id: MessageId::committee(domain, RunnerRole::Committee, &committee),
+            },
+            signer: vault::Signer {
+                validator: public(key),
+                share: shares[&world.own].public_key().to_bytes(),
+            },
+            keys: Arc::new(std::iter::once((index, keys)).collect()),
+            shares,
+        }
+    }
+
+    fn arm(&mut self, world: &World) {
+        let epoch = world.context.clock.rules().network.epoch_of(world.slot);
+        let floor = Floor::known(epoch.saturating_sub(3), epoch.saturating_sub(1), world.slot);
+        let vault::Signer { validator, share } = self.signer;
+        let secret = self.shares.remove(&world.own).unwrap();
+        world.vault.arm(vec![ArmShare { validator, share, secret }], floor, vault::Arming::Anew).unwrap();
+    }
+
+    fn assignment(&self, world: &World) -> Assignment {
+        let setup = Setup { committee_id: self.committee, ..world.setup(Arc::clone(&self.keys)) };
+        world.assignment_of(setup, self.index, self.signer)
+    }
+
+    /// The partial signature of another operator; a lie is over something else than it says.
+    fn part(&self, world: &World, signer: OperatorId, is_lie: bool) -> CommitteeEvent {
+        let data = AttestationData::of_vote(&world.vote(), world.slot, CommitteeIndex(0));
+        let signing_root = vault::Message::Vote(data).signing_root(world.context.clock.rules());
+        let partial_signature =
+            bls::sign(&self.shares[&signer], if is_lie { Root::ZERO } else { signing_root });
+        let entry =
+            PartialSignatureMessage { partial_signature, signing_root, signer, validator_index: self.index };
+        let (msg_type, messages) = (PartialSignatureType::PostConsensus, List::new(vec![entry]).unwrap());
+        let data = PartialSignatureMessages { msg_type, slot: world.slot, messages }.as_ssz_bytes();
+        world.signed(self.run, MsgType::PartialSignature, data, [signer], Vec::new())
+    }
+}
+
+struct Slate {
+    world: World,
+    node: FakeNode,
+    voters: Vec<Voter>,
+    mailboxes: Vec<Mailbox>,
+    /// Commits of the history before the slot.
+    before: u64,
+}
+
+impl Slate {
+    /// Committees whose votes have begun. The share of `unarmed` cannot sign, and `apart` has had a bad signature before.
+    async fn begun(count: u8, unarmed: Option<ValidatorIndex>, apart: Option<ValidatorIndex>) -> Self {
+        let node = beacon_node(public(50)).await;
+        let world = World::beside(&node.url, Watch::default()).await;
+        let (context, slot) = (&world.context, world.slot);
+        context.beacon.chain().await.unwrap();
+        let mut voters: Vec<_> = (0..count).map(|number| Voter::new(&world, number)).collect();
+        voters.iter_mut().filter(|voter| Some(voter.index) != unarmed).for_each(|voter| voter.arm(&world));
+        let before = world.vault.history_mark().generation.0;
+        let mut duties: Vec<_> = voters.iter().map(|voter| voter.assignment(&world)).collect();
+        let named = voters.iter().map(|voter| voter.committee).zip(&mut duties);
+        record_ahead(&context.signer, slot, Some(0), named.collect()).await;
+        // However late in the slot it is, the votes wait for each other.
+        let _early = [context.votes.signing.guests(), context.votes.recombining.guests()]
+            .map(|guests| guests.expect(slot, far()));
+        let mut mailboxes = Vec::new();
+        for (voter, duty) in voters.iter().zip(duties) {
+            let (sender, inbox) = mpsc::channel(MAILBOX);
+            let mailbox = Mailbox::new(sender);
+            let mut committee = Committee::new(voter.committee, Arc::clone(context), &mailbox);
+            if Some(voter.index) == apart {
+                let failed = SignatureSlot { validator: voter.index, root: Root::ZERO };
+                let results = vec![duty::Recombined { slot: failed, result: Err(Vec::new()) }];
+                let input = Input::Recombined { stage: duty::Stage::Post, results };
+                committee.interpreter.note_failures(slot.saturating_sub(1), &input);
+            }
+            let view = Input::View(Some(OwnView::whole(world.vote(), Vec::new())));
+            let begin = CommitteeEvent::Begin(vec![voter.run], Start::CLOCK);
+            let view = CommitteeEvent::Answer { id: voter.run, input: view };
+            committee.handle_all([CommitteeEvent::Prepare { slot, duties: vec![duty] }, begin, view]).await;
+            tokio::spawn(committee.run(inbox));
+            mailboxes.push(mailbox);
+        }
+        Self { world, node, voters, mailboxes, before }
+    }
+
+    /// One committee after the other decides, and so many other operators sign; one of them lies about the validator `lied_of`.
+    async fn decide(&self, signers: usize, lied_of: Option<ValidatorIndex>) {
+        let world = &self.world;
+        let others = || members().into_iter().filter(|operator| *operator != world.own);
+        for (voter, mailbox) in self.voters.iter().zip(&self.mailboxes) {
+            mailbox
+                .send(world.said_in(
+                    voter.run,
+                    QbftMessageType::Commit,
+                    others(),
+                    world.vote().as_ssz_bytes(),
+                ))
+                .await;
+            for (number, signer) in others().take(signers).enumerate() {
+                mailbox.send(voter.part(world, signer, number == 0 && Some(voter.index) == lied_of)).await;
+            }
+        }
+    }
+
+    /// Waits until so many duties have ended; returns the validators that are not submitted.
+    async fn not_submitted(&self, ended: u8) -> Vec<(ValidatorIndex, Outcome)> {
+        let ledger = &self.world.context.ledger;
+        let has_ended = async || ledger.balance().submitted + ledger.balance().failed >= u64::from(ended);
+        until("the end of the votes", has_ended).await;
+        let records = ledger.of_slot(self.world.slot).unwrap().into_iter();
+        let outcomes = records.map(|record| (record.validator_index, record.outcome));
+        outcomes.filter(|(_, outcome)| *outcome != Outcome::Submitted).collect()
+    }
+
+    /// Commits of the history, verified batches and requests.
+    fn work(&self) -> (u64, usize, usize) {
+        let commits = self.world.vault.history_mark().generation.0 - self.before;
+        (commits, self.world.worker.batches.lock().unwrap().len(), self.node.seen(PATH_ATTESTATIONS).len())
+    }
+}
+
+fn far() -> Instant {
+    Instant::now() + Duration::from_secs(3_600)
+}
+
+/// The place of the bad validator's vote in a request.
+fn place_of_bad(seen: &Seen) -> Option<usize> {
+    let body = String::from_utf8_lossy(&seen.body);
+    body.split(r#""attester_index":"#).skip(1).position(|rest| rest.starts_with(&format!("\"{BAD}\"")))
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_votes_of_a_slot_cost_two_commits_one_verification_and_one_request() {
+    let slate = Slate::begun(COUNT, None, None).await;
+    slate.decide(2, None).await;
+    assert_eq!(slate.not_submitted(COUNT).await, []);
+    assert_eq!(slate.work(), (2, 1, 1));
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_schedule_records_a_slot_and_all_its_starts_in_one_commit() {
+    let world = world_under(AHEAD).await;
+    let before = world.vault.history_mark().generation.0;
+    prepare_a_vote(&world).await;
+    assert_eq!(world.vault.last_slot().unwrap(), Some(world.slot));
+    assert_eq!(world.vault.last_consensus_of(id(), RunnerRole::Committee).unwrap(), Some(world.slot));
+    assert_eq!(world.vault.history_mark().generation.0, before + 1);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_start_counts_as_recorded_once_and_never_after_a_failed_write() {
+    let world = World::new().await;
+    let is_recorded = async |number| {
+        let voter = Voter::new(&world, number);
+        let mut duty = voter.assignment(&world);
+        record_ahead(&world.context.signer, world.slot, None, vec![(voter.committee, &mut duty)]).await;
+        duty.is_start_recorded
+    };
+    assert_eq!([is_recorded(1).await, is_recorded(1).await], [true, false]);
+    world.broken.store(true, std::sync::atomic::Ordering::SeqCst);
+    assert!(!is_recorded(2).await);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_share_that_is_refused_neither_fails_nor_holds_the_others() {
+    let slate = Slate::begun(COUNT, Some(BAD), None).await;
+    slate.decide(2, None).await;
+    assert_eq!(slate.not_submitted(COUNT - 1).await, [(BAD, Outcome::Running)]);
+    assert_eq!(slate.work(), (2, 1, 1));
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_bad_partial_signature_is_its_committees_alone() {
+    let slate = Slate::begun(COUNT, None, None).await;
+    slate.decide(2, Some(BAD)).await;
+    assert_eq!(slate.not_submitted(COUNT - 1).await, [(BAD, Outcome::Running)]);
+    assert_eq!(slate.work(), (2, 1, 1));
+    let records = slate.world.context.ledger.of_slot(slate.world.slot).unwrap();
+    let blaming = records.iter().filter(|record| !record.bad_partial_signatures.is_empty());
+    assert_eq!(blaming.map(|record| record.validator_index).collect::<Vec<_>>(), [BAD]);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_committee_that_had_a_bad_signature_is_verified_by_itself() {
+    let slate = Slate::begun(COUNT, None, Some(BAD)).await;
+    slate.decide(2, None).await;
+    assert_eq!(slate.not_submitted(COUNT).await, []);
+    let mut batches = slate.world.worker.batches.lock().unwrap().clone();
+    batches.sort_unstable();
+    assert_eq!(batches, [1, usize::from(COUNT) - 1]);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_vote_that_the_beacon_node_refuses_fails_alone_whether_it_is_named_or_not() {
+    for (is_named, requests) in [(true, 1), (false, 1 + usize::from(COUNT))] {
+        let slate = Slate::begun(COUNT, None, None).await;
+        let answer = move |seen: &Seen| match place_of_bad(seen) {
+            None => Answer::ok(""),
+            Some(place) if is_named => Answer::Json(
+                400,
+                format!(r#"{{"message":"no","failures":[{{"index":{place},"message":"no"}}]}}"#),
+            ),
+            Some(_) => Answer::Json(400, r#"{"message":"no"}"#.to_owned()),
+        };
+        slate.node.on(PATH_ATTESTATIONS, Answer::By(Arc::new(answer)));
+        slate.decide(2, None).await;
+        assert_eq!(slate.not_submitted(COUNT).await, [(BAD, Outcome::Failed)]);
+        assert_eq!(slate.work(), (2, 1, requests));
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_own_signature_is_published_even_if_the_others_have_completed_the_vote() {
+    let mut slate = Slate::begun(1, None, None).await;
+    let mut witness = Witness::of(&mut slate.world).await;
+    let late = slate.world.context.votes.signing.guests().expect(slate.world.slot, far());
+    slate.decide(3, None).await;
+    assert_eq!(slate.not_submitted(1).await, []);
+    assert_eq!(slate.work(), (1, 1, 1), "nothing is signed yet");
+    drop(late);
+    let published =
+        async { while witness.next().await.unwrap().ssv_message.msg_type != MsgType::PartialSignature {} };
+    tokio::time::timeout(Duration::from_secs(120), published).await.unwrap();
+}
+
+/// One batch gives up on an operator after four bad parts.
+#[tokio::test(flavor = "multi_thread")]
+async fn an_operator_that_lies_in_many_committees_still_counts_where_it_does_not() {
+    let (world, root) = (World::new().await, Root::repeat_byte(1));
+    let parts = |number| {
+        let voter = Voter::new(&world, number);
+        let part = |(operator, share): (&OperatorId, &SecretKey)| -> (OperatorId, SignatureBytes) {
+            let is_lie = *operator == OperatorId(1) && number < COUNT - 1;
+            (*operator, bls::sign(share, if is_lie { Root::ZERO } else { root }))
+        };
+        let slot = SignatureSlot { validator: voter.index, root };
+        let tasks = vec![RecombineTask { slot, parts: voter.shares.iter().take(3).map(part).collect() }];
+        Parts { committee: voter.committee, keys: voter.keys, tasks }
+    };
+    let mut results = world.worker.recombine((0..COUNT).map(parts).collect(), Priority::First).await.unwrap();
+    assert!(results.pop().unwrap()[0].result.is_ok());
+    assert!(results.iter().all(|results| results[0].result == Err(vec![OperatorId(1)])));
+}

@@ -1,0 +1,124 @@
+//! The steps that the votes of all committees of a slot share: one commit of the signing history, one verification and one request for those
+//! that are ready together (`decisions/0121-committees-share-their-steps.md`).
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::time::Duration;
+
+use beacon::BeaconNodes;
+use duty::{Recombined, Signed, Watermark};
+use futures::future::join_all;
+use tokio::time::Instant;
+use types::{PublicKeyBytes, Root, RunnerRole, Slot};
+
+use crate::batching::cohort::{Asked, Cohort, Expected, Patience, in_order};
+use crate::clock::{SlotClock, unix_millis};
+use crate::committee::deadlines;
+use crate::committee::recombiner::{FEW_ROOTS, Parts, Worker};
+use crate::committee::signer::{Signer, VoteJob};
+use crate::committee::submit::{VoteRequests, submit_together};
+use crate::pool::Priority;
+
+/// How long votes wait for each other at each step.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct Patiences {
+    pub signing: Patience,
+    pub recombining: Patience,
+    /// For committees that only have to open their mailbox.
+    pub submitting: Patience,
+}
+
+impl Patiences {
+    /// At 12 s: 40 ms for each committee that is missing, and 150, 250 and 50 ms at most. Peers wait for partial signatures, so those wait less.
+    pub(crate) fn of(slot_millis: u64) -> Self {
+        let part = |part: u32| Duration::from_millis(slot_millis) / part;
+        let at_most = |longest| Patience { for_each: part(300), longest: part(longest) };
+        Self { signing: at_most(80), recombining: at_most(48), submitting: at_most(240) }
+    }
+}
+
+/// The steps at which a vote is still expected.
+#[derive(Default)]
+pub(crate) struct Places {
+    pub signing: Option<Expected>,
+    pub recombining: Option<Expected>,
+}
+
+/// The shared steps.
+pub(crate) struct VoteBatches {
+    /// What shares have signed so far. Nobody is waited for here.
+    pub marks: Cohort<Vec<PublicKeyBytes>, Vec<Watermark>>,
+    pub signing: Cohort<VoteJob, Vec<Signed>>,
+    /// With whole signatures comes a place among those who submit.
+    pub recombining: Cohort<(Slot, Parts), (Vec<Recombined>, Expected)>,
+    pub submitting: VoteRequests,
+    clock: Arc<SlotClock>,
+}
+
+impl VoteBatches {
+    /// Starts the tasks; they end with the returned handle.
+    pub(crate) fn start(
+        patiences: Patiences,
+        clock: Arc<SlotClock>,
+        signer: &Signer,
+        worker: Worker,
+        beacon: BeaconNodes,
+    ) -> Self {
+        let reader = signer.clone();
+        let marks = Cohort::start(patiences.submitting, move |batch| {
+            let reader = reader.clone();
+            in_order(batch, move |shares| async move { reader.watermarks(shares).await })
+        });
+        let signer = signer.clone();
+        let signing = Cohort::start(patiences.signing, move |batch| {
+            let signer = signer.clone();
+            in_order(batch, move |jobs| async move { signer.sign_votes(jobs).await })
+        });
+        let rules = Arc::clone(clock.rules());
+        let submitting = Cohort::start(patiences.submitting, move |batch| {
+            submit_together(&beacon, &rules, batch);
+            std::future::ready(())
+        });
+        let submitters = submitting.guests().clone();
+        let recombining = Cohort::start(patiences.recombining, move |batch| {
+            let (worker, submitters) = (worker.clone(), submitters.clone());
+            async move {
+                let recombine = async |all: Vec<(Slot, Parts)>| {
+                    let (slots, parts): (Vec<_>, _) = all.into_iter().unzip();
+                    let results = worker.recombine(parts, Priority::First).await.unwrap_or_default();
+                    let until = Instant::now() + patiences.submitting.longest;
+                    let places = slots.into_iter().map(|slot| submitters.expect(slot, until));
+                    results.into_iter().zip(places).collect()
+                };
+                join_all(by_root(batch).into_iter().map(|group| in_order(group, recombine))).await;
+            }
+        });
+        Self { marks, signing, recombining, submitting, clock }
+    }
+
+    /// Announces a vote that begins. Nobody waits for it once half of the time from the slot's votes to its aggregates is over.
+    pub(crate) fn expect(&self, slot: Slot) -> Places {
+        let due = deadlines::due_millis(self.clock.rules(), RunnerRole::Committee, slot);
+        let last = self.clock.start_of(slot).saturating_add(due).saturating_add(due / 2);
+        let until = Instant::now() + Duration::from_millis(last.saturating_sub(unix_millis()));
+        Places {
+            signing: Some(self.signing.guests().expect(slot, until)),
+            recombining: Some(self.recombining.guests().expect(slot, until)),
+        }
+    }
+}
+
+/// Each of few roots is worked on by itself, so that attestations do not wait for sync committee messages. Many roots share one batch.
+fn by_root<A>(batch: Vec<Asked<(Slot, Parts), A>>) -> Vec<Vec<Asked<(Slot, Parts), A>>> {
+    let mut groups: Vec<Vec<_>> = Vec::new();
+    let mut places: BTreeMap<Option<Root>, usize> = BTreeMap::new();
+    for asked in batch {
+        let ((_, parts), _) = &asked;
+        let place = *places.entry(parts.tasks.first().map(|task| task.slot.root)).or_insert(groups.len());
+        match groups.get_mut(place) {
+            Some(group) => group.push(asked),
+            None => groups.push(vec![asked]),
+        }
+    }
+    if groups.len() > FEW_ROOTS { vec![groups.into_iter().flatten().collect()] } else { groups }
+}
