@@ -50,7 +50,7 @@ pub use go_node::{Identity, Problems};
 pub use go_validators::{OnChain, RegisteredValidator};
 pub use peers::{Peer, Peers};
 pub use reasons::{Reason, Reasons};
-pub use server::{Server, ServerError, connections};
+pub use server::{Opener, Server, ServerError, connections};
 pub use slots::{SlotSummary, Slots};
 pub use validators::{MAX_VALIDATORS, VALIDATOR_STATES};
 pub use view::{NodeView, ViewError};

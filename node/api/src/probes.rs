@@ -14,13 +14,13 @@ use crate::view::NodeView;
 
 #[derive(Serialize, JsonSchema)]
 pub(crate) struct Liveness {
-    alive: bool,
+    pub alive: bool,
 }
 
 #[derive(Serialize, JsonSchema)]
 pub(crate) struct Readiness {
-    ready: bool,
-    not_ready_because: Vec<String>,
+    pub ready: bool,
+    pub not_ready_because: Vec<String>,
 }
 
 pub(crate) async fn liveness<V>(_: Node<V>, _: IgnoredParams) -> Result<Json<Liveness>, Refusal> {

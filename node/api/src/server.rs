@@ -2,13 +2,14 @@
 
 mod hosts;
 mod requests;
+mod starting;
 mod threads;
 
 use std::net::SocketAddr;
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
-use self::requests::{BODY_TURNS, Requests, TURNS};
+use self::requests::{BODY_TURNS, Requests, Routes, TURNS};
 use self::threads::Threads;
 use crate::routes;
 use crate::view::NodeView;
@@ -51,6 +52,21 @@ pub struct Server {
     address: SocketAddr,
     is_for_metrics: bool,
     allowed_hosts: Vec<String>,
+    routes: Arc<OnceLock<Routes>>,
+}
+
+/// Gives a server that runs already its node.
+pub struct Opener {
+    routes: Arc<OnceLock<Routes>>,
+    is_for_metrics: bool,
+}
+
+impl Opener {
+    /// From now on the server answers from `view`.
+    pub fn open<V: NodeView>(self, view: Arc<V>) {
+        let table = if self.is_for_metrics { routes::monitoring() } else { routes::all() };
+        self.routes.get_or_init(|| Routes::new(table.into_router(view)));
+    }
 }
 
 impl Server {
@@ -75,7 +91,7 @@ impl Server {
         let fail = |source| ServerError::Listen { address, section, source };
         let listener = tokio::net::TcpListener::bind(address).await.map_err(fail)?;
         let address = listener.local_addr().map_err(fail)?;
-        Ok(Self { listener, address, is_for_metrics, allowed_hosts: Vec::new() })
+        Ok(Self { listener, address, is_for_metrics, allowed_hosts: Vec::new(), routes: Arc::default() })
     }
 
     /// Answers only under these host names, `localhost` and addresses. With no name listed it answers under any.
@@ -90,6 +106,12 @@ impl Server {
         self.address
     }
 
+    /// For [`Server::run`].
+    #[must_use]
+    pub fn opener(&self) -> Opener {
+        Opener { routes: Arc::clone(&self.routes), is_for_metrics: self.is_for_metrics }
+    }
+
     /// Answers until `stop` is done; answers under way then have a moment to end.
     ///
     /// # Errors
@@ -99,12 +121,19 @@ impl Server {
         view: Arc<V>,
         stop: impl Future<Output = ()> + Send + 'static,
     ) -> Result<(), ServerError> {
-        let table = if self.is_for_metrics { routes::monitoring() } else { routes::all() };
+        self.opener().open(view);
+        self.run(stop).await
+    }
+
+    /// As [`Server::serve`], before there is a node: until [`Opener::open`], `/livez` answers, and all else says that the node starts.
+    ///
+    /// # Errors
+    /// [`ServerError::Serve`].
+    pub async fn run(self, stop: impl Future<Output = ()> + Send + 'static) -> Result<(), ServerError> {
         let name = if self.is_for_metrics { "metrics" } else { "api" };
         let sockets = Threads::start(name).map_err(ServerError::Serve)?;
         let work = Threads::start(&format!("{name}-work")).map_err(ServerError::Serve)?;
-        let requests =
-            Arc::new(Requests::new(table.into_router(view), self.allowed_hosts, work.handle.clone()));
+        let requests = Arc::new(Requests::new(self.routes, self.allowed_hosts, work.handle.clone()));
         // A socket belongs to the runtime that it was made in.
         let listener = self.listener.into_std().map_err(ServerError::Serve)?;
         let served = sockets.handle.spawn(async move {

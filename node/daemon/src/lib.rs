@@ -12,6 +12,7 @@ pub mod keys;
 pub mod lifecycle;
 mod lock_wait;
 pub mod logging;
+mod ports;
 mod readiness;
 pub mod setup;
 pub mod tasks;

@@ -7,7 +7,6 @@ use std::path::PathBuf;
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
-use api::Server;
 use arc_swap::ArcSwapOption;
 use beacon::BeaconNodes;
 use common::files;
@@ -21,10 +20,12 @@ use standby::Election;
 use store::{HistoryDb, JournalDb};
 use tokio::signal::unix::Signal;
 use tokio::task::spawn_blocking;
+use tokio_util::sync::CancellationToken;
 use types::{ChainRules, Root};
 use url::Url;
 use vault::{HistoryBackup, Vault, interchange};
 
+use crate::config::NodeConfig;
 use crate::control::reload::Reloader;
 use crate::control::server::{Controlled, ExitCodeOf, Socket};
 use crate::databases;
@@ -32,6 +33,7 @@ use crate::events::{self, EventSettings};
 use crate::keys::network_key::KeyLock;
 use crate::lifecycle::Tasks;
 use crate::lock_wait::when_free;
+use crate::ports::Ports;
 use crate::setup::{Setup, key_text};
 use crate::tasks::accounting::Accounting;
 use crate::tasks::ceremonies;
@@ -43,20 +45,35 @@ use crate::view::standby_group::Candidate;
 use crate::view::{Known, View};
 
 /// How long a task may take to stop.
-const STOP_TIMEOUT: Duration = Duration::from_secs(5);
+pub(crate) const STOP_TIMEOUT: Duration = Duration::from_secs(5);
+
+/// A node that has opened nothing but its HTTP ports.
+pub struct Starting {
+    tasks: Tasks,
+    ports: Ports,
+}
+
+/// The first step of a start, before [`Setup::open`]: says so in the log and at the HTTP ports.
+pub async fn begin(config: &NodeConfig, stop: CancellationToken) -> Starting {
+    tracing::info!(version = env!("CARGO_PKG_VERSION"), "starting");
+    let (mut tasks, mut ports) = (Tasks::new(stop), Ports::default());
+    // A port that is taken is tried again after the databases: of a second node in one data folder, that is what to tell.
+    let _taken = ports.listen(config, &mut tasks).await;
+    Starting { tasks, ports }
+}
 
 /// Starts the tasks one after the other and waits until the node is stopped.
 ///
 /// # Errors
 /// A task cannot be started, or ended by itself; see [`crate::errors`] for those that a new start does not mend.
 pub async fn run(
+    Starting { mut tasks, ports }: Starting,
     setup: Setup,
     reloader: Reloader,
     hangups: Signal,
     exit_code: ExitCodeOf,
 ) -> anyhow::Result<()> {
-    let mut tasks = Tasks::new(setup.stop.clone());
-    match Box::pin(start_tasks(setup, reloader, hangups, exit_code, &mut tasks)).await {
+    match Box::pin(start_tasks(ports, setup, reloader, hangups, exit_code, &mut tasks)).await {
         Ok(()) => tasks.run().await,
         Err(error) => tasks.close(Err(error)).await,
     }
@@ -64,6 +81,7 @@ pub async fn run(
 
 /// Starts the tasks. Ends early, without an error, when the node is stopped meanwhile.
 async fn start_tasks(
+    mut ports: Ports,
     setup: Setup,
     reloader: Reloader,
     hangups: Signal,
@@ -86,9 +104,7 @@ async fn start_tasks(
     }
     let journal = Arc::new(journal);
     let socket = Socket::bind(&setup.config.data_dir);
-    let server = Server::bind((setup.config.api.listen, setup.config.api.port).into()).await?;
-    let server = server.with_allowed_hosts(setup.config.api.allowed_hosts.clone());
-    tracing::info!(address = %server.address(), "answering");
+    ports.listen(&setup.config, tasks).await?;
     let beacon = BeaconNodes::start(&setup.beacon(), setup.expectations(chain))?;
 
     let overview = Arc::new(ArcSwapOption::empty());
@@ -107,16 +123,7 @@ async fn start_tasks(
         key_lock,
         stop: stop.clone(),
     });
-    let mut servers = vec![("api", server)];
-    if let Some(address) = setup.config.metrics.address() {
-        servers.push(("metrics", Server::bind_for_metrics(address).await?));
-    }
-    for (name, server) in servers {
-        tasks.open(name, STOP_TIMEOUT, |stop| {
-            let view = Arc::clone(&view);
-            async move { server.serve(view, stop.cancelled_owned()).await.map_err(Into::into) }
-        });
-    }
+    ports.open(&view);
     tasks.open("events", STOP_TIMEOUT, |stop| events::run(Arc::clone(&view), stop));
     let mut execution_urls = reloader.execution_urls();
     let control = Arc::new(Controlled {

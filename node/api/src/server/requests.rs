@@ -6,7 +6,7 @@
 //! for its turn gives way to a new connection: there is always room for `/livez`.
 
 use std::io;
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use axum::Router;
@@ -23,7 +23,7 @@ use tokio::sync::Semaphore;
 use tokio::time::{Instant, timeout_at};
 use tokio_util::task::AbortOnDropHandle;
 
-use super::hosts;
+use super::{hosts, starting};
 use crate::http::answer::Refusal;
 
 /// Twice the readers that may follow events.
@@ -33,8 +33,11 @@ pub(super) const BODY_TURNS: usize = 16;
 /// How long a body may take. The routes bound its size.
 const BODY_TIMEOUT: Duration = Duration::from_secs(30);
 
+pub(super) type Routes = TowerToHyperService<Router>;
+
 pub(super) struct Requests {
-    routes: TowerToHyperService<Router>,
+    /// Empty while the node starts.
+    routes: Arc<OnceLock<Routes>>,
     allowed_hosts: Vec<String>,
     work: Handle,
     turns: Arc<Semaphore>,
@@ -42,9 +45,9 @@ pub(super) struct Requests {
 }
 
 impl Requests {
-    pub(super) fn new(router: Router, allowed_hosts: Vec<String>, work: Handle) -> Self {
+    pub(super) fn new(routes: Arc<OnceLock<Routes>>, allowed_hosts: Vec<String>, work: Handle) -> Self {
         let (turns, body_turns) = (Arc::new(Semaphore::new(TURNS)), Arc::new(Semaphore::new(BODY_TURNS)));
-        Self { routes: TowerToHyperService::new(router), allowed_hosts, work, turns, body_turns }
+        Self { routes, allowed_hosts, work, turns, body_turns }
     }
 
     pub(super) async fn answer(self: Arc<Self>, request: Request, place: Place) -> Response {
@@ -53,15 +56,16 @@ impl Requests {
 
     async fn try_answer(&self, request: Request, place: Place) -> Result<Response, Refusal> {
         hosts::check(&request, &self.allowed_hosts)?;
+        let Some(routes) = self.routes.get() else { return Ok(starting::answer(request.uri().path())) };
         if request.uri().path() == "/livez" {
-            return Ok(self.routes.call(request).await.into_response());
+            return Ok(routes.call(request).await.into_response());
         }
         let has_body = request.method() == Method::POST;
         let turns = Arc::clone(if has_body { &self.body_turns } else { &self.turns });
         let stopping = || Refusal::new(StatusCode::SERVICE_UNAVAILABLE, "the node is stopping");
         let turn = turns.acquire_owned().await.map_err(|_| stopping())?;
         let answering = place.answering();
-        let work = self.routes.call(if has_body { request.map(in_time) } else { request });
+        let work = routes.call(if has_body { request.map(in_time) } else { request });
         match AbortOnDropHandle::new(self.work.spawn(work)).await {
             Ok(answer) => Ok(holding(answer.into_response(), (turn, answering))),
             Err(error) if error.is_cancelled() => Err(stopping()),

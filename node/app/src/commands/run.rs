@@ -162,9 +162,10 @@ pub fn run(args: &RunArgs, out: Output) -> anyhow::Result<()> {
     let _inside = runtime.enter();
     let stop = stop_on_signals()?;
     let hangups = signal(SignalKind::hangup()).context("signals cannot be caught")?;
+    let starting = runtime.block_on(wire::begin(&loaded.config, stop.clone()));
     let setup = Setup::open(loaded.config.clone(), stop, out)?;
     let reloader = Reloader::new(layers, loaded, Arc::clone(&setup.rules), filter)?;
-    runtime.block_on(wire::run(setup, reloader, hangups, |error| crate::exit::Exit::of(error).code()))
+    runtime.block_on(wire::run(starting, setup, reloader, hangups, |error| crate::exit::Exit::of(error).code()))
 }
 
 #[cfg(test)]

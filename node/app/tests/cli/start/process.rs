@@ -61,3 +61,19 @@ fn with_stay_down_only_what_a_restart_may_mend_is_a_failure() {
     assert!(code == 0 && said.contains("in place of 3"), "{said}");
     first.stop();
 }
+
+#[test]
+fn the_port_answers_before_a_database_is_open() {
+    let place = place(nowhere());
+    let held = store::HistoryDb::open(&place.path("data")).unwrap();
+    let mut node = Node::start(&place);
+    node.until("starting");
+    node.until("close the database file=history");
+    assert_eq!(node.get("/livez"), r#"{"alive":true}"#);
+    assert!(node.get("/readyz").starts_with(r#"{"ready":false,"not_ready_because":["the node is starting"#));
+    assert!(node.get("/v1/status").contains(r#""error":"the node is starting"#));
+    drop(held);
+    node.until("answering");
+    assert_eq!(node.status()["ready"], false);
+    node.stop();
+}
