@@ -2,6 +2,7 @@
 //!
 //! All calls block for the time of a disk write or of BLS signing: callers run them off the I/O reactor.
 
+use std::collections::HashMap;
 use std::sync::Arc;
 
 use store::{FileId, Generation, HistoryDb, HistoryTable};
@@ -10,7 +11,9 @@ use types::{CommitteeId, PublicKeyBytes, Root, RunnerRole, Slot};
 
 use crate::error::{HistoryError, Refused};
 use crate::group::{Fence, SharedRow};
-use crate::history::{ChainClock, Marks, MarksRow, Tables, Vote, started_key, started_slot, stored_slot};
+use crate::history::{
+    self, ChainClock, Marks, MarksRow, Tables, Vote, started_key, started_slot, stored_slot,
+};
 use crate::keys::KeyRing;
 use crate::object::{Object, ObjectRequest};
 use crate::permit::{AttestationRequest, BlockRequest, Permit, Signer};
@@ -18,6 +21,9 @@ use crate::remote::Remote;
 use crate::request::{Message, Request, SigningRoots};
 use crate::rules::{Breach, Safe};
 use crate::sign::{self, Job, Signed};
+
+/// From this number of shares on, one pass over all marks is quicker than a read for each. Those that vote in one slot are fewer.
+pub(crate) const MANY_SHARES: usize = 256;
 
 /// May consensus of a slot begin?
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -293,8 +299,15 @@ impl Vault {
     /// # Errors
     /// A failure of the history.
     pub fn marks(&self, shares: &[PublicKeyBytes]) -> Result<Vec<Option<Marks>>, HistoryError> {
-        let marks = |share| Ok(self.marks_row(share)?.map(|row| self.keys.floors.over(share, row.marks)));
-        shares.iter().map(marks).collect()
+        let with_floors = |share, row: MarksRow| self.keys.floors.over(share, row.marks);
+        if shares.len() < MANY_SHARES {
+            return shares
+                .iter()
+                .map(|share| Ok(self.marks_row(share)?.map(|row| with_floors(share, row))))
+                .collect();
+        }
+        let rows: HashMap<_, _> = history::shares(&self.history)?.into_iter().collect();
+        Ok(shares.iter().map(|share| rows.get(share).map(|row| with_floors(share, *row))).collect())
     }
 
     /// What the history has of a share.

@@ -138,3 +138,17 @@ fn a_takeover_without_the_justified_epoch_surrounds_no_vote_made_elsewhere() {
     vault.settle(None, Some(Epoch(118))).unwrap();
     assert!(!permits(&vault, 10, 121) && permits(&vault, 118, 121));
 }
+
+#[test]
+fn many_marks_are_read_as_each_one_is() {
+    let folder = tempfile::tempdir().unwrap();
+    let vault = super::armed(folder.path(), 1);
+    vault.arm(vec![share(2)], unknown(), Arming::Anew).unwrap();
+    // With an open floor, unknown, and plain.
+    let shares = [2, 3, 1].map(|number| signer(number).share);
+    let each = vault.marks(&shares).unwrap();
+    let sources: Vec<_> = each.iter().map(|marks| marks.map(|marks| marks.source)).collect();
+    assert_eq!(sources, [Some(Epoch(119)), None, Some(Epoch(9))]);
+    let many = crate::vault::MANY_SHARES;
+    assert_eq!(vault.marks(&shares.repeat(many)).unwrap(), each.repeat(many));
+}
