@@ -13,11 +13,29 @@ use super::events::contract;
 /// Topics and data.
 pub type Log = (Vec<Root>, Vec<u8>);
 
+/// What headers have for a bloom filter.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub enum Filters {
+    /// That of their logs.
+    #[default]
+    True,
+    /// Every bit is set (EIP-7668).
+    Ones,
+    /// No bit is set.
+    Zero,
+    /// `0x`.
+    Empty,
+    /// There is no such field.
+    Absent,
+}
+
 struct Block {
     hash: Root,
     parent: Root,
     timestamp: u64,
     bloom: Bloom,
+    filter: Filters,
+    numbers_by_receipt: bool,
     logs: Vec<(Address, Log)>,
     events: Vec<RegistryEvent>,
 }
@@ -31,6 +49,10 @@ pub struct Chain {
     time: u64,
     /// The bloom filters deny the contract's logs, as a client does whose index is broken.
     pub blind_blooms: bool,
+    /// Of the blocks that are mined from now on.
+    pub filters: Filters,
+    /// In the blocks that are mined from now on, each receipt numbers its logs from 0 (EIP-8116).
+    pub numbers_by_receipt: bool,
 }
 
 impl Chain {
@@ -38,7 +60,9 @@ impl Chain {
     #[expect(clippy::new_without_default, reason = "one name is enough")]
     pub fn new() -> Self {
         let time = UNIX_EPOCH.elapsed().unwrap().as_secs();
-        let mut chain = Self { blocks: Vec::new(), branch: 0, time, blind_blooms: false };
+        let (filters, numbers_by_receipt) = Default::default();
+        let mut chain =
+            Self { blocks: Vec::new(), branch: 0, time, blind_blooms: false, filters, numbers_by_receipt };
         chain.mine(&[]);
         chain
     }
@@ -106,7 +130,8 @@ impl Chain {
             identity.extend(topics.concat().iter().chain(data));
         }
         let (hash, timestamp) = (keccak256(identity), self.time + number);
-        self.blocks.push(Block { hash, parent, timestamp, bloom, logs, events: events.to_vec() });
+        let (filter, numbers_by_receipt, events) = (self.filters, self.numbers_by_receipt, events.to_vec());
+        self.blocks.push(Block { hash, parent, timestamp, bloom, filter, numbers_by_receipt, logs, events });
     }
 
     /// Makes every block younger by so many seconds, or older.
@@ -130,10 +155,19 @@ impl Chain {
     /// A header as JSON-RPC tells it.
     pub fn header(&self, number: u64) -> Value {
         let Some(block) = self.at(number) else { return Value::Null };
-        json!({
-            "number": U64::from(number), "hash": block.hash, "parentHash": block.parent,
-            "timestamp": U64::from(block.timestamp), "logsBloom": if self.blind_blooms { Bloom::ZERO } else { block.bloom },
-        })
+        let transactions = block.logs.len().div_ceil(2);
+        let mut header = json!({
+            "number": U64::from(number), "hash": block.hash, "parentHash": block.parent, "timestamp": U64::from(block.timestamp),
+            "gasUsed": U64::from(transactions * 50_000), "transactions": vec![Root::ZERO; transactions],
+        });
+        header["logsBloom"] = match if self.blind_blooms { Filters::Zero } else { block.filter } {
+            Filters::True => json!(block.bloom),
+            Filters::Ones => json!(Bloom::repeat_byte(0xff)),
+            Filters::Zero => json!(Bloom::ZERO),
+            Filters::Empty => json!("0x"),
+            Filters::Absent => return header,
+        };
+        header
     }
 
     /// The logs of a block from the addresses that are wanted, in pairs that share a transaction.
@@ -143,7 +177,8 @@ impl Chain {
             json!({
                 "address": address, "topics": topics, "data": hex::encode_prefixed(data),
                 "blockNumber": U64::from(number), "blockHash": block.hash,
-                "transactionIndex": U64::from(index / 2), "logIndex": U64::from(index), "removed": false,
+                "transactionIndex": U64::from(index / 2), "removed": false,
+                "logIndex": U64::from(if block.numbers_by_receipt { index % 2 } else { index }),
             })
         };
         block.logs.iter().enumerate().filter(|(_, (address, _))| is_wanted(address)).map(log).collect()
@@ -151,7 +186,8 @@ impl Chain {
 
     /// The receipts of a block.
     pub fn receipts(&self, number: u64) -> Value {
-        let receipt = |logs: &[Value]| json!({ "status": "0x1", "logs": logs });
+        let receipt =
+            |logs: &[Value]| json!({ "status": "0x1", "blockHash": self.hash(number), "logs": logs });
         self.at(number).map_or(Value::Null, |_| self.logs(number, |_| true).chunks(2).map(receipt).collect())
     }
 }

@@ -24,6 +24,7 @@ use types::Address;
 use url::Url;
 
 use super::chain::Chain;
+use super::pruning::{self, Pruning};
 use super::{JSON, answer};
 use crate::rpc::{RpcError, number};
 
@@ -60,12 +61,18 @@ pub struct Script {
     pub omitted: Option<u64>,
     /// One block with events in so many is missing from it, always; 0 for none.
     pub holes: u64,
-    /// Questions about one block are answered from the index too.
+    /// Questions about an address in one block are answered from the index too.
     pub index_alone: bool,
     /// Logs asked for by range say that this block has another hash.
     pub renamed: Option<u64>,
-    /// Logs and receipts of blocks below are gone, and it does not say so.
+    /// Logs and receipts of blocks below are gone.
     pub pruned_below: u64,
+    /// So are those of all but so many of the newest blocks.
+    pub keeps: Option<u64>,
+    /// How it answers for those.
+    pub pruning: Pruning,
+    /// The last receipt of this block is missing.
+    pub cut_receipts: Option<u64>,
     /// It has headers and no logs: its index is broken, its history is pruned, or its provider limits these calls.
     pub refuses_logs: bool,
     /// The logs of the blocks above this one cannot be had.
@@ -142,6 +149,8 @@ pub struct Backend {
     bell: broadcast::Sender<()>,
     /// How often logs were asked for.
     pub log_calls: AtomicU64,
+    /// The highest block that it was asked about by number; `u64::MAX` after a question for the newest or the finalized one.
+    pub highest_asked: AtomicU64,
 }
 
 impl Backend {
@@ -153,7 +162,8 @@ impl Backend {
     /// One whose chances follow from this seed.
     pub fn with(chain: Shared, script: Script, seed: u64) -> Arc<Self> {
         let (random, bell) = (ChaCha8Rng::seed_from_u64(seed).into(), broadcast::Sender::new(16));
-        Arc::new(Self { chain, script: script.into(), random, bell, log_calls: AtomicU64::new(0) })
+        let (log_calls, highest_asked) = Default::default();
+        Arc::new(Self { chain, script: script.into(), random, bell, log_calls, highest_asked })
     }
 
     /// What it is like from now on.
@@ -185,6 +195,10 @@ impl Backend {
 
     /// Counts a call, and waits while its answer does not come.
     async fn arrives(&self, method: &str, parameters: &Value) {
+        let last =
+            parameters[0].get("toBlock").map(number).or_else(|| pruning::first_block(method, parameters));
+        let is_named = ["latest", "finalized"].iter().any(|name| parameters[0] == *name);
+        self.highest_asked.fetch_max(if is_named { u64::MAX } else { last.unwrap_or(0) }, Ordering::SeqCst);
         if method == "eth_getLogs" {
             self.log_calls.fetch_add(1, Ordering::SeqCst);
             while self.turn(|turn| turn.script.is_silent && turn.withholds(&parameters[0])) {
@@ -210,6 +224,12 @@ impl Turn<'_> {
         self.chain.head() - self.script.hidden
     }
 
+    /// The oldest block that it has.
+    fn oldest(&self) -> u64 {
+        let kept = self.script.keeps.map_or(0, |keeps| (self.head() + 1).saturating_sub(keeps));
+        kept.max(self.script.pruned_below)
+    }
+
     fn is_hole(&self, number: u64) -> bool {
         let is_chosen = || u64::from(keccak256(self.chain.hash(number))[0]).is_multiple_of(self.script.holes);
         self.script.omitted == Some(number)
@@ -228,15 +248,34 @@ impl Turn<'_> {
 
     fn call(&mut self, method: &str, parameters: &Value) -> Result<Value, Refused> {
         let (script, first) = (self.script, &parameters[0]);
+        let is_served = match method {
+            "eth_getHeaderByNumber" => script.bare_headers,
+            "eth_getBlockReceipts" => script.receipts,
+            _ => true,
+        };
+        let block = pruning::first_block(method, parameters).or_else(|| self.named(first));
+        if is_served
+            && block.is_some_and(|block| block < self.oldest())
+            && let Some(answer) = script.pruning.answer(method)
+        {
+            return answer.map_err(|(code, words)| (code, words, 200));
+        }
         Ok(match method {
             "eth_chainId" => json!(U64::from(script.chain_id)),
             "eth_syncing" if script.behind == 0 => json!(false),
             "eth_syncing" => json!({ "currentBlock": "0x0", "highestBlock": U64::from(script.behind) }),
             "eth_getCode" => json!(if script.code { "0x01" } else { "0x" }),
             "eth_getBlockByNumber" => self.block(first),
-            "eth_getHeaderByNumber" if script.bare_headers => self.block(first),
-            "eth_getBlockReceipts" if script.receipts && number(first) < script.pruned_below => json!([]),
-            "eth_getBlockReceipts" if script.receipts => self.chain.receipts(number(first)),
+            "eth_getHeaderByNumber" if is_served => {
+                let mut header = self.block(first);
+                header.as_object_mut().and_then(|fields| fields.remove("transactions"));
+                header
+            }
+            "eth_getBlockReceipts" if is_served => {
+                let mut receipts = self.chain.receipts(number(first));
+                receipts.as_array_mut().filter(|_| script.cut_receipts == block).and_then(Vec::pop);
+                receipts
+            }
             "eth_getLogs" => self.logs(first)?.into(),
             _ => return Err((-32601, "Method not found", 200)),
         })
@@ -265,7 +304,7 @@ impl Turn<'_> {
         }
         let mut logs = if filter["blockHash"].is_string() {
             let number = self.named(filter).ok_or((-32000, "unknown block", 200))?;
-            if self.script.index_alone && self.is_hole(number) {
+            if self.script.index_alone && filter["address"].is_string() && self.is_hole(number) {
                 Vec::new()
             } else {
                 self.of_block(filter, number)
@@ -281,11 +320,12 @@ impl Turn<'_> {
         Ok(logs)
     }
 
-    /// The logs of the filter's address that have one of its topics at each place.
+    /// The logs of the filter's address, if it has one, that have one of its topics at each place.
     fn of_block(&self, filter: &Value, number: u64) -> Vec<Value> {
-        let contract: Address = filter["address"].as_str().unwrap().parse().unwrap();
+        let wanted: Option<Address> = filter["address"].as_str().map(|address| address.parse().unwrap());
+        let is_kept = number >= self.oldest();
         let mut logs =
-            self.chain.logs(number, |address| *address == contract && number >= self.script.pruned_below);
+            self.chain.logs(number, |address| is_kept && wanted.is_none_or(|wanted| wanted == *address));
         for (place, topics) in filter["topics"].as_array().into_iter().flatten().enumerate() {
             logs.retain(|log| topics.as_array().is_none_or(|topics| topics.contains(&log["topics"][place])));
         }

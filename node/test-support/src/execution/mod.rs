@@ -6,6 +6,7 @@ pub mod chain;
 pub mod client;
 pub mod events;
 pub mod proxy;
+pub mod pruning;
 
 use std::fmt::Display;
 use std::sync::Arc;
