@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::fmt::Debug;
+use std::sync::atomic::AtomicU64;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
@@ -19,13 +20,18 @@ use types::timings::Timings;
 use types::{Address, Root};
 use url::Url;
 
+use crate::clients::Other;
 use crate::error::CallError;
 use crate::limits::Limits;
 use crate::query::Query;
 use crate::wire::{Header, RawLog, Receipt, SyncProgress};
 
-/// The largest answer that is read, bytes: 20,000 logs of a registration have about 80 MB.
+/// The largest answer that is read, bytes: the receipts of a block that is full of logs.
 const MAX_RESPONSE_BYTES: u32 = 128 * 1024 * 1024;
+/// The same for the logs of several blocks over HTTP, where fewer can be asked for: those of 4,000 registrations.
+const MAX_RANGE_BYTES: u32 = 16 * 1024 * 1024;
+/// Between two reports of a long reading.
+const REPORT_EVERY: Duration = Duration::from_secs(10);
 /// New heads that may wait unread; beyond it the subscription ends, which is noticed and answered by a reconnect.
 const HEADS_WAITING: usize = 256;
 /// Pause after "too many requests", doubled each time, and how often it is waited before the client is given up: half a minute in all.
@@ -79,11 +85,20 @@ async fn waits(backoff: &mut Backoff) -> bool {
 /// A connected client.
 pub struct Client {
     transport: Transport,
+    /// For ranges of logs. A WebSocket would end at an answer that is too large, so it has none.
+    bounded: Option<Transport>,
     /// For messages.
     pub name: Arc<str>,
     /// What it takes.
     pub limits: Arc<Limits>,
     counter: Counter,
+    /// Who is asked for the blocks that it lacks, in this order.
+    pub(crate) others: Vec<Other>,
+    /// It is asked about old blocks only.
+    pub(crate) is_for_history: bool,
+    /// It was found to lack the blocks below this one.
+    pub(crate) oldest: AtomicU64,
+    reported: Mutex<Instant>,
 }
 
 impl Client {
@@ -96,22 +111,45 @@ impl Client {
         timeout: Duration,
     ) -> Result<Self, CallError> {
         let tls = tls::client(None).map_err(|error| CallError::Lost(error.0))?;
-        let transport = if matches!(url.scheme(), "ws" | "wss") {
+        let (transport, bounded) = if matches!(url.scheme(), "ws" | "wss") {
             let builder = WsClientBuilder::default()
                 .with_custom_cert_store(tls)
                 .request_timeout(timeout)
                 .connection_timeout(timeout)
                 .max_response_size(MAX_RESPONSE_BYTES)
                 .max_buffer_capacity_per_subscription(HEADS_WAITING);
-            Transport::Ws(builder.build(url.as_str()).await?)
+            (Transport::Ws(builder.build(url.as_str()).await?), None)
         } else {
-            let builder = HttpClientBuilder::default()
-                .with_custom_cert_store(tls)
-                .request_timeout(timeout)
-                .max_response_size(MAX_RESPONSE_BYTES);
-            Transport::Http(builder.build(url.as_str())?)
+            let http = |most_bytes| {
+                let builder = HttpClientBuilder::default()
+                    .with_custom_cert_store(tls.clone())
+                    .request_timeout(timeout)
+                    .max_response_size(most_bytes);
+                builder.build(url.as_str()).map(Transport::Http)
+            };
+            (http(MAX_RESPONSE_BYTES)?, Some(http(MAX_RANGE_BYTES)?))
         };
-        Ok(Self { transport, name, limits, counter })
+        Ok(Self {
+            transport,
+            bounded,
+            name,
+            limits,
+            counter,
+            others: Vec::new(),
+            is_for_history: false,
+            oldest: AtomicU64::new(0),
+            reported: Instant::now().into(),
+        })
+    }
+
+    /// True every ten seconds: a long reading over this connection tells how far it is.
+    pub fn is_report_due(&self) -> bool {
+        let mut reported = self.reported.lock().unwrap_or_else(PoisonError::into_inner);
+        let is_due = reported.elapsed() >= REPORT_EVERY;
+        if is_due {
+            *reported = Instant::now();
+        }
+        is_due
     }
 
     /// Calls any method, and waits out rate limits.
@@ -120,10 +158,19 @@ impl Client {
         method: &'static str,
         parameters: impl ToRpcParams + Clone + Send,
     ) -> Result<R, CallError> {
+        self.call_over(&self.transport, method, parameters).await
+    }
+
+    async fn call_over<R: DeserializeOwned>(
+        &self,
+        transport: &Transport,
+        method: &'static str,
+        parameters: impl ToRpcParams + Clone + Send,
+    ) -> Result<R, CallError> {
         let mut backoff = THROTTLE_PAUSES;
         loop {
             let began = Instant::now();
-            let answer = match &self.transport {
+            let answer = match transport {
                 Transport::Http(client) => client.request(method, parameters.clone()).await,
                 Transport::Ws(client) => client.request(method, parameters.clone()).await,
             };
@@ -221,21 +268,13 @@ impl Client {
         let mut filter = query.filter();
         filter["fromBlock"] = json!(U64::from(from));
         filter["toBlock"] = json!(U64::from(to));
-        self.call("eth_getLogs", rpc_params![filter]).await
+        let transport = self.bounded.as_ref().filter(|_| from < to).unwrap_or(&self.transport);
+        self.call_over(transport, "eth_getLogs", rpc_params![filter]).await
     }
 
-    /// The same of single blocks, whatever happens to the chain meanwhile.
-    pub(crate) async fn logs_at(
-        &self,
-        query: &Query,
-        blocks: &[Root],
-    ) -> Result<Vec<Vec<RawLog>>, CallError> {
-        let question = |block: &Root| {
-            let mut filter = query.filter();
-            filter["blockHash"] = json!(block);
-            rpc_params![filter]
-        };
-        self.batch("eth_getLogs", blocks.iter().map(question).collect()).await
+    /// Every log of a block. Without an address or a topic to look for, no client answers from an index.
+    pub(crate) async fn logs_at(&self, block: Root) -> Result<Vec<RawLog>, CallError> {
+        self.call("eth_getLogs", rpc_params![json!({ "blockHash": block })]).await
     }
 
     /// The receipts of a block; `None` or an empty list when it has none (any more).

@@ -1,7 +1,7 @@
 //! The configured execution clients, with the request limits and the failure count of each.
 
 use std::collections::BTreeMap;
-use std::sync::Arc;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use common::SafeUrl;
@@ -13,6 +13,8 @@ use crate::{CallError, Client, Limits};
 
 /// Failures that are remembered of a client.
 const FAILURES_MOST: u32 = 8;
+/// A history client has so many times as long for a call.
+const HISTORY_PATIENCE: u32 = 6;
 
 #[derive(Clone)]
 struct Endpoint {
@@ -23,10 +25,70 @@ struct Endpoint {
     failures: u32,
 }
 
+impl Endpoint {
+    fn all(urls: &[Url]) -> Vec<Self> {
+        let mut seen: BTreeMap<String, u32> = BTreeMap::new();
+        let endpoints = urls.iter().map(|url| {
+            let shown = SafeUrl::from(url.clone()).to_string();
+            let count = seen.entry(shown.clone()).or_default();
+            *count = count.saturating_add(1);
+            // Two paths of one host are two clients, and paths are not shown.
+            let name = if *count > 1 { format!("{shown} ({count})") } else { shown };
+            Self { url: url.clone().into(), name: name.into(), limits: Arc::default(), failures: 0 }
+        });
+        endpoints.collect()
+    }
+
+    async fn connect(&self, counter: &Counter, timeout: Duration) -> Result<Client, CallError> {
+        let (name, limits) = (Arc::clone(&self.name), Arc::clone(&self.limits));
+        Client::connect(self.url.expose(), name, limits, counter.clone(), timeout).await
+    }
+}
+
+/// A client that may have the blocks which the one in use lacks. It is left alone until then.
+pub(crate) struct Other {
+    endpoint: Endpoint,
+    /// It is one of `execution.history_urls`.
+    pub is_for_history: bool,
+    timeout: Duration,
+    counter: Counter,
+    connected: Mutex<Option<Arc<Client>>>,
+}
+
+impl Other {
+    pub(crate) fn name(&self) -> &str {
+        &self.endpoint.name
+    }
+
+    fn connected(&self) -> MutexGuard<'_, Option<Arc<Client>>> {
+        self.connected.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Its connection, if it serves the chain of the client in use.
+    pub(crate) async fn client(&self, in_use: &Client) -> Result<Arc<Client>, CallError> {
+        if let Some(client) = self.connected().clone() {
+            return Ok(client);
+        }
+        let mut client = self.endpoint.connect(&self.counter, self.timeout).await?;
+        client.is_for_history = self.is_for_history;
+        let (found, expected) = (client.chain_id().await?, in_use.chain_id().await?);
+        if found != expected {
+            return Err(CallError::Lost(format!("it serves chain {found}, not {expected}")));
+        }
+        Ok(Arc::clone(self.connected().insert(Arc::new(client))))
+    }
+
+    /// The next question goes over a new connection.
+    pub(crate) fn disconnect(&self) {
+        *self.connected() = None;
+    }
+}
+
 /// The configured clients. A clone has failures of its own; what the clients take is learnt together.
 #[derive(Clone)]
 pub struct Clients {
     endpoints: Vec<Endpoint>,
+    history: Vec<Endpoint>,
     timeout: Duration,
     /// Counts the requests to all of them.
     pub counter: Counter,
@@ -51,16 +113,14 @@ pub fn check_urls(urls: &[Url]) -> Result<(), &'static str> {
 impl Clients {
     /// Nothing is asked yet; `timeout` is for one call.
     pub fn new(urls: &[Url], timeout: Duration) -> Self {
-        let mut seen: BTreeMap<String, u32> = BTreeMap::new();
-        let endpoints = urls.iter().map(|url| {
-            let shown = SafeUrl::from(url.clone()).to_string();
-            let count = seen.entry(shown.clone()).or_default();
-            *count = count.saturating_add(1);
-            // Two paths of one host are two clients, and paths are not shown.
-            let name = if *count > 1 { format!("{shown} ({count})") } else { shown };
-            Endpoint { url: url.clone().into(), name: name.into(), limits: Arc::default(), failures: 0 }
-        });
-        Self { endpoints: endpoints.collect(), timeout, counter: Counter::default(), changes: None }
+        let (endpoints, history) = (Endpoint::all(urls), Vec::new());
+        Self { endpoints, history, timeout, counter: Counter::default(), changes: None }
+    }
+
+    /// The same, with clients that are asked only for blocks which none of the others has. They are not counted among those.
+    #[must_use]
+    pub fn with_history(self, urls: &[Url]) -> Self {
+        Self { history: Endpoint::all(urls), ..self }
     }
 
     /// Whether other clients are configured by now.
@@ -72,7 +132,7 @@ impl Clients {
     pub fn update(&mut self) -> bool {
         let are_outdated = self.are_outdated();
         if let Some(changes) = self.changes.as_mut().filter(|_| are_outdated) {
-            self.endpoints = Self::new(&changes.borrow_and_update(), self.timeout).endpoints;
+            self.endpoints = Endpoint::all(&changes.borrow_and_update());
         }
         are_outdated
     }
@@ -94,12 +154,22 @@ impl Clients {
         self.endpoints.get(place).map_or_else(|| Arc::from(""), |endpoint| Arc::clone(&endpoint.name))
     }
 
-    /// Connects to the client at a place.
+    /// Connects to the client at a place. Through it, [`crate::reading`] reaches the others for the blocks that it lacks.
     pub async fn connect(&self, place: usize) -> Result<Client, CallError> {
         let endpoint = self.endpoints.get(place);
         let endpoint = endpoint.ok_or_else(|| CallError::Lost("it is not configured".to_owned()))?;
-        let (name, limits) = (Arc::clone(&endpoint.name), Arc::clone(&endpoint.limits));
-        Client::connect(endpoint.url.expose(), name, limits, self.counter.clone(), self.timeout).await
+        let mut client = endpoint.connect(&self.counter, self.timeout).await?;
+        let other = |endpoint: &Endpoint, is_for_history| Other {
+            endpoint: endpoint.clone(),
+            is_for_history,
+            timeout: self.timeout.saturating_mul(if is_for_history { HISTORY_PATIENCE } else { 1 }),
+            counter: self.counter.clone(),
+            connected: Mutex::default(),
+        };
+        let ordinary =
+            self.endpoints.iter().filter(|one| one.name != endpoint.name).map(|one| other(one, false));
+        client.others = ordinary.chain(self.history.iter().map(|one| other(one, true))).collect();
+        Ok(client)
     }
 
     fn endpoint(&mut self, name: &str) -> Option<&mut Endpoint> {

@@ -23,7 +23,9 @@ const PAUSE: Duration = Duration::from_millis(500);
 pub struct ContractLog {
     /// Its block.
     pub block: BlockRef,
-    /// Its index within the block.
+    /// The index of its transaction in the block.
+    pub transaction: u64,
+    /// The client's number for it, within the block or within the receipt (EIP-8116).
     pub index: u64,
     /// Its topics.
     pub topics: Vec<Root>,
@@ -31,9 +33,17 @@ pub struct ContractLog {
     pub data: Bytes,
 }
 
+impl ContractLog {
+    /// Block, transaction and index: logs sort by it as in the chain, and no two share it.
+    pub const fn place(&self) -> (u64, u64, u64) {
+        (self.block.number, self.transaction, self.index)
+    }
+}
+
 impl From<RawLog> for ContractLog {
     fn from(log: RawLog) -> Self {
-        Self { block: log.block(), index: log.place().1, topics: log.topics, data: log.data }
+        let (transaction, index) = log.place();
+        Self { block: log.block(), transaction, index, topics: log.topics, data: log.data }
     }
 }
 
@@ -66,6 +76,12 @@ pub enum LogsError {
     /// No URL that can be used.
     #[error("`execution.urls`: {0}")]
     Urls(&'static str),
+    /// Every client has dropped a block that is needed.
+    #[error("no execution client has the receipts of block {block}")]
+    Pruned {
+        /// The first such block.
+        block: u64,
+    },
     /// No client gave a complete answer.
     #[error("execution client {url}: {reason}")]
     Client {
@@ -93,6 +109,12 @@ impl ContractLogs {
         Ok(Self { clients: Clients::new(urls, timeout), rules })
     }
 
+    /// The same, with clients that are asked only for blocks which none of the others has.
+    #[must_use]
+    pub fn with_history(self, urls: &[Url]) -> Self {
+        Self { clients: self.clients.with_history(urls), ..self }
+    }
+
     /// Everything that the contract logged about an owner's clusters, validators and fee recipient: whoever signs a registration counts the owner's nonce
     /// from it.
     ///
@@ -110,7 +132,7 @@ impl ContractLogs {
     /// `eth_getLogs`. `progress` is told after each part.
     ///
     /// # Errors
-    /// [`LogsError::Client`]: no client answers, serves this chain, or has all receipts.
+    /// No client answers and serves this chain ([`LogsError::Client`]), or has all receipts ([`LogsError::Pruned`]).
     pub async fn read(
         &mut self,
         topics: &[Vec<Root>],
@@ -143,6 +165,9 @@ impl ContractLogs {
             else {
                 return Ok(found);
             };
+            if let ReadError::Pruned(block) = error {
+                return Err(LogsError::Pruned { block });
+            }
             self.clients.failed(&name);
             let is_reorganised = matches!(error, ReadError::Reorganised);
             if is_reorganised || found.end == before {

@@ -62,14 +62,14 @@ impl CallError {
         }
     }
 
-    /// Whether the client does not know the method. Some say so in words of their own.
-    pub fn is_unknown_method(&self) -> bool {
-        let Self::Refused { code, message, .. } = self else { return false };
-        let message = message.to_lowercase();
-        *code == METHOD_NOT_FOUND
-            || ["unsupported method", "not supported", "does not exist", "not available", "disabled"]
-                .iter()
-                .any(|words| message.contains(words))
+    /// Whether the client has understood the question and gives no answer, in whatever words.
+    pub(crate) const fn is_refusal(&self) -> bool {
+        matches!(self, Self::Refused { .. } | Self::Status(400..500))
+    }
+
+    /// Whether the client says, by the code that JSON-RPC has for it, that it does not know the method.
+    pub(crate) const fn is_unknown_method(&self) -> bool {
+        matches!(self, Self::Refused { code: METHOD_NOT_FOUND, .. })
     }
 
     pub(crate) fn of_answer(answer: &ErrorObject<'_>) -> Self {

@@ -12,9 +12,11 @@ mod contract_logs;
 mod error;
 mod limits;
 mod parts;
+mod portion;
 mod query;
 pub mod reading;
 mod refusal;
+mod retention;
 mod wire;
 
 pub use client::{Client, Counter, Heads};

@@ -54,6 +54,11 @@ impl Size {
         self.now = wider.min(self.most);
     }
 
+    /// So much was answered, and no more than `size` should have been asked for.
+    fn shrink_to(&mut self, size: u64) {
+        self.now = self.now.min(size.max(1));
+    }
+
     /// So much was refused. False when there is nothing smaller to ask for: then it was not for the size.
     pub(crate) fn refused(&mut self, size: u64) -> bool {
         if size <= 1 {
@@ -154,6 +159,11 @@ impl Limits {
     /// So much was refused; false when there is nothing smaller to ask for.
     pub(crate) fn refused(&self, kind: Kind, size: u64) -> bool {
         Self::size(&mut self.learnt(), kind).refused(size)
+    }
+
+    /// An answer was larger than is good for memory: no more than this is asked for next.
+    pub(crate) fn shrink_to(&self, kind: Kind, size: u64) {
+        Self::size(&mut self.learnt(), kind).shrink_to(size);
     }
 
     /// Whether it gives headers without the list of transactions.

@@ -3,13 +3,14 @@
 use std::ops::RangeInclusive;
 
 use alloy_primitives::U64;
-use futures::{StreamExt as _, TryStreamExt as _, stream};
+use futures::{StreamExt as _, TryStreamExt as _, future, stream};
 use jsonrpsee::rpc_params;
 
 use crate::BlockRef;
 use crate::client::Client;
 use crate::error::CallError;
 use crate::limits::{Has, Kind};
+use crate::portion::{self, Portion};
 use crate::query::Query;
 use crate::wire::{Header, RawLog};
 
@@ -56,9 +57,10 @@ impl Client {
                 | CallError::Throttled
                 | CallError::Timeout),
             ) => Err(error),
+            // The block may be one that it has dropped.
+            Ok(headers) if headers.iter().all(Option::is_none) => Ok(()),
             answer => {
-                let has = answer.is_ok_and(|headers| headers.into_iter().flatten().next().is_some());
-                self.limits.note_headers(has);
+                self.limits.note_headers(answer.is_ok());
                 Ok(())
             }
         }
@@ -69,13 +71,7 @@ impl Client {
         let mut headers = Vec::new();
         while from <= last {
             let to = end(from, last, self.limits.now(Kind::Calls));
-            let answer = if self.limits.headers() == Has::Yes {
-                let questions = (from..=to).map(|number| rpc_params![U64::from(number)]).collect();
-                self.batch::<Option<Header>>(WITHOUT_TRANSACTIONS, questions).await
-            } else {
-                let questions = (from..=to).map(|number| rpc_params![U64::from(number), false]).collect();
-                self.batch::<Option<Header>>(WITH_TRANSACTIONS, questions).await
-            };
+            let answer = self.batch_of_headers(from..=to).await;
             if self.took(Kind::Calls, length(from, to), &answer) {
                 for (number, header) in (from..=to).zip(answer?) {
                     headers.push(fitting(number, header)?);
@@ -86,14 +82,42 @@ impl Client {
         Ok(headers)
     }
 
+    async fn batch_of_headers(
+        &self,
+        numbers: impl Iterator<Item = u64>,
+    ) -> Result<Vec<Option<Header>>, CallError> {
+        if self.limits.headers() == Has::Yes {
+            self.batch(WITHOUT_TRANSACTIONS, numbers.map(|number| rpc_params![U64::from(number)]).collect())
+                .await
+        } else {
+            self.batch(
+                WITH_TRANSACTIONS,
+                numbers.map(|number| rpc_params![U64::from(number), false]).collect(),
+            )
+            .await
+        }
+    }
+
+    /// The header of a block that may be pruned: some clients keep it without the block, some refuse it, some have none.
+    pub(crate) async fn kept_header(&self, number: u64) -> Result<Option<Header>, CallError> {
+        let kept = |answer: Result<Option<Header>, CallError>| match answer {
+            Err(error) if error.is_refusal() => Ok(None),
+            answer => Ok(answer?.filter(|header| header.number() == number)),
+        };
+        match kept(self.header(number).await)? {
+            None => kept(self.call(WITHOUT_TRANSACTIONS, rpc_params![U64::from(number)]).await),
+            header => Ok(header),
+        }
+    }
+
     /// The newest of these blocks, newest first, that is in the client's chain.
     pub async fn newest_of(&self, blocks: &[BlockRef]) -> Result<Option<Header>, CallError> {
         let mut left = blocks;
         while !left.is_empty() {
             let size = usize::try_from(self.limits.now(Kind::Calls)).unwrap_or(usize::MAX).min(left.len());
             let (now, later) = left.split_at(size);
-            let questions = now.iter().map(|block| rpc_params![U64::from(block.number), false]).collect();
-            let answer = self.batch::<Option<Header>>(WITH_TRANSACTIONS, questions).await;
+            let numbers: Vec<u64> = now.iter().map(|block| block.number).collect();
+            let answer = self.batch_of_headers(numbers.into_iter()).await;
             if self.took(Kind::Calls, u64::try_from(size).unwrap_or(u64::MAX), &answer) {
                 let known = |header: &Header| now.contains(&header.block());
                 if let Some(found) = answer?.into_iter().flatten().find(known) {
@@ -105,19 +129,59 @@ impl Client {
         Ok(None)
     }
 
-    /// The logs of these blocks, in no order.
-    pub async fn all_logs(
+    /// The logs of the first of these blocks, in no order, and the last block that they are of.
+    pub(crate) async fn first_logs(
         &self,
         query: &Query,
         numbers: RangeInclusive<u64>,
-    ) -> Result<Vec<RawLog>, CallError> {
-        let parts: Vec<_> = parts(numbers, self.limits.now(Kind::Blocks)).collect();
-        let asked = parts.into_iter().map(|part| self.logs_of(query, part));
-        let found: Vec<Vec<RawLog>> = stream::iter(asked).buffered(AT_ONCE).try_collect().await?;
-        Ok(found.into_iter().flatten().collect())
+    ) -> Result<(Vec<RawLog>, u64), CallError> {
+        let (mut from, last) = numbers.into_inner();
+        let (mut logs, mut portion) = (Vec::new(), Portion::new());
+        loop {
+            let parts: Vec<_> = parts(from..=last, self.limits.now(Kind::Blocks)).take(AT_ONCE).collect();
+            let asked: Vec<_> = parts.iter().map(|part| self.first_logs_of(query, part.clone())).collect();
+            for (part, (more, reached)) in parts.iter().zip(future::try_join_all(asked).await?) {
+                portion.add(&more);
+                logs.extend(more);
+                if reached < *part.end() {
+                    return Ok((logs, reached));
+                }
+                from = reached.saturating_add(1);
+            }
+            if from > last || portion.is_enough() {
+                return Ok((logs, from.saturating_sub(1)));
+            }
+        }
     }
 
-    /// The same one request after the other, for as long as it takes.
+    /// The same, one request after the other.
+    async fn first_logs_of(
+        &self,
+        query: &Query,
+        numbers: RangeInclusive<u64>,
+    ) -> Result<(Vec<RawLog>, u64), CallError> {
+        let (mut from, last) = numbers.into_inner();
+        let (mut logs, mut portion) = (Vec::new(), Portion::new());
+        loop {
+            let to = end(from, last, self.limits.now(Kind::Blocks));
+            let (size, answer) = (length(from, to), self.logs(query, from, to).await);
+            let weight = answer.as_ref().map_or(0, portion::weight);
+            if weight > portion::ANSWER / 2 {
+                self.limits.shrink_to(Kind::Blocks, size.saturating_mul(portion::ANSWER) / weight);
+            } else if !self.took(Kind::Blocks, size, &answer) {
+                continue;
+            }
+            let more = answer?;
+            portion.add(&more);
+            logs.extend(more);
+            if to >= last || portion.is_enough() {
+                return Ok((logs, to));
+            }
+            from = to.saturating_add(1);
+        }
+    }
+
+    /// The logs of all these blocks as the client's index has them, in no order. One request follows the other.
     pub async fn logs_of(
         &self,
         query: &Query,
@@ -126,31 +190,9 @@ impl Client {
         let (mut from, last) = numbers.into_inner();
         let mut logs = Vec::new();
         while from <= last {
-            let to = end(from, last, self.limits.now(Kind::Blocks));
-            let answer = self.logs(query, from, to).await;
-            if self.took(Kind::Blocks, length(from, to), &answer) {
-                logs.extend(answer?);
-                from = to.saturating_add(1);
-            }
-        }
-        Ok(logs)
-    }
-
-    /// The logs of single blocks, in the order of their hashes.
-    pub async fn logs_of_each(
-        &self,
-        query: &Query,
-        mut blocks: &[types::Root],
-    ) -> Result<Vec<Vec<RawLog>>, CallError> {
-        let mut logs = Vec::new();
-        while !blocks.is_empty() {
-            let size = usize::try_from(self.limits.now(Kind::Calls)).unwrap_or(usize::MAX).min(blocks.len());
-            let (now, later) = blocks.split_at(size);
-            let answer = self.logs_at(query, now).await;
-            if self.took(Kind::Calls, u64::try_from(size).unwrap_or(u64::MAX), &answer) {
-                logs.extend(answer?);
-                blocks = later;
-            }
+            let (more, reached) = self.first_logs_of(query, from..=last).await?;
+            logs.extend(more);
+            from = reached.saturating_add(1);
         }
         Ok(logs)
     }

@@ -52,8 +52,8 @@ impl Query {
     }
 }
 
-/// Whether few bits are set in a filter, which means few logs, too.
-pub(crate) fn is_sparse(bloom: &Bloom) -> bool {
+/// Whether few bits are set in a filter.
+fn is_sparse(bloom: &Bloom) -> bool {
     bloom.iter().map(|byte| byte.count_ones()).sum::<u32>() < SPARSE_BITS
 }
 

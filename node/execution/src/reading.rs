@@ -2,42 +2,36 @@
 //!
 //! `eth_getLogs` answers from an index, and an index can have holes: one that is still built, a provider that cuts its answers, receipts
 //! that were pruned. So every answer is held against the chain itself. The header of each block is read and is the child of the one
-//! before. Its bloom filter says whether the block may hold logs of the contract, and a block that may is asked for by itself:
+//! before. A block whose bloom filter does not exclude the contract is read whole, and never through an index (`whole`). Where filters
+//! say nothing, that is every block with transactions.
 //!
-//! * A filter with few bits set is hardly ever wrong, and few bits mean few logs: the receipts of the block are read. They
-//!   are whole when their logs are numbered without a gap and make up the filter.
-//! * A full filter says "maybe" of nearly everything. There the logs of the block are asked for by its hash, which clients answer from
-//!   its receipts. That they have receipts as old as that is tried first.
+//! A client that lacks old blocks is found out by what it answers, not by its words (`pruning`). They are then asked of the other clients, and
+//! last of those for history (`sources`). If nobody has them, that is [`ReadError::Pruned`].
 //!
-//! A client that pruned what is asked for is an error ([`ReadError::Pruned`]), however politely it answers.
-//!
-//! Old blocks can be read without all this for a start ([`read_index`]), and must be read again.
+//! Old blocks can be read without the proof for a start ([`read_index`]), and must be read again.
 
 mod indexed;
+mod pruning;
+mod sources;
+mod whole;
 
 use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
+use std::sync::Arc;
 
-use alloy_primitives::Bloom;
-use futures::{StreamExt as _, TryStreamExt as _, future, stream};
-use types::Root;
+use futures::{StreamExt as _, future, stream};
 
+use self::sources::{Asked, Manner};
 use crate::BlockRef;
-use crate::limits::Kind;
 use crate::parts::AT_ONCE;
-use crate::query::is_sparse;
-use crate::{CallError, Client, Has, Header, Query, RawLog};
+use crate::portion::Portion;
+use crate::{CallError, Client, Header, Query, RawLog};
 
-pub use indexed::read_index;
+pub use pruning::{has_history, oldest_block};
+pub use sources::{can_read, old_header};
 
 /// Blocks that are proven together, at most.
 pub const WINDOW: u64 = 2000;
-
-/// In a range as short as this receipts are always read: near the head, an index may not have the newest blocks yet.
-const SHORT: usize = 4;
-
-/// Blocks below the head whose receipts may not be there yet, as behind a load balancer.
-const RECENT: u64 = 64;
 
 /// Why nothing was read.
 #[derive(Debug, thiserror::Error)]
@@ -51,8 +45,8 @@ pub enum ReadError {
     /// Answers do not fit each other; asked again they usually do.
     #[error("{0}")]
     Inconsistent(String),
-    /// The client does not have the receipts of this block.
-    #[error("it does not have the receipts of block {0} (any more)")]
+    /// No configured client that answers has the receipts of this block.
+    #[error("no execution client has the receipts of block {0}")]
     Pruned(u64),
 }
 
@@ -80,13 +74,15 @@ pub struct Found {
     pub end: Header,
     /// Blocks whose logs were not all in the client's answer for the range.
     pub holes: Vec<u64>,
+    /// The client that they were read from.
+    pub client: Arc<str>,
 }
 
 /// The logs of one block, by their place in it.
 type Logs = BTreeMap<(u64, u64), RawLog>;
 
-/// Reads the first blocks of a range, as many as this client was seen to answer for. `parent` is the block before the first, if it was read;
-/// `head` is the newest block as it was seen a moment ago.
+/// Reads the first blocks of a range: as many as the client was seen to answer for, up to 4,096 logs or 16 MiB of them, and for about ten
+/// seconds. `parent` is the block before the first, if it was read; `head` is the newest block as it was seen a moment ago.
 pub async fn read(
     client: &Client,
     query: &Query,
@@ -94,99 +90,106 @@ pub async fn read(
     numbers: RangeInclusive<u64>,
     head: &Header,
 ) -> Result<Found, ReadError> {
-    let (first, last) = numbers.into_inner();
-    let last = last.min(first.saturating_add(client.limits.now(Kind::Range).saturating_sub(1)));
-    let answer = read_all(client, query, parent, first..=last, head).await;
-    learn(client, last.saturating_sub(first).saturating_add(1), &answer);
-    answer
+    Box::pin(sources::read(client, Asked { manner: Manner::Proven, query, parent, head }, numbers)).await
 }
 
-/// Remembers how many blocks can be read as one.
-fn learn(client: &Client, size: u64, answer: &Result<Found, ReadError>) {
-    match answer {
-        Ok(_) => client.limits.answered(Kind::Range, size),
-        Err(ReadError::Call(_)) => {
-            client.limits.refused(Kind::Range, size);
-        }
-        Err(ReadError::Reorganised | ReadError::Inconsistent(_) | ReadError::Pruned(_)) => {}
-    }
-}
-
-async fn read_all(
+/// The same from the client's index, without a proof that nothing is missing.
+pub async fn read_index(
     client: &Client,
     query: &Query,
     parent: Option<BlockRef>,
     numbers: RangeInclusive<u64>,
     head: &Header,
 ) -> Result<Found, ReadError> {
+    Box::pin(sources::read(client, Asked { manner: Manner::Indexed, query, parent, head }, numbers)).await
+}
+
+/// Reads from one client. Its [`ReadError::Pruned`] is a suspicion.
+async fn read_proven(
+    client: &Client,
+    Asked { query, parent, head, .. }: Asked<'_>,
+    numbers: RangeInclusive<u64>,
+) -> Result<Found, ReadError> {
+    let (first, last) = numbers.clone().into_inner();
     // A new block is asked for by itself at once.
-    let is_single = numbers.start() == numbers.end() && *numbers.end() == head.number();
-    let (headers, logs) = if is_single {
-        (headers(client, numbers, head).await?, Vec::new())
+    let is_single = first == last && last == head.number();
+    let (mut headers, (logs, reached)) = if is_single {
+        (vec![head.clone()], (Vec::new(), last))
     } else {
-        future::try_join(headers(client, numbers.clone(), head), client.all_logs(query, numbers)).await?
+        future::try_join(headers(client, numbers.clone(), head), client.first_logs(query, numbers)).await?
     };
     check_links(parent, &headers)?;
+    headers.retain(|header| header.number() <= reached);
     let mut given = by_block(query, logs)?;
-    let (mut certain, mut doubtful) = (Vec::new(), Vec::new());
+    let mut doubtful = Vec::new();
     for header in &headers {
         let logs = given.remove(&header.number()).unwrap_or_default();
         if let Some(stray) = logs.values().find(|log| log.block_hash != header.hash) {
-            return Err(inconsistent(format!(
-                "a log of block {} has hash {}",
-                header.number(),
-                stray.block_hash
-            )));
+            let (number, hash) = (header.number(), stray.block_hash);
+            return Err(inconsistent(format!("a log of block {number} has hash {hash}")));
         }
-        if query.may_be_in(header.bloom()) {
-            doubtful.push((header, logs));
-        } else if !logs.is_empty() {
-            // No client of today leaves logs out of its filters; should one do so, its index is all there is.
-            tracing::debug!(client = %client.name, block = header.number(), "the bloom filter does not have the contract's logs");
-            certain.push((header, logs));
+        let may_have_logs = match header.lacks_filter() {
+            true => is_single || header.has_receipts(),
+            false => query.may_be_in(header.bloom()),
+        };
+        if may_have_logs || !logs.is_empty() {
+            doubtful.push((header, logs.into_keys().collect::<Vec<_>>()));
         }
     }
     if let Some(outside) = given.keys().next() {
         return Err(inconsistent(format!("a log of block {outside} was not asked for")));
     }
-    // A filter without a single bit may be one that is not kept.
-    let unkept = headers.iter().filter(|header| is_single && header.bloom().is_zero());
-    for header in unkept {
-        let logs = client.logs_of_each(query, &[header.hash]).await?.into_iter().flatten();
-        let mut blocks = by_block(query, logs.collect())?;
-        certain.push((header, blocks.remove(&header.number()).unwrap_or_default()));
-    }
-    let mut holes = Vec::new();
-    let settled = settle(client, query, doubtful, headers.len() <= SHORT).await;
-    for (header, given, logs) in settled.map_err(|error| of_age(error, head))? {
-        if !is_single && logs.keys().any(|place| !given.contains_key(place)) {
-            holes.push(header.number());
-        }
-        certain.push((header, logs));
-    }
-    certain.retain(|(_, logs)| !logs.is_empty());
-    certain.sort_by_key(|(header, _)| header.number());
-    let mut blocks = Vec::with_capacity(certain.len());
-    for (header, logs) in certain {
-        if let Some(stray) = logs.values().find(|log| log.block() != header.block()) {
-            let (number, hash) = (header.number(), stray.block_hash);
-            return Err(inconsistent(format!("a log of block {number} has hash {hash}")));
-        }
-        let logs = logs.into_values().collect();
-        blocks.push(FoundBlock { block: header.block(), timestamp: header.timestamp(), logs });
-    }
     let end = headers.last().cloned().ok_or_else(|| inconsistent("no headers"))?;
-    Ok(Found { blocks, end, holes })
+    let mut found = settle(client, query, &doubtful, end, head).await?;
+    if is_single {
+        found.holes.clear();
+    }
+    Ok(found)
 }
 
-/// What is missing of the newest blocks was not pruned.
-fn of_age(error: ReadError, head: &Header) -> ReadError {
-    if let ReadError::Pruned(block) = error
-        && head.number().saturating_sub(block) < RECENT
-    {
-        return inconsistent(format!("it does not have the receipts of block {block} yet"));
+/// A block that may hold logs, and the places of those that the index gave.
+type Doubtful<'a> = (&'a Header, Vec<(u64, u64)>);
+
+/// Reads these blocks whole. The reading ends before `end` when it has enough, or fails after its first block.
+async fn settle(
+    client: &Client,
+    query: &Query,
+    doubtful: &[Doubtful<'_>],
+    end: Header,
+    head: &Header,
+) -> Result<Found, ReadError> {
+    let asked: Vec<_> = doubtful.iter().map(|(header, _)| whole::logs(client, header, head)).collect();
+    let mut answers = stream::iter(asked).buffered(AT_ONCE);
+    let mut found = Found { blocks: Vec::new(), end, holes: Vec::new(), client: Arc::clone(&client.name) };
+    let (mut portion, mut settled) = (Portion::new(), None::<&Header>);
+    for (header, given) in doubtful {
+        let has_room = settled.is_none() || !(portion.is_full() || portion.is_late());
+        let answer = if has_room { answers.next().await } else { None };
+        let mut logs = match (answer, settled) {
+            (Some(Ok(logs)), _) => logs,
+            (Some(Err(error)), None) => return Err(error),
+            (None, None) => return Err(inconsistent("no answer")),
+            // The next reading begins with what failed.
+            (Some(Err(_)) | None, Some(settled)) => return Ok(Found { end: settled.clone(), ..found }),
+        };
+        logs.retain(|log| query.takes(log));
+        logs.shrink_to_fit();
+        if header.lacks_filter() && logs.len() < given.len() {
+            return Err(inconsistent(format!(
+                "the receipts of block {} lack logs that its index has",
+                header.number()
+            )));
+        }
+        if logs.iter().any(|log| given.binary_search(&log.place()).is_err()) {
+            found.holes.push(header.number());
+        }
+        portion.add(&logs);
+        if !logs.is_empty() {
+            found.blocks.push(FoundBlock { block: header.block(), timestamp: header.timestamp(), logs });
+        }
+        settled = Some(header);
     }
-    error
+    Ok(found)
 }
 
 /// Headers of these blocks; that of the head is known.
@@ -231,94 +234,4 @@ fn by_block(query: &Query, logs: Vec<RawLog>) -> Result<BTreeMap<u64, Logs>, Rea
         blocks.entry(log.block().number).or_default().insert(log.place(), log);
     }
     Ok(blocks)
-}
-
-/// A block that may hold logs, what the range gave of it, and what it holds.
-type Settled<'a> = (&'a Header, Logs, Logs);
-
-/// Asks for each of these blocks by itself.
-async fn settle<'a>(
-    client: &Client,
-    query: &Query,
-    doubtful: Vec<(&'a Header, Logs)>,
-    is_short: bool,
-) -> Result<Vec<Settled<'a>>, ReadError> {
-    let is_small = |header: &Header| is_short || is_sparse(header.bloom());
-    let (small, mut large): (Vec<_>, Vec<_>) =
-        doubtful.into_iter().partition(|(header, _)| is_small(header) && client.limits.receipts() != Has::No);
-    let ask = |(header, given): (&'a Header, Logs)| async move {
-        let receipts = receipts(client, header).await?;
-        Ok::<_, ReadError>((header, given, receipts))
-    };
-    let asked: Vec<_> = small.into_iter().map(ask).collect();
-    let answers: Vec<_> = stream::iter(asked).buffered(AT_ONCE).try_collect().await?;
-    let mut settled = Vec::new();
-    for (header, given, receipts) in answers {
-        match receipts {
-            Some(logs) => settled.push((header, given, wanted(query, logs))),
-            None => large.push((header, given)),
-        }
-    }
-    if let Some((oldest, _)) = large.iter().min_by_key(|(header, _)| header.number()) {
-        prove_receipts(client, oldest).await?;
-    }
-    let hashes: Vec<Root> = large.iter().map(|(header, _)| header.hash).collect();
-    let answers = client.logs_of_each(query, &hashes).await?;
-    for ((header, given), answer) in large.into_iter().zip(answers) {
-        let mut logs = by_block(query, answer)?.remove(&header.number()).unwrap_or_default();
-        // What the range told and the block does not: two answers of one client, so neither is believed alone.
-        if given.keys().any(|place| !logs.contains_key(place)) {
-            match receipts(client, header).await? {
-                Some(whole) => logs = wanted(query, whole),
-                None => logs.extend(given.clone()),
-            }
-        }
-        settled.push((header, given, logs));
-    }
-    Ok(settled)
-}
-
-fn wanted(query: &Query, logs: Vec<RawLog>) -> Logs {
-    logs.into_iter().filter(|log| query.takes(log)).map(|log| (log.place(), log)).collect()
-}
-
-/// Every log of a block, read from its receipts; `None` from a client that cannot be asked for them.
-async fn receipts(client: &Client, header: &Header) -> Result<Option<Vec<RawLog>>, ReadError> {
-    if client.limits.receipts() == Has::No {
-        return Ok(None);
-    }
-    let number = header.number();
-    let receipts = match client.receipts(number).await {
-        // Several are asked for at once: the first refusal may have told already.
-        Err(error) if client.limits.receipts() != Has::Yes && error.is_unknown_method() => {
-            tracing::warn!(client = %client.name, "without eth_getBlockReceipts it cannot be told whether this execution client has pruned its receipts");
-            client.limits.note_receipts(false);
-            return Ok(None);
-        }
-        Err(error @ CallError::Refused { .. }) => {
-            tracing::warn!(client = %client.name, block = number, %error, "receipts were refused");
-            return Err(ReadError::Pruned(number));
-        }
-        answer => answer?.unwrap_or_default(),
-    };
-    client.limits.note_receipts(true);
-    // Where the filter has a bit there is a log, and a receipt around it.
-    if receipts.is_empty() && !header.bloom().is_zero() {
-        return Err(ReadError::Pruned(number));
-    }
-    let mut logs: Vec<RawLog> = receipts.into_iter().flat_map(|receipt| receipt.logs).collect();
-    logs.sort_by_key(RawLog::place);
-    let mut filter = Bloom::ZERO;
-    logs.iter().for_each(|log| filter.accrue_raw_log(log.address, &log.topics));
-    let is_counted = (0..).zip(&logs).all(|(index, log)| log.place().1 == index);
-    if !is_counted || filter != *header.bloom() || logs.iter().any(|log| log.block() != header.block()) {
-        return Err(inconsistent(format!("the receipts of block {number} do not fit its header")));
-    }
-    Ok(Some(logs))
-}
-
-/// A client without old receipts answers questions about their logs as if there had been none. What it has of a block it has of those
-/// after it. It is tried with each range, as receipts are pruned while a client runs.
-async fn prove_receipts(client: &Client, oldest: &Header) -> Result<(), ReadError> {
-    receipts(client, oldest).await.map(drop)
 }

@@ -1,8 +1,12 @@
 //! The answers of an execution client.
 
 use alloy_primitives::{Bloom, Bytes, U64};
-use serde::Deserialize;
+use serde::de::IgnoredAny;
+use serde::{Deserialize, Deserializer};
 use types::{Address, Root};
+
+/// The bloom filter that excludes nothing.
+pub(crate) const FULL_FILTER: Bloom = Bloom::repeat_byte(0xff);
 
 /// A block of the execution chain.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
@@ -36,7 +40,20 @@ pub struct Header {
     /// That of the block before.
     pub parent_hash: Root,
     timestamp: U64,
+    #[serde(default = "full_filter", deserialize_with = "filter")]
     logs_bloom: Bloom,
+    gas_used: Option<U64>,
+    transactions: Option<Vec<IgnoredAny>>,
+}
+
+const fn full_filter() -> Bloom {
+    FULL_FILTER
+}
+
+/// What is no filter excludes nothing.
+fn filter<'de, D: Deserializer<'de>>(text: D) -> Result<Bloom, D::Error> {
+    let bytes = Option::<Bytes>::deserialize(text)?.unwrap_or_default();
+    Ok(Bloom::try_from(&bytes[..]).unwrap_or(FULL_FILTER))
 }
 
 impl Header {
@@ -55,15 +72,36 @@ impl Header {
         self.timestamp.to()
     }
 
-    /// The bloom filter of its logs.
+    /// The bloom filter of its logs; every bit is set if it has none.
     pub fn bloom(&self) -> &Bloom {
         &self.logs_bloom
+    }
+
+    /// Whether the filter is one of those that a chain without filters may have: all ones (EIP-7668) or all zeros.
+    pub(crate) fn lacks_filter(&self) -> bool {
+        self.logs_bloom.is_zero() || self.logs_bloom == FULL_FILTER
+    }
+
+    /// Whether it has transactions, and so receipts.
+    pub(crate) fn has_receipts(&self) -> bool {
+        match self.gas_used {
+            Some(gas) if self.lacks_filter() => !gas.is_zero(),
+            Some(_) | None => !self.logs_bloom.is_zero(),
+        }
+    }
+
+    /// How many transactions it has, if it came with their list.
+    pub(crate) fn transactions(&self) -> Option<usize> {
+        self.transactions.as_ref().map(Vec::len)
     }
 }
 
 /// The part of a receipt that counts here.
 #[derive(Clone, Debug, Deserialize)]
+#[serde(rename_all = "camelCase")]
 pub struct Receipt {
+    /// The hash of its block.
+    pub block_hash: Option<Root>,
     /// In order.
     pub logs: Vec<RawLog>,
 }
@@ -83,6 +121,9 @@ pub struct RawLog {
     pub block_hash: Root,
     transaction_index: U64,
     log_index: U64,
+    /// How many logs of its block come before it, if they were counted.
+    #[serde(skip)]
+    pub(crate) counted: Option<u64>,
     /// A reorg has taken it back.
     #[serde(default)]
     pub removed: bool,
@@ -94,9 +135,14 @@ impl RawLog {
         BlockRef { number: self.block_number.to(), hash: self.block_hash }
     }
 
-    /// Its place within its block. The log index runs through the whole block; the transaction index leads, as the rule says.
+    /// Its transaction, and the client's number for it, which runs through the block or through the receipt (EIP-8116). Both sort alike.
     pub fn place(&self) -> (u64, u64) {
         (self.transaction_index.to(), self.log_index.to())
+    }
+
+    /// Its number among all logs of its block. [`crate::reading`] gives the same one however a client numbers them.
+    pub fn index(&self) -> u64 {
+        self.counted.unwrap_or_else(|| self.log_index.to())
     }
 }
 

@@ -170,7 +170,7 @@ impl EventLog {
     }
 }
 
-/// A contract log in ids.
+/// A contract log in ids. Its index counts all logs of the block, also where the chain numbers them by receipt.
 pub(super) fn log_name(block_hash: Root, place: LogPlace) -> String {
     format!("{block_hash:#x}:{}", place.index)
 }

@@ -1,60 +1,95 @@
-//! Old blocks as a client's index has them: for a first start on a long history, whose headers take an hour or more to read.
+//! Old blocks as a client's index has them: for a first start on a long history, whose headers take hours to read.
 //!
 //! Nothing proves that these logs are complete, so the same blocks are read once more afterwards. What is found out here already is
-//! a client that pruned its receipts: it would answer as if the contract had never said anything.
+//! a client that pruned its receipts or its index: it would answer as if the contract had never said anything.
 
 use std::ops::RangeInclusive;
+use std::sync::Arc;
 
-use futures::future;
+use super::sources::Asked;
+use super::{
+    Found, FoundBlock, ReadError, WINDOW, by_block, check_links, inconsistent, pruning, read_proven, whole,
+};
+use crate::portion::Portion;
+use crate::{Client, Header, Query, RawLog};
 
-use super::{Found, FoundBlock, ReadError, by_block, inconsistent, learn, prove_receipts};
-use crate::limits::Kind;
-use crate::{Client, Query, RawLog};
-
-/// As many times the blocks that are read as one with their headers.
-const WIDER: u64 = 10;
-/// Of so many blocks in a row, one has a log of somebody.
-const SAMPLE: u64 = 16;
-
-/// Reads the first blocks of a range, as many as this client was seen to answer for.
-pub async fn read_index(
+/// Reads from one client. Its [`ReadError::Pruned`] is a suspicion.
+pub(super) async fn read(
     client: &Client,
-    query: &Query,
+    asked @ Asked { query, parent, head, .. }: Asked<'_>,
     numbers: RangeInclusive<u64>,
 ) -> Result<Found, ReadError> {
-    let (first, last) = numbers.into_inner();
-    let size = client.limits.now(Kind::Range).saturating_mul(WIDER);
-    let last = last.min(first.saturating_add(size.saturating_sub(1)));
-    let answer = read_all(client, query, first, last).await;
-    learn(client, last.saturating_sub(first).saturating_add(1).div_ceil(WIDER), &answer);
-    answer
-}
-
-async fn read_all(client: &Client, query: &Query, first: u64, last: u64) -> Result<Found, ReadError> {
-    let sample = first..=last.min(first.saturating_add(SAMPLE));
-    let (sample, logs, end) = future::try_join3(
-        client.headers(sample),
-        client.all_logs(query, first..=last),
-        client.headers(last..=last),
-    )
-    .await?;
-    // Receipts are pruned from the oldest on.
-    if let Some(header) = sample.iter().find(|header| !header.bloom().is_zero()) {
-        prove_receipts(client, header).await?;
+    let first = header(client, *numbers.start()).await?;
+    check_links(parent, std::slice::from_ref(&first))?;
+    let (logs, mut last) = client.first_logs(query, numbers.clone()).await?;
+    let given = by_block(query, logs)?;
+    if let Some(outside) = given.keys().find(|number| !(first.number()..=last).contains(number)) {
+        return Err(inconsistent(format!("a log of block {outside} was not asked for")));
     }
-    let end = end.into_iter().next().ok_or_else(|| inconsistent("no headers"))?;
-    let mut blocks = Vec::new();
-    for (number, logs) in by_block(query, logs)? {
+    // After the logs: a client prunes while it runs.
+    let sample = pruning::try_receipts(client, first, last, head).await?;
+    // Some keep old receipts and drop their index.
+    if let Some(log) = sample.first()
+        && client.logs(&Query::all(log.address), log.block().number, log.block().number).await?.is_empty()
+    {
+        drop(given);
+        let first = *numbers.start();
+        return Box::pin(read_proven(client, asked, first..=last.min(first.saturating_add(WINDOW - 1))))
+            .await;
+    }
+    let (mut blocks, mut portion) = (Vec::new(), Portion::new());
+    for (number, logs) in given {
         let logs: Vec<RawLog> = logs.into_values().collect();
         let Some(block) = logs.first().map(RawLog::block) else { continue };
-        if !(first..=last).contains(&number) {
-            return Err(inconsistent(format!("a log of block {number} was not asked for")));
-        }
         if logs.iter().any(|log| log.block() != block) {
             return Err(inconsistent(format!("the logs of block {number} have several hashes")));
         }
-        // None of them is younger than the last one, and all are old: nobody asks for more.
-        blocks.push(FoundBlock { block, timestamp: end.timestamp(), logs });
+        portion.add(&logs);
+        blocks.push(FoundBlock { block, timestamp: 0, logs });
+        if portion.is_full() {
+            last = number;
+            break;
+        }
     }
-    Ok(Found { blocks, end, holes: Vec::new() })
+    number_by_block(client, query, &mut blocks, head).await?;
+    let end = header(client, last).await?;
+    // None of them is younger than the last one, and all are old: nobody asks for more.
+    blocks.iter_mut().for_each(|block| block.timestamp = end.timestamp());
+    Ok(Found { blocks, end, holes: Vec::new(), client: Arc::clone(&client.name) })
+}
+
+async fn header(client: &Client, number: u64) -> Result<Header, ReadError> {
+    client.headers(number..=number).await?.pop().ok_or_else(|| inconsistent("no headers"))
+}
+
+/// Where logs are numbered by receipt, only the whole block tells their numbers in it. So blocks are read whole from the newest on, until one shows
+/// that the numbers run through it: a chain does not change back to that.
+async fn number_by_block(
+    client: &Client,
+    query: &Query,
+    blocks: &mut [FoundBlock],
+    head: &Header,
+) -> Result<(), ReadError> {
+    for found in blocks.iter_mut().rev() {
+        // In the first transaction both numbers are the same.
+        if found.logs.iter().all(|log| log.place().0 == 0) {
+            continue;
+        }
+        let header = header(client, found.block.number).await?;
+        if header.hash != found.block.hash {
+            return Err(inconsistent(format!(
+                "a log of block {} has hash {}",
+                header.number(),
+                found.block.hash
+            )));
+        }
+        let logs = whole::logs(client, &header, head).await?;
+        let transaction = |log: &RawLog| log.place().0;
+        let has_several = logs.first().map(transaction) != logs.last().map(transaction);
+        if has_several && logs.iter().all(|log| log.place().1 == log.index()) {
+            break;
+        }
+        found.logs = logs.into_iter().filter(|log| query.takes(log)).collect();
+    }
+    Ok(())
 }

@@ -26,6 +26,13 @@ struct Tried {
 }
 
 impl Follower {
+    /// Asks these clients for the blocks that no other one has, and for nothing else.
+    #[must_use]
+    pub fn with_history_urls(mut self, urls: &[url::Url]) -> Self {
+        self.clients = self.clients.with_history(urls);
+        self
+    }
+
     /// The first client that can be used. One that has a problem or does not know our blocks comes after the others, and one that failed at the work last.
     ///
     /// On a chain with few blocks all heads are old most of the time, so among those with a problem the newest head wins.

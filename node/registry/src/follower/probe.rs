@@ -61,6 +61,42 @@ impl Probe {
         Ok(Self { client, name, behind, head: head.number(), head_time: head.timestamp(), latency })
     }
 
+    /// Tests a history client, which is not asked for its head; returns its address without credentials.
+    ///
+    /// # Errors
+    /// It does not answer, serves another chain, or lacks the contract's first block.
+    pub async fn history(url: &Url, rules: &NetworkRules, timeout: Duration) -> Result<String, ProbeError> {
+        let clients = Clients::new(std::slice::from_ref(url), timeout);
+        let name = clients.name(0).to_string();
+        let failed = |error: CallError| ProbeError::Failed(format!("{name}: {error}"));
+        let client = clients.connect(0).await.map_err(failed)?;
+        let (found, expected, first) =
+            (client.chain_id().await.map_err(failed)?, rules.chain_id, rules.deploy_block);
+        if found != expected {
+            return Err(ProbeError::Failed(format!("{name}: it serves chain {found}, not {expected}")));
+        }
+        if !Box::pin(reading::has_history(client, first)).await.map_err(failed)? {
+            return Err(ProbeError::Failed(format!("{name}: lacks the contract's first block, {first}")));
+        }
+        Ok(name)
+    }
+
+    /// The block from which on it has all logs; the contract's first block if it has those of that one.
+    ///
+    /// # Errors
+    /// It gave no usable answer.
+    pub async fn oldest_block(&self, rules: &NetworkRules) -> Result<u64, ProbeError> {
+        let find = async {
+            reading::oldest_block(&self.client, rules.deploy_block, &self.client.head().await?).await
+        };
+        Box::pin(find).await.map_err(|error| ProbeError::Failed(format!("{}: {error}", self.name)))
+    }
+
+    /// What to do if it lacks the contract's first block, with this client's flags.
+    pub async fn advice_on_history(&self) -> &'static str {
+        self.client.advice_on_history().await
+    }
+
     /// Reads the contract's first block as a first start does.
     ///
     /// # Errors

@@ -22,16 +22,22 @@ pub(crate) async fn range(
     let (query, (first, last)) = (Query::all(contract), numbers.into_inner());
     let unproven = unproven.filter(|unproven| first <= *unproven);
     let found = match unproven {
-        Some(unproven) => reading::read_index(client, &query, first..=last.min(unproven)).await?,
+        Some(unproven) => {
+            reading::read_index(client, &query, parent, first..=last.min(unproven), head).await?
+        }
         None => {
             let last = last.min(first.saturating_add(WINDOW.saturating_sub(1)));
             reading::read(client, &query, parent, first..=last, head).await?
         }
     };
     for block in &found.holes {
-        tracing::warn!(client = %client.name, block, "the execution client left registry events out of an answer: read from the block itself");
+        tracing::warn!(client = %found.client, block, "the execution client left registry events out of an answer: read from the block itself");
     }
-    let blocks = found.blocks.iter().map(block).collect();
+    if found.end.number() < last && client.is_report_due() {
+        let (block, is_proven) = (found.end.number(), unproven.is_none());
+        tracing::info!(client = %found.client, block, last, is_proven, "reading the registry's history");
+    }
+    let blocks = found.blocks.into_iter().map(|found| block(&found)).collect();
     Ok(Range { blocks, end: found.end.block(), is_proven: unproven.is_none(), holes: found.holes.len() })
 }
 
@@ -48,7 +54,7 @@ fn block(found: &FoundBlock) -> EventBlock {
             }
         };
         let topic = log.topics.first().copied().unwrap_or_default();
-        Some(EventAt { index: log.place().1, topic, event })
+        Some(EventAt { index: log.index(), topic, event })
     };
     let events = found.logs.iter().filter_map(decoded).collect();
     EventBlock { block: at, timestamp: found.timestamp, events }

@@ -122,12 +122,12 @@ async fn logs_that_a_range_left_out_are_found_by_the_bloom_filter() {
     node.at_head(&backend).await;
     assert!(node.registry.set().validator(&key(50)).is_some());
 
-    // Without the filter it would have been lost.
+    // Without a filter, every block with transactions is read.
     backend.change(|chain| chain.blind_blooms = true);
     let folder = tempfile::tempdir().unwrap();
     let node = Node::start(folder.path(), 1, vec![server.http()], &Spy::new());
     node.at_head(&backend).await;
-    assert!(node.registry.set().validator(&key(50)).is_none());
+    assert!(node.registry.set().validator(&key(50)).is_some());
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -161,7 +161,7 @@ async fn logs_are_read_without_a_registry_completely_or_not_at_all() {
     backend.script().pruned_below = 100;
     let refused = read(vec![server.http()]).await.unwrap_err();
     assert!(
-        matches!(&refused, LogsError::Client { .. }) && refused.to_string().contains("receipts"),
+        matches!(&refused, LogsError::Pruned { block: 1 }) && refused.to_string().contains("receipts"),
         "{refused}"
     );
     assert!(matches!(read(vec![]).await, Err(LogsError::Urls(_))));

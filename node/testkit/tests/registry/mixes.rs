@@ -8,6 +8,7 @@ use rand::{Rng, SeedableRng};
 use rand_chacha::ChaCha8Rng;
 use test_support::execution::chain::Chain;
 use test_support::execution::client::{Backend, Order, Refusal, Running, Script, Shared};
+use test_support::execution::pruning::Pruning;
 
 use super::{setting, sound};
 use crate::node::Node;
@@ -16,12 +17,12 @@ use crate::script::{self, Expected};
 /// Mixes that run at once.
 const AT_ONCE: usize = 8;
 
-fn faults(random: &mut ChaCha8Rng, crowded: bool) -> Script {
+fn faults(random: &mut ChaCha8Rng) -> Script {
     let refusals = [Refusal::BadRequest, Refusal::TooLarge, Refusal::TooManyResults, Refusal::CutSilently];
     let mut chance = |most: u32| if random.random() { random.random_range(0..=most) } else { 0 };
     let (omits, repeats, cuts, breaks) = (chance(300), chance(500), chance(40), chance(40));
     let (delays, lies, throttles) = (chance(100), chance(200), chance(10));
-    let receipts = crowded || random.random_ratio(4, 5);
+    let receipts = random.random_ratio(4, 5);
     Script {
         holes: random.random_range(0..5),
         omits,
@@ -37,8 +38,7 @@ fn faults(random: &mut ChaCha8Rng, crowded: bool) -> Script {
         most_calls: if random.random() { random.random_range(1..100) } else { usize::MAX },
         bare_headers: random.random(),
         receipts,
-        // Where filters say nothing, or there are no receipts, nothing but the block itself tells.
-        index_alone: receipts && !crowded && random.random(),
+        index_alone: random.random(),
         ..sound()
     }
 }
@@ -77,7 +77,7 @@ async fn mix(seed: u64) -> Result<Sum, String> {
     script::go_on(&mut chain, history, crowded, &mut random);
     // The newest block is not looked for in the index.
     chain.mine(&[]);
-    let faults = faults(&mut random, crowded);
+    let faults = faults(&mut random);
     let chain = Arc::new(Mutex::new(chain));
     let client = Backend::with(Arc::clone(&chain), faults, random.random());
     let first = Running::start(&client).await;
@@ -85,7 +85,8 @@ async fn mix(seed: u64) -> Result<Sum, String> {
     if random.random_ratio(1, 3) {
         // Before it stands one over WebSocket that has pruned its receipts, or answers as badly in other ways.
         let pruned_below = if random.random() { random.random_range(0..history) } else { 0 };
-        let others = Script { receipts: true, pruned_below, ..self::faults(&mut random, crowded) };
+        let pruning = Pruning::ALL[random.random_range(0..Pruning::ALL.len())];
+        let others = Script { pruned_below, pruning, ..self::faults(&mut random) };
         let server = Running::start(&Backend::with(Arc::clone(&chain), others, random.random())).await;
         urls.insert(0, server.ws());
         second = Some(server);

@@ -1,0 +1,93 @@
+//! Every log of one block, held against its header.
+//!
+//! They come from its receipts, or from `eth_getLogs` by hash without an address: with one, some clients ask the index that is in doubt. They are
+//! whole when there is a receipt for each transaction, their numbers have no gap, and they make up the bloom filter, as far as the header has these.
+
+use alloy_primitives::Bloom;
+
+use super::{ReadError, inconsistent};
+use crate::{CallError, Client, Has, Header, RawLog, Receipt};
+
+/// The logs in order, each with its number in the block. [`ReadError::Pruned`] means that they were not given, for whatever reason.
+pub(super) async fn logs(client: &Client, header: &Header, head: &Header) -> Result<Vec<RawLog>, ReadError> {
+    let withheld = |error: CallError| {
+        tracing::debug!(client = %client.name, block = header.number(), %error, "the logs of a block were refused");
+        ReadError::Pruned(header.number())
+    };
+    if client.limits.receipts() != Has::No {
+        match client.receipts(header.number()).await {
+            Ok(receipts) => {
+                client.limits.note_receipts(true);
+                return of_receipts(client, header, receipts.unwrap_or_default()).await;
+            }
+            Err(error) if error.is_unknown_method() => client.limits.note_receipts(false),
+            Err(error) if !error.is_refusal() => return Err(error.into()),
+            Err(error) if gives_receipts(client, head).await? => return Err(withheld(error)),
+            Err(_) => {}
+        }
+    }
+    let answer = client.logs_at(header.hash).await;
+    let logs = answer.map_err(|error| if error.is_refusal() { withheld(error) } else { error.into() })?;
+    // No logs at all are what a pruned client has, too. So a filter must agree, and the receipts must not have been refused for their age.
+    let lacks_method = !client.is_for_history || client.limits.receipts() == Has::No;
+    if logs.is_empty() && header.has_receipts() && !(header.bloom().is_zero() && lacks_method) {
+        return Err(ReadError::Pruned(header.number()));
+    }
+    counted(header, logs)
+}
+
+/// Whether it has the method: no client has pruned its newest block. A history client is not asked about that one.
+async fn gives_receipts(client: &Client, head: &Header) -> Result<bool, CallError> {
+    if client.is_for_history {
+        return Ok(false);
+    }
+    match client.receipts(head.number()).await {
+        Err(error) if error.is_refusal() => Ok(false),
+        answer => answer.map(|_| true),
+    }
+}
+
+async fn of_receipts(
+    client: &Client,
+    header: &Header,
+    receipts: Vec<Receipt>,
+) -> Result<Vec<RawLog>, ReadError> {
+    let number = header.number();
+    if receipts.iter().any(|receipt| receipt.block_hash.is_some_and(|hash| hash != header.hash)) {
+        return Err(misfit(header));
+    }
+    let mut transactions = header.transactions();
+    // Without a filter, nothing else would show that the last receipts are missing.
+    if transactions.is_none() && header.lacks_filter() && !receipts.is_empty() {
+        let block = client.header(number).await?.filter(|block| block.hash == header.hash);
+        transactions = block.ok_or_else(|| misfit(header))?.transactions();
+    }
+    if receipts.len() < transactions.unwrap_or_default().max(header.has_receipts().into()) {
+        return Err(ReadError::Pruned(number));
+    }
+    counted(header, receipts.into_iter().flat_map(|receipt| receipt.logs).collect())
+}
+
+/// Sorts and numbers all logs of a block, if they fit its header.
+fn counted(header: &Header, mut logs: Vec<RawLog>) -> Result<Vec<RawLog>, ReadError> {
+    logs.sort_by_key(RawLog::place);
+    logs.dedup_by_key(|log| log.place());
+    let has_no_gap = |logs: &[RawLog]| (0..).zip(logs).all(|(index, log)| log.place().1 == index);
+    let is_numbered =
+        has_no_gap(&logs) || logs.chunk_by(|one, next| one.place().0 == next.place().0).all(has_no_gap);
+    let makes_filter = || {
+        let mut filter = Bloom::ZERO;
+        logs.iter().for_each(|log| filter.accrue_raw_log(log.address, &log.topics));
+        filter == *header.bloom()
+    };
+    let is_of_block = logs.iter().all(|log| log.block() == header.block() && !log.removed);
+    if !(is_numbered && is_of_block && (header.lacks_filter() || makes_filter())) {
+        return Err(misfit(header));
+    }
+    (0..).zip(&mut logs).for_each(|(index, log)| log.counted = Some(index));
+    Ok(logs)
+}
+
+fn misfit(header: &Header) -> ReadError {
+    inconsistent(format!("the receipts of block {} do not fit its header", header.number()))
+}
