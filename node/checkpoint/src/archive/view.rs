@@ -1,0 +1,80 @@
+//! Base and tail as they were at one moment, and the checkpoints that follow from them.
+
+use std::fs::File;
+use std::io::{self, Seek, Write};
+use std::path::Path;
+
+use super::tail::{self, Block, Place, Reach};
+use super::{BASE, TAIL};
+use crate::error::CheckpointError;
+use crate::file::{Head, Reader, Sum};
+use crate::rows::Row;
+
+/// The open files. Whatever happens to their names, what they had stays.
+pub(super) struct View {
+    base: Option<File>,
+    pub tail: File,
+    /// How far they reach, and the facts in the order of the chain.
+    pub scanned: (Reach, Vec<Place>),
+}
+
+fn present(path: &Path) -> io::Result<Option<File>> {
+    match File::open(path) {
+        Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(None),
+        other => other.map(Some),
+    }
+}
+
+impl View {
+    /// Opens the files. `name` has the chain and the contract that a base must be of.
+    pub(super) fn open(folder: &Path, name: Head, deploy_block: u64) -> Result<Self, CheckpointError> {
+        // The tail first: an older one fits a newer base, but not the other way round.
+        let tail = present(&folder.join(TAIL))?.ok_or(CheckpointError::NotKept)?;
+        let base = present(&folder.join(BASE))?;
+        let head = base.as_ref().map(Head::read).transpose()?;
+        if let Some(Head { chain_id, contract, .. }) = head
+            && (chain_id, contract) != (name.chain_id, name.contract)
+        {
+            return Err(CheckpointError::OtherNetwork { chain_id, contract });
+        }
+        let reach = Reach::new(head.map(|head| (head.block, head.block_hash)), deploy_block);
+        let scanned = tail::scan(&tail, reach)?;
+        Ok(Self { base, tail, scanned })
+    }
+
+    /// Writes the rows as of a block, and returns the head that belongs before them.
+    pub(super) fn rows(&self, name: Head, at: Block, to: &mut impl Write) -> Result<Head, CheckpointError> {
+        let ((block, block_hash), (reach, places)) = (at, &self.scanned);
+        if block.saturating_add(1) < reach.first || block >= reach.next() {
+            return Err(CheckpointError::Block(block));
+        }
+        let mut places: Vec<&Place> = places.iter().filter(|place| place.block <= block).collect();
+        places.sort_by(|one, other| one.subject.cmp(&other.subject));
+        let base = self.base.as_ref().map(|mut file| {
+            file.rewind()?;
+            Reader::new(file)
+        });
+        let mut base = base.transpose()?.into_iter().flatten();
+        let (mut sum, mut next) = (Sum::new(Head { block, block_hash, ..name }), base.next().transpose()?);
+        for facts in places.chunk_by(|one, other| one.subject == other.subject) {
+            let (subject, mut rows) = (&facts[0].subject, Vec::<Row>::new());
+            while let Some(row) = next.take_if(|row| row.subject() <= *subject) {
+                if row.subject() == *subject {
+                    rows.push(row);
+                } else {
+                    sum.put(&row, to)?;
+                }
+                next = base.next().transpose()?;
+            }
+            for place in facts {
+                place.fact(&self.tail)?.apply(&mut rows);
+            }
+            rows.iter().try_for_each(|row| sum.put(row, to))?;
+        }
+        for row in next.map(Ok).into_iter().chain(base) {
+            sum.put(&row?, to)?;
+        }
+        to.flush()?;
+        Ok(sum.head())
+    }
+}

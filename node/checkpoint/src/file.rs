@@ -1,0 +1,202 @@
+//! The file: its head, and its rows as a stream.
+
+use std::io::{self, BufReader, BufWriter, Read, Write};
+
+use sha2::{Digest as _, Sha256};
+use ssz::Encode;
+use ssz_derive::{Decode, Encode};
+use types::rules::NetworkRules;
+use types::{Address, Root};
+
+use crate::error::CheckpointError;
+use crate::rows::{self, Row, Subject};
+
+/// The longest checkpoint that is read. One of 130,000 validators has about a tenth of it.
+pub const MAX_BYTES: u64 = 2 << 30;
+/// The longest row. Anybody can register any text as an operator's key, but no block has the gas for this much.
+pub(crate) const MAX_ROW: u32 = 16 << 20;
+pub(crate) const BUFFER: usize = 256 << 10;
+/// With the version.
+const MAGIC: &[u8; 16] = b"capstan-ckpt\x01\0\0\0";
+/// Bytes of the head that the digest covers.
+const NAMED: usize = Head::LEN - 8 - 32;
+
+/// The beginning of a checkpoint. Sources that have the same head have the same file.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Encode, Decode)]
+pub struct Head {
+    /// The chain.
+    pub chain_id: u64,
+    /// The contract.
+    pub contract: Address,
+    /// The last block whose events are in it.
+    pub block: u64,
+    /// The hash of that block.
+    pub block_hash: Root,
+    /// Bytes of the whole file.
+    pub length: u64,
+    /// Of chain, contract, block and all rows.
+    pub digest: Root,
+}
+
+impl Head {
+    /// Its bytes in a file.
+    pub const LEN: usize = MAGIC.len() + 8 + 20 + 8 + 32 + 8 + 32;
+
+    /// Reads the first [`Head::LEN`] bytes, which prove nothing of the rest.
+    ///
+    /// # Errors
+    /// They are not those of a checkpoint, or name more than [`MAX_BYTES`].
+    pub fn read(mut from: impl Read) -> Result<Self, CheckpointError> {
+        let mut bytes = [0; Self::LEN];
+        let (magic, fields) = bytes.split_at_mut(MAGIC.len());
+        from.read_exact(magic)?;
+        if magic != MAGIC {
+            return Err(CheckpointError::Unknown);
+        }
+        from.read_exact(fields)?;
+        let head: Self = rows::decode(fields)?;
+        let is_possible = (Self::LEN as u64..=MAX_BYTES).contains(&head.length);
+        is_possible.then_some(head).ok_or(CheckpointError::Damaged("its length is out of bounds"))
+    }
+
+    /// As in a file.
+    #[must_use]
+    pub fn to_bytes(&self) -> Vec<u8> {
+        [MAGIC.as_slice(), &self.as_ssz_bytes()].concat()
+    }
+
+    /// Compares chain and contract with a network's.
+    ///
+    /// # Errors
+    /// [`CheckpointError::OtherNetwork`]
+    pub fn check_network(&self, rules: &NetworkRules) -> Result<(), CheckpointError> {
+        let Self { chain_id, contract, .. } = *self;
+        let is_same = (chain_id, contract) == (rules.chain_id, rules.contract);
+        is_same.then_some(()).ok_or(CheckpointError::OtherNetwork { chain_id, contract })
+    }
+}
+
+/// Length and digest of the rows so far.
+pub(crate) struct Sum {
+    head: Head,
+    hasher: Sha256,
+}
+
+impl Sum {
+    pub(crate) fn new(head: Head) -> Self {
+        let hasher = Sha256::new_with_prefix(&head.to_bytes()[..NAMED]);
+        Self { head: Head { length: Head::LEN as u64, ..head }, hasher }
+    }
+
+    fn add(&mut self, bytes: &[u8]) {
+        self.hasher.update(bytes);
+        self.head.length = self.head.length.saturating_add(bytes.len() as u64);
+    }
+
+    /// Counts a row, and writes it.
+    pub(crate) fn put(&mut self, row: &Row, to: &mut impl Write) -> io::Result<()> {
+        let (kind, body) = row.encode();
+        let length = u32::try_from(body.len()).map_err(io::Error::other)?.to_le_bytes();
+        [&[kind], length.as_slice(), &body].into_iter().try_for_each(|part| {
+            self.add(part);
+            to.write_all(part)
+        })
+    }
+
+    pub(crate) fn head(&self) -> Head {
+        Head { digest: Root::from(<[u8; 32]>::from(self.hasher.clone().finalize())), ..self.head }
+    }
+}
+
+/// The rows of a checkpoint, one in memory at a time. They are those of the head's digest only once it has ended without an error.
+pub struct Reader<R> {
+    from: BufReader<R>,
+    head: Head,
+    sum: Sum,
+    last: Option<(Subject, u64, u32)>,
+    has_ended: bool,
+}
+
+impl<R: Read> Reader<R> {
+    /// Reads the head.
+    ///
+    /// # Errors
+    /// As [`Head::read`].
+    pub fn new(from: R) -> Result<Self, CheckpointError> {
+        let mut from = BufReader::with_capacity(BUFFER, from);
+        let head = Head::read(&mut from)?;
+        Ok(Self { from, head, sum: Sum::new(head), last: None, has_ended: false })
+    }
+
+    /// What the file says of itself.
+    pub const fn head(&self) -> Head {
+        self.head
+    }
+
+    fn row(&mut self) -> Result<Option<Row>, CheckpointError> {
+        let left = self.head.length.saturating_sub(self.sum.head.length);
+        if left == 0 {
+            if self.sum.head() != self.head {
+                return Err(CheckpointError::Damaged("its rows have another digest"));
+            }
+            let is_last = self.from.read(&mut [0])? == 0;
+            return is_last.then_some(None).ok_or(CheckpointError::Damaged("it goes on after its end"));
+        }
+        let mut start = [0; 5];
+        self.from.read_exact(&mut start)?;
+        let [kind, length @ ..] = start;
+        let length = u32::from_le_bytes(length);
+        if length > MAX_ROW || u64::from(length).saturating_add(5) > left {
+            return Err(CheckpointError::Damaged("a row is too long"));
+        }
+        let mut body = vec![0; length as usize];
+        self.from.read_exact(&mut body)?;
+        self.sum.add(&start);
+        self.sum.add(&body);
+        let row = Row::decode(kind, &body)?;
+        let before = self.last.replace(row.rank());
+        if before >= self.last {
+            return Err(CheckpointError::Damaged("its rows are out of order"));
+        }
+        Ok(Some(row))
+    }
+}
+
+impl<R: Read> Iterator for Reader<R> {
+    type Item = Result<Row, CheckpointError>;
+
+    fn next(&mut self) -> Option<Self::Item> {
+        if self.has_ended {
+            return None;
+        }
+        let row = self.row().transpose();
+        self.has_ended = !matches!(row, Some(Ok(_)));
+        row
+    }
+}
+
+/// Reads a whole checkpoint and keeps nothing of it but its head, which is then known to be that of its rows.
+///
+/// # Errors
+/// What is wrong with it first.
+pub fn verify(from: impl Read) -> Result<Head, CheckpointError> {
+    let mut reader = Reader::new(from)?;
+    reader.try_for_each(|row| row.map(drop))?;
+    Ok(reader.head)
+}
+
+/// Writes rows that are in memory, in any order, under a head whose length and digest are made to fit.
+///
+/// # Errors
+/// Writing fails.
+pub fn write(head: Head, rows: &[Row], to: &mut dyn Write) -> Result<Head, CheckpointError> {
+    let mut rows: Vec<&Row> = rows.iter().collect();
+    rows.sort_by_cached_key(|row| row.rank());
+    let (mut sum, mut body) = (Sum::new(head), Vec::new());
+    rows.into_iter().try_for_each(|row| sum.put(row, &mut body))?;
+    let mut to = BufWriter::new(to);
+    to.write_all(&sum.head().to_bytes())?;
+    to.write_all(&body)?;
+    to.flush()?;
+    Ok(sum.head())
+}
