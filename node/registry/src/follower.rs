@@ -4,7 +4,9 @@
 //! for a new head or the next poll.
 
 mod branches;
+pub(crate) mod checkpoints;
 mod choice;
+mod confirm;
 mod finality;
 pub(crate) mod handle;
 pub(crate) mod probe;
@@ -26,6 +28,7 @@ use execution::{CallError, Client, Header, Heads};
 use tokio::sync::{broadcast, watch};
 
 use self::branches::Second;
+use self::checkpoints::Checkpoints;
 use self::choice::Choice;
 use self::tip::TipReader;
 use crate::error::RegistryError;
@@ -94,6 +97,7 @@ pub struct Follower {
     /// The log has said that finality is not known.
     lacks_finality: bool,
     tip: TipReader,
+    checkpoints: Checkpoints,
 }
 
 /// What was read of the client in use, and verified, while the blocks before it were written.
@@ -137,6 +141,7 @@ impl Follower {
             finality_asked_at: None,
             lacks_finality: false,
             tip: TipReader::default(),
+            checkpoints: Checkpoints::new(&timing),
         }
     }
 
@@ -265,6 +270,7 @@ impl Follower {
             if self.clients.are_outdated() {
                 return Err(Trouble::Elsewhere);
             }
+            self.begin_with_checkpoint(client).await?;
             let head = client.head().await.map_err(|error| lost(client, &error))?;
             self.senders.status.send_modify(|status| status.head_block = Some(head.number()));
             if let Some(cursor) = self.cursor().filter(|cursor| cursor.number > head.number()) {
@@ -343,13 +349,20 @@ impl Follower {
             }
             Ok(None) => Err(Trouble::Fatal(RegistryError::Worker)),
             Err(ReadError::Reorganised) => self.reorganise(client).await,
+            Err(ReadError::Pruned(_)) if self.checkpoints.has_source() => {
+                self.take_checkpoint(client, cursor.map(|cursor| cursor.number)).await
+            }
             Err(error) => Err(read_trouble(client, &error)),
         }
     }
 
     /// On a first start with a long history, the last block that is proven later: duties do not wait for that.
     fn read_unproven(&self, target: u64) -> Option<u64> {
-        let is_first = self.keeper.as_ref().is_some_and(Keeper::is_first_reading);
+        // After a checkpoint no second reading may ever come.
+        let is_first = self
+            .keeper
+            .as_ref()
+            .is_some_and(|keeper| keeper.is_first_reading() && !keeper.is_from_checkpoint());
         target.checked_sub(self.timing.proven_first).filter(|_| is_first)
     }
 
@@ -420,11 +433,11 @@ impl Follower {
         // What becomes of the proof, the state in use is published first: it would grow too old to sign by.
         let proven = self.prove(client, head).await;
         let publish = self.unpublished || !self.live;
-        let left_over = (!self.live).then(|| self.setup.folder.clone());
+        let left_over = (!self.live && !self.needs_second_reading()).then(|| self.setup.folder.clone());
         let (set, block, digest) = self
             .with_keeper(move |keeper| {
                 keeper.arrive()?;
-                if let Some(folder) = left_over.filter(|_| keeper.is_proven()) {
+                if let Some(folder) = left_over {
                     SecondReading::discard(&folder);
                 }
                 let set = publish.then(|| Arc::new(keeper.set()));
@@ -450,6 +463,7 @@ impl Follower {
             *status != before
         });
         self.follow_finality(client).await;
+        self.offer_checkpoints(client).await;
         proven.map(|()| staleness(client, head, self.timing.leave_after).is_some())
     }
 
@@ -475,13 +489,17 @@ impl Follower {
         if error.operator_must_decide() {
             return Err(error);
         }
+        let archive = self.keeper.as_ref().map(|keeper| keeper.archive.clone());
         let armed = self.keeper.take().map(Keeper::close).unwrap_or_default();
         loop {
             let (setup, armed) = (self.setup.clone(), armed.clone());
             let opened = tokio::task::spawn_blocking(move || Keeper::reopen(&setup, armed)).await;
             match opened.map_err(|_| RegistryError::Worker)? {
-                Ok(keeper) => {
+                Ok(mut keeper) => {
+                    // Whoever serves checkpoints holds this one.
+                    keeper.archive = archive.unwrap_or(keeper.archive);
                     self.keeper = Some(keeper);
+                    self.publish_basis();
                     self.unpublished = true;
                     return Ok(());
                 }
@@ -555,7 +573,7 @@ fn read_trouble(client: &Client, error: &ReadError) -> Trouble {
     match error {
         ReadError::Pruned(_) => {
             let reason = format!(
-                "{error}, and what the contract said there cannot be read from it: one that keeps all receipts is needed"
+                "{error}: set `execution.history_urls` or `checkpoint.sources`, or use a client that keeps them (`capstan doctor` names its flags)"
             );
             Trouble::Client(Problem::NotUsable { url, reason })
         }

@@ -14,10 +14,14 @@
 //! When a validator is registered again with other shares, both are armed between 2 and 4. The new one waits like that of any other committee
 //! ([`ShareToArm::since`]), so it signs nothing before the old one is silent.
 
+pub(crate) mod archiving;
+pub(crate) mod book;
+pub(crate) mod candidate;
 mod change_over;
 mod commit;
 pub(crate) mod counts;
 pub(crate) mod fetch;
+mod from_checkpoint;
 pub(crate) mod proofs;
 mod range;
 mod work;
@@ -26,6 +30,7 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::path::PathBuf;
 use std::sync::Arc;
 
+use checkpoint::Archive;
 use contracts_abi::RegistryEvent;
 use execution::BlockRef;
 use store::{Batch, RegistryDb};
@@ -34,7 +39,7 @@ use types::{PublicKeyBytes, Root};
 
 use self::work::Work;
 use crate::error::RegistryError;
-use crate::keeper::proofs::{NextNonces, OwnerNonces};
+use crate::keeper::proofs::{NextNonces, OwnerNonces, Verdicts};
 use crate::state::apply::{Judge, Malformed, Outcome, apply};
 use crate::state::digest::RowsDigest;
 use crate::state::faults;
@@ -43,11 +48,13 @@ use crate::state::set::{ExitRequest, RecipientChange, ValidatorSet, places};
 use crate::state::shares::Shares;
 use crate::state::{Change, State};
 use crate::storage::activity::{Action, Activity, Entry};
+use crate::storage::basis::Taken;
 use crate::storage::binding;
 use crate::storage::db::{self, LogPlace, UndoBlock};
 use crate::storage::origin::{self, Milestone, Origin};
 
 pub(crate) use change_over::{Difference, Other};
+pub(crate) use from_checkpoint::Confirmed;
 pub(crate) use range::{EventAt, EventBlock, KeeperError, Range, Report};
 
 /// Blocks below the cursor that can be taken back; a deeper reorganisation rebuilds the state.
@@ -88,6 +95,12 @@ pub(crate) struct Keeper {
     /// The snapshot that it began from.
     origin: Option<Origin>,
     milestone: Option<Milestone>,
+    /// The checkpoint that it was last taken from.
+    taken: Option<Taken>,
+    /// What checkpoints are written from.
+    pub(crate) archive: Archive,
+    /// Shared with a second reading.
+    pub(crate) verdicts: Arc<Verdicts>,
 }
 
 impl Keeper {
@@ -105,11 +118,14 @@ impl Keeper {
             skipped: db::load_skipped(&db)?.into(),
             shares: Shares::new(Arc::clone(&setup.armer)),
             rows_digest: None,
+            verdicts: Arc::default(),
             first_reading: db::load_first_reading(&db)?,
             proven: db::load_proven(&db)?,
             was_removed: binding::was_removed(&db)?,
             origin: origin::load_origin(&db)?,
             milestone: origin::load_milestone(&db)?,
+            taken: Taken::load(&db)?,
+            archive: Archive::open(&setup.folder, &setup.rules),
             db,
         };
         if keeper.cursor.is_none() {
@@ -176,7 +192,7 @@ impl Keeper {
 
     /// Whether the state is that of a snapshot whose history is not read yet.
     pub(crate) fn is_from_snapshot(&self) -> bool {
-        self.origin.is_some_and(|origin| origin.is_in_use())
+        self.origin.is_some_and(|origin| origin.is_in_use()) && !self.is_from_checkpoint()
     }
 
     /// The shares that should be able to sign.
@@ -200,12 +216,14 @@ impl Keeper {
         let mut set = ValidatorSet::of(&self.state, block, &self.setup.own_text);
         // Shares without an operator of ours are left of a removal that nobody has noted.
         set.was_removed = set.own_operator.is_none() && (self.was_removed || !self.state.shares.is_empty());
+        self.hold_back(&mut set);
         set
     }
 
     fn explain_shares(&mut self) {
         let own = self.state.operator_with(&self.setup.own_text);
-        faults::explain(&mut self.state, own, &*self.setup.decryptor);
+        let must_combine = self.is_from_checkpoint();
+        faults::explain(&mut self.state, own, &*self.setup.decryptor, must_combine);
     }
 
     /// The digest at the cursor.
@@ -222,7 +240,7 @@ impl Keeper {
 
     /// The nonces of the registrations after the cursor.
     pub(crate) fn next_nonces(&self) -> NextNonces {
-        NextNonces::of(&self.state)
+        NextNonces::of(&self.state, &self.verdicts)
     }
 
     /// Applies blocks after the cursor.
@@ -240,7 +258,7 @@ impl Keeper {
         if let Some(cursor) = self.cursor.filter(|cursor| range.end.number <= cursor.number) {
             return Err(KeeperError::NotAfter { end: range.end.number, cursor: cursor.number });
         }
-        let mut work = Work::default();
+        let mut work = Work { may_lack_events: !range.is_proven, ..Work::default() };
         self.explain_shares();
         let applied = range.blocks.iter().try_for_each(|block| self.apply_block(block, nonces, &mut work));
         let was_proven = self.proven;
@@ -260,7 +278,7 @@ impl Keeper {
         nonces: &OwnerNonces,
         work: &mut Work,
     ) -> Result<(), KeeperError> {
-        let first = work.changes.len();
+        let (first, number, mut position) = (work.changes.len(), block.block.number, 0);
         for at in &block.events {
             let own_text = Arc::clone(&self.setup.own_text);
             let owner_nonce =
@@ -270,7 +288,12 @@ impl Keeper {
             let applied = at.event.as_ref().map(|event| apply(&self.state, event, &judge));
             let outcome =
                 applied.as_ref().map_or(Outcome::Skipped(Malformed::Undecodable), |done| done.outcome);
-            if let Some(done) = applied {
+            if let Some((done, event)) = applied.zip(at.event.as_ref()) {
+                if !work.may_lack_events {
+                    let facts = archiving::facts(event, &done.changes, number, &mut position);
+                    work.facts.extend(facts.into_iter().map(|fact| (number, fact)));
+                }
+                self.notice_rival(event, outcome, block, work);
                 work.notice(&done.changes, done.secret.map_err(KeeperError::Arm)?, block.timestamp);
                 work.notice_removal(&done.changes, &self.setup.own_text);
                 done.changes.iter().for_each(|change| self.state.absorb(change));
@@ -372,6 +395,9 @@ impl Keeper {
 
     /// The newest block is reached.
     pub(crate) fn arrive(&mut self) -> Result<(), KeeperError> {
+        if self.proven {
+            self.verdicts.forget();
+        }
         if self.first_reading {
             let mut batch = Batch::new();
             db::put_first_reading(&mut batch, false);

@@ -27,6 +27,7 @@
 //!    ([`RegistryError`]).
 //! 7. Two nodes at one block have one digest (`digest`); nothing in it depends on which operator computes it.
 //! 8. The blocks within the follow distance are read only to tell which of our validators leave in them ([`Tip`]).
+//! 9. Where logs cannot be had, a checkpoint that the contract confirms takes their place ([`CheckpointSource`]), until a second reading has audited it.
 //!
 //! # Deviations from the Go node
 //!
@@ -50,6 +51,7 @@ pub mod strangers;
 pub use error::RegistryError;
 pub use execution::{BlockRef, CompleteLogs, ContractLog, ContractLogs, LogsError, Progress, refusal};
 pub use follower::Follower;
+pub use follower::checkpoints::CheckpointSource;
 pub use follower::handle::{Registry, RegistryConfig, Timing};
 pub use follower::probe::{Probe, ProbeError};
 pub use follower::status::{Completeness, Problem, RegistryStatus, Tip};
@@ -65,7 +67,10 @@ pub use state::ports::{
 };
 pub use state::rows::{Member, OperatorRow, OwnerRow, ValidatorRow};
 pub use state::set::{ExitRequest, OwnShare, RecipientChange, ValidatorSet};
+pub use state::shared_map::SharedMap;
+pub use state::word::UnprovenShares;
 pub use storage::activity::{Action, Activity, Entry, Finalized, RefusalReason, Refused, Repair};
+pub use storage::basis::Basis;
 pub use storage::binding::unbind_history;
 pub use storage::db::LogPlace;
 pub use storage::origin::{Finding, Milestone, Origin};

@@ -1,7 +1,7 @@
 //! The cluster state in memory, and changes that can be taken back.
 //!
-//! Maps are shared with the published sets and copied when they change (`Arc::make_mut`), so publishing is free and the first
-//! change after it costs one copy of the map it touches; every other change takes logarithmic time.
+//! Maps are shared with the published sets, so publishing is free. A change of a validator takes logarithmic time; the first change of one of
+//! the small maps after publishing copies it (`Arc::make_mut`).
 
 pub(crate) mod apply;
 pub(crate) mod digest;
@@ -10,7 +10,9 @@ pub(crate) mod nobody;
 pub(crate) mod ports;
 pub(crate) mod rows;
 pub(crate) mod set;
+pub(crate) mod shared_map;
 pub(crate) mod shares;
+pub(crate) mod word;
 
 use std::collections::hash_map::Entry;
 use std::collections::{BTreeMap, BTreeSet, HashMap};
@@ -19,12 +21,13 @@ use std::sync::Arc;
 use types::{Address, OperatorId, PublicKeyBytes, Root};
 
 use crate::state::rows::{OperatorRow, OwnerRow, ShareRow, ValidatorRow};
+use crate::state::shared_map::SharedMap;
 
 /// Operators, validators, our shares and owners at one block.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct State {
     pub operators: Arc<BTreeMap<OperatorId, Arc<OperatorRow>>>,
-    pub validators: Arc<BTreeMap<PublicKeyBytes, Arc<ValidatorRow>>>,
+    pub validators: SharedMap<PublicKeyBytes, Arc<ValidatorRow>>,
     pub shares: Arc<BTreeMap<PublicKeyBytes, Arc<ShareRow>>>,
     pub owners: Arc<BTreeMap<Address, OwnerRow>>,
     by_text: HashMap<Vec<u8>, OperatorId>,
@@ -97,6 +100,14 @@ impl State {
         self.clusters.get(id).into_iter().flatten()
     }
 
+    /// What leads from these validators to those of another state.
+    pub(crate) fn validator_changes(&self, other: &Self) -> Vec<Changed<PublicKeyBytes, Arc<ValidatorRow>>> {
+        let changes = self.validators.changes_to(&other.validators);
+        changes
+            .map(|(key, before, after)| Changed { key, before: before.cloned(), after: after.cloned() })
+            .collect()
+    }
+
     /// How many clusters have validators.
     #[cfg(test)]
     pub(crate) fn clusters(&self) -> usize {
@@ -122,7 +133,10 @@ impl State {
                 if let Some(row) = &changed.after {
                     self.clusters.entry(cluster_of_row(row)).or_default().insert(changed.key);
                 }
-                set(Arc::make_mut(&mut self.validators), changed);
+                match &changed.after {
+                    Some(row) => self.validators.insert(changed.key, Arc::clone(row)),
+                    None => self.validators.remove(&changed.key),
+                };
             }
             Change::Share(changed) => set(Arc::make_mut(&mut self.shares), changed),
             Change::Owner(changed) => set(Arc::make_mut(&mut self.owners), changed),

@@ -1,6 +1,7 @@
 //! What the registry keeps in its database.
 
 pub(crate) mod activity;
+pub(crate) mod basis;
 pub(crate) mod binding;
 pub(crate) mod db;
 pub(crate) mod origin;

@@ -12,6 +12,9 @@
 #[path = "../../../contracts-abi/tests/local_registry/support.rs"]
 mod support;
 
+#[path = "real_contract/checkpoints.rs"]
+mod checkpoints;
+
 use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;

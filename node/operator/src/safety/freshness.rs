@@ -205,7 +205,8 @@ impl Freshness {
                     | Problem::ClientSyncing { .. }
                     | Problem::ClientBehind { .. }
                     | Problem::Inconsistent { .. }
-                    | Problem::NotUsable { .. },
+                    | Problem::NotUsable { .. }
+                    | Problem::Checkpoint { .. },
                 ),
                 _,
             ) => Awaited::Client,

@@ -1,5 +1,6 @@
 //! Reorganisations and unproven history: a rollback to a common ancestor, or a second reading beside the state in use.
 
+use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use execution::{Client, Header};
@@ -98,6 +99,12 @@ impl Follower {
         self.second = Second::Done(Box::new(second));
     }
 
+    /// What both readings have verified.
+    #[cfg(test)]
+    pub(crate) fn verdicts(&self) -> Arc<crate::keeper::proofs::Verdicts> {
+        Arc::clone(&self.keeper.as_ref().unwrap().verdicts)
+    }
+
     /// Begins a second reading.
     fn read_again(&mut self) {
         let (clients, pause) = (self.clients.clone(), self.timing.backoff_most);
@@ -105,14 +112,19 @@ impl Follower {
         let milestone = keeper.and_then(Keeper::origin).map(|origin| origin.snapshot.block.number);
         let setup = KeeperSetup { milestone, ..self.setup.clone() };
         let proven_last = keeper.is_some_and(Keeper::is_from_snapshot).then_some(self.timing.proven_first);
+        let verdicts = keeper.map(|keeper| Arc::clone(&keeper.verdicts));
+        // A reading for the archive alone takes nothing from the proof.
+        let is_proof = self.lost_since.is_some() || !keeper.is_some_and(Keeper::is_proven);
         let completeness = self.senders.completeness.clone();
         let mut second = JoinSet::new();
         second.spawn(async move {
             let opened = tokio::task::spawn_blocking(move || SecondReading::open(&setup, proven_last)).await;
-            let reading = opened.map_err(|_| RegistryError::Worker)??;
+            let reading = opened.map_err(|_| RegistryError::Worker)??.knowing(verdicts);
             let progress = move |block, holes| {
                 completeness.send_modify(|known| {
-                    known.proven = Some(block).filter(|_| proven_last.is_none());
+                    if is_proof {
+                        known.proven = Some(block).filter(|_| proven_last.is_none());
+                    }
                     known.holes = known.holes.saturating_add(holes);
                 });
             };
@@ -147,7 +159,7 @@ impl Follower {
 
     /// At the head: a history that was never held against its headers is read once more, and compared with what we have.
     pub(super) async fn prove(&mut self, client: &Client, head: &Header) -> Result<(), Trouble> {
-        if self.keeper.as_ref().is_none_or(Keeper::is_proven) {
+        if !self.needs_second_reading() {
             // A branch that was read beside this one turned out to be none.
             self.second = Second::None;
             return Ok(());
@@ -160,6 +172,10 @@ impl Follower {
                 tracing::info!(
                     "the registry is that of a snapshot: reading the contract's history, duties begin then"
                 );
+            } else if self.keeper.as_ref().is_some_and(Keeper::is_from_checkpoint) {
+                tracing::info!("auditing the checkpoint by the contract's history, duties go on");
+            } else if self.keeper.as_ref().is_some_and(Keeper::is_proven) {
+                tracing::info!("reading the contract's history once more to serve checkpoints, duties go on");
             } else {
                 tracing::info!(
                     "this registry was read without proof that nothing is missing: checking its history, duties go on"
@@ -240,6 +256,8 @@ impl Follower {
             .await?;
         self.found(client);
         self.publish_origin(was_from_snapshot);
+        self.publish_basis();
+        self.checkpoints.readings_left = self.checkpoints.readings_left.saturating_sub(1);
         if was_from_snapshot {
             log_snapshot_difference(&difference);
             self.senders.status.send_modify(|status| status.digest = None);
@@ -289,7 +307,7 @@ fn log_difference(difference: &Difference, is_same_chain: bool) {
             operators,
             shares,
             owners,
-            "the registry had a hole, left by an earlier answer of an execution client, and is repaired"
+            "the registry had a hole, left by an earlier answer of an execution client or by a checkpoint, and is repaired"
         );
         for (validators, what) in [(added, "was missing"), (removed, "is gone"), (changed, "has changed")] {
             for validator in validators {

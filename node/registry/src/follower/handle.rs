@@ -4,6 +4,7 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
+use checkpoint::Archive;
 use execution::Clients;
 use tokio::sync::{broadcast, watch};
 use types::rules::NetworkRules;
@@ -92,6 +93,7 @@ pub struct Registry {
     recipients: broadcast::Sender<RecipientChange>,
     counter: Counter,
     activity: watch::Sender<Option<Activity>>,
+    archive: Archive,
 }
 
 impl Registry {
@@ -123,6 +125,7 @@ impl Registry {
         let (completeness_sender, completeness) = watch::channel(Completeness {
             proven: keeper.cursor().filter(|_| keeper.is_proven()).map(|block| block.number),
             origin: keeper.origin(),
+            checkpoint: keeper.basis(),
             ..Completeness::default()
         });
         let (exits, _) = broadcast::channel(EXITS_WAITING);
@@ -136,6 +139,7 @@ impl Registry {
             exits: exits.clone(),
             recipients: recipients.clone(),
         };
+        let archive = keeper.archive.clone();
         let follower = Follower::new(setup, keeper, clients, config.timing, senders);
         Ok((
             Self {
@@ -146,6 +150,7 @@ impl Registry {
                 recipients,
                 counter: follower.counter.clone(),
                 activity,
+                archive,
             },
             follower,
         ))
@@ -180,6 +185,12 @@ impl Registry {
     #[must_use]
     pub fn activity(&self) -> watch::Receiver<Option<Activity>> {
         self.activity.subscribe()
+    }
+
+    /// The checkpoints that this node can write: none before its history is proven, unless it was taken from one.
+    #[must_use]
+    pub fn checkpoints(&self) -> Archive {
+        self.archive.clone()
     }
 
     /// Contract events and requests since the process began.

@@ -10,6 +10,7 @@ use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
+use common::Backoff;
 use execution::BlockRef;
 use execution::Clients;
 use execution::reading::ReadError;
@@ -18,12 +19,15 @@ use types::PublicKeyBytes;
 
 use crate::error::RegistryError;
 use crate::keeper::fetch;
+use crate::keeper::proofs::Verdicts;
 use crate::keeper::{Keeper, KeeperError, KeeperSetup, Other};
 use crate::state::ports::{ArmFailed, Armer, Arming, HistoryMark, SharePlace, ShareToArm};
 use crate::state::set::ExitRequest;
 
 /// Blocks below the head that are left for the end: they may still be reorganised.
 const LEFT_FOR_THE_END: u64 = 64;
+/// While no client has the history, the pause grows to so many times the usual one.
+const PRUNED_PAUSE: u32 = 32;
 /// After this long whoever had a validator before is silent, whatever the network: eight epochs of the public ones.
 const LONG_SILENT: Duration = Duration::from_secs(8 * 32 * 12);
 
@@ -126,6 +130,14 @@ impl SecondReading {
         Ok(Self { setup, proven_last, aside, keeper: Some(keeper), holes: 0 })
     }
 
+    /// The same, without verifying again what another reading has.
+    pub(crate) fn knowing(mut self, verdicts: Option<Arc<Verdicts>>) -> Self {
+        if let Some((keeper, verdicts)) = self.keeper.as_mut().zip(verdicts) {
+            keeper.verdicts = verdicts;
+        }
+        self
+    }
+
     /// Makes every later commit fail.
     #[cfg(test)]
     pub(crate) fn break_disk(&mut self) {
@@ -154,6 +166,7 @@ impl SecondReading {
         pause: Duration,
         progress: impl Fn(u64, u64) + Send + Sync,
     ) -> Result<Self, RegistryError> {
+        let mut pruned = Backoff::new(pause, pause.saturating_mul(PRUNED_PAUSE));
         loop {
             clients.update();
             let place = clients.by_failures().first().copied().unwrap_or_default();
@@ -169,6 +182,17 @@ impl SecondReading {
                 clients.failed(&name);
             } else {
                 clients.worked(&name);
+                pruned.reset();
+            }
+            if let SecondError::Read(ReadError::Pruned(block)) = error {
+                if pruned.failures() == 0 {
+                    tracing::warn!(
+                        block,
+                        "the registry's history cannot be checked: no execution client has its logs. Name one that has in `execution.history_urls`"
+                    );
+                }
+                tokio::time::sleep(pruned.failed()).await;
+                continue;
             }
             tracing::info!(client = %name, %error, "the second reading of the registry waits");
             tokio::time::sleep(pause).await;

@@ -6,6 +6,7 @@ use std::sync::Arc;
 use execution::BlockRef;
 use types::{PublicKeyBytes, Root};
 
+use crate::storage::basis::Basis;
 use crate::storage::origin::Origin;
 
 /// What keeps the registry from following the chain.
@@ -75,6 +76,12 @@ pub enum Problem {
         "reading the contract's history: the registry is that of a snapshot so far, which nothing is signed by"
     )]
     FromSnapshot,
+    /// The logs cannot be had, and neither can a checkpoint.
+    #[error("no checkpoint was taken: {reason}")]
+    Checkpoint {
+        /// Why.
+        reason: String,
+    },
     /// Our database or our vault failed.
     #[error("blocks cannot be applied: {reason}")]
     Internal {
@@ -95,6 +102,8 @@ pub struct Completeness {
     pub repaired: u64,
     /// The snapshot that this registry began from, and what the chain says of it.
     pub origin: Option<Origin>,
+    /// The checkpoint that this registry was last taken from, and what the audit says of it.
+    pub checkpoint: Option<Basis>,
 }
 
 /// The blocks between the last one that is applied and the head. They may still be reorganised, so nothing of them is stored or applied.

@@ -2,11 +2,12 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use execution::BlockRef;
 use types::PublicKeyBytes;
 
 use super::work::Work;
-use super::{Keeper, KeeperError, Report};
-use crate::state::{Change, Changed, changes};
+use super::{Keeper, KeeperError, Report, archiving};
+use crate::state::{Change, Changed, State, changes};
 use crate::storage::activity::Repair;
 use crate::storage::db;
 
@@ -40,6 +41,17 @@ impl Difference {
     pub(crate) fn is_none(&self) -> bool {
         *self == Self::default()
     }
+
+    /// What subscribers are told of it, if there is any.
+    pub(super) fn repair(&self, at: BlockRef) -> Option<Repair> {
+        (!self.is_none()).then(|| Repair {
+            block: at.number,
+            block_hash: at.hash,
+            validators: [&self.added, &self.removed, &self.changed].map(Vec::len).iter().sum(),
+            operators: self.operators,
+            owners: self.owners,
+        })
+    }
 }
 
 impl Keeper {
@@ -47,40 +59,43 @@ impl Keeper {
     /// as with any block.
     pub(crate) fn change_over(&mut self, other: Other<'_>) -> Result<(Report, Difference), KeeperError> {
         let Some(end) = other.keeper.cursor else { return Ok(Default::default()) };
-        let (changes, difference) = self.changes_to(other.keeper);
+        let (changes, difference) = self.changes_to(&other.keeper.state);
         let removal = Some(other.keeper.was_removed);
         let origin = self.origin.map(|origin| origin.held_against(other.keeper.milestone));
         let mut work =
             Work { changes, removal, origin, returned: other.since, again: other.again, ..Work::default() };
         // No events were published of a snapshot's state, so there is nothing to correct.
-        let repair = (!difference.is_none() && !self.is_from_snapshot()).then(|| Repair {
-            block: end.number,
-            block_hash: end.hash,
-            validators: [&difference.added, &difference.removed, &difference.changed]
-                .map(Vec::len)
-                .iter()
-                .sum(),
-            operators: difference.operators,
-            owners: difference.owners,
-        });
+        let repair = difference.repair(end).filter(|_| !self.is_from_snapshot());
+        (work.taken, work.has_own_archive) = (self.audited(other.keeper, &difference), true);
         work.activity = Some(self.activity.replaced_by(&other.keeper.activity, repair));
         for number in other.keeper.undo.keys() {
             work.undo.insert(*number, db::load_undo(&other.keeper.db, *number)?);
         }
         work.forgotten = self.undo.keys().filter(|number| !work.undo.contains_key(number)).copied().collect();
-        work.changes.iter().for_each(|change| self.state.absorb(change));
-        let was_proven = std::mem::replace(&mut self.proven, other.keeper.proven);
-        if let Err(error) = self.commit(&mut work, end) {
-            self.proven = was_proven;
-            self.take_back(work.changes);
-            return Err(error);
-        }
+        archiving::tell(self.archive.clear());
+        self.replace_state(&mut work, end, other.keeper.proven)?;
+        archiving::tell(self.archive.take_over(&other.keeper.archive));
         Ok((work.report, difference))
     }
 
-    fn changes_to(&self, other: &Self) -> (Vec<Change>, Difference) {
+    /// Enters changes that are not those of blocks, and commits them.
+    pub(super) fn replace_state(
+        &mut self,
+        work: &mut Work,
+        end: BlockRef,
+        is_proven: bool,
+    ) -> Result<(), KeeperError> {
+        work.changes.iter().for_each(|change| self.state.absorb(change));
+        let was_proven = std::mem::replace(&mut self.proven, is_proven);
+        self.commit(work, end).inspect_err(|_| {
+            self.proven = was_proven;
+            self.take_back(std::mem::take(&mut work.changes));
+        })
+    }
+
+    pub(super) fn changes_to(&self, other: &State) -> (Vec<Change>, Difference) {
         let mut difference = Difference::default();
-        let operators = changes(&self.state.operators, &other.state.operators);
+        let operators = changes(&self.state.operators, &other.operators);
         difference.operators = operators.len();
         // A key text belongs to one operator at a time, so all of them give theirs up first.
         let present = operators.iter().filter(|changed| changed.before.is_some());
@@ -88,7 +103,7 @@ impl Keeper {
         let mut all: Vec<Change> = gone.map(Change::Operator).collect();
         let come = operators.iter().filter(|changed| changed.after.is_some());
         all.extend(come.map(|changed| Change::Operator(Changed { before: None, ..changed.clone() })));
-        for changed in changes(&self.state.validators, &other.state.validators) {
+        for changed in self.state.validator_changes(other) {
             let list = match (&changed.before, &changed.after) {
                 (None, _) => &mut difference.added,
                 (_, None) => &mut difference.removed,
@@ -97,10 +112,10 @@ impl Keeper {
             list.push(changed.key);
             all.push(Change::Validator(changed));
         }
-        let shares = changes(&self.state.shares, &other.state.shares);
+        let shares = changes(&self.state.shares, &other.shares);
         difference.shares = shares.len();
         all.extend(shares.into_iter().map(Change::Share));
-        let owners = changes(&self.state.owners, &other.state.owners);
+        let owners = changes(&self.state.owners, &other.owners);
         difference.owners = owners.len();
         all.extend(owners.into_iter().map(Change::Owner));
         (all, difference)

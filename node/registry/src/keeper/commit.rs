@@ -8,7 +8,7 @@ use store::{Batch, RegistryTable};
 use types::PublicKeyBytes;
 
 use super::work::{Work, lost_share, returned};
-use super::{Keeper, KeeperError, SKIPPED_KEPT, UNDO_BLOCKS};
+use super::{Keeper, KeeperError, SKIPPED_KEPT, UNDO_BLOCKS, archiving};
 use crate::error::RegistryError;
 use crate::state::digest::RowsDigest;
 use crate::state::faults::ShareFault;
@@ -24,12 +24,16 @@ impl Keeper {
     /// Arms, cancels and keeps exits, commits, disarms.
     pub(super) fn commit(&mut self, work: &mut Work, end: BlockRef) -> Result<(), KeeperError> {
         self.leave_out_foreign(work)?;
-        work.report.changed = !work.changes.is_empty();
+        work.taken = self.taken_at(work, end);
+        work.report.changed = !work.changes.is_empty() || work.taken.is_some();
+        let taken_before = work.taken.clone().map(|taken| self.taken.replace(taken));
         let ours = if work.report.changed { self.places() } else { self.shares.ours().clone() };
         let answer = self.write(&ours, work, end);
         if answer.is_ok() {
             self.committed(work, end);
             self.shares.settle(ours);
+        } else if let Some(taken) = taken_before {
+            self.taken = taken;
         }
         self.shares.disarm_stale();
         answer
@@ -83,9 +87,22 @@ impl Keeper {
         let mut activity = work.activity.take().unwrap_or_else(|| self.activity.clone());
         activity.move_to(end.number, std::mem::take(&mut work.entries));
         activity.put(&self.activity, &mut batch)?;
+        work.taken.iter().try_for_each(|taken| taken.put(&mut batch))?;
+        self.archive_blocks(work, end);
         self.db.commit(batch)?;
         self.activity = activity;
         Ok(())
+    }
+
+    /// Before the commit: the archive may be ahead of the cursor, but never behind.
+    fn archive_blocks(&self, work: &Work, end: BlockRef) {
+        if work.may_lack_events {
+            archiving::tell(self.archive.clear());
+        } else if !work.has_own_archive {
+            let kept = self.cursor.map(|cursor| cursor.number.min(end.number));
+            let first = kept.map_or(self.setup.rules.deploy_block, |kept| kept.saturating_add(1));
+            archiving::tell(self.archive.append(first, &work.facts, (end.number, end.hash)));
+        }
     }
 
     fn arm(&mut self, ours: &BTreeSet<SharePlace>, work: &mut Work) -> Result<(), KeeperError> {

@@ -3,14 +3,17 @@
 //! Which nonce a registration is judged by does not depend on whether the ones before it were accepted: every decodable
 //! registration of an owner uses up one. So the nonces of a range are known before any of its events is applied, and before the blocks ahead of it
 //! are: its signatures are verified while those are written.
+//!
+//! A history that is read twice is verified once ([`Verdicts`]).
 
 use std::collections::{BTreeMap, HashMap};
-use std::sync::Arc;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use contracts_abi::RegistryEvent;
 use crypto::bls::{self, PublicKey, Signature, SignedBy};
 use crypto::owner_nonce;
 use keyshares::SHARES_PREFIX_LEN;
+use sha2::{Digest as _, Sha256};
 use types::{Address, PublicKeyBytes, Root, SignatureBytes};
 
 use crate::keeper::Range;
@@ -19,9 +22,48 @@ use crate::state::rows::OwnerRow;
 
 /// Claims that are worth a thread.
 const LEAST_PART: usize = 16;
+/// Verdicts that are remembered, in 17 MiB. Further claims are verified again.
+const VERDICTS_MOST: usize = 450_000;
 
 /// Key, signature, owner and nonce: the signature is said to tie the key to the others.
 type Claimed = (PublicKeyBytes, SignatureBytes, Address, u16);
+
+/// What came of the claims of one reading, for the next one. A claim is known by all that it says, so a nonce that differs there is judged anew.
+#[derive(Debug, Default)]
+pub(crate) struct Verdicts {
+    known: Mutex<HashMap<[u8; 32], bool>>,
+    /// Claims that were not known.
+    #[cfg(test)]
+    pub verified: std::sync::atomic::AtomicUsize,
+}
+
+impl Verdicts {
+    fn known(&self) -> MutexGuard<'_, HashMap<[u8; 32], bool>> {
+        self.known.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    fn name((key, signature, owner, nonce): &Claimed) -> [u8; 32] {
+        let hash = Sha256::new().chain_update(key.0).chain_update(signature.0).chain_update(owner);
+        hash.chain_update(nonce.to_le_bytes()).finalize().into()
+    }
+
+    fn get(&self, claimed: &Claimed) -> Option<bool> {
+        self.known().get(&Self::name(claimed)).copied()
+    }
+
+    fn remember(&self, judged: &[(Claimed, bool)]) {
+        #[cfg(test)]
+        self.verified.fetch_add(judged.len(), std::sync::atomic::Ordering::SeqCst);
+        let mut known = self.known();
+        let room = VERDICTS_MOST.saturating_sub(known.len());
+        known.extend(judged.iter().take(room).map(|(claimed, holds)| (Self::name(claimed), *holds)));
+    }
+
+    /// No further reading is to come.
+    pub(crate) fn forget(&self) {
+        *self.known() = HashMap::new();
+    }
+}
 
 /// The nonces of the next registrations.
 #[derive(Clone, Debug)]
@@ -30,11 +72,12 @@ pub(crate) struct NextNonces {
     owners: Arc<BTreeMap<Address, OwnerRow>>,
     /// After blocks that are not applied yet.
     ahead: HashMap<Address, u16>,
+    verdicts: Arc<Verdicts>,
 }
 
 impl NextNonces {
-    pub(crate) fn of(state: &State) -> Self {
-        Self { owners: Arc::clone(&state.owners), ahead: HashMap::new() }
+    pub(crate) fn of(state: &State, verdicts: &Arc<Verdicts>) -> Self {
+        Self { owners: Arc::clone(&state.owners), ahead: HashMap::new(), verdicts: Arc::clone(verdicts) }
     }
 
     /// The nonce of an owner's next registration, which uses it up.
@@ -77,7 +120,13 @@ struct Claim {
 impl OwnerNonces {
     /// Verifies what the registrations of a range claim, on so many threads.
     pub(crate) fn verify(mut nonces: NextNonces, range: &Range, threads: usize) -> Self {
-        let registrations = nonces.follow(range);
+        let (mut registrations, mut known) = (nonces.follow(range), HashMap::new());
+        registrations.retain(|registration| {
+            let Some(claimed) = registration.claimed() else { return false };
+            let verdict = nonces.verdicts.get(&claimed);
+            known.extend(verdict.map(|holds| (claimed, holds)));
+            verdict.is_none()
+        });
         let part = registrations.len().div_ceil(threads.max(1)).max(LEAST_PART);
         let mut parts = registrations.chunks(part);
         let first = parts.next().unwrap_or_default();
@@ -89,7 +138,9 @@ impl OwnerNonces {
             done.for_each(|part| judged.extend(part));
             judged
         });
-        Self(judged.into_iter().collect())
+        nonces.verdicts.remember(&judged);
+        known.extend(judged);
+        Self(known)
     }
 
     /// Whether the signature ties the validator key to this owner and nonce. What was not foreseen is verified now.
@@ -130,14 +181,15 @@ struct Registration<'a> {
 }
 
 impl Registration<'_> {
-    fn claim(&self) -> Option<Claim> {
+    fn claimed(&self) -> Option<Claimed> {
         let key = PublicKeyBytes::try_from(self.public_key).ok()?;
         let signature = SignatureBytes(*self.shares.first_chunk::<SHARES_PREFIX_LEN>()?);
-        let points = PublicKey::from_bytes(&key).ok().zip(Signature::from_bytes(&signature).ok());
-        Some(Claim {
-            claimed: (key, signature, *self.owner, self.nonce),
-            root: owner_nonce::message(self.owner, u64::from(self.nonce)),
-            points,
-        })
+        Some((key, signature, *self.owner, self.nonce))
+    }
+
+    fn claim(&self) -> Option<Claim> {
+        let claimed = self.claimed()?;
+        let points = PublicKey::from_bytes(&claimed.0).ok().zip(Signature::from_bytes(&claimed.1).ok());
+        Some(Claim { claimed, root: owner_nonce::message(self.owner, u64::from(self.nonce)), points })
     }
 }

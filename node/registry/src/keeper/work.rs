@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use checkpoint::Fact;
 use types::{PublicKeyBytes, Root};
 
 use super::Report;
@@ -10,6 +11,7 @@ use crate::state::apply::Malformed;
 use crate::state::ports::{ShareKey, SharePlace};
 use crate::state::{Change, Changed};
 use crate::storage::activity::{Activity, Entry};
+use crate::storage::basis::Taken;
 use crate::storage::db::{LogPlace, UndoBlock};
 use crate::storage::origin::{Milestone, Origin};
 
@@ -37,6 +39,14 @@ pub(super) struct Work {
     pub entries: Vec<(LogPlace, Arc<Entry>)>,
     /// The events of another reading, which replace ours.
     pub activity: Option<Activity>,
+    /// What is new of the checkpoint that the registry was taken from.
+    pub taken: Option<Taken>,
+    /// For the archive, each with its block.
+    pub facts: Vec<(u64, Fact)>,
+    /// The blocks were not held against their headers, so no checkpoint is written from them.
+    pub may_lack_events: bool,
+    /// No blocks are applied or taken back: the caller looks after the archive.
+    pub has_own_archive: bool,
     pub report: Report,
 }
 

@@ -1,7 +1,5 @@
 //! Two states of one registry, held against each other.
 
-use std::collections::BTreeMap;
-
 use types::{Address, OperatorId, PublicKeyBytes};
 
 use super::Snapshot;
@@ -42,16 +40,15 @@ impl Snapshot {
     pub fn differences(&self, truth: &Self) -> Differences {
         let (ours, truth) = (&self.state, &truth.state);
         Differences {
-            operators: differences(&ours.operators, &truth.operators, |a, b| operator(a, b)),
-            validators: differences(&ours.validators, &truth.validators, |a, b| validator(a, b)),
-            owners: differences(&ours.owners, &truth.owners, owner),
+            operators: differences(changes(&ours.operators, &truth.operators), |a, b| operator(a, b)),
+            validators: differences(ours.validator_changes(truth), |a, b| validator(a, b)),
+            owners: differences(changes(&ours.owners, &truth.owners), owner),
         }
     }
 }
 
-fn differences<K: Ord + Copy, V: Clone + PartialEq>(
-    ours: &BTreeMap<K, V>,
-    truth: &BTreeMap<K, V>,
+fn differences<K: Ord + Copy, V>(
+    changes: Vec<Changed<K, V>>,
     words: impl Fn(&V, &V) -> Vec<&'static str>,
 ) -> Vec<Difference<K>> {
     let describe = |changed: Changed<K, V>| {
@@ -62,7 +59,7 @@ fn differences<K: Ord + Copy, V: Clone + PartialEq>(
         };
         Difference { key: changed.key, what }
     };
-    let mut all: Vec<_> = changes(ours, truth).into_iter().map(describe).collect();
+    let mut all: Vec<_> = changes.into_iter().map(describe).collect();
     all.sort_by_key(|difference| difference.key);
     all
 }

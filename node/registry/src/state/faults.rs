@@ -2,11 +2,14 @@
 
 use std::sync::Arc;
 
+use crypto::bls::PublicKey;
 use crypto::rsa::ShareError;
-use types::OperatorId;
+use crypto::shamir::shares_match_validator;
+use types::{OperatorId, Thresholds};
 
 use crate::state::State;
 use crate::state::ports::ShareOpener;
+use crate::state::rows::{Member, ValidatorRow};
 
 /// The check that our own share of a validator does not pass.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
@@ -26,6 +29,21 @@ pub enum ShareFault {
     /// It was registered for another validator before.
     #[error("it belongs to another validator, which was registered with it first")]
     OtherValidator,
+    /// The share keys that a checkpoint has for the validator are no sharing of its key.
+    #[error("the checkpoint's share keys of this validator do not combine to its key")]
+    NotCombining,
+    /// The registry rests on a checkpoint, and the contract has the key under another owner too.
+    #[error(
+        "another account has registered the same key, and a checkpoint cannot prove which registration counts: remove the other one, or \
+         wait for the audit (deploy/CHECKPOINTS.md)"
+    )]
+    RegisteredTwice,
+    /// Only a checkpoint says that the share was not another validator's first.
+    #[error(
+        "only a checkpoint says that it is this validator's: set execution.history_urls for the audit, or checkpoint.trust_shares \
+         (deploy/CHECKPOINTS.md)"
+    )]
+    Unproven,
 }
 
 impl From<ShareError> for ShareFault {
@@ -38,8 +56,22 @@ impl From<ShareError> for ShareFault {
     }
 }
 
-/// Finds out again what the rows on disk do not say: why a share is not usable.
-pub(crate) fn explain(state: &mut State, own: Option<OperatorId>, decryptor: &dyn ShareOpener) {
+/// Whether the share keys of a validator are a sharing of its key.
+pub(crate) fn combine(row: &ValidatorRow) -> bool {
+    let share = |member: &Member| Some((member.operator, PublicKey::from_bytes(&member.share).ok()?));
+    let shares: Option<Vec<_>> = row.committee.iter().map(share).collect();
+    let threshold = Thresholds::of_size(row.committee.len()).quorum_len();
+    let keys = PublicKey::from_bytes(&row.key).ok().zip(shares);
+    keys.is_some_and(|(key, shares)| shares_match_validator(&key, &shares, threshold).unwrap_or(false))
+}
+
+/// Finds out again what the rows on disk do not say: why a share is not usable. Those of a checkpoint `must_combine`.
+pub(crate) fn explain(
+    state: &mut State,
+    own: Option<OperatorId>,
+    decryptor: &dyn ShareOpener,
+    must_combine: bool,
+) {
     let Some(own) = own else { return };
     let is_open = |(_, row): &(_, &Arc<crate::state::rows::ShareRow>)| !row.usable && row.fault.is_none();
     let open: Vec<_> = state.shares.iter().filter(is_open).map(|(key, _)| *key).collect();
@@ -48,7 +80,12 @@ pub(crate) fn explain(state: &mut State, own: Option<OperatorId>, decryptor: &dy
         if let Some(row) = Arc::make_mut(&mut state.shares).get_mut(&validator) {
             // A remote signer that is down is asked again with the next blocks.
             let Ok(opened) = decryptor.check(&row.ciphertext, &key) else { return };
-            let fault = opened.err().unwrap_or(ShareFault::OtherValidator);
+            let is_apart = must_combine && state.validators.get(&validator).is_some_and(|row| !combine(row));
+            let fault = opened.err().unwrap_or(if is_apart {
+                ShareFault::NotCombining
+            } else {
+                ShareFault::OtherValidator
+            });
             Arc::make_mut(row).fault = Some(fault);
         }
     }

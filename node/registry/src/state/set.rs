@@ -10,6 +10,7 @@ use crate::state::State;
 use crate::state::faults::ShareFault;
 use crate::state::ports::SharePlace;
 use crate::state::rows::{OperatorRow, OwnerRow, ValidatorRow};
+use crate::state::shared_map::SharedMap;
 
 /// Our share of a validator.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -30,7 +31,7 @@ pub struct ValidatorSet {
     /// Our operator was registered and removed: the contract never takes its key again.
     pub was_removed: bool,
     operators: Arc<BTreeMap<OperatorId, Arc<OperatorRow>>>,
-    validators: Arc<BTreeMap<PublicKeyBytes, Arc<ValidatorRow>>>,
+    validators: SharedMap<PublicKeyBytes, Arc<ValidatorRow>>,
     owners: Arc<BTreeMap<Address, OwnerRow>>,
     own: Arc<BTreeMap<PublicKeyBytes, OwnShare>>,
     faults: Arc<BTreeMap<PublicKeyBytes, ShareFault>>,
@@ -43,6 +44,12 @@ impl ValidatorSet {
         Self::of(&State::default(), BlockRef { number: 0, hash: Root::ZERO }, &[])
     }
 
+    /// The same with these validators, whatever else it says: for tests of those who follow sets.
+    #[must_use]
+    pub fn with_validators(self, validators: SharedMap<PublicKeyBytes, Arc<ValidatorRow>>) -> Self {
+        Self { validators, ..self }
+    }
+
     pub(crate) fn of(state: &State, block: BlockRef, own_text: &[u8]) -> Self {
         let own_operator = state.operator_with(own_text);
         Self {
@@ -50,11 +57,17 @@ impl ValidatorSet {
             own_operator,
             was_removed: false,
             operators: Arc::clone(&state.operators),
-            validators: Arc::clone(&state.validators),
+            validators: state.validators.clone(),
             owners: Arc::clone(&state.owners),
             own: Arc::new(own_shares(state, own_operator)),
             faults: Arc::new(faults(state)),
         }
+    }
+
+    /// Our share of this validator is not to be used.
+    pub(crate) fn hold(&mut self, validator: PublicKeyBytes, why: ShareFault) {
+        Arc::make_mut(&mut self.own).entry(validator).and_modify(|share| share.usable = false);
+        Arc::make_mut(&mut self.faults).insert(validator, why);
     }
 
     /// Every registered operator.
@@ -65,7 +78,7 @@ impl ValidatorSet {
 
     /// Every registered validator, liquidated ones included.
     #[must_use]
-    pub fn validators(&self) -> &BTreeMap<PublicKeyBytes, Arc<ValidatorRow>> {
+    pub const fn validators(&self) -> &SharedMap<PublicKeyBytes, Arc<ValidatorRow>> {
         &self.validators
     }
 

@@ -6,6 +6,7 @@
 //! ([`crate::follower::second_reading`]), as quickly as on any first start, and takes its place; then it is read once more, held against the headers.
 
 use execution::BlockRef;
+use serde::{Deserialize, Serialize};
 use store::{Batch, RegistryDb, RegistryTable};
 use types::Root;
 
@@ -16,10 +17,11 @@ const ORIGIN: &[u8] = b"snapshot";
 /// Row of the binding table: number, hash and digest of a block that was to be remembered.
 const MILESTONE: &[u8] = b"milestone";
 
-/// What the contract's history says of a snapshot.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+/// What the contract's history says of a snapshot or a checkpoint.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
 pub enum Finding {
-    /// It is being read. Until then no share of this operator is armed.
+    /// It is not read yet.
     Unread,
     /// The same.
     Same,

@@ -55,6 +55,25 @@ impl Node {
         Self { registry, task: tokio::spawn(follower.run()) }
     }
 
+    /// Operator 1, with a follower that is prepared so.
+    pub(super) fn start_as(
+        folder: &Path,
+        urls: Vec<Url>,
+        timing: Timing,
+        prepare: impl FnOnce(Follower) -> Follower,
+    ) -> Self {
+        let (registry, follower) = Self::open(folder, 1, urls, &Spy::new(), rules(), timing);
+        Self { registry, task: tokio::spawn(prepare(follower).run()) }
+    }
+
+    /// Waits until everything up to the head is published and proven.
+    pub(super) async fn proven(&self) {
+        let head = self.until(|status| status.digest.is_some() && status.problem.is_none()).await.head_block;
+        let mut completeness = self.registry.completeness();
+        let proven = completeness.wait_for(|known| known.proven == head);
+        assert!(tokio::time::timeout(Duration::from_secs(120), proven).await.unwrap().is_ok());
+    }
+
     fn open(
         folder: &Path,
         own: u64,

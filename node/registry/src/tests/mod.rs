@@ -11,11 +11,14 @@ mod first_start;
 mod following;
 mod keeping;
 mod moving;
+mod portions;
+mod pruning;
 mod reorganising;
 mod replaying;
 mod snapshots;
 mod standing;
 mod tip;
+mod without_filters;
 
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicBool, Ordering};

@@ -65,23 +65,13 @@ fn a_long_history_is_replayed_and_taken_back() {
     assert_eq!(state.clusters(), 0, "an empty cluster is forgotten");
 }
 
-/// While a set is published, the first change copies the map it touches, and the next ones do not.
 #[test]
-fn a_published_set_costs_one_copy_and_not_one_for_each_event() {
+fn a_published_set_stays_as_it_is_and_an_event_copies_few_of_its_rows() {
     let mut state = with_operators();
-    (0..100).for_each(|number| tell(&mut state, &added(number)));
-    let block = BlockRef { number: 1, hash: types::Root::ZERO };
-    let published = ValidatorSet::of(&state, block, b"");
-    let place = |state: &State| Arc::as_ptr(&state.validators);
-    let shared = place(&state);
-    tell(&mut state, &added(100));
-    let own = place(&state);
-    assert_ne!(own, shared);
-    for number in 101..1000 {
-        tell(&mut state, &added(number));
-        // What the keeper looks at between two ranges is let go again.
-        drop(ValidatorSet::of(&state, block, b""));
-        assert_eq!(place(&state), own);
-    }
-    assert_eq!((published.validators().len(), state.validators.len()), (100, 1000));
+    (0..1_000).for_each(|number| tell(&mut state, &added(number)));
+    let published = ValidatorSet::of(&state, BlockRef { number: 1, hash: types::Root::ZERO }, b"");
+    tell(&mut state, &added(1_000));
+    let copied = published.validators().values().filter(|row| Arc::strong_count(row) > 1).count();
+    assert!(copied <= 32, "{copied}");
+    assert_eq!((published.validators().len(), state.validators.len()), (1_000, 1_001));
 }

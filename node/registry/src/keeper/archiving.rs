@@ -1,0 +1,64 @@
+//! What events mean for the checkpoints that this node writes.
+
+use checkpoint::{CheckpointError, ClusterRow, Fact, Operator, Owner, Registration, Row, Standing};
+use contracts_abi::RegistryEvent;
+use types::PublicKeyBytes;
+
+use crate::state::rows::OwnerRow;
+use crate::state::{Change, Changed};
+
+/// The facts of an event of `block` that made these changes. `position` counts the registrations of that block.
+pub(super) fn facts(event: &RegistryEvent, changes: &[Change], block: u64, position: &mut u32) -> Vec<Fact> {
+    let mut facts: Vec<Fact> = changes.iter().filter_map(of_change).collect();
+    if let Some((owner, operators, tuple)) = event.cluster() {
+        facts.push(Fact::Row(Row::Cluster(ClusterRow { owner, operators: operators.to_vec(), tuple })));
+    }
+    if let RegistryEvent::ValidatorRemoved { owner, public_key, .. } = event
+        && let Ok(key) = PublicKeyBytes::try_from(public_key.as_slice())
+    {
+        facts.push(Fact::Standing(key, *owner, Standing::Removed));
+    }
+    if let RegistryEvent::ValidatorAdded { owner, operator_ids, public_key, shares, .. } = event
+        && let Ok(key) = PublicKeyBytes::try_from(public_key.as_slice())
+    {
+        let is_accepted = changes.iter().any(|change| matches!(change, Change::Validator(_)));
+        let nonce = |change: &Change| if let Change::Owner(owner) = change { owner.before } else { None };
+        facts.push(Fact::Row(Row::Registration(Registration {
+            key,
+            block,
+            position: std::mem::replace(position, position.saturating_add(1)),
+            owner: *owner,
+            nonce: changes.iter().find_map(nonce).map_or(0, |row| row.next_nonce),
+            standing: if is_accepted { Standing::Active } else { Standing::Ignored },
+            operators: operator_ids.clone(),
+            shares: if shares.len() <= Registration::MAX_SHARES { shares.clone() } else { Vec::new() },
+        })));
+    }
+    facts
+}
+
+fn of_change(change: &Change) -> Option<Fact> {
+    match change {
+        Change::Operator(Changed { key, after: None, .. }) => Some(Fact::OperatorRemoved(key.get())),
+        Change::Operator(Changed { key, after: Some(row), .. }) => {
+            let (id, owner, public_text) = (key.get(), row.owner, row.public_text.clone());
+            Some(Fact::Row(Row::Operator(Operator { id, owner, public_text })))
+        }
+        Change::Owner(changed) => changed.after.map(|OwnerRow { owner, fee_recipient, next_nonce }| {
+            Fact::Row(Row::Owner(Owner { owner, fee_recipient, next_nonce }))
+        }),
+        Change::Validator(Changed { key, before: Some(_), after: Some(row) }) => {
+            let standing = if row.liquidated { Standing::Liquidated } else { Standing::Active };
+            Some(Fact::Standing(*key, row.owner, standing))
+        }
+        // The event itself tells more of one that comes or goes.
+        Change::Validator(_) | Change::Share(_) => None,
+    }
+}
+
+/// No duty depends on the archive, so its failures stop nothing.
+pub(crate) fn tell(result: Result<(), CheckpointError>) {
+    if let Err(error) = result {
+        tracing::warn!(%error, "checkpoints cannot be kept: check the disk of the data folder");
+    }
+}

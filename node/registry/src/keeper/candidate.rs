@@ -1,0 +1,135 @@
+//! A checkpoint in memory, without the encrypted shares of others, and checked against itself.
+
+use std::collections::BTreeSet;
+use std::fs::File;
+use std::path::Path;
+use std::sync::Arc;
+
+use checkpoint::{CheckpointError, Head, Reader, Registration, Row, Standing};
+use crypto::owner_nonce;
+use keyshares::ShareBlob;
+use types::rules::NetworkRules;
+use types::{Address, OperatorId, PublicKeyBytes, Root};
+
+use super::book::{Account, Book, Untrue};
+use crate::state::rows::{Member, OperatorRow, OwnerRow, ValidatorRow};
+use crate::state::{Change, Changed, State};
+
+impl From<CheckpointError> for Untrue {
+    fn from(error: CheckpointError) -> Self {
+        Self(error.to_string())
+    }
+}
+
+pub(crate) struct Candidate {
+    pub head: Head,
+    /// Without shares.
+    pub(super) state: State,
+    /// Our operator in it.
+    pub own_operator: Option<OperatorId>,
+    /// The registrations that gave us a share, also removed ones, in the order of the chain.
+    pub(super) own: Vec<Registration>,
+    /// Key and owner of the registrations that nodes ignore.
+    pub(super) ignored: Vec<(PublicKeyBytes, Address)>,
+}
+
+impl Candidate {
+    /// Reads a file that must have this digest. Blocks.
+    pub(crate) fn load(
+        path: &Path,
+        digest: Root,
+        rules: &NetworkRules,
+        own_text: &[u8],
+    ) -> Result<(Self, Book), Untrue> {
+        let open = || File::open(path).map_err(CheckpointError::from);
+        // Nothing is kept in memory of a file that nobody has vouched for.
+        let head = checkpoint::verify(open()?)?;
+        head.check_network(rules)?;
+        if head.digest != digest {
+            return Err(Untrue(format!("its digest is {}, not {digest}", head.digest)));
+        }
+        let (state, own, ignored) = Default::default();
+        let (mut candidate, mut book) =
+            (Self { head, state, own_operator: None, own, ignored }, Book::default());
+        for row in Reader::new(open()?)? {
+            candidate.add(row?, own_text, &mut book)?;
+        }
+        candidate.own.sort_by_key(|row| (row.block, row.position));
+        Ok((candidate, book))
+    }
+
+    fn add(&mut self, row: Row, own_text: &[u8], book: &mut Book) -> Result<(), Untrue> {
+        match row {
+            Row::Operator(checkpoint::Operator { id, owner, public_text }) => {
+                if self.state.operator_with(&public_text).is_some() {
+                    return Err(Untrue(format!("operator {id} has the key of another one")));
+                }
+                book.operators.insert(id, Some(owner));
+                let id = OperatorId(id);
+                self.own_operator = self.own_operator.or((public_text == own_text).then_some(id));
+                let row = Arc::new(OperatorRow { id, owner, public_text });
+                self.state.absorb(&Change::Operator(Changed::added(id, row)));
+            }
+            Row::Owner(checkpoint::Owner { owner, fee_recipient, next_nonce }) => {
+                let row = OwnerRow { owner, fee_recipient, next_nonce };
+                self.state.absorb(&Change::Owner(Changed::added(owner, row)));
+            }
+            Row::Cluster(row) => {
+                book.clusters.insert((row.owner, row.operators), Account::new(row.tuple));
+            }
+            Row::Registration(row) => {
+                let key = row.key;
+                self.register(row, book).map_err(|what| Untrue(format!("validator {key} {what}")))?;
+            }
+        }
+        Ok(())
+    }
+
+    fn register(&mut self, row: Registration, book: &mut Book) -> Result<(), &'static str> {
+        let Registration { key, owner, standing, .. } = row;
+        if row.block > self.head.block {
+            return Err("is registered after its block");
+        }
+        if standing != Standing::Removed {
+            let account = book.clusters.get_mut(&(owner, row.operators.clone())).ok_or("is in no cluster")?;
+            if !account.keys.insert(key) {
+                return Err("is twice in its cluster");
+            }
+            if row.is_accepted() && (standing == Standing::Active) != account.tuple.active {
+                return Err("and its cluster disagree on being liquidated");
+            }
+        }
+        if standing == Standing::Ignored {
+            self.ignored.push((key, owner));
+            return Ok(());
+        }
+        let is_own = self.own_operator.is_some_and(|own| row.operators.contains(&own.get()));
+        if row.is_accepted() {
+            if self.state.validators.contains_key(&key) {
+                return Err("has two owners");
+            }
+            let blob = ShareBlob::split(&row.shares, row.operators.len());
+            let is_signed =
+                |blob: ShareBlob<'_>| owner_nonce::verify(&key, &blob.signature, &owner, row.nonce.into());
+            if is_own && !blob.is_some_and(is_signed) {
+                return Err("is not signed for its owner and nonce");
+            }
+            // Nodes accepted it when they knew all its operators.
+            row.operators.iter().for_each(|id| _ = book.operators.entry(*id).or_insert(None));
+            let committee =
+                row.members().map(|(id, share)| Member { operator: OperatorId(id), share }).collect();
+            let liquidated = standing == Standing::Liquidated;
+            let row = Arc::new(ValidatorRow { key, owner, committee, liquidated });
+            self.state.absorb(&Change::Validator(Changed::added(key, row)));
+        }
+        self.own.extend(is_own.then_some(row));
+        Ok(())
+    }
+
+    /// The operators that we have validators with, and their keys.
+    pub(crate) fn fellows(&self) -> Vec<Arc<OperatorRow>> {
+        let ids = self.own.iter().filter(|row| row.is_accepted()).flat_map(|row| &row.operators);
+        let ids: BTreeSet<_> = ids.copied().map(OperatorId).collect();
+        ids.iter().filter_map(|id| self.state.operators.get(id).cloned()).collect()
+    }
+}

@@ -1,0 +1,88 @@
+//! Which of our shares are not signed with while the registry rests on a checkpoint's word (`deploy/CHECKPOINTS.md`).
+//!
+//! The contract confirms who has registered which key with which operators. It keeps nothing of shares, and does not know which registrations
+//! nodes ignore. So two things stay open, and either can make two committees sign for one validator:
+//!
+//! * **Whose share it is.** A share that was ever encrypted for this operator can be listed under any of its validators, with share keys that
+//!   combine. A vote does not name its validator (`node/decisions/0051`). That is ruled out for an operator that is younger than the checkpoint,
+//!   and for a share that this registry has read from the logs itself.
+//! * **Which registration counts**, where two accounts have registered one key.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use serde::{Deserialize, Serialize};
+use types::{Address, PublicKeyBytes};
+
+use crate::state::faults::ShareFault;
+use crate::state::ports::SharePlace;
+
+/// What to do with a share of which only a checkpoint says whose it is.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum UnprovenShares {
+    /// Wait for the audit.
+    #[default]
+    Hold,
+    /// Sign: a false checkpoint then makes this operator one of the faulty few that a committee bears.
+    Sign,
+}
+
+/// A registration that we ignore and that other nodes may not.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+struct Rival {
+    owner: Address,
+    added: u64,
+    removed: Option<u64>,
+}
+
+/// What is known besides the checkpoint's word.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Word {
+    pub unproven: UnprovenShares,
+    /// Our key was not registered at the checkpoint's block, so every share that we were ever given is in logs that we read.
+    pub is_operator_new: bool,
+    /// Validators with our share of them, as read from the logs before the checkpoint was taken.
+    pub proven: BTreeSet<(PublicKeyBytes, PublicKeyBytes)>,
+    /// **Bound**: each has cost a registration's gas; those that are removed leave with their undo rows.
+    rivals: BTreeMap<PublicKeyBytes, Vec<Rival>>,
+}
+
+impl Word {
+    /// Whether this share is known to have been given to us for this validator first.
+    pub(crate) fn is_proven(&self, place: &SharePlace) -> bool {
+        self.is_operator_new || self.proven.contains(&(place.validator, place.share))
+    }
+
+    /// Why a share of a validator of this owner must not sign.
+    pub(crate) fn hold(&self, place: &SharePlace, owner: Address) -> Option<ShareFault> {
+        let mut rivals = self.rivals.get(&place.validator).into_iter().flatten();
+        if rivals.any(|rival| rival.removed.is_none() && rival.owner != owner) {
+            return Some(ShareFault::RegisteredTwice);
+        }
+        let may_sign = self.is_proven(place) || self.unproven == UnprovenShares::Sign;
+        (!may_sign).then_some(ShareFault::Unproven)
+    }
+
+    /// The contract has taken a registration in this block, and we ignore it.
+    pub(crate) fn add_rival(&mut self, key: PublicKeyBytes, owner: Address, block: u64) {
+        self.rivals.entry(key).or_default().push(Rival { owner, added: block, removed: None });
+    }
+
+    /// An owner has removed a key in this block. True if that was a rival.
+    pub(crate) fn remove_rival(&mut self, key: &PublicKeyBytes, owner: Address, block: u64) -> bool {
+        let mut rivals = self.rivals.get_mut(key).into_iter().flatten();
+        let rival = rivals.find(|rival| rival.owner == owner && rival.removed.is_none());
+        rival.map(|rival| rival.removed = Some(block)).is_some()
+    }
+
+    /// Takes back what happened after block `end`, and forgets removals before `oldest`, which cannot be taken back.
+    pub(crate) fn move_to(&mut self, end: u64, oldest: u64) {
+        self.rivals.retain(|_, rivals| {
+            rivals.retain_mut(|rival| {
+                rival.removed = rival.removed.filter(|block| *block <= end);
+                rival.added <= end && rival.removed.is_none_or(|block| block >= oldest)
+            });
+            !rivals.is_empty()
+        });
+    }
+}
