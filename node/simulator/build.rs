@@ -24,6 +24,13 @@ const CRATES: [(&str, &str); 4] = [
     ),
 ];
 
+/// Rules of other crates that need no connection: what `beacon` makes of wrong dates, and which shares `registry` holds back after a checkpoint.
+/// Each with its name here, and what `crate` means in it.
+const FILES: [(&str, &str, &str); 2] = [
+    ("sightings", "beacon/src/node/sightings.rs", "doubles::beacon::inside"),
+    ("word", "registry/src/state/word.rs", "doubles::registry::inside"),
+];
+
 fn main() -> Result<()> {
     let out = PathBuf::from(std::env::var("OUT_DIR")?);
     let (mut modules, mut edited) = (String::new(), 0);
@@ -39,14 +46,14 @@ fn main() -> Result<()> {
         }
         modules += &format!("#[path = {:?}]\npub mod {name};\n", out.join(name).join("src/lib.rs"));
     }
-    // What `beacon` makes of wrong dates needs no connection, so it runs here too.
-    let file = Path::new("beacon/src/node/sightings.rs");
-    println!("cargo::rerun-if-changed=../{}", file.display());
-    let text = fs::read_to_string(Path::new("..").join(file))?;
-    let mut text = as_module(&text, "doubles::beacon::inside", "");
-    edited += edit(file, &mut text)?;
-    fs::write(out.join("sightings.rs"), text)?;
-    modules += &format!("#[path = {:?}]\npub mod sightings;\n", out.join("sightings.rs"));
+    for (name, file, root) in FILES {
+        println!("cargo::rerun-if-changed=../{file}");
+        let mut text = as_module(&fs::read_to_string(Path::new("..").join(file))?, root, "");
+        edited += edit(Path::new(file), &mut text)?;
+        let target = out.join(name).with_extension("rs");
+        fs::write(&target, text)?;
+        modules += &format!("#[path = {target:?}]\npub mod {name};\n");
+    }
     if edited != edits::PROBES.len() + edits::DEFECTS.len() {
         return Err("node/simulator/src/edits.rs names a file that no longer exists".into());
     }

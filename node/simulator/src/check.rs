@@ -48,7 +48,7 @@ const COMBINATIONS: [(&[&str], &str, Invariant); 6] = [
 ];
 
 /// Words that a scenario must have to show a defect. The search leaves out the other seeds, which saves most of its time.
-const NEEDS: [(&str, &[&str]); 29] = [
+const NEEDS: [(&str, &[&str]); 31] = [
     ("replays-hold-an-exit-back", &["Exit", "Replay", "Partition"]),
     ("vote-not-submitted-again", &["BeaconFailing"]),
     ("exits-repeated-together", &[r#""Exit","slot":5,"validator":0"#]),
@@ -78,6 +78,8 @@ const NEEDS: [(&str, &[&str]); 29] = [
     ("refused-exit-not-signed-again", &["Exit", "SignerDown"]),
     ("fence-not-asked", &["Standby"]),
     ("shared-rows-not-merged", &["Standby"]),
+    ("unproven-share-signs", &["FormerShares"]),
+    ("second-registration-signs", &["IgnoredRegistration"]),
 ];
 
 pub fn all(search: Search, fixtures: &Path) -> Result<()> {

@@ -529,4 +529,20 @@ pub const DEFECTS: &[Defect] = &[
         broken: "()",
         is_masked: false,
     },
+    Defect {
+        name: "unproven-share-signs",
+        rule: "checkpoint",
+        file: "registry/src/state/word.rs",
+        sound: "self.is_proven(place) || self.unproven == UnprovenShares::Sign",
+        broken: "true",
+        is_masked: false,
+    },
+    Defect {
+        name: "second-registration-signs",
+        rule: "checkpoint",
+        file: "registry/src/state/word.rs",
+        sound: "rival.removed.is_none() && rival.owner != owner",
+        broken: "false",
+        is_masked: false,
+    },
 ];

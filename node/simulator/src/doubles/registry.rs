@@ -6,6 +6,14 @@ use std::sync::Arc;
 pub use ::registry::*;
 use types::{Address, OperatorId, PublicKeyBytes};
 
+/// The private names that [`crate::product::word`] takes from its crate.
+pub mod inside {
+    pub mod state {
+        pub use ::registry as faults;
+        pub use ::registry as ports;
+    }
+}
+
 pub enum ShareKey {
     Plain(super::crypto::bls::SecretKey),
     Encrypted(Vec<u8>),
@@ -31,7 +39,8 @@ pub struct ValidatorSet {
     pub block: BlockRef,
     pub own_operator: Option<OperatorId>,
     pub operators: BTreeMap<OperatorId, Arc<OperatorRow>>,
-    pub validators: BTreeMap<PublicKeyBytes, Arc<ValidatorRow>>,
+    pub validators: SharedMap<PublicKeyBytes, Arc<ValidatorRow>>,
+    pub faults: BTreeMap<PublicKeyBytes, ShareFault>,
 }
 
 impl ValidatorSet {
@@ -39,7 +48,7 @@ impl ValidatorSet {
         &self.operators
     }
 
-    pub const fn validators(&self) -> &BTreeMap<PublicKeyBytes, Arc<ValidatorRow>> {
+    pub const fn validators(&self) -> &SharedMap<PublicKeyBytes, Arc<ValidatorRow>> {
         &self.validators
     }
 
@@ -48,10 +57,11 @@ impl ValidatorSet {
     }
 
     pub fn own_share(&self, validator: &PublicKeyBytes) -> Option<OwnShare> {
-        Some(OwnShare { key: self.validators.get(validator)?.share_of(self.own_operator?)?, usable: true })
+        let key = self.validators.get(validator)?.share_of(self.own_operator?)?;
+        Some(OwnShare { key, usable: !self.faults.contains_key(validator) })
     }
 
-    pub const fn share_fault(&self, _: &PublicKeyBytes) -> Option<ShareFault> {
-        None
+    pub fn share_fault(&self, validator: &PublicKeyBytes) -> Option<ShareFault> {
+        self.faults.get(validator).copied()
     }
 }

@@ -80,12 +80,14 @@ impl Scenario {
             scenario.add_bad_days(dice);
             return scenario;
         }
-        // A quarter has no incident: the table of liveness is made of those.
+        // Nearly a quarter has no incident: the table of liveness is made of those.
         if !dice.one_in(4) {
             scenario.add_targeted_faults(dice);
             for _ in 0..dice.pick(&[1, 1, 2, 3, 5]) {
                 scenario.add_incident(dice);
             }
+        } else if size == 4 && dice.one_in(5) {
+            scenario.add_checkpoint(dice);
         }
         let healed = scenario.healed();
         if healed > 1 {

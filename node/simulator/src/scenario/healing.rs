@@ -44,7 +44,9 @@ impl Scenario {
             .fold((0, 1), |(ended, last), (end, after)| (end.max(ended), (end + after).max(last)));
         let arms = !self.registry.is_empty()
             || (self.has(Choice::Standby) && ended > 0)
-            || self.any_incident(|fault| matches!(fault, Fault::Restore | Fault::Rebuild));
+            || self.any_incident(|fault| {
+                matches!(fault, Fault::Restore | Fault::Rebuild | Fault::Checkpoint { .. })
+            });
         let healed = if arms { rearmed(last) } else { last };
         self.links.lossless_from().max(healed.min(ended + RECOVERY))
     }

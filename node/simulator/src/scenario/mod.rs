@@ -4,6 +4,7 @@
 
 mod bad_days;
 mod chain;
+mod checkpoints;
 mod generate;
 mod healing;
 pub mod shrink;
@@ -15,6 +16,7 @@ use serde::{Deserialize, Serialize};
 use types::{Epoch, Slot};
 
 pub use self::chain::Chain;
+pub use self::checkpoints::{DISGUISED, Lie, MOVED};
 pub use self::healing::TAKEOVER;
 
 pub const SIZES: [u64; 4] = [4, 7, 10, 13];
@@ -225,6 +227,13 @@ pub enum Fault {
     Restore,
     /// The node is killed, and started at the end with its signing history and an empty registry.
     Rebuild,
+    /// The node is killed, and started a second later from a checkpoint, with a new signing history unless it was only away. The audit ends the
+    /// incident. One that trusts signs with shares that rest on the checkpoint's word.
+    Checkpoint {
+        lie: Lie,
+        trusts: bool,
+        was_away: bool,
+    },
     /// The process gets no time, and then goes on where it was.
     Frozen,
     /// The machine does not reach etcd. A write that is under way may still arrive.

@@ -58,6 +58,7 @@ impl Scenario {
             "no floor protects a validator that moves while a split chain does not justify"
         );
         self.validate_restores()?;
+        self.validate_checkpoints()?;
         ensure!(self.slots() < 2 * SLOTS, "the faults must end within {SLOTS} slots");
         Ok(())
     }

@@ -8,18 +8,21 @@ use std::sync::Arc;
 use tokio::sync::{broadcast, watch};
 use types::{Address, ChainRules, Epoch, OperatorId, Root};
 
-use super::{now_slot, with};
+use super::{now_ms, now_slot, with};
 use crate::doubles::crypto::bls::SecretKey;
 use crate::doubles::registry::{
-    ArmFailed, Armer, Arming, BlockRef, ExitRequest, Member, OperatorRow, RegistryStatus, ShareKey,
-    SharePlace, ShareToArm, Tip, ValidatorRow, ValidatorSet,
+    ArmFailed, Armer, Arming, BlockRef, ExitRequest, Member, OperatorRow, RegistryStatus, ShareFault,
+    ShareKey, SharePlace, ShareToArm, Tip, ValidatorRow, ValidatorSet,
 };
 use crate::executor::{draw, now, sleep_until};
 use crate::invariants::{Invariant, require};
 use crate::keys::Key;
 use crate::product::operator::{Armory, Directory, Surveyor};
 use crate::product::vault::{self, ArmShare, EncryptedShare, Floor, Signer, Vault};
-use crate::scenario::{Change, Choice, Committee, EXIT_DELAY, Fault, Kind, SLOT_MS, Scenario, VALIDATORS};
+use crate::product::word::{UnprovenShares, Word};
+use crate::scenario::{
+    Change, Choice, Committee, DISGUISED, EXIT_DELAY, Fault, Kind, Lie, MOVED, SLOT_MS, Scenario, VALIDATORS,
+};
 
 /// A node reads a block so long after the start of its slot at most, in microseconds.
 const LAG: u64 = 6_000_000;
@@ -38,6 +41,28 @@ pub struct Follower {
     applied: u64,
     /// Validators whose change was begun and has failed. A reorganisation does not take back what it did to the vault.
     unsettled: BTreeSet<u64>,
+    /// Until the audit.
+    checkpoint: Option<Checkpoint>,
+}
+
+/// A checkpoint that the registry rests on.
+struct Checkpoint {
+    lie: Lie,
+    word: Word,
+    /// Unix seconds of its block.
+    time: u64,
+    /// Shares that the signing history knows as another validator's.
+    foreign: Vec<SharePlace>,
+}
+
+/// Lie, trust and absence, if the current host rests on a checkpoint now.
+fn checkpoint_now() -> Option<(Lie, bool, bool)> {
+    with(|world| {
+        world.incidents_at(now_ms()).find_map(|incident| {
+            let Fault::Checkpoint { lie, trusts, was_away } = incident.fault else { return None };
+            Some((lie, trusts, was_away))
+        })
+    })
 }
 
 impl Follower {
@@ -55,10 +80,12 @@ impl Follower {
             surveyor: Surveyor::default(),
             applied: slot,
             unsettled: BTreeSet::new(),
+            checkpoint: None,
             scenario,
             rules,
             operator,
         };
+        follower.take_checkpoint(slot)?;
 
         let shares = (0..VALIDATORS).filter_map(|validator| follower.share(validator, slot));
         if now() == 0 {
@@ -74,6 +101,56 @@ impl Follower {
         follower.publish_set(slot);
         follower.note_applied(slot);
         Ok(follower)
+    }
+
+    /// As `registry` does once the contract has confirmed one. Its block is the last that is applied.
+    fn take_checkpoint(&mut self, slot: u64) -> Result<(), ArmFailed> {
+        let Some((lie, trusts, was_away)) = checkpoint_now() else { return Ok(()) };
+        let mut word = Word::default();
+        word.unproven = if trusts { UnprovenShares::Sign } else { UnprovenShares::Hold };
+        if was_away {
+            let before = (0..VALIDATORS).filter_map(|validator| self.share(validator, 0));
+            word.proven = before.map(|share| (share.place.validator, share.place.share)).collect();
+        }
+        if lie == Lie::IgnoredRegistration {
+            word.add_rival(Key::of_validator(MOVED).bytes(), Address::repeat_byte(1), 0);
+        }
+        let time = self.time(self.cursor(slot).cast_signed());
+        self.checkpoint = Some(Checkpoint { lie, word, time, foreign: Vec::new() });
+        let places: Vec<_> = (0..VALIDATORS).filter_map(|validator| self.place(validator, slot)).collect();
+        let foreign = self.armory.claim(&places)?;
+        self.checkpoint.iter_mut().for_each(|checkpoint| checkpoint.foreign.clone_from(&foreign));
+        Ok(())
+    }
+
+    /// The contract's history takes the place of the checkpoint.
+    fn audit(&mut self, slot: u64) -> Result<(), ArmFailed> {
+        let shares =
+            |it: &Self| (0..VALIDATORS).filter_map(|validator| it.share(validator, slot)).collect::<Vec<_>>();
+        let mut gone: Vec<_> = shares(self).iter().map(|share| share.place).collect();
+        let checkpoint = self.checkpoint.take();
+        let (kept, new): (Vec<_>, Vec<_>) =
+            shares(self).into_iter().partition(|share| gone.contains(&share.place));
+        gone.retain(|place| kept.iter().all(|share| share.place != *place));
+        let armed = self.armory.arm(new, Arming::Anew).and_then(|()| self.armory.disarm(&gone));
+        match armed {
+            Ok(()) => self.publish_set(slot),
+            Err(_) => self.checkpoint = checkpoint,
+        }
+        armed
+    }
+
+    fn tells(&self, lie: Lie) -> bool {
+        self.checkpoint.as_ref().is_some_and(|checkpoint| checkpoint.lie == lie)
+    }
+
+    /// Why this operator's share must not sign.
+    fn fault(&self, place: &SharePlace) -> Option<ShareFault> {
+        let Checkpoint { word, foreign, .. } = self.checkpoint.as_ref()?;
+        foreign
+            .contains(place)
+            .then_some(ShareFault::OtherValidator)
+            .or_else(|| word.hold(place, Address::ZERO))
     }
 
     fn arm_long_ago(&self, vault: &Vault, shares: impl Iterator<Item = ShareToArm>) -> Result<(), ArmFailed> {
@@ -107,6 +184,9 @@ impl Follower {
     }
 
     fn apply(&mut self, slot: u64) -> Result<(), ArmFailed> {
+        if self.checkpoint.is_some() && checkpoint_now().is_none() {
+            self.audit(slot)?;
+        }
         for validator in 0..VALIDATORS {
             let change = self.last_change(validator, slot);
             if change == self.last_change(validator, self.applied) && !self.unsettled.contains(&validator) {
@@ -196,7 +276,7 @@ impl Follower {
             let (key, of) = (Key::of_validator(validator).bytes(), self.committee(validator, slot)?);
             let member = |number| Member {
                 operator: OperatorId(number),
-                share: Key::of_share(validator, of, number).bytes(),
+                share: self.share_key(validator, of, number).bytes(),
             };
             let committee = of.operators().map(member).collect();
             Some((key, Arc::new(ValidatorRow { key, owner: Address::ZERO, committee, liquidated: false })))
@@ -206,24 +286,41 @@ impl Follower {
             own_operator: Some(OperatorId(self.operator)),
             operators: self.scenario.operators().map(operator).collect(),
             validators: (0..VALIDATORS).filter_map(validator).collect(),
+            faults: (0..VALIDATORS)
+                .filter_map(|validator| self.place(validator, slot))
+                .filter_map(|place| Some((place.validator, self.fault(&place)?)))
+                .collect(),
         };
         self.directories.send_replace(self.surveyor.survey(&set));
     }
 
     fn committee(&self, validator: u64, slot: u64) -> Option<Committee> {
         self.last_change(validator, slot)
+            .filter(|_| !(validator == MOVED && self.tells(Lie::IgnoredRegistration)))
             .map_or(Some(Committee::first(self.scenario.size)), |change| change.to)
     }
 
+    fn share_key(&self, validator: u64, committee: Committee, operator: u64) -> &'static Key {
+        let is_disguise = validator == DISGUISED && self.tells(Lie::FormerShares);
+        Key::of_share(if is_disguise { MOVED } else { validator }, committee, operator)
+    }
+
     /// This operator's share of a validator, if it has one in a slot.
-    fn share(&self, validator: u64, slot: u64) -> Option<ShareToArm> {
+    fn place(&self, validator: u64, slot: u64) -> Option<SharePlace> {
         let committee =
             self.committee(validator, slot).filter(|of| of.operators().contains(&self.operator))?;
-        let key = Key::of_share(validator, committee, self.operator);
-        let place = SharePlace { validator: Key::of_validator(validator).bytes(), share: key.bytes() };
+        let share = self.share_key(validator, committee, self.operator).bytes();
+        Some(SharePlace { validator: Key::of_validator(validator).bytes(), share })
+    }
+
+    /// The same, if it may sign.
+    fn share(&self, validator: u64, slot: u64) -> Option<ShareToArm> {
+        let place = self.place(validator, slot).filter(|place| self.fault(place).is_none())?;
+        let key = Key::find(&place.share)?;
         // A share from before the history dates from time 0.
         let since =
             self.last_change(validator, slot).map_or(0, |change| self.time(change.slot.cast_signed()));
+        let since = self.checkpoint.as_ref().map_or(since, |checkpoint| checkpoint.time);
         // The simulated signer finds a secret by its public key.
         let secret = if self.has_remote_signer {
             ShareKey::Encrypted(Vec::new())

@@ -8,7 +8,7 @@ use tokio::sync::{broadcast, mpsc, watch};
 use types::OperatorId;
 
 use super::contract::Follower;
-use super::disk::Owner;
+use super::disk::{Disk, Owner};
 use super::group::Member;
 use super::signer::{Client, Signer};
 use super::{World, gossip, now_slot, with};
@@ -68,6 +68,19 @@ fn schedule_incident(host: executor::Host, Incident { fault, ms, .. }: &Incident
             kill();
             with(|world| world.here().registry_slot = None);
         });
+    } else if let Fault::Checkpoint { was_away, .. } = *fault {
+        executor::at(from, host, move || {
+            kill();
+            with(|world| {
+                world.here().registry_slot = None;
+                if !was_away {
+                    world.here().disk = Disk::new(&world.scenario);
+                    world.note_lost_records();
+                    world.consensus.forget(world.operator(), world.scenario.slot(now_slot()));
+                }
+            });
+        });
+        return executor::at(from + 1_000_000, host, start);
     } else if matches!(fault, Fault::ClockStep { jump_ms, .. } if *jump_ms > 0) {
         return executor::at(until, host, || with(World::note_disregarded_records));
     } else if *fault == Fault::Frozen {
