@@ -75,6 +75,8 @@ pub enum Unusable {
 impl fmt::Display for Unusable {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
+            // These have a remedy of their own.
+            Self::Share(fault @ (ShareFault::Unproven | ShareFault::RegisteredTwice)) => fault.fmt(f),
             Self::Share(fault) => write!(
                 f,
                 "{fault}; the owner must remove the validator and register it again with a new split of its key"
