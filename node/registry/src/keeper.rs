@@ -258,7 +258,8 @@ impl Keeper {
         if let Some(cursor) = self.cursor.filter(|cursor| range.end.number <= cursor.number) {
             return Err(KeeperError::NotAfter { end: range.end.number, cursor: cursor.number });
         }
-        let mut work = Work { may_lack_events: !range.is_proven, ..Work::default() };
+        let may_lack_events = !range.is_proven || self.is_from_snapshot();
+        let mut work = Work { may_lack_events, ..Work::default() };
         self.explain_shares();
         let applied = range.blocks.iter().try_for_each(|block| self.apply_block(block, nonces, &mut work));
         let was_proven = self.proven;

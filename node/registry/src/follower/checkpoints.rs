@@ -104,7 +104,9 @@ impl Follower {
     pub(super) fn needs_second_reading(&self) -> bool {
         let lacks_archive = |keeper: &Keeper| keeper.cursor().is_some() && !keeper.archive.is_whole();
         self.keeper.as_ref().is_some_and(|keeper| {
-            !keeper.is_proven() || self.checkpoints.readings_left > 0 && lacks_archive(keeper)
+            !keeper.is_proven()
+                || keeper.is_from_checkpoint()
+                || self.checkpoints.readings_left > 0 && lacks_archive(keeper)
         })
     }
 

@@ -43,7 +43,7 @@ pub(super) struct Work {
     pub taken: Option<Taken>,
     /// For the archive, each with its block.
     pub facts: Vec<(u64, Fact)>,
-    /// The blocks were not held against their headers, so no checkpoint is written from them.
+    /// The blocks were not held against their headers, or come after a snapshot, so no checkpoint is written from them.
     pub may_lack_events: bool,
     /// No blocks are applied or taken back: the caller looks after the archive.
     pub has_own_archive: bool,
