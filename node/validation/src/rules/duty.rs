@@ -59,7 +59,8 @@ impl Subject<'_> {
             if signers.contains(operator) { mask | bit } else { mask }
         });
         Update {
-            key: (self.inbound.forwarder.clone(), self.message_id()),
+            id: self.message_id(),
+            forwarder: self.inbound.forwarder.clone(),
             slot,
             epoch,
             signers: signers.to_vec(),
@@ -67,7 +68,6 @@ impl Subject<'_> {
             observation,
             duty_limit: self.duty_limit(slot),
             slots_may_overlap: slots_may_overlap(self.role()),
-            is_ahead: self.role() == RunnerRole::ProposerPreferences,
         }
     }
 

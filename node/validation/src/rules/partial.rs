@@ -1,7 +1,5 @@
 //! Rules 57 to 75: one operator's partial signatures.
 
-use std::collections::BTreeMap;
-
 use types::rules::{GossipLimits, SlotForks};
 use types::{PartialSignatureMessages, PartialSignatureType, RunnerRole, SsvFork};
 
@@ -147,13 +145,13 @@ fn count(subject: &Subject<'_>, bundle: &PartialSignatureMessages) -> Result<(),
     if bundle.messages.len() > limits.entries {
         return Err(Refusal::TooManyPartialSignatures);
     }
-    let mut of_validator = BTreeMap::new();
-    for entry in &bundle.messages {
-        let count: &mut usize = of_validator.entry(entry.validator_index).or_default();
-        *count = count.saturating_add(1);
-        if *count > limits.per_validator {
-            return Err(limits.above_per_validator);
-        }
+    if bundle.messages.len() <= limits.per_validator {
+        return Ok(());
+    }
+    let mut indices: Vec<_> = bundle.messages.iter().map(|entry| entry.validator_index).collect();
+    indices.sort_unstable();
+    if indices.chunk_by(PartialEq::eq).any(|of_one| of_one.len() > limits.per_validator) {
+        return Err(limits.above_per_validator);
     }
     Ok(())
 }
