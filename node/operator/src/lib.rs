@@ -54,5 +54,6 @@ pub use safety::results::Results;
 pub use safety::second_copy::SecondCopy;
 pub use state::condition::{Assigned as AssignedValidator, Cause, Condition, Unusable};
 pub use state::directory::{Committee, Directory, OwnValidator};
-pub use state::selection::Selection;
+pub use state::selection::{Selected, Selection};
 pub use state::survey::Surveyor;
+pub use state::validator_statuses::Statuses;

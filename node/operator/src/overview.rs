@@ -3,7 +3,7 @@
 mod checkup;
 mod readiness;
 
-use std::collections::{HashMap, HashSet};
+use std::collections::HashSet;
 use std::sync::Arc;
 
 use arc_swap::ArcSwap;
@@ -29,7 +29,7 @@ use crate::safety::second_copy::Presence;
 use crate::state::condition::{self, Assigned, Condition};
 use crate::state::directory::Directory;
 use crate::state::duty_cache::DutyCache;
-use crate::state::validator_statuses::ValidatorStatuses;
+use crate::state::validator_statuses::{Statuses, ValidatorStatuses};
 
 /// How the conductor stands.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -204,7 +204,7 @@ impl Overview {
 
     /// What the beacon chain knows of the validators on this node's subnets.
     #[must_use]
-    pub fn beacon_statuses(&self) -> Arc<HashMap<PublicKeyBytes, beacon::Validator>> {
+    pub fn beacon_statuses(&self) -> Statuses {
         self.statuses.all()
     }
 

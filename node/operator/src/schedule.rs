@@ -11,14 +11,13 @@ pub(crate) mod head_events;
 mod in_group;
 pub(crate) mod plan;
 
-use std::collections::{BTreeMap, BTreeSet, HashMap};
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use beacon::Validator;
 use duty::FailureReason;
 use journal::StartCause;
 use tokio::sync::watch;
-use types::{BeaconRole, CommitteeId, Epoch, PublicKeyBytes, RunnerRole, Slot, ValidatorDuty};
+use types::{BeaconRole, CommitteeId, Epoch, RunnerRole, Slot, ValidatorDuty};
 
 use crate::committee::consensus_starts::record_ahead;
 use crate::committee::context::Context;
@@ -39,6 +38,7 @@ use crate::state::duty_cache::{self, DutyCache};
 use crate::state::exits::ExitDuty;
 use crate::state::heads::SeenHead;
 use crate::state::registrations::is_current;
+use crate::state::validator_statuses::Statuses;
 
 /// The task that schedules.
 pub(crate) struct Schedule {
@@ -57,7 +57,7 @@ pub(crate) struct Schedule {
 /// Who has validators, and what the chain says of them, as one slot begins: everything about that slot is planned by the same.
 struct Snapshot {
     directory: Arc<Directory>,
-    statuses: Arc<HashMap<PublicKeyBytes, Validator>>,
+    statuses: Statuses,
 }
 
 /// Slots that a node sleeps through, or is without any peer, after which another copy may have taken its place.

@@ -7,9 +7,15 @@ pub(crate) mod duty_fetcher;
 pub(crate) mod duty_view;
 pub(crate) mod exits;
 pub(crate) mod heads;
+pub(crate) mod inquiry;
+pub(crate) mod moment;
 pub(crate) mod registrations;
 pub(crate) mod registry_view;
+pub(crate) mod seats;
 pub(crate) mod selection;
+pub(crate) mod strangers;
 pub(crate) mod subscriptions;
 pub(crate) mod survey;
+#[cfg(test)]
+mod tests;
 pub(crate) mod validator_statuses;

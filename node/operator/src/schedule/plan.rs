@@ -20,6 +20,7 @@ use vault::PendingExit;
 use crate::committee::proposals::Proposals;
 use crate::state::directory::{Directory, OwnValidator};
 use crate::state::duty_cache::DutyCache;
+use crate::state::validator_statuses::Statuses;
 
 /// A registration is made once in so many epochs (`ssv operator/duties/validator_registration.go`).
 pub(crate) const REGISTRATION_EPOCHS: u64 = 10;
@@ -29,7 +30,7 @@ pub(crate) struct Known<'a> {
     pub rules: &'a ChainRules,
     pub directory: &'a Directory,
     /// What the beacon chain knows of validators.
-    pub statuses: &'a HashMap<PublicKeyBytes, Validator>,
+    pub statuses: &'a Statuses,
     pub duty_cache: &'a DutyCache,
     pub proposals: &'a Proposals,
     /// Whether a share may sign a vote with this target.
@@ -162,6 +163,10 @@ pub(crate) fn plan_changes(
     now: Slot,
 ) -> BTreeMap<CommitteeId, Plan> {
     let mut plans = Plans::default();
+    // As in nearly every slot.
+    if changes.is_empty() {
+        return plans.0;
+    }
     for (own, index) in known.registrants(now) {
         let Some(slot) = changes.get(&own.owner).copied() else { continue };
         let turn_came = known.slots_since_turn(index, now) <= now.checked_since(slot);
@@ -266,11 +271,12 @@ impl Known<'_> {
     /// Our validators that register with builders.
     fn registrants(&self, now: Slot) -> impl Iterator<Item = (&Arc<OwnValidator>, ValidatorIndex)> {
         let ahead = self.epoch_of(now).saturating_add(REGISTRATION_EPOCHS);
-        let registrant = move |own: &Arc<OwnValidator>| {
-            let own = self.takes_part(&own.public_key, |v| v.attests_in(ahead))?;
-            Some((own, self.statuses.get(&own.public_key)?.index))
-        };
-        self.directory.own_validators().filter(|_| self.proposals.builder).filter_map(registrant)
+        let running = self.directory.own_validators().filter(|own| self.proposals.builder && !own.liquidated);
+        running.filter_map(move |own| {
+            let validator =
+                self.statuses.get(&own.public_key).filter(|validator| validator.attests_in(ahead))?;
+            Some((own, validator.index))
+        })
     }
 
     /// How many slots ago it was a validator's turn to register.

@@ -6,6 +6,7 @@ use std::collections::{BTreeSet, HashMap, HashSet};
 use std::sync::Arc;
 
 use duty::ValidatorKeys;
+use registry::SharedMap;
 use types::{Address, CommitteeId, MessageId, OperatorId, PublicKeyBytes, SsvFork, SubnetId};
 
 use crate::state::condition::Unusable;
@@ -69,7 +70,7 @@ pub struct Directory {
     /// Validators that this operator was given a share of that cannot sign.
     pub(crate) unusable: HashMap<PublicKeyBytes, (CommitteeId, Unusable)>,
     /// Every validator on the network.
-    pub(crate) validators: HashMap<PublicKeyBytes, Registered>,
+    pub(crate) validators: SharedMap<PublicKeyBytes, Registered>,
     /// Every operator on the network.
     pub(crate) operators: HashSet<OperatorId>,
 }
@@ -85,6 +86,11 @@ impl Directory {
     #[must_use]
     pub fn own(&self, key: &PublicKeyBytes) -> Option<&Arc<OwnValidator>> {
         self.own.get(key)
+    }
+
+    /// Whether a validator is one of ours, and its cluster is not liquidated.
+    pub(crate) fn runs(&self, key: &PublicKeyBytes) -> bool {
+        self.own(key).is_some_and(|own| !own.liquidated)
     }
 
     /// All validators that this operator has a share of.
@@ -110,8 +116,8 @@ impl Directory {
         }
     }
 
-    /// The validators of all committees whose messages come by our subnets in these forks: what validation has to know.
-    pub(crate) fn audible_validators(&self, forks: &[SsvFork]) -> Vec<PublicKeyBytes> {
+    /// All committees whose messages come by our subnets in these forks: what validation has to know.
+    pub(crate) fn audible_committees(&self, forks: &[SsvFork]) -> HashSet<CommitteeId> {
         let mut audible = HashSet::new();
         for fork in forks {
             let subnets = self.subnets(*fork);
@@ -119,8 +125,7 @@ impl Directory {
             let heard = self.committees.values().filter(|committee| is_heard(committee));
             audible.extend(heard.map(|committee| committee.id));
         }
-        let of_audible = self.validators.iter().filter(|(_, of)| audible.contains(&of.committee));
-        of_audible.map(|(key, _)| *key).collect()
+        audible
     }
 
     /// Whether a message of this name is about a duty of this operator's. What is no committee's role is a validator's.
@@ -134,7 +139,7 @@ impl Directory {
 
     /// How many validators the network has.
     #[must_use]
-    pub fn known_validators(&self) -> usize {
+    pub const fn known_validators(&self) -> usize {
         self.validators.len()
     }
 }

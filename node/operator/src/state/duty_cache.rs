@@ -68,7 +68,6 @@ fn drop_farthest<K: Ord, T>(pages: &mut BTreeMap<K, T>, distance: impl Fn(&K) ->
 #[derive(Debug, Default)]
 struct PeriodPage {
     asked: BTreeSet<ValidatorIndex>,
-    seated: BTreeSet<ValidatorIndex>,
     duties: Vec<SyncDuty>,
 }
 
@@ -79,7 +78,10 @@ struct Pages {
     /// The same with the root that preferences name, from Gloas on.
     preferences: Epochs<Vec<ProposerDuty>>,
     payloads: Epochs<Vec<PtcDuty>>,
+    /// Of our own validators.
     periods: BTreeMap<u64, PeriodPage>,
+    /// Of all that we hear.
+    seated: BTreeMap<u64, BTreeSet<ValidatorIndex>>,
 }
 
 /// The duties that the beacon nodes have given.
@@ -205,11 +207,20 @@ impl DutyCache {
 
     /// Writes the page of a sync committee period.
     pub(crate) fn put_period(&self, period: u64, asked: BTreeSet<ValidatorIndex>, duties: Vec<SyncDuty>) {
+        self.add_seated(period, &duties);
         let mut pages = self.write();
-        let seated = duties.iter().map(|duty| duty.validator_index).collect();
-        pages.periods.insert(period, PeriodPage { asked, seated, duties });
+        pages.periods.insert(period, PeriodPage { asked, duties });
         while pages.periods.len() > PERIODS {
             drop_farthest(&mut pages.periods, |other| other.abs_diff(period));
+        }
+    }
+
+    /// Notes some members of a period's sync committee.
+    pub(crate) fn add_seated(&self, period: u64, duties: &[SyncDuty]) {
+        let mut pages = self.write();
+        pages.seated.entry(period).or_default().extend(duties.iter().map(|duty| duty.validator_index));
+        while pages.seated.len() > PERIODS {
+            drop_farthest(&mut pages.seated, |other| other.abs_diff(period));
         }
     }
 
@@ -244,10 +255,10 @@ impl DutyCache {
 
     /// Whether a validator sits in the sync committee of a period, as far as that is known.
     pub(crate) fn sits_in(&self, period: u64, validator: ValidatorIndex) -> bool {
-        self.read().periods.get(&period).is_some_and(|page| page.seated.contains(&validator))
+        self.read().seated.get(&period).is_some_and(|seated| seated.contains(&validator))
     }
 
-    /// The sync committee seats of a period.
+    /// The sync committee seats of our validators in a period.
     pub(crate) fn sync_members(&self, period: u64) -> Vec<SyncDuty> {
         self.read().periods.get(&period).map(|page| page.duties.clone()).unwrap_or_default()
     }

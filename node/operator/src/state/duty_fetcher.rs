@@ -5,25 +5,22 @@
 //! chain knows of validators takes many questions on a large network, so it is kept up to date beside the duties: these are asked for with
 //! what is known, and asked for again when more is.
 
-use std::collections::{BTreeSet, HashMap};
+mod statuses;
+
 use std::sync::Arc;
 use std::time::Duration;
 
 use arc_swap::ArcSwap;
-use beacon::{
-    AttesterDuty, BeaconError, BeaconNodes, CommitteeSubscription, SyncDuty, SyncSubscription, Validator,
-};
+use beacon::{AttesterDuty, BeaconError, BeaconNodes, CommitteeSubscription, SyncDuty, SyncSubscription};
 use tokio::sync::Notify;
-use types::{Address, Epoch, NetworkRules, PublicKeyBytes, ValidatorIndex};
+use types::{Address, Epoch, NetworkRules, ValidatorIndex};
 
 use crate::clock::SlotClock;
 use crate::state::directory::{Directory, OwnValidator};
 use crate::state::duty_cache::DutyCache;
 use crate::state::registry_view::DirectoryView;
-use crate::state::validator_statuses::{Inquiry, ValidatorStatuses};
-
-/// How long before a sync committee period its duties are asked for, in epochs.
-const PERIOD_AHEAD_EPOCHS: u64 = 2;
+use crate::state::seats::PERIOD_AHEAD_EPOCHS;
+use crate::state::validator_statuses::{Statuses, ValidatorStatuses};
 
 /// The task that fetches duties and statuses, and where it stores them.
 pub(crate) struct DutyFetcher {
@@ -55,6 +52,8 @@ struct LastSent {
 #[derive(Debug, Default)]
 struct Due {
     statuses: Notify,
+    strangers: Notify,
+    seats: Notify,
     attesters: Notify,
     proposers: Notify,
     sync_committees: Notify,
@@ -106,7 +105,10 @@ impl DutyFetcher {
         let due = Due::default();
         tokio::join!(
             self.start_rounds(&due),
+            self.start_turns(&due),
             self.keep_statuses(&due),
+            self.keep_strangers(&due),
+            self.keep_seats(&due),
             self.keep(&due, Page::Attesters),
             self.keep(&due, Page::Proposers),
             self.keep(&due, Page::SyncCommittees),
@@ -139,7 +141,7 @@ impl DutyFetcher {
 
     /// Lets validation see what is known now.
     fn update_view(&self) {
-        self.registry_view.store(Arc::new(DirectoryView::new(&self.directory.load(), &self.statuses)));
+        DirectoryView::update(&self.registry_view, &self.directory, &self.statuses);
     }
 
     /// Waits for a round, and returns whether one has come. After one that failed it waits half a slot at most: an answer in the next round would
@@ -151,53 +153,6 @@ impl DutyFetcher {
         }
         round.notified().await;
         true
-    }
-
-    async fn keep_statuses(&self, due: &Due) {
-        let (mut inquiry, mut has_failed) = (Inquiry::default(), false);
-        loop {
-            let is_round = self.wait(&due.statuses, std::mem::take(&mut has_failed)).await;
-            inquiry.begin(self.clock.epoch(), &self.directory.load(), &self.statuses);
-            if let Err(error) = self.inquire(&mut inquiry, due).await
-                && is_round
-            {
-                tracing::warn!(%error, "some validators could not be looked up; asking again");
-                has_failed = true;
-            }
-        }
-    }
-
-    /// Asks the chain for validators, portion by portion; what is learned is seen at once. Duties are asked for when our own validators
-    /// are known better, and again at the end.
-    async fn inquire(&self, inquiry: &mut Inquiry, due: &Due) -> Result<(), BeaconError> {
-        let mut is_news = false;
-        loop {
-            let directory = self.directory.load_full();
-            let forks = self.clock.rules().network.subscribed_forks(self.clock.slot());
-            let keys = inquiry.next(&directory, &forks, &self.statuses);
-            if keys.is_empty() {
-                if is_news {
-                    due.wake_pages();
-                }
-                return Ok(());
-            }
-            let (found, are_own) = (
-                self.beacon.validators(&keys).await,
-                keys.iter().any(|key| directory.own(key).is_some_and(|own| !own.liquidated)),
-            );
-            if are_own {
-                self.statuses.note_failure(self.clock.epoch(), found.as_ref().err().map(ToString::to_string));
-            }
-            let found = found?;
-            inquiry.note(&keys);
-            if self.statuses.learn(&keys, &found) {
-                self.update_view();
-                is_news = true;
-                if keys.iter().any(|key| directory.own(key).is_some()) {
-                    due.wake_pages();
-                }
-            }
-        }
     }
 
     /// Keeps one page up to date whenever it is woken.
@@ -286,7 +241,7 @@ impl DutyFetcher {
     fn seats(&self, epoch: Epoch) -> Vec<SyncSubscription> {
         let (directory, network) = (self.directory.load_full(), &self.clock.rules().network);
         let per_period = network.preset.epochs_per_sync_committee_period();
-        let is_own = |duty: &SyncDuty| directory.own(&duty.public_key).is_some_and(|own| !own.liquidated);
+        let is_own = |duty: &SyncDuty| directory.runs(&duty.public_key);
         let of_period = |epoch| {
             let period = network.sync_period_of(epoch);
             let until_epoch = Epoch(period.saturating_add(1).saturating_mul(per_period));
@@ -408,9 +363,8 @@ impl DutyFetcher {
         let rules = self.clock.rules();
         let (period, per_period) =
             (rules.network.sync_period_of(epoch), rules.network.preset.epochs_per_sync_committee_period());
-        // Also those of other committees: validation has to know whether they aggregate.
-        let asked: BTreeSet<ValidatorIndex> =
-            self.statuses.heard(|validator| validator.syncs_in(epoch, per_period));
+        let asked =
+            self.statuses.own(&self.directory.load(), |validator| validator.syncs_in(epoch, per_period));
         if asked.is_empty() || self.duty_cache.has_period(period, &asked) {
             return Ok(());
         }
@@ -433,11 +387,7 @@ const fn committee_subscription(duty: &AttesterDuty) -> CommitteeSubscription {
 }
 
 /// Who receives the fees of our validators' blocks, in the order of the validators.
-fn recipients(
-    directory: &Directory,
-    known: &HashMap<PublicKeyBytes, Validator>,
-    epoch: Epoch,
-) -> Vec<(ValidatorIndex, Address)> {
+fn recipients(directory: &Directory, known: &Statuses, epoch: Epoch) -> Vec<(ValidatorIndex, Address)> {
     let running = directory.own_validators().filter(|own| !own.liquidated);
     let recipient = |own: &Arc<OwnValidator>| {
         let validator = known.get(&own.public_key).filter(|validator| validator.attests_in(epoch))?;

@@ -52,7 +52,7 @@ pub(crate) fn is_current(directory: &Directory, registration: &ValidatorRegistra
 }
 
 /// Keys are as good as random, so their last bytes spread the load over the epoch.
-fn turn_of(key: &PublicKeyBytes, slots_per_epoch: u64) -> Option<u64> {
+pub(super) fn turn_of(key: &PublicKeyBytes, slots_per_epoch: u64) -> Option<u64> {
     let [.., a, b] = key.0;
     u64::from(u16::from_be_bytes([a, b])).checked_rem(slots_per_epoch)
 }

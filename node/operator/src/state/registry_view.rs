@@ -1,71 +1,92 @@
-//! The registry and the beacon chain as validation sees them: built anew when one of them changes, read by every judgement.
+//! The registry and the beacon chain as validation sees them: the directory and the statuses of one moment, of which it copies nothing.
 //!
 //! A committee is shown with the registry, before the beacon nodes know a single validator of it: what bounds its messages is how many
 //! validators are registered, and nobody is punished for what we do not know.
 
-use std::collections::{HashMap, HashSet};
 use std::sync::Arc;
 
+use arc_swap::ArcSwap;
 use beacon::{Validator, ValidatorStatus};
+use registry::SharedMap;
 use types::{CommitteeId, OperatorId, PublicKeyBytes, ValidatorIndex};
 use validation::{CommitteeView, RegistryView, ValidatorStanding, ValidatorView};
 
-use crate::state::directory::{Committee, Directory};
-use crate::state::validator_statuses::ValidatorStatuses;
-
-#[derive(Debug, Default)]
-struct SeenCommittee {
-    operators: Vec<OperatorId>,
-    registered: usize,
-    validators: Vec<ValidatorIndex>,
-}
-
-#[derive(Debug, Clone, Copy)]
-struct SeenValidator {
-    committee: CommitteeId,
-    liquidated: bool,
-    standing: ValidatorStanding,
-}
+use crate::state::directory::{Directory, Registered};
+use crate::state::validator_statuses::{Statuses, ValidatorStatuses};
 
 /// What validation sees.
 #[derive(Debug, Default)]
 pub(crate) struct DirectoryView {
-    operators: HashSet<OperatorId>,
-    committees: HashMap<CommitteeId, SeenCommittee>,
-    validators: HashMap<PublicKeyBytes, SeenValidator>,
+    directory: Arc<Directory>,
+    statuses: Statuses,
+    indices: Indices,
 }
 
-impl DirectoryView {
-    pub(crate) fn new(directory: &Directory, statuses: &ValidatorStatuses) -> Self {
-        let mut registry_view = Self { operators: directory.operators.clone(), ..Self::default() };
-        registry_view.committees =
-            directory.committees.iter().map(|(id, committee)| (*id, seen(committee))).collect();
-        for (key, registered) in &directory.validators {
-            let known = statuses.get(key);
-            registry_view.validators.insert(
-                *key,
-                SeenValidator {
-                    committee: registered.committee,
-                    liquidated: registered.liquidated,
-                    standing: known.map_or(ValidatorStanding::Unknown, standing),
-                },
-            );
-            if let (Some(known), Some(seen)) =
-                (known, registry_view.committees.get_mut(&registered.committee))
-            {
-                seen.validators.push(known.index);
-            }
+/// The indices that are known of each committee's validators, ascending.
+#[derive(Debug, Default, Clone)]
+struct Indices(SharedMap<CommitteeId, Arc<Vec<ValidatorIndex>>>);
+
+/// Where a validator stands in [`Indices`].
+type Place = Option<(CommitteeId, ValidatorIndex)>;
+
+fn place(registered: Option<&Registered>, known: Option<&Validator>) -> Place {
+    Some((registered?.committee, known?.index))
+}
+
+impl Indices {
+    fn shift(&mut self, from: Place, to: Place) {
+        if from == to {
+            return;
         }
-        registry_view
+        if let Some((committee, index)) = from {
+            self.edit(committee, |indices| {
+                if let Ok(place) = indices.binary_search(&index) {
+                    indices.remove(place);
+                }
+            });
+        }
+        if let Some((committee, index)) = to {
+            self.edit(committee, |indices| {
+                indices.insert(indices.partition_point(|other| *other < index), index);
+            });
+        }
+    }
+
+    fn edit(&mut self, committee: CommitteeId, edit: impl FnOnce(&mut Vec<ValidatorIndex>)) {
+        let mut indices = self.0.remove(&committee).unwrap_or_default();
+        edit(Arc::make_mut(&mut indices));
+        if !indices.is_empty() {
+            self.0.insert(committee, indices);
+        }
     }
 }
 
-/// A committee of which the beacon chain knows nothing yet.
-fn seen(committee: &Arc<Committee>) -> SeenCommittee {
-    SeenCommittee {
-        operators: committee.members.clone(),
-        registered: usize::try_from(committee.validators).unwrap_or(usize::MAX),
-        validators: Vec::new(),
+impl DirectoryView {
+    #[cfg(test)]
+    pub(crate) fn new(directory: &Directory, statuses: &ValidatorStatuses) -> Self {
+        Self::default().followed_by(Arc::new(directory.clone()), statuses.all())
+    }
+
+    /// Lets validation see what is known now. Of two that do so at once, the later does not bring back what is older.
+    pub(crate) fn update(view: &ArcSwap<Self>, directory: &ArcSwap<Directory>, statuses: &ValidatorStatuses) {
+        view.rcu(|view| view.followed_by(directory.load_full(), statuses.all()));
+    }
+
+    /// The view of another moment. It costs as much as has changed.
+    fn followed_by(&self, directory: Arc<Directory>, statuses: Statuses) -> Self {
+        let mut indices = self.indices.clone();
+        // The first directory is all new, and comes before any status.
+        if !self.statuses.is_empty() {
+            for (key, before, after) in self.directory.validators.changes_to(&directory.validators) {
+                let known = self.statuses.get(&key);
+                indices.shift(place(before, known), place(after, known));
+            }
+        }
+        for (key, before, after) in self.statuses.changes_to(&statuses) {
+            let registered = directory.validators.get(&key);
+            indices.shift(place(registered, before), place(registered, after));
+        }
+        Self { directory, statuses, indices }
     }
 }
 
@@ -90,27 +111,25 @@ const fn standing(validator: Validator) -> ValidatorStanding {
 
 impl RegistryView for DirectoryView {
     fn has_operator(&self, id: OperatorId) -> bool {
-        self.operators.contains(&id)
+        self.directory.operators.contains(&id)
     }
 
     fn committee(&self, id: &CommitteeId) -> Option<CommitteeView<'_>> {
-        let seen = self.committees.get(id)?;
+        let committee = self.directory.committee(*id)?;
         Some(CommitteeView {
-            operators: &seen.operators,
-            registered: seen.registered,
-            validators: &seen.validators,
+            operators: &committee.members,
+            registered: usize::try_from(committee.validators).unwrap_or(usize::MAX),
+            validators: self.indices.0.get(id).map_or(&[], |indices| indices),
         })
     }
 
     fn validator(&self, key: &PublicKeyBytes) -> Option<ValidatorView<'_>> {
-        let seen = self.validators.get(key)?;
-        let operators =
-            self.committees.get(&seen.committee).map_or(&[][..], |committee| &committee.operators);
+        let Registered { committee, liquidated } = *self.directory.validators.get(key)?;
         Some(ValidatorView {
-            committee: seen.committee,
-            operators,
-            liquidated: seen.liquidated,
-            standing: seen.standing,
+            committee,
+            operators: self.directory.committee(committee).map_or(&[], |committee| &committee.members),
+            liquidated,
+            standing: self.statuses.get(key).copied().map_or(ValidatorStanding::Unknown, standing),
         })
     }
 }
@@ -118,7 +137,7 @@ impl RegistryView for DirectoryView {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::state::directory::Registered;
+    use crate::state::directory::Committee;
     use types::Epoch;
 
     #[test]

@@ -1,9 +1,10 @@
 //! Which validators of the contract a node looks after.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 
-use registry::{ValidatorRow, ValidatorSet};
-use types::{Address, OperatorId};
+use registry::{SharedMap, ValidatorRow, ValidatorSet};
+use types::{Address, OperatorId, PublicKeyBytes};
 
 /// Which validators a node looks after.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -47,5 +48,34 @@ impl Selection {
                     || clusters.iter().any(|(owner, all)| *owner == row.owner && *all == members().collect())
             }
         }
+    }
+}
+
+/// The validators of one selection, kept up to date from set to set at the cost of what has changed between them.
+#[derive(Default)]
+pub struct Selected {
+    operator: Option<OperatorId>,
+    all: SharedMap<PublicKeyBytes, Arc<ValidatorRow>>,
+    rows: BTreeMap<PublicKeyBytes, Arc<ValidatorRow>>,
+}
+
+impl Selected {
+    /// Those of this set, in the order of their keys. The selection is the same in every call.
+    pub fn of(
+        &mut self,
+        selection: &Selection,
+        set: &ValidatorSet,
+    ) -> impl Iterator<Item = &Arc<ValidatorRow>> {
+        if self.operator != set.own_operator {
+            *self = Self { operator: set.own_operator, ..Self::default() };
+        }
+        for (key, _, row) in self.all.changes_to(set.validators()) {
+            match row.filter(|row| selection.contains(set, row)) {
+                Some(row) => self.rows.insert(key, Arc::clone(row)),
+                None => self.rows.remove(&key),
+            };
+        }
+        self.all = set.validators().clone();
+        self.rows.values()
     }
 }

@@ -84,7 +84,7 @@ mod tests {
     use types::{CommitteeId, Slot};
 
     use super::*;
-    use crate::state::directory::{Committee, Registered};
+    use crate::state::directory::Committee;
 
     /// The main network, with Boole from this epoch on.
     fn lifecycle(boole: u64, slot: u64) -> ForkLifecycle {
@@ -172,12 +172,10 @@ mod tests {
         let topics: Vec<_> = subscriptions.topics(&directory).into_keys().collect();
         assert_eq!(topics, expected.map(|(fork, subnet)| Topic { fork, subnet }));
         // Operator 3's hash is the smallest of the four: with it the committee is heard.
-        let key = types::PublicKeyBytes([7; 48]);
         let committee = directory.committees.values().next().unwrap().id;
-        directory.validators.insert(key, Registered { committee, liquidated: false });
-        assert_eq!(directory.audible_validators(&[SsvFork::Boole]), vec![]);
+        assert!(directory.audible_committees(&[SsvFork::Boole]).is_empty());
         directory.operator = Some(OperatorId(3));
-        assert_eq!(directory.audible_validators(&[SsvFork::Boole]), vec![key]);
+        assert_eq!(directory.audible_committees(&[SsvFork::Boole]), HashSet::from([committee]));
     }
 
     #[test]

@@ -1,19 +1,20 @@
 //! From the registry's rows to the directory: parses what is new and takes over what has not changed.
 //!
-//! Parsing a directory of the main network takes some seconds of computation, so this runs off the I/O threads.
+//! Parsing a directory of the main network takes some seconds of computation, so this runs off the I/O threads. Of
+//! strangers' validators, a later one looks only at those that have changed.
 
-use std::collections::HashMap;
+use std::collections::{HashMap, HashSet};
 use std::sync::Arc;
 
 use crypto::rsa::OperatorPublicKey;
 use duty::ValidatorKeys;
-use registry::{ValidatorRow, ValidatorSet};
-use types::{CommitteeId, OperatorId};
+use registry::{SharedMap, ValidatorRow, ValidatorSet};
+use types::{CommitteeId, OperatorId, PublicKeyBytes};
 
 use crate::clock::unix_millis;
 use crate::state::condition::Unusable;
 use crate::state::directory::{Committee, Directory, OwnValidator, Registered};
-use crate::state::selection::Selection;
+use crate::state::selection::{Selected, Selection};
 
 /// Makes directories, one after the other.
 #[derive(Default)]
@@ -21,7 +22,12 @@ pub struct Surveyor {
     /// Parsed operator keys by the text they were parsed from; `None` for a text that is no key.
     operator_keys: HashMap<OperatorId, (Vec<u8>, Option<OperatorPublicKey>)>,
     last: Arc<Directory>,
+    /// What `last` was made of.
+    rows: SharedMap<PublicKeyBytes, Arc<ValidatorRow>>,
+    /// The operators of each committee, and how many validators it has.
+    sizes: HashMap<CommitteeId, (Vec<OperatorId>, u32)>,
     selection: Selection,
+    selected: Selected,
 }
 
 impl Surveyor {
@@ -33,40 +39,66 @@ impl Surveyor {
 
     /// The directory of this set.
     pub fn survey(&mut self, set: &ValidatorSet) -> Arc<Directory> {
-        self.parse_operators(set);
+        let has_other_keys = self.parse_operators(set);
         let mut directory = Directory {
             block: set.block.number,
             operator: self.selection.operator(set),
             is_observer: self.selection.is_observer(),
+            validators: self.follow_rows(set),
             ..Directory::default()
         };
         directory.operators = self.usable_operators().collect();
-        let mut sizes: HashMap<CommitteeId, (Vec<OperatorId>, u32, bool)> = HashMap::new();
-        for row in set.validators().values() {
-            let committee = row.committee_id();
-            directory.validators.insert(row.key, Registered { committee, liquidated: row.liquidated });
-            let (_, count, ours) = sizes.entry(committee).or_insert_with(|| (row.operators(), 0, false));
-            *count = count.saturating_add(1);
-            if !self.selection.contains(set, row) {
-                continue;
-            }
-            *ours = true;
+        let (mut ours, rows): (HashSet<_>, Vec<_>) =
+            (HashSet::new(), self.selected.of(&self.selection, set).cloned().collect());
+        for row in &rows {
+            let Some(&Registered { committee, .. }) = directory.validators.get(&row.key) else { continue };
+            ours.insert(committee);
             match self.own_validator(set, row, committee) {
                 Some(Ok(own)) => drop(directory.own.insert(row.key, own)),
                 Some(Err(why)) => drop(directory.unusable.insert(row.key, (committee, why))),
                 None => {}
             }
         }
-        for (id, (members, validators, ours)) in sizes {
-            let committee = self.committee(id, members, validators, ours);
-            directory.committees.insert(id, Arc::new(committee));
+        for (id, (members, validators)) in &self.sizes {
+            let (validators, ours) = (*validators, ours.contains(id));
+            let committee = match self.last.committee(*id).filter(|_| !has_other_keys) {
+                Some(same) if (same.validators, same.ours) == (validators, ours) => Arc::clone(same),
+                Some(other) => Arc::new(Committee { validators, ours, ..Committee::clone(other) }),
+                None => Arc::new(self.committee(*id, members.clone(), validators, ours)),
+            };
+            directory.committees.insert(*id, committee);
         }
         self.last = Arc::new(directory);
         Arc::clone(&self.last)
     }
 
-    fn parse_operators(&mut self, set: &ValidatorSet) {
+    /// Counts in and out the validators that have changed, and returns all.
+    fn follow_rows(&mut self, set: &ValidatorSet) -> SharedMap<PublicKeyBytes, Registered> {
+        let mut validators = self.last.validators.clone();
+        for (key, _, row) in self.rows.changes_to(set.validators()) {
+            let before = match row {
+                Some(row) => {
+                    let committee = row.committee_id();
+                    let (_, count) = self.sizes.entry(committee).or_insert_with(|| (row.operators(), 0));
+                    *count = count.saturating_add(1);
+                    validators.insert(key, Registered { committee, liquidated: row.liquidated })
+                }
+                None => validators.remove(&key),
+            };
+            if let Some((_, count)) = before.and_then(|before| self.sizes.get_mut(&before.committee)) {
+                *count = count.saturating_sub(1);
+            }
+        }
+        self.sizes.retain(|_, (_, count)| *count > 0);
+        self.rows = set.validators().clone();
+        validators
+    }
+
+    /// True if any operator has come, gone, or another key.
+    fn parse_operators(&mut self, set: &ValidatorSet) -> bool {
+        let before = self.operator_keys.len();
         self.operator_keys.retain(|id, _| set.operators().contains_key(id));
+        let mut is_changed = self.operator_keys.len() != before;
         for (id, row) in set.operators() {
             let known = self.operator_keys.get(id).is_some_and(|(text, _)| *text == row.public_text);
             if !known {
@@ -76,15 +108,24 @@ impl Surveyor {
                     tracing::debug!(operator = %id, "the operator is registered with something that is no key");
                 }
                 self.operator_keys.insert(*id, (row.public_text.clone(), key));
+                is_changed = true;
             }
         }
+        is_changed
     }
 
     fn usable_operators(&self) -> impl Iterator<Item = OperatorId> {
         self.operator_keys.iter().filter(|(_, (_, key))| key.is_some()).map(|(id, _)| *id)
     }
 
-    fn committee(&self, id: CommitteeId, members: Vec<OperatorId>, validators: u32, ours: bool) -> Committee {
+    fn committee(
+        &self,
+        id: CommitteeId,
+        mut members: Vec<OperatorId>,
+        validators: u32,
+        ours: bool,
+    ) -> Committee {
+        members.sort_unstable();
         let keys =
             members.iter().filter_map(|id| Some((*id, self.operator_keys.get(id)?.1.clone()?))).collect();
         let keys = Arc::new(qbft::CommitteeKeys::new(keys));

@@ -43,7 +43,7 @@ fn index(number: u8) -> ValidatorIndex {
 struct World {
     rules: ChainRules,
     directory: Directory,
-    statuses: HashMap<PublicKeyBytes, Validator>,
+    statuses: Statuses,
     duty_cache: DutyCache,
     proposals: Proposals,
 }
@@ -53,7 +53,7 @@ impl World {
     fn new(slot: Slot, numbers: &[u8]) -> Self {
         let rules = chain();
         let (mut directory, mut statuses, duty_cache) =
-            (Directory::default(), HashMap::new(), DutyCache::default());
+            (Directory::default(), Statuses::default(), DutyCache::default());
         let epoch = rules.network.epoch_of(slot);
         let (mut attesters, mut proposers, mut seats) = (Vec::new(), Vec::new(), Vec::new());
         for number in numbers.iter().copied() {
@@ -195,7 +195,9 @@ fn who_is_liquidated_unknown_or_slashed_has_no_duties() {
     let own = OwnValidator { liquidated: true, ..(*world.directory.own[&key(7)]).clone() };
     world.directory.own.insert(key(7), Arc::new(own));
     world.statuses.remove(&key(8));
-    world.statuses.get_mut(&key(9)).unwrap().status = ValidatorStatus::ActiveSlashed;
+    let slashed =
+        Validator { status: ValidatorStatus::ActiveSlashed, ..*world.statuses.get(&key(9)).unwrap() };
+    world.statuses.insert(key(9), slashed);
     assert!(plan(&world.known(), slot).is_empty());
 }
 

@@ -1,5 +1,7 @@
 //! Duties are asked for when they are due, whatever else is being asked for.
 
+use std::collections::BTreeSet;
+
 use super::*;
 
 use beacon::{AttesterDuties, Expectations, Head, Settings};
@@ -9,7 +11,7 @@ use test_support::beacon_node::{Answer, FakeNode, PATH_DATA, PATH_FINALITY, PATH
 use test_support::rules::{chain_rules, mainnet};
 use test_support::until;
 use types::rules::ChainRules;
-use types::{CommitteeId, CommitteeIndex, OperatorId, Root};
+use types::{CommitteeId, CommitteeIndex, OperatorId, PublicKeyBytes, Root};
 use validation::RegistryView;
 
 use crate::clock::unix_millis;

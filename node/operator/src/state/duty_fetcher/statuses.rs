@@ -1,0 +1,140 @@
+//! The questions about validators: the status of our own, that of strangers, and the seats of all. None waits for another kind's answer but
+//! the strangers' for our own, and what grows with the registry is worked out off the runtime's threads.
+
+use std::sync::Arc;
+
+use beacon::BeaconError;
+use tokio::task::spawn_blocking;
+
+use super::{Due, DutyFetcher};
+use crate::clock::unix_millis;
+use crate::state::inquiry::Inquiry;
+use crate::state::moment::Moment;
+use crate::state::registry_view::DirectoryView;
+use crate::state::seats::Seats;
+use crate::state::strangers::Strangers;
+use crate::state::validator_statuses::PORTION;
+
+/// Does some work on a state, off the runtime's threads. Work that is lost takes the state with it, which then begins anew.
+async fn aside<S: Default + Send + 'static, T: Send + 'static>(
+    state: &mut S,
+    work: impl FnOnce(&mut S) -> T + Send + 'static,
+) -> Option<T> {
+    let mut taken = std::mem::take(state);
+    let (result, back) = spawn_blocking(move || (work(&mut taken), taken)).await.ok()?;
+    *state = back;
+    Some(result)
+}
+
+impl DutyFetcher {
+    fn now(&self) -> Moment {
+        Moment::at(self.clock.rules(), unix_millis())
+    }
+
+    /// Wakes the questions that can wait, when a slot's duties are done.
+    pub(super) async fn start_turns(&self, due: &Due) {
+        loop {
+            let now = self.now();
+            let slot = if now.is_quiet { now.slot.next() } else { now.slot };
+            if self.clock.reach(Moment::quiet_from(self.clock.rules(), slot)).await {
+                due.statuses.notify_one();
+                due.seats.notify_one();
+            }
+        }
+    }
+
+    pub(super) async fn keep_statuses(&self, due: &Due) {
+        let (mut inquiry, mut has_failed) = (Inquiry::default(), false);
+        loop {
+            let is_round = self.wait(&due.statuses, std::mem::take(&mut has_failed)).await;
+            let now = self.now();
+            if let Err(error) = self.inquire(&mut inquiry, now, due).await
+                && is_round
+                && !now.is_quiet
+            {
+                tracing::warn!(%error, "some validators could not be looked up; asking again");
+                has_failed = true;
+            }
+            due.strangers.notify_one();
+        }
+    }
+
+    /// Asks the chain for our own validators; what is learned is seen at once, and duties are asked for with it.
+    async fn inquire(&self, inquiry: &mut Inquiry, now: Moment, due: &Due) -> Result<(), BeaconError> {
+        let keys = inquiry.due(&self.directory.load(), &self.statuses.all(), now);
+        for keys in keys.chunks(PORTION) {
+            let found = self.beacon.validators(keys).await;
+            self.statuses.note_failure(self.clock.epoch(), found.as_ref().err().map(ToString::to_string));
+            let is_news = self.statuses.learn(keys, &found?);
+            inquiry.note(keys, now.epoch);
+            if is_news {
+                self.update_view();
+                due.wake_pages();
+                due.seats.notify_one();
+            }
+        }
+        Ok(())
+    }
+
+    pub(super) async fn keep_strangers(&self, due: &Due) {
+        let mut strangers = Strangers::default();
+        loop {
+            due.strangers.notified().await;
+            let now = self.now();
+            if let Err(error) = self.ask_for_strangers(&mut strangers, due).await
+                && now.is_quiet
+            {
+                tracing::warn!(%error, "some validators could not be looked up; asking again");
+            }
+        }
+    }
+
+    /// Asks for what is due, portion by portion; what is learned is seen at once.
+    async fn ask_for_strangers(&self, strangers: &mut Strangers, due: &Due) -> Result<(), BeaconError> {
+        let mut answer = None;
+        loop {
+            let (directory, view) = (Arc::clone(&self.directory), Arc::clone(&self.registry_view));
+            let (statuses, now) = (self.statuses.clone(), self.now());
+            let forks = self.clock.rules().network.subscribed_forks(now.slot);
+            let work = move |strangers: &mut Strangers| {
+                let is_news = answer.is_some_and(|(portion, found): (_, Vec<_>)| {
+                    strangers.note(&portion);
+                    statuses.learn(&portion.keys, &found)
+                });
+                strangers.follow(&directory.load_full(), &forks, &statuses);
+                let next = strangers.next(now, &statuses);
+                DirectoryView::update(&view, &directory, &statuses);
+                (is_news, next)
+            };
+            let (is_news, next) = aside(strangers, work).await.unwrap_or_default();
+            if is_news {
+                due.seats.notify_one();
+            }
+            let Some(portion) = next else { return Ok(()) };
+            let found = self.beacon.validators(&portion.keys).await?;
+            answer = Some((portion, found));
+        }
+    }
+
+    pub(super) async fn keep_seats(&self, due: &Due) {
+        let mut seats = Seats::default();
+        loop {
+            due.seats.notified().await;
+            if let Err(error) = self.ask_for_seats(&mut seats).await {
+                // Our own are asked for apart, and their failure is a warning.
+                tracing::debug!(%error, "the sync committee seats of other validators are not known yet");
+            }
+        }
+    }
+
+    async fn ask_for_seats(&self, seats: &mut Seats) -> Result<(), BeaconError> {
+        loop {
+            let (rules, now, known) = (Arc::clone(self.clock.rules()), self.now(), self.statuses.all());
+            let next = aside(seats, move |seats| seats.next(&rules.network, now, &known)).await;
+            let Some(question) = next.flatten() else { return Ok(()) };
+            let seated = self.beacon.sync_duties(question.epoch, &question.indices).await?;
+            self.duty_cache.add_seated(question.period, &seated.duties);
+            seats.note(&question, now);
+        }
+    }
+}
