@@ -305,7 +305,7 @@ pub struct Budgets {
     pub reverify: Duration,
     /// To open a TCP (and TLS) connection.
     pub connect: Duration,
-    /// An idle pooled connection is closed after this time. Longer than `probe`, which is what keeps it open.
+    /// An idle pooled connection is closed after this time. Longer than two probes, which keep it open.
     pub idle: Duration,
 }
 
@@ -383,7 +383,7 @@ mod tests {
     fn budgets_keep_their_relations_at_every_slot_length() {
         for seconds in [1, 2, 3, 6, 12] {
             let budgets = Budgets::for_slot(Duration::from_secs(seconds));
-            assert!(budgets.idle > budgets.probe, "{seconds}: probes must keep pooled connections open");
+            assert!(budgets.idle > budgets.probe * 2, "{seconds}: probes must keep pooled connections open");
             assert!(budgets.events_look < budgets.events_deaf);
             for call in Call::ALL {
                 let budget = budgets.of(call);

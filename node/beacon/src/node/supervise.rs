@@ -3,7 +3,7 @@
 //! A node is verified (genesis and configuration) when it is first reached, when it comes back after having been lost, and every
 //! few minutes, as another chain may have been started at the same address. Whoever asks a lost node something before its supervisor has
 //! seen it again asks first who it is. Between these it is probed once a slot, or at once
-//! after a call failed through its fault. Every probe also opens the spare connections that the next duty will want. A node that was
+//! after a call failed through its fault. Every second probe, and each after trouble, also opens the spare connections that the next duty will want. A node that was
 //! lost, or is reached for the first time, is told the fee recipients that the others know already: it may build a block before they
 //! are told anew.
 //!
@@ -210,11 +210,12 @@ pub(crate) async fn supervise(supervision: Arc<Supervision>, node: Arc<Node>) {
     let mut verified_at: Option<Instant> = None;
     let budgets = &supervision.budgets;
     let mut recheck = Backoff::new(budgets.events_pause, budgets.probe);
+    let mut is_warm = false;
     loop {
         // A node that is left out is back as soon as it is upgraded.
         let stale = verified_at.is_none_or(|at| at.elapsed() >= budgets.reverify)
             || supervision.left_out(&node).is_some();
-        let round = look(&supervision, &node, stale).await;
+        let round = look(&supervision, &node, stale, &mut is_warm).await;
         supervision.agreement.note_attempt(node.id);
         if round == Round::Verified && verified_at.is_none() && node.health().is_usable() {
             supervision.prepare(&node).await;
@@ -247,7 +248,7 @@ pub(crate) async fn supervise(supervision: Arc<Supervision>, node: Arc<Node>) {
         };
         tokio::select! {
             () = sleep(pause) => {}
-            () = trouble => {}
+            () = trouble => is_warm = false,
         }
     }
 }
@@ -262,7 +263,9 @@ enum Round {
     Lost,
 }
 
-async fn look(supervision: &Supervision, node: &Node, verify: bool) -> Round {
+/// `is_warm` tells whether the last look opened the spare connections. Servers leave idle ones open for half a minute or more.
+async fn look(supervision: &Supervision, node: &Node, verify: bool, is_warm: &mut bool) -> Round {
+    let was_warm = std::mem::take(is_warm);
     let verified = if verify { introduce(supervision, node).await } else { Ok(()) };
     let probed = match verified {
         Ok(()) => supervision.probe(node, Instant::now() + supervision.budgets.of(Call::Syncing).total).await,
@@ -289,8 +292,11 @@ async fn look(supervision: &Supervision, node: &Node, verify: bool) -> Round {
     } else {
         supervision.verdicts.news.send_replace(());
     }
-    let deadline = Instant::now() + supervision.budgets.of(Call::Version).total;
-    node.http.warm(&state::version_request(), supervision.spare_connections, deadline).await;
+    if !was_warm {
+        let deadline = Instant::now() + supervision.budgets.of(Call::Version).total;
+        node.http.warm(&state::version_request(), supervision.spare_connections, deadline).await;
+        *is_warm = true;
+    }
     round
 }
 

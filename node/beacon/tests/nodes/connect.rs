@@ -239,3 +239,13 @@ async fn a_replacement_is_identified_once_on_trial_and_once_for_use() {
     nodes.try_others(&settings, Duration::from_secs(60)).await.unwrap();
     assert_eq!(other.seen(PATH_GENESIS).len(), 2);
 }
+
+#[tokio::test]
+async fn spare_connections_are_kept_open_by_every_second_probe() {
+    let node = FakeNode::start().await;
+    let _nodes = probed(&[&node], 1).await;
+    node.wait_for(PATH_SYNCING, 41).await;
+    let (versions, probes) = (node.seen(PATH_VERSION).len(), node.seen(PATH_SYNCING).len());
+    // Four at a time; the clock is sampled by the same question.
+    assert!((80..probes * 3).contains(&versions), "{versions} in {probes} probes");
+}
