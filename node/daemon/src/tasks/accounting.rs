@@ -17,7 +17,7 @@ use std::time::Duration;
 
 use contracts_abi::ClusterRef;
 use contracts_abi::view::accounting::DeclaredFee;
-use operator::Selection;
+use operator::{Selected, Selection};
 use registry::{Action, Activity, ValidatorRow, ValidatorSet};
 use staking::chain::{self, ChainError, Funds, OperatorTerms};
 use types::{Address, NetworkRules, OperatorId};
@@ -42,17 +42,6 @@ pub struct Membership {
     pub validators: usize,
     /// Whether it is liquidated.
     pub liquidated: bool,
-}
-
-/// The clusters of a node's validators.
-pub(crate) fn clusters_of(set: &ValidatorSet, selection: &Selection) -> BTreeMap<ClusterKey, Membership> {
-    let mut clusters = BTreeMap::<_, Membership>::new();
-    for row in set.validators().values().filter(|row| selection.contains(set, row)) {
-        let cluster = clusters.entry((row.owner, operator_ids(row))).or_default();
-        *cluster =
-            Membership { validators: cluster.validators.saturating_add(1), liquidated: row.liquidated };
-    }
-    clusters
 }
 
 pub(crate) fn operator_ids(row: &ValidatorRow) -> Vec<u64> {
@@ -92,9 +81,32 @@ struct Accounts {
 
 /// What was read so far. Cheap to clone.
 #[derive(Clone, Default)]
-pub struct Accounting(Arc<Mutex<Accounts>>);
+pub struct Accounting {
+    accounts: Arc<Mutex<Accounts>>,
+    selected: Arc<Mutex<Selected>>,
+}
 
 impl Accounting {
+    /// A node's validators, found without a look at all the others.
+    fn rows(&self, set: &ValidatorSet, selection: &Selection) -> Vec<Arc<ValidatorRow>> {
+        self.selected.lock().unwrap_or_else(PoisonError::into_inner).of(selection, set).cloned().collect()
+    }
+
+    /// The clusters of a node's validators.
+    pub(crate) fn clusters_of(
+        &self,
+        set: &ValidatorSet,
+        selection: &Selection,
+    ) -> BTreeMap<ClusterKey, Membership> {
+        let mut clusters = BTreeMap::<_, Membership>::new();
+        for row in self.rows(set, selection) {
+            let cluster = clusters.entry((row.owner, operator_ids(&row))).or_default();
+            *cluster =
+                Membership { validators: cluster.validators.saturating_add(1), liquidated: row.liquidated };
+        }
+        clusters
+    }
+
     /// What was read of a cluster.
     pub fn cluster(&self, key: &ClusterKey) -> ClusterAccount {
         self.lock().clusters.get(key).cloned().unwrap_or_default()
@@ -128,7 +140,7 @@ impl Accounting {
             }
             if sets.has_changed().unwrap_or(false) {
                 let set = sets.borrow_and_update().clone();
-                self.keep(clusters_of(&set, &selection), set.operators().keys().copied());
+                self.keep(self.clusters_of(&set, &selection), set.operators().keys().copied());
             }
             if activity.has_changed().unwrap_or(false) {
                 activity.borrow_and_update().iter().for_each(|activity| self.notice_fees(activity));
@@ -271,7 +283,7 @@ impl Accounting {
     }
 
     fn lock(&self) -> MutexGuard<'_, Accounts> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+        self.accounts.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 

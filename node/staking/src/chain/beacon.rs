@@ -202,6 +202,21 @@ impl Beacon {
         Ok((keys.iter().filter_map(|key| stakes.get(key).cloned()).collect(), unread))
     }
 
+    /// The stake of each of these keys, in their order, without what waits in the queues.
+    ///
+    /// # Errors
+    /// [`BeaconFailure`]
+    pub async fn held_stakes(&self, keys: &[PublicKeyBytes]) -> Result<Vec<Stake>, BeaconFailure> {
+        self.spec().await?;
+        let balances = self.nodes.balances(keys).await?;
+        let held: BTreeMap<_, _> = balances.iter().map(|one| (one.validator.public_key, one)).collect();
+        let stake = |key: &PublicKeyBytes| Stake {
+            validator: held.get(key).copied().map(staked),
+            ..Stake::none(*key)
+        };
+        Ok(keys.iter().map(stake).collect())
+    }
+
     /// The withdrawal credentials of a validator, without a reading of the queues.
     pub(crate) async fn credentials_of(
         &self,

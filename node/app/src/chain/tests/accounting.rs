@@ -88,10 +88,17 @@ async fn a_top_up_and_a_declared_fee_are_counted_before_the_contract_charges_for
     assert!(rate >= U256::from(4 * FEE));
     assert_eq!((unweighed.ether, unweighed.expected), (Some(32), None));
 
+    let reads = async |beacon: &Beacon, with_queues| {
+        accounts.read_stakes(beacon, &members, with_queues, std::time::Duration::ZERO).await
+    };
     let compounding = credentials(2, account(1));
-    chain.activate(key, compounding, 32 * ETHER);
+    chain.activate(key, credentials(1, account(1)), 32 * ETHER);
     chain.queue_deposit(Deposit::unsigned(key, compounding, 288 * ETHER));
-    assert!(accounts.read_stakes(&beacon, &members).await);
+    assert!(reads(&beacon, true).await);
+    chain.change(key, |validator| validator.credentials = compounding);
+    assert!(reads(&beacon, false).await);
+    assert!(chain.node.seen(PATH_DEPOSITS).is_empty(), "its stake could not grow, then it was not wanted");
+    assert!(reads(&beacon, true).await);
     let topped_up = outlook_in(2).await;
     assert_eq!((topped_up.ether, topped_up.expected), (Some(32), Some(320)));
     assert_eq!((topped_up.at_stake.burn_rate, topped_up.at_declared_fees), (rate * U256::from(10), None));
@@ -107,12 +114,12 @@ async fn a_top_up_and_a_declared_fee_are_counted_before_the_contract_charges_for
     let beacon = Beacon::connect(chain.url(), &client.rules).await.unwrap();
     for (round, balance, expected) in [(110, 32, 320), (120, 2_048, 2_048)] {
         chain.change(key, |validator| validator.effective_balance = balance * ETHER);
-        assert!(!accounts.read_stakes(&beacon, &members).await && accounts.stake_problem().is_some());
+        assert!(!reads(&beacon, true).await && accounts.stake_problem().is_some());
         assert_eq!(outlook_in(round).await.expected, Some(expected));
     }
 
     chain.node.set_down(true);
-    assert!(!accounts.read_stakes(&beacon, &members).await);
+    assert!(!reads(&beacon, true).await);
     assert!(accounts.stake_problem().is_some());
     assert_eq!(outlook_in(200).await.expected, Some(2_048), "the last reading stands");
 }

@@ -1,6 +1,7 @@
 //! The effective balance of this node's clusters by the beacon chain, with the deposits and consolidations that wait there.
 //!
-//! The deposit queue of the main network has tens of megabytes, so all validators are asked about at once, and seldom.
+//! The deposit queue of the main network has tens of megabytes, so it is read seldom, for all validators at once, and only if the stake of any
+//! can grow. Without it, a reading is spread over some slots.
 //!
 //! **Bound**: one [`Stake`] for each validator of this node.
 
@@ -8,10 +9,10 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use api_client::{MIN_ETHER, Stake, cluster_ether};
+use api_client::{COMPOUNDING, MIN_ETHER, Stake, cluster_ether};
 use operator::Selection;
-use registry::ValidatorSet;
-use staking::chain::beacon::Beacon;
+use registry::ValidatorRow;
+use staking::chain::beacon::{Beacon, BeaconFailure};
 use types::{NetworkRules, PublicKeyBytes};
 
 use super::{Accounting, ClusterKey, operator_ids};
@@ -20,6 +21,8 @@ use super::{Accounting, ClusterKey, operator_ids};
 const EPOCHS_BETWEEN: u64 = 8;
 /// Networks with shorter epochs than this are local ones, whose queues are small and quick: they are read in each epoch.
 const PUBLIC_EPOCH: u64 = 32;
+/// Validators that are asked about in a slot, when no queue is read.
+const IN_A_SLOT: usize = 128;
 
 /// The validators of each cluster.
 pub type Members = BTreeMap<ClusterKey, Vec<PublicKeyBytes>>;
@@ -63,9 +66,35 @@ impl Timetable {
     }
 }
 
-fn members(set: &ValidatorSet, selection: &Selection) -> Members {
+/// Whether the queues can raise what is charged for a validator: not unless it compounds, or may once it is on the chain.
+fn can_grow(stake: &Stake) -> bool {
+    stake.validator.as_ref().is_none_or(|known| known.withdrawal_credentials.0[0] == COMPOUNDING)
+}
+
+/// The stakes of these validators, and why a queue could not be read.
+async fn read(
+    beacon: &Beacon,
+    keys: &[PublicKeyBytes],
+    with_queues: bool,
+    pause: Duration,
+) -> Result<(Vec<Stake>, Option<BeaconFailure>), BeaconFailure> {
+    let mut stakes = Vec::new();
+    for portion in keys.chunks(IN_A_SLOT) {
+        if !stakes.is_empty() {
+            tokio::time::sleep(pause).await;
+        }
+        let held = beacon.held_stakes(portion).await?;
+        if with_queues && held.iter().any(can_grow) {
+            return Box::pin(beacon.known_stakes(keys)).await;
+        }
+        stakes.extend(held);
+    }
+    Ok((stakes, None))
+}
+
+fn members(rows: &[Arc<ValidatorRow>]) -> Members {
     let mut members = Members::new();
-    for row in set.validators().values().filter(|row| selection.contains(set, row)) {
+    for row in rows {
         members.entry((row.owner, operator_ids(row))).or_default().push(row.key);
     }
     members
@@ -86,35 +115,44 @@ impl Accounting {
     pub(crate) async fn follow_stakes(
         self,
         beacon: Beacon,
+        with_queues: bool,
         rules: Arc<NetworkRules>,
         registry: registry::Registry,
         selection: Selection,
     ) {
         let (mut sets, mut own, mut timetable) = (registry.sets(), Members::new(), Timetable::default());
+        let slot = Duration::from_millis(rules.slot_millis());
         sets.mark_changed();
         for round in 0_u64.. {
-            tokio::time::sleep(Duration::from_millis(rules.slot_millis())).await;
+            tokio::time::sleep(slot).await;
             if registry.status().block_time.is_none() {
                 continue;
             }
             if sets.has_changed().unwrap_or(false) {
                 let set = sets.borrow_and_update().clone();
-                own = members(&set, &selection);
+                own = members(&self.rows(&set, &selection));
                 self.weigh(&own);
             }
             let known = self.stakes();
             let has_new = own.values().flatten().any(|key| !known.contains_key(key));
             if !own.is_empty() && timetable.is_due(round, has_new) {
-                timetable.note(round, rules.slots_per_epoch(), self.read_stakes(&beacon, &own).await);
+                let is_read = self.read_stakes(&beacon, &own, with_queues, slot).await;
+                timetable.note(round, rules.slots_per_epoch(), is_read);
             }
         }
     }
 
-    /// Asks about these validators and no others; false if anything could not be read. A failure lowers no figure.
-    pub async fn read_stakes(&self, beacon: &Beacon, members: &Members) -> bool {
+    /// Asks about these validators and no others, with a `pause` between portions; false if anything could not be read. A failure lowers no figure.
+    pub async fn read_stakes(
+        &self,
+        beacon: &Beacon,
+        members: &Members,
+        with_queues: bool,
+        pause: Duration,
+    ) -> bool {
         let keys: Vec<_> = members.values().flatten().copied().collect();
         let (read, failure) =
-            Box::pin(beacon.known_stakes(&keys)).await.unwrap_or_else(|why| (Vec::new(), Some(why)));
+            read(beacon, &keys, with_queues, pause).await.unwrap_or_else(|why| (Vec::new(), Some(why)));
         let before = self.stakes();
         let kept = keys.iter().filter(|_| failure.is_some()).filter_map(|key| before.get(key).cloned());
         let mut stakes = BTreeMap::<_, Stake>::new();
