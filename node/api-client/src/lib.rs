@@ -2,6 +2,7 @@
 //!
 //! The node may be a stranger's and of another version: answers are bounded, and a field that was added later needs a default.
 
+pub mod checkpoints;
 mod lists;
 mod stakes;
 mod status;

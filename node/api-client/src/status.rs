@@ -126,6 +126,58 @@ pub struct Completeness {
     /// The snapshot that the registry began from, if it did.
     #[serde(default)]
     pub snapshot: Option<Snapshot>,
+    /// The checkpoint that the registry began or caught up from, if it did.
+    #[serde(default)]
+    pub checkpoint: Option<Basis>,
+}
+
+/// The checkpoint that a registry began or caught up from.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct Basis {
+    /// Its block.
+    pub block: u64,
+    /// Its digest, 0x-hex.
+    pub digest: String,
+    /// What the audit of the contract's history says of it: `unread` (the registry rests on it), `same`, `other_block` or `other_state`.
+    pub finding: String,
+    /// How much of the history before it the audit has read.
+    pub audited_percent: u64,
+    /// Whether the operator has chosen to sign with shares that only the checkpoint vouches for.
+    pub trusts_shares: bool,
+}
+
+impl Basis {
+    /// Whether the registry rests on it.
+    #[must_use]
+    pub fn is_in_use(&self) -> bool {
+        self.finding == "unread"
+    }
+
+    /// Whether the audit has found it to be false.
+    #[must_use]
+    pub fn is_wrong(&self) -> bool {
+        self.finding.starts_with("other")
+    }
+}
+
+impl std::fmt::Display for Basis {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        let Self { block, digest, audited_percent, .. } = self;
+        let checkpoint = format!("the checkpoint of block {block} ({digest})");
+        if self.is_in_use() {
+            write!(
+                f,
+                "rests on {checkpoint}; the audit has read {audited_percent} % of the history before it"
+            )
+        } else if self.is_wrong() {
+            write!(
+                f,
+                "rests on the contract's history: {checkpoint} was WRONG and is not used. Remove its sources"
+            )
+        } else {
+            write!(f, "rests on the contract's history, which confirms {checkpoint}")
+        }
+    }
 }
 
 /// The snapshot that a registry began from.

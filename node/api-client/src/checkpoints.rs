@@ -1,0 +1,75 @@
+//! `GET /v1/checkpoints`, and how a checkpoint is fetched from nodes, web servers and files.
+//!
+//! All sources are asked what they have, one checkpoint is chosen by its digest or by their agreement, and only that one is downloaded.
+
+mod choice;
+mod fetch;
+mod source;
+#[cfg(test)]
+mod tests;
+
+use checkpoint::Head;
+pub use choice::{FetchError, Found};
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+pub use source::{LEAST_AGREEMENT, MAX_SOURCES, Source, Sources, SourcesError};
+
+/// `GET /v1/checkpoints`.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct Offers {
+    /// The node's peer id, by which two addresses of one node are told to be one.
+    pub node: String,
+    /// Newest first. All nodes offer those of the same blocks.
+    pub checkpoints: Vec<Offer>,
+}
+
+/// A checkpoint, without its content.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct Offer {
+    /// Its chain.
+    pub chain_id: u64,
+    /// Its contract, 0x-hex.
+    pub contract: String,
+    /// It has the registry at the end of this block.
+    pub block: u64,
+    /// That block's hash, 0x-hex.
+    pub block_hash: String,
+    /// The digest of all that is in it, 0x-hex.
+    pub digest: String,
+    /// Its size.
+    pub bytes: u64,
+}
+
+impl From<Head> for Offer {
+    fn from(head: Head) -> Self {
+        Self {
+            chain_id: head.chain_id,
+            contract: head.contract.to_string(),
+            block: head.block,
+            block_hash: head.block_hash.to_string(),
+            digest: head.digest.to_string(),
+            bytes: head.length,
+        }
+    }
+}
+
+impl Offer {
+    fn head(&self) -> Option<Head> {
+        Some(Head {
+            chain_id: self.chain_id,
+            contract: self.contract.parse().ok()?,
+            block: self.block,
+            block_hash: self.block_hash.parse().ok()?,
+            length: self.bytes,
+            digest: self.digest.parse().ok()?,
+        })
+    }
+}
+
+impl std::fmt::Display for Offer {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        let Self { chain_id, contract, block, block_hash, digest, bytes } = self;
+        writeln!(f, "digest      {digest}\nat block    {block} ({block_hash})")?;
+        write!(f, "of          contract {contract} on chain {chain_id}\nsize        {bytes} bytes")
+    }
+}

@@ -1,0 +1,124 @@
+//! Chooses a checkpoint by what the sources say.
+
+use std::collections::BTreeSet;
+
+use checkpoint::Head;
+
+use super::source::{Source, Trust};
+
+/// What one source has of the right network: at least one checkpoint, and one of each block at most.
+pub(super) struct Told {
+    /// A node's name for itself.
+    pub node: Option<String>,
+    pub heads: Vec<Head>,
+}
+
+/// A source, and what it has or why that is not known.
+pub(super) type Answer<'a> = (&'a Source, Result<Told, String>);
+
+/// The checkpoint that is believed.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Found {
+    /// Its block and digest.
+    pub head: Head,
+    /// The sources that have it, each with its own words for it: a liar may name the operator's digest with another block or size.
+    pub sources: Vec<(Source, Head)>,
+    /// Each source that failed, or has another checkpoint of that block. To be told to the operator.
+    pub warnings: Vec<String>,
+}
+
+/// Why there is no checkpoint. `said` is what each source has answered.
+#[derive(Debug, thiserror::Error)]
+#[expect(missing_docs, reason = "the messages say what the fields are")]
+#[non_exhaustive]
+pub enum FetchError {
+    #[error(
+        "no source has the checkpoint with the given digest ({said}): check the digest, or give that of a checkpoint that they have"
+    )]
+    OtherDigest { said: String },
+    #[error(
+        "the checkpoint is too old: one after block {needed} is needed ({said}). Give newer sources, and with them a newer digest or none"
+    )]
+    TooOld { needed: u64, said: String },
+    #[error(
+        "too few sources agree on a checkpoint: {needed} must ({said}). Mend or add sources, or give the checkpoint's digest"
+    )]
+    TooFew { needed: usize, said: String },
+    #[error("the node gives no checkpoint ({said})")]
+    OwnNode { said: String },
+    #[error(
+        "the sources disagree on the checkpoint of block {block} ({said}): find out which are wrong and remove them"
+    )]
+    Disagreement { block: u64, said: String },
+    #[error("the checkpoint cannot be fetched ({said}): try again, or add a source")]
+    Download { said: String },
+    #[error("the checkpoint cannot be stored: {0}. Check the disk's free space")]
+    Store(std::io::Error),
+}
+
+/// The newest checkpoint after `newer_than` that is vouched for.
+pub(super) fn choose(
+    answers: &[Answer<'_>],
+    trust: Trust,
+    newer_than: Option<u64>,
+) -> Result<Found, FetchError> {
+    let told = || answers.iter().filter_map(|(source, told)| Some((*source, told.as_ref().ok()?)));
+    let having = |head: Head| told().filter(move |(_, told)| told.heads.contains(&head));
+    let is_vouched_for = |head: &Head| match trust {
+        Trust::Digest(digest) => head.digest == digest,
+        Trust::Agreement(needed) => {
+            // Whoever takes another node's name only silences himself: names are compared among those who agree.
+            let mut nodes = BTreeSet::new();
+            let is_another = |(_, told): &(_, &Told)| told.node.clone().is_none_or(|node| nodes.insert(node));
+            having(*head).filter(is_another).count() >= needed
+        }
+    };
+    let vouched: Vec<Head> = told().flat_map(|(_, told)| told.heads.clone()).filter(is_vouched_for).collect();
+    let said = |block| answers.iter().map(|answer| words(answer, block)).collect::<Vec<_>>().join("; ");
+    let Some(head) = vouched.iter().copied().max_by_key(|head| head.block) else {
+        let said = said(None);
+        return Err(match trust {
+            Trust::Digest(_) => FetchError::OtherDigest { said },
+            Trust::Agreement(1) => FetchError::OwnNode { said },
+            Trust::Agreement(needed) => FetchError::TooFew { needed, said },
+        });
+    };
+    let is_contested = |one: &&Head| vouched.iter().any(|other| other.block == one.block && other != *one);
+    if let Some(contested) =
+        vouched.iter().find(is_contested).filter(|_| matches!(trust, Trust::Agreement(_)))
+    {
+        return Err(FetchError::Disagreement { block: contested.block, said: said(Some(contested.block)) });
+    }
+    if let Some(needed) = newer_than.filter(|needed| head.block <= *needed) {
+        return Err(FetchError::TooOld { needed, said: said(None) });
+    }
+    let warning = |answer: &Answer<'_>| match &answer.1 {
+        Err(_) => Some(format!("a checkpoint source fails: {}", words(answer, None))),
+        Ok(told) => {
+            let differs = |one: &&Head| !vouched.contains(one) && is_contested(one);
+            let other = told.heads.iter().find(differs)?;
+            let theirs = words(answer, Some(other.block));
+            Some(format!(
+                "a checkpoint source disagrees, and is not believed: {theirs}. Find out why, or remove it"
+            ))
+        }
+    };
+    let claim = |(source, told): (&Source, &Told)| {
+        let is_it = |one: &&Head| one.digest == head.digest && vouched.contains(one);
+        Some((source.clone(), *told.heads.iter().find(is_it)?))
+    };
+    let sources = told().filter_map(claim).collect();
+    Ok(Found { head, sources, warnings: answers.iter().filter_map(warning).collect() })
+}
+
+/// What a source has of this block, or its newest.
+fn words((source, told): &Answer<'_>, block: Option<u64>) -> String {
+    match told
+        .as_ref()
+        .map(|told| told.heads.iter().max_by_key(|head| (Some(head.block) == block, head.block)))
+    {
+        Ok(Some(head)) => format!("{source} has {} of block {}", head.digest, head.block),
+        Ok(None) => format!("{source} has none"),
+        Err(why) => format!("{source}: {why}"),
+    }
+}

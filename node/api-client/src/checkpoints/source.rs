@@ -1,0 +1,201 @@
+//! Where a checkpoint comes from, and on whose word it is taken.
+
+use std::collections::HashSet;
+use std::fmt;
+use std::path::PathBuf;
+use std::str::FromStr;
+
+use common::SafeUrl;
+use common::http::is_local;
+use types::Root;
+use url::Url;
+
+/// Sources of one node or command at most.
+pub const MAX_SOURCES: usize = 16;
+/// So many sources must agree unless more are asked for.
+pub const LEAST_AGREEMENT: usize = 2;
+
+/// A place that has checkpoints. It is shown without the secrets of its address.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum Source {
+    /// A file.
+    File(PathBuf),
+    /// A file on a web server.
+    Download(SafeUrl),
+    /// The API of a node: an address that ends with its host, its port or a slash.
+    Node(SafeUrl),
+}
+
+/// What two spellings of one source have in common.
+#[derive(PartialEq, Eq, Hash)]
+enum Keeper {
+    File(PathBuf),
+    /// Whoever has a server decides what is at each of its paths, with TLS and without.
+    Server(String, Option<u16>),
+}
+
+impl Source {
+    fn keeper(&self) -> Keeper {
+        match self {
+            Self::File(path) => {
+                Keeper::File(path.canonicalize().or_else(|_| std::path::absolute(path)).unwrap_or_default())
+            }
+            Self::Download(url) | Self::Node(url) => {
+                let url = url.expose();
+                let host = url.host_str().unwrap_or_default().trim_end_matches('.');
+                let is_here = ["localhost", "127.0.0.1", "[::1]", "0.0.0.0"].contains(&host);
+                let port = url.port().filter(|port| ![80, 443].contains(port));
+                Keeper::Server(if is_here { "localhost" } else { host }.to_owned(), port)
+            }
+        }
+    }
+
+    /// Whether anybody on the way could answer in its place.
+    #[must_use]
+    pub fn is_unprotected(&self) -> bool {
+        let (Self::Download(url) | Self::Node(url)) = self else { return false };
+        url.expose().scheme() == "http" && !is_local(url.expose())
+    }
+}
+
+impl FromStr for Source {
+    /// It does not repeat the text.
+    type Err = &'static str;
+
+    fn from_str(text: &str) -> Result<Self, Self::Err> {
+        const FORM: &str = "a source is a file, or an address that begins with http:// or https://";
+        let text = text.trim();
+        if !text.contains("://") {
+            // An address without its scheme may hold a password, and paths are printed.
+            let first = text.split('/').next().unwrap_or_default();
+            return if text.is_empty() || first.contains(':') {
+                Err(FORM)
+            } else {
+                Ok(Self::File(text.into()))
+            };
+        }
+        let url: Url = crate::parse_url(text).map_err(|_| FORM)?;
+        Ok(if url.path().ends_with('/') { Self::Node(url.into()) } else { Self::Download(url.into()) })
+    }
+}
+
+impl fmt::Display for Source {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::File(path) => path.display().fmt(f),
+            Self::Download(url) => write!(f, "{url}/..."),
+            Self::Node(url) => url.fmt(f),
+        }
+    }
+}
+
+/// Why a checkpoint is believed.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Trust {
+    /// It has this digest, whoever brings it.
+    Digest(Root),
+    /// So many sources name its digest.
+    Agreement(usize),
+}
+
+/// Sources that are enough to believe a checkpoint.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Sources {
+    pub(super) all: Vec<Source>,
+    pub(super) trust: Trust,
+}
+
+/// Why these sources can never give a checkpoint.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
+pub enum SourcesError {
+    /// There is none, or more than [`MAX_SOURCES`].
+    #[error("from 1 to {MAX_SOURCES} sources can be used")]
+    Count,
+    /// There is no digest, and the sources are too few.
+    #[error(
+        "without a digest {needed} different sources must agree, and {different} can: add sources, or give the checkpoint's digest. Addresses \
+         of one host and port are one source"
+    )]
+    TooFew {
+        /// How many must agree.
+        needed: usize,
+        /// How many there are.
+        different: usize,
+    },
+}
+
+impl Sources {
+    /// With a `digest`, any of them may bring that checkpoint. Without one, `agreement` of them, and never fewer than [`LEAST_AGREEMENT`],
+    /// must name the same.
+    ///
+    /// # Errors
+    /// [`SourcesError`]
+    pub fn new(mut all: Vec<Source>, digest: Option<Root>, agreement: usize) -> Result<Self, SourcesError> {
+        if all.is_empty() || all.len() > MAX_SOURCES {
+            return Err(SourcesError::Count);
+        }
+        if let Some(digest) = digest {
+            return Ok(Self { all, trust: Trust::Digest(digest) });
+        }
+        let mut seen = HashSet::new();
+        all.retain(|source| seen.insert(source.keeper()));
+        let (needed, different) = (agreement.max(LEAST_AGREEMENT), all.len());
+        if different < needed {
+            return Err(SourcesError::TooFew { needed, different });
+        }
+        Ok(Self { all, trust: Trust::Agreement(needed) })
+    }
+
+    /// The API of a node of one's own, which is believed like one's execution client.
+    #[must_use]
+    pub fn own_node(url: Url) -> Self {
+        Self { all: vec![Source::Node(url.into())], trust: Trust::Agreement(1) }
+    }
+
+    /// Those whose word counts, although anybody on the way could answer in their place.
+    pub fn unprotected(&self) -> impl Iterator<Item = &Source> {
+        self.all.iter().filter(|source| source.is_unprotected() && matches!(self.trust, Trust::Agreement(_)))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn sources(texts: &[&str], agreement: usize) -> Result<Sources, SourcesError> {
+        Sources::new(texts.iter().map(|text| text.parse().unwrap()).collect(), None, agreement)
+    }
+
+    #[test]
+    fn two_spellings_of_one_source_are_one() {
+        for pair in [
+            ["https://a.example", "http://me:secret@A.example.:80/other/file?x=1"],
+            ["https://a.example/one", "http://a.example:443/two"],
+            ["http://localhost:16000", "http://[::1]:16000/"],
+            ["http://127.0.0.1:16000", "http://127.1:16000"],
+            ["Cargo.toml", "src/../Cargo.toml"],
+            ["absent", "./absent"],
+        ] {
+            assert_eq!(sources(&pair, 2), Err(SourcesError::TooFew { needed: 2, different: 1 }), "{pair:?}");
+        }
+        assert!(sources(&["http://a.example:1", "http://a.example:2", "file"], 3).is_ok());
+    }
+
+    #[test]
+    fn one_source_is_believed_only_with_a_digest() {
+        assert_eq!(sources(&["file"], 1), Err(SourcesError::TooFew { needed: 2, different: 1 }));
+        assert!(Sources::new(vec!["file".parse().unwrap()], Some(Root::ZERO), 2).is_ok());
+        assert_eq!(Sources::new(Vec::new(), Some(Root::ZERO), 2), Err(SourcesError::Count));
+    }
+
+    #[test]
+    fn no_secret_of_an_address_is_shown() {
+        let shown = |text: &str| text.parse::<Source>().map(|source| format!("{source} {source:?}"));
+        for text in ["https://me:secret@a.example/secret?secret", "https://a.example/secret/"] {
+            assert!(!shown(text).unwrap().contains("secret"));
+        }
+        for text in ["me:secret@a.example/x", "ftp://secret@a.example", "a.example:16000", ""] {
+            assert!(!shown(text).unwrap_err().contains("secret"));
+        }
+    }
+}

@@ -1,0 +1,163 @@
+//! Sources that are honest, dead, silent or lying.
+
+use std::path::PathBuf;
+
+use axum::Router;
+use axum::http::StatusCode;
+use axum::routing::get;
+use checkpoint::{Owner, Row};
+use test_support::http::{serve, silent_port};
+use types::{Address, NetworkRules, Root};
+
+use super::*;
+
+fn rules() -> NetworkRules {
+    NetworkRules::from_toml(include_str!("../../../types/samples/local.toml")).unwrap()
+}
+
+/// A checkpoint in which an owner has this nonce.
+fn file(rules: &NetworkRules, block: u64, next_nonce: u16) -> (Head, Vec<u8>) {
+    let (chain_id, contract, block_hash) = (rules.chain_id, rules.contract, Root::repeat_byte(1));
+    let head = Head { chain_id, contract, block, block_hash, length: 0, digest: Root::ZERO };
+    let rows = [Row::Owner(Owner { owner: Address::ZERO, fee_recipient: Address::ZERO, next_nonce })];
+    let mut bytes = Vec::new();
+    (checkpoint::write(head, &rows, &mut bytes).unwrap(), bytes)
+}
+
+fn honest() -> (Head, Vec<u8>) {
+    file(&rules(), 256, 1)
+}
+
+fn forged() -> (Head, Vec<u8>) {
+    file(&rules(), 256, 2)
+}
+
+/// A node that names `heads` and brings `bytes`, at an address with a secret.
+async fn node(name: &str, heads: &[Head], bytes: Vec<u8>) -> Source {
+    let offers =
+        Offers { node: name.to_owned(), checkpoints: heads.iter().copied().map(Offer::from).collect() };
+    let routes = Router::new()
+        .route("/secret/v1/checkpoints", get(async move || axum::Json(offers)))
+        .route("/secret/v1/checkpoint", get(async move || bytes));
+    format!("{}/secret/", serve(routes).await).parse().unwrap()
+}
+
+async fn having(name: &str, (head, bytes): (Head, Vec<u8>)) -> Source {
+    node(name, &[head], bytes).await
+}
+
+struct Folder(tempfile::TempDir);
+
+impl Folder {
+    fn new() -> Self {
+        Self(tempfile::tempdir().unwrap())
+    }
+
+    fn path(&self, name: &str) -> PathBuf {
+        self.0.path().join(name)
+    }
+
+    /// What is fetched must be the honest checkpoint. Gives the warnings, or the error.
+    async fn fetch(&self, all: &[&Source], digest: Option<Root>) -> Result<String, String> {
+        let sources = Sources::new(all.iter().copied().cloned().collect(), digest, 2).unwrap();
+        let found = sources.fetch(&rules(), Some(255), &self.path("to")).await;
+        let said = found.as_ref().map(|found| found.warnings.join("\n")).map_err(ToString::to_string);
+        assert!(!format!("{said:?}").contains("secret"), "{said:?}");
+        if let Ok(found) = found {
+            assert_eq!((found.head, std::fs::read(self.path("to")).unwrap()), honest());
+        }
+        said
+    }
+}
+
+#[track_caller]
+fn has(text: &str, words: &str) {
+    assert!(text.contains(words), "no `{words}` in: {text}");
+}
+
+#[tokio::test]
+async fn a_node_a_download_and_a_file_agree_and_a_dead_or_lying_source_is_named() {
+    let (folder, (_held, dead)) = (Folder::new(), silent_port());
+    std::fs::write(folder.path("file"), honest().1).unwrap();
+    let url = serve(Router::new().route("/secret", get(async || honest().1))).await;
+    let (download, file) = (format!("{url}/secret").parse().unwrap(), Source::File(folder.path("file")));
+    let (one, liar, dead) = (having("a", honest()).await, having("b", forged()).await, dead.parse().unwrap());
+    for pair in [[&one, &file], [&download, &one], [&file, &download]] {
+        assert_eq!(folder.fetch(&pair, None).await.unwrap(), "");
+    }
+    let said = folder.fetch(&[&liar, &dead, &one, &file], None).await.unwrap();
+    has(&said, &format!("disagrees, and is not believed: {liar} has {}", forged().0.digest));
+    has(&said, &format!("fails: {dead}"));
+    has(&folder.fetch(&[&liar, &one], None).await.unwrap_err(), "too few sources agree");
+    let second = having("c", forged()).await;
+    has(
+        &folder.fetch(&[&liar, &second, &one, &file, &download], None).await.unwrap_err(),
+        "sources disagree",
+    );
+}
+
+#[tokio::test]
+async fn two_addresses_of_one_node_do_not_agree() {
+    let all = [&having("a", honest()).await, &having("a", honest()).await];
+    has(&Folder::new().fetch(&all, None).await.unwrap_err(), "too few sources agree");
+}
+
+#[tokio::test]
+async fn a_source_that_is_ahead_or_names_a_block_twice_changes_nothing() {
+    let ahead = node("a", &[file(&rules(), 512, 1).0, honest().0], honest().1).await;
+    let twice = node("b", &[forged().0, forged().0], forged().1).await;
+    Folder::new().fetch(&[&twice, &ahead, &having("c", honest()).await], None).await.unwrap();
+}
+
+#[tokio::test]
+async fn a_source_that_brings_something_else_than_it_names_is_passed_over() {
+    let (folder, (head, bytes), good) = (Folder::new(), honest(), having("a", honest()).await);
+    for (named, brought, why) in [
+        (head, forged().1, "another checkpoint than it has named"),
+        (head, [bytes.clone(), vec![0]].concat(), "sends more"),
+        (head, bytes[..bytes.len() - 1].to_vec(), "source fails"),
+        (Head { block: 512, ..head }, bytes.clone(), "another checkpoint than it has named"),
+        (Head { length: u64::MAX, ..head }, bytes.clone(), "larger than any"),
+    ] {
+        let bad = node("b", &[named], brought).await;
+        has(&folder.fetch(&[&bad, &good], Some(head.digest)).await.unwrap(), why);
+        has(&folder.fetch(&[&bad], Some(head.digest)).await.unwrap_err(), &bad.to_string());
+    }
+}
+
+#[tokio::test]
+async fn a_checkpoint_that_is_old_or_of_another_digest_or_network_is_refused() {
+    let (folder, old) = (Folder::new(), file(&rules(), 255, 1));
+    let source = having("a", old.clone()).await;
+    has(&folder.fetch(&[&source], Some(old.0.digest)).await.unwrap_err(), "too old");
+    has(&folder.fetch(&[&source], Some(honest().0.digest)).await.unwrap_err(), "check the digest");
+    let mut other = rules();
+    other.chain_id = 4242;
+    let foreign = file(&other, 256, 1);
+    has(
+        &folder.fetch(&[&having("a", foreign.clone()).await], Some(foreign.0.digest)).await.unwrap_err(),
+        "4242",
+    );
+}
+
+#[tokio::test]
+async fn a_busy_source_is_asked_again() {
+    let asked = std::sync::Arc::new(std::sync::atomic::AtomicU32::new(0));
+    let answer = async move || match asked.fetch_add(1, std::sync::atomic::Ordering::SeqCst) % 2 {
+        0 => (StatusCode::SERVICE_UNAVAILABLE, Vec::new()),
+        _ => (StatusCode::OK, honest().1),
+    };
+    let busy = format!("{}/file", serve(Router::new().route("/file", get(answer))).await).parse().unwrap();
+    has(&Folder::new().fetch(&[&busy], Some(honest().0.digest)).await.unwrap(), "503");
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_source_that_never_answers_is_given_up() {
+    let (folder, mute) = (Folder::new(), std::net::TcpListener::bind("127.0.0.1:0").unwrap());
+    let mute = format!("http://{}", mute.local_addr().unwrap()).parse().unwrap();
+    let [one, two] = ["one", "two"].map(|name| {
+        std::fs::write(folder.path(name), honest().1).unwrap();
+        Source::File(folder.path(name))
+    });
+    has(&folder.fetch(&[&mute, &one, &two], None).await.unwrap(), "no answer within");
+}
