@@ -2,7 +2,7 @@
 //! program's other commands are made of; they may change with any release.
 //!
 //! * [`Registry`] is a contract on an execution client, opened only when both are the ones the network names;
-//! * [`history`] reads nonces, cluster tuples and operator keys from its events, and [`accounts`] whether an account signed a text;
+//! * [`history`] reads nonces, cluster tuples and operator keys from its events, or from a checkpoint and those since, and [`accounts`] whether an account signed a text;
 //! * [`Funds`], [`OperatorTerms`] and [`Quote`] come from its views, and [`nodes`] asks running nodes what the chain cannot know;
 //! * [`beacon`] tells the stake that a cluster will be charged for, and whether validators are at work;
 //! * [`Caller`] simulates a call and then sends it, shows it or writes it for a Safe; [`bulk`] does so in batches.
@@ -11,6 +11,7 @@
 
 pub mod accounts;
 mod amount;
+mod basis;
 pub mod beacon;
 pub mod bulk;
 mod caller;

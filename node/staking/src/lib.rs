@@ -37,6 +37,7 @@ use std::path::PathBuf;
 use std::sync::Arc;
 
 pub use alloy_primitives::{Address, U256};
+pub use api_client::checkpoints::{FetchError, Source, Sources, SourcesError};
 pub use chain::beacon::BeaconFailure;
 pub use chain::bulk::{Batch, BatchOutcome, Bulk};
 pub use chain::nodes::Answer;
@@ -61,7 +62,7 @@ pub use signing::{Signing, Wallet};
 pub use split::{Shares, Split, ValidatorKey};
 pub use status::{ExitRequest, ValidatorStatus};
 pub use top_up::{TopUp, ToppedUp};
-pub use types::{ForkVersion, NetworkRules, OperatorId, PublicKeyBytes};
+pub use types::{ForkVersion, NetworkRules, OperatorId, PublicKeyBytes, Root};
 pub use url::Url;
 
 use chain::Registry;
@@ -84,6 +85,14 @@ impl Staking {
     #[must_use]
     pub fn with_reporter(self, reporter: Arc<dyn Reporter>) -> Self {
         self.registry.with_reporter(reporter).into()
+    }
+
+    /// The same, taking nonces, clusters, registrations and operators from a checkpoint, and reading only the events since. That takes
+    /// seconds, and works with a client that has dropped old receipts. The contract confirms clusters and registrations. Nonces and operators'
+    /// keys rest on the sources, and a false key would give a share to a stranger.
+    #[must_use]
+    pub fn with_checkpoint(self, sources: Sources) -> Self {
+        self.registry.with_checkpoint(sources).into()
     }
 
     /// The same with a beacon node. Costs then follow the validators' effective balance, and validators that are at work are neither

@@ -9,7 +9,7 @@ use contracts_abi::{RegistryEvent, decode, topic};
 use serde::Serialize;
 use types::PublicKeyBytes;
 
-use crate::chain::{ChainError, Money, Proof, Registry};
+use crate::chain::{ChainError, Money, Registry};
 use crate::requests::{ether, exit_obstacle, withdrawal_address};
 use crate::{Request, Result, Selected, Staking};
 
@@ -155,7 +155,7 @@ async fn exit_requests(
     owners: &BTreeMap<PublicKeyBytes, Option<Address>>,
 ) -> Result<BTreeMap<PublicKeyBytes, (u64, Address)>, ChainError> {
     let (topics, mut found) = (vec![topic("ValidatorExited").into_iter().collect()], BTreeMap::new());
-    for log in registry.logs(&topics, Proof::None).await?.logs {
+    for log in registry.logs_kept(topics, "exit requests").await? {
         if let Ok(Some(RegistryEvent::ValidatorExited { owner, public_key, .. })) =
             decode(&log.topics, &log.data)
             && let Ok(key) = PublicKeyBytes::try_from(public_key.as_slice())

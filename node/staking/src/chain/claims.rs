@@ -6,15 +6,17 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use alloy_primitives::{Address, Bytes};
+use checkpoint::Standing as Row;
 use contracts_abi::{RegistryEvent, topic};
 use crypto::owner_nonce;
 use execution::{CompleteLogs, ContractLog};
 use keyshares::{acceptance, nonce};
 use types::{OperatorId, PublicKeyBytes};
 
+use super::basis::Before;
 use super::error::ChainError;
 use super::eth::event;
-use super::history::{Standing, apply, kinds_of_operators, kinds_of_owners};
+use super::history::{Standing, accepted_in, apply, kinds_of_operators, kinds_of_owners};
 use super::registry::{Found, Proof, Registry};
 
 /// A verified reading, with the owner and the keys that it was about.
@@ -90,19 +92,52 @@ fn key_of(event: &RegistryEvent) -> Option<PublicKeyBytes> {
     public_key.as_slice().try_into().ok()
 }
 
-/// Replays what [`Registry::logs_about`] found, by the nodes' rules. Anybody can register any key, but without its signature that holds nothing.
-pub(super) fn of(
-    logs: &[ContractLog],
+/// What a checkpoint tells of these keys.
+fn in_checkpoint(
+    before: &Before,
     asked_about: Address,
     keys: &[PublicKeyBytes],
 ) -> BTreeMap<PublicKeyBytes, Claim> {
     let mut claims: BTreeMap<_, _> = keys.iter().map(|key| (*key, Claim::default())).collect();
+    let mut last_holder = None;
+    for row in &before.registrations {
+        let Some(claim) = claims.get_mut(&row.key) else { continue };
+        match row.standing {
+            Row::Active | Row::Liquidated => {
+                (claim.holder, claim.operators) =
+                    (Some(row.owner), row.operators.iter().copied().map(OperatorId).collect());
+            }
+            // It does not tell when, or whether the cluster was active: what makes a move wait longest is assumed.
+            Row::Removed => claim.released = before.block.map(|block| block.number),
+            Row::Ignored if row.owner == asked_about => {
+                claim.ignored_for = last_holder
+                    .filter(|last: &(_, _)| last.0 == row.key && last.1 != row.owner)
+                    .map(|last| last.1);
+            }
+            Row::Ignored => {}
+        }
+        if row.standing != Row::Ignored {
+            last_holder = Some((row.key, row.owner));
+        }
+    }
+    claims
+}
+
+/// Replays what [`Registry::logs_about`] found, by the nodes' rules. Anybody can register any key, but without its signature that holds nothing.
+pub(super) fn of(
+    before: &Before,
+    logs: &[ContractLog],
+    asked_about: Address,
+    keys: &[PublicKeyBytes],
+) -> BTreeMap<PublicKeyBytes, Claim> {
+    let mut claims = in_checkpoint(before, asked_about, keys);
     let (events, added): (Vec<_>, _) = (logs.iter().map(event).collect(), topic("ValidatorAdded"));
-    let (mut operators, mut nonces) = (BTreeMap::new(), BTreeMap::new());
+    let (mut operators, mut nonces) = (accepted_in(before), before.nonces.clone());
     for (log, event) in logs.iter().zip(&events) {
         let mut used = 0;
         if log.topics.first() == added.as_ref() {
-            let next = nonces.entry(log.topics.get(1)).or_insert(0);
+            let next =
+                nonces.entry(Address::from_word(log.topics.get(1).copied().unwrap_or_default())).or_insert(0);
             used = std::mem::replace(next, nonce::later(*next, 1));
         }
         let Some(event) = event else { continue };

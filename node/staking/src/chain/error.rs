@@ -327,6 +327,44 @@ pub enum ChainError {
         "what the registry logged cannot be read completely: {0}. Give a client that keeps all receipts with --execution-url"
     )]
     Logs(#[from] execution::LogsError),
+    /// The client has dropped events that are needed.
+    #[error(
+        "the execution client has dropped the registry's events of block {block}: begin from a checkpoint, with --node-url (a node of your \
+         own) or --checkpoint (files or URLs), or give a client that keeps all receipts with --execution-url"
+    )]
+    Pruned {
+        /// One of the blocks that it lacks.
+        block: u64,
+    },
+    /// The sources give no checkpoint that can be believed.
+    #[error(transparent)]
+    NoCheckpoint(#[from] api_client::checkpoints::FetchError),
+    /// The client lacks events that came after the checkpoint.
+    #[error(
+        "the checkpoint is too old: the execution client has dropped the events that follow its block {block}. Give a newer one; a node that \
+         offers it is behind"
+    )]
+    OldCheckpoint {
+        /// The checkpoint's block.
+        block: u64,
+    },
+    /// The client does not have the checkpoint's block.
+    #[error(
+        "the checkpoint's block {block} is not in the execution client's chain: wait if the client is syncing, or give another checkpoint"
+    )]
+    CheckpointNotInChain {
+        /// Its number.
+        block: u64,
+    },
+    /// The checkpoint and the events since do not lead to what the contract has.
+    #[error(
+        "the contract contradicts the checkpoint: {what}. If the account has just made a call, run the command again; otherwise take the \
+         checkpoint from other sources"
+    )]
+    FalseCheckpoint {
+        /// In what.
+        what: String,
+    },
     /// The chain knows no such operator.
     #[error("operator {id} is not registered on this network: check the ids")]
     UnknownOperator {

@@ -13,6 +13,7 @@ pub use keyshares::split::RegisteredOperator;
 use keyshares::{Item, nonce};
 use types::{OperatorId, PublicKeyBytes};
 
+use super::basis::Before;
 use super::claims::{self, Claim};
 use super::error::ChainError;
 use super::eth::event;
@@ -30,10 +31,12 @@ pub(super) fn kinds_of_operators() -> Vec<B256> {
     ["OperatorAdded", "OperatorRemoved"].into_iter().filter_map(topic).collect()
 }
 
-/// What the registry's events say of an owner and of some operators, oldest first. Each reading goes over the whole chain.
+/// What the registry's events say of an owner and of some operators, oldest first. Each reading goes over the whole chain, or over all since the checkpoint.
 pub struct History {
     /// Whose it is.
     pub owner: Address,
+    /// What came before the events.
+    pub(super) before: Before,
     events: Vec<RegistryEvent>,
     /// The block of each event.
     blocks: Vec<u64>,
@@ -55,7 +58,7 @@ impl History {
         operators: &[OperatorId],
         proof: Proof,
     ) -> Result<Self, ChainError> {
-        if !operators.is_empty() && proof == Proof::Whole {
+        if registry.basis.is_some() || (!operators.is_empty() && proof == Proof::Whole) {
             // More logs in one pass cost less than a second pass over every header.
             return Self::about(registry, owner, &[], proof).await;
         }
@@ -64,9 +67,9 @@ impl History {
         if !operators.is_empty() {
             // Nodes ignore an operator whose key another one has, so all are needed.
             found.logs.append(&mut registry.logs(&vec![kinds_of_operators()], proof).await?.logs);
-            found.logs.sort_by_key(|log| (log.block.number, log.index));
+            found.logs.sort_by_key(ContractLog::place);
         }
-        Ok(Self::of(owner, &found, &[]))
+        Ok(Self::of(owner, Before::default(), &found, &[]))
     }
 
     /// Reads it with all operators, and with what any owner did with these keys.
@@ -80,15 +83,23 @@ impl History {
         proof: Proof,
     ) -> Result<Self, ChainError> {
         registry.warn_of_old_head().await?;
-        Ok(Self::of(owner, &registry.logs_about(owner, keys, proof).await?, keys))
+        let before = registry.before(owner, keys).await?;
+        let history =
+            Self::of(owner, before, &Box::pin(registry.logs_about(owner, keys, proof)).await?, keys);
+        if history.before.block.is_some() {
+            Box::pin(registry.confirm(&history, keys)).await?;
+        }
+        Ok(history)
     }
 
-    fn of(owner: Address, found: &Found, keys: &[PublicKeyBytes]) -> Self {
+    fn of(owner: Address, before: Before, found: &Found, keys: &[PublicKeyBytes]) -> Self {
         let decoded = |log: &ContractLog| Some((log.block.number, event(log)?));
         let (blocks, events) = found.logs.iter().filter_map(decoded).unzip();
-        let claims = if keys.is_empty() { BTreeMap::new() } else { claims::of(&found.logs, owner, keys) };
+        let claims =
+            if keys.is_empty() { BTreeMap::new() } else { claims::of(&before, &found.logs, owner, keys) };
         Self {
             owner,
+            before,
             events,
             blocks,
             claims,
@@ -125,10 +136,23 @@ impl History {
         self.blocks.resize(self.events.len(), block);
     }
 
+    /// The owner's registrations in the checkpoint.
+    fn rows(&self) -> impl Iterator<Item = &checkpoint::Registration> {
+        self.before.registrations.iter().filter(|row| row.owner == self.owner)
+    }
+
     /// The owner's validators that are registered now.
     #[must_use]
     pub fn registrations(&self) -> BTreeMap<PublicKeyBytes, Registration<'_>> {
-        let (mut found, mut nonce) = (BTreeMap::new(), 0);
+        let (mut found, mut nonce) = (BTreeMap::new(), self.before.next_nonce(self.owner));
+        for row in self.rows().filter(|row| row.standing != checkpoint::Standing::Removed) {
+            let (block, shares) = (row.block, row.shares.as_slice());
+            let operators = row.operators.iter().copied().map(OperatorId).collect();
+            found.insert(
+                row.key.0.as_slice(),
+                Registration { block, nonce: row.nonce.into(), operators, shares },
+            );
+        }
         for (event, &block) in self.events.iter().zip(&self.blocks) {
             if let RegistryEvent::ValidatorAdded { owner, operator_ids, public_key, shares, .. } = event
                 && *owner == self.owner
@@ -163,7 +187,10 @@ impl History {
     pub fn clusters(&self) -> Vec<Vec<OperatorId>> {
         let own =
             self.events.iter().filter_map(RegistryEvent::cluster).filter(|(owner, ..)| *owner == self.owner);
-        let all: BTreeSet<_> = own.map(|(_, ids, _)| ids).collect();
+        let all: BTreeSet<_> = own
+            .map(|(_, ids, _)| ids)
+            .chain(self.before.clusters.iter().map(|row| row.operators.as_slice()))
+            .collect();
         all.into_iter().map(|ids| ids.iter().copied().map(OperatorId).collect()).collect()
     }
 
@@ -174,13 +201,18 @@ impl History {
             let RegistryEvent::FeeRecipientAddressUpdated { owner, recipient } = event else { return None };
             (*owner == self.owner).then_some(*recipient)
         };
-        self.events.iter().rev().find_map(named).unwrap_or(self.owner)
+        self.events.iter().rev().find_map(named).or(self.before.fee_recipient).unwrap_or(self.owner)
     }
 
     /// The keys that the owner has removed at some time.
     #[must_use]
     pub fn removed(&self) -> BTreeSet<&[u8]> {
-        self.events.iter().filter_map(|event| self.removal(event)).collect()
+        let before = self.rows().filter(|row| row.standing == checkpoint::Standing::Removed);
+        self.events
+            .iter()
+            .filter_map(|event| self.removal(event))
+            .chain(before.map(|row| row.key.0.as_slice()))
+            .collect()
     }
 
     fn removal<'e>(&self, event: &'e RegistryEvent) -> Option<&'e [u8]> {
@@ -193,7 +225,10 @@ impl History {
     #[must_use]
     pub fn next_nonce(&self) -> u64 {
         let is_registration = |event: &&RegistryEvent| matches!(event, RegistryEvent::ValidatorAdded { owner, .. } if *owner == self.owner);
-        nonce::later(0, u64::try_from(self.events.iter().filter(is_registration).count()).unwrap_or(u64::MAX))
+        nonce::later(
+            self.before.next_nonce(self.owner),
+            u64::try_from(self.events.iter().filter(is_registration).count()).unwrap_or(u64::MAX),
+        )
     }
 
     /// A cluster of the owner as its latest event left it; new if it has none.
@@ -203,7 +238,9 @@ impl History {
         let wanted = cluster_id(self.owner, &operator_ids);
         let mut newest_first = self.events.iter().rev().filter_map(RegistryEvent::cluster);
         let latest = newest_first.find(|(owner, ids, _)| cluster_id(*owner, ids) == wanted);
-        ClusterRef { operator_ids, cluster: latest.map_or(Cluster::NEW, |(_, _, cluster)| cluster) }
+        let before = self.before.clusters.iter().find(|row| row.operators == operator_ids);
+        let cluster = latest.map(|(_, _, cluster)| cluster).or(before.map(|row| row.tuple));
+        ClusterRef { operator_ids, cluster: cluster.unwrap_or(Cluster::NEW) }
     }
 
     /// The operators with these ids, in the order asked for. The history must have been read with operators.
@@ -211,7 +248,7 @@ impl History {
     /// # Errors
     /// [`ChainError`]: an operator is unknown or removed, or registered something that is no key.
     pub fn operators(&self, ids: &[OperatorId]) -> Result<Vec<RegisteredOperator>, ChainError> {
-        let mut known = BTreeMap::new();
+        let mut known = accepted_in(&self.before);
         self.events.iter().for_each(|event| apply(&mut known, event));
         ids.iter().map(|id| registered(&known, *id)).collect()
     }
@@ -245,6 +282,10 @@ pub(super) enum Standing<'e> {
     Accepted(&'e [u8]),
     Ignored(Malformed),
     Removed,
+}
+
+pub(super) fn accepted_in(before: &Before) -> BTreeMap<u64, Standing<'_>> {
+    before.operators.iter().map(|row| (row.id, Standing::Accepted(&row.public_text))).collect()
 }
 
 pub(super) fn apply<'e>(known: &mut BTreeMap<u64, Standing<'e>>, event: &'e RegistryEvent) {

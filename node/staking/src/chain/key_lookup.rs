@@ -11,6 +11,10 @@ impl Registry {
     /// # Errors
     /// [`ChainError`]
     pub async fn operator_with_key(&self, text: &str) -> Result<Option<OperatorTerms>, ChainError> {
+        let before = self.before(types::Address::ZERO, &[]).await?.operators;
+        if let Some(operator) = before.iter().find(|operator| operator.public_text == text.as_bytes()) {
+            return self.operator_terms(OperatorId(operator.id)).await.map(Some);
+        }
         let added = self.logs(&vec![topic("OperatorAdded").into_iter().collect()], Proof::None).await?;
         for log in added.logs {
             if let Some(RegistryEvent::OperatorAdded { operator_id, public_key, .. }) =

@@ -11,7 +11,7 @@ use types::OperatorId;
 use super::amount::Money;
 use super::error::ChainError;
 use super::funds::Asset;
-use super::registry::{Proof, Registry, VIEWS_AT_ONCE};
+use super::registry::{Registry, VIEWS_AT_ONCE};
 
 /// Far more than any network has.
 const MAX_OPERATORS: u64 = 1_000_000;
@@ -147,7 +147,9 @@ impl Registry {
         let (added, removed) =
             (topic("OperatorMultipleWhitelistUpdated"), topic("OperatorMultipleWhitelistRemoved"));
         let mut listed = BTreeSet::new();
-        for log in self.logs(&vec![added.into_iter().chain(removed).collect()], Proof::None).await?.logs {
+        for log in
+            self.logs_kept(vec![added.into_iter().chain(removed).collect()], "changes of whitelists").await?
+        {
             match whitelist::read_change(&log.data).ok().filter(|(ids, _)| ids.contains(&id.get())) {
                 Some((_, accounts)) if log.topics.first() == added.as_ref() => listed.extend(accounts),
                 Some((_, accounts)) => listed.retain(|account| !accounts.contains(account)),

@@ -8,11 +8,12 @@ use alloy_primitives::{Address, U256};
 use common::Reporter;
 use common::words::plural;
 use contracts_abi::{Fault, Generation, view};
-use execution::{BlockRef, CompleteLogs, ContractLog, ContractLogs, Query};
+use execution::{BlockRef, CompleteLogs, ContractLog, ContractLogs, LogsError, Query};
 use futures::{StreamExt, TryStreamExt, stream};
-use tokio::sync::Mutex;
+use tokio::sync::{Mutex, OnceCell};
 use types::{NetworkRules, PublicKeyBytes};
 
+use super::basis::Basis;
 use super::claims::Reading;
 use super::error::ChainError;
 use super::eth::Topics;
@@ -72,6 +73,9 @@ pub struct Registry {
     pub(super) sources: Sources,
     /// The next reading of the same goes on from it: a move reads again while its validators are offline.
     pub(super) latest: Mutex<Option<Reading>>,
+    pub(super) basis: Option<Basis>,
+    /// From this block on the client has the contract's logs.
+    pub(super) oldest: OnceCell<u64>,
 }
 
 /// Reports to `tracing`.
@@ -112,6 +116,8 @@ impl Registry {
             out: Arc::new(Log),
             sources: Sources::default(),
             latest: Mutex::default(),
+            basis: None,
+            oldest: OnceCell::new(),
         })
     }
 
@@ -172,7 +178,30 @@ impl Registry {
         self.view(calldata, view::accounting::read_number).await
     }
 
-    /// All logs with these topics from the contract's first block to the latest.
+    async fn oldest_block(&self) -> Result<u64, ChainError> {
+        self.oldest.get_or_try_init(|| self.rpc.oldest_block(self.rules.deploy_block)).await.copied()
+    }
+
+    /// The logs with these topics that the client still has, unverified: for `what` no checkpoint holds. Warns if old ones are gone.
+    pub(crate) async fn logs_kept(&self, topics: Topics, what: &str) -> Result<Vec<ContractLog>, ChainError> {
+        let (first, latest) = (self.oldest_block().await?, self.rpc.block_number().await?);
+        if first > self.rules.deploy_block {
+            self.out.note(format_args!(
+                "warning: {what} from before block {first} are missing: the execution client has dropped them"
+            ));
+        }
+        let mut read =
+            delayed_progress(&*self.out, "reading the registry's events", latest.saturating_sub(first));
+        let mut logs = Vec::new();
+        let take = |done, listed| {
+            logs.extend(listed);
+            read(done);
+        };
+        self.rpc.each_log(&Query { contract: self.address, topics }, first..=latest, take).await?;
+        Ok(logs)
+    }
+
+    /// All logs with these topics from the contract's first block, or from the checkpoint on, to the latest.
     pub async fn logs(&self, topics: &Topics, proof: Proof) -> Result<Found, ChainError> {
         self.logs_where(topics, Some, CompleteLogs::default(), proof).await
     }
@@ -182,13 +211,22 @@ impl Registry {
         &self,
         topics: &Topics,
         keep: impl Fn(ContractLog) -> Option<ContractLog>,
-        earlier: CompleteLogs,
-        proof: Proof,
+        mut earlier: CompleteLogs,
+        mut proof: Proof,
     ) -> Result<Found, ChainError> {
-        let out = &*self.out;
-        let (first, latest) = (self.rules.deploy_block, self.rpc.block_number().await?);
+        let (out, mut first) = (&*self.out, self.rules.deploy_block);
+        let checkpoint = self.checkpoint_block().await?;
+        if let Some(block) = checkpoint {
+            // The few blocks since are always verified.
+            (first, proof) = (block.number.saturating_add(1), Proof::Whole);
+            earlier.end = earlier.end.or(checkpoint);
+        } else if proof != Proof::Whole && self.oldest_block().await? > first {
+            // Its index may answer as if there had been no events.
+            return Err(ChainError::Pruned { block: first });
+        }
+        let latest = self.rpc.block_number().await?;
         let total = latest.saturating_sub(first);
-        let (mut logs, placed) = (BTreeMap::new(), |log: ContractLog| ((log.block.number, log.index), log));
+        let (mut logs, placed) = (BTreeMap::new(), |log: ContractLog| (log.place(), log));
         if proof != Proof::Whole {
             let mut read = delayed_progress(out, "reading the registry's events", total);
             let take = |done, listed: Vec<_>| {
@@ -213,7 +251,17 @@ impl Registry {
                 REQUEST_TIMEOUT,
             )?;
             let found =
-                Box::pin(complete.read_within(proof.time_limit(), topics, &keep, earlier, progress)).await?;
+                Box::pin(complete.read_within(proof.time_limit(), topics, &keep, earlier, progress)).await;
+            let mut found = found.map_err(|error| match (error, checkpoint) {
+                (LogsError::Pruned { block }, None) => ChainError::Pruned { block },
+                (LogsError::Pruned { block }, Some(_)) if block >= first => {
+                    ChainError::OldCheckpoint { block: first.saturating_sub(1) }
+                }
+                (error, _) => error.into(),
+            })?;
+            // After a reorganisation the reading begins anew, at the contract's first block.
+            found.logs.retain(|log| log.block.number >= first);
+            self.checkpoint_block().await?;
             if !found.holes.is_empty() {
                 out.note(format_args!(
                     "warning: the execution client left the events of {} out of its answers, so they were read from the chain: its index of \

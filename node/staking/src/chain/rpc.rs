@@ -52,6 +52,19 @@ impl Rpc {
         self.client.newest_of(&[block]).await.is_ok_and(|found| found.is_some())
     }
 
+    /// The same, where a client that does not answer is an error.
+    pub(super) async fn is_in_chain(&self, block: BlockRef) -> Result<bool, ChainError> {
+        let found = self.client.newest_of(&[block]).await;
+        Ok(found.map_err(|error| explained(&self.client.name, "eth_getBlockByNumber", error))?.is_some())
+    }
+
+    /// The first block from this one on after which the client has all receipts.
+    pub(super) async fn oldest_block(&self, from: u64) -> Result<u64, ChainError> {
+        let oldest =
+            async { execution::reading::oldest_block(&self.client, from, &self.client.head().await?).await };
+        Box::pin(oldest).await.map_err(|error| explained(&self.client.name, "eth_getBlockReceipts", error))
+    }
+
     /// Reads the logs of any range of blocks from the client's index. `take` gets the number of blocks done and the next logs, in order.
     pub(super) async fn each_log(
         &self,

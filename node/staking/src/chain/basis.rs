@@ -1,0 +1,165 @@
+//! A checkpoint in place of the events up to its block.
+//!
+//! It is fetched when it is first needed, and its block must be in the client's chain. The contract confirms the owner's clusters, and by their
+//! counts that none of their registrations is left out. It knows neither nonces nor operators' keys: those rest on the sources.
+
+use std::collections::BTreeMap;
+use std::fs::File;
+use std::io::BufReader;
+
+use alloy_primitives::Address;
+use api_client::checkpoints::Sources;
+use checkpoint::{CheckpointError, ClusterRow, Operator, Reader, Registration, Row};
+use execution::BlockRef;
+use keyshares::nonce;
+use tempfile::TempPath;
+use tokio::sync::OnceCell;
+use types::{OperatorId, PublicKeyBytes};
+
+use super::error::ChainError;
+use super::history::History;
+use super::registry::Registry;
+
+/// Where a registry gets its checkpoint, and the one that it got.
+pub(super) struct Basis {
+    sources: Sources,
+    fetched: OnceCell<(BlockRef, TempPath)>,
+}
+
+/// What a checkpoint says of one owner and of some keys. Without a checkpoint it is empty.
+#[derive(Default)]
+pub(super) struct Before {
+    /// The checkpoint's block.
+    pub block: Option<BlockRef>,
+    pub operators: Vec<Operator>,
+    /// The next nonce of every owner.
+    pub nonces: BTreeMap<Address, u64>,
+    /// The owner's.
+    pub fee_recipient: Option<Address>,
+    /// The owner's.
+    pub clusters: Vec<ClusterRow>,
+    /// The owner's, and all of those keys. Those of one key are in the order of the chain.
+    pub registrations: Vec<Registration>,
+}
+
+impl Before {
+    fn read(file: File, owner: Address, keys: &[PublicKeyBytes]) -> Result<Self, CheckpointError> {
+        let mut before = Self::default();
+        for row in Reader::new(BufReader::new(file))? {
+            match row? {
+                Row::Operator(row) => before.operators.push(row),
+                Row::Owner(row) => {
+                    before.nonces.insert(row.owner, row.next_nonce.into());
+                    before.fee_recipient =
+                        before.fee_recipient.or((row.owner == owner).then_some(row.fee_recipient));
+                }
+                Row::Cluster(row) if row.owner == owner => before.clusters.push(row),
+                Row::Registration(row) if row.owner == owner || keys.binary_search(&row.key).is_ok() => {
+                    before.registrations.push(row);
+                }
+                Row::Cluster(_) | Row::Registration(_) => {}
+            }
+        }
+        Ok(before)
+    }
+
+    pub fn next_nonce(&self, owner: Address) -> u64 {
+        self.nonces.get(&owner).copied().unwrap_or_default()
+    }
+}
+
+impl Registry {
+    /// The same, beginning from a checkpoint of these sources instead of the contract's first block.
+    #[must_use]
+    pub fn with_checkpoint(self, sources: Sources) -> Self {
+        Self { basis: Some(Basis { sources, fetched: OnceCell::new() }), ..self }
+    }
+
+    async fn fetched(&self) -> Result<Option<&(BlockRef, TempPath)>, ChainError> {
+        let Some(Basis { sources, fetched }) = &self.basis else { return Ok(None) };
+        let fetch = async || {
+            let file = tempfile::NamedTempFile::new().map_err(unreadable)?.into_temp_path();
+            let found = Box::pin(sources.fetch(&self.rules, None, &file)).await?;
+            found.warnings.iter().for_each(|warning| self.out.note(format_args!("warning: {warning}")));
+            let block = BlockRef { number: found.head.block, hash: found.head.block_hash };
+            self.out.note(format_args!(
+                "beginning from the checkpoint of block {}, digest {}",
+                block.number, found.head.digest
+            ));
+            let oldest = self.rpc.oldest_block(block.number.saturating_add(1)).await?;
+            if oldest > block.number.saturating_add(1) {
+                return Err(ChainError::OldCheckpoint { block: block.number });
+            }
+            Ok((block, file))
+        };
+        fetched.get_or_try_init(fetch).await.map(Some)
+    }
+
+    /// The block of the checkpoint, if there is one. It is in the client's chain now.
+    pub(super) async fn checkpoint_block(&self) -> Result<Option<BlockRef>, ChainError> {
+        let Some((block, _)) = Box::pin(self.fetched()).await? else { return Ok(None) };
+        if Box::pin(self.rpc.is_in_chain(*block)).await? {
+            Ok(Some(*block))
+        } else {
+            Err(ChainError::CheckpointNotInChain { block: block.number })
+        }
+    }
+
+    /// What the checkpoint says of this owner and these keys.
+    pub(super) async fn before(&self, owner: Address, keys: &[PublicKeyBytes]) -> Result<Before, ChainError> {
+        let Some((block, file)) = Box::pin(self.fetched()).await? else { return Ok(Before::default()) };
+        let (file, mut keys) = (File::open(file).map_err(unreadable)?, keys.to_vec());
+        keys.sort_unstable();
+        let read = tokio::task::spawn_blocking(move || Before::read(file, owner, &keys));
+        Ok(Before { block: Some(*block), ..read.await.map_err(unreadable)?.map_err(unreadable)? })
+    }
+
+    /// Holds a history that begins from a checkpoint against the contract as it is now.
+    pub(super) async fn confirm(&self, history: &History, keys: &[PublicKeyBytes]) -> Result<(), ChainError> {
+        let (owner, before) = (history.owner, &history.before);
+        let refuse = |what: String| Err(ChainError::FalseCheckpoint { what });
+        let registrations = history.registrations();
+        let mut counts = BTreeMap::<&[OperatorId], u32>::new();
+        registrations.values().for_each(|one| *counts.entry(&one.operators).or_default() += 1);
+        let clusters = history.clusters();
+        for ids in &clusters {
+            let (cluster, name) = (history.cluster(ids), common::words::listed(ids));
+            if counts.remove(ids.as_slice()).unwrap_or_default() != cluster.cluster.validator_count {
+                return refuse(format!("the cluster of operators {name} has another number of validators"));
+            }
+            // A tuple from the logs needs no confirmation, and may be outdated by the next block.
+            if before
+                .clusters
+                .iter()
+                .any(|row| row.operators == cluster.operator_ids && row.tuple == cluster.cluster)
+            {
+                match self.funds(owner, &cluster).await {
+                    Err(ChainError::Reverted(_)) => {
+                        return refuse(format!("the cluster of operators {name} is in another state"));
+                    }
+                    funds => drop(funds?),
+                }
+            }
+        }
+        if !counts.is_empty() {
+            return refuse("a validator is in no cluster".to_owned());
+        }
+        // Ignored registrations that were removed leave no row, so the nonce may be ahead of the rows, but never behind them.
+        let own = before.registrations.iter().filter(|row| row.owner == owner);
+        if let Some(last) = own.max_by_key(|row| (row.block, row.position))
+            && nonce::registrations_before(nonce::later(last.nonce.into(), 1), before.next_nonce(owner))
+                .is_none()
+        {
+            return refuse(format!("its next nonce of {owner} is used already"));
+        }
+        let known = self.has_validators(owner, keys).await?;
+        match keys.iter().zip(known).find(|(key, is_known)| registrations.contains_key(*key) != *is_known) {
+            Some((key, _)) => refuse(format!("they differ on whether validator {key} is registered")),
+            None => Ok(()),
+        }
+    }
+}
+
+fn unreadable(error: impl std::error::Error + Send + Sync + 'static) -> ChainError {
+    api_client::checkpoints::FetchError::Store(std::io::Error::other(error)).into()
+}
