@@ -20,6 +20,7 @@ export interface Completeness {
   holes: number;
   repaired: number;
   snapshot?: { block: number; finding: string } | null;
+  checkpoint?: { block: number; digest: string; finding: string; audited_percent: number } | null;
 }
 
 export interface Registry {

@@ -189,9 +189,18 @@ function completenessFacts({ completeness, digest, block }) {
   /** @type {Fact[]} */
   const all = [];
   if (completeness && block != null) {
-    const { is_proven: isProven, proven_block: proven, holes, repaired, snapshot } = completeness;
+    const { is_proven: isProven, proven_block: proven, holes, repaired, snapshot, checkpoint } = completeness;
     const soFar = proven == null ? "not proven yet" : `proven up to block ${count(proven)}`;
-    all.push({ name: "History", text: isProven ? "proven: nothing is missing" : `${soFar}; the rest follows within hours`, level: isProven ? "good" : "none" });
+    if (checkpoint?.finding === "unread") {
+      all.push({ name: "History", text: `rests on the checkpoint of block ${count(checkpoint.block)}; the audit has read ${checkpoint.audited_percent} % of the history before it`, level: "none" });
+    } else {
+      all.push({ name: "History", text: isProven ? "proven: nothing is missing" : `${soFar}; the rest follows within hours`, level: isProven ? "good" : "none" });
+    }
+    if (checkpoint) {
+      const isWrong = checkpoint.finding.startsWith("other");
+      const verdict = isWrong ? ": it was wrong and is not used" : checkpoint.finding === "same" ? ": the history confirms it" : "";
+      all.push({ name: "Checkpoint", text: `${checkpoint.digest} of block ${count(checkpoint.block)}${verdict}`, level: isWrong ? "watch" : "none", isDetail: !isWrong });
+    }
     if (holes > 0) {
       const text = `the execution client left out the events of ${plural(holes, "block")}. They were read from the blocks; its index of logs is broken or not built yet`;
       all.push({ name: "Execution client", text, level: "watch" });

@@ -4,6 +4,7 @@
 //! `deploy/openapi.json` is a copy. The node is asked through [`NodeView`]. Errors are JSON: `{"error": "what is wrong and what to do"}`.
 
 mod beacon_nodes;
+mod checkpoints;
 mod clusters;
 mod committees;
 mod counters;
@@ -36,11 +37,12 @@ mod validators;
 mod view;
 
 pub use api_client::{
-    Balance, BeaconNode, BeaconStatus, Clock, Completeness, Doppelganger, Fork, Lag, Operator,
+    Balance, Basis, BeaconNode, BeaconStatus, Clock, Completeness, Doppelganger, Fork, Lag, Operator,
     OperatorStatus, Operators, PeersStatus, RegistrationDifference, RegistryAge, RegistryStatus, Results,
     Safety, Signer, Snapshot, Stake, StakedValidator, Stakes, Standby, StandbyMachine, Status, Validator,
     Validators, ValidatorsStatus,
 };
+pub use checkpoints::Checkpoints;
 pub use clusters::{Cluster, Clusters, DeclaredFee, LOW_RUNWAY_DAYS};
 pub use committees::{Committee, Committees, Member};
 pub use counters::{BeaconRequests, Counters, Counts, Exchanged};

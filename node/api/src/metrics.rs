@@ -77,6 +77,8 @@ fn register_status(registry: &mut Registry, status: &Status) {
         gauges(registry, name, help, by("reason", counts.clone()));
     }
     let completeness = &status.registry.completeness;
+    let basis = completeness.checkpoint.as_ref();
+    let in_use = basis.filter(|basis| basis.is_in_use());
     let single = [
         ("ready", "Whether the node can do its duties", u64::from(status.ready)),
         (
@@ -98,6 +100,21 @@ fn register_status(registry: &mut Registry, status: &Status) {
             "registry_repaired",
             "Times that the stored registry had a hole and was put right, since the node started",
             completeness.repaired,
+        ),
+        (
+            "registry_checkpoint_block",
+            "The block of the checkpoint that the registry rests on; 0 if it rests on the contract's history",
+            in_use.map_or(0, |basis| basis.block),
+        ),
+        (
+            "registry_audited_percent",
+            "How much of the history before that checkpoint the audit has read; 100 without one",
+            in_use.map_or(100, |basis| basis.audited_percent),
+        ),
+        (
+            "registry_checkpoint_wrong",
+            "Whether the audit has found the checkpoint to be false",
+            u64::from(basis.is_some_and(api_client::Basis::is_wrong)),
         ),
         ("beacon_head_slot", "The newest head seen", status.beacon.head_slot.unwrap_or(0)),
         ("peers_connected", "Peers that have finished the handshake", count(status.peers.connected)),

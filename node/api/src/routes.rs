@@ -6,7 +6,9 @@ use crate::http::node::Node;
 use crate::http::params::{IgnoredParams, NoParams};
 use crate::http::table::RouteTable;
 use crate::view::NodeView;
-use crate::{clusters, decideds, duties, go_node, metrics, operators, probes, slots, stakes, validators};
+use crate::{
+    checkpoints, clusters, decideds, duties, go_node, metrics, operators, probes, slots, stakes, validators,
+};
 
 /// What monitoring systems and service managers ask.
 pub(crate) fn monitoring<V: NodeView>() -> RouteTable<V> {
@@ -27,6 +29,8 @@ pub(crate) fn all<V: NodeView>() -> RouteTable<V> {
         .get("/v1/clusters", "Clusters with balance, runway and each operator's part", clusters::answer)
         .get("/v1/stakes", "Balances, credentials and queued deposits of up to 64 keys", stakes::answer)
         .get("/v1/operators", "Operators with fee, privacy and participation", operators::answer)
+        .get("/v1/checkpoints", "The checkpoints of the registry that this node serves", checkpoints::list)
+        .get("/v1/checkpoint", "One of them, as a file", checkpoints::download)
         .get("/v1/committees", "Who takes part in each committee", async |node: Node<V>, NoParams {}| {
             let slot = node.view.status().await.slot;
             Ok(Json(node.recent(slot).await?.committees.clone()))

@@ -1,5 +1,7 @@
 //! What the API asks of the node.
 
+use std::sync::Arc;
+
 use api_client::Operator;
 use api_client::Stake;
 use api_client::Status;
@@ -7,6 +9,7 @@ use api_client::Validator;
 use journal::{DutyRecord, Figures};
 use types::{PublicKeyBytes, Slot};
 
+use crate::checkpoints::Checkpoints;
 use crate::clusters::Cluster;
 use crate::counters::Counters;
 use crate::events::Events;
@@ -72,6 +75,14 @@ pub trait NodeView: Send + Sync + 'static {
     /// Every operator on the contract, by id, without `duties` and `took_part`.
     fn operators(&self) -> Vec<Operator> {
         Vec::new()
+    }
+
+    /// Its checkpoints; `None` if it is not to serve any.
+    ///
+    /// # Errors
+    /// Why it cannot yet.
+    fn checkpoints(&self) -> Result<Option<Arc<dyn Checkpoints>>, String> {
+        Ok(None)
     }
 
     /// The event log.

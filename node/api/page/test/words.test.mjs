@@ -117,3 +117,12 @@ test("what deserves a look is found in every section", () => {
     "Share unusable: 0x01 (the first: why)",
   ]);
 });
+
+test("the page says what the registry rests on", () => {
+  const told = (finding) => {
+    const completeness = { is_proven: finding !== "unread", holes: 0, repaired: 0, checkpoint: { block: 1024, digest: "0x07", finding, audited_percent: 40 } };
+    return words.facts({ ...STATUS, registry: { block: 2000, completeness } }).filter(({ name }) => ["History", "Checkpoint"].includes(name));
+  };
+  assert.equal(told("unread")[0].text, "rests on the checkpoint of block 1,024; the audit has read 40 % of the history before it");
+  assert.deepEqual(["same", "other_state"].map((finding) => told(finding).map(({ level }) => level)), [["good", "none"], ["watch", "good"]]);
+});

@@ -9,6 +9,7 @@ use axum::http::StatusCode;
 use tokio::sync::{Mutex, Semaphore};
 use types::Slot;
 
+use crate::checkpoints::Serving;
 use crate::committees::{self, Committees, Tallies};
 use crate::go_metrics::Submissions;
 use crate::http::answer::Refusal;
@@ -22,6 +23,8 @@ pub(crate) struct Node<V> {
     pub view: Arc<V>,
     /// For questions that are passed on to the beacon nodes.
     pub beacon_turns: Arc<Semaphore>,
+    /// For checkpoints, which take too long for the turn of all other work.
+    pub serving: Arc<Serving>,
     turn: Arc<Mutex<()>>,
     recent: Arc<Mutex<Option<Arc<Recent>>>>,
 }
@@ -39,6 +42,7 @@ impl<V> Clone for Node<V> {
         Self {
             view: Arc::clone(&self.view),
             beacon_turns: Arc::clone(&self.beacon_turns),
+            serving: Arc::clone(&self.serving),
             turn: Arc::clone(&self.turn),
             recent: Arc::clone(&self.recent),
         }
@@ -48,7 +52,7 @@ impl<V> Clone for Node<V> {
 impl<V: NodeView> Node<V> {
     pub(crate) fn new(view: Arc<V>) -> Self {
         let beacon_turns = Arc::new(Semaphore::new(BEACON_TURNS));
-        Self { view, beacon_turns, turn: Arc::default(), recent: Arc::default() }
+        Self { view, beacon_turns, serving: Arc::default(), turn: Arc::default(), recent: Arc::default() }
     }
 
     /// Does `work` off the I/O threads.

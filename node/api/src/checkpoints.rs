@@ -1,0 +1,293 @@
+//! `GET /v1/checkpoints` and `GET /v1/checkpoint`: the registry at a block, for nodes and commands that have no history.
+//!
+//! **Bounds**: one list and [`TURNS`] downloads at a time. After its work each turn rests [`REST`] times as long as that took, so that
+//! all who ask get less than half a core together, and all downloads share one pace. A download holds two pieces in memory.
+
+use std::io::{self, BufWriter, Write};
+use std::num::NonZeroU64;
+use std::sync::{Arc, Mutex, PoisonError};
+use std::time::Duration;
+
+use api_client::checkpoints::Offers;
+use axum::Json;
+use axum::body::{Body, Bytes};
+use axum::http::{StatusCode, header};
+use axum::response::{IntoResponse, Response};
+use futures::stream;
+use schemars::{JsonSchema, SchemaGenerator};
+use serde::Deserialize;
+use serde_json::{Value, json};
+use tokio::runtime::Handle;
+use tokio::sync::{OwnedSemaphorePermit, Semaphore, mpsc};
+use tokio::task::spawn_blocking;
+use tokio::time::{Instant, sleep, sleep_until, timeout};
+
+use crate::http::answer::{Answer, Refusal};
+use crate::http::node::Node;
+use crate::http::params::{NoParams, Params};
+use crate::view::NodeView;
+
+const TURNS: usize = 2;
+const REST: u32 = 5;
+const PIECE_BYTES: usize = 256 * 1024;
+/// How long a request waits for its turn: less than our own client does.
+const PATIENCE: Duration = Duration::from_secs(15);
+/// A client that takes longer for a piece loses its turn.
+const PIECE_TIMEOUT: Duration = Duration::from_secs(5);
+const CONTENT_TYPE: &str = "application/octet-stream";
+
+/// The checkpoints of a node that serves them. Its calls block.
+pub trait Checkpoints: Send + Sync + 'static {
+    /// Those that it offers now. Only the first call after a new one may take long.
+    ///
+    /// # Errors
+    /// Why it offers none, and what to do.
+    fn offers(&self) -> Result<Offers, String>;
+
+    /// Writes one of those.
+    ///
+    /// # Errors
+    /// It is kept no more, or `to` fails.
+    fn write(&self, block: u64, to: &mut dyn Write) -> io::Result<()>;
+
+    /// Of all downloads together.
+    fn bytes_per_second(&self) -> NonZeroU64;
+}
+
+/// What all requests share.
+pub(crate) struct Serving {
+    list_turn: Arc<Semaphore>,
+    turns: Arc<Semaphore>,
+    /// When the next piece may go.
+    next_piece: Mutex<Instant>,
+}
+
+impl Default for Serving {
+    fn default() -> Self {
+        let (list_turn, turns) = (Arc::new(Semaphore::new(1)), Arc::new(Semaphore::new(TURNS)));
+        Self { list_turn, turns, next_piece: Mutex::new(Instant::now()) }
+    }
+}
+
+impl Serving {
+    /// When a piece of this size may go.
+    fn place(&self, bytes: usize, pace: NonZeroU64) -> Instant {
+        let mut next = self.next_piece.lock().unwrap_or_else(PoisonError::into_inner);
+        let place = (*next).max(Instant::now());
+        let bytes = u64::try_from(bytes).unwrap_or(u64::MAX);
+        *next = place + Duration::from_micros(bytes.saturating_mul(1_000_000) / pace);
+        place
+    }
+}
+
+fn unavailable(why: impl Into<String>) -> Refusal {
+    Refusal::new(StatusCode::SERVICE_UNAVAILABLE, why)
+}
+
+async fn turn(turns: &Arc<Semaphore>) -> Result<OwnedSemaphorePermit, Refusal> {
+    let turn = timeout(PATIENCE, Arc::clone(turns).acquire_owned()).await.ok().and_then(Result::ok);
+    turn.ok_or_else(|| unavailable("this node is busy with other checkpoints: ask again"))
+}
+
+fn rest(turn: OwnedSemaphorePermit, work: Duration) {
+    Handle::current().spawn(async move {
+        sleep(work.saturating_mul(REST)).await;
+        drop(turn);
+    });
+}
+
+fn served<V: NodeView>(node: &Node<V>) -> Result<Arc<dyn Checkpoints>, Refusal> {
+    let off = "this node serves no checkpoints: set checkpoint.serve in its configuration, and restart it";
+    node.view.checkpoints().map_err(unavailable)?.ok_or_else(|| Refusal::new(StatusCode::NOT_FOUND, off))
+}
+
+pub(crate) async fn list<V: NodeView>(node: Node<V>, _: NoParams) -> Result<Json<Offers>, Refusal> {
+    let (checkpoints, turn) = (served(&node)?, turn(&node.serving.list_turn).await?);
+    let offers = spawn_blocking(move || {
+        let (began, offers) = (Instant::now(), checkpoints.offers());
+        // What has worked is remembered, and costs nothing the next time.
+        if offers.is_err() {
+            rest(turn, began.elapsed());
+        }
+        offers
+    });
+    offers.await.map_err(Refusal::internal)?.map(Json).map_err(unavailable)
+}
+
+#[derive(Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct CheckpointQuery {
+    /// One of the blocks of `/v1/checkpoints`; the newest if left out.
+    block: Option<u64>,
+}
+
+impl Params for CheckpointQuery {
+    const HINT: &'static str = "there is block, one of those that /v1/checkpoints lists";
+}
+
+pub(crate) struct Download {
+    bytes: u64,
+    body: Body,
+}
+
+impl IntoResponse for Download {
+    /// With its length, so that no client takes a part for the whole.
+    fn into_response(self) -> Response {
+        let length = [(header::CONTENT_LENGTH, self.bytes.to_string())];
+        ([(header::CONTENT_TYPE, CONTENT_TYPE)], length, self.body).into_response()
+    }
+}
+
+impl Answer for Download {
+    fn responses(_: &mut SchemaGenerator) -> Vec<(&'static str, Value)> {
+        vec![("200", json!({ "description": "The checkpoint's file", "content": { CONTENT_TYPE: {} } }))]
+    }
+}
+
+pub(crate) async fn download<V: NodeView>(
+    node: Node<V>,
+    query: CheckpointQuery,
+) -> Result<Download, Refusal> {
+    let Json(offers) = list(node.clone(), NoParams {}).await?;
+    let absent =
+        || Refusal::new(StatusCode::NOT_FOUND, "there is no such checkpoint: /v1/checkpoints lists them");
+    let mut offers = offers.checkpoints.into_iter();
+    let offer =
+        offers.find(|offer| query.block.is_none_or(|block| block == offer.block)).ok_or_else(absent)?;
+    let (checkpoints, turn) = (served(&node)?, turn(&node.serving.turns).await?);
+    let (pace, (pieces, taken)) = (checkpoints.bytes_per_second(), mpsc::channel(1));
+    spawn_blocking(move || {
+        let (began, mut pieces) = (Instant::now(), Pieces { pieces, waited: Duration::ZERO });
+        let mut to = BufWriter::with_capacity(PIECE_BYTES, &mut pieces);
+        // After a failure the body ends before its length, which breaks the connection.
+        let _cut_short = checkpoints.write(offer.block, &mut to).and_then(|()| to.flush());
+        drop(to.into_parts());
+        rest(turn, began.elapsed().saturating_sub(pieces.waited));
+    });
+    let body = stream::unfold((taken, node.serving), move |(mut taken, serving)| async move {
+        let piece: Bytes = taken.recv().await?;
+        sleep_until(serving.place(piece.len(), pace)).await;
+        Some((Ok::<_, io::Error>(piece), (taken, serving)))
+    });
+    Ok(Download { bytes: offer.bytes, body: Body::from_stream(body) })
+}
+
+/// Hands what is written to the connection.
+struct Pieces {
+    pieces: mpsc::Sender<Bytes>,
+    waited: Duration,
+}
+
+impl Write for Pieces {
+    fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
+        let (began, piece) = (Instant::now(), bytes.get(..PIECE_BYTES).unwrap_or(bytes));
+        // Without a timer, which would panic in a runtime that is shutting down.
+        let mut unsent = Bytes::copy_from_slice(piece);
+        let sent = loop {
+            match self.pieces.try_send(unsent) {
+                Ok(()) => break Ok(piece.len()),
+                Err(mpsc::error::TrySendError::Full(back)) if began.elapsed() < PIECE_TIMEOUT => {
+                    unsent = back;
+                }
+                Err(_) => break Err(io::ErrorKind::BrokenPipe.into()),
+            }
+            std::thread::sleep(Duration::from_millis(2));
+        };
+        self.waited = self.waited.saturating_add(began.elapsed());
+        sent
+    }
+
+    fn flush(&mut self) -> io::Result<()> {
+        Ok(())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::sync::atomic::{AtomicUsize, Ordering};
+
+    use api_client::checkpoints::Offer;
+    use api_client::{Status, Validator};
+    use axum::body::to_bytes;
+
+    use super::*;
+    use crate::view::ViewError;
+
+    const PIECES: usize = 40;
+
+    /// One checkpoint, of block 7. It counts the pieces that it has made.
+    #[derive(Default)]
+    struct Counting(AtomicUsize);
+
+    impl Checkpoints for Counting {
+        fn offers(&self) -> Result<Offers, String> {
+            let offer = Offer { block: 7, bytes: (PIECES * PIECE_BYTES) as u64, ..Offer::default() };
+            Ok(Offers { checkpoints: vec![offer], ..Offers::default() })
+        }
+
+        fn write(&self, _: u64, to: &mut dyn Write) -> io::Result<()> {
+            (0..PIECES).try_for_each(|_| {
+                self.0.fetch_add(1, Ordering::SeqCst);
+                to.write_all(&vec![7; PIECE_BYTES])
+            })
+        }
+
+        fn bytes_per_second(&self) -> NonZeroU64 {
+            NonZeroU64::MAX
+        }
+    }
+
+    struct View(Option<Arc<Counting>>);
+
+    impl NodeView for View {
+        async fn status(&self) -> Status {
+            Status::default()
+        }
+
+        fn validators(&self) -> Vec<Validator> {
+            Vec::new()
+        }
+
+        fn duties(&self, _: types::Slot) -> Result<Vec<journal::DutyRecord>, ViewError> {
+            Ok(Vec::new())
+        }
+
+        fn checkpoints(&self) -> Result<Option<Arc<dyn Checkpoints>>, String> {
+            Ok(self.0.clone().map(|counting| counting as _))
+        }
+    }
+
+    #[tokio::test]
+    async fn only_what_is_offered_is_served() {
+        let ask =
+            async |view, block| download(Node::new(Arc::new(View(view))), CheckpointQuery { block }).await;
+        assert!(ask(None, None).await.err().unwrap().to_string().contains("checkpoint.serve"));
+        assert!(ask(Some(Arc::default()), Some(8)).await.err().unwrap().to_string().contains("no such"));
+        let Download { bytes, body } = ask(Some(Arc::default()), Some(7)).await.unwrap();
+        assert_eq!(to_bytes(body, usize::MAX).await.unwrap().len() as u64, bytes);
+    }
+
+    #[tokio::test]
+    async fn clients_that_do_not_read_cost_few_pieces_and_lose_their_turns() {
+        let counting = Arc::new(Counting::default());
+        let node = Node::new(Arc::new(View(Some(Arc::clone(&counting)))));
+        let mut unread = Vec::new();
+        for _ in 0..TURNS {
+            unread.push(download(node.clone(), CheckpointQuery { block: None }).await.unwrap());
+        }
+        assert_eq!(node.serving.turns.available_permits(), 0);
+        assert_eq!(list(node.clone(), NoParams {}).await.unwrap().checkpoints.len(), 1);
+        drop(node.serving.turns.acquire_many(u32::try_from(TURNS).unwrap()).await.unwrap());
+        assert!(counting.0.load(Ordering::SeqCst) <= 3 * TURNS);
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn downloads_share_one_pace_and_a_turn_rests_after_its_work() {
+        let (serving, now, pace) = (Serving::default(), Instant::now(), NonZeroU64::new(1_000).unwrap());
+        let places = [500, 2_000, 1].map(|bytes| (serving.place(bytes, pace) - now).as_millis());
+        assert_eq!(places, [0, 500, 2_500]);
+        rest(turn(&serving.list_turn).await.unwrap(), PATIENCE / 2);
+        assert!(turn(&serving.list_turn).await.is_err() && turn(&serving.list_turn).await.is_err());
+        assert!(turn(&serving.list_turn).await.is_ok());
+    }
+}
