@@ -73,6 +73,7 @@ fn registry_obstacle(problem: &Problem) -> String {
         | Problem::Inconsistent { .. }
         | Problem::Syncing
         | Problem::FromSnapshot
+        | Problem::Checkpoint { .. }
         | Problem::Internal { .. } => problem.to_string(),
     }
 }

@@ -32,6 +32,7 @@ use tokio_util::sync::CancellationToken;
 use tokio_util::task::AbortOnDropHandle;
 use types::{OperatorId, PublicKeyBytes, Slot, SubnetId, ValidatorIndex};
 
+use crate::checkpoints::{self, Checkpoints};
 use crate::keys::network_key::KeyLock;
 use crate::readiness::{self, Registration};
 use crate::tasks::accounting::{Accounting, operator_ids};
@@ -82,6 +83,8 @@ pub struct Known {
     pub signer: Option<Arc<dyn signer::RemoteSigner>>,
     /// Funds and fees.
     pub accounting: Accounting,
+    /// Those that it takes and serves.
+    pub checkpoints: Checkpoints,
     /// The text of own blocks.
     pub graffiti: String,
 }
@@ -121,6 +124,7 @@ impl Known {
                 holes: known.holes,
                 repaired: known.repaired,
                 snapshot: known.origin.map(|origin| snapshot(&origin)),
+                checkpoint: checkpoints::basis(&known, &self.clock.rules().network),
             },
         }
     }
@@ -144,7 +148,9 @@ impl Known {
         if self.selection.is_observer() {
             return readiness::observer_obstacles(problem.as_ref(), conductor, self.connected());
         }
-        readiness::obstacles(problem.as_ref(), self.registration(), conductor, self.connected())
+        let mut why = Vec::from_iter(checkpoints::obstacle(&self.registry));
+        why.extend(readiness::obstacles(problem.as_ref(), self.registration(), conductor, self.connected()));
+        why
     }
 }
 
@@ -232,7 +238,9 @@ impl NodeView for View {
         }
         let is_observer = self.fingerprint.is_none();
         notes.extend(conductor.iter().filter(|_| is_observer).flat_map(readiness::observer_notes));
-        let status = conductor.unwrap_or_default();
+        let (status, registry) =
+            (conductor.unwrap_or_default(), known.map(Known::registry).unwrap_or_default());
+        notes.extend(known.iter().flat_map(|known| known.checkpoints.notes(&registry)));
         Status {
             version: env!("CARGO_PKG_VERSION").to_owned(),
             network: self.network_name.clone(),
@@ -244,7 +252,7 @@ impl NodeView for View {
                 id: known.and_then(Known::operator).map(OperatorId::get),
                 public_key_sha256: self.fingerprint.map(|hash| hex(&hash)).unwrap_or_default(),
             },
-            registry: known.map(Known::registry).unwrap_or_default(),
+            registry,
             beacon: beacon_nodes::status(&beacon, known.map(Known::genesis_validators_root)),
             peers: PeersStatus { connected: known.map(Known::connected).unwrap_or_default() },
             validators: ValidatorsStatus {
@@ -327,6 +335,11 @@ impl NodeView for View {
         answer.map_err(|error| ViewError(error.into()))
     }
 
+    fn checkpoints(&self) -> Result<Option<Arc<dyn api::Checkpoints>>, String> {
+        let known = self.known.load_full().ok_or("the node is starting: ask again")?;
+        Ok(known.checkpoints.served(&known.registry, &known.peer_id))
+    }
+
     fn events(&self) -> Option<&api::Events> {
         Some(&self.events)
     }
@@ -362,7 +375,13 @@ impl NodeView for View {
         let problem =
             self.known.load_full().map_or(Some(Problem::Starting), |known| known.registry.status().problem);
         let is_of_client = |problem: &&Problem| {
-            !matches!(problem, Problem::Syncing | Problem::FromSnapshot | Problem::Internal { .. })
+            !matches!(
+                problem,
+                Problem::Syncing
+                    | Problem::FromSnapshot
+                    | Problem::Checkpoint { .. }
+                    | Problem::Internal { .. }
+            )
         };
         Problems {
             beacon: beacon_nodes::obstacle(&self.beacon.status()),

@@ -25,6 +25,7 @@ use types::{ChainRules, Root};
 use url::Url;
 use vault::{HistoryBackup, Vault, interchange};
 
+use crate::checkpoints::Checkpoints;
 use crate::config::NodeConfig;
 use crate::control::reload::Reloader;
 use crate::control::server::{Controlled, ExitCodeOf, Socket};
@@ -37,6 +38,7 @@ use crate::ports::Ports;
 use crate::setup::{Setup, key_text};
 use crate::tasks::accounting::Accounting;
 use crate::tasks::ceremonies;
+use crate::tasks::journal_upkeep;
 use crate::tasks::observer_task::Observing;
 use crate::tasks::operator_task::{OperatorParts, run_operator};
 use crate::tasks::remote_signer::{self, ConfiguredSigner};
@@ -184,7 +186,9 @@ async fn start_tasks(
     let config = registry_config(&setup, execution_urls.borrow_and_update().clone());
     let (registry, follower) = spawn_blocking(move || Registry::open(config, decryptor, armory)).await??;
     let follower = follower.with_changing_urls(execution_urls.clone());
+    let (checkpoints, follower) = Checkpoints::equip(&setup.config, &setup.rules, &registry, follower)?;
     let log = events::duty_log(&view, &registry);
+    tasks.open("journal", STOP_TIMEOUT, |stop| journal_upkeep::run(log.clone(), clock.clone(), stop));
     let fork = chain.network.fork_at(clock.slot());
     let config = setup.network(fork)?;
     let stranger = setup.stranger(&config);
@@ -200,6 +204,7 @@ async fn start_tasks(
         selection: selection.clone(),
         signer,
         accounting: accounting.clone(),
+        checkpoints,
         graffiti: setup.config.proposals.graffiti.clone(),
     })));
 
@@ -210,6 +215,7 @@ async fn start_tasks(
         let rules = || Arc::clone(&setup.rules);
         let stakes = accounting.clone().follow_stakes(
             view.stakes.clone(),
+            setup.config.beacon.read_queues,
             rules(),
             registry.clone(),
             selection.clone(),
@@ -315,7 +321,7 @@ impl Databases {
             let history_at_start = history.as_ref().map(HistoryBackup::of).transpose()?;
             let is_in_group = history.as_ref().map(vault::group::position).transpose()?.flatten().is_some();
             Ok(Self {
-                journal: when_free(&folder, JournalDb::open)?,
+                journal: when_free(&folder, JournalDb::open_or_begin_anew)?,
                 history,
                 history_at_start,
                 chain,

@@ -3,6 +3,7 @@
 use std::net::IpAddr;
 use std::path::{Path, PathBuf};
 
+use api_client::checkpoints::Source;
 use config::{Value, ValueKind};
 use serde::Serialize;
 use url::Url;
@@ -124,6 +125,15 @@ fn read(key: &Key, value: &Value, base: &Path) -> Result<(String, ValueKind), Fa
             let shown = show_url(&address, schemes).ok_or(Fault::Url { position, schemes })?;
             Ok((shown, address))
         }),
+        Kind::Sources => read_list(value, |position, item| {
+            let source = item.parse().map_err(|why| Fault::Source { position, why })?;
+            if !matches!(source, Source::File(_)) {
+                return Ok((source.to_string(), item.trim().to_owned()));
+            }
+            let base = if layer(value) <= Layer::File { base } else { Path::new("") };
+            let path = base.join(with_home(item.trim())).display().to_string();
+            Ok((path.clone(), path))
+        }),
         Kind::Observed(kind) => read_list(value, |_, item| match kind.check(item) {
             Ok(()) => Ok((item.to_owned(), item.to_owned())),
             Err(why) => Err(Fault::Entry { text: item.to_owned(), why }),
@@ -155,7 +165,8 @@ fn read(key: &Key, value: &Value, base: &Path) -> Result<(String, ValueKind), Fa
                 fault
             })?;
             // These are printed in the table of settings and in errors.
-            let takes_no_url = key.kind == Kind::Path || matches!(key.path, "network.name" | "log.level");
+            let takes_no_url = key.kind == Kind::Path
+                || matches!(key.path, "network.name" | "log.level" | "checkpoint.digest");
             if takes_no_url && text.contains("://") {
                 return Err(Fault::MisplacedUrl);
             }
@@ -187,7 +198,9 @@ fn with_home(text: &str) -> PathBuf {
 fn read_one(kind: Kind, value: &Value, base: &Path) -> Result<String, Fault> {
     let text = value.clone().into_string().map_err(|_| Fault::NotSingle)?;
     match kind {
-        Kind::Text | Kind::Urls(_) | Kind::Records | Kind::Hosts | Kind::Observed(_) => Ok(text),
+        Kind::Text | Kind::Urls(_) | Kind::Sources | Kind::Records | Kind::Hosts | Kind::Observed(_) => {
+            Ok(text)
+        }
         Kind::Word(words) if words.contains(&text.as_str()) => Ok(text),
         Kind::Word(words) => Err(Fault::Word { text, words }),
         Kind::Path if text.is_empty() => Err(Fault::EmptyPath),

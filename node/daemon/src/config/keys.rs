@@ -17,6 +17,8 @@ pub enum Kind {
     Ip,
     /// A list of addresses with one of these schemes; in variables separated by commas.
     Urls(&'static [&'static str]),
+    /// A list of files and `http(s)` addresses; in variables separated by commas.
+    Sources,
     /// A list of node records; in variables separated by commas.
     Records,
     /// A list of host names; in variables separated by commas.
@@ -30,7 +32,7 @@ impl Kind {
     #[must_use]
     pub const fn is_list(self) -> bool {
         match self {
-            Self::Urls(_) | Self::Records | Self::Hosts | Self::Observed(_) => true,
+            Self::Urls(_) | Self::Sources | Self::Records | Self::Hosts | Self::Observed(_) => true,
             Self::Text | Self::Word(_) | Self::Path | Self::Number(..) | Self::Ip => false,
         }
     }
@@ -110,8 +112,18 @@ pub const KEYS: &[Key] = &[
     Key::new("network.name", Kind::Text).flag("network"),
     Key::new("network.file", Kind::Path).flag("network"),
     Key::new("execution.urls", Kind::Urls(&["http", "https", "ws", "wss"])).required().flag("execution-url"),
+    Key::new("execution.history_urls", Kind::Urls(&["http", "https", "ws", "wss"]))
+        .or("")
+        .flag("history-url"),
+    Key::new("checkpoint.sources", Kind::Sources).or("").flag("checkpoint"),
+    Key::new("checkpoint.digest", Kind::Text).flag("checkpoint-digest"),
+    Key::new("checkpoint.agreement", Kind::Number(2, 16)).or("2"),
+    Key::new("checkpoint.trust_shares", YES_NO).or("false"),
+    Key::new("checkpoint.serve", YES_NO).or("false"),
+    Key::new("checkpoint.serve_mb_per_s", Kind::Number(1, 1_000)).or("16"),
     Key::new("beacon.urls", Kind::Urls(&["http", "https"])).required().flag("beacon-url"),
     Key::new("beacon.agreement", Kind::Number(1, 16)).or("1"),
+    Key::new("beacon.read_queues", YES_NO).or("true"),
     Key::new("operator.key_file", Kind::Path).required().flag("operator-key-file"),
     Key::new("operator.password_file", Kind::Path).flag("operator-password-file"),
     Key::new("operator.public_key", Kind::Text),

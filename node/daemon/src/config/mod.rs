@@ -5,6 +5,7 @@
 //! (and in the defaults) start at the file's folder, those in variables and flags at the working folder. Each value is held
 //! against its kind and all against each other once, here; every problem is told at once.
 
+mod checkpoint;
 mod effective;
 mod keys;
 mod layers;
@@ -19,6 +20,7 @@ use std::path::PathBuf;
 
 use serde::Deserialize;
 
+pub use self::checkpoint::CheckpointSection;
 pub use self::signer::SignerSection;
 pub use self::standby::StandbySection;
 pub use effective::Row;
@@ -38,6 +40,8 @@ pub struct NodeConfig {
     pub network: NetworkSection,
     /// Execution clients.
     pub execution: ExecutionSection,
+    /// What stands in for history that they have dropped.
+    pub checkpoint: CheckpointSection,
     /// Beacon nodes.
     pub beacon: BeaconSection,
     /// Who the operator is.
@@ -85,6 +89,8 @@ pub struct NetworkSection {
 pub struct ExecutionSection {
     /// JSON-RPC addresses (http, https, ws, wss); the first that answers is used.
     pub urls: Vec<String>,
+    /// Clients that are asked only for old blocks which those have dropped.
+    pub history_urls: Vec<String>,
 }
 
 /// `[beacon]`
@@ -95,6 +101,8 @@ pub struct BeaconSection {
     pub urls: Vec<String>,
     /// So many beacon nodes must have the same checkpoints before their attestation data are voted for.
     pub agreement: u8,
+    /// Whether the queues of deposits, consolidations and withdrawals are read for the runway.
+    pub read_queues: bool,
 }
 
 /// `[operator]`

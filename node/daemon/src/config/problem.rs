@@ -47,6 +47,12 @@ pub(super) enum Fault {
     /// The text itself is not repeated: it may hold a password.
     #[error("[{position}] must be an address that begins with {}://", .schemes.join(":// or "))]
     Url { position: usize, schemes: &'static [&'static str] },
+    #[error("[{position}] cannot be used: {why}")]
+    Source { position: usize, why: &'static str },
+    #[error("cannot be used: {0}")]
+    Sources(api_client::checkpoints::SourcesError),
+    #[error("is no digest: give the 0x and 64 digits that `capstan checkpoint show` prints")]
+    Digest,
     #[error("[{position}] is no node record: it must start with enr:")]
     Record { position: usize },
     #[error("[{position}] is no host name: write it as in node.example.org, without scheme or port")]

@@ -12,12 +12,13 @@ pub const MAX_GRAFFITI: usize = 32;
 const MAX_URLS: usize = 16;
 
 /// Parts of the node, as log lines name them.
-pub(super) const PARTS: [&str; 25] = [
+pub(super) const PARTS: [&str; 26] = [
     "api",
     "api-client",
     "app",
     "beacon",
     "ceremony",
+    "checkpoint",
     "common",
     "crypto",
     "daemon",
@@ -80,6 +81,7 @@ pub(super) fn check(config: &NodeConfig, rows: &[Row]) -> Result<(), Vec<Problem
     }
     for (key, urls) in [
         ("execution.urls", &config.execution.urls),
+        ("execution.history_urls", &config.execution.history_urls),
         ("beacon.urls", &config.beacon.urls),
         ("standby.etcd_urls", &config.standby.etcd_urls),
     ] {
@@ -122,6 +124,7 @@ pub(super) fn check(config: &NodeConfig, rows: &[Row]) -> Result<(), Vec<Problem
             problems.push(value(key, Fault::NotForObservers));
         }
     }
+    problems.extend(config.checkpoint.checked().err().map(|(key, fault)| value(key, fault)));
     problems.extend(config.standby.unmet().map(|(key, needs)| value(key, Fault::Needs(needs))));
     problems.extend(super::signer::faults(config).into_iter().map(|(key, fault)| value(key, fault)));
     let graffiti = config.proposals.graffiti.len();

@@ -429,3 +429,30 @@ fn an_observer_has_its_network_key_in_its_data_folder_unless_it_has_one_already(
         assert_eq!(Path::new(&shown.value), config.p2p.key_file);
     }
 }
+
+#[test]
+fn sources_of_checkpoints_must_be_enough_and_show_no_secret() {
+    let folder = tempfile::tempdir().unwrap();
+    let with = |lines: &str| layers(folder.path(), &format!("{FILE}[checkpoint]\n{lines}"));
+    let digest = format!("digest = \"0x{}\"", "07".repeat(32));
+    for (lines, words) in [
+        ("sources = [\"https://a.example/secret\"]", "2 different sources must agree, and 1 can"),
+        ("sources = [\"https://a.example/secret\", \"http://A.example/\"]", "and 1 can"),
+        ("sources = [\"one\", \"two\"]\nagreement = 3", "3 different sources must agree"),
+        ("sources = [\"one\"]\nagreement = 1", "a number from 2"),
+        ("sources = [\"me:secret@a.example\"]", "[0] cannot be used"),
+        ("sources = [\"one\"]\ndigest = \"0x07\"", "is no digest"),
+        ("digest = \"https://a.example/secret\"", "does not belong here"),
+        (&digest, "needs checkpoint.sources"),
+    ] {
+        let said = problems(&with(lines));
+        assert!(said.contains(words) && !said.contains("secret"), "{lines}: {said}");
+    }
+    assert!(
+        load(&with(&format!("sources = [\"one\"]\n{digest}"))).unwrap().config.checkpoint.sources().is_some()
+    );
+    let Loaded { config, rows } = load(&with("sources = [\"one\", \"https://a.example/secret\"]")).unwrap();
+    let shown = &rows.iter().find(|row| row.key == "checkpoint.sources").unwrap().value;
+    assert_eq!(*shown, format!("{}, https://a.example/...", folder.path().join("one").display()));
+    assert!(config.checkpoint.sources().is_some() && config.checkpoint.pace().is_none());
+}

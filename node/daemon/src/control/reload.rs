@@ -30,6 +30,8 @@ const PROBE_TIMEOUT: Duration = Duration::from_secs(5);
 pub struct Reloader {
     layers: Layers,
     at_start: Vec<Row>,
+    /// The addresses of `execution.history_urls` and `checkpoint.sources` at the start.
+    addresses_at_start: [Vec<String>; 2],
     config: NodeConfig,
     rules: Arc<NetworkRules>,
     filter: LogFilter,
@@ -58,7 +60,17 @@ impl Reloader {
         filter: LogFilter,
     ) -> anyhow::Result<Self> {
         let execution = watch::Sender::new(execution_urls(&loaded.config)?);
-        Ok(Self { layers, at_start: loaded.rows, config: loaded.config, rules, filter, execution })
+        let addresses_at_start =
+            [loaded.config.execution.history_urls.clone(), loaded.config.checkpoint.sources.clone()];
+        Ok(Self {
+            layers,
+            addresses_at_start,
+            at_start: loaded.rows,
+            config: loaded.config,
+            rules,
+            filter,
+            execution,
+        })
     }
 
     /// The execution clients in force, and their changes.
@@ -84,7 +96,7 @@ impl Reloader {
             move || load(&layers).and_then(|loaded| Ok((EventSettings::read(&loaded.config)?, loaded)));
         let (events, Loaded { config: new, rows }) = spawn_blocking(read).await??;
         let (old, urls) = (&self.config, execution_urls(&new)?);
-        if new.execution != old.execution {
+        if new.execution.urls != old.execution.urls {
             test_execution_clients(&urls, &self.rules).await?;
         }
         let beacon_nodes = match new.beacon == old.beacon {
@@ -103,13 +115,13 @@ impl Reloader {
         if let Some(nodes) = beacon_nodes {
             view.beacon.replace(nodes);
         }
-        if new.execution != old.execution {
+        if new.execution.urls != old.execution.urls {
             self.execution.send_replace(urls);
         }
 
         // Rows hide the paths and passwords of addresses, so the values themselves are compared.
         let differs = [
-            new.execution != old.execution,
+            new.execution.urls != old.execution.urls,
             new.beacon.urls != old.beacon.urls,
             new.beacon.agreement != old.beacon.agreement,
             new.log.level != old.log.level,
@@ -118,7 +130,12 @@ impl Reloader {
         self.config = new;
         let value =
             |rows: &[Row], key: &str| rows.iter().find(|row| row.key == key).map(|row| row.value.clone());
-        let waits = |key: &&str| !RELOADABLE.contains(key) && value(&rows, key) != value(&self.at_start, key);
+        let [history_urls, sources] = &self.addresses_at_start;
+        let waits = |key: &&str| match *key {
+            "execution.history_urls" => self.config.execution.history_urls != *history_urls,
+            "checkpoint.sources" => self.config.checkpoint.sources != *sources,
+            _ => !RELOADABLE.contains(key) && value(&rows, key) != value(&self.at_start, key),
+        };
         let overridden = rows.iter().filter(|row| RELOADABLE.contains(&row.key) && row.overrides_file());
         Ok(Reloaded {
             changed: RELOADABLE
