@@ -9,6 +9,7 @@ use crate::chain::bulk::Work;
 use crate::commands::account::{self, AccountCommand};
 use crate::commands::backup::restore::{self, RestoreArgs};
 use crate::commands::backup::save::{self, BackupArgs};
+use crate::commands::checkpoint::{self, CheckpointCommand};
 use crate::commands::cluster::{self, ClusterCommand};
 use crate::commands::control::{self, DrainArgs, ReloadArgs};
 use crate::commands::dkg::{self, DkgCommand};
@@ -128,6 +129,9 @@ pub enum Command {
     /// The contract's state as this node knows it: digest, comparison, snapshot
     #[command(subcommand)]
     Registry(RegistryCommand),
+    /// The registry at a block, to start without old history: write, show
+    #[command(subcommand)]
+    Checkpoint(CheckpointCommand),
     /// Print the completion script for a shell
     Completions(CompletionsArgs),
     /// Write a manual page for every command
@@ -242,6 +246,7 @@ impl Cli {
             Command::Duties(args) => block_on(duty::run_range(&args, out)),
             Command::Events(args) => block_on(events::run(&args, out)),
             Command::History(command) => block_on(history::run(command, out)),
+            Command::Checkpoint(command) => block_on(checkpoint::run(command, out)),
             Command::Registry(command) => block_on(registry::run(command, out)),
             Command::Completions(args) => manual::completions(&args, out),
             Command::Manpages(args) => manual::manpages(&args, out),

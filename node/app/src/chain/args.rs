@@ -19,7 +19,8 @@ pub use staking::chain::committee;
 use staking::chain::nodes::{self, Activity, parse_url};
 use staking::chain::{Action, Caller, Funds, Registry, signer_key};
 use staking::{
-    Amount, Asset, Bulk, ChainError, Funding, Money, Outcome, Selected, Signer, Signing, Staking, Wallet,
+    Amount, Asset, Bulk, ChainError, Funding, Money, Outcome, Selected, Signer, Signing, Sources, Staking,
+    Wallet,
 };
 use types::{OperatorId, PublicKeyBytes};
 use url::Url;
@@ -38,6 +39,44 @@ pub struct ChainArgs {
     /// JSON-RPC address of an execution client of the network's chain (http, https, ws or wss)
     #[arg(long, value_name = "URL")]
     pub execution_url: String,
+    /// What stands in for the contract's history.
+    #[command(flatten)]
+    pub basis: BasisArgs,
+}
+
+/// Where a checkpoint comes from, so that only the events since are read.
+#[derive(Debug, Clone, Default, Args)]
+pub struct BasisArgs {
+    /// API of a node of your own that serves checkpoints; it is believed
+    #[arg(long, value_name = "URL", conflicts_with = "checkpoint", help_heading = BASIS)]
+    pub node_url: Option<String>,
+    /// A checkpoint's file, its URL, or a node's API; without a digest, two must agree
+    #[arg(long, value_name = "FILE|URL", help_heading = BASIS)]
+    pub checkpoint: Vec<String>,
+    /// The digest that the checkpoint must have
+    #[arg(long, value_name = "0xDIGEST", requires = "checkpoint", help_heading = BASIS)]
+    pub checkpoint_digest: Option<types::Root>,
+}
+
+const BASIS: &str = "From a checkpoint, in seconds";
+
+impl BasisArgs {
+    /// The registry with these sources, if there are any. They are read here, as clap would repeat an address with its secret.
+    pub(crate) fn give(&self, registry: Registry) -> anyhow::Result<Registry> {
+        let sources = match &self.node_url {
+            Some(url) => {
+                Sources::own_node(parse_url(url).map_err(|why| usage(format!("--node-url: {why}")))?)
+            }
+            None if self.checkpoint.is_empty() => return Ok(registry),
+            None => {
+                let refused = |why: &dyn std::fmt::Display| usage(format!("--checkpoint: {why}"));
+                let all: Result<_, _> = self.checkpoint.iter().map(|text| text.parse()).collect();
+                Sources::new(all.map_err(|why| refused(&why))?, self.checkpoint_digest, 2)
+                    .map_err(|why| refused(&why))?
+            }
+        };
+        Ok(registry.with_checkpoint(sources))
+    }
 }
 
 impl ChainArgs {
@@ -49,7 +88,7 @@ impl ChainArgs {
         let network = networks::by_name_or_file(&self.network)?;
         match Registry::open(&self.execution_url, &network).await {
             Err(error @ ChainError::Url { .. }) => Err(usage(error.to_string())),
-            other => Ok(other?.with_reporter(Arc::new(Output::new(false)))),
+            other => self.basis.give(other?.with_reporter(Arc::new(Output::new(false)))),
         }
     }
 

@@ -78,6 +78,9 @@ pub async fn run(loaded: Loaded, out: Output) -> anyhow::Result<()> {
             ));
             checks.extend(registry_max_age(config, rules));
             checks.extend(execution_clients(config, rules).await);
+            checks.extend(
+                daemon::checkpoints::probe(config, rules).await.map(|found| Finding::of("checkpoint", found)),
+            );
             checks.extend(beacon_nodes(config, rules).await);
             if let Some(signer) = ConfiguredSigner::read(config, rules).transpose() {
                 checks.push(Finding::of("signer", async { Ok(signer?.probe().await?.0) }.await));

@@ -6,6 +6,7 @@
 pub mod account;
 pub mod backup;
 pub mod check;
+pub mod checkpoint;
 pub mod cluster;
 pub mod control;
 pub mod dkg;

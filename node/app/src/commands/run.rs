@@ -72,6 +72,15 @@ pub struct RunArgs {
     /// Execution client; repeat for several
     #[arg(long, value_name = "URL", help_heading = "Settings")]
     pub execution_url: Vec<String>,
+    /// Execution client for old blocks only; repeat for several
+    #[arg(long, value_name = "URL", help_heading = "Settings")]
+    pub history_url: Vec<String>,
+    /// Source of a checkpoint: a file, its URL, or a node's API; repeat for several
+    #[arg(long, value_name = "FILE|URL", help_heading = "Settings")]
+    pub checkpoint: Vec<String>,
+    /// Digest of that checkpoint; without it, sources must agree
+    #[arg(long, value_name = "0xDIGEST", help_heading = "Settings")]
+    pub checkpoint_digest: Option<String>,
     /// Beacon node; repeat for several
     #[arg(long, value_name = "URL", help_heading = "Settings")]
     pub beacon_url: Vec<String>,
@@ -124,6 +133,7 @@ impl RunArgs {
             ("data_dir", &self.data_dir),
             ("operator.key_file", &self.operator_key_file),
             ("operator.password_file", &self.operator_password_file),
+            ("checkpoint.digest", &self.checkpoint_digest),
             ("p2p.listen", &self.p2p_listen),
             ("p2p.tcp_port", &self.p2p_tcp_port),
             ("p2p.udp_port", &self.p2p_udp_port),
@@ -136,6 +146,8 @@ impl RunArgs {
         let single = single.chain(network).map(|(key, value)| Flag { key, values: vec![value.clone()] });
         let lists = [
             ("execution.urls", &self.execution_url),
+            ("execution.history_urls", &self.history_url),
+            ("checkpoint.sources", &self.checkpoint),
             ("beacon.urls", &self.beacon_url),
             ("observer.owners", &self.observe_owner),
             ("observer.operators", &self.observe_operator),
@@ -165,7 +177,8 @@ pub fn run(args: &RunArgs, out: Output) -> anyhow::Result<()> {
     let starting = runtime.block_on(wire::begin(&loaded.config, stop.clone()));
     let setup = Setup::open(loaded.config.clone(), stop, out)?;
     let reloader = Reloader::new(layers, loaded, Arc::clone(&setup.rules), filter)?;
-    runtime.block_on(wire::run(starting, setup, reloader, hangups, |error| crate::exit::Exit::of(error).code()))
+    runtime
+        .block_on(wire::run(starting, setup, reloader, hangups, |error| crate::exit::Exit::of(error).code()))
 }
 
 #[cfg(test)]

@@ -213,9 +213,11 @@ struct RegistryText<'a>(&'a RegistryStatus);
 impl fmt::Display for RegistryText<'_> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let Some(block) = self.0.block else { return f.write_str("nothing read yet") };
-        let Completeness { is_proven, proven_block, holes, repaired, snapshot } = &self.0.completeness;
+        let Completeness { is_proven, proven_block, holes, repaired, snapshot, checkpoint } =
+            &self.0.completeness;
         write!(f, "read up to block {block}")?;
         match (is_proven, proven_block) {
+            _ if checkpoint.as_ref().is_some_and(api::Basis::is_in_use) => {}
             (true, _) => write!(f, ", proven complete")?,
             (false, Some(proven)) => write!(f, ", proven complete up to block {proven} so far")?,
             (false, None) => write!(f, ", not proven complete yet")?,
@@ -243,7 +245,7 @@ impl fmt::Display for RegistryText<'_> {
             };
             write!(f, "\n            the snapshot of block {block} that it began from {words}")?;
         }
-        Ok(())
+        checkpoint.iter().try_for_each(|basis| write!(f, "\n            {basis}"))
     }
 }
 

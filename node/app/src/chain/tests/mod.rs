@@ -92,6 +92,7 @@ impl World {
 
     fn chain(&self) -> ChainArgs {
         ChainArgs {
+            basis: Default::default(),
             network: self.path("network.toml").display().to_string(),
             execution_url: self.url.clone(),
         }

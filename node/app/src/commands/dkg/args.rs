@@ -35,6 +35,9 @@ pub struct ReachArgs {
     /// JSON-RPC address of an execution client. With it, keys of operators and the owner's next nonce are those of the chain
     #[arg(long, value_name = "URL")]
     pub execution_url: Option<String>,
+    /// What stands in for the contract's history.
+    #[command(flatten)]
+    pub basis: crate::chain::args::BasisArgs,
     /// PEM file with more certificates to believe: of authorities, or the operators' own
     #[arg(long, value_name = "FILE")]
     pub ca_file: Option<PathBuf>,
@@ -122,7 +125,7 @@ pub async fn prepare(
         None => None,
         Some(url) => {
             let registry = Registry::open(url, &rules).await?.with_reporter(std::sync::Arc::new(out));
-            Some(History::read_for_shares(&registry, terms.owner, ids).await?)
+            Some(History::read_for_shares(&reach.basis.give(registry)?, terms.owner, ids).await?)
         }
     };
     let chain = ChainState { rules, history };

@@ -15,7 +15,10 @@ pub(super) fn check(status: &Status) -> Vec<Finding> {
     let lag = format!("the node's work begins {} ms late", status.lag.millis);
     let lag = Grade::Failed.when(status.lag.is_starved).of("lag", lag, ADVICE);
     let note = |note| Grade::Warning.of("note", note, "this does not keep the node from being ready");
-    [readiness, lag].into_iter().chain(status.notes.iter().map(note)).collect()
+    let basis = status.registry.completeness.checkpoint.iter().map(|basis| {
+        Grade::Warning.when(basis.is_wrong()).of("registry", basis.to_string(), "see CHECKPOINTS.md")
+    });
+    [readiness, lag].into_iter().chain(basis).chain(status.notes.iter().map(note)).collect()
 }
 
 #[cfg(test)]

@@ -4,6 +4,7 @@
 
 mod bulk;
 mod calls;
+mod checkpoints;
 mod clients;
 mod fate;
 mod model;

@@ -1,0 +1,64 @@
+//! `capstan checkpoint`: the registry at a block, for those whose execution client has dropped its history.
+
+use std::path::PathBuf;
+
+use clap::Subcommand;
+use daemon::checkpoints::{show, write};
+use serde_json::json;
+
+use crate::commands::node_args::load_config;
+use crate::output::Output;
+
+/// `capstan checkpoint ...`
+#[derive(Debug, Subcommand)]
+pub enum CheckpointCommand {
+    /// Write a checkpoint of a node or observer, which may be running
+    #[command(after_long_help = "\
+The file holds only what the contract has said, so it can be published. All honest nodes write the
+same bytes for a block.
+
+Example:
+  capstan checkpoint write --config capstan.toml --out mainnet.checkpoint")]
+    Write {
+        /// Configuration of the node
+        #[arg(long, value_name = "FILE")]
+        config: PathBuf,
+        /// The file to write; one that is there is not overwritten
+        #[arg(long, value_name = "FILE")]
+        out: PathBuf,
+        /// One of the blocks that nodes offer; the newest if left out
+        #[arg(long, value_name = "NUMBER")]
+        block: Option<u64>,
+    },
+    /// Show the digest and block of a checkpoint, or of those that a node serves
+    #[command(after_long_help = "\
+A file is verified against its digest; of a URL, what it says is shown. A digest is worth as much
+as your trust in whoever names it.
+
+Examples:
+  capstan checkpoint show mainnet.checkpoint
+  capstan checkpoint show https://node.example.org")]
+    Show {
+        /// A file, its URL, or a node's API
+        #[arg(value_name = "FILE|URL")]
+        source: String,
+    },
+}
+
+/// Runs the command.
+///
+/// # Errors
+/// There is no such checkpoint, or it cannot be written.
+pub async fn run(command: CheckpointCommand, out: Output) -> anyhow::Result<()> {
+    match command {
+        CheckpointCommand::Write { config, out: file, block } => {
+            let written = write(&load_config(Some(&config))?.config, block, &file)?;
+            out.result(&written, format_args!("{written}\nwritten to  {}", file.display()))
+        }
+        CheckpointCommand::Show { source } => {
+            let all = show(&source).await?;
+            let text: Vec<_> = all.iter().map(ToString::to_string).collect();
+            out.result(&json!({ "checkpoints": all }), text.join("\n\n"))
+        }
+    }
+}

@@ -1,0 +1,359 @@
+//! Nodes and staking commands behind an execution client that has dropped its history.
+
+use std::fs::File;
+use std::io::{Read, Write};
+use std::net::TcpStream;
+use std::sync::Arc;
+use std::time::Instant;
+
+use checkpoint::{Reader, Row, Standing};
+use crypto::rsa::OperatorPublicKey;
+use test_support::Process;
+use test_support::execution::proxy::{self, Faults};
+use test_support::execution::pruning::Pruning;
+
+use super::*;
+use crate::node;
+use crate::run::place_with;
+use crate::support::nowhere;
+
+/// For anything that a node does.
+const PATIENCE: Duration = Duration::from_secs(90);
+/// More than lie between two checkpoints and after the newest, on the minimal preset.
+const KEPT: u64 = 100;
+const SERVE: &str = "[checkpoint]\nserve = true\n";
+
+/// A chain with two registered validators, and the way to it through a client that prunes.
+struct Pruned {
+    chain: Chain,
+    whole: String,
+    faults: Arc<Faults>,
+}
+
+impl Pruned {
+    fn start() -> Self {
+        // The chain of the recorded beacon node.
+        let mut chain = Chain::start(&["--chain-id", "5"]);
+        chain.place.write("network.toml", &network_file(5, 3), 0o600);
+        chain.keyshares("keys", &[FOUR, OTHER]);
+        chain.ok(REGISTER);
+        let (url, faults) = proxy::before(chain.rpc, |_, _| None);
+        let this = Self { whole: std::mem::replace(&mut chain.url, url), chain, faults };
+        this.age();
+        this
+    }
+
+    /// So many blocks come that the client drops all that it has now.
+    fn age(&self) {
+        self.chain.rpc.call("anvil_mine", &json!([U256::from(KEPT + 10), "0x0"]));
+        *self.faults.pruned_below.lock().unwrap() = Some((Pruning::Erigon, self.chain.block() - KEPT));
+    }
+
+    /// A node on the client that has everything, once it offers the newest checkpoint.
+    fn serving(&self) -> Node {
+        let mut node = Node::new();
+        node.start(&self.whole, SERVE);
+        self.wait_for_offer(&node);
+        node
+    }
+
+    fn wait_for_offer(&self, node: &Node) -> Value {
+        let is_new =
+            |offers: &Value| offers["checkpoints"][0]["block"].as_u64() >= Some(self.chain.block() - KEPT);
+        node.until("/v1/checkpoints", is_new)["checkpoints"][0].take()
+    }
+
+    /// The node's registry, once it is at the head.
+    fn registry(&self, node: &Node) -> Value {
+        let is_there = |status: &Value| {
+            status["registry"]["block"] == self.chain.block() && status["registry"]["digest"].is_string()
+        };
+        node.until("/v1/status", is_there)["registry"].take()
+    }
+
+    /// A keyshares file of one more validator.
+    fn keyshares(&self, name: &str, key: u64, nonce: u64) {
+        let committee = Committee { owner: OWNER, operators: &OPERATORS[..4] };
+        let item = committee.split(&secret(key), nonce, &mut rand::rng()).unwrap();
+        Keyshares::new(vec![item], 0).write(&self.chain.place.path(name)).unwrap();
+    }
+}
+
+struct Node {
+    process: Option<Process>,
+    place: Place,
+    /// The section of its configuration that says whom it works for.
+    role: String,
+}
+
+impl Node {
+    fn new() -> Self {
+        let place = place_with(nowhere(), nowhere());
+        place.write("network.toml", &network_file(5, 3), 0o600);
+        Self { process: None, place, role: format!("[observer]\nowners = [\"{OWNER}\"]") }
+    }
+
+    fn start(&mut self, execution: &str, more: &str) {
+        self.stop();
+        let (address, beacon, role) = (self.place.address, node::start(), &self.role);
+        let config = format!(
+            "[network]\nfile = \"network.toml\"\n[beacon]\nurls = [\"{beacon}\"]\n{role}\n[p2p]\nlisten = \"{address}\"\n\
+             tcp_port = 23001\nudp_port = 22001\n[api]\nlisten = \"{address}\"\nport = 26000\n[execution]\nurls = [\"{execution}\"]\n{more}"
+        );
+        self.place.write("capstan.toml", &config, 0o644);
+        let log = File::create(self.place.path("log")).unwrap();
+        let mut run = self.place.command(&["run", "--config", "capstan.toml"]);
+        self.process = Some(Process(run.stderr(log).spawn().unwrap()));
+    }
+
+    fn stop(&mut self) {
+        let Some(mut process) = self.process.take() else { return };
+        std::process::Command::new("kill").arg(process.0.id().to_string()).status().unwrap();
+        assert_eq!(process.0.wait().unwrap().code(), Some(0), "{}", self.log());
+    }
+
+    fn log(&self) -> String {
+        std::fs::read_to_string(self.place.path("log")).unwrap()
+    }
+
+    fn url(&self) -> String {
+        format!("http://{}:26000", self.place.address)
+    }
+
+    fn get(&self, path: &str) -> Option<String> {
+        let (mut connection, mut answer) =
+            (TcpStream::connect((self.place.address, 26000)).ok()?, String::new());
+        connection.write_all(format!("GET {path} HTTP/1.0\r\n\r\n").as_bytes()).ok()?;
+        connection.read_to_string(&mut answer).ok()?;
+        Some(answer.split_once("\r\n\r\n")?.1.to_owned())
+    }
+
+    /// The first answer that fits.
+    #[track_caller]
+    fn until(&self, path: &str, fits: impl Fn(&Value) -> bool) -> Value {
+        let began = Instant::now();
+        loop {
+            let answer = self.get(path).and_then(|text| text.parse().ok()).unwrap_or_default();
+            if fits(&answer) {
+                return answer;
+            }
+            assert!(began.elapsed() < PATIENCE, "{path}: {answer}\n{}", self.log());
+            std::thread::sleep(Duration::from_millis(100));
+        }
+    }
+
+    /// Writes its checkpoint to this file, and tells of it.
+    fn write(&self, file: &std::path::Path) -> Value {
+        self.place.json(&["checkpoint", "write", "--config", "capstan.toml", "--out", file.to_str().unwrap()])
+    }
+}
+
+#[track_caller]
+fn has(text: impl std::fmt::Display, words: &str) {
+    let text = format!("{text}");
+    assert!(text.contains(words), "no `{words}` in: {text}");
+}
+
+#[test]
+fn a_node_begins_from_a_file_with_its_digest_and_audits_it_when_it_gets_the_history() {
+    let world = Pruned::start();
+    let (mut old, mut new) = (world.serving(), Node::new());
+    let (written, whole) = (old.write(&new.place.path("file")), world.registry(&old));
+    assert_eq!(written, world.wait_for_offer(&old));
+    assert_eq!(new.place.json(&["checkpoint", "show", "file"])["checkpoints"], json!([written]));
+    old.stop();
+    assert_eq!(old.write(&new.place.path("of a stopped node")), written);
+
+    let from_file = |digest: &Value| {
+        format!("[checkpoint]\nsources = [\"file\"]\ndigest = {digest}\ntrust_shares = true\n")
+    };
+    new.start(&world.chain.url, &from_file(&whole["digest"]));
+    let refused = new
+        .until("/v1/status", |status| status["not_ready_because"].to_string().contains("check the digest"));
+    assert_eq!(refused["registry"]["block"], Value::Null);
+
+    new.start(&world.chain.url, &from_file(&written["digest"]));
+    let registry = world.registry(&new);
+    assert_eq!(registry["digest"], whole["digest"]);
+    let (block, digest) = (&written["block"], &written["digest"]);
+    let basis = json!({ "block": block, "digest": digest, "finding": "unread", "audited_percent": 0, "trusts_shares": true });
+    assert_eq!(
+        (&registry["completeness"]["checkpoint"], &registry["completeness"]["is_proven"]),
+        (&basis, &false.into())
+    );
+    has(new.get("/metrics").unwrap(), &format!("\ncapstan_registry_checkpoint_block {block}\n"));
+    has(
+        new.place.run(&["status", "--api-url", &new.url()]).stdout,
+        &format!("rests on the checkpoint of block {block}"),
+    );
+    has(new.get("/v1/checkpoint").unwrap(), "set checkpoint.serve");
+
+    let basis = |status: &Value, field| status["registry"]["completeness"]["checkpoint"][field].clone();
+    new.start(&world.chain.url, "");
+    new.until("/v1/status", |status| basis(status, "trusts_shares") == false);
+    new.start(&world.chain.url, &format!("history_urls = [\"{}\"]\n", world.whole));
+    new.until("/v1/status", |status| basis(status, "finding") == "same");
+    assert_eq!(world.registry(&new)["digest"], whole["digest"]);
+    has(new.get("/metrics").unwrap(), "\ncapstan_registry_checkpoint_block 0\n");
+}
+
+#[test]
+fn a_node_begins_from_nodes_that_agree_and_catches_up_from_them_after_a_long_pause() {
+    let mut world = Pruned::start();
+    let (one, two, mut new) = (world.serving(), world.serving(), Node::new());
+    let dead = format!("{}/secret/", nowhere().replace("//", "//user:secret@"));
+    let sources = format!("[checkpoint]\nsources = {:?}\n", [dead, one.url(), two.url()]);
+    new.start(&world.chain.url, &sources);
+    let first = world.registry(&new);
+    assert_eq!(first["digest"], world.registry(&one)["digest"]);
+    let status = new.get("/v1/status").unwrap();
+    has(&status, &format!("a checkpoint source fails: {}", nowhere()));
+    new.stop();
+    assert!(!status.contains("secret") && !new.log().contains("secret"), "{}", new.log());
+
+    let pruned = std::mem::replace(&mut world.chain.url, world.whole.clone());
+    world.keyshares("more", 2, 2);
+    world.chain.ok(&REGISTER.replace("keys ", "more "));
+    world.age();
+    let offered = world.wait_for_offer(&one);
+    assert_eq!(offered, world.wait_for_offer(&two));
+    new.start(&pruned, &sources);
+    let second = world.registry(&new);
+    assert_eq!(second["digest"], world.registry(&one)["digest"]);
+    assert_eq!(second["completeness"]["checkpoint"]["block"], offered["block"]);
+}
+
+#[test]
+fn an_operator_whose_shares_all_wait_for_the_audit_is_not_ready() {
+    let (mut world, mut node) = (Pruned::start(), Node::new());
+    let shown = node.place.json(&[
+        "operator",
+        "key",
+        "show",
+        "--key",
+        "operator.json",
+        "--password-file",
+        "operator.pass",
+    ]);
+    let text = shown["public_key"].as_str().unwrap().to_owned();
+    world.chain.administer(&call::operator::register(&text, U256::from(FEE), false).calldata);
+    let own =
+        RegisteredOperator { id: OperatorId(6), key: OperatorPublicKey::from_base64(&text).unwrap(), text };
+    let committee = Committee { owner: OWNER, operators: &[&OPERATORS[..3], &[own]].concat() };
+    let item = committee.split(&secret(2), 2, &mut rand::rng()).unwrap();
+    Keyshares::new(vec![item], 0).write(&world.chain.place.path("own")).unwrap();
+    let pruned = std::mem::replace(&mut world.chain.url, world.whole.clone());
+    world.chain.ok(&REGISTER.replace("keys ", "own "));
+    world.age();
+    let digest = world.serving().write(&node.place.path("file"))["digest"].take();
+
+    node.role = "[operator]\nkey_file = \"operator.json\"\npassword_file = \"operator.pass\"".to_owned();
+    node.start(&pruned, &format!("[checkpoint]\nsources = [\"file\"]\ndigest = {digest}\n"));
+    node.until("/v1/status", |status| {
+        status["not_ready_because"].to_string().contains("all shares wait for the audit")
+    });
+}
+
+#[test]
+fn the_staking_commands_begin_from_a_node_or_a_checkpoint() {
+    let world = Pruned::start();
+    let (node, chain) = (world.serving(), &world.chain);
+    let (list, remove) = (
+        format!("cluster list --owner {OWNER}"),
+        "validator remove --keyshares keys --signer-key-file owner",
+    );
+    let register =
+        |file: &str, source: &str| format!("{} {source}", REGISTER.replace("keys ", &format!("{file} ")));
+    world.keyshares("next", 2, 2);
+    for command in [&list, remove, &register("next", "")] {
+        chain.refused(command, "--node-url (a node of your own) or --checkpoint");
+    }
+    let digest = node.write(&chain.place.path("file"))["digest"].take();
+    let (own, file) = (
+        format!("--node-url {}", node.url()),
+        format!("--checkpoint file --checkpoint-digest {}", digest.as_str().unwrap()),
+    );
+    has(chain.ends(2, &format!("{list} --checkpoint file")), "different sources must agree");
+    assert_eq!(chain.ok(&format!("{list} {own}"))["clusters"].as_array().unwrap().len(), 2);
+
+    // The nonce and the tuple come from the checkpoint first, and then from the events since.
+    world.keyshares("used", 2, 1);
+    chain.refused(&register("used", &own), "nonce");
+    assert_eq!(chain.ok(&register("keys", &file))["already_registered"], 2);
+    chain.ok(&register("next", &own));
+    world.keyshares("last", 3, 3);
+    chain.ok(&register("last", &format!("--checkpoint file --checkpoint {}", node.url())));
+    assert_eq!(chain.ok(&format!("{remove} {file}"))["not_registered"], 0);
+    node.until("/v1/status", |status| {
+        status["validators"]["known"] == 2 && status["registry"]["block"] == chain.block()
+    });
+
+    world.age();
+    chain.refused(&format!("{list} {file}"), "the checkpoint is too old");
+    world.wait_for_offer(&node);
+    assert_eq!(chain.ok(&format!("{remove} {own}"))["not_registered"], 2);
+    world.keyshares("again", 0, 4);
+    chain.ok(&register("again", &own));
+}
+
+#[test]
+fn the_staking_commands_refuse_a_checkpoint_that_the_chain_contradicts() {
+    let world = Pruned::start();
+    let chain = &world.chain;
+    world.serving().write(&chain.place.path("true"));
+    let reader = Reader::new(File::open(chain.place.path("true")).unwrap()).unwrap();
+    let (head, rows) = (reader.head(), reader.collect::<Result<Vec<_>, _>>().unwrap());
+    world.keyshares("next", 2, 2);
+    let refused = |head, change: &dyn Fn(&mut Row), reason| {
+        let mut rows = rows.clone();
+        rows.iter_mut().for_each(change);
+        let digest = checkpoint::write(head, &rows, &mut File::create(chain.place.path("false")).unwrap())
+            .unwrap()
+            .digest;
+        chain.refused(
+            &format!(
+                "{} --checkpoint false --checkpoint-digest {digest}",
+                REGISTER.replace("keys ", "next ")
+            ),
+            reason,
+        );
+    };
+    refused(checkpoint::Head { chain_id: 1, ..head }, &|_| {}, "of another network");
+    refused(
+        checkpoint::Head { block_hash: keccak256("other"), ..head },
+        &|_| {},
+        "not in the execution client's chain",
+    );
+    refused(
+        head,
+        &|row| {
+            if let Row::Cluster(row) = row {
+                row.tuple.balance += U256::ONE;
+            }
+        },
+        "is in another state",
+    );
+    refused(
+        head,
+        &|row| {
+            if let Row::Owner(row) = row {
+                row.next_nonce = 1;
+            }
+        },
+        "is used already",
+    );
+    let give_away = |row: &mut Row| {
+        if let Row::Registration(row) = row {
+            row.owner = OPERATOR;
+        }
+    };
+    refused(head, &give_away, "another number of validators");
+    let rename = |row: &mut Row| {
+        if let Row::Registration(row) = row
+            && row.nonce == 0
+        {
+            (row.key, row.standing) = (secret(2).public_key().to_bytes(), Standing::Ignored);
+        }
+    };
+    refused(head, &rename, "differ on whether validator");
+}
