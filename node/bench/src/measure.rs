@@ -42,6 +42,21 @@ impl fmt::Display for Figure {
     }
 }
 
+/// A count, for a ratio. Beyond 2^53 it is rounded, and what is no count is not a number.
+#[must_use]
+#[allow(clippy::cast_precision_loss, reason = "figures are printed with a few digits")]
+pub fn number(count: impl TryInto<u64>) -> f64 {
+    count.try_into().map_or(f64::NAN, |count| count as f64)
+}
+
+/// The least value that so many percent of the values do not exceed; of no values, not a number.
+#[must_use]
+pub fn percentile(values: &[f64], percent: usize) -> f64 {
+    let mut values = values.to_vec();
+    values.sort_by(f64::total_cmp);
+    values.get((values.len() * percent).div_ceil(100).saturating_sub(1)).copied().unwrap_or(f64::NAN)
+}
+
 /// Two ways to do one thing. Times in microseconds for each item.
 #[derive(Debug, Clone, Copy)]
 pub struct Comparison {
@@ -111,6 +126,13 @@ mod tests {
         let figure = Figure::of(vec![5.0, 1.0, 3.0, 2.0, 4.0]);
         assert_eq!(figure, Figure { least: 1.0, median: 3.0, greatest: 5.0 });
         assert_eq!(format!("{figure:.0}, {}", figure.times(0.5)), "3 (1..5), 1.50 (0.50..2.50)");
+    }
+
+    #[test]
+    fn a_percentile_is_one_of_the_values() {
+        let values: Vec<_> = (1..=200).rev().map(f64::from).collect();
+        assert_eq!([0, 50, 99, 100].map(|percent| percentile(&values, percent)), [1.0, 100.0, 198.0, 200.0]);
+        assert!(percentile(&[], 50).is_nan());
     }
 
     #[test]

@@ -2,7 +2,7 @@
 //!
 //! Every slot has a block, with the votes of the slots before it: those of the cluster as they were submitted, and everybody else's.
 
-use std::collections::{BTreeMap, HashSet};
+use std::collections::{BTreeMap, HashMap, HashSet};
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use alloy_primitives::{U256, keccak256};
@@ -55,6 +55,8 @@ pub struct BeaconChain {
     /// Unix seconds of slot 0.
     pub genesis: u64,
     pub validators: Vec<PublicKeyBytes>,
+    /// The index of every validator that can be asked for: the cluster's, and those of strangers.
+    pub indices: HashMap<PublicKeyBytes, u64>,
     memory: Mutex<Memory>,
 }
 
@@ -69,7 +71,8 @@ pub fn checkpoint(epoch: u64) -> Checkpoint {
 
 impl BeaconChain {
     pub fn new(genesis: u64, validators: Vec<PublicKeyBytes>) -> Self {
-        Self { genesis, validators, memory: Mutex::default() }
+        let indices = validators.iter().copied().zip(FIRST_INDEX..).collect();
+        Self { genesis, validators, indices, memory: Mutex::default() }
     }
 
     fn memory(&self) -> MutexGuard<'_, Memory> {

@@ -7,7 +7,7 @@ use std::time::{Duration, Instant};
 use anyhow::Result;
 use serde_json::{Value, json};
 use test_support::beacon_node::{self as mock, Answer, FakeNode, Seen};
-use types::{Encode, Root, Slot, TreeHash};
+use types::{Encode, PublicKeyBytes, Root, Slot, TreeHash};
 use url::Url;
 
 use super::beacon_chain::{
@@ -22,12 +22,24 @@ const HEAD: Duration = Duration::from_millis(1_500);
 pub struct Records {
     /// When the head of a slot was announced.
     announced: BTreeMap<Slot, Instant>,
-    /// How long after that an operator's first votes of a slot came.
-    pub delays: BTreeMap<(usize, Slot), Duration>,
+    /// By operator and slot: how long after that the vote of each validator came.
+    pub votes: BTreeMap<(usize, Slot), HashMap<u64, Duration>>,
+    /// By operator: what it has asked so far.
+    pub traffic: BTreeMap<usize, Traffic>,
     /// By operator: to whom the newest registration of each validator with builders gives the fees.
     pub registrations: BTreeMap<usize, HashMap<String, String>>,
     /// By operator: who left.
     pub exits: BTreeMap<usize, BTreeSet<String>>,
+}
+
+/// Requests to the beacon node.
+#[derive(Clone, Copy, Default)]
+pub struct Traffic {
+    pub requests: usize,
+    /// Those that bring votes.
+    pub vote_requests: usize,
+    /// Of the bodies, both ways.
+    pub bytes: usize,
 }
 
 pub struct World {
@@ -46,6 +58,21 @@ struct Asked<'a> {
 impl Asked<'_> {
     fn body(&self) -> Value {
         serde_json::from_slice(&self.seen.body).unwrap_or_default()
+    }
+
+    /// Counts the request with its answer.
+    fn answered(&self, answer: Answer) -> Answer {
+        let size = match &answer {
+            Answer::Json(_, text) => text.len(),
+            Answer::Ssz(bytes) | Answer::SszWith(bytes, _) => bytes.len(),
+            Answer::Never | Answer::By(_) => 0,
+        };
+        let mut records = self.world.records();
+        let traffic = records.traffic.entry(self.operator).or_default();
+        traffic.requests += 1;
+        traffic.vote_requests += usize::from(self.seen.path == mock::PATH_ATTESTATIONS);
+        traffic.bytes += self.seen.body.len() + size;
+        answer
     }
 
     /// The last part of the path.
@@ -111,7 +138,11 @@ impl World {
         node.forget();
         for (path, answer) in ROUTES {
             let world = Arc::clone(self);
-            node.on(path, Answer::By(Arc::new(move |seen| answer(&Asked { world: &world, operator, seen }))));
+            let answer = move |seen: &Seen| {
+                let asked = Asked { world: &world, operator, seen };
+                asked.answered(answer(&asked))
+            };
+            node.on(path, Answer::By(Arc::new(answer)));
         }
         self.nodes.lock().unwrap_or_else(PoisonError::into_inner).push(node.clone());
         Ok(node.url.parse()?)
@@ -120,7 +151,7 @@ impl World {
 
 type Route = (&'static str, fn(&Asked<'_>) -> Answer);
 
-const ROUTES: [Route; 22] = [
+const ROUTES: [Route; 25] = [
     (mock::PATH_VERSION, |_| data(&json!({"version": "Scripted/1"}))),
     (mock::PATH_SYNCING, |asked| mock::report(asked.world.chain.head().0.0, 0, &[])),
     (mock::PATH_GENESIS, genesis),
@@ -128,6 +159,9 @@ const ROUTES: [Route; 22] = [
     (mock::PATH_FINALITY, finality),
     (mock::PATH_VALIDATORS, validators),
     ("/eth/v1/beacon/states/head/committees", committees),
+    ("/eth/v1/beacon/states/head/pending_deposits", |_| data(&json!([]))),
+    ("/eth/v1/beacon/states/head/pending_consolidations", |_| data(&json!([]))),
+    ("/eth/v1/beacon/states/head/pending_partial_withdrawals", |_| data(&json!([]))),
     ("/eth/v1/beacon/headers/", block_header),
     ("/eth/v1/beacon/blinded_blocks/", blinded_block),
     ("/eth/v1/validator/duties/attester/", attesters),
@@ -183,21 +217,24 @@ fn finality(asked: &Asked<'_>) -> Answer {
 }
 
 fn validators(asked: &Asked<'_>) -> Answer {
-    let known = (FIRST_INDEX..).zip(&asked.world.chain.validators);
-    let known: BTreeMap<String, u64> = known.map(|(index, key)| (key.to_string(), index)).collect();
-    let body = asked.body();
-    let wanted = items(&body["ids"]).filter_map(Value::as_str);
-    let found = wanted.filter_map(|key| Some((key, known.get(key)?)));
-    let data: Vec<Value> = found
-        .map(|(key, index)| {
-            json!({"index": index.to_string(), "balance": "32000000000", "status": "active_ongoing", "validator": {
-                "pubkey": key, "withdrawal_credentials": Root::ZERO, "effective_balance": "32000000000", "slashed": false,
-                "activation_eligibility_epoch": "0", "activation_epoch": "0",
-                "exit_epoch": u64::MAX.to_string(), "withdrawable_epoch": u64::MAX.to_string()
-            }})
-        })
-        .collect();
-    Answer::Json(200, json!({"data": data, "execution_optimistic": false, "finalized": false}).to_string())
+    let (body, credentials, never) = (asked.body(), Root::ZERO.to_string(), u64::MAX);
+    // As text: a node on many subnets asks for a hundred thousand.
+    let told = |key: &str| {
+        let index = asked.world.chain.indices.get(&key.parse::<PublicKeyBytes>().ok()?)?;
+        Some(format!(
+            concat!(
+                r#"{{"index":"{}","balance":"32000000000","status":"active_ongoing","validator":{{"pubkey":"{}","#,
+                r#""withdrawal_credentials":"{}","effective_balance":"32000000000","slashed":false,"#,
+                r#""activation_eligibility_epoch":"0","activation_epoch":"0","exit_epoch":"{}","withdrawable_epoch":"{}"}}}}"#
+            ),
+            index, key, credentials, never, never
+        ))
+    };
+    let data: Vec<String> = items(&body["ids"]).filter_map(Value::as_str).filter_map(told).collect();
+    Answer::Json(
+        200,
+        format!(r#"{{"data":[{}],"execution_optimistic":false,"finalized":false}}"#, data.join(",")),
+    )
 }
 
 fn committees(asked: &Asked<'_>) -> Answer {
@@ -288,11 +325,12 @@ fn votes(asked: &Asked<'_>) -> Answer {
     let (votes, now) = (asked.body(), Instant::now());
     let text = |value: &Value| value.as_str().and_then(|text| text.parse::<u64>().ok()).unwrap_or_default();
     for vote in items(&votes) {
-        let slot = Slot(text(&vote["data"]["slot"]));
-        asked.world.chain.vote(slot, text(&vote["attester_index"]));
+        let (slot, index) = (Slot(text(&vote["data"]["slot"])), text(&vote["attester_index"]));
+        asked.world.chain.vote(slot, index);
         let mut records = asked.world.records();
         if let Some(announced) = records.announced.get(&slot).copied() {
-            records.delays.entry((asked.operator, slot)).or_insert(now.saturating_duration_since(announced));
+            let delays = records.votes.entry((asked.operator, slot)).or_default();
+            delays.entry(index).or_insert(now.saturating_duration_since(announced));
         }
     }
     TAKEN

@@ -1,6 +1,6 @@
-//! Four operators and the validators of one owner, with the registrations that the contract tells of them.
+//! Operators and the validators of one owner, with the registrations that the contract tells of them.
 
-use anyhow::Result;
+use anyhow::{Context, Result};
 use crypto::bls::SecretKey;
 use crypto::field::Scalar;
 use crypto::owner_nonce;
@@ -12,11 +12,9 @@ use types::{Address, OperatorId, PublicKeyBytes};
 use crate::commands::registry::chain::{Log, OPERATORS, operator, validator};
 
 pub const OWNER: Address = Address::repeat_byte(0x15);
-/// The quorum of four.
-const THRESHOLD: usize = 3;
 
 pub struct Cluster {
-    /// In the order of their ids.
+    /// In the order of their ids, which begin at 1.
     pub operators: Vec<OperatorPrivateKey>,
     pub validators: Vec<PublicKeyBytes>,
     /// What the contract logged.
@@ -24,32 +22,49 @@ pub struct Cluster {
 }
 
 impl Cluster {
-    /// With new keys.
+    /// With new keys, of four operators.
     pub fn new(validators: usize) -> Result<Self> {
-        let operators =
-            OPERATORS.into_iter().map(|_| OperatorPrivateKey::generate()).collect::<Result<Vec<_>, _>>()?;
-        let keys: Vec<_> = operators.iter().map(|operator| operator.public_key().clone()).collect();
-        let mut logs = Vec::new();
-        for (id, key) in OPERATORS.into_iter().zip(&keys) {
-            logs.push(operator(id, &key.to_base64()));
-        }
-        let registered: Vec<_> =
-            (0..validators).into_par_iter().map(|nonce| register(nonce, &keys)).collect::<Result<_>>()?;
+        Self::of(&vec![OPERATORS.into(); validators])
+    }
+
+    /// With new keys: a validator for each of these committees, and operators up to the highest id in them.
+    pub fn of(committees: &[Vec<u64>]) -> Result<Self> {
+        let highest = committees.iter().flatten().max().copied().unwrap_or_default();
+        let operators = (0..highest)
+            .into_par_iter()
+            .map(|_| OperatorPrivateKey::generate())
+            .collect::<Result<Vec<_>, _>>()?;
+        let keys: Vec<_> = operators.iter().map(OperatorPrivateKey::public_key).collect();
+        let mut logs: Vec<_> = (1..).zip(&keys).map(|(id, key)| operator(id, &key.to_base64())).collect();
+        let key_of = |id: u64| keys.get(usize::try_from(id.checked_sub(1)?).ok()?).copied();
+        let registered: Vec<_> = committees
+            .par_iter()
+            .enumerate()
+            .map(|(nonce, members)| register(OWNER, nonce, members, key_of))
+            .collect::<Result<_>>()?;
         let (validators, added): (Vec<_>, Vec<_>) = registered.into_iter().unzip();
         logs.extend(added);
         Ok(Self { operators, validators, logs })
     }
 }
 
-fn register(nonce: usize, operators: &[OperatorPublicKey]) -> Result<(PublicKeyBytes, Log)> {
+/// A new validator of these operators, whose shares are encrypted to the keys that `key_of` gives for their ids.
+pub fn register<'a>(
+    owner: Address,
+    nonce: usize,
+    members: &[u64],
+    key_of: impl Fn(u64) -> Option<&'a OperatorPublicKey>,
+) -> Result<(PublicKeyBytes, Log)> {
     let mut rng = rand::rng();
     let secret = SecretKey::from_scalar(Scalar::random(&mut rng))?;
-    let shares = split(&secret, &OPERATORS.map(OperatorId), THRESHOLD, &mut rng)?;
-    let mut shares_data = owner_nonce::sign(&secret, &OWNER, u64::try_from(nonce)?).0.to_vec();
+    let ids: Vec<_> = members.iter().copied().map(OperatorId).collect();
+    let quorum = ids.len() - ids.len().saturating_sub(1) / 3;
+    let shares = split(&secret, &ids, quorum, &mut rng)?;
+    let mut shares_data = owner_nonce::sign(&secret, &owner, u64::try_from(nonce)?).0.to_vec();
     shares.iter().for_each(|share| shares_data.extend(share.secret.public_key().to_bytes().0));
-    for (share, operator) in shares.iter().zip(operators) {
-        shares_data.extend(encrypt_share(operator, &share.secret)?);
+    for (share, id) in shares.iter().zip(members) {
+        shares_data.extend(encrypt_share(key_of(*id).context("an operator without a key")?, &share.secret)?);
     }
     let key = secret.public_key().to_bytes();
-    Ok((key, validator(OWNER, &key, shares_data)))
+    Ok((key, validator(owner, members, &key, shares_data)))
 }

@@ -5,6 +5,7 @@ use std::time::{Duration, Instant};
 use anyhow::{Result, ensure};
 use bench::load::Load;
 use crypto::rsa::OperatorPrivateKey;
+use types::SsvFork;
 
 /// Messages of one consensus that a node signs: its part of a proposal's round, and the signatures of the votes.
 const OWN_OF_A_VOTE: u32 = 4;
@@ -24,8 +25,22 @@ fn median(mut work: impl FnMut() -> Result<()>) -> Result<Duration> {
     Ok(times.get(RUNS / 2).copied().unwrap_or_default())
 }
 
-/// Of a slot in which so many validators attest, each with a selection proof of its own to be signed, recombined and verified.
-pub fn of_a_slot(attesters: u32) -> Result<Duration> {
+/// Of one RSA signature, hashing aside.
+pub fn of_an_rsa_check() -> Result<Duration> {
+    const CHECKS: u32 = 200;
+    let (key, digest) = (OperatorPrivateKey::generate()?, [7; 32]);
+    let signature = key.sign_digest(&digest)?;
+    let all = median(|| {
+        let holds = (0..CHECKS).all(|_| key.public_key().verify_digest(&digest, &signature));
+        ensure!(holds, "a signature does not verify");
+        Ok(())
+    })?;
+    Ok(all / CHECKS)
+}
+
+/// Of a slot in which so many validators attest, in so many committees of four, each with a selection proof of its own to be signed, recombined
+/// and verified. All committees sign the same two roots, so only their messages count for each of them.
+pub fn of_a_slot(attesters: u32, committees: u32, fork: SsvFork) -> Result<Duration> {
     let mut load = Load::new(&[1, 2, 3], attesters.max(1))?;
     let signed = median(|| {
         ensure!(!load.sign().is_empty(), "nothing was signed");
@@ -39,8 +54,11 @@ pub fn of_a_slot(attesters: u32) -> Result<Duration> {
         ensure!(key.public_key().verify(b"a message", &signature), "a signature does not verify");
         Ok(())
     })?;
-    // Selection proofs come in a message for each validator.
-    let own = attesters.saturating_add(OWN_OF_A_VOTE);
+    let messages_with_proofs = match fork {
+        SsvFork::Alan => attesters,
+        SsvFork::Boole => committees,
+    };
+    let own = messages_with_proofs.saturating_add(OWN_OF_A_VOTE.saturating_mul(committees));
     let messages =
         rsa_sign.saturating_mul(own).saturating_add(rsa_verify.saturating_mul(own.saturating_mul(OTHERS)));
     // Votes, then selection proofs.

@@ -5,14 +5,14 @@
 //! everybody's votes, public round timeouts. As on the main network, the committee's validators hardly ever propose or sit in the sync committee: here never.
 
 pub mod api;
-mod beacon_chain;
-mod beacon_node;
+pub mod beacon_chain;
+pub mod beacon_node;
 pub mod burst;
-mod cluster;
-mod cryptography;
+pub mod cluster;
+pub mod cryptography;
 mod judge;
-mod node;
-mod running;
+pub mod node;
+pub mod running;
 
 use std::io::Write;
 use std::num::NonZeroU64;
@@ -21,7 +21,7 @@ use std::time::Duration;
 use anyhow::{Context, Result, bail};
 use bench::measure::Figure;
 use bench::verdict::Verdict;
-use types::Slot;
+use types::{Slot, SsvFork};
 
 use self::beacon_chain::SLOTS_PER_EPOCH;
 use self::beacon_node::World;
@@ -78,7 +78,7 @@ pub fn run(out: &mut impl Write) -> Result<Verdict> {
         let cluster = Cluster::new(size)?;
         let measured = runtime.block_on(measure(cluster, options.slots))?;
         let votes = u32::try_from(size)? / u32::try_from(SLOTS_PER_EPOCH)?;
-        let least = cryptography::of_a_slot(votes)?.as_secs_f64() * 1e3;
+        let least = cryptography::of_a_slot(votes, 1, SsvFork::Alan)?.as_secs_f64() * 1e3;
         let show = |figure: Figure| format!("{figure:.0}");
         writeln!(
             out,
@@ -144,10 +144,10 @@ async fn watch(world: &World, nodes: &[Node], first: Slot, slots: u64) -> Result
     let window = first..Slot(first.0 + slots);
     let delays = world
         .records()
-        .delays
+        .votes
         .iter()
         .filter(|((_, slot), _)| window.contains(slot))
-        .map(|(_, delay)| delay.as_secs_f64() * 1e3)
+        .filter_map(|(_, delays)| Some(delays.values().min()?.as_secs_f64() * 1e3))
         .collect();
     let silent = (window.start.0..window.end.0)
         .map(Slot)

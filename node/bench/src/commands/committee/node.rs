@@ -10,7 +10,10 @@ use bench::memory::resident_kib;
 use crypto::rsa::OperatorPrivateKey;
 use serde_json::Value;
 use test_support::Process;
+use types::SsvFork;
 use url::Url;
+
+use crate::commands::support::capstan;
 
 const HOST: Ipv4Addr = Ipv4Addr::LOCALHOST;
 /// Of the times in `/proc`: `USER_HZ`, the same on all systems that this runs on.
@@ -21,18 +24,43 @@ pub struct Site {
     pub program: PathBuf,
     pub folder: PathBuf,
     pub execution: Url,
+    pub fork: SsvFork,
+    /// Of the nodes that are started from now on, as `nice` takes it.
+    pub niceness: u8,
+    /// Further sections of their configuration.
+    pub settings: String,
+}
+
+/// The description of the network, as that of the main network but for its names.
+pub fn network_text(fork: SsvFork) -> String {
+    let forks = match fork {
+        SsvFork::Alan => "",
+        SsvFork::Boole => "[forks]\nboole = 1\n",
+    };
+    format!(
+        "name = \"local\"\npreset = \"mainnet\"\nchain_id = 31337\ncontract = \"{}\"\ndeploy_block = 1\nfollow_distance = 1\n\
+             seconds_per_slot = 12\n[domains]\nalan = \"0x00000402\"\nboole = \"0x00000403\"\n[timeouts]\nquick_ms = 2000\n\
+             slow_ms = 120000\n[peers]\nip_colocation_limit = 0\ninbound_rate_limit = 0\n{forks}",
+        crate::commands::registry::chain::CONTRACT
+    )
 }
 
 impl Site {
-    /// Writes the description of the network, as that of the main network but for its names.
+    /// For the `capstan` of this build, before Boole.
+    pub fn new(folder: &Path, execution: Url) -> Result<Self> {
+        Ok(Self {
+            program: capstan()?,
+            folder: folder.to_owned(),
+            execution,
+            fork: SsvFork::Alan,
+            niceness: 0,
+            settings: String::new(),
+        })
+    }
+
+    /// Writes the description of the network.
     pub fn write_network(&self) -> Result<()> {
-        let network = format!(
-            "name = \"local\"\npreset = \"mainnet\"\nchain_id = 31337\ncontract = \"{}\"\ndeploy_block = 1\nfollow_distance = 1\n\
-             seconds_per_slot = 12\n[domains]\nalan = \"0x00000402\"\nboole = \"0x00000403\"\n[timeouts]\nquick_ms = 2000\n\
-             slow_ms = 120000\n[peers]\nip_colocation_limit = 0\ninbound_rate_limit = 0\n",
-            crate::commands::registry::chain::CONTRACT
-        );
-        Ok(fs::write(self.network(), network)?)
+        Ok(fs::write(self.network(), network_text(self.fork))?)
     }
 
     fn network(&self) -> PathBuf {
@@ -49,10 +77,11 @@ impl Site {
 }
 
 pub struct Node {
-    process: Process,
+    pub process: Process,
     pub api: Url,
     /// Where others reach it.
     pub record: String,
+    pub peer_id: String,
     port: u16,
 }
 
@@ -105,9 +134,11 @@ impl Node {
              [proposals]\nbuilder = true\n",
             site.execution
         );
-        fs::write(folder.join("capstan.toml"), config)?;
+        fs::write(folder.join("capstan.toml"), config + &site.settings)?;
         let log = fs::File::create(folder.join("log"))?;
-        let process = Command::new(&site.program)
+        let process = Command::new("nice")
+            .args(["-n", &site.niceness.to_string()])
+            .arg(&site.program)
             .args(["run", "--config", "capstan.toml"])
             .current_dir(&folder)
             .stdin(Stdio::null())
@@ -115,7 +146,13 @@ impl Node {
             .stderr(log)
             .spawn()?;
         let record = shown["enr"].as_str().context("a node without a record")?.to_owned();
-        Ok(Self { process: Process(process), api: format!("http://{HOST}:{api}").parse()?, record, port })
+        let peer_id = shown["peer_id"].as_str().context("a node without a peer id")?.to_owned();
+        let api = format!("http://{HOST}:{api}").parse()?;
+        Ok(Self { process: Process(process), api, record, peer_id, port })
+    }
+
+    pub fn pid(&self) -> u32 {
+        self.process.0.id()
     }
 
     /// What its interface answers.

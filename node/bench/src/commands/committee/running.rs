@@ -14,7 +14,7 @@ use super::cluster::Cluster;
 use super::node::{Node, Site};
 use crate::commands::registry::chain::{Chain, Shape};
 use crate::commands::registry::client::{self, Pace};
-use crate::commands::support::{capstan, unix_seconds};
+use crate::commands::support::unix_seconds;
 
 /// The chain is this old, and some slots.
 const EPOCHS: u64 = 1_000;
@@ -30,7 +30,7 @@ pub struct Running {
     /// The slot that has just begun: the first of an epoch.
     pub first: Slot,
     producer: JoinHandle<Result<()>>,
-    _folder: TempDir,
+    pub folder: TempDir,
 }
 
 impl Running {
@@ -49,7 +49,7 @@ impl Running {
         let shape = Shape { first: 1, head: HISTORY, full: 0, grows: true };
         let execution = Arc::new(Chain::of(shape, BTreeMap::from([(2, cluster.logs)]), now));
         let url = client::serve(Arc::clone(&execution), Pace::default()).await?;
-        let site = Site { program: capstan()?, folder: folder.path().to_owned(), execution: url };
+        let site = Site::new(folder.path(), url)?;
         site.write_network()?;
         let mut nodes: Vec<Node> = Vec::new();
         for (place, key) in cluster.operators.iter().enumerate() {
@@ -69,7 +69,7 @@ impl Running {
                 status["not_ready_because"]
             );
         }
-        Ok(Self { world, execution, nodes, first, producer, _folder: folder })
+        Ok(Self { world, execution, nodes, first, producer, folder })
     }
 }
 

@@ -5,6 +5,7 @@ use anyhow::Result;
 use contracts_abi::{Cluster, RegistryEvent};
 use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{PoisonError, RwLock};
 use test_support::execution::abi;
 use types::{Address, PublicKeyBytes, Root};
@@ -12,7 +13,7 @@ use types::{Address, PublicKeyBytes, Root};
 use super::corpus::Registration;
 use crate::commands::support::unix_seconds;
 
-/// Of every validator.
+/// Of every validator, where there is one committee.
 pub const OPERATORS: [u64; 4] = [1, 2, 3, 4];
 /// Logs of other contracts in a full block. Their bloom filter says "maybe" of more than half of all contracts.
 const FOREIGN_LOGS: u64 = 300;
@@ -47,6 +48,8 @@ pub struct Chain {
     foreign_bloom: Bloom,
     /// Unix seconds of the head at the start.
     start: u64,
+    /// Blocks that came faster than the clock.
+    mined: AtomicU64,
 }
 
 impl Chain {
@@ -69,14 +72,29 @@ impl Chain {
         let foreign_logs = foreign_logs();
         let mut foreign_bloom = Bloom::ZERO;
         foreign_logs.iter().for_each(|log| foreign_bloom.accrue_raw_log(log.address, &log.topics));
-        Self { shape, events: RwLock::new(events), foreign_logs, foreign_bloom, start }
+        Self {
+            shape,
+            events: RwLock::new(events),
+            foreign_logs,
+            foreign_bloom,
+            start,
+            mined: AtomicU64::default(),
+        }
     }
 
     /// The newest block.
     pub fn head(&self) -> u64 {
         let since =
             if self.shape.grows { unix_seconds().unwrap_or_default().saturating_sub(self.start) } else { 0 };
-        self.shape.head.saturating_add(since / BLOCK_SECONDS)
+        self.shape
+            .head
+            .saturating_add(since / BLOCK_SECONDS)
+            .saturating_add(self.mined.load(Ordering::Relaxed))
+    }
+
+    /// Adds blocks at once.
+    pub fn mine(&self, blocks: u64) {
+        self.mined.fetch_add(blocks, Ordering::Relaxed);
     }
 
     /// Puts logs into the next block.
@@ -145,7 +163,7 @@ impl Chain {
 }
 
 /// The hash of a block ends with its number, so that the block can be told from it.
-fn hash(number: u64) -> Root {
+pub fn hash(number: u64) -> Root {
     let mut hash = keccak256(number.to_be_bytes());
     hash[24..].copy_from_slice(&number.to_be_bytes());
     hash
@@ -190,11 +208,11 @@ pub fn operator(operator_id: u64, key: &str) -> Log {
 fn registration(registration: &Registration) -> Log {
     // Of four shares nobody here opens any.
     let shares = [registration.signature.0.to_vec(), vec![7; OPERATORS.len() * (48 + 256)]].concat();
-    validator(registration.owner(), &registration.key, shares)
+    validator(registration.owner(), &OPERATORS, &registration.key, shares)
 }
 
-/// A validator of the four operators. `shares` begin with the signature of owner and nonce.
-pub fn validator(owner: Address, key: &PublicKeyBytes, shares: Vec<u8>) -> Log {
-    let (operator_ids, public_key) = (OPERATORS.into(), key.0.into());
+/// A validator of these operators. `shares` begin with the signature of owner and nonce.
+pub fn validator(owner: Address, operators: &[u64], key: &PublicKeyBytes, shares: Vec<u8>) -> Log {
+    let (operator_ids, public_key) = (operators.into(), key.0.into());
     log(&RegistryEvent::ValidatorAdded { owner, operator_ids, public_key, shares, cluster: CLUSTER })
 }

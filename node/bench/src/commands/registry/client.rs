@@ -14,7 +14,7 @@ use test_support::execution::{self, JSON};
 use test_support::rpc::RpcError;
 use url::Url;
 
-use super::chain::{Chain, number_of};
+use super::chain::{CONTRACT, Chain, number_of};
 
 /// How long a client takes.
 #[derive(Clone, Copy, Default)]
@@ -47,7 +47,8 @@ async fn answer(State((chain, pace)): State<(Arc<Chain>, Pace)>, body: Bytes) ->
     (JSON, text)
 }
 
-fn one(chain: &Chain, method: &str, parameter: &Value) -> Result<String, RpcError> {
+/// The answer to one call.
+pub fn one(chain: &Chain, method: &str, parameter: &Value) -> Result<String, RpcError> {
     let number = |value: &Value| {
         let digits = value.as_str().and_then(|text| text.strip_prefix("0x"));
         digits.and_then(|digits| u64::from_str_radix(digits, 16).ok())
@@ -61,6 +62,12 @@ fn one(chain: &Chain, method: &str, parameter: &Value) -> Result<String, RpcErro
         }
         "eth_getBlockReceipts" => {
             format!("[{{\"logs\":[{}]}}]", chain.all_logs(number(parameter).unwrap_or_default()))
+        }
+        // A node tries the index with any address that it has seen in a block.
+        "eth_getLogs"
+            if parameter["address"].as_str().and_then(|text| text.parse().ok()) != Some(CONTRACT) =>
+        {
+            format!("[{}]", chain.all_logs(number(&parameter["fromBlock"]).unwrap_or_default()))
         }
         "eth_getLogs" => {
             let of_block = parameter["blockHash"].as_str().and_then(|hash| hash.parse().ok()).map(number_of);

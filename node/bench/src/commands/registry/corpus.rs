@@ -8,7 +8,7 @@ use rayon::prelude::*;
 use types::{Address, PublicKeyBytes, SignatureBytes};
 
 /// Registrations of one owner.
-const PER_OWNER: usize = 100;
+pub const PER_OWNER: usize = 100;
 const KEY: usize = 48;
 const SIGNATURE: usize = 96;
 
@@ -19,7 +19,8 @@ pub struct Registration {
     pub signature: SignatureBytes,
 }
 
-fn owner(number: usize) -> Address {
+/// Of the registration with this number.
+pub fn owner(number: usize) -> Address {
     Address::left_padding_from(&(number / PER_OWNER + 1).to_be_bytes())
 }
 

@@ -6,9 +6,9 @@
 
 pub mod chain;
 pub mod client;
-mod corpus;
+pub mod corpus;
 pub mod first_start;
-mod node;
+pub mod node;
 
 use anyhow::{Context, Result, ensure};
 use bench::goals;
@@ -27,7 +27,7 @@ use self::corpus::Registration;
 use self::node::Node;
 use super::support::count_argument;
 
-/// As many as the main network had by the middle of 2026.
+/// Enough for a steady rate, and a third of the main network's validators; `scripts/bench wide first-start` reads them all.
 const REGISTRATIONS: usize = 45_000;
 /// Registrations in a block.
 const IN_A_BLOCK: u64 = 5;

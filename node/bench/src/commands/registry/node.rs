@@ -16,25 +16,32 @@ use super::chain::CONTRACT;
 pub struct Node {
     registry: Registry,
     task: JoinHandle<Result<(), RegistryError>>,
-    _folder: TempDir,
+    pub folder: TempDir,
 }
 
 impl Node {
     /// Starts one at the block in which the contract was deployed.
     pub fn start(client: &Url, first: u64) -> Result<Self> {
+        Self::polling(client, first, None)
+    }
+
+    /// The same, and it asks for the head this often.
+    pub fn polling(client: &Url, first: u64, poll: Option<Duration>) -> Result<Self> {
         let folder = tempfile::tempdir()?;
         let mut rules = NetworkRules::from_toml(include_str!("../../../../types/samples/local.toml"))?;
         (rules.contract, rules.follow_distance, rules.deploy_block) = (CONTRACT, 0, first);
+        let timing = Timing::of(&rules);
+        let poll = poll.unwrap_or(timing.poll);
         let config = RegistryConfig {
             folder: folder.path().to_owned(),
             // Chains of a measurement stand still.
-            timing: Timing { stale_after: Duration::MAX, leave_after: Duration::MAX, ..Timing::of(&rules) },
+            timing: Timing { poll, stale_after: Duration::MAX, leave_after: Duration::MAX, ..timing },
             rules: Arc::new(rules),
             urls: vec![client.clone()],
             operator_key_text: "nobody of these".to_owned(),
         };
         let (registry, follower) = Registry::open(config, Arc::new(Nobody), Arc::new(Nobody))?;
-        Ok(Self { registry, task: tokio::spawn(follower.run()), _folder: folder })
+        Ok(Self { registry, task: tokio::spawn(follower.run()), folder })
     }
 
     /// Waits until duties can begin at this block; returns how many validators there are.
