@@ -19,6 +19,10 @@ pub const FLOOD_DELAY: Goal = goal("p99 in flood against quiet", AtMost(1.1), ""
 pub const FLOOD_DROPPED: Goal = goal("flood messages dropped unvalidated", AtMost(0.0), "", 0);
 /// `registry`: the replay of 45,000 registrations.
 pub const REGISTRY_RATE: Goal = goal("rate against raw BLS verification", AtLeast(0.7), "", 2);
+/// `checkpoint`: without the wait for the next epoch.
+pub const CHECKPOINT_START: Goal = goal("empty folder to first vote", AtMost(120.0), " s", 0);
+/// `checkpoint`: at one block.
+pub const CHECKPOINT_DIGEST: Goal = goal("digests unlike that of a full reading", AtMost(0.0), "", 0);
 /// `signer`: the worst of all sizes and both transports.
 pub const SIGNER_DELAY: Goal = goal("extra time for a committee's vote", Below(2.0), " ms", 1);
 /// `committee`: one node.
@@ -45,6 +49,65 @@ pub const BURST_DROPPED: Goal = goal("dropped at a bound", AtMost(0.0), "", 0);
 pub const API_ANSWER: Goal = goal("slowest answer", Below(100.0), " ms", 0);
 /// `api`: all that the operator's page loads.
 pub const API_PAGE: Goal = goal("page load", Below(300.0), " kB", 0);
+/// `wide relay`: loud slots less quiet ones.
+pub const RELAY_PROCESSOR: Goal = goal("a relayed message against its RSA checks", AtMost(5.0), "", 1);
+/// `wide relay`: against every message sent to the seven other peers of its mesh, without any framing.
+pub const RELAY_SENT: Goal = goal("sent against forwarding to the whole mesh", AtMost(2.0 / 3.0), "", 2);
+/// `wide relay`: over all votes of operator 1.
+pub const RELAY_DELAY_MEDIAN: Goal =
+    goal("head event to votes, loud against quiet, median", AtMost(1.25), "", 2);
+/// `wide relay`: with one committee, nearly the slowest slot of each kind.
+pub const RELAY_DELAY_P99: Goal = goal("head event to votes, loud against quiet, p99", AtMost(1.25), "", 2);
+/// `wide relay`: those that operator 1 did not submit in their slot.
+pub const RELAY_VOTES_MISSING: Goal = goal("votes missing while relaying", AtMost(0.0), "", 0);
+/// `wide relay`: all are valid, and one that is dropped or refused costs little.
+pub const RELAY_NOT_ACCEPTED: Goal = goal("strangers' messages not accepted", AtMost(0.0), "", 0);
+/// `wide relay`: bytes must be saved on duplicates alone.
+pub const RELAY_MISSED: Goal = goal("messages that a peer of the mesh never had", AtMost(0.0), "", 0);
+/// `wide relay`: peers that are slow, or are not read from, flatten the bursts of a slot.
+pub const RELAY_BEHIND: Goal = goal("latest copy behind its time", AtMost(1_000.0), " ms", 0);
+/// `wide relay`: the peak of the resident set in the slots that are measured.
+pub const RELAY_MEMORY: Goal = goal("memory while relaying", AtMost(500.0), " MiB", 0);
+/// `wide relay`: from the 34th loud slot on. Caches that still fill take many times as much.
+pub const RELAY_GROWTH: Goal =
+    goal("memory's growth a slot once the caches are full", AtMost(1.0), " MiB", 1);
+/// `wide relay`: in processor time.
+pub const RELAY_BUSIEST: Goal = goal("busiest slot against the median", AtMost(1.5), "", 2);
+/// `wide first-start`: the peak of the resident set, the second reading included.
+pub const FIRST_START_MEMORY: Goal = goal("memory of a first start", AtMost(700.0), " MiB", 0);
+/// `wide committees`: operator 1.
+pub const COMMITTEES_PROCESSOR: Goal =
+    goal("processor time against cryptography, 300 committees", AtMost(2.0), "", 2);
+/// `wide committees`: calls of `fsync` and `fdatasync`.
+pub const COMMITTEES_SYNCS: Goal = goal("disk syncs a slot, 300 committees", AtMost(12.0), "", 1);
+/// `wide committees`: requests that bring votes to the beacon node.
+pub const COMMITTEES_REQUESTS: Goal = goal("vote requests a slot, 300 committees", AtMost(4.0), "", 1);
+/// `wide committees`: those that operator 1 did not submit in their slot.
+pub const COMMITTEES_VOTES_MISSING: Goal = goal("votes missing, 300 committees", AtMost(0.0), "", 0);
+/// `wide large`: likewise, of 3,000 validators.
+pub const LARGE_VOTES_MISSING: Goal = goal("votes missing, committees of 4 to 13", AtMost(0.0), "", 0);
+/// `wide scale`: the growth of a loud slot's processor time over that of its messages.
+pub const SCALE_PROCESSOR: Goal = goal("growth of processor time against that of gossip", AtMost(1.0), "", 2);
+/// `wide scale`: the growth of the peak over that of the registry.
+pub const SCALE_MEMORY: Goal = goal("growth of memory against that of the registry", AtMost(1.0), "", 2);
+/// `wide scale`: the median at the large size. Its slots are too few for a 99th percentile.
+pub const SCALE_DELAY: Goal = goal("head event to votes at scale, loud against quiet", AtMost(1.25), "", 2);
+/// `wide scale`: at both sizes.
+pub const SCALE_VOTES_MISSING: Goal = goal("votes missing at scale", AtMost(0.0), "", 0);
+/// `wide scale`: at both sizes; a message that is dropped costs little.
+pub const SCALE_MISSED: Goal = goal("messages that a peer never had at scale", AtMost(0.0), "", 0);
+/// `aged start`: medians, until the node is ready.
+pub const AGED_START: Goal = goal("processor time of a start, aged against young", AtMost(1.5), "", 2);
+/// `aged start`: both nodes were killed.
+pub const AGED_START_KILLED: Goal = goal("the same after kill -9", AtMost(1.5), "", 2);
+/// `aged start`: the resident set when the node is ready.
+pub const AGED_MEMORY: Goal = goal("memory that a full journal and history add", AtMost(20.0), " MiB", 0);
+/// `aged start`: the slowest of all starts.
+pub const AGED_ANSWER: Goal = goal("start to `/livez` and the first log line", AtMost(1000.0), " ms", 0);
+/// `aged month`: peak against peak.
+pub const AGED_MEMORY_GROWTH: Goal = goal("memory, days 26 to 30 against 21 to 25", AtMost(1.05), "", 2);
+/// `aged month`: likewise, of the one that grew most.
+pub const AGED_DISK_GROWTH: Goal = goal("each database, days 26 to 30 against 21 to 25", AtMost(1.05), "", 2);
 
 #[cfg(test)]
 mod tests {
@@ -59,6 +122,8 @@ mod tests {
             FLOOD_DELAY,
             FLOOD_DROPPED,
             REGISTRY_RATE,
+            CHECKPOINT_START,
+            CHECKPOINT_DIGEST,
             SIGNER_DELAY,
             PROCESSOR_100,
             PROCESSOR_1000,
@@ -72,6 +137,34 @@ mod tests {
             BURST_DROPPED,
             API_ANSWER,
             API_PAGE,
+            AGED_START,
+            AGED_START_KILLED,
+            AGED_MEMORY,
+            AGED_ANSWER,
+            AGED_MEMORY_GROWTH,
+            AGED_DISK_GROWTH,
+            RELAY_PROCESSOR,
+            RELAY_SENT,
+            RELAY_DELAY_MEDIAN,
+            RELAY_DELAY_P99,
+            RELAY_VOTES_MISSING,
+            RELAY_NOT_ACCEPTED,
+            RELAY_MISSED,
+            RELAY_BEHIND,
+            RELAY_MEMORY,
+            RELAY_GROWTH,
+            RELAY_BUSIEST,
+            FIRST_START_MEMORY,
+            COMMITTEES_PROCESSOR,
+            COMMITTEES_SYNCS,
+            COMMITTEES_REQUESTS,
+            COMMITTEES_VOTES_MISSING,
+            LARGE_VOTES_MISSING,
+            SCALE_PROCESSOR,
+            SCALE_MEMORY,
+            SCALE_DELAY,
+            SCALE_VOTES_MISSING,
+            SCALE_MISSED,
         ];
         let defined = include_str!("goals.rs").lines().filter(|line| line.starts_with("pub const ")).count();
         assert_eq!(goals.len(), defined, "a goal is missing from this test");

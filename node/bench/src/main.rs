@@ -24,9 +24,11 @@ fn main() -> ExitCode {
 
 fn run(name: Option<&str>, out: &mut impl Write) -> Result<Verdict> {
     match name {
+        Some("aged") => commands::aged::run(out),
         Some("api") => commands::committee::api::run(out),
         Some("bls") => commands::bls::run(out),
         Some("burst") => commands::committee::burst::run(out),
+        Some("checkpoint") => commands::checkpoint::run(out),
         Some("committee") => commands::committee::run(out),
         Some("dkg") => commands::dkg::run(out),
         Some("first-start") => commands::registry::first_start::run(out),
@@ -35,8 +37,9 @@ fn run(name: Option<&str>, out: &mut impl Write) -> Result<Verdict> {
         Some("signer") => commands::signer::run(out),
         Some("transport") => commands::transport::run(out),
         Some("validation") => commands::validation::run(out),
+        Some("wide") => commands::wide::run(out),
         _ => bail!(
-            "usage: scripts/bench bls | validation | flood | transport | registry | first-start | committee | burst | api | dkg | signer"
+            "usage: scripts/bench bls | validation | flood | transport | registry | first-start | checkpoint | committee | burst | api | dkg | signer | aged | wide"
         ),
     }
 }

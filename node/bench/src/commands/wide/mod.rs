@@ -1,0 +1,45 @@
+//! `scripts/bench wide`: operator 1 as on the main network, with a large registry, many subnets and peers, and many committees.
+//!
+//! It is a process of this build, and so are the other members of its committees. The chains and all strangers are scripted and in this process. Only
+//! operator 1 is measured, by what the system knows of its process and by what reaches the beacon node and the peers.
+
+mod committees;
+mod crowd;
+mod first_start;
+mod options;
+mod own;
+mod past;
+mod relay;
+mod sample;
+mod scale;
+mod slots;
+mod stage;
+mod syncs;
+
+use std::io::Write;
+
+use anyhow::{Context, Result};
+use bench::verdict::{Judged, Verdict};
+
+use self::options::{Options, Part};
+
+pub fn run(out: &mut impl Write) -> Result<Verdict> {
+    let options = Options::read(std::env::args().skip(2))?;
+    let mut all: Vec<Judged> = Vec::new();
+    for part in &options.parts {
+        writeln!(out, "\n== {}, under {:?} ==", part.name(), options.fork)?;
+        let judged = match part {
+            Part::Relay => relay::run(&options, out),
+            Part::FirstStart => first_start::run(&options, out),
+            Part::Committees => committees::run(&options, out),
+            Part::Large => committees::run_large(&options, out),
+            Part::Scale => scale::run(&options, out),
+        }
+        .context(part.name())?;
+        writeln!(out)?;
+        judged.iter().try_for_each(|judged| writeln!(out, "{judged}"))?;
+        all.extend(judged);
+    }
+    let (first, others) = all.split_first().context("nothing was judged")?;
+    Ok(Verdict::of(*first, others.iter().copied()))
+}

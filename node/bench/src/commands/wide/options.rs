@@ -1,0 +1,123 @@
+//! The command line of `scripts/bench wide`.
+
+use std::num::NonZero;
+use std::path::PathBuf;
+
+use anyhow::{Context, Result, bail};
+use types::SsvFork;
+
+const USAGE: &str = "usage: scripts/bench wide [relay | first-start | committees | large | scale]... [--boole] [--slots N] [--quiet N] \
+    [--warm-up N] [--validators N] [--strangers N] [--subnets N] [--peers N] [--program CAPSTAN] [--folder FOLDER]";
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Part {
+    Relay,
+    FirstStart,
+    Committees,
+    Large,
+    Scale,
+}
+
+impl Part {
+    const ALL: [Self; 5] = [Self::Relay, Self::FirstStart, Self::Committees, Self::Large, Self::Scale];
+
+    pub const fn name(self) -> &'static str {
+        match self {
+            Self::Relay => "relay",
+            Self::FirstStart => "first-start",
+            Self::Committees => "committees",
+            Self::Large => "large",
+            Self::Scale => "scale",
+        }
+    }
+}
+
+/// Where a number is `None`, each part has its own.
+pub struct Options {
+    pub parts: Vec<Part>,
+    pub fork: SsvFork,
+    /// Slots that are measured; in a part with gossip, the loud ones.
+    pub slots: Option<u64>,
+    /// Slots that are measured before the strangers speak.
+    pub quiet: Option<u64>,
+    /// Slots in which the nodes must become ready.
+    pub warm_up: Option<u64>,
+    /// Of operator 1.
+    pub validators: Option<usize>,
+    /// Validators of strangers.
+    pub strangers: usize,
+    pub subnets: usize,
+    pub peers: usize,
+    /// Instead of the `capstan` of this build.
+    pub program: Option<PathBuf>,
+    /// Where the nodes' folders, with their logs, are made and left.
+    pub folder: Option<PathBuf>,
+}
+
+impl Options {
+    pub fn read(mut arguments: impl Iterator<Item = String>) -> Result<Self> {
+        let mut options = Self {
+            parts: Vec::new(),
+            fork: SsvFork::Alan,
+            slots: None,
+            quiet: None,
+            warm_up: None,
+            validators: None,
+            strangers: 130_000,
+            subnets: 88,
+            peers: 60,
+            program: None,
+            folder: None,
+        };
+        while let Some(name) = arguments.next() {
+            let mut value = || arguments.next().with_context(|| format!("{name} needs a value"));
+            let mut count = || -> Result<usize> {
+                let count = value()?.parse::<NonZero<usize>>();
+                Ok(count.with_context(|| format!("{name} needs a whole number from 1 on"))?.get())
+            };
+            match name.as_str() {
+                "--boole" => options.fork = SsvFork::Boole,
+                "--slots" => options.slots = Some(count()?.try_into()?),
+                "--quiet" => options.quiet = Some(count()?.try_into()?),
+                "--warm-up" => options.warm_up = Some(count()?.try_into()?),
+                "--validators" => options.validators = Some(count()?),
+                "--strangers" => options.strangers = count()?,
+                "--subnets" => options.subnets = count()?,
+                "--peers" => options.peers = count()?,
+                "--program" => options.program = Some(std::path::absolute(value()?)?),
+                "--folder" => options.folder = Some(std::path::absolute(value()?)?),
+                other => match Part::ALL.into_iter().find(|part| part.name() == other) {
+                    Some(part) => options.parts.push(part),
+                    None => bail!(USAGE),
+                },
+            }
+        }
+        if options.parts.is_empty() {
+            options.parts = Part::ALL.into();
+        }
+        Ok(options)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn read(line: &str) -> Result<Options> {
+        Options::read(line.split_whitespace().map(str::to_owned))
+    }
+
+    #[test]
+    fn all_parts_run_unless_some_are_named() {
+        assert_eq!(read("--boole").unwrap().parts, Part::ALL);
+        let options = read("large --slots 3 relay").unwrap();
+        assert_eq!((options.parts, options.slots), (vec![Part::Large, Part::Relay], Some(3)));
+    }
+
+    #[test]
+    fn what_would_measure_nothing_is_refused() {
+        for line in ["relay --slots 0", "relay --quiet", "rely", "--peers many"] {
+            assert!(read(line).is_err(), "{line}");
+        }
+    }
+}

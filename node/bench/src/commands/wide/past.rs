@@ -1,0 +1,137 @@
+//! What the contract said of strangers: as logs for a first start, or as the registry of a node that has read them.
+
+use std::collections::BTreeMap;
+use std::fs;
+use std::path::{Path, PathBuf};
+
+use alloy_primitives::{hex, keccak256};
+use anyhow::{Context, Result};
+use bench::main_network::{Strangers, cache};
+use rand_chacha::ChaCha20Rng;
+use rand_chacha::rand_core::{RngCore, SeedableRng};
+use registry::{BlockRef, Member, OperatorRow, OwnerRow, ValidatorRow};
+use ssz::Encode;
+use store::{Batch, RegistryDb, RegistryTable};
+use types::{Address, PublicKeyBytes};
+
+use crate::commands::registry::chain::{Log, hash, operator, validator};
+use crate::commands::registry::corpus::{self, PER_OWNER};
+
+/// The block of the contract's deployment, and the last that a written registry has.
+const FIRST_BLOCK: u64 = 1;
+/// Blocks over which strangers register. That is denser than on the main network, so that a reading by blocks takes more at once.
+const REGISTERING: usize = 26_000;
+/// Bytes of a share in a registration: its key and its ciphertext.
+const SHARE: usize = 48 + 256;
+/// Rows in one commit.
+const TOGETHER: usize = 10_000;
+
+/// The chain before operator 1's validators were registered.
+#[derive(Default)]
+pub struct Past {
+    /// By block.
+    pub logs: BTreeMap<u64, Vec<Log>>,
+    /// The validators of strangers, in the order of their indices on the beacon chain.
+    pub validators: Vec<PublicKeyBytes>,
+    /// The data folder that operator 1 begins with.
+    pub data: Option<PathBuf>,
+}
+
+impl Past {
+    /// With `count` signed registrations, which every node reads.
+    pub fn to_be_read(strangers: &Strangers, count: usize) -> Result<Self> {
+        let operators = strangers.operators().map(|(id, key)| operator(id.get(), &key.to_base64()));
+        let mut past = Self { logs: [(FIRST_BLOCK, operators.collect())].into(), ..Self::default() };
+        let mut rng = ChaCha20Rng::seed_from_u64(3);
+        for (number, registration) in corpus::open(count)?.iter().enumerate() {
+            let committee = strangers.committee_of(number).context("a stranger without a committee")?;
+            let members: Vec<_> = committee.operators.iter().map(|id| id.get()).collect();
+            let mut shares = vec![0; members.len() * SHARE];
+            rng.fill_bytes(&mut shares);
+            let shares = [registration.signature.0.as_slice(), &shares].concat();
+            let block = FIRST_BLOCK + 1 + u64::try_from(number * REGISTERING / count)?;
+            let log = validator(registration.owner(), &members, &registration.key, shares);
+            past.logs.entry(block).or_default().push(log);
+            past.validators.push(registration.key);
+        }
+        Ok(past)
+    }
+
+    /// With `count` validators that operator 1 has in its registry from the start. The rows are written directly, once, and kept: to verify their
+    /// registrations would take minutes, and with ten times the main network's a third of an hour.
+    pub fn read_already(strangers: &Strangers, count: usize) -> Result<Self> {
+        let validators: Vec<_> = (0..count).map(Strangers::key_of).collect();
+        let data = cache::folder()?.join(format!("registry-{count}-{}", fingerprint(strangers)));
+        if !data.exists() {
+            let partial = tempfile::tempdir_in(cache::folder()?)?;
+            write_registry(&RegistryDb::open(partial.path())?, strangers, &validators)?;
+            fs::rename(partial.path(), &data)?;
+        }
+        Ok(Self { logs: BTreeMap::new(), validators, data: Some(data) })
+    }
+
+    /// The first block after it.
+    pub fn end(&self) -> u64 {
+        self.logs.last_key_value().map_or(FIRST_BLOCK, |(block, _)| *block) + 1
+    }
+}
+
+/// Tells these strangers from those of another version of this program.
+fn fingerprint(strangers: &Strangers) -> String {
+    let mut bytes: Vec<u8> = strangers.operators().flat_map(|(_, key)| key.fingerprint()).collect();
+    for committee in strangers.committees() {
+        bytes.extend(committee.id.0);
+        bytes.extend(committee.validators.iter().take(1).flat_map(|(_, key)| key.0));
+        bytes.extend(committee.validators.len().to_le_bytes());
+    }
+    hex::encode(&keccak256(bytes)[..4])
+}
+
+/// The layout is that of `migrations/registry`.
+fn write_registry(db: &RegistryDb, strangers: &Strangers, validators: &[PublicKeyBytes]) -> Result<()> {
+    let (mut batch, mut rng) = (Batch::new(), ChaCha20Rng::seed_from_u64(3));
+    for (id, key) in strangers.operators() {
+        let row = OperatorRow { id, owner: Address::repeat_byte(0xee), public_text: key.to_base64().into() };
+        batch.put(RegistryTable::Operators, id.get().to_be_bytes(), row.as_ssz_bytes());
+    }
+    for (number, key) in validators.iter().copied().enumerate() {
+        let operators = &strangers.committee_of(number).context("a stranger without a committee")?.operators;
+        let members = operators.iter().map(|operator| {
+            let mut share = PublicKeyBytes([0; 48]);
+            rng.fill_bytes(&mut share.0);
+            Member { operator: *operator, share }
+        });
+        let owner = corpus::owner(number);
+        let row = ValidatorRow { key, owner, committee: members.collect(), liquidated: false };
+        batch.put(RegistryTable::Validators, key.0, row.as_ssz_bytes());
+        let row =
+            OwnerRow { owner, fee_recipient: owner, next_nonce: u16::try_from(number % PER_OWNER + 1)? };
+        batch.put(RegistryTable::Owners, owner.as_slice(), row.as_ssz_bytes());
+        if batch.len() >= TOGETHER {
+            db.commit(std::mem::replace(&mut batch, Batch::new()))?;
+        }
+    }
+    let block = BlockRef { number: FIRST_BLOCK, hash: hash(FIRST_BLOCK) };
+    for cursor in ["", "proven"] {
+        batch.put(RegistryTable::Cursor, cursor, block.to_bytes());
+    }
+    db.commit(batch)?;
+    Ok(())
+}
+
+/// Copies a folder with all below it, and waits until that is on the disk: otherwise it would be written while votes wait for the disk.
+pub fn copy(from: &Path, to: &Path) -> Result<()> {
+    fs::create_dir_all(to)?;
+    fs::set_permissions(to, fs::metadata(from)?.permissions())?;
+    for entry in fs::read_dir(from)? {
+        let entry = entry?;
+        let (from, to) = (entry.path(), to.join(entry.file_name()));
+        if from.is_dir() {
+            copy(&from, &to)?;
+        } else {
+            fs::copy(&from, &to)?;
+            fs::File::open(&to)?.sync_all()?;
+        }
+    }
+    Ok(())
+}

@@ -1,0 +1,157 @@
+//! Operator 1 and the other members of its committees, at work in a scripted world.
+
+use std::io::Write;
+use std::path::PathBuf;
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use anyhow::{Context, Result, bail, ensure};
+use serde_json::Value;
+use tempfile::TempDir;
+use types::Slot;
+
+use super::options::Options;
+use super::past::{self, Past};
+use crate::commands::committee::beacon_chain::{BeaconChain, SECONDS_PER_SLOT, SLOTS_PER_EPOCH};
+use crate::commands::committee::beacon_node::World;
+use crate::commands::committee::cluster::Cluster;
+use crate::commands::committee::node::{Node, Site};
+use crate::commands::registry::chain::{Chain, Shape};
+use crate::commands::registry::client::{self, Pace};
+use crate::commands::support::unix_seconds;
+
+/// The first slot with votes: new shares sign from the next epoch on. It is not measured, as all is done for the first time in it.
+const FIRST_VOTES: Slot = Slot(1_001 * SLOTS_PER_EPOCH);
+/// The first slot that is measured.
+pub const FIRST_SLOT: Slot = Slot(FIRST_VOTES.0 + 1);
+/// Own registrations in an execution block.
+const IN_A_BLOCK: usize = 100;
+/// Execution blocks after the last of them: a new validator waits for two epochs.
+const SINCE: u64 = 5 * SLOTS_PER_EPOCH;
+/// Between two looks at a node's status.
+pub const LOOK: Duration = Duration::from_millis(500);
+
+/// Who runs.
+pub struct Cast {
+    pub cluster: Cluster,
+    pub past: Past,
+    /// The first so many operators of the cluster have a node.
+    pub nodes: usize,
+    /// Of all nodes but operator 1's.
+    pub niceness: u8,
+    /// Slots from the start of the nodes to the first votes, unless the command line names another number.
+    pub warm_up: u64,
+}
+
+/// The chains are served until the runtime ends.
+pub struct Stage {
+    pub world: Arc<World>,
+    /// Operator 1.
+    pub node: Node,
+    pub others: Vec<Node>,
+    pub started: Instant,
+    /// Validators that operator 1 must know at least.
+    registered: usize,
+    log: PathBuf,
+    _folder: TempDir,
+}
+
+impl Stage {
+    /// Starts the world and the nodes.
+    pub async fn start(cast: Cast, options: &Options, out: &mut impl Write) -> Result<Self> {
+        // The HTTP client asks for it, though nothing here is encrypted. It fails where there is one already.
+        let _ = rustls::crypto::aws_lc_rs::default_provider().install_default();
+        let Cast { cluster, mut past, nodes, niceness, warm_up } = cast;
+        let warm_up = options.warm_up.unwrap_or(warm_up);
+        ensure!(warm_up <= SLOTS_PER_EPOCH, "the warm-up cannot be longer than an epoch");
+        let parent = options.folder.clone().unwrap_or_else(std::env::temp_dir);
+        std::fs::create_dir_all(&parent)?;
+        let folder = tempfile::Builder::new()
+            .prefix("wide-")
+            .disable_cleanup(options.folder.is_some())
+            .tempdir_in(parent)?;
+        let own_folder = folder.path().join("operator-1");
+        if let Some(data) = &past.data {
+            past::copy(data, &own_folder.join("data"))?;
+            writeln!(
+                out,
+                "the strangers' rows are written into operator 1's registry, not read from the chain"
+            )?;
+        }
+        let first = past.end();
+        for (place, log) in cluster.logs.into_iter().enumerate() {
+            past.logs.entry(first + u64::try_from(place / IN_A_BLOCK)?).or_default().push(log);
+        }
+        let mut beacon = BeaconChain::new(0, cluster.validators);
+        beacon.indices.extend(past.validators.iter().copied().zip(0..));
+        let (registered, now) = (beacon.indices.len(), unix_seconds()?);
+        beacon.genesis = now - (FIRST_VOTES.0 - warm_up) * SECONDS_PER_SLOT;
+        beacon.propose(Slot(FIRST_VOTES.0 - warm_up - 1))?;
+        let world = World::new(beacon);
+        tokio::spawn(Arc::clone(&world).produce_blocks());
+        let shape = Shape { first: 1, head: past.end() + SINCE, full: 0, grows: true };
+        let execution = client::serve(Arc::new(Chain::of(shape, past.logs, now)), Pace::default()).await?;
+
+        let mut site = Site { fork: options.fork, ..Site::new(folder.path(), execution)? };
+        site.program = options.program.clone().unwrap_or(site.program);
+        site.write_network()?;
+        let (started, mut all) = (Instant::now(), Vec::<Node>::new());
+        for (place, key) in cluster.operators.iter().take(nodes).enumerate() {
+            let beacon = world.serve(place).await?;
+            let known: Vec<&str> = all.iter().map(|node| node.record.as_str()).collect();
+            all.push(Node::start(&site, &format!("operator-{}", place + 1), key, &beacon, &known)?);
+            site.niceness = niceness;
+        }
+        let mut all = all.into_iter();
+        let (node, others) = (all.next().context("no node")?, all.collect());
+        let log = own_folder.join("log");
+        let (program, pid) = (site.program.display(), node.pid());
+        writeln!(out, "operator 1 is process {pid} of {program}, and logs to {}", log.display())?;
+        Ok(Self { world, node, others, started, registered, log, _folder: folder })
+    }
+
+    /// Operator 1's status; `None` while it does not answer.
+    pub async fn status(&self) -> Result<Option<Value>> {
+        if std::fs::read_link(format!("/proc/{}/exe", self.node.pid())).is_err() {
+            let log = std::fs::read_to_string(&self.log)?;
+            bail!("operator 1 has ended: {}", log.lines().last().unwrap_or_default());
+        }
+        Ok(self.node.get("/v1/status").await.ok())
+    }
+
+    /// Whether every registration is in the registry of which this is the status.
+    pub fn knows_all(&self, status: &Value) -> bool {
+        reaches(&status["validators"]["known"], self.registered)
+    }
+
+    /// Waits until operator 1 is ready and connected to all other nodes, which must be before its first votes.
+    pub async fn ready(&self, out: &mut impl Write) -> Result<()> {
+        loop {
+            let status = self.status().await?.unwrap_or_default();
+            let (known, peers) = (&status["validators"]["known"], &status["peers"]["connected"]);
+            if status["ready"] == true && self.knows_all(&status) && reaches(peers, self.others.len()) {
+                break;
+            }
+            ensure!(
+                self.world.now()?.0 < FIRST_VOTES,
+                "operator 1 is not ready, with {known} validators and {peers} peers ({}): give a longer --warm-up",
+                status["not_ready_because"]
+            );
+            tokio::time::sleep(LOOK).await;
+        }
+        let (seconds, millis) = (self.started.elapsed().as_secs(), self.node.processor_millis()?);
+        let memory = self.node.memory_kib()? / 1_024;
+        Ok(writeln!(out, "ready after {seconds} s, with {millis} ms of processor time and {memory} MiB")?)
+    }
+
+    /// When a slot begins.
+    pub fn start_of(&self, slot: Slot) -> Result<Instant> {
+        let ((now, into), at) = (self.world.now()?, Instant::now());
+        let ahead = slot.0.checked_sub(now.0).context("the measurement has fallen behind the slots")?;
+        Ok(at + Duration::from_secs(ahead * SECONDS_PER_SLOT) - into)
+    }
+}
+
+fn reaches(count: &Value, least: usize) -> bool {
+    count.as_u64() >= u64::try_from(least).ok()
+}
