@@ -3,7 +3,7 @@
 use serde_json::Value;
 
 use crate::node;
-use crate::run::{finding, place};
+use crate::run::{finding, place, place_with};
 
 #[test]
 fn problems_are_graded_and_come_with_advice() {
@@ -29,4 +29,27 @@ fn problems_are_graded_and_come_with_advice() {
     }
     assert!(!ended.stdout.contains("secret") && !ended.stdout.contains("token"), "{report}");
     assert!(ended.code == 1 && !place.path("data").exists());
+}
+
+#[test]
+fn a_pruned_client_fails_unless_another_one_has_the_history() {
+    let place = place_with(&node::start(), &node::start_pruned());
+    let config = std::fs::read_to_string(place.path("capstan.toml")).unwrap();
+    let doctor = |history: &str| -> Value {
+        let config = config.replace("[execution]", &format!("[execution]\nhistory_urls = [{history}]"));
+        place.write("capstan.toml", &config, 0o600);
+        serde_json::from_str(&place.run(&["doctor", "--config", "capstan.toml", "--json"]).stdout).unwrap()
+    };
+    let found = finding(&doctor(""), "execution history").clone();
+    assert!(
+        found["grade"] == "failed" && found["detail"].to_string().contains("from block 201 on"),
+        "{found}"
+    );
+    assert!(found["advice"].to_string().contains("execution.history_urls"), "{found}");
+    for (history, grade) in [(node::start_chain(0, 300), "ok"), (node::start_pruned(), "failed")] {
+        let report = doctor(&format!("'{history}/?key=secret'"));
+        assert_eq!(finding(&report, "execution history")["grade"], "ok");
+        assert_eq!(finding(&report, "history client")["grade"], grade);
+        assert!(!report.to_string().contains("secret"), "{report}");
+    }
 }

@@ -8,6 +8,7 @@ use test_support::beacon_node::{
 };
 use test_support::execution::chain::Chain;
 use test_support::execution::client::{Backend, Running, Script};
+use test_support::execution::pruning::Pruning;
 use test_support::http::{background, secured, serve};
 
 fn beacon(path: &str, answer: Answer) -> String {
@@ -64,6 +65,12 @@ pub fn start_execution(chain_id: u64) -> String {
 /// An execution client of the sample network with this [`chain`].
 pub fn start_chain(branch: u8, head: u64) -> String {
     execution(chain(branch, head), Script { unfinalized: 0, ..Script::plain() })
+}
+
+/// One that has the last 100 of 300 blocks, and refuses the receipts of the others as Erigon does.
+pub fn start_pruned() -> String {
+    let script = Script { receipts: true, keeps: Some(100), pruning: Pruning::Erigon, ..Script::plain() };
+    execution(chain(0, 300), script)
 }
 
 /// So many blocks after the first, none of which holds a log. Another branch has other blocks.

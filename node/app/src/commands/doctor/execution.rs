@@ -16,7 +16,13 @@ pub(super) fn empty_slots(status: &api::Status) -> u64 {
 }
 
 /// A client is not failed for `empty_slots`, in which the chain had no block. They still warn: a beacon node that is cut off stalls its client too.
-pub(super) async fn check(url: &Url, rules: &NetworkRules, empty_slots: u64) -> Vec<Finding> {
+/// `if_pruned` is the grade of one that lacks the contract's first block.
+pub(super) async fn check(
+    url: &Url,
+    rules: &NetworkRules,
+    empty_slots: u64,
+    if_pruned: Grade,
+) -> Vec<Finding> {
     let client = match Probe::connect(url, rules, CLIENT_TIMEOUT).await {
         Ok(client) => client,
         Err(error) => {
@@ -29,7 +35,7 @@ pub(super) async fn check(url: &Url, rules: &NetworkRules, empty_slots: u64) -> 
     let late = age.saturating_sub(empty_slots.saturating_mul(rules.seconds_per_slot));
     let sync = Grade::at_most(late, timing.leave_after.as_secs(), timing.stale_after.as_secs())
         .max(Grade::Warning.when(*behind > 0 || age > timing.leave_after.as_secs()));
-    let history = client.read_first_block(rules).await;
+    let history = history(&client, rules, if_pruned).await;
     let has_receipts = client.has_receipts().await;
     vec![
         sync.of(
@@ -42,20 +48,42 @@ pub(super) async fn check(url: &Url, rules: &NetworkRules, empty_slots: u64) -> 
             format!("{name}: {}", millis(*latency)),
             "use a client that is nearer or less busy",
         ),
-        Grade::Failed.on_error(
-            "execution history",
-            history.map(|()| format!("{name}: has the contract's first block, {}", rules.deploy_block)),
-            "use a client that keeps all logs and receipts since the contract's deployment",
-        ),
+        history,
         Grade::Warning.when(!has_receipts).of(
             "execution receipts",
             format!(
                 "{name}: {} eth_getBlockReceipts",
                 if has_receipts { "answers" } else { "does not answer" }
             ),
-            "upgrade the client or allow this method: without it pruned logs go unnoticed",
+            "upgrade the client or allow this method: without it a chain that has no bloom filters cannot be followed",
         ),
     ]
+}
+
+async fn history(client: &Probe, rules: &NetworkRules, if_pruned: Grade) -> Finding {
+    let (what, name, first) = ("execution history", &client.name, rules.deploy_block);
+    let read = match client.oldest_block(rules).await {
+        Ok(oldest) if oldest > first => {
+            let detail =
+                format!("{name}: has the logs from block {oldest} on, the contract's first block is {first}");
+            return if_pruned.of(what, detail, client.advice_on_history().await);
+        }
+        Ok(_) => client.read_first_block(rules).await,
+        Err(error) => Err(error),
+    };
+    let read = read.map(|()| format!("{name}: has the contract's first block, {first}"));
+    Grade::Failed.on_error(what, read, "check that the client answers eth_getLogs and eth_getBlockReceipts")
+}
+
+/// One of `execution.history_urls`.
+pub(super) async fn check_history(url: Url, rules: &NetworkRules) -> Finding {
+    let name = Probe::history(&url, rules, CLIENT_TIMEOUT).await;
+    let detail = name.map(|name| format!("{name}: has the contract's first block, {}", rules.deploy_block));
+    Grade::Failed.on_error(
+        "history client",
+        detail,
+        "name a client that keeps all receipts in execution.history_urls",
+    )
 }
 
 /// `running_as` is the id that the running node has found; it saves reading the contract's logs.

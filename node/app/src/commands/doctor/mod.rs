@@ -95,8 +95,22 @@ pub async fn run(args: &DoctorArgs, out: Output) -> anyhow::Result<()> {
 
     out.note("testing the clients; this takes a few slots");
     let clients = async {
-        let empty_slots = node.status().await.ok().filter(is_ours).as_ref().map_or(0, execution::empty_slots);
-        join_all(urls.iter().map(|url| execution::check(url, &rules, empty_slots))).await
+        let status = node.status().await.ok().filter(is_ours);
+        let empty_slots = status.as_ref().map_or(0, execution::empty_slots);
+        let (history, has_read) =
+            (&config.execution.history_urls, status.is_some_and(|status| status.operator.id.is_some()));
+        // A node that has read the history needs it again only if it loses its registry.
+        let if_pruned = if has_read { Grade::Warning } else { Grade::Failed }
+            .when(history.is_empty() && config.checkpoint.sources.is_empty());
+        let mut findings =
+            join_all(urls.iter().map(|url| execution::check(url, &rules, empty_slots, if_pruned))).await;
+        findings.push(
+            join_all(
+                history.iter().filter_map(|url| Some(execution::check_history(url.parse().ok()?, &rules))),
+            )
+            .await,
+        );
+        findings
     };
     let (clients, beacon_nodes) = tokio::join!(clients, beacon_node::check(&config, &rules));
     checks.extend(clients.into_iter().flatten().chain(beacon_nodes));
