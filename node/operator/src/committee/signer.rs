@@ -23,7 +23,7 @@ use crate::safety::waits::Waits;
 const LOOKS_A_SLOT: u64 = 120;
 const LOOKS: u64 = LOOKS_A_SLOT / 3;
 
-/// The part of a slot beyond which the history or the signer is slow: 1 s at 12 s. A vote waits for them three times.
+/// The part of a slot beyond which the history or the signer is slow: 1 s at 12 s. A vote waits for them twice.
 const SLOW: u64 = 12;
 
 /// What shares had signed at one moment; nothing is permitted to a share that is not in it.

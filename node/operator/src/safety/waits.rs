@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use tokio::time::Instant;
 
-/// Those of two votes.
+/// Those of three slots with one batch of votes each.
 const KEPT: usize = 6;
 
 /// Shared by its clones.
