@@ -6,15 +6,17 @@ use crate::lineage::{DatabaseFile, Lineage, Table};
 mod step_0001;
 #[path = "0002_events.rs"]
 mod step_0002;
+#[path = "0003_archive.rs"]
+mod step_0003;
 
 /// The steps of the journal file.
 pub static LINEAGE: Lineage =
-    Lineage { file: DatabaseFile::Journal, steps: &[step_0001::STEP, step_0002::STEP] };
+    Lineage { file: DatabaseFile::Journal, steps: &[step_0001::STEP, step_0002::STEP, step_0003::STEP] };
 
 /// Tables of the journal file; the steps tell their layout.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum JournalTable {
-    /// Ended duties.
+    /// Duties of the last slots; older ones are in files beside the engine.
     Duties,
     /// Events for subscribers, in order.
     Events,

@@ -18,6 +18,7 @@ fn main() {
     registry.commit(samples::batch(samples::registry())).unwrap();
     let journal = JournalDb::open(folder.path()).unwrap();
     journal.commit(samples::batch(samples::journal())).unwrap();
+    journal.archive().add(32, &[samples::older_duty()]).unwrap();
     let history = HistoryDb::open(folder.path()).unwrap();
     history
         .transact::<_, StoreError>(|transaction| {

@@ -8,7 +8,8 @@ use std::{fs, io, thread};
 
 use migrations::Table;
 
-use crate::{SledFile, StoreError, presence};
+use crate::sled_file::compaction::DRAFT;
+use crate::{SledFile, StoreError, archive, presence};
 
 /// Copies that are taken before the file counts as damaged, and the pause between them.
 const ATTEMPTS: u32 = 8;
@@ -35,7 +36,15 @@ impl<T: Table + Ord> SledFile<T> {
                     thread::sleep(PAUSE);
                     fs::remove_dir_all(&copy).map_err(failed)?;
                 }
-                answer => return answer,
+                Err(error) => return Err(error),
+                Ok(opened) => {
+                    // Afterwards: a record is in these files before it leaves the engine.
+                    let older = original.join(archive::FOLDER);
+                    if older.try_exists().map_err(failed)? {
+                        copy_folder(&older, &copy.join(archive::FOLDER)).map_err(failed)?;
+                    }
+                    return Ok(opened);
+                }
             }
         }
     }
@@ -45,6 +54,7 @@ impl<T: Table + Ord> SledFile<T> {
 fn copy_folder(from: &Path, to: &Path) -> io::Result<()> {
     fs::create_dir(to)?;
     let mut entries = fs::read_dir(from)?.collect::<io::Result<Vec<_>>>()?;
+    entries.retain(|entry| entry.file_name() != archive::FOLDER && entry.file_name() != DRAFT);
     entries.sort_by_key(|entry| entry.file_name() == "db");
     for entry in entries {
         let (path, copy) = (entry.path(), to.join(entry.file_name()));

@@ -77,6 +77,16 @@ pub enum StoreError {
         /// What was found.
         detail: String,
     },
+    /// A file of the journal's older duties is not what was written.
+    #[error(
+        "the duty records of slot {slot} are damaged in {path}: check the disk; removing that file costs only the records in it"
+    )]
+    DamagedSlot {
+        /// The slot that was asked for.
+        slot: u64,
+        /// The file.
+        path: PathBuf,
+    },
     /// The file belongs to another place in the data folder.
     #[error(
         "the file in the place of the {file} database is of another kind: files of the data folder were mixed up"
@@ -133,6 +143,23 @@ impl StoreError {
         Self::Damaged { file, detail: detail.into() }
     }
 
+    /// What was found, if the content of a sled file is not what was written.
+    pub(crate) fn damage(&self) -> Option<String> {
+        use io::ErrorKind::{InvalidData, UnexpectedEof};
+        if let Self::Damaged { detail, .. } = self {
+            return Some(detail.clone());
+        }
+        let Self::Engine { source, .. } = self else { return None };
+        let is_damage = match source.downcast_ref()? {
+            sled::Error::Io(cause) => matches!(cause.kind(), InvalidData | UnexpectedEof),
+            sled::Error::Corruption { .. }
+            | sled::Error::ReportableBug(_)
+            | sled::Error::CollectionNotFound(_)
+            | sled::Error::Unsupported(_) => true,
+        };
+        is_damage.then(|| source.to_string())
+    }
+
     /// True when trying again cannot help and a person must choose (exit code 3 of the commands).
     #[must_use]
     pub const fn operator_must_decide(&self) -> bool {
@@ -140,6 +167,7 @@ impl StoreError {
             Self::InUse { .. }
             | Self::Missing { .. }
             | Self::Damaged { .. }
+            | Self::DamagedSlot { .. }
             | Self::OtherKind { .. }
             | Self::NewerSchema { .. }
             | Self::Step { .. } => true,
@@ -156,6 +184,7 @@ impl StoreError {
             Self::InUse { .. }
             | Self::Missing { .. }
             | Self::Damaged { .. }
+            | Self::DamagedSlot { .. }
             | Self::OtherKind { .. }
             | Self::NewerSchema { .. }
             | Self::Step { .. }

@@ -25,8 +25,11 @@
 //!    commits is noticed: a history is refused then, the others report it ([`SledFile::rolled_back_from`]).
 //! 5. **A schema newer than this binary knows is refused**, an older one is migrated step by step, each step one commit.
 //!
+//! Opening costs as much as there is to read, so the journal keeps its older duty records outside the engine, in an [`Archive`].
+//!
 //! Keys and values are plain bytes: the crates above own their encodings.
 
+mod archive;
 mod batch;
 mod contain;
 mod copy;
@@ -40,9 +43,11 @@ mod migrate;
 mod page_cache;
 mod presence;
 mod redb_file;
+mod room;
 mod sled_file;
 mod state;
 
+pub use archive::Archive;
 pub use batch::Batch;
 pub use error::{StoreError, remedy};
 pub use head::{FileId, Generation};

@@ -90,6 +90,14 @@ fn every_journal_schema_opens() {
 }
 
 #[test]
+fn the_archive_of_a_journal_opens() {
+    let folder = tempfile::tempdir().unwrap();
+    fixture::unpack(&fs::read_to_string(fixture::path("journal", 3)).unwrap(), folder.path());
+    let archive = JournalDb::open_existing(folder.path()).unwrap().archive();
+    assert_eq!(archive.rows(40).unwrap(), [samples::older_duty()]);
+}
+
+#[test]
 fn every_history_schema_opens() {
     every_schema_opens::<HistoryTable>(&samples::history(), history_since, |folder| {
         let db = HistoryDb::open_existing(folder)?;

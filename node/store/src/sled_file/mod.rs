@@ -11,6 +11,9 @@
 //! * its file lock is released by a background thread some time after a close: opening waits for it, bounded, since our
 //!   own lock already proves that no other process has the file.
 
+pub(crate) mod compaction;
+mod journal;
+mod packing;
 mod recovery;
 
 use std::fs::{self, File, OpenOptions};
@@ -18,12 +21,13 @@ use std::io;
 use std::marker::PhantomData;
 use std::path::{Path, PathBuf};
 #[cfg(any(test, feature = "faulty-disk"))]
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::atomic::AtomicBool;
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::thread::{self, JoinHandle};
 use std::time::Duration;
 
-use migrations::{DatabaseFile, Lineage, Row, Rows, RowsError, Table};
+use migrations::{DatabaseFile, JournalTable, Lineage, Row, Rows, RowsError, Table};
 
 use self::recovery::Mender;
 use crate::batch::{Batch, Changes};
@@ -58,6 +62,8 @@ struct Shared {
     undo: Mutex<Arc<Changes>>,
     /// The journal's. The registry is opened anew by its owner.
     mender: Option<Mender>,
+    /// Bytes of the log after the last compaction.
+    compacted: AtomicU64,
     lineage: &'static Lineage,
     path: PathBuf,
     device: Device,
@@ -74,6 +80,14 @@ impl Shared {
                 tracing::error!(%error, "the {} takes no writes; duties go on, and it resumes when the disk works", self.lineage.file);
                 mender.wake();
             }
+        })
+    }
+
+    /// Waits while a compaction changes the engine, and never for a recovery.
+    fn for_reading(&self) -> Result<Arc<Engine>, StoreError> {
+        self.state.for_reading().or_else(|_| {
+            let _writing = self.state.failure().is_none().then(|| self.writing());
+            self.state.for_reading()
         })
     }
 
@@ -141,7 +155,9 @@ impl<T: Table + Ord> SledFile<T> {
         lock.write_witness(Witness::of(&head));
         let (mender, calls) = (lineage.file == DatabaseFile::Journal).then(Mender::new).unzip();
         let (state, writing, undo) = (State::new(engine, head), Mutex::default(), Mutex::default());
-        let shared = Arc::new(Shared { state, writing, undo, mender, lineage, path, device, lock });
+        let compacted = AtomicU64::default();
+        let shared =
+            Arc::new(Shared { state, writing, undo, mender, compacted, lineage, path, device, lock });
         let mending = calls.map(|calls| Mender::start(&shared, calls)).transpose().map_err(|source| {
             StoreError::Io { file: lineage.file, action: "opening", path: shared.path.clone(), source }
         })?;
@@ -170,7 +186,9 @@ impl<T: Table + Ord> SledFile<T> {
     pub fn commit(&self, batch: Batch<T>) -> Result<Generation, StoreError> {
         let shared = &self.shared;
         // A stopped file refuses at once, also while a recovery has the lock.
-        shared.state.for_writing()?;
+        if shared.state.failure().is_some() {
+            return Err(StoreError::Stopped { file: shared.lineage.file });
+        }
         let _writing = shared.writing();
         let (engine, head) = shared.state.for_writing()?;
         if batch.is_empty() {
@@ -201,12 +219,20 @@ impl<T: Table + Ord> SledFile<T> {
         self.shared.recover()
     }
 
+    /// Writes the file anew if it has many times the bytes of its rows, and returns whether it did. Commits wait meanwhile.
+    ///
+    /// # Errors
+    /// The disk refuses, or is nearly full. No row is lost then.
+    pub fn compact_if_sparse(&self) -> Result<bool, StoreError> {
+        self.shared.compact_if_sparse()
+    }
+
     /// The value of a row.
     ///
     /// # Errors
     /// The engine failed, or the row is damaged.
     pub fn get(&self, table: T, key: &[u8]) -> Result<Option<Vec<u8>>, StoreError> {
-        let engine = self.shared.state.for_reading()?;
+        let engine = self.shared.for_reading()?;
         let undo = self.shared.undo();
         if !undo.is_empty()
             && let Some(before) = undo.get(&(table.name().to_owned(), key.to_vec()))
@@ -226,18 +252,12 @@ impl<T: Table + Ord> SledFile<T> {
         prefix: &[u8],
         mut visitor: impl FnMut(&[u8], &[u8]) -> Result<(), E>,
     ) -> Result<(), E> {
-        let (engine, undo, name) = (self.shared.state.for_reading()?, self.shared.undo(), table.name());
+        let (engine, undo, name) = (self.shared.for_reading()?, self.shared.undo(), table.name());
         let undone = undo.iter().filter(|((of, key), _)| of == name && key.starts_with(prefix));
         let mut undone = undone.map(|((_, key), before)| (key, before)).peekable();
         let mut rows = engine.db.scan_prefix(full_key(name, prefix));
         loop {
-            let next = self.shared.stopping(|| match rows.next() {
-                None => Ok(None),
-                Some(row) => {
-                    let (full, bytes) = row.map_err(|error| engine.failed("reading", error))?;
-                    engine.open_row(&full, &bytes).map(Some)
-                }
-            })?;
+            let next = self.shared.stopping(|| engine.open_next(rows.next()))?;
             let mut is_undone = false;
             while let Some((key, before)) =
                 undone.next_if(|(key, _)| next.as_ref().is_none_or(|row| **key <= row.key))
@@ -250,6 +270,21 @@ impl<T: Table + Ord> SledFile<T> {
                 visitor(&key, &value)?;
             }
         }
+    }
+
+    /// Calls `visitor` with the values of `table`, from the last key backwards, while it returns true.
+    ///
+    /// # Errors
+    /// As [`SledFile::get`], and while the file is stopped.
+    pub fn visit_back(&self, table: T, mut visitor: impl FnMut(&[u8]) -> bool) -> Result<(), StoreError> {
+        // No commit fails meanwhile, whose rows would have to be hidden.
+        let _writing = self.shared.writing();
+        let (engine, _) = self.shared.state.for_writing()?;
+        let mut rows = engine.db.scan_prefix(full_key(table.name(), &[]));
+        while let Some(row) = self.shared.stopping(|| engine.open_next(rows.next_back()))?
+            && visitor(&row.value)
+        {}
+        Ok(())
     }
 
     /// All rows of `table` whose key starts with `prefix`, in key order. For tables that are known to be small.
@@ -327,6 +362,8 @@ impl Device {
 struct Engine {
     db: sled::Db,
     log: File,
+    /// Of all keys and values: counted when the file is verified, and kept up by writes.
+    bytes: AtomicU64,
     device: Device,
     path: PathBuf,
     file: DatabaseFile,
@@ -353,6 +390,10 @@ fn full_key(table: &str, key: &[u8]) -> Vec<u8> {
     full
 }
 
+fn row_bytes(key: &[u8], value: Option<&[u8]>) -> u64 {
+    value.map_or(0, |value| u64::try_from(key.len().saturating_add(value.len())).unwrap_or(u64::MAX))
+}
+
 fn is_lock_error(error: &sled::Error) -> bool {
     matches!(error, sled::Error::Io(cause) if cause.to_string().contains("could not acquire lock"))
 }
@@ -377,12 +418,9 @@ fn remove_partial_files(path: &Path) -> io::Result<()> {
 
 impl Engine {
     fn open(path: &Path, file: DatabaseFile, device: Device) -> Result<Self, StoreError> {
-        remove_partial_files(path).map_err(|source| StoreError::Io {
-            file,
-            action: "opening",
-            path: path.to_owned(),
-            source,
-        })?;
+        compaction::finish(path)
+            .and_then(|()| remove_partial_files(path))
+            .map_err(|source| StoreError::Io { file, action: "opening", path: path.to_owned(), source })?;
         let config = sled::Config::new().path(path).cache_capacity(CACHE_BYTES).flush_every_ms(None);
         let mut attempt = 1;
         let db = loop {
@@ -402,7 +440,7 @@ impl Engine {
             path: log_path,
             source,
         })?;
-        Ok(Self { db, log, device, path: path.to_owned(), file })
+        Ok(Self { db, log, bytes: AtomicU64::default(), device, path: path.to_owned(), file })
     }
 
     /// Holds every row against the head, and returns that; a new one for an empty file.
@@ -444,14 +482,25 @@ impl Engine {
     /// Reads every row once.
     fn tally(&self) -> Result<Tally, StoreError> {
         let head_key = full_key(HEAD_TABLE, HEAD_KEY);
-        let mut tally = Tally::default();
+        let (mut tally, mut size) = (Tally::default(), 0_u64);
         for row in self.db.iter() {
             let (full, bytes) = row.map_err(|error| self.failed("reading", error))?;
             if full != head_key {
-                tally.add(self.open_row(&full, &bytes)?.sum);
+                let row = self.open_row(&full, &bytes)?;
+                tally.add(row.sum);
+                size = size.saturating_add(row_bytes(&row.key, Some(&row.value)));
             }
         }
+        self.bytes.store(size, Ordering::Relaxed);
         Ok(tally)
+    }
+
+    fn open_next(
+        &self,
+        next: Option<sled::Result<(sled::IVec, sled::IVec)>>,
+    ) -> Result<Option<OpenRow>, StoreError> {
+        let next = next.transpose().map_err(|error| self.failed("reading", error))?;
+        next.map(|(full, bytes)| self.open_row(&full, &bytes)).transpose()
     }
 
     fn open_row(&self, full: &[u8], bytes: &[u8]) -> Result<OpenRow, StoreError> {
@@ -462,7 +511,13 @@ impl Engine {
         let key = rest.get(1..).unwrap_or_default();
         let (value, sum) = frame::unseal(name, key, bytes)
             .ok_or_else(|| self.damaged(format!("a row of table `{name}` fails its checksum")))?;
-        Ok(OpenRow { key: key.to_vec(), value: value.to_vec(), sum })
+        let value = if self.packs(name) { packing::unpack(value) } else { Some(value.to_vec()) };
+        let value = value.ok_or_else(|| self.damaged(format!("a row of table `{name}` does not unpack")))?;
+        Ok(OpenRow { key: key.to_vec(), value, sum })
+    }
+
+    fn packs(&self, table: &str) -> bool {
+        self.file == DatabaseFile::Journal && table == JournalTable::Duties.name()
     }
 
     fn get(&self, table: &str, key: &[u8]) -> Result<Option<(Vec<u8>, u32)>, StoreError> {
@@ -477,6 +532,9 @@ impl Engine {
         let mut batch = sled::Batch::default();
         for ((table, key), value) in changes {
             let (old, before) = self.get(&table, &key)?.unzip();
+            self.bytes.fetch_add(row_bytes(&key, value.as_deref()), Ordering::Relaxed);
+            self.bytes.fetch_sub(row_bytes(&key, old.as_deref()), Ordering::Relaxed);
+            let value = value.map(|value| if self.packs(&table) { packing::pack(&value) } else { value });
             let sealed = value.map(|value| frame::seal(&table, &key, &value));
             head.account(before, sealed.as_ref().map(|(_, sum)| *sum));
             match sealed {

@@ -15,7 +15,7 @@ use crate::batch::Changes;
 use crate::contain::contained;
 use crate::head::Head;
 use crate::lock::Witness;
-use crate::{StoreError, page_cache, presence};
+use crate::{StoreError, page_cache, presence, room};
 
 /// Between two looks at the disk.
 const PAUSE: Duration = Duration::from_secs(1);
@@ -48,11 +48,7 @@ impl Shared {
     fn probe(&self) -> Result<(), StoreError> {
         let head = self.state.head();
         let probe = || {
-            let disk = rustix::fs::fstatvfs(self.lock.file())?;
-            // A file system that does not count its blocks reports none.
-            if disk.f_blocks > 0 && disk.f_bavail.saturating_mul(disk.f_frsize) < ROOM_BYTES {
-                return Err(io::Error::from(rustix::io::Errno::NOSPC));
-            }
+            room::require(self.lock.file(), ROOM_BYTES)?;
             self.lock.try_write_witness(Witness::of(&head))?;
             self.device.sync(self.lock.file())
         };

@@ -1,0 +1,224 @@
+//! The journal's older duty records, in files of [`Archive::SLOTS`] slots that no start reads (layout: `migrations/journal`).
+//!
+//! A file is written whole under another name and then renamed, so readers and copies need no lock. Damage costs the slots that it lies in.
+
+use std::collections::BTreeMap;
+use std::fs::{self, File};
+use std::io::{self, ErrorKind, Write};
+use std::os::unix::fs::FileExt;
+use std::path::{Path, PathBuf};
+
+use migrations::{DatabaseFile, Row};
+
+use crate::lock::sync_folder;
+use crate::sled_file::compaction::DRAFT;
+use crate::{StoreError, frame, room};
+
+/// Its folder, inside the journal's.
+pub(crate) const FOLDER: &str = "duties";
+const FILE: DatabaseFile = DatabaseFile::Journal;
+const INDEX_LEN: u64 = 4 + 4 * Archive::SLOTS;
+
+/// The files. The key of a row begins with its slot, big-endian. One thread at a time may change them.
+#[derive(Debug, Clone)]
+pub struct Archive {
+    folder: PathBuf,
+}
+
+impl Archive {
+    /// Slots in a file. The first one is a multiple of this, and names the file.
+    pub const SLOTS: u64 = 32;
+
+    pub(crate) fn inside(journal: &Path) -> Self {
+        Self { folder: journal.join(FOLDER) }
+    }
+
+    /// The first slot of the file that `slot` belongs in.
+    #[must_use]
+    pub const fn first_of(slot: u64) -> u64 {
+        slot.saturating_sub(slot % Self::SLOTS)
+    }
+
+    /// The rows of one slot, in key order.
+    ///
+    /// # Errors
+    /// The file cannot be read, or is damaged there.
+    pub fn rows(&self, slot: u64) -> Result<Vec<Row>, StoreError> {
+        let path = self.path(slot);
+        match File::open(&path).and_then(|file| read(&file, slot)) {
+            Ok(Some(rows)) => Ok(rows),
+            Ok(None) => Err(StoreError::DamagedSlot { slot, path }),
+            Err(error) if error.kind() == ErrorKind::NotFound => Ok(Vec::new()),
+            Err(error) => Err(failed("reading", &path)(error)),
+        }
+    }
+
+    /// Adds to the file that begins with slot `first` those `rows` that belong in it, in place of older ones of the same keys. Durable when it returns.
+    ///
+    /// # Errors
+    /// The disk refuses, or is nearly full.
+    pub fn add(&self, first: u64, rows: &[Row]) -> Result<(), StoreError> {
+        let (mut index, mut blocks) = (Vec::new(), Vec::new());
+        for slot in (0..Self::SLOTS).map(|place| first.saturating_add(place)) {
+            let before = match self.rows(slot) {
+                Err(error @ StoreError::DamagedSlot { .. }) => {
+                    tracing::warn!(%error, "damaged duty records are dropped");
+                    Vec::new()
+                }
+                before => before?,
+            };
+            let new = rows.iter().filter(|(key, _)| key.starts_with(&slot.to_be_bytes()));
+            let merged: BTreeMap<_, _> = before.iter().chain(new).map(|(key, value)| (key, value)).collect();
+            let mut block = Vec::new();
+            for (key, value) in merged {
+                block.extend([length(key), length(value)].as_flattened());
+                block.extend_from_slice(key);
+                block.extend_from_slice(value);
+            }
+            let (block, _) = frame::seal("block", &slot.to_be_bytes(), &block);
+            index.extend(length(&block));
+            blocks.push(block);
+        }
+        blocks.insert(0, frame::seal("index", &first.to_be_bytes(), &index).0);
+        self.write(first, &blocks)
+    }
+
+    fn write(&self, first: u64, parts: &[Vec<u8>]) -> Result<(), StoreError> {
+        let (draft, path) = (self.folder.join(DRAFT), self.path(first));
+        let write = || {
+            // Not with its parents: a journal that was moved away is not begun anew here.
+            if !self.folder.try_exists()? {
+                fs::create_dir(&self.folder)?;
+                File::open(self.folder.join(".."))?.sync_all()?;
+            }
+            let mut file = File::create(&draft)?;
+            let bytes = parts.iter().map(Vec::len).sum::<usize>();
+            room::require_spare(&file, u64::try_from(bytes).unwrap_or(u64::MAX))?;
+            parts.iter().try_for_each(|part| file.write_all(part))?;
+            file.sync_data()?;
+            fs::rename(&draft, &path)
+        };
+        // A draft that stays is written over by the next one.
+        write().inspect_err(|_| drop(fs::remove_file(&draft))).map_err(failed("writing", &path))?;
+        sync_folder(&self.folder, FILE)
+    }
+
+    /// The bytes of each file, by its first slot.
+    ///
+    /// # Errors
+    /// The folder cannot be read.
+    pub fn files(&self) -> Result<BTreeMap<u64, u64>, StoreError> {
+        let list = || {
+            let mut files = BTreeMap::new();
+            for entry in fs::read_dir(&self.folder)? {
+                let entry = entry?;
+                let first = entry.file_name().to_str().and_then(|name| name.parse().ok());
+                if let Some(first) = first.filter(|first| self.path(*first) == entry.path()) {
+                    files.insert(first, entry.metadata()?.len());
+                }
+            }
+            Ok(files)
+        };
+        let is_there = self.folder.try_exists();
+        is_there
+            .and_then(|is_there| if is_there { list() } else { Ok(BTreeMap::new()) })
+            .map_err(failed("reading", &self.folder))
+    }
+
+    /// Removes the file that begins with slot `first`.
+    ///
+    /// # Errors
+    /// The disk refuses.
+    pub fn remove(&self, first: u64) -> Result<(), StoreError> {
+        let path = self.path(first);
+        fs::remove_file(&path).map_err(failed("pruning", &path))
+    }
+
+    fn path(&self, slot: u64) -> PathBuf {
+        self.folder.join(format!("{:020}", Self::first_of(slot)))
+    }
+}
+
+fn failed(action: &'static str, path: &Path) -> impl FnOnce(io::Error) -> StoreError {
+    move |source| StoreError::Io { file: FILE, action, path: path.to_owned(), source }
+}
+
+/// A part of 4 GiB, which no slot has, would read as damage.
+fn length(bytes: &[u8]) -> [u8; 4] {
+    u32::try_from(bytes.len()).unwrap_or(u32::MAX).to_le_bytes()
+}
+
+/// `None` if the file is damaged.
+fn read(file: &File, slot: u64) -> io::Result<Option<Vec<Row>>> {
+    let (first, end) = (Archive::first_of(slot), file.metadata()?.len());
+    let part = |name: &str, slot: u64, offset: u64, length: u64| {
+        if offset.saturating_add(length) > end {
+            return Ok(None);
+        }
+        let mut bytes = vec![0; usize::try_from(length).map_err(io::Error::other)?];
+        file.read_exact_at(&mut bytes, offset)?;
+        io::Result::Ok(frame::unseal(name, &slot.to_be_bytes(), &bytes).map(|(value, _)| value.to_vec()))
+    };
+    let Some(index) = part("index", first, 0, INDEX_LEN)? else { return Ok(None) };
+    let (mut offset, mut length) = (INDEX_LEN, 0);
+    for (stated, _) in index.as_chunks().0.iter().zip(first..=slot) {
+        (offset, length) = (offset.saturating_add(length), u32::from_le_bytes(*stated).into());
+    }
+    Ok(part("block", slot, offset, length)?.and_then(|block| parse(&block)))
+}
+
+fn parse(mut block: &[u8]) -> Option<Vec<Row>> {
+    let mut rows = Vec::new();
+    while !block.is_empty() {
+        let mut length = || {
+            let stated = block.split_off(..4)?.try_into().ok()?;
+            usize::try_from(u32::from_le_bytes(stated)).ok()
+        };
+        let (key, value) = (length()?, length()?);
+        rows.push((block.split_off(..key)?.to_vec(), block.split_off(..value)?.to_vec()));
+    }
+    Some(rows)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn row(slot: u64, number: u8, value: &str) -> Row {
+        ([&slot.to_be_bytes()[..], &[number]].concat(), value.into())
+    }
+
+    #[test]
+    fn later_rows_join_those_of_a_file_and_replace_their_like() {
+        let folder = tempfile::tempdir().unwrap();
+        let archive = Archive::inside(folder.path());
+        assert!(archive.files().unwrap().is_empty() && archive.rows(64).unwrap().is_empty());
+        archive.add(64, &[row(64, 2, "a"), row(64, 3, "b"), row(95, 1, "c")]).unwrap();
+        archive.add(64, &[row(64, 1, "d"), row(64, 3, "e")]).unwrap();
+        assert_eq!(archive.rows(64).unwrap(), [row(64, 1, "d"), row(64, 2, "a"), row(64, 3, "e")]);
+        assert_eq!(archive.rows(95).unwrap(), [row(95, 1, "c")]);
+        assert_eq!(archive.rows(65).unwrap(), []);
+        assert_eq!(archive.files().unwrap().into_keys().collect::<Vec<_>>(), [64]);
+    }
+
+    #[test]
+    fn a_changed_or_missing_byte_is_an_error_and_never_another_answer() {
+        let folder = tempfile::tempdir().unwrap();
+        let archive = Archive::inside(folder.path());
+        archive.add(0, &[row(0, 1, "first"), row(31, 1, "last")]).unwrap();
+        let all = || (0..32).map(|slot| archive.rows(slot).ok()).collect::<Vec<_>>();
+        let (whole, bytes) = (all(), fs::read(archive.path(0)).unwrap());
+        for at in 0..bytes.len() {
+            let mut changed = bytes.clone();
+            changed[at] ^= 0x80;
+            for damaged in [&changed[..], &bytes[..at]] {
+                fs::write(archive.path(0), damaged).unwrap();
+                let found = all();
+                assert!(found.contains(&None), "byte {at}");
+                assert!(found.iter().zip(&whole).all(|(found, whole)| found.is_none() || found == whole));
+            }
+        }
+        archive.add(0, &[row(5, 1, "later")]).unwrap();
+        assert_eq!(archive.rows(0).unwrap(), [row(0, 1, "first")], "what is sound stays");
+    }
+}
