@@ -5,8 +5,8 @@
 //!   node that was killed knows at its next start which duties it left behind.
 //! * [`figures`]: the sums over all records of a running node, for metrics.
 //!
-//! **Bound**: the log keeps [`DutyLog::KEEP_SLOTS`] slots, and [`DutyLog::KEEP_BYTES`] bytes of records; the oldest slots are removed
-//! with the writes of newer ones. Slots are counted back from the newest submitted duty, so a wrong clock removes none.
+//! **Bound**: the log keeps [`DutyLog::KEEP_SLOTS`] slots, and [`DutyLog::KEEP_BYTES`] bytes of records; [`DutyLog::tidy`] removes
+//! the oldest, 32 slots at a time. Slots are counted back from the newest submitted duty, so a wrong clock removes none.
 
 pub mod figures;
 mod log;

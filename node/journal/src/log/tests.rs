@@ -1,0 +1,200 @@
+//! The log of duties.
+
+use super::*;
+use types::{BeaconRole, CommitteeId, CommitteeIndex, Epoch, PublicKeyBytes, ValidatorDuty, ValidatorIndex};
+
+fn record(slot: u64, validator: u64) -> DutyRecord {
+    record_of(BeaconRole::Attester, slot, validator)
+}
+
+fn record_of(role: BeaconRole, slot: u64, validator: u64) -> DutyRecord {
+    let duty = ValidatorDuty::without_committee(
+        role,
+        PublicKeyBytes([2; 48]),
+        ValidatorIndex(validator),
+        Slot(slot),
+    );
+    let duty = ValidatorDuty { committee_index: CommitteeIndex(1), ..duty };
+    DutyRecord::open(Epoch(slot / 32), CommitteeId([3; 32]), &duty).unwrap()
+}
+
+fn submitted(slot: u64) -> DutyRecord {
+    DutyRecord { outcome: Outcome::Submitted, ..record(slot, 1) }
+}
+
+fn journal(folder: &Path) -> Arc<JournalDb> {
+    Arc::new(JournalDb::open(folder).unwrap())
+}
+
+fn slots(log: &DutyLog, of: std::ops::Range<u64>) -> Vec<u64> {
+    of.filter(|slot| !log.of_slot(Slot(*slot)).unwrap().is_empty()).collect()
+}
+
+#[test]
+fn a_restart_finds_what_was_left_running() {
+    let folder = tempfile::tempdir().unwrap();
+    {
+        let log = DutyLog::new(Arc::new(JournalDb::open(folder.path()).unwrap()));
+        let ended = DutyRecord { outcome: Outcome::Submitted, ..record(7, 1) };
+        log.write(&[record(7, 1), record(7, 2), record(8, 1)]).unwrap();
+        log.write([&ended]).unwrap();
+        assert_eq!(log.of_slot(Slot(7)).unwrap(), vec![ended, record(7, 2)]);
+    }
+    let log = DutyLog::new(Arc::new(JournalDb::open(folder.path()).unwrap()));
+    let end = |record: &mut DutyRecord| {
+        record.outcome = Outcome::Failed;
+        record.reason = Some("node_stopped".to_owned());
+    };
+    assert_eq!(log.close_open(end).unwrap(), 2);
+    assert_eq!(log.close_open(end).unwrap(), 0);
+    assert_eq!(log.of_slot(Slot(8)).unwrap()[0].reason.as_deref(), Some("node_stopped"));
+}
+
+fn tidy(log: &DutyLog, now: u64) {
+    while log.tidy(Slot(now)).unwrap() {}
+}
+
+/// The slots of the rows that a start reads.
+fn in_table(log: &DutyLog) -> Vec<u64> {
+    let rows = log.journal.rows(JournalTable::Duties, &[]).unwrap();
+    rows.iter().map(|(key, _)| slot_of(key).unwrap().get()).collect()
+}
+
+#[test]
+fn a_start_reads_the_last_slots_alone_and_every_step_there_gives_whole_answers() {
+    let folder = tempfile::tempdir().unwrap();
+    let records: Vec<_> = (0..300).map(submitted).collect();
+    DutyLog::open(folder.path()).unwrap().write(&records).unwrap();
+    loop {
+        let log = DutyLog::open(folder.path()).unwrap();
+        assert!((0..300).flat_map(|slot| log.of_slot(Slot(slot)).unwrap()).eq(records.iter().cloned()));
+        if !log.tidy(Slot(300)).unwrap() {
+            assert_eq!(in_table(&log), Vec::from_iter(256..300));
+            break;
+        }
+    }
+}
+
+#[test]
+fn a_move_that_was_cut_short_and_a_late_write_leave_each_record_once_and_newest() {
+    let folder = tempfile::tempdir().unwrap();
+    let log = DutyLog::open(folder.path()).unwrap();
+    let other = DutyRecord { outcome: Outcome::Failed, ..record(5, 2) };
+    log.write([&submitted(5), &other]).unwrap();
+    log.journal.archive().add(0, &log.journal.rows(JournalTable::Duties, &[]).unwrap()).unwrap();
+    assert_eq!(log.of_slot(Slot(5)).unwrap(), [submitted(5), other.clone()]);
+    tidy(&log, 100);
+    let later = DutyRecord { warnings: vec!["not_included".to_owned()], ..submitted(5) };
+    log.write([&later]).unwrap();
+    for _ in 0..2 {
+        assert_eq!(log.of_slot(Slot(5)).unwrap(), [later.clone(), other.clone()]);
+        tidy(&log, 100);
+    }
+    assert!(in_table(&log).is_empty());
+    assert_eq!(log.newest().unwrap(), Some(Slot(5)));
+}
+
+#[test]
+fn an_open_duty_stays_where_a_start_finds_it() {
+    let folder = tempfile::tempdir().unwrap();
+    let log = DutyLog::open(folder.path()).unwrap();
+    log.write(&[record(5, 2), submitted(5), submitted(40)]).unwrap();
+    tidy(&log, 1000);
+    assert_eq!(in_table(&log), [5]);
+    assert_eq!(log.close_open(|record| record.outcome = Outcome::Failed).unwrap(), 1);
+}
+
+#[test]
+fn a_record_that_has_not_changed_costs_no_commit() {
+    let folder = tempfile::tempdir().unwrap();
+    let log = DutyLog::open(folder.path()).unwrap();
+    log.write(&[submitted(5)]).unwrap();
+    let generation = log.journal.generation();
+    log.write(&[submitted(5)]).unwrap();
+    assert_eq!(log.journal.generation(), generation);
+}
+
+#[test]
+fn a_damaged_file_costs_its_own_slots_alone() {
+    let folder = tempfile::tempdir().unwrap();
+    let log = DutyLog::open(folder.path()).unwrap();
+    log.write(&[submitted(5), submitted(40)]).unwrap();
+    tidy(&log, 100);
+    std::fs::write(folder.path().join(format!("journal/duties/{:020}", 0)), "damage").unwrap();
+    assert!(log.of_slot(Slot(5)).unwrap_err().to_string().contains("slot 5 are damaged"));
+    log.write(&[submitted(100)]).unwrap();
+    assert_eq!((slots(&log, 32..101), log.failure()), (vec![40, 100], None));
+}
+
+/// A node with few validators has duties in few slots, and one that was off has none.
+#[test]
+fn expired_slots_leave_although_later_slots_have_gaps() {
+    let folder = tempfile::tempdir().unwrap();
+    let log = DutyLog::open(folder.path()).unwrap();
+    let now = 94 + DutyLog::KEEP_SLOTS;
+    log.write(&[submitted(5), record(6, 1), submitted(63), submitted(95), submitted(now)]).unwrap();
+    tidy(&log, now);
+    assert_eq!(slots(&log, 0..100), [95]);
+}
+
+#[test]
+fn a_clock_that_is_weeks_ahead_erases_nothing() {
+    let folder = tempfile::tempdir().unwrap();
+    let log = DutyLog::open(folder.path()).unwrap();
+    log.write(&[submitted(5), submitted(6)]).unwrap();
+    log.write(&[DutyRecord { outcome: Outcome::Failed, ..record(2 * DutyLog::KEEP_SLOTS, 1) }]).unwrap();
+    tidy(&log, 2 * DutyLog::KEEP_SLOTS + 100);
+    assert_eq!(slots(&log, 0..10), [5, 6]);
+}
+
+#[test]
+fn whatever_the_slots_the_bytes_are_bounded() {
+    let folder = tempfile::tempdir().unwrap();
+    let one = u64::try_from(serde_json::to_vec(&submitted(400)).unwrap().len()).unwrap();
+    // A node that starts again counts what is there.
+    for end in [480, 640] {
+        let log = DutyLog::bounded(journal(folder.path()), 80 * one);
+        log.write(&Vec::from_iter((end - 160..end).map(submitted))).unwrap();
+        tidy(&log, end);
+        assert_eq!(slots(&log, 0..end), Vec::from_iter(end - 96..end), "two files, and the table");
+    }
+}
+
+/// `capstan duties` counts back from there.
+#[test]
+fn the_newest_slot_is_not_one_that_is_still_to_come() {
+    let folder = tempfile::tempdir().unwrap();
+    let log = DutyLog::open(folder.path()).unwrap();
+    log.write(&[record_of(BeaconRole::ProposerPreferences, 90, 1)]).unwrap();
+    assert_eq!(log.newest().unwrap(), Some(Slot(90)), "nothing else is known");
+    log.write(&[record(20, 1)]).unwrap();
+    assert_eq!(log.newest().unwrap(), Some(Slot(20)));
+}
+
+#[test]
+fn a_record_of_the_first_version_lies_in_the_journal() {
+    let folder = tempfile::tempdir().unwrap();
+    let journal = journal(folder.path());
+    let mut old = serde_json::to_value(record(40, 7)).unwrap();
+    for name in [
+        "disagreeing",
+        "beacon_answer",
+        "operators",
+        "own_operator",
+        "heard",
+        "rounds",
+        "included",
+        "warnings",
+    ] {
+        old.as_object_mut().unwrap().remove(name).unwrap();
+    }
+    for name in ["scheduled", "pre_quorum", "included"] {
+        old["micros"].as_object_mut().unwrap().remove(name).unwrap();
+    }
+    let mut batch = Batch::new();
+    batch.put(JournalTable::Duties, key(&record(40, 7)), serde_json::to_vec(&old).unwrap());
+    journal.commit(batch).unwrap();
+    let log = DutyLog::new(journal);
+    assert_eq!(log.of_slot(Slot(40)).unwrap(), [record(40, 7)]);
+    assert_eq!(log.close_open(|record| record.outcome = Outcome::Failed).unwrap(), 1);
+}
