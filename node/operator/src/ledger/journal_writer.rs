@@ -1,6 +1,7 @@
 //! Copies of the ledger into the journal, off the paths of duties.
 //!
-//! A committee's duties end one after the other within moments, so what is to be written is collected for [`PAUSE`] and written once.
+//! A committee's duties end one after the other within moments, so what is to be written is collected, and written at the [`TWELFTHS`] of a slot:
+//! three commits, however many committees there are.
 //!
 //! What the journal does not take waits for the next write: a record that it holds as running is one that the next start ends as failed.
 //! A record over which the writing fails by a defect is left out and counted, so that it does not stand in the way of all others.
@@ -18,13 +19,16 @@ use tokio::sync::{mpsc, oneshot};
 use tokio::time::{Instant, timeout_at};
 use types::{CommitteeId, Slot};
 
+use crate::clock::unix_millis;
 use crate::ledger::Ledger;
 
 /// Writes that wait.
 const QUEUE: usize = 4096;
 /// Committees' slots written in one commit.
-const BATCH: usize = 64;
-/// How long writes are collected.
+const BATCH: usize = 1024;
+/// When in a slot records are written: shortly after its duties are scheduled, its votes are due, and its aggregates are due.
+const TWELFTHS: [u64; 3] = [1, 5, 9];
+/// How long writes are collected without a clock.
 const PAUSE: Duration = Duration::from_secs(1);
 /// The same on a machine that is short of processor time: most records are then written once, not at each of their steps.
 const LONG_PAUSE: Duration = Duration::from_secs(12);
@@ -88,7 +92,8 @@ impl JournalWriter {
             while let Some(mut asked) = wakeups.recv().await {
                 if asked.is_none() {
                     let is_held_back = collected.is_held_back.load(Ordering::Relaxed);
-                    asked = collect(&mut wakeups, if is_held_back { LONG_PAUSE } else { PAUSE }).await;
+                    asked =
+                        collect(&mut wakeups, if is_held_back { LONG_PAUSE } else { pause(&ledger) }).await;
                 }
                 if !write(&ledger, &log, &collected).await {
                     return;
@@ -127,6 +132,19 @@ impl JournalWriter {
     pub(crate) fn left_out(&self) -> u64 {
         self.waiting.left_out.load(Ordering::Relaxed)
     }
+}
+
+/// Until the next time to write.
+fn pause(ledger: &Ledger) -> Duration {
+    let Some(clock) = &ledger.clock else { return PAUSE };
+    let into_slot = unix_millis().saturating_sub(clock.start_of(clock.slot()));
+    Duration::from_millis(millis_to_write(into_slot, clock.rules().network.slot_millis()))
+}
+
+fn millis_to_write(into_slot: u64, slot_millis: u64) -> u64 {
+    let of_two_slots = TWELFTHS.into_iter().chain(TWELFTHS.map(|twelfth| twelfth.saturating_add(12)));
+    let mut times = of_two_slots.map(|twelfth| slot_millis.saturating_mul(twelfth) / 12);
+    times.find(|time| *time > into_slot).map_or(0, |time| time.saturating_sub(into_slot))
 }
 
 /// Lets a pause pass, unless somebody waits for the write.
@@ -212,6 +230,8 @@ mod tests {
         for slot in 1..=100 {
             schedule(&ledger, slot);
             journal.waiting.add((Slot(slot), COMMITTEE));
+            // Sixteen committees a slot, so that a batch is 64 slots.
+            (4..19).for_each(|other| journal.waiting.add((Slot(slot), CommitteeId([other; 32]))));
         }
         let written = || (1..=100).filter(|slot| log.of_slot(Slot(*slot)).unwrap().len() == 1).count();
         journal.flush().await;
@@ -228,9 +248,9 @@ mod tests {
 
     #[tokio::test]
     async fn a_defect_costs_the_records_it_is_in_and_no_others() {
-        assert_eq!(after_a_failure(|| panic!("a defect")).await, (36, 36, 64));
+        assert_eq!(after_a_failure(|| panic!("a defect")).await, (36, 36, 1024));
         let not_readable = || LogError::Encode(serde::ser::Error::custom("a defect"));
-        assert_eq!(after_a_failure(not_readable).await, (36, 36, 64));
+        assert_eq!(after_a_failure(not_readable).await, (36, 36, 1024));
     }
 
     #[tokio::test]
@@ -246,6 +266,12 @@ mod tests {
         assert!((1..=200).all(|slot| log.of_slot(Slot(slot)).unwrap().len() == 1));
         assert!(ledger.unwritten(Slot(200)).is_empty());
         assert_eq!(journal.left_out(), 0);
+    }
+
+    #[test]
+    fn whenever_records_change_they_are_written_at_three_times_of_a_slot() {
+        let times = (0..12_000).map(|changed| (changed + millis_to_write(changed, 12_000)) % 12_000);
+        assert_eq!(times.collect::<BTreeSet<_>>(), BTreeSet::from([1_000, 5_000, 9_000]));
     }
 
     #[test]
