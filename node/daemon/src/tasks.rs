@@ -2,6 +2,7 @@
 
 pub mod accounting;
 pub mod ceremonies;
+pub(crate) mod journal_upkeep;
 pub(crate) mod observer_task;
 pub(crate) mod operator_task;
 pub mod remote_signer;

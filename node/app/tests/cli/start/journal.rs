@@ -13,6 +13,18 @@ fn limit_files(node: &Node<'_>, size: &str) {
 }
 
 #[test]
+fn a_damaged_journal_does_not_keep_a_node_from_starting() {
+    let place = place(nowhere());
+    drop(store::JournalDb::open(&place.path("data")).unwrap());
+    std::fs::write(place.path("data/journal/conf"), "no settings of the engine").unwrap();
+    let mut node = Node::start(&place);
+    node.until("the journal is damaged and was begun anew");
+    node.until("answering");
+    assert!(node.status()["journal_failure"].is_null() && place.path("data/journal.damaged").exists());
+    node.stop();
+}
+
+#[test]
 fn status_metrics_and_doctor_tell_of_a_dead_journal_and_an_event_follows() {
     let place = place(nowhere());
     place.write("api.token", "0123456789abcdef", 0o600);

@@ -1,0 +1,53 @@
+//! Tidies the journal once a slot, when its duties are done. A failure never ends the node: the next round tries again.
+
+use std::time::Duration;
+
+use journal::DutyLog;
+use operator::SlotClock;
+use tokio::task::spawn_blocking;
+use tokio::time::{Instant, sleep};
+use tokio_util::sync::CancellationToken;
+
+/// More steps at once than a running node needs: the journal is of an older version.
+const MANY_STEPS: u64 = 16;
+/// After a step it rests this many times as long, and so leaves processor and disk to duties.
+const REST: u32 = 3;
+
+pub(crate) async fn run(log: DutyLog, clock: SlotClock, stop: CancellationToken) -> anyhow::Result<()> {
+    let mut has_failed = false;
+    let work = async {
+        loop {
+            let slot_millis = clock.rules().network.slot_millis();
+            let at = clock.start_of(clock.slot().next()).saturating_add(slot_millis / 6 * 5);
+            let wait = at.saturating_sub(operator::unix_millis()).min(slot_millis.saturating_mul(2));
+            sleep(Duration::from_millis(wait)).await;
+            let done = tidy(&log, &clock).await;
+            // A journal that has stopped says so itself.
+            if let (Err(error), false, None) = (&done, has_failed, log.failure()) {
+                tracing::error!(%error, "the journal cannot be tidied, so it grows and starts get slower; duties go on");
+            }
+            has_failed = done.is_err();
+        }
+    };
+    stop.run_until_cancelled(work).await;
+    Ok(())
+}
+
+async fn tidy(log: &DutyLog, clock: &SlotClock) -> anyhow::Result<()> {
+    let mut steps = 0_u64;
+    loop {
+        let (log, now, began) = (log.clone(), clock.slot(), Instant::now());
+        if !spawn_blocking(move || log.tidy(now)).await?? {
+            break;
+        }
+        steps = steps.saturating_add(1);
+        if steps == MANY_STEPS {
+            tracing::info!("moving the journal's older records to files; duties go on");
+        }
+        sleep(began.elapsed().saturating_mul(REST)).await;
+    }
+    if steps >= MANY_STEPS {
+        tracing::info!(files = steps, "the journal's older records are moved");
+    }
+    Ok(())
+}
