@@ -9,7 +9,7 @@ use crate::config::{LogFormat, LogSection};
 use crate::errors::usage;
 
 /// What strangers can make the libraries say, line by line, is counted instead (`dropped` in the status), and the store tells of its engine's failures once. The configured filter may ask for more.
-const QUIET: &str = "libp2p_gossipsub=error,discv5=error,async_nats=off,sled=off";
+const QUIET: &str = "discv5=error,async_nats=off,sled=off";
 
 /// Changes what the process logs.
 pub struct LogFilter(reload::Handle<EnvFilter, Registry>);

@@ -11,6 +11,7 @@
 //! | `signed_message`, `ssv_message`, `qbft_message`, `partial_signatures` | the parts of that envelope, justifications with them |
 //! | `consensus_value` | the full data of a proposal or a decided message |
 //! | `gossip_author` | the fields of a gossip message: author, signature, data |
+//! | `gossip_rpcs` | a gossip stream, through the router |
 //! | `handshake` | the handshake stream, before its signature is checked |
 //! | `node_info` | the signed part of a handshake |
 //! | `record` | a node record of discovery, as text |

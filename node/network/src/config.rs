@@ -4,7 +4,6 @@ use std::net::{IpAddr, SocketAddr};
 use std::path::PathBuf;
 use std::time::Duration;
 
-use libp2p::gossipsub::ConfigBuilderError;
 use libp2p::{TransportError, noise};
 use types::SsvFork;
 
@@ -129,9 +128,9 @@ pub enum StartError {
     /// The noise identity cannot be made of the key.
     #[error("the network key cannot be used for encryption: {0}")]
     Noise(noise::Error),
-    /// The gossip parameters contradict each other.
-    #[error("the gossip parameters are refused: {0}")]
-    Gossip(#[from] ConfigBuilderError),
+    /// The system gives no thread for the network.
+    #[error("cannot start the network's thread: {0}; raise the limits on threads and open files")]
+    Thread(std::io::Error),
     /// The swarm refused its configuration.
     #[error("the network's configuration is refused: {0}")]
     Behaviour(String),

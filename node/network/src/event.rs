@@ -4,8 +4,8 @@ use std::time::SystemTime;
 
 use bytes::Bytes;
 use libp2p::PeerId;
-use libp2p::gossipsub::MessageId;
 
+use crate::gossip::message_id::Key;
 use crate::peers::table::DisconnectReason;
 use crate::topic::Topic;
 
@@ -75,7 +75,8 @@ pub struct InboundMessage {
 #[derive(Debug)]
 #[must_use = "a message without a verdict is not relayed to anyone"]
 pub struct Receipt {
-    pub(crate) id: MessageId,
+    pub(crate) id: [u8; 12],
+    pub(crate) key: Key,
     pub(crate) from: PeerId,
     pub(crate) topic: Topic,
 }
@@ -83,8 +84,8 @@ pub struct Receipt {
 impl Receipt {
     /// The gossip message id: twelve bytes.
     #[must_use]
-    pub fn message_id(&self) -> &[u8] {
-        &self.id.0
+    pub const fn message_id(&self) -> &[u8] {
+        &self.id
     }
 }
 
@@ -97,4 +98,15 @@ pub enum Verdict {
     Ignore,
     /// Drop it, and penalise everyone who forwarded it; with the name of the rule that it broke.
     Reject(&'static str),
+}
+
+/// How soon an accepted message is relayed. Waiting saves writes, and copies for the peers that bring it meanwhile.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
+pub enum Urgency {
+    /// At once: a duty of ours may wait for it.
+    Now,
+    /// Within 10 ms.
+    Soon,
+    /// After 200 to 250 ms: nobody needs it for seconds.
+    Later,
 }

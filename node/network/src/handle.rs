@@ -9,7 +9,7 @@ use tokio::sync::{mpsc, oneshot, watch};
 use types::SsvFork;
 
 use crate::drops::{DropCounts, DropReason, Drops};
-use crate::event::{Receipt, Verdict};
+use crate::event::{Receipt, Urgency, Verdict};
 use crate::gossip::params::MAX_PUBLISH_BYTES;
 use crate::gossip::rate::CommitteeLoad;
 use crate::peers::table::PeerRecord;
@@ -21,9 +21,9 @@ use crate::traffic::Traffic;
 /// Messages waiting to be published. Beyond it [`NetworkHandle::publish`] fails at once.
 pub const PUBLISH_QUEUE: usize = 1024;
 /// Verdicts and other commands waiting. Beyond it a verdict is dropped and counted; other commands wait.
-pub const COMMAND_QUEUE: usize = 8192;
-/// Events waiting for the consumer.
-pub const EVENT_QUEUE: usize = 4096;
+pub const COMMAND_QUEUE: usize = 32_768;
+/// Events waiting for the consumer: the selection proofs of all subnets fit.
+pub const EVENT_QUEUE: usize = 32_768;
 
 /// Records that [`NetworkHandle::known`] gives.
 pub const MAX_KNOWN: usize = 256;
@@ -81,7 +81,7 @@ pub(crate) struct Publication {
 }
 
 pub(crate) enum Command {
-    Verdict(Receipt, Verdict),
+    Verdict(Receipt, Verdict, Urgency),
     Subscribe(BTreeSet<Topic>, oneshot::Sender<Result<(), CommandError>>),
     Load(BTreeMap<Topic, Vec<CommitteeLoad>>),
     Fork(SsvFork, oneshot::Sender<Result<(), CommandError>>),
@@ -128,11 +128,18 @@ impl NetworkHandle {
         answer_or_stop(answer, &self.publications).await.ok_or(PublishError::Stopped)?
     }
 
-    /// Passes the verdict on a message. Never waits.
+    /// Passes the verdict on a message; an accepted one is relayed at once. Never waits.
     pub fn verdict(&self, receipt: Receipt, verdict: Verdict) {
-        if let Err(mpsc::error::TrySendError::Full(_)) =
-            self.commands.try_send(Command::Verdict(receipt, verdict))
-        {
+        self.pass(Command::Verdict(receipt, verdict, Urgency::Now));
+    }
+
+    /// Accepts a message, and says how soon it is to be relayed. Never waits.
+    pub fn accept(&self, receipt: Receipt, urgency: Urgency) {
+        self.pass(Command::Verdict(receipt, Verdict::Accept, urgency));
+    }
+
+    fn pass(&self, verdict: Command) {
+        if let Err(mpsc::error::TrySendError::Full(_)) = self.commands.try_send(verdict) {
             self.drops.count(DropReason::VerdictQueueFull);
         }
     }

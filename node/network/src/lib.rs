@@ -6,8 +6,8 @@
 //! after [`NetworkHandle::verdict`] accepted it. This crate knows no validation rule of the messages; it knows who forwarded what,
 //! and keeps the score.
 //!
-//! Reading order: [`Network`] and its configuration, the handle and the events; `service`, the one task; `gossip`, `handshake`,
-//! `peers`, `discovery` and `record`, the parts it is made of. Where the wire differs from the Go node and cannot be helped:
+//! Reading order: [`Network`] and its configuration, the handle and the events; `service`, its task, on a thread of its own; `gossip`, `handshake`,
+//! `peers`, `discovery` and `record`, the parts it is made of. Where the wire differs from the Go node:
 //! `node/decisions/0015-gossip-wire.md`.
 
 mod behaviour;
@@ -36,7 +36,7 @@ pub use libp2p::{Multiaddr, PeerId};
 pub use config::{BARRED, NetworkConfig, StartError};
 pub use discovery::DiscoveryError;
 pub use drops::{DropCounts, DropReason};
-pub use event::{InboundMessage, NetworkEvent, Receipt, Verdict};
+pub use event::{InboundMessage, NetworkEvent, Receipt, Urgency, Verdict};
 pub use gossip::message_id::of_data as message_id;
 pub use gossip::params::{MAX_MESSAGE_BYTES, MAX_PUBLISH_BYTES, MAX_TOPICS};
 pub use gossip::rate::CommitteeLoad;

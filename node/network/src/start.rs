@@ -9,7 +9,7 @@ use futures::StreamExt;
 use libp2p::multiaddr::Protocol;
 use libp2p::swarm::SwarmEvent;
 use libp2p::{Multiaddr, Swarm, TransportError};
-use tokio::sync::{mpsc, watch};
+use tokio::sync::{mpsc, oneshot, watch};
 use tracing::info;
 use types::NetworkRules;
 
@@ -18,6 +18,7 @@ use crate::config::{NetworkConfig, StartError};
 use crate::discovery::{self, Discovery, DiscoveryError, DiscoveryOptions};
 use crate::drops::Drops;
 use crate::event::NetworkEvent;
+use crate::gossip::router::{Router, SharedRouter};
 use crate::handle::{COMMAND_QUEUE, EVENT_QUEUE, NetworkHandle, PUBLISH_QUEUE};
 use crate::peers::file::PeersFile;
 use crate::peers::kept::KeptPeers;
@@ -46,6 +47,8 @@ impl Network {
         let drops = Arc::<Drops>::default();
         let bootnodes = bootnodes(&config.bootnodes, &rules.bootnodes)?;
         let (file, kept) = kept_peers(&config, &rules).await;
+        let (events, event_queue) = mpsc::channel(EVENT_QUEUE);
+        let router = SharedRouter::new(Router::new(peer_id, &rules, events.clone(), drops.clone()));
 
         let mut swarm = behaviour::swarm(
             key.clone(),
@@ -54,6 +57,7 @@ impl Network {
                 agent: agent(&config.version),
                 limits: limits(config.max_peers, rules.inbound_capacity.is_some()),
                 drops: drops.clone(),
+                router: router.clone(),
             },
         )?;
         let tcp_port = listen(&mut swarm, SocketAddr::new(config.listen, config.tcp_port)).await?;
@@ -66,11 +70,11 @@ impl Network {
         info!(%peer_id, %tcp_port, enr = %record, "the network is up");
         let (publications, publication_queue) = mpsc::channel(PUBLISH_QUEUE);
         let (commands, command_queue) = mpsc::channel(COMMAND_QUEUE);
-        let (events, event_queue) = mpsc::channel(EVENT_QUEUE);
         let (record, known_record) = watch::channel(record);
         let (connected, known_connected) = watch::channel(0);
         let mut service = Service::new(Parts {
             swarm,
+            router,
             discovery,
             rules,
             identity: Identity { key, peer_id, version: config.version, domains },
@@ -89,7 +93,7 @@ impl Network {
         });
         service.dial_bootnodes(&bootnodes);
         service.meet_kept();
-        tokio::spawn(Box::pin(service.run()));
+        run_apart(Box::new(service)).await.map_err(StartError::Thread)?;
         let handle = NetworkHandle {
             peer_id,
             address: tcp_multiaddr(config.listen, tcp_port),
@@ -101,6 +105,21 @@ impl Network {
         };
         Ok((handle, event_queue))
     }
+}
+
+/// Runs the task and all connections on one thread of their own. Gossip then never waits in a queue with the caller's tasks, nor they with it, and
+/// a message passes from socket to socket without waking another core.
+async fn run_apart(service: Box<Service>) -> std::io::Result<()> {
+    let (started, outcome) = oneshot::channel();
+    let run = move || match tokio::runtime::Builder::new_current_thread().enable_all().build() {
+        Ok(runtime) => {
+            let _ = started.send(Ok(()));
+            runtime.block_on(Box::pin(service.run()));
+        }
+        Err(error) => drop(started.send(Err(error))),
+    };
+    std::thread::Builder::new().name("network".into()).spawn(run)?;
+    outcome.await.map_err(std::io::Error::other)?
 }
 
 /// `SSV-Node:<version>` is what the Go node says; the form is kept, the name is ours.

@@ -1,16 +1,20 @@
 //! The decoders of this crate that a stranger reaches, for the fuzz targets: the crate shows them with the feature `strangers` alone.
 //!
-//! libp2p and discv5 decode before them what is theirs (noise, yamux, protobuf of RPCs, packets).
+//! libp2p and discv5 decode before them what is theirs (noise, yamux, packets).
 
-use libp2p::gossipsub::{DataTransform, RawMessage, TopicHash};
-use types::DomainType;
+use std::sync::{Arc, LazyLock};
+use std::time::{Duration, Instant};
 
-use crate::gossip::author::AuthorRule;
+use types::{DomainType, NetworkRules, SsvFork, SubnetId};
+
+use crate::gossip::router::Router;
+use crate::gossip::wire;
 use crate::handshake::envelope;
 use crate::handshake::info::NodeInfo;
 use crate::key::NetworkKey;
 use crate::record::{self, DOMAIN, NEXT_DOMAIN, SSV, SUBNETS};
-use crate::{Multiaddr, PeerId, SubnetBits};
+use crate::rules::WireRules;
+use crate::{Multiaddr, NetworkEvent, PeerId, SubnetBits, Topic, Urgency, Verdict};
 
 /// Reads the payload of a handshake; what was understood, written anew.
 #[must_use]
@@ -65,19 +69,34 @@ pub fn record_with(entries: [&[u8]; 4]) -> Option<String> {
     Some(builder.build(&fixed_key()?.enr_key().ok()?).ok()?.to_base64())
 }
 
-/// What comes up from gossip, as it passes the author rule.
+/// A peer's gossip stream with one message on the main network's first topic.
 #[must_use]
-pub fn gossip(source: Option<PeerId>, signature: Option<Vec<u8>>, data: Vec<u8>) -> Option<Vec<u8>> {
-    let raw = RawMessage {
-        source,
-        data,
-        sequence_number: None,
-        topic: TopicHash::from_raw("ssv.v2.0"),
-        signature,
-        key: None,
-        validated: false,
-    };
-    Some(AuthorRule::new(std::sync::Arc::default()).inbound_transform(raw).ok()?.data)
+pub fn gossip_stream(author: Option<PeerId>, signature: Option<&[u8]>, data: &[u8]) -> Vec<u8> {
+    let author = &author.map(PeerId::to_bytes).unwrap_or_default();
+    let message = wire::Message { author, data, sequence: &[], topic: b"ssv.v2.0", signature };
+    let control = [wire::Control::graft("ssv.v2.0"), wire::Control::prune("ssv.v2.1", 9)];
+    [wire::subscribe(["ssv.v2.0"], true), message.frame().0, control[0].frame(), control[1].frame()].concat()
+}
+
+/// The data of the messages that come up from a peer's gossip stream, at a node on that topic.
+#[must_use]
+pub fn gossip(stream: &[u8]) -> Option<Vec<Vec<u8>>> {
+    static RULES: LazyLock<Option<WireRules>> =
+        LazyLock::new(|| NetworkRules::builtin("mainnet").ok().as_ref().map(WireRules::new));
+    let (peer, now) = (fixed_key()?.keypair().ok()?.public().to_peer_id(), Instant::now());
+    let ((events, mut handed_up), mut data) = (tokio::sync::mpsc::channel(64), Vec::new());
+    let mut router = Router::new(peer, RULES.as_ref()?, events, Arc::default());
+    router.join(Topic { fork: SsvFork::Alan, subnet: SubnetId::new(0)? }, now);
+    router.add_peer(peer, false, None, now);
+    router.pongs.note(peer, Duration::ZERO, now);
+    // What came before a fault counts.
+    let _ = router.receive(&peer, stream, now);
+    while let Ok(NetworkEvent::Message(message)) = handed_up.try_recv() {
+        router.judged(&message.receipt, Verdict::Accept, Urgency::Now, now);
+        data.push(message.data.to_vec());
+    }
+    router.heartbeat(now);
+    Some(data)
 }
 
 fn fixed_key() -> Option<NetworkKey> {

@@ -5,7 +5,6 @@
 
 use std::collections::HashMap;
 
-use libp2p::gossipsub::{IdentTopic, TopicHash};
 pub use types::Topic;
 use types::{SsvFork, SubnetId};
 
@@ -14,35 +13,37 @@ use crate::subnets;
 /// Every topic of the network with its wire name, for all forks that its rules know.
 #[derive(Debug, Clone)]
 pub(crate) struct TopicNames {
-    by_topic: HashMap<Topic, IdentTopic>,
-    by_hash: HashMap<TopicHash, Topic>,
+    by_topic: HashMap<Topic, String>,
+    by_name: HashMap<Vec<u8>, Topic>,
 }
 
 impl TopicNames {
     /// Builds the map with `name(fork, subnet)`.
     pub(crate) fn new(forks: &[SsvFork], name: impl Fn(SsvFork, SubnetId) -> String) -> Self {
-        let mut names = Self { by_topic: HashMap::new(), by_hash: HashMap::new() };
+        let mut names = Self { by_topic: HashMap::new(), by_name: HashMap::new() };
         for fork in forks {
             for subnet in subnets::all() {
                 let topic = Topic { fork: *fork, subnet };
-                let wire = IdentTopic::new(name(*fork, subnet));
-                names.by_hash.insert(wire.hash(), topic);
+                let wire = name(*fork, subnet);
+                names.by_name.insert(wire.clone().into_bytes(), topic);
                 names.by_topic.insert(topic, wire);
             }
         }
         names
     }
 
-    pub(crate) fn wire(&self, topic: Topic) -> Option<&IdentTopic> {
-        self.by_topic.get(&topic)
+    /// None if the network has no such topic.
+    pub(crate) fn wire(&self, topic: Topic) -> Option<&str> {
+        self.by_topic.get(&topic).map(String::as_str)
     }
 
-    pub(crate) fn topic(&self, hash: &TopicHash) -> Option<Topic> {
-        self.by_hash.get(hash).copied()
+    /// Of a topic that is known to be the network's.
+    pub(crate) fn name(&self, topic: Topic) -> &str {
+        self.wire(topic).unwrap_or_default()
     }
 
-    pub(crate) fn hashes(&self) -> impl Iterator<Item = &TopicHash> {
-        self.by_hash.keys()
+    pub(crate) fn topic(&self, name: &[u8]) -> Option<Topic> {
+        self.by_name.get(name).copied()
     }
 }
 
@@ -57,10 +58,10 @@ mod tests {
             SsvFork::Boole => format!("/ssv/local/boole/{subnet}"),
         });
         let topic = Topic { fork: SsvFork::Alan, subnet: SubnetId::new(114).unwrap() };
-        assert_eq!(names.wire(topic).unwrap().to_string(), "ssv.v2.114");
-        assert_eq!(names.topic(&TopicHash::from_raw("ssv.v2.114")), Some(topic));
-        assert_eq!(names.topic(&TopicHash::from_raw("ssv.v2.128")), None);
-        assert_eq!(names.topic(&TopicHash::from_raw("ssv.v2.014")), None);
-        assert_eq!(names.hashes().count(), 256);
+        assert_eq!(names.name(topic), "ssv.v2.114");
+        assert_eq!(names.topic(b"ssv.v2.114"), Some(topic));
+        assert_eq!(names.topic(b"ssv.v2.128"), None);
+        assert_eq!(names.topic(b"ssv.v2.014"), None);
+        assert_eq!(names.by_name.len(), 256);
     }
 }

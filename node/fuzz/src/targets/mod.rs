@@ -29,6 +29,7 @@ pub struct Target {
 pub const TARGETS: &[Target] = &[
     Target { name: "gossip_message", run: gossip::message, seeds: seeds::gossip_messages },
     Target { name: "gossip_author", run: peers::author, seeds: seeds::gossip_messages },
+    Target { name: "gossip_rpcs", run: peers::rpcs, seeds: peers::rpc_seeds },
     Target { name: "signed_message", run: ssz::signed_message, seeds: seeds::signed_messages },
     Target { name: "ssv_message", run: ssz::ssv_message, seeds: seeds::ssv_messages },
     Target { name: "qbft_message", run: ssz::qbft_message, seeds: seeds::qbft_messages },

@@ -16,14 +16,30 @@ pub fn author(bytes: &[u8]) {
     let Some((how, data)) = bytes.split_first() else { return };
     let (has_author, has_signature) = (how & 1 == 1, how & 2 == 2);
     let author = has_author.then(|| PeerId::from_bytes(data).unwrap_or_else(|_| somebody()));
-    let signature = has_signature.then(|| data.to_vec());
-    let passed = strangers::gossip(author, signature, data.to_vec());
-    assert_eq!(passed.is_some(), has_author && !has_signature, "an author and no signature");
-    assert!(passed.is_none_or(|passed| passed == data), "the data is what was sent");
+    let stream = strangers::gossip_stream(author, has_signature.then_some(data), data);
+    let passed = strangers::gossip(&stream).expect("the main network is built in");
+    let expected = (has_author && !has_signature).then_some(data);
+    assert_eq!(passed, expected.as_slice(), "what was sent, if it has an author and no signature");
     assert_eq!(network::message_id(data), network::message_id(data));
     if let Some(id) = validation::claimed_id(data) {
         assert!(data.windows(types::MessageId::LEN).any(|window| window == id.0));
     }
+}
+
+/// The RPCs of a gossip stream.
+pub fn rpcs(bytes: &[u8]) {
+    for data in strangers::gossip(bytes).expect("the main network is built in") {
+        assert!(
+            data.is_empty() || bytes.windows(data.len()).any(|window| window == data),
+            "data that was not sent"
+        );
+    }
+}
+
+/// Gossip streams with a subscription, a message and control messages.
+pub fn rpc_seeds() -> Vec<Vec<u8>> {
+    let stream = |signature| strangers::gossip_stream(Some(somebody()), signature, b"data");
+    vec![stream(None), stream(Some(b"signature"))]
 }
 
 /// A handshake before its signature is checked: nobody but the signer may say it.

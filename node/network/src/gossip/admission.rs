@@ -1,27 +1,15 @@
-//! Which of a peer's messages get to gossipsub at all: those on topics we are on, and no more than an honest peer sends.
+//! How many messages a peer may bring: no more than an honest one sends. What is refused here was not seen, so another peer may bring it.
 //!
-//! gossipsub notes every message as seen, and keeps it, before it looks whether we are on its topic; a message id covers the data alone.
-//! So a message on any other topic would hide the same bytes on their own, and cost us memory without anybody looking at it. What is
-//! refused here was not seen: another peer may bring it.
-//!
-//! **Allowance.** A peer brings a message once. The whole main network carries 1,783 messages a second on 128 subnets, some 14 on each. A peer may
+//! A peer brings a message once. The whole main network carries 1,783 messages a second on 128 subnets, some 14 on each. A peer may
 //! bring 500 a second and 50 for each topic that we are on: four times what there is on all subnets, forty times what there is on one, should most
 //! of it gather on a few. It may bring that of twenty seconds at once: the backlog of a stalled connection. An honest peer meets neither.
-//!
-//! **Memory.** A message that is ignored stays in the cache of what was seen (385 s, some 200 bytes) and in the delivery records of the
-//! score (120 s, some 250 bytes): 110 kB for each message a second. A peer that uses its whole allowance takes 110 MB with ten topics, and 760
-//! MB with all 128; unlimited, 100 Mbit/s of small messages would take 13 GB.
 
 use std::collections::HashSet;
 use std::num::NonZeroUsize;
-use std::sync::Arc;
 use std::time::Instant;
 
 use libp2p::PeerId;
-use libp2p::gossipsub::{RawMessage, TopicHash};
 use lru::LruCache;
-
-use crate::drops::{DropReason, Drops};
 
 /// Messages a second from one peer, whatever we are on.
 const BASE: u64 = 500;
@@ -83,58 +71,29 @@ impl Bucket {
 
 /// Decides what gets through.
 pub(crate) struct Admission {
-    joined: HashSet<TopicHash>,
     /// None where peers are not limited.
     buckets: Option<LruCache<PeerId, Bucket>>,
     /// Peers from which a whole burst was refused, without a pause in which they could bring another.
     flooding: HashSet<PeerId>,
-    drops: Arc<Drops>,
 }
 
 impl Admission {
     /// `limited`: whether peers have an allowance.
-    pub(crate) fn new(limited: bool, drops: Arc<Drops>) -> Self {
-        let buckets = limited.then(|| LruCache::new(MEMORY));
-        Self { joined: HashSet::new(), buckets, flooding: HashSet::new(), drops }
+    pub(crate) fn new(limited: bool) -> Self {
+        Self { buckets: limited.then(|| LruCache::new(MEMORY)), flooding: HashSet::new() }
     }
 
-    pub(crate) fn joined(&mut self, topic: TopicHash) {
-        self.joined.insert(topic);
-    }
-
-    pub(crate) fn left(&mut self, topic: &TopicHash) {
-        self.joined.remove(topic);
-    }
-
-    /// Takes out what must not get to gossipsub.
-    pub(crate) fn admit(&mut self, peer: PeerId, messages: &mut Vec<RawMessage>, now: Instant) {
-        if messages.is_empty() {
-            return;
-        }
-        let came = messages.len();
-        messages.retain(|message| self.joined.contains(&message.topic));
-        self.count(DropReason::TopicNotJoined, came.saturating_sub(messages.len()));
-        let wanted = messages.len();
-        messages.truncate(self.allowed(peer, wanted, now));
-        self.count(DropReason::MessageRate, wanted.saturating_sub(messages.len()));
-    }
-
-    fn allowed(&mut self, peer: PeerId, wanted: usize, now: Instant) -> usize {
-        let Some(buckets) = &mut self.buckets else { return wanted };
-        let allowance = Allowance::on(self.joined.len());
-        let bucket = buckets.get_or_insert_mut(peer, || Bucket::full(allowance, now));
-        let taken = bucket.take(u64::try_from(wanted).unwrap_or(u64::MAX), allowance, now);
+    /// Whether a peer may bring one more message while we are on so many topics.
+    pub(crate) fn admits(&mut self, peer: &PeerId, topics: usize, now: Instant) -> bool {
+        let Some(buckets) = &mut self.buckets else { return true };
+        let allowance = Allowance::on(topics);
+        let bucket = buckets.get_or_insert_mut(*peer, || Bucket::full(allowance, now));
+        let taken = bucket.take(1, allowance, now);
         if bucket.refused >= allowance.burst {
             bucket.refused = 0;
-            self.flooding.insert(peer);
+            self.flooding.insert(*peer);
         }
-        usize::try_from(taken).unwrap_or(wanted)
-    }
-
-    fn count(&self, reason: DropReason, number: usize) {
-        if number > 0 {
-            self.drops.count_many(reason, u64::try_from(number).unwrap_or(u64::MAX));
-        }
+        taken == 1
     }
 
     /// The peers that flooded us since the last call.
@@ -150,42 +109,9 @@ mod tests {
 
     const MAIN_NETWORK: u64 = 1783;
 
-    fn messages(topic: &str, number: u64) -> Vec<RawMessage> {
-        let message = RawMessage {
-            source: Some(PeerId::random()),
-            data: b"data".to_vec(),
-            sequence_number: Some(7),
-            topic: TopicHash::from_raw(topic),
-            signature: None,
-            key: None,
-            validated: false,
-        };
-        (0..number).map(|_| message.clone()).collect()
-    }
-
-    fn on_one_topic(limited: bool) -> (Admission, Arc<Drops>) {
-        let drops = Arc::<Drops>::default();
-        let mut admission = Admission::new(limited, drops.clone());
-        admission.joined(TopicHash::from_raw("ssv.v2.1"));
-        (admission, drops)
-    }
-
+    /// How many of so many messages pass while we are on one topic.
     fn admitted(admission: &mut Admission, peer: PeerId, number: u64, now: Instant) -> usize {
-        let mut messages = messages("ssv.v2.1", number);
-        admission.admit(peer, &mut messages, now);
-        messages.len()
-    }
-
-    #[test]
-    fn only_topics_we_are_on_get_through() {
-        let (mut admission, drops) = on_one_topic(true);
-        let mut mixed = [messages("ssv.v2.1", 1), messages("ssv.v2.2", 2), messages("", 1)].concat();
-        admission.admit(PeerId::random(), &mut mixed, Instant::now());
-        assert_eq!(mixed.len(), 1);
-        assert_eq!(drops.get(DropReason::TopicNotJoined), 3);
-        admission.left(&TopicHash::from_raw("ssv.v2.1"));
-        assert_eq!(admitted(&mut admission, PeerId::random(), 1, Instant::now()), 0);
-        assert_eq!(drops.get(DropReason::MessageRate), 0);
+        (0..number).filter(|_| admission.admits(&peer, 1, now)).count()
     }
 
     #[test]
@@ -217,7 +143,7 @@ mod tests {
 
     #[test]
     fn a_burst_passes_and_as_much_again_is_a_flood() {
-        let (mut admission, drops) = on_one_topic(true);
+        let mut admission = Admission::new(true);
         let (flooder, other, now) = (PeerId::random(), PeerId::random(), Instant::now());
         let burst = Allowance::on(1).burst;
         assert_eq!(admitted(&mut admission, flooder, burst, now), 11_000);
@@ -226,13 +152,12 @@ mod tests {
         assert_eq!(admitted(&mut admission, flooder, 1, now), 0);
         assert_eq!(admission.flooding(), HashSet::from([flooder]));
         assert!(admission.flooding().is_empty());
-        assert_eq!(drops.get(DropReason::MessageRate), burst);
         assert_eq!(admitted(&mut admission, other, burst, now), 11_000);
     }
 
     #[test]
     fn a_pause_forgives_and_a_slow_line_is_no_flood() {
-        let (mut admission, _) = on_one_topic(true);
+        let mut admission = Admission::new(true);
         let (peer, mut now, burst) = (PeerId::random(), Instant::now(), Allowance::on(1).burst);
         for _ in 0..3 {
             admitted(&mut admission, peer, 2 * burst - 1, now);
@@ -243,10 +168,9 @@ mod tests {
 
     #[test]
     fn where_nothing_is_limited_everything_passes() {
-        let (mut admission, drops) = on_one_topic(false);
+        let mut admission = Admission::new(false);
         let (peer, now) = (PeerId::random(), Instant::now());
         assert_eq!(admitted(&mut admission, peer, 100_000, now), 100_000);
         assert!(admission.flooding().is_empty());
-        assert_eq!(drops.get(DropReason::MessageRate), 0);
     }
 }

@@ -1,18 +1,14 @@
 //! The connections on which gossip runs.
 //!
-//! gossipsub sends a peer our topics only on its first connection, and all its connections share one queue. So a peer that returns before its old
-//! connection is found dead would never learn our topics, and half of our messages would go to the dead connection. No node dials a peer that it is
-//! connected to, so a new connection means that the dialer has given up the older ones, unless both sides dialled at the same moment.
+//! A peer is written to on one connection. One that returns before its old connection is found dead must not go on being sent
+//! to the dead one. No node dials a peer that it is connected to, so a new connection means that the dialer has given up the older
+//! ones, unless both sides dialled at the same moment.
 
 use std::collections::HashMap;
-use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use libp2p::PeerId;
-use libp2p::core::ConnectedPoint;
 use libp2p::swarm::ConnectionId;
-
-use super::streams::Streams;
 
 /// Two that dial each other have both connections within this time: longer than a dial may take.
 const BOTH_DIALLED: Duration = Duration::from_secs(15);
@@ -21,9 +17,9 @@ const BOTH_DIALLED: Duration = Duration::from_secs(15);
 #[derive(Debug, Clone)]
 pub(super) struct Link {
     pub id: ConnectionId,
-    pub endpoint: ConnectedPoint,
+    /// We dialled.
+    pub is_outbound: bool,
     pub since: Instant,
-    pub streams: Arc<Streams>,
     /// We say nothing on it: of two connections that both sides have dialled, each side speaks on the one that it had first.
     pub is_mute: bool,
 }
@@ -36,17 +32,17 @@ struct Links {
     is_leaving: bool,
 }
 
-/// The connections of all peers that gossipsub knows of; as many as the limit on connections lets in.
+/// The connections of all peers that the router knows of; as many as the limit on connections lets in.
 #[derive(Debug, Default)]
 pub(super) struct LinkTable(HashMap<PeerId, Links>);
 
 impl LinkTable {
     /// Takes out the connections that a new one of the peer replaces.
-    pub(super) fn replaced(&mut self, peer: &PeerId, new: &ConnectedPoint, now: Instant) -> Vec<Link> {
+    pub(super) fn replaced(&mut self, peer: &PeerId, is_outbound: bool, now: Instant) -> Vec<Link> {
         let is_replaced = |links: &Links| {
             let both_dialled = |link: &Link| {
                 let is_young = now.saturating_duration_since(link.since) <= BOTH_DIALLED;
-                is_young && link.endpoint.is_dialer() != new.is_dialer()
+                is_young && link.is_outbound != is_outbound
             };
             links.is_leaving || !links.all.iter().any(both_dialled)
         };
@@ -86,69 +82,45 @@ impl LinkTable {
             links.is_leaving = true;
         }
     }
-
-    /// Peers with a connection on which gossip has ended.
-    pub(super) fn used_up(&self) -> Vec<PeerId> {
-        let is_used_up = |links: &Links| links.all.iter().any(|link| link.streams.are_used_up());
-        self.0.iter().filter(|(_, links)| is_used_up(links)).map(|(peer, _)| *peer).collect()
-    }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use libp2p::core::Endpoint;
-    use libp2p::core::transport::PortUse;
 
-    fn address() -> libp2p::Multiaddr {
-        "/ip4/127.0.0.1/tcp/1".parse().unwrap()
+    const INBOUND: bool = false;
+    const OUTBOUND: bool = true;
+
+    fn link(number: usize, is_outbound: bool, since: Instant) -> Link {
+        Link { id: ConnectionId::new_unchecked(number), is_outbound, since, is_mute: false }
     }
 
-    fn inbound() -> ConnectedPoint {
-        ConnectedPoint::Listener { local_addr: address(), send_back_addr: address() }
-    }
-
-    fn outbound() -> ConnectedPoint {
-        let (role_override, port_use) = (Endpoint::Dialer, PortUse::New);
-        ConnectedPoint::Dialer { address: address(), role_override, port_use }
-    }
-
-    fn link(number: usize, endpoint: ConnectedPoint, since: Instant) -> Link {
-        Link {
-            id: ConnectionId::new_unchecked(number),
-            endpoint,
-            since,
-            streams: Arc::default(),
-            is_mute: false,
-        }
-    }
-
-    fn replaced(book: &mut LinkTable, peer: PeerId, new: &ConnectedPoint, now: Instant) -> usize {
-        book.replaced(&peer, new, now).len()
+    fn replaced(book: &mut LinkTable, peer: PeerId, is_outbound: bool, now: Instant) -> usize {
+        book.replaced(&peer, is_outbound, now).len()
     }
 
     #[test]
     fn only_two_that_dial_each_other_at_the_same_moment_have_two_connections() {
         let (mut book, peer, now) = (LinkTable::default(), PeerId::random(), Instant::now());
-        book.add(peer, link(1, outbound(), now));
-        assert_eq!(replaced(&mut book, peer, &inbound(), now + BOTH_DIALLED), 0);
-        book.add(peer, link(2, inbound(), now + BOTH_DIALLED));
+        book.add(peer, link(1, OUTBOUND, now));
+        assert_eq!(replaced(&mut book, peer, INBOUND, now + BOTH_DIALLED), 0);
+        book.add(peer, link(2, INBOUND, now + BOTH_DIALLED));
         assert_eq!(book.of(&peer).len(), 2);
         let later = now + BOTH_DIALLED + Duration::from_millis(1);
-        assert_eq!(replaced(&mut book, peer, &inbound(), later), 2);
+        assert_eq!(replaced(&mut book, peer, INBOUND, later), 2);
         assert!(!book.has(&peer, ConnectionId::new_unchecked(2)));
         // Who dials twice has given up the first.
-        book.add(peer, link(3, inbound(), later));
-        assert_eq!(replaced(&mut book, peer, &inbound(), later), 1);
+        book.add(peer, link(3, INBOUND, later));
+        assert_eq!(replaced(&mut book, peer, INBOUND, later), 1);
     }
 
     #[test]
     fn whoever_is_back_while_we_part_begins_anew() {
         let (mut book, peer, now) = (LinkTable::default(), PeerId::random(), Instant::now());
-        book.add(peer, link(1, outbound(), now));
+        book.add(peer, link(1, OUTBOUND, now));
         book.leave(&peer);
-        assert_eq!(replaced(&mut book, peer, &inbound(), now), 1);
-        book.add(peer, link(2, inbound(), now));
-        assert_eq!(replaced(&mut book, peer, &outbound(), now), 0);
+        assert_eq!(replaced(&mut book, peer, INBOUND, now), 1);
+        book.add(peer, link(2, INBOUND, now));
+        assert_eq!(replaced(&mut book, peer, OUTBOUND, now), 0);
     }
 }

@@ -1,37 +1,53 @@
 //! The gossip message id: twelve bytes, XXH64 of the data (seed 0, little endian) and four zero bytes.
 //!
-//! The hash covers the data only, not topic, author or sequence number, and the two error ids are constants: of all
-//! empty messages a node ever sees one. Source: ssv `network/topics/msg_id.go`.
+//! The hash covers the data only, not topic, author or sequence number. Source: ssv `network/topics/msg_id.go`.
 
-use libp2p::gossipsub::{Message, MessageId};
 use twox_hash::XxHash64;
 
-/// The id of a message as the network computes it.
-pub(crate) fn of_message(message: &Message) -> MessageId {
-    match (message.data.is_empty(), message.source) {
-        (true, _) => MessageId::new(b"invalid:empty"),
-        (false, None) => MessageId::new(b"invalid:peer_id_error"),
-        (false, Some(_)) => MessageId::new(&of_data(&message.data)),
+use crate::topic::Topic;
+
+/// An id without its zeros.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
+pub(crate) struct Id(u64);
+
+impl Id {
+    pub(crate) fn of(data: &[u8]) -> Self {
+        Self(XxHash64::oneshot(0, data))
+    }
+
+    /// None if no message can have this id.
+    pub(crate) fn from_bytes(bytes: &[u8]) -> Option<Self> {
+        let (hash, zeros) = bytes.split_first_chunk()?;
+        (zeros == [0; 4]).then_some(Self(u64::from_le_bytes(*hash)))
+    }
+
+    pub(crate) fn to_bytes(self) -> [u8; 12] {
+        let mut id = [0; 12];
+        id[..8].copy_from_slice(&self.0.to_le_bytes());
+        id
+    }
+
+    /// The key of this message on a topic.
+    pub(crate) fn on(self, topic: Topic) -> Key {
+        let seed = (topic.fork as u64) << 8 | u64::from(topic.subnet.get());
+        Key(XxHash64::oneshot(seed, &self.0.to_le_bytes()))
     }
 }
+
+/// What a message is remembered by: its id and its topic. By the id alone, anybody could hide an honest message from us,
+/// and have its forwarders penalised, by sending it first on another topic.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
+pub(crate) struct Key(pub u64);
 
 /// The id of non-empty data from a known author.
 #[must_use]
 pub fn of_data(data: &[u8]) -> [u8; 12] {
-    let mut id = [0; 12];
-    id[..8].copy_from_slice(&XxHash64::oneshot(0, data).to_le_bytes());
-    id
+    Id::of(data).to_bytes()
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use libp2p::PeerId;
-    use libp2p::gossipsub::TopicHash;
-
-    fn message(data: &[u8], source: Option<PeerId>) -> Message {
-        Message { source, data: data.to_vec(), sequence_number: None, topic: TopicHash::from_raw("ssv.v2.1") }
-    }
 
     /// What ssv `network/topics/msg_id.go` gives.
     #[test]
@@ -42,15 +58,9 @@ mod tests {
             (b"test data", "baf111f1ebf756fa00000000"),
             (&counting, "f01367db0173c6f700000000"),
         ] {
-            let computed = of_message(&message(data, Some(PeerId::random())));
-            assert_eq!(hex::encode(&computed.0), id);
+            assert_eq!(hex::encode(of_data(data)), id);
+            assert_eq!(Id::from_bytes(&of_data(data)), Some(Id::of(data)));
         }
-    }
-
-    #[test]
-    fn no_data_and_no_author_have_constant_ids() {
-        assert_eq!(of_message(&message(b"", Some(PeerId::random()))).0, b"invalid:empty");
-        assert_eq!(of_message(&message(b"", None)).0, b"invalid:empty");
-        assert_eq!(of_message(&message(b"x", None)).0, b"invalid:peer_id_error");
+        assert_eq!(Id::from_bytes(b"invalid:empty"), None);
     }
 }

@@ -1,14 +1,19 @@
-//! Gossip: what a message is called, who may author it, how peers are scored.
+//! Gossipsub 1.0 to 1.2, as the network speaks it. Why it is not libp2p's: `node/decisions/0120-gossip-router.md`.
+//!
+//! The [`router`] decides and does no I/O. [`protocol`] tells it of connections, and [`streams`] carries its bytes.
 
-pub(crate) mod admission;
-mod announcement;
-pub(crate) mod author;
-pub(crate) mod fresh;
+mod admission;
+mod cache;
 mod links;
 pub(crate) mod message_id;
+mod outbox;
 pub(crate) mod params;
 pub(crate) mod pongs;
+pub(crate) mod protocol;
 pub(crate) mod rate;
+pub(crate) mod router;
 pub(crate) mod score;
+mod seen;
 mod streams;
 pub(crate) mod unsent;
+pub(crate) mod wire;

@@ -38,7 +38,7 @@ impl Pongs {
     }
 
     /// Whether what comes from the peer now is young.
-    pub(super) fn is_current(&self, peer: &PeerId, now: Instant) -> bool {
+    pub(crate) fn is_current(&self, peer: &PeerId, now: Instant) -> bool {
         let timely = self.0.get(peer).and_then(|known| known.timely);
         timely.is_some_and(|pong| now.saturating_duration_since(pong) <= VALID_FOR)
     }

@@ -1,102 +1,207 @@
-//! Counts the gossip streams of a connection.
-//!
-//! gossipsub opens one stream in each direction, and another one when that fails. After the fifth it gives the connection up for good and tells nobody: the
-//! peer counts as connected, stays in our meshes, and neither takes nor brings anything. So the streams are counted here, and a connection that has
-//! used them up is ended ([`Streams::are_used_up`]).
+//! The gossip streams of one connection: one that we write and one that the peer writes, each served by a task.
 
-use std::sync::Arc;
-use std::sync::atomic::{AtomicUsize, Ordering};
+use std::collections::VecDeque;
+use std::convert::Infallible;
+use std::io;
 use std::task::{Context, Poll};
+use std::time::Instant;
 
+use futures::future::{Ready, ready};
+use futures::{AsyncReadExt, AsyncWriteExt, FutureExt};
+use libp2p::core::upgrade::{InboundUpgrade, OutboundUpgrade, UpgradeInfo};
 use libp2p::swarm::handler::ConnectionEvent;
-use libp2p::swarm::{ConnectionHandler, ConnectionHandlerEvent, SubstreamProtocol};
+use libp2p::swarm::{
+    ConnectionHandler, ConnectionHandlerEvent, ConnectionId, StreamUpgradeError, SubstreamProtocol,
+};
+use libp2p::{PeerId, Stream};
+use tokio_util::task::AbortOnDropHandle;
+use tracing::debug;
 
-/// Streams in one direction with which the library gives a connection up (`MAX_SUBSTREAM_ATTEMPTS`).
-const MAX_STREAMS: usize = 5;
+use super::router::SharedRouter;
 
-/// How many streams a connection has had.
-#[derive(Debug, Default)]
-pub(super) struct Streams {
-    inbound: AtomicUsize,
-    outbound: AtomicUsize,
-}
+/// The version with IDONTWANT.
+const NEWEST: &str = "/meshsub/1.2.0";
+/// Streams that we open on one connection. After that it is ended, and the peer dialled again.
+const MAX_STREAMS: u8 = 5;
+/// Bytes that are read at once; other connections have their turn then.
+const READ: usize = 32 * 1024;
 
-impl Streams {
-    /// Whether gossip on the connection has ended.
-    pub(super) fn are_used_up(&self) -> bool {
-        [&self.inbound, &self.outbound].iter().any(|streams| streams.load(Ordering::Relaxed) >= MAX_STREAMS)
+/// Negotiates a version of gossipsub.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct Meshsub;
+
+impl UpgradeInfo for Meshsub {
+    type Info = &'static str;
+    type InfoIter = [&'static str; 3];
+
+    fn protocol_info(&self) -> Self::InfoIter {
+        [NEWEST, "/meshsub/1.1.0", "/meshsub/1.0.0"]
     }
 }
 
-/// The library's handler of one connection, with the count of its streams.
-pub(crate) struct Counted<H> {
-    inner: H,
-    streams: Arc<Streams>,
-    /// It receives but does not send.
-    is_mute: bool,
-}
+impl InboundUpgrade<Stream> for Meshsub {
+    type Output = Stream;
+    type Error = Infallible;
+    type Future = Ready<Result<Stream, Infallible>>;
 
-impl<H> Counted<H> {
-    pub(super) const fn new(inner: H, streams: Arc<Streams>, is_mute: bool) -> Self {
-        Self { inner, streams, is_mute }
+    fn upgrade_inbound(self, stream: Stream, _: &'static str) -> Self::Future {
+        ready(Ok(stream))
     }
 }
 
-impl<H: ConnectionHandler> ConnectionHandler for Counted<H> {
-    type FromBehaviour = H::FromBehaviour;
-    type ToBehaviour = H::ToBehaviour;
-    type InboundProtocol = H::InboundProtocol;
-    type OutboundProtocol = H::OutboundProtocol;
-    type InboundOpenInfo = H::InboundOpenInfo;
-    type OutboundOpenInfo = H::OutboundOpenInfo;
+impl OutboundUpgrade<Stream> for Meshsub {
+    type Output = (Stream, &'static str);
+    type Error = Infallible;
+    type Future = Ready<Result<Self::Output, Infallible>>;
 
-    fn listen_protocol(&self) -> SubstreamProtocol<Self::InboundProtocol, Self::InboundOpenInfo> {
-        self.inner.listen_protocol()
+    fn upgrade_outbound(self, stream: Stream, version: &'static str) -> Self::Future {
+        ready(Ok((stream, version)))
     }
+}
 
-    fn connection_keep_alive(&self) -> bool {
-        self.inner.connection_keep_alive()
-    }
+/// Why we cannot speak on a connection.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Silenced {
+    /// The peer does not speak gossipsub.
+    NotSupported,
+    /// Our stream broke too often.
+    StreamsUsedUp,
+}
 
-    fn poll(
-        &mut self,
-        cx: &mut Context<'_>,
-    ) -> Poll<ConnectionHandlerEvent<Self::OutboundProtocol, Self::OutboundOpenInfo, Self::ToBehaviour>> {
+/// One connection, as its tasks know it.
+#[derive(Clone)]
+pub(super) struct Line {
+    pub router: SharedRouter,
+    pub peer: PeerId,
+    pub link: ConnectionId,
+}
+
+impl Line {
+    /// Reads until the stream ends or breaks a rule. The buffer grows with what has come, not with what a length promises.
+    async fn read(&self, mut stream: Stream) -> io::Result<()> {
+        let (mut buffer, mut filled) = (vec![0; READ], 0);
         loop {
-            let event = self.inner.poll(cx);
-            let wants_to_speak =
-                matches!(event, Poll::Ready(ConnectionHandlerEvent::OutboundSubstreamRequest { .. }));
-            // The handler takes nothing from the peer's queue before it has the stream that it asks for, and asks once.
-            if !(self.is_mute && wants_to_speak) {
-                return event;
+            if filled + READ / 2 > buffer.len() {
+                buffer.resize(filled + READ, 0);
+            }
+            let came = stream.read(&mut buffer[filled..]).await?;
+            let is_full = filled + came == buffer.len();
+            filled += came;
+            let left = {
+                let mut router = self.router.lock();
+                if came == 0 || !router.links.has(&self.peer, self.link) {
+                    return Ok(());
+                }
+                router.receive(&self.peer, &buffer[..filled], Instant::now()).map_err(io::Error::other)?.len()
+            };
+            if left < filled {
+                buffer.copy_within(filled - left..filled, 0);
+                filled = left;
+                buffer.truncate(READ.max(filled));
+                buffer.shrink_to(2 * READ);
+            }
+            if is_full {
+                tokio::task::yield_now().await;
             }
         }
     }
 
-    fn poll_close(&mut self, cx: &mut Context<'_>) -> Poll<Option<Self::ToBehaviour>> {
-        self.inner.poll_close(cx)
+    /// Writes our topics, and then whatever waits for the peer.
+    async fn write(&self, mut stream: Stream, version: &str) -> io::Result<()> {
+        let mut buffer = Vec::new();
+        let opened = self.router.lock().opened(&self.peer, self.link, version == NEWEST, &mut buffer);
+        let Some(waker) = opened else { return Ok(()) };
+        while self.router.lock().take(&self.peer, self.link, &mut buffer) {
+            if buffer.is_empty() {
+                stream.flush().await?;
+                buffer.shrink_to(READ);
+                waker.notified().await;
+            } else {
+                stream.write_all(&buffer).await?;
+                buffer.clear();
+            }
+        }
+        Ok(())
+    }
+}
+
+/// Opens and takes the streams of one connection. Their tasks end with it.
+pub(crate) struct Handler {
+    line: Line,
+    reader: Option<AbortOnDropHandle<()>>,
+    /// Ends with whether its stream broke.
+    writer: Option<AbortOnDropHandle<bool>>,
+    streams: u8,
+    events: VecDeque<ConnectionHandlerEvent<Meshsub, (), Silenced>>,
+}
+
+impl Handler {
+    /// A mute connection receives but does not send.
+    pub(super) fn new(line: Line, is_mute: bool) -> Self {
+        let mut handler = Self { line, reader: None, writer: None, streams: 0, events: VecDeque::new() };
+        if !is_mute {
+            handler.open();
+        }
+        handler
     }
 
-    fn on_behaviour_event(&mut self, event: Self::FromBehaviour) {
-        self.inner.on_behaviour_event(event);
+    fn open(&mut self) {
+        self.streams += 1;
+        self.events.push_back(if self.streams > MAX_STREAMS {
+            ConnectionHandlerEvent::NotifyBehaviour(Silenced::StreamsUsedUp)
+        } else {
+            ConnectionHandlerEvent::OutboundSubstreamRequest { protocol: self.listen_protocol() }
+        });
+    }
+}
+
+impl ConnectionHandler for Handler {
+    type FromBehaviour = Infallible;
+    type ToBehaviour = Silenced;
+    type InboundProtocol = Meshsub;
+    type OutboundProtocol = Meshsub;
+    type InboundOpenInfo = ();
+    type OutboundOpenInfo = ();
+
+    fn listen_protocol(&self) -> SubstreamProtocol<Meshsub> {
+        SubstreamProtocol::new(Meshsub, ())
     }
 
-    fn on_connection_event(
-        &mut self,
-        event: ConnectionEvent<
-            '_,
-            Self::InboundProtocol,
-            Self::OutboundProtocol,
-            Self::InboundOpenInfo,
-            Self::OutboundOpenInfo,
-        >,
-    ) {
-        if event.is_inbound() {
-            self.streams.inbound.fetch_add(1, Ordering::Relaxed);
+    fn poll(&mut self, cx: &mut Context<'_>) -> Poll<ConnectionHandlerEvent<Meshsub, (), Silenced>> {
+        if let Some(Poll::Ready(ended)) = self.writer.as_mut().map(|writer| writer.poll_unpin(cx)) {
+            self.writer = None;
+            if ended.unwrap_or(true) {
+                self.open();
+            }
         }
-        if event.is_outbound() {
-            self.streams.outbound.fetch_add(1, Ordering::Relaxed);
+        self.events.pop_front().map_or(Poll::Pending, Poll::Ready)
+    }
+
+    fn on_behaviour_event(&mut self, never: Infallible) {
+        match never {}
+    }
+
+    fn on_connection_event(&mut self, event: ConnectionEvent<'_, Meshsub, Meshsub>) {
+        let line = self.line.clone();
+        let ended = |peer: PeerId, error: io::Error| debug!(%peer, %error, "a gossip stream broke");
+        if let ConnectionEvent::FullyNegotiatedInbound(opened) = event {
+            // The peer has given up its earlier stream.
+            let read = async move {
+                line.read(opened.protocol).await.unwrap_or_else(|error| ended(line.peer, error))
+            };
+            self.reader = Some(AbortOnDropHandle::new(tokio::spawn(read)));
+        } else if let ConnectionEvent::FullyNegotiatedOutbound(opened) = event {
+            let (stream, version) = opened.protocol;
+            let write = async move {
+                line.write(stream, version).await.map_err(|error| ended(line.peer, error)).is_err()
+            };
+            self.writer = Some(AbortOnDropHandle::new(tokio::spawn(write)));
+        } else if let ConnectionEvent::DialUpgradeError(failed) = event {
+            if matches!(failed.error, StreamUpgradeError::NegotiationFailed) {
+                self.events.push_back(ConnectionHandlerEvent::NotifyBehaviour(Silenced::NotSupported));
+            } else {
+                self.open();
+            }
         }
-        self.inner.on_connection_event(event);
     }
 }

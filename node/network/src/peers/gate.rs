@@ -93,7 +93,7 @@ impl Gate {
 }
 
 /// The address part of a multiaddr.
-fn ip_of(address: &Multiaddr) -> Option<IpAddr> {
+pub(crate) fn ip_of(address: &Multiaddr) -> Option<IpAddr> {
     address.iter().find_map(|part| {
         if let Protocol::Ip4(ip) = part {
             Some(IpAddr::V4(ip))

@@ -4,21 +4,19 @@ use std::collections::BTreeSet;
 use std::time::Instant;
 
 use bytes::Bytes;
-use libp2p::gossipsub::{MessageAcceptance, PublishError as GossipError};
 use libp2p::swarm::dial_opts::DialOpts;
 use libp2p::{Multiaddr, PeerId};
-use tracing::{debug, info, warn};
+use tracing::{debug, info};
 use types::SsvFork;
 
 use super::Service;
 use crate::drops::DropReason;
-use crate::event::{Receipt, Verdict};
+use crate::event::{Receipt, Urgency, Verdict};
 use crate::gossip::params::MAX_TOPICS;
-use crate::gossip::{message_id, score};
+use crate::gossip::score;
 use crate::handle::{Command, CommandError, Publication, PublishError};
 use crate::peers::table::DisconnectReason;
 use crate::topic::Topic;
-use crate::traffic::count;
 
 impl Service {
     pub(super) fn publish(&mut self, publication: Publication) {
@@ -33,14 +31,9 @@ impl Service {
 
     /// Gives a message to the topic's peers; if there are none, it waits for one from `since` on.
     fn send(&mut self, topic: Topic, data: Bytes, since: Instant) -> Result<[u8; 12], PublishError> {
-        let wire = self.rules.topics.wire(topic).ok_or(PublishError::UnknownTopic)?;
-        let id = message_id::of_data(&data);
-        let sent = self.swarm.behaviour_mut().gossip.publish(wire.hash(), data.clone());
-        let outcome = sent.map(|_| id).map_err(|error| publish_error(&error));
+        let outcome = self.router.lock().publish(topic, &data, Instant::now());
         if outcome == Err(PublishError::NoPeers) {
             self.unsent.keep(topic, data, since);
-        } else if outcome.is_ok() {
-            count(&mut self.traffic.messages_out);
         }
         outcome
     }
@@ -56,7 +49,7 @@ impl Service {
 
     pub(super) fn command(&mut self, command: Command) {
         match command {
-            Command::Verdict(receipt, verdict) => self.verdict(&receipt, verdict),
+            Command::Verdict(receipt, verdict, urgency) => self.verdict(&receipt, verdict, urgency),
             Command::Subscribe(topics, reply) => {
                 let _ = reply.send(self.subscribe(topics));
             }
@@ -72,7 +65,7 @@ impl Service {
                 let _ = reply.send(self.peers.records(self.gossip_view()));
             }
             Command::Traffic(reply) => {
-                let _ = reply.send(self.traffic);
+                let _ = reply.send(self.router.lock().counted(self.traffic));
             }
             Command::Known(reply) => {
                 let _ = reply.send(self.known());
@@ -87,16 +80,8 @@ impl Service {
         }
     }
 
-    fn verdict(&mut self, receipt: &Receipt, verdict: Verdict) {
-        let acceptance = match verdict {
-            Verdict::Accept => MessageAcceptance::Accept,
-            Verdict::Ignore => MessageAcceptance::Ignore,
-            Verdict::Reject(_) => MessageAcceptance::Reject,
-        };
-        let gossip = &mut self.swarm.behaviour_mut().gossip;
-        if !gossip.report_message_validation_result(&receipt.id, &receipt.from, acceptance) {
-            self.drops.count(DropReason::VerdictTooLate);
-        }
+    fn verdict(&mut self, receipt: &Receipt, verdict: Verdict, urgency: Urgency) {
+        self.router.lock().judged(receipt, verdict, urgency, Instant::now());
         if let Verdict::Reject(rule) = verdict {
             debug!(peer = %receipt.from, topic = ?receipt.topic, rule, "a message was rejected");
             if let Some(known) = self.peers.get_mut(&receipt.from) {
@@ -107,9 +92,9 @@ impl Service {
         }
     }
 
-    /// Whether a peer's score is at or below the graylist threshold. Scores outlive connections by a hundred epochs.
+    /// Whether a peer's score is at or below the graylist threshold. Faults outlive connections until they have decayed.
     pub(super) fn is_bad(&self, peer: &PeerId) -> bool {
-        self.swarm.behaviour().gossip.peer_score(peer).is_some_and(|score| score <= score::GRAYLIST)
+        self.router.lock().score(peer).is_some_and(|score| score <= score::GRAYLIST)
     }
 
     /// Disconnects a bad peer.
@@ -126,20 +111,9 @@ impl Service {
         if let Some(foreign) = wanted.iter().find(|topic| self.rules.topics.wire(**topic).is_none()) {
             return Err(CommandError::UnknownTopic(*foreign));
         }
-        let (left, joined): (Vec<_>, Vec<_>) =
-            self.topics.symmetric_difference(&wanted).partition(|topic| self.topics.contains(topic));
-        for topic in left {
-            if let Some(wire) = self.rules.topics.wire(topic) {
-                self.swarm.behaviour_mut().gossip.unsubscribe(wire);
-            }
-        }
-        for topic in joined {
-            if let Some(wire) = self.rules.topics.wire(topic)
-                && let Err(error) = self.swarm.behaviour_mut().gossip.subscribe(wire)
-            {
-                warn!(?topic, %error, "the topic cannot be joined");
-            }
-        }
+        let now = Instant::now();
+        self.topics.difference(&wanted).for_each(|topic| self.router.lock().leave(*topic, now));
+        wanted.difference(&self.topics).for_each(|topic| self.router.lock().join(*topic, now));
         self.topics = wanted;
         (self.topics_known, self.is_withdrawn) = (true, false);
         self.discovery.begin();
@@ -172,15 +146,11 @@ impl Service {
     }
 
     /// Sets the score parameters of every topic we are on.
-    fn rescore(&mut self) {
+    fn rescore(&self) {
         for topic in &self.topics {
             let load = self.load.get(topic).map_or(&[][..], Vec::as_slice);
-            let params = score::topic_params(&self.rules.chain, load);
-            if let Some(wire) = self.rules.topics.wire(*topic)
-                && let Err(reason) = self.swarm.behaviour_mut().gossip.set_topic_params(wire.clone(), params)
-            {
-                warn!(?topic, reason, "the topic is not scored");
-            }
+            let cap = score::first_deliveries_cap(&self.rules.chain, load);
+            self.router.lock().set_first_deliveries_cap(*topic, cap);
         }
     }
 
@@ -221,15 +191,5 @@ impl Service {
             // The caller may have stopped waiting.
             let _ = done.send(());
         }
-    }
-}
-
-fn publish_error(error: &GossipError) -> PublishError {
-    match error {
-        GossipError::Duplicate => PublishError::Duplicate,
-        GossipError::NoPeersSubscribedToTopic => PublishError::NoPeers,
-        GossipError::MessageTooLarge => PublishError::TooLarge(crate::MAX_PUBLISH_BYTES),
-        GossipError::AllQueuesFull(_) => PublishError::PeersBusy,
-        GossipError::SigningError(_) | GossipError::TransformFailed(_) => PublishError::Refused,
     }
 }

@@ -1,8 +1,7 @@
 //! The network task: one loop that owns the swarm and discovery.
 //!
-//! In order of urgency: publications, upkeep (once a second), verdicts and other commands; then, in turns, what the swarm reports and what
-//! discovery finds, so that a flood of messages delays neither deadlines nor dials. Publishing puts the message straight into the send queues of
-//! its recipients, whose connection tasks write and flush at once; nothing is batched.
+//! In order of urgency: publications, what is due by the clock, verdicts and other commands; then, in turns, what the swarm reports and what
+//! discovery finds. Gossip does not pass through here on its way in: each connection's reader gives it to the router.
 
 mod commands;
 mod gossip;
@@ -21,7 +20,7 @@ use futures::StreamExt;
 use libp2p::identity::Keypair;
 use libp2p::swarm::SwarmEvent;
 use libp2p::{PeerId, Swarm};
-use tokio::sync::{mpsc, oneshot, watch};
+use tokio::sync::{Notify, mpsc, oneshot, watch};
 use tokio::time::MissedTickBehavior;
 use types::DomainType;
 
@@ -29,7 +28,9 @@ use crate::behaviour::{Behaviour, BehaviourEvent};
 use crate::discovery::{Discovered, Discovery};
 use crate::drops::{DropReason, Drops};
 use crate::event::NetworkEvent;
+use crate::gossip::params::HEARTBEAT;
 use crate::gossip::rate::CommitteeLoad;
+use crate::gossip::router::SharedRouter;
 use crate::gossip::unsent::Unsent;
 use crate::handle::{Command, EVENT_QUEUE, Publication};
 use crate::peers::candidates::{Candidates, Sighting};
@@ -64,6 +65,7 @@ pub(crate) struct Identity {
 
 pub(crate) struct Service {
     swarm: Swarm<Behaviour>,
+    router: SharedRouter,
     discovery: Discovery,
     rules: WireRules,
     identity: Identity,
@@ -95,6 +97,7 @@ pub(crate) struct Service {
 /// What the task starts from.
 pub(crate) struct Parts {
     pub swarm: Swarm<Behaviour>,
+    pub router: SharedRouter,
     pub discovery: Discovery,
     pub rules: WireRules,
     pub identity: Identity,
@@ -111,22 +114,37 @@ pub(crate) struct Parts {
 enum Input {
     Swarm(SwarmEvent<BehaviourEvent>),
     Discovered(Discovered),
+    /// Peers have joined or left topics.
+    Subscriptions,
 }
 
-/// The next of either; neither side can keep the other waiting. Cancelling loses nothing.
-async fn next_input(swarm: &mut Swarm<Behaviour>, discovery: &mut Discovery) -> Input {
+/// The next of any; none can keep the others waiting. Cancelling loses nothing.
+async fn next_input(swarm: &mut Swarm<Behaviour>, discovery: &mut Discovery, has_changes: &Notify) -> Input {
     tokio::select! {
         event = swarm.select_next_some() => Input::Swarm(event),
         discovered = discovery.next() => Input::Discovered(discovered),
+        () = has_changes.notified() => Input::Subscriptions,
     }
 }
 
 impl Service {
     pub(crate) fn new(parts: Parts) -> Self {
-        let Parts { swarm, discovery, rules, identity, ports, drops, kept, file, max_peers, barred_for } =
-            parts;
+        let Parts {
+            swarm,
+            router,
+            discovery,
+            rules,
+            identity,
+            ports,
+            drops,
+            kept,
+            file,
+            max_peers,
+            barred_for,
+        } = parts;
         Self {
             swarm,
+            router,
             discovery,
             rules,
             identity,
@@ -153,9 +171,18 @@ impl Service {
 
     /// Runs until told to stop, or until every handle is gone.
     pub(crate) async fn run(mut self) {
-        let mut upkeep = tokio::time::interval(UPKEEP_INTERVAL);
-        upkeep.set_missed_tick_behavior(MissedTickBehavior::Delay);
+        let [mut upkeep, mut heartbeat] = [UPKEEP_INTERVAL, HEARTBEAT].map(|period| {
+            let mut interval = tokio::time::interval(period);
+            interval.set_missed_tick_behavior(MissedTickBehavior::Delay);
+            interval
+        });
+        let has_changes = self.router.lock().has_changes();
+        let mut relay = Box::pin(tokio::time::sleep(Duration::ZERO));
         while self.stopping.is_none() {
+            let due = self.relay_due().map(tokio::time::Instant::from_std);
+            if let Some(due) = due.filter(|due| *due != relay.deadline()) {
+                relay.as_mut().reset(due);
+            }
             tokio::select! {
                 biased;
                 publication = self.ports.publications.recv() => match publication {
@@ -163,13 +190,16 @@ impl Service {
                     None => break,
                 },
                 _ = upkeep.tick() => self.upkeep(),
+                _ = heartbeat.tick() => self.router.lock().heartbeat(Instant::now()),
+                () = &mut relay, if due.is_some() => {}
                 command = self.ports.commands.recv() => match command {
                     Some(command) => self.command(command),
                     None => break,
                 },
-                input = next_input(&mut self.swarm, &mut self.discovery) => match input {
+                input = next_input(&mut self.swarm, &mut self.discovery, &has_changes) => match input {
                     Input::Swarm(event) => self.swarm_event(event),
                     Input::Discovered(discovered) => self.discovered(discovered),
+                    Input::Subscriptions => self.subscriptions(),
                 },
             }
         }
@@ -179,7 +209,7 @@ impl Service {
     fn swarm_event(&mut self, event: SwarmEvent<BehaviourEvent>) {
         if let SwarmEvent::Behaviour(event) = event {
             match event {
-                BehaviourEvent::Gossip(event) => self.gossip_event(event),
+                BehaviourEvent::Gossip((peer, why)) => self.silenced(peer, why),
                 BehaviourEvent::Handshake(event) => self.handshake_event(event),
                 BehaviourEvent::Identify(event) => self.identify_event(event),
                 BehaviourEvent::Ping(event) => self.ping_event(&event),

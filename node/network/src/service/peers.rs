@@ -80,7 +80,7 @@ impl Service {
     }
 
     fn gone(&mut self, peer: PeerId) {
-        let score = self.swarm.behaviour().gossip.peer_score(&peer).unwrap_or(0.0);
+        let score = self.router.lock().score(&peer).unwrap_or(0.0);
         let Some(direction) = self.peers.get(&peer).map(|known| known.direction) else { return };
         let Some((reason, settled)) = self.peers.disconnected(&peer, score) else { return };
         let left = if settled { &mut self.traffic.disconnected } else { &mut self.traffic.refused };
@@ -102,12 +102,11 @@ impl Service {
 
     /// Closes all connections to a peer; the reason is reported when they are closed. The first reason stays.
     pub(super) fn disconnect(&mut self, peer: PeerId, reason: DisconnectReason) {
-        let gossip = &mut self.swarm.behaviour_mut().gossip;
-        let score = gossip.peer_score(&peer);
+        let score = self.router.lock().score(&peer);
         if let Some(known) = self.peers.get_mut(&peer) {
             let reason = *known.leaving.get_or_insert(reason);
             known.last_score = known.last_score.or(score);
-            gossip.leave(&peer, reason.bars());
+            self.router.lock().disconnecting(&peer, reason.bars());
         }
         // An error means that it is gone already.
         let _ = self.swarm.disconnect_peer_id(peer);
@@ -143,7 +142,7 @@ impl Service {
 
     pub(super) fn ping_event(&mut self, event: &ping::Event) {
         match &event.result {
-            Ok(took) => self.swarm.behaviour_mut().gossip.pongs().note(event.peer, *took, Instant::now()),
+            Ok(took) => self.router.lock().pongs.note(event.peer, *took, Instant::now()),
             // A peer without ping is not at fault, and a broken stream shows as a closed connection. Who answers no more is found by upkeep: the
             // library's own clock runs on while we stand still.
             Err(ping::Failure::Timeout | ping::Failure::Unsupported | ping::Failure::Other { .. }) => {}

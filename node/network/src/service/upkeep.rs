@@ -71,19 +71,17 @@ impl Service {
         if late > STALL {
             info!(seconds = late.as_secs(), "the network task stood still; its peers get as much time more");
             self.peers.extend_deadlines(late);
-            self.swarm.behaviour_mut().gossip.pongs().extend_deadlines(now);
+            self.router.lock().pongs.extend_deadlines(now);
         }
         self.expire_handshakes(now);
         self.close_replaced();
-        for peer in self.swarm.behaviour().gossip.used_up() {
-            self.disconnect(peer, DisconnectReason::NoGossip);
-        }
-        for dead in self.swarm.behaviour_mut().gossip.pongs().dead(now) {
-            self.disconnect(dead, DisconnectReason::PingTimeout);
-        }
-        for flooding in self.swarm.behaviour_mut().gossip.flooding() {
-            self.disconnect(flooding, DisconnectReason::Flooding);
-        }
+        let (deaf, dead, flooding) = {
+            let mut router = self.router.lock();
+            (router.deaf(), router.pongs.dead(now), router.flooding())
+        };
+        deaf.into_iter().for_each(|peer| self.disconnect(peer, DisconnectReason::NoGossip));
+        dead.into_iter().for_each(|peer| self.disconnect(peer, DisconnectReason::PingTimeout));
+        flooding.into_iter().for_each(|peer| self.disconnect(peer, DisconnectReason::Flooding));
         self.dial_due();
         self.keep_peers();
         self.save_peers(now);

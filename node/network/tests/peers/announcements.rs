@@ -16,7 +16,7 @@ use network::{DropReason, NetworkEvent, Topic};
 use tokio::sync::{Mutex, mpsc};
 use types::{SsvFork, SubnetId};
 
-const ID_START: &[u8] = b"announced";
+const ID_START: &[u8] = b"offered";
 const TOPIC: &[u8] = b"ssv.v2.114";
 
 /// A gossip stream written frame by frame; the other side's stream is read until it asks for an announced message.
@@ -72,7 +72,7 @@ impl Codec for Feed {
 /// An RPC that announces message `number`: field 3 (control), in it field 1 (IHAVE) with topic and message id.
 fn announcement(number: u8) -> Vec<u8> {
     let field = |tag: u8, bytes: &[u8]| [&[tag, u8::try_from(bytes.len()).unwrap()], bytes].concat();
-    let id = [ID_START, &[0, 0, number]].concat();
+    let id = [ID_START, &[number, 0, 0, 0, 0]].concat();
     let ihave = [field(0x0a, TOPIC), field(0x12, &id)].concat();
     let rpc = field(0x1a, &field(0x0a, &ihave));
     [&[u8::try_from(rpc.len()).unwrap()], &rpc[..]].concat()

@@ -3,9 +3,9 @@
 use crate::support::other::{gossip, swarm};
 use crate::support::{Node, pair, topic, within};
 use futures::StreamExt;
-use libp2p::gossipsub::{self, IdentTopic, MessageAuthenticity};
 use libp2p::swarm::SwarmEvent;
 use libp2p::{Multiaddr, PeerId};
+use libp2p_gossipsub::{self as gossipsub, IdentTopic, MessageAuthenticity};
 use network::{DisconnectReason, DropReason, NetworkEvent, PeerState, Verdict};
 
 #[tokio::test(flavor = "multi_thread")]

@@ -8,12 +8,12 @@ use crate::support::other::{HANDSHAKE, asking, connect, drive, gossip, swarm};
 use crate::support::{Node, pair, rules_with, topic, within};
 use futures::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt, StreamExt};
 use libp2p::core::SignedEnvelope;
-use libp2p::gossipsub::{self, IdentTopic, MessageAuthenticity};
 use libp2p::identity::Keypair;
 use libp2p::request_response::{self, Codec, ProtocolSupport};
 use libp2p::swarm::SwarmEvent;
 use libp2p::swarm::dial_opts::{DialOpts, PeerCondition};
 use libp2p::{PeerId, StreamProtocol, Swarm};
+use libp2p_gossipsub::{self as gossipsub, IdentTopic, MessageAuthenticity};
 use network::{
     DisconnectReason, DropReason, MAX_MESSAGE_BYTES, NetworkConfig, NetworkEvent, PeerState, SubnetBits,
     Verdict,
@@ -117,18 +117,19 @@ fn varint(mut number: usize) -> Vec<u8> {
 async fn a_frame_beyond_the_limit_ends_its_stream_and_nothing_else() {
     let (first, mut second) = pair().await;
     let spout = Spout::default();
-    let mut taken = spout.taken.subscribe();
+    let taken = spout.taken.subscribe();
     let mut swarm = rogue("/meshsub/1.1.0", spout);
     let peer = connect(&mut swarm, second.handle.address()).await;
     // It declares 4 GB and sends 77 MB of it.
     let declared = varint(usize::try_from(u32::MAX).unwrap());
     swarm.behaviour_mut().send_request(&peer, Pour { first: declared, zeros: 8 * MAX_MESSAGE_BYTES });
-    let flood = tokio::spawn(async move {
-        while !matches!(swarm.select_next_some().await, SwarmEvent::ConnectionClosed { .. }) {}
-    });
-    within(taken.wait_for(|taken| *taken >= MAX_MESSAGE_BYTES)).await.unwrap();
+    let is_cut =
+        |event: &_| matches!(event, SwarmEvent::Behaviour(request_response::Event::OutboundFailure { .. }));
+    within(async { while !is_cut(&swarm.select_next_some().await) {} }).await;
+    assert_eq!(swarm.network_info().num_peers(), 1);
+    let flood = tokio::spawn(async move { until_closed(&mut swarm).await });
 
-    // As much again goes through in honest messages meanwhile.
+    // As much goes through in honest messages.
     for number in 0..40_u8 {
         let body = vec![number; 2 << 20];
         first.handle.publish(topic(114), body.clone()).await.unwrap();
@@ -136,8 +137,8 @@ async fn a_frame_beyond_the_limit_ends_its_stream_and_nothing_else() {
         assert_eq!(message.data, body);
         second.handle.verdict(message.receipt, Verdict::Accept);
     }
-    // What was taken beyond the limit lies in the windows of the stream.
-    assert!(*taken.borrow() < 3 * MAX_MESSAGE_BYTES, "{} bytes of one frame were taken", *taken.borrow());
+    // What was taken lies in the window of the stream.
+    assert!(*taken.borrow() < MAX_MESSAGE_BYTES, "{} bytes of one frame were taken", *taken.borrow());
     second.handle.shutdown().await;
     within(flood).await.unwrap();
 }

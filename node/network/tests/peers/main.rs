@@ -15,6 +15,7 @@ mod flood;
 mod handbook;
 mod handshake;
 mod kept;
+mod libp2p_peer;
 mod nodes;
 mod returns;
 mod support;

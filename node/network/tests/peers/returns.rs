@@ -4,10 +4,10 @@ use std::time::Duration;
 
 use crate::support::other::{BehaviourEvent, Other};
 use crate::support::{Node, pair, rules, topic, within};
-use libp2p::gossipsub::{self, IdentTopic};
 use libp2p::identity::Keypair;
 use libp2p::swarm::SwarmEvent;
 use libp2p::swarm::dial_opts::{DialOpts, PeerCondition};
+use libp2p_gossipsub::{self as gossipsub, IdentTopic};
 use network::{DisconnectReason, NetworkConfig, NetworkEvent, PublishError, Verdict};
 
 #[tokio::test(flavor = "multi_thread")]

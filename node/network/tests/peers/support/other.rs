@@ -4,11 +4,11 @@ use std::io;
 
 use futures::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt, StreamExt};
 use libp2p::core::SignedEnvelope;
-use libp2p::gossipsub::{self, IdentTopic, MessageAuthenticity, ValidationMode};
 use libp2p::identity::Keypair;
 use libp2p::request_response::{self, Codec, Message, ProtocolSupport};
 use libp2p::swarm::{NetworkBehaviour, SwarmEvent};
 use libp2p::{Multiaddr, PeerId, StreamProtocol, Swarm, SwarmBuilder, noise, ping, tcp, yamux};
+use libp2p_gossipsub::{self as gossipsub, IdentTopic, MessageAuthenticity, ValidationMode};
 
 use super::DEADLINE;
 
@@ -29,10 +29,11 @@ pub fn swarm<B: NetworkBehaviour>(key: &Keypair, behaviour: B) -> Swarm<B> {
         .build()
 }
 
-/// Plain gossipsub that checks no signature.
+/// Plain gossipsub with the network's message id, that checks no signature.
 pub fn gossip(author: MessageAuthenticity) -> gossipsub::Behaviour {
     let mut config = gossipsub::ConfigBuilder::default();
     config.validation_mode(ValidationMode::None).max_transmit_size(network::MAX_MESSAGE_BYTES);
+    config.message_id_fn(|message| network::message_id(&message.data).into());
     gossipsub::Behaviour::new(author, config.build().unwrap()).unwrap()
 }
 

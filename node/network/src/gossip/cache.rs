@@ -1,0 +1,164 @@
+//! The messages that wait for their verdict, and the accepted ones that peers may still ask for.
+//!
+//! **Bound**: six heartbeats for either, and [`MAX_BYTES`] in all.
+
+use std::collections::{BTreeMap, HashMap, VecDeque};
+
+use libp2p::PeerId;
+
+use super::message_id::{Id, Key};
+use super::params::{HISTORY_GOSSIP, HISTORY_LENGTH};
+use super::wire::Frame;
+use crate::topic::Topic;
+
+/// Twenty slots of the main network's gossip.
+const MAX_BYTES: usize = 256 * 1024 * 1024;
+/// What an entry takes beside its frame.
+const OVERHEAD: usize = 512;
+/// A message is taken only while there is room for so many like it: large ones cannot crowd out the usual ones.
+const HEADROOM: usize = 16;
+
+pub(super) struct Entry {
+    pub id: Id,
+    pub topic: Topic,
+    pub frame: Frame,
+    /// Who it names as its author; none of our own.
+    pub author: Option<PeerId>,
+    /// The peers that brought it, until it is passed on.
+    pub brought: Vec<PeerId>,
+    /// The peers that got it on request, once for each time.
+    pub answered: Vec<PeerId>,
+    is_accepted: bool,
+}
+
+impl Entry {
+    pub(super) const fn is_accepted(&self) -> bool {
+        self.is_accepted
+    }
+}
+
+/// What happened in one heartbeat.
+#[derive(Default)]
+struct Window {
+    came: Vec<Key>,
+    accepted: Vec<(Topic, Id)>,
+}
+
+#[derive(Default)]
+pub(super) struct Cache {
+    entries: HashMap<Key, Entry>,
+    /// A request names no topic.
+    accepted: HashMap<Id, Key>,
+    present: Window,
+    /// The newest first.
+    past: VecDeque<Window>,
+    bytes: usize,
+}
+
+impl Cache {
+    pub(super) const fn has_room(&self, bytes: usize) -> bool {
+        self.bytes + HEADROOM * (bytes + OVERHEAD) <= MAX_BYTES
+    }
+
+    /// Keeps a message until its verdict. One of others comes with its author and its forwarder.
+    pub(super) fn insert(&mut self, id: Id, topic: Topic, frame: Frame, came: Option<(PeerId, PeerId)>) {
+        let (key, (author, from)) = (id.on(topic), came.unzip());
+        let brought = from.into_iter().collect();
+        self.remove(key);
+        self.bytes += frame.len() + OVERHEAD;
+        self.entries.insert(
+            key,
+            Entry { id, topic, frame, author, brought, answered: Vec::new(), is_accepted: false },
+        );
+        self.present.came.push(key);
+    }
+
+    pub(super) fn get_mut(&mut self, key: Key) -> Option<&mut Entry> {
+        self.entries.get_mut(&key)
+    }
+
+    /// An accepted message.
+    pub(super) fn by_id(&mut self, id: Id) -> Option<&mut Entry> {
+        self.entries.get_mut(self.accepted.get(&id)?).filter(|entry| entry.is_accepted)
+    }
+
+    /// False if the message is gone.
+    pub(super) fn accept(&mut self, key: Key) -> bool {
+        let Some(entry) = self.entries.get_mut(&key) else { return false };
+        entry.is_accepted = true;
+        self.accepted.insert(entry.id, key);
+        self.present.accepted.push((entry.topic, entry.id));
+        true
+    }
+
+    pub(super) fn remove(&mut self, key: Key) -> Option<Entry> {
+        let entry = self.entries.remove(&key)?;
+        self.bytes -= entry.frame.len() + OVERHEAD;
+        Some(entry)
+    }
+
+    /// The messages to announce, the newest first.
+    pub(super) fn recent(&self) -> BTreeMap<Topic, Vec<Id>> {
+        let mut recent = BTreeMap::<_, Vec<_>>::new();
+        for window in std::iter::once(&self.present).chain(&self.past).take(HISTORY_GOSSIP) {
+            window.accepted.iter().rev().for_each(|(topic, id)| recent.entry(*topic).or_default().push(*id));
+        }
+        recent
+    }
+
+    pub(super) fn heartbeat(&mut self) {
+        self.past.push_front(std::mem::take(&mut self.present));
+        for oldest in self.past.split_off(self.past.len().min(HISTORY_LENGTH - 1)) {
+            for key in oldest.came {
+                if self.entries.get(&key).is_some_and(|entry| !entry.is_accepted) {
+                    self.remove(key);
+                }
+            }
+            for (topic, id) in oldest.accepted {
+                self.accepted.remove(&id);
+                self.remove(id.on(topic));
+            }
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::gossip::params::MAX_MESSAGE_BYTES;
+    use types::{SsvFork, SubnetId};
+
+    fn topic() -> Topic {
+        Topic { fork: SsvFork::Alan, subnet: SubnetId::new(1).unwrap() }
+    }
+
+    #[test]
+    fn a_message_stays_six_heartbeats_for_its_verdict_and_six_more_after_it() {
+        let (mut cache, [late, judged]) = (Cache::default(), [Id::of(b"a"), Id::of(b"b")]);
+        [late, judged].iter().for_each(|id| cache.insert(*id, topic(), Frame::new(), None));
+        (0..5).for_each(|_| cache.heartbeat());
+        assert!(cache.by_id(judged).is_none() && cache.accept(judged.on(topic())));
+        cache.heartbeat();
+        assert!(!cache.accept(late.on(topic())));
+        for beat in 1..=6 {
+            assert_eq!(
+                (!cache.recent().is_empty(), cache.by_id(judged).is_some()),
+                (beat < 4, beat < 6),
+                "{beat}"
+            );
+            cache.heartbeat();
+        }
+        assert_eq!((cache.bytes, cache.entries.len(), cache.accepted.len()), (0, 0, 0));
+    }
+
+    #[test]
+    fn large_messages_leave_room_for_small_ones() {
+        let (mut cache, large) = (Cache::default(), Frame::from(vec![0; MAX_MESSAGE_BYTES]));
+        let mut number = 0_u8;
+        while cache.has_room(large.len()) {
+            cache.insert(Id::of(&[number]), topic(), large.clone(), None);
+            number += 1;
+        }
+        assert!(number > 8 && cache.bytes < MAX_BYTES / 2 && cache.has_room(1 << 20));
+    }
+}

@@ -1,0 +1,115 @@
+//! Gossip as a part of the swarm: tells the router of connections.
+//!
+//! When a peer's new connection replaces older ones, the router is told that the peer left and came back (`links`). When the
+//! connection we send on ends, the peer's other one is closed too.
+
+use std::collections::VecDeque;
+use std::net::IpAddr;
+use std::task::{Context, Poll};
+use std::time::Instant;
+
+use libp2p::core::Endpoint;
+use libp2p::core::transport::PortUse;
+use libp2p::swarm::{
+    ConnectionClosed, ConnectionDenied, ConnectionId, FromSwarm, NetworkBehaviour, THandlerInEvent, ToSwarm,
+};
+use libp2p::{Multiaddr, PeerId};
+
+use super::links::Link;
+use super::router::SharedRouter;
+pub(crate) use super::streams::Silenced;
+use super::streams::{Handler, Line};
+use crate::peers::gate::ip_of;
+
+pub(crate) struct Gossip {
+    router: SharedRouter,
+    /// Connections that others have replaced, to be closed.
+    replaced: Vec<(PeerId, ConnectionId)>,
+    events: VecDeque<(PeerId, Silenced)>,
+}
+
+impl Gossip {
+    pub(crate) const fn new(router: SharedRouter) -> Self {
+        Self { router, replaced: Vec::new(), events: VecDeque::new() }
+    }
+
+    /// Connections that others have replaced since the last call; they are to be closed.
+    pub(crate) fn replaced(&mut self) -> Vec<(PeerId, ConnectionId)> {
+        std::mem::take(&mut self.replaced)
+    }
+
+    /// Makes place for a connection, and notes it.
+    fn link(
+        &mut self,
+        peer: PeerId,
+        id: ConnectionId,
+        is_outbound: bool,
+        address: Option<IpAddr>,
+    ) -> Handler {
+        let (mut router, now) = (self.router.lock(), Instant::now());
+        let gone = router.links.replaced(&peer, is_outbound, now);
+        self.replaced.extend(gone.iter().map(|link| (peer, link.id)));
+        let is_mute = !router.links.of(&peer).is_empty();
+        if !is_mute {
+            router.remove_peer(&peer);
+            router.add_peer(peer, is_outbound, address, now);
+        }
+        router.links.add(peer, Link { id, is_outbound, since: now, is_mute });
+        Handler::new(Line { router: self.router.clone(), peer, link: id }, is_mute)
+    }
+
+    fn unlink(&mut self, peer: PeerId, id: ConnectionId) {
+        let mut router = self.router.lock();
+        // What was replaced is closed already, as far as the router knows.
+        if router.links.remove(&peer, id).is_some_and(|link| !link.is_mute) {
+            // What is left is mute: the next connection shall be a first one.
+            for link in router.links.of(&peer).to_vec() {
+                router.links.remove(&peer, link.id);
+                self.replaced.push((peer, link.id));
+            }
+            router.remove_peer(&peer);
+        }
+    }
+}
+
+impl NetworkBehaviour for Gossip {
+    type ConnectionHandler = Handler;
+    type ToSwarm = (PeerId, Silenced);
+
+    fn handle_established_inbound_connection(
+        &mut self,
+        id: ConnectionId,
+        peer: PeerId,
+        _: &Multiaddr,
+        remote: &Multiaddr,
+    ) -> Result<Handler, ConnectionDenied> {
+        Ok(self.link(peer, id, false, ip_of(remote)))
+    }
+
+    fn handle_established_outbound_connection(
+        &mut self,
+        id: ConnectionId,
+        peer: PeerId,
+        address: &Multiaddr,
+        _: Endpoint,
+        _: PortUse,
+    ) -> Result<Handler, ConnectionDenied> {
+        Ok(self.link(peer, id, true, ip_of(address)))
+    }
+
+    fn on_swarm_event(&mut self, event: FromSwarm<'_>) {
+        if let FromSwarm::ConnectionClosed(ConnectionClosed { peer_id, connection_id, .. }) = event {
+            self.unlink(peer_id, connection_id);
+        }
+    }
+
+    fn on_connection_handler_event(&mut self, peer: PeerId, id: ConnectionId, why: Silenced) {
+        if self.router.lock().links.has(&peer, id) {
+            self.events.push_back((peer, why));
+        }
+    }
+
+    fn poll(&mut self, _: &mut Context<'_>) -> Poll<ToSwarm<Self::ToSwarm, THandlerInEvent<Self>>> {
+        self.events.pop_front().map_or(Poll::Pending, |event| Poll::Ready(ToSwarm::GenerateEvent(event)))
+    }
+}

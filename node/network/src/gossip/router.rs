@@ -1,0 +1,318 @@
+//! The gossip router: who is on which topic, who is in our meshes, and what each peer is sent. It does no I/O and is told the time.
+//!
+//! This file has the peers and the heartbeat; `messages` takes and relays, `mesh` grafts and prunes, `announcements` does IHAVE and IWANT.
+
+mod announcements;
+mod mesh;
+mod messages;
+#[cfg(test)]
+mod tests;
+
+use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
+use std::net::IpAddr;
+use std::num::NonZeroUsize;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::time::{Duration, Instant};
+
+use libp2p::PeerId;
+use libp2p::swarm::ConnectionId;
+use lru::LruCache;
+use tokio::sync::{Notify, mpsc};
+
+use self::announcements::{Asking, Requests};
+use self::mesh::{Backoffs, Mesh};
+use self::messages::Waiting;
+use super::admission::Admission;
+use super::cache::Cache;
+use super::links::LinkTable;
+use super::outbox::Outbox;
+use super::params::MAX_HEARD_TOPICS;
+use super::pongs::Pongs;
+use super::score::{Conduct, GRAYLIST};
+use super::seen::Seen;
+use super::wire::{self, Malformed, Part};
+use crate::drops::{DropReason, Drops};
+use crate::event::NetworkEvent;
+use crate::rules::WireRules;
+use crate::topic::{Topic, TopicNames};
+use crate::traffic::Traffic;
+
+/// Peers whose faults are remembered after they left.
+const MAX_DEPARTED: NonZeroUsize = NonZeroUsize::new(4096).unwrap();
+
+/// The router, for the tasks of the network's thread. They take turns, so nobody waits for the lock.
+#[derive(Clone)]
+pub(crate) struct SharedRouter(Arc<Mutex<Router>>);
+
+impl SharedRouter {
+    pub(crate) fn new(router: Router) -> Self {
+        Self(Arc::new(Mutex::new(router)))
+    }
+
+    pub(crate) fn lock(&self) -> MutexGuard<'_, Router> {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+/// A connected peer.
+struct Peer {
+    /// We dialled it.
+    is_outbound: bool,
+    address: Option<IpAddr>,
+    /// Peers too many at its address.
+    surplus: u32,
+    takes_idontwant: bool,
+    topics: BTreeSet<Topic>,
+    conduct: Conduct,
+    /// As of the last heartbeat or penalty.
+    score: f64,
+    /// Whether its score outlives its connections.
+    is_remembered: bool,
+    /// It has been penalised in this heartbeat for grafting too early.
+    grafted_early: bool,
+    requests: Requests,
+    outbox: Outbox,
+}
+
+impl Peer {
+    fn rescore(&mut self, now: Instant) {
+        self.score = self.conduct.score(self.surplus, now);
+    }
+}
+
+pub(crate) struct Router {
+    own_id: Vec<u8>,
+    sequence: u64,
+    names: TopicNames,
+    epoch: Duration,
+    ip_limit: Option<u32>,
+    events: mpsc::Sender<NetworkEvent>,
+    drops: Arc<Drops>,
+
+    pub(super) links: LinkTable,
+    pub(crate) pongs: Pongs,
+    peers: HashMap<PeerId, Peer>,
+    departed: LruCache<PeerId, Conduct>,
+    /// Subscriptions that changed and are not reported yet.
+    changed: BTreeSet<(PeerId, Topic)>,
+    has_changes: Arc<Notify>,
+    /// Of the topics that we are on.
+    meshes: BTreeMap<Topic, Mesh>,
+    backoffs: Backoffs,
+
+    admission: Admission,
+    seen: Seen,
+    cache: Cache,
+    waiting: Waiting,
+    asking: Asking,
+    heartbeats: u64,
+    last_decay: Instant,
+    messages_in: u64,
+    messages_out: u64,
+}
+
+impl Router {
+    /// New messages go to `events`.
+    pub(crate) fn new(
+        own: PeerId,
+        rules: &WireRules,
+        events: mpsc::Sender<NetworkEvent>,
+        drops: Arc<Drops>,
+    ) -> Self {
+        Self {
+            own_id: own.to_bytes(),
+            sequence: rand::random(),
+            names: rules.topics.clone(),
+            epoch: rules.epoch,
+            ip_limit: rules.ip_limit,
+            events,
+            admission: Admission::new(rules.inbound_capacity.is_some()),
+            drops,
+            links: LinkTable::default(),
+            pongs: Pongs::default(),
+            peers: HashMap::new(),
+            departed: LruCache::new(MAX_DEPARTED),
+            changed: BTreeSet::new(),
+            has_changes: Arc::default(),
+            meshes: BTreeMap::new(),
+            backoffs: Backoffs::new(),
+            seen: Seen::new(),
+            cache: Cache::default(),
+            waiting: Waiting::default(),
+            asking: Asking::default(),
+            heartbeats: 0,
+            last_decay: Instant::now(),
+            messages_in: 0,
+            messages_out: 0,
+        }
+    }
+
+    /// A peer's first connection is there.
+    pub(crate) fn add_peer(&mut self, id: PeerId, is_outbound: bool, address: Option<IpAddr>, now: Instant) {
+        let conduct = self.departed.pop(&id).unwrap_or_default();
+        let peer = Peer {
+            is_outbound,
+            address,
+            surplus: 0,
+            takes_idontwant: false,
+            topics: BTreeSet::new(),
+            score: conduct.score(0, now),
+            conduct,
+            is_remembered: true,
+            grafted_early: false,
+            requests: Requests::default(),
+            outbox: Outbox::default(),
+        };
+        self.peers.insert(id, peer);
+    }
+
+    /// A peer's last connection has ended.
+    pub(super) fn remove_peer(&mut self, id: &PeerId) {
+        self.pongs.forget(id);
+        self.changed.retain(|(peer, _)| peer != id);
+        self.meshes.values_mut().for_each(|mesh| mesh.peers.retain(|peer| peer != id));
+        if let Some(mut peer) = self.peers.remove(id)
+            && peer.is_remembered
+            && peer.conduct.keep_faults()
+        {
+            self.departed.put(*id, peer.conduct);
+        }
+    }
+
+    /// We are disconnecting a peer. Whatever connection of it comes next is a first one. With `forget_score` it begins anew then:
+    /// a ban is punishment enough.
+    pub(crate) fn disconnecting(&mut self, id: &PeerId, forget_score: bool) {
+        self.links.leave(id);
+        if let Some(peer) = self.peers.get_mut(id) {
+            peer.is_remembered &= !forget_score;
+        }
+    }
+
+    /// Our stream to a peer is open. Writes our topics to `out`, and gives what tells of more to write.
+    pub(super) fn opened(
+        &mut self,
+        id: &PeerId,
+        link: ConnectionId,
+        takes_idontwant: bool,
+        out: &mut Vec<u8>,
+    ) -> Option<Arc<Notify>> {
+        let peer = self.peers.get_mut(id).filter(|_| self.links.has(id, link))?;
+        peer.takes_idontwant = takes_idontwant;
+        if !self.meshes.is_empty() {
+            out.extend(wire::subscribe(self.meshes.keys().map(|topic| self.names.name(*topic)), true));
+        }
+        Some(peer.outbox.waker())
+    }
+
+    /// Moves what is to be written to a peer next into `out`; false if that connection has been replaced.
+    pub(super) fn take(&mut self, id: &PeerId, link: ConnectionId, out: &mut Vec<u8>) -> bool {
+        let peer = self.peers.get_mut(id).filter(|_| self.links.has(id, link));
+        peer.map(|peer| peer.outbox.take(out)).is_some()
+    }
+
+    /// Takes in the complete RPCs at the start of `stream`, and gives what is left of it.
+    pub(crate) fn receive<'a>(
+        &mut self,
+        from: &PeerId,
+        mut stream: &'a [u8],
+        now: Instant,
+    ) -> Result<&'a [u8], Malformed> {
+        while let Some((rpc, rest)) = wire::split(stream)? {
+            stream = rest;
+            let is_heard = self.peers.get(from).is_some_and(|peer| peer.score > GRAYLIST);
+            if is_heard && wire::subscriptions(rpc) <= MAX_HEARD_TOPICS {
+                wire::read(rpc, |part| self.part(from, part, now))?;
+            }
+        }
+        Ok(stream)
+    }
+
+    fn part(&mut self, from: &PeerId, part: Part<'_>, now: Instant) {
+        match part {
+            Part::Message(message) => self.message(from, &message, now),
+            Part::Subscription { topic, joins } => self.subscription(from, topic, joins, now),
+            Part::Graft { topic } => self.grafted(from, topic, now),
+            Part::Prune { topic, backoff_seconds } => self.pruned(from, topic, backoff_seconds, now),
+            Part::IHave { topic, ids } => self.announced(from, topic, ids, now),
+            Part::IWant(ids) => self.requested(from, ids, now),
+            Part::IDontWant(ids) => {
+                if let Some(peer) = self.peers.get_mut(from) {
+                    ids.iter().for_each(|id| peer.outbox.unwant(id, self.heartbeats));
+                }
+            }
+        }
+    }
+
+    pub(crate) fn heartbeat(&mut self, now: Instant) {
+        self.heartbeats += 1;
+        self.judge_promises(now);
+        self.rescore(now);
+        self.tend_meshes(now);
+        self.announce();
+        self.cache.heartbeat();
+        self.seen.heartbeat();
+        let mut dropped = 0;
+        for peer in self.peers.values_mut() {
+            peer.grafted_early = false;
+            dropped += peer.outbox.heartbeat(self.heartbeats, now);
+        }
+        if dropped > 0 {
+            self.drops.count_many(DropReason::PeerQueueFull, dropped);
+        }
+    }
+
+    fn rescore(&mut self, now: Instant) {
+        if now.saturating_duration_since(self.last_decay) >= self.epoch {
+            self.last_decay = now;
+            self.peers.values_mut().for_each(|peer| peer.conduct.decay());
+            self.departed.retain(|_, conduct| {
+                conduct.decay();
+                conduct.keep_faults()
+            });
+        }
+        let mut at_address = HashMap::<_, u32>::new();
+        for address in self.peers.values().filter_map(|peer| peer.address) {
+            *at_address.entry(address).or_default() += 1;
+        }
+        for peer in self.peers.values_mut() {
+            let count = peer.address.and_then(|address| at_address.get(&address));
+            peer.surplus = count.zip(self.ip_limit).map_or(0, |(count, limit)| count.saturating_sub(limit));
+            peer.rescore(now);
+        }
+    }
+
+    /// A peer's score now, also of one that left with faults.
+    pub(crate) fn score(&self, id: &PeerId) -> Option<f64> {
+        let connected = self.peers.get(id).map(|peer| (&peer.conduct, peer.surplus));
+        let (conduct, surplus) = connected.or_else(|| Some((self.departed.peek(id)?, 0)))?;
+        Some(conduct.score(surplus, Instant::now()))
+    }
+
+    /// Tells when [`Self::changes`] has something.
+    pub(crate) fn has_changes(&self) -> Arc<Notify> {
+        Arc::clone(&self.has_changes)
+    }
+
+    /// The subscriptions that changed since the last call, and whether each holds now.
+    pub(crate) fn changes(&mut self) -> Vec<(PeerId, Topic, bool)> {
+        let changed = std::mem::take(&mut self.changed).into_iter();
+        changed
+            .filter_map(|(id, topic)| Some((id, topic, self.peers.get(&id)?.topics.contains(&topic))))
+            .collect()
+    }
+
+    /// The peers that flooded us since the last call.
+    pub(crate) fn flooding(&mut self) -> HashSet<PeerId> {
+        self.admission.flooding()
+    }
+
+    /// The peers that have not read our control messages for so long that some are lost.
+    pub(crate) fn deaf(&self) -> Vec<PeerId> {
+        self.peers.iter().filter(|(_, peer)| peer.outbox.is_broken()).map(|(id, _)| *id).collect()
+    }
+
+    /// `traffic` with the counts of messages.
+    pub(crate) const fn counted(&self, traffic: Traffic) -> Traffic {
+        Traffic { messages_in: self.messages_in, messages_out: self.messages_out, ..traffic }
+    }
+}

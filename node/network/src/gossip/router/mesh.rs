@@ -1,0 +1,246 @@
+//! Topics and meshes: joining, leaving, GRAFT and PRUNE, as gossipsub 1.1 specifies them.
+
+use std::num::NonZeroUsize;
+use std::time::{Duration, Instant};
+
+use libp2p::PeerId;
+use lru::LruCache;
+use rand::seq::SliceRandom;
+
+use super::{Peer, Router};
+use crate::gossip::params::{
+    HEARTBEAT, LEAVE_BACKOFF, MESH_BY_SCORE, MESH_HIGH, MESH_LOW, MESH_OUTBOUND, MESH_TARGET,
+    OPPORTUNISTIC_EVERY, OPPORTUNISTIC_PEERS, PRUNE_BACKOFF,
+};
+use crate::gossip::score::OPPORTUNISTIC_GRAFT;
+use crate::gossip::wire::{self, Control};
+use crate::topic::Topic;
+
+const TARGET: usize = MESH_TARGET as usize;
+/// The longest backoff that a peer can ask for.
+const MAX_BACKOFF: Duration = Duration::from_secs(3600);
+/// 256 peers on every topic.
+const MAX_BACKOFFS: NonZeroUsize = NonZeroUsize::new(32_768).unwrap();
+
+/// A topic that we are on.
+pub(super) struct Mesh {
+    pub peers: Vec<PeerId>,
+    pub first_deliveries_cap: f64,
+}
+
+/// Until when a peer stays out of a mesh. It outlives the connection, as the peer's own record of it does.
+pub(super) struct Backoffs(LruCache<(PeerId, Topic), Instant>);
+
+impl Backoffs {
+    pub(super) fn new() -> Self {
+        Self(LruCache::sparse(MAX_BACKOFFS))
+    }
+
+    fn extend(&mut self, peer: PeerId, topic: Topic, until: Instant) {
+        let known = self.0.get_or_insert_mut((peer, topic), || until);
+        *known = until.max(*known);
+    }
+
+    /// Whether it holds, or ended less than `slack` ago.
+    fn holds(&self, peer: &PeerId, topic: Topic, slack: Duration, now: Instant) -> bool {
+        self.0.peek(&(*peer, topic)).is_some_and(|until| now < *until + slack)
+    }
+}
+
+impl Router {
+    pub(crate) fn join(&mut self, topic: Topic, now: Instant) {
+        self.meshes.entry(topic).or_insert(Mesh { peers: Vec::new(), first_deliveries_cap: 1.0 });
+        self.tell_all(topic, true);
+        self.graft(topic, TARGET, now, |_| true);
+    }
+
+    pub(crate) fn leave(&mut self, topic: Topic, now: Instant) {
+        for peer in self.mesh(topic).to_vec() {
+            self.prune(&peer, topic, LEAVE_BACKOFF, now);
+        }
+        self.meshes.remove(&topic);
+        self.tell_all(topic, false);
+    }
+
+    fn tell_all(&mut self, topic: Topic, joins: bool) {
+        let frame = wire::subscribe([self.names.name(topic)], joins);
+        self.peers.values_mut().for_each(|peer| peer.outbox.tell(&frame));
+    }
+
+    pub(crate) fn set_first_deliveries_cap(&mut self, topic: Topic, cap: f64) {
+        if let Some(mesh) = self.meshes.get_mut(&topic) {
+            mesh.first_deliveries_cap = cap;
+        }
+    }
+
+    /// The peers in our mesh of a topic.
+    pub(crate) fn mesh(&self, topic: Topic) -> &[PeerId] {
+        self.meshes.get(&topic).map_or(&[], |mesh| &mesh.peers)
+    }
+
+    /// The subscribers outside the mesh that `is_wanted` picks.
+    pub(super) fn outside_mesh(
+        &self,
+        topic: Topic,
+        is_wanted: impl Fn(&PeerId, &Peer) -> bool,
+    ) -> Vec<PeerId> {
+        let mesh = self.mesh(topic);
+        let subscribers = self.peers.iter().filter(|(_, peer)| peer.topics.contains(&topic));
+        subscribers
+            .filter(|(id, peer)| !mesh.contains(id) && is_wanted(id, peer))
+            .map(|(id, _)| *id)
+            .collect()
+    }
+
+    pub(super) fn subscription(&mut self, from: &PeerId, name: &[u8], joins: bool, now: Instant) {
+        let Some(topic) = self.names.topic(name).filter(|topic| self.note_subscription(from, *topic, joins))
+        else {
+            return;
+        };
+        if !joins {
+            self.set_meshed(from, topic, None);
+        } else if self.mesh(topic).len() < MESH_LOW
+            && self.peers.get(from).is_some_and(|peer| self.may_graft(from, peer, topic, now))
+        {
+            // A thin mesh does not wait for the heartbeat.
+            self.take_in(from, topic, now);
+        }
+    }
+
+    /// False if nothing changes.
+    fn note_subscription(&mut self, id: &PeerId, topic: Topic, joins: bool) -> bool {
+        let Some(peer) = self.peers.get_mut(id) else { return false };
+        let is_new = if joins { peer.topics.insert(topic) } else { peer.topics.remove(&topic) };
+        if is_new {
+            self.changed.insert((*id, topic));
+            self.has_changes.notify_one();
+        }
+        is_new
+    }
+
+    /// Puts a peer into a mesh, or takes it out; false if nothing changes.
+    fn set_meshed(&mut self, id: &PeerId, topic: Topic, since: Option<Instant>) -> bool {
+        let Some((mesh, peer)) = self.meshes.get_mut(&topic).zip(self.peers.get_mut(id)) else {
+            return false;
+        };
+        if mesh.peers.contains(id) == since.is_some() {
+            return false;
+        }
+        mesh.peers.retain(|other| other != id);
+        mesh.peers.extend(since.map(|_| *id));
+        peer.conduct.meshed(topic, since);
+        true
+    }
+
+    fn tell(&mut self, id: &PeerId, control: &Control) {
+        if let Some(peer) = self.peers.get_mut(id) {
+            peer.outbox.tell(&control.frame());
+        }
+    }
+
+    /// The peer counts its backoff from a little later or earlier than we do, and penalises a GRAFT within it.
+    fn may_graft(&self, id: &PeerId, peer: &Peer, topic: Topic, now: Instant) -> bool {
+        peer.score >= 0.0 && !self.backoffs.holds(id, topic, 2 * HEARTBEAT, now)
+    }
+
+    fn take_in(&mut self, id: &PeerId, topic: Topic, now: Instant) {
+        if self.set_meshed(id, topic, Some(now)) {
+            self.tell(id, &Control::graft(self.names.name(topic)));
+        }
+    }
+
+    /// Takes up to so many peers into a mesh, at random among those that `is_wanted` picks.
+    fn graft(&mut self, topic: Topic, most: usize, now: Instant, is_wanted: impl Fn(&Peer) -> bool) {
+        let mut candidates =
+            self.outside_mesh(topic, |id, peer| is_wanted(peer) && self.may_graft(id, peer, topic, now));
+        candidates.shuffle(&mut rand::rng());
+        candidates.iter().take(most).for_each(|id| self.take_in(id, topic, now));
+    }
+
+    fn prune(&mut self, id: &PeerId, topic: Topic, backoff: Duration, now: Instant) {
+        self.set_meshed(id, topic, None);
+        self.backoffs.extend(*id, topic, now + backoff);
+        self.tell(id, &Control::prune(self.names.name(topic), backoff.as_secs()));
+    }
+
+    /// A peer has taken us into its mesh.
+    pub(super) fn grafted(&mut self, from: &PeerId, name: &[u8], now: Instant) {
+        let Some(topic) = self.names.topic(name).filter(|topic| self.meshes.contains_key(topic)) else {
+            return;
+        };
+        self.note_subscription(from, topic, true);
+        if self.mesh(topic).contains(from) {
+            return;
+        }
+        let (is_full, is_early) =
+            (self.mesh(topic).len() >= MESH_HIGH, self.backoffs.holds(from, topic, Duration::ZERO, now));
+        let Some(peer) = self.peers.get_mut(from) else { return };
+        // A peer that has restarted knows none of its backoffs. A penalty for each topic would get it banned.
+        if is_early && !std::mem::replace(&mut peer.grafted_early, true) {
+            peer.conduct.misbehaved();
+        }
+        if is_early || peer.score < 0.0 || (is_full && !peer.is_outbound) {
+            self.prune(from, topic, PRUNE_BACKOFF, now);
+        } else {
+            self.set_meshed(from, topic, Some(now));
+        }
+    }
+
+    /// A peer has taken us out of its mesh.
+    pub(super) fn pruned(&mut self, from: &PeerId, name: &[u8], backoff_seconds: Option<u64>, now: Instant) {
+        let Some(topic) = self.names.topic(name) else { return };
+        let backoff =
+            backoff_seconds.filter(|seconds| *seconds > 0).map_or(PRUNE_BACKOFF, Duration::from_secs);
+        self.set_meshed(from, topic, None);
+        self.backoffs.extend(*from, topic, now + backoff.min(MAX_BACKOFF));
+    }
+
+    /// The mesh's peers with their scores and whether we dialled them.
+    fn standings(&self, topic: Topic) -> Vec<(PeerId, f64, bool)> {
+        let standing = |id: &PeerId| self.peers.get(id).map(|peer| (*id, peer.score, peer.is_outbound));
+        self.mesh(topic).iter().filter_map(standing).collect()
+    }
+
+    /// Brings every mesh back to its size and makeup.
+    pub(super) fn tend_meshes(&mut self, now: Instant) {
+        for topic in self.meshes.keys().copied().collect::<Vec<_>>() {
+            let (mut standings, mut leaving): (Vec<_>, Vec<_>) =
+                self.standings(topic).into_iter().partition(|(_, score, _)| *score >= 0.0);
+            if standings.len() > MESH_HIGH {
+                order_for_staying(&mut standings);
+                leaving.extend(standings.drain(TARGET..));
+            }
+            leaving.iter().for_each(|(id, ..)| self.prune(id, topic, PRUNE_BACKOFF, now));
+
+            let outbound = standings.iter().filter(|(.., is_outbound)| *is_outbound).count();
+            if standings.len() < MESH_LOW {
+                self.graft(topic, TARGET - standings.len(), now, |_| true);
+            } else if outbound < MESH_OUTBOUND {
+                self.graft(topic, MESH_OUTBOUND - outbound, now, |peer| peer.is_outbound);
+            }
+            if self.heartbeats.is_multiple_of(OPPORTUNISTIC_EVERY) && standings.len() > 1 {
+                standings.sort_by(|one, other| one.1.total_cmp(&other.1));
+                if let Some(&(_, median, _)) = standings.get(standings.len() / 2)
+                    && median < OPPORTUNISTIC_GRAFT
+                {
+                    self.graft(topic, OPPORTUNISTIC_PEERS, now, |peer| peer.score > median);
+                }
+            }
+        }
+    }
+}
+
+/// Orders a mesh that is too large: the best by score, then as many of those we dialled as are lacking, then the rest at random.
+fn order_for_staying(standings: &mut [(PeerId, f64, bool)]) {
+    standings.shuffle(&mut rand::rng());
+    standings.sort_by(|one, other| other.1.total_cmp(&one.1));
+    let Some((best, rest)) = standings.split_at_mut_checked(MESH_BY_SCORE) else { return };
+    rest.shuffle(&mut rand::rng());
+    let mut lacking =
+        MESH_OUTBOUND.saturating_sub(best.iter().filter(|(.., is_outbound)| *is_outbound).count());
+    rest.sort_by_cached_key(|(.., is_outbound)| {
+        let is_needed = *is_outbound && lacking > 0;
+        lacking -= usize::from(is_needed);
+        !is_needed
+    });
+}

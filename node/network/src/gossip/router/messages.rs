@@ -1,0 +1,232 @@
+//! Messages: taking them in, the verdict, relaying, publishing.
+//!
+//! **The author rule.** The Go node publishes with its peer id as author and without a signature, and penalises whoever forwards
+//! anything else. So do we, before the message counts as seen.
+//!
+//! **Pace.** A write to a socket costs as much as half a signature check, and a peer that has sent us a message needs no copy of
+//! it. So what we only relay leaves in steps, and waits for as long as its [`Urgency`] allows.
+
+use std::collections::VecDeque;
+use std::time::{Duration, Instant, SystemTime};
+
+use libp2p::PeerId;
+use rand::seq::SliceRandom;
+
+use super::Router;
+use crate::drops::DropReason;
+use crate::event::{InboundMessage, NetworkEvent, Receipt, Urgency, Verdict};
+use crate::gossip::message_id::{Id, Key};
+use crate::gossip::outbox::Lane;
+use crate::gossip::params::{IDONTWANT_FROM, MAX_PUBLISH_BYTES, MESH_TARGET};
+use crate::gossip::score::PUBLISH;
+use crate::gossip::wire::{Control, Message};
+use crate::handle::PublishError;
+use crate::topic::Topic;
+use crate::traffic::count;
+
+/// Between two steps of relaying. The first message after a pause leaves at once.
+pub(super) const STEP: Duration = Duration::from_millis(10);
+/// An unhurried message waits this long, which is time for a copy from any continent, and at most [`HOLD_STEP`] more.
+pub(super) const HOLD: Duration = Duration::from_millis(200);
+pub(super) const HOLD_STEP: Duration = Duration::from_millis(50);
+/// A message of this size takes long enough to send that its IDONTWANT is worth a write of its own.
+const LARGE: usize = 16 * 1024;
+/// Peers that are noted for one message: twice the largest mesh.
+const MAX_BROUGHT: usize = 24;
+
+/// Accepted messages that are not passed on yet. Each is in the cache, so they are as bounded.
+#[derive(Default)]
+pub(super) struct Waiting {
+    soon: Vec<Key>,
+    /// With the time of their verdict, the oldest first.
+    later: VecDeque<(Instant, Key)>,
+    last_step: Option<Instant>,
+}
+
+impl Router {
+    pub(super) fn message(&mut self, from: &PeerId, message: &Message<'_>, now: Instant) {
+        let Some(topic) = self.names.topic(message.topic).filter(|topic| self.meshes.contains_key(topic))
+        else {
+            return self.drops.count(DropReason::TopicNotJoined);
+        };
+        if !self.admission.admits(from, self.meshes.len(), now) {
+            return self.drops.count(DropReason::MessageRate);
+        }
+        if message.signature.is_some() || message.author.is_empty() {
+            self.penalise(from, topic, now);
+            let is_signed = message.signature.is_some();
+            return self.drops.count(if is_signed {
+                DropReason::SignaturePresent
+            } else {
+                DropReason::AuthorMissing
+            });
+        }
+        let id = Id::of(message.data);
+        let key = id.on(topic);
+        if let Some(entry) = self.cache.get_mut(key) {
+            if !entry.brought.is_empty() && entry.brought.len() < MAX_BROUGHT && !entry.brought.contains(from)
+            {
+                entry.brought.push(*from);
+            }
+        } else if !self.seen.contains(key) {
+            self.hand_up(from, topic, id, message);
+        } else if self.seen.is_rejected(key) {
+            self.penalise(from, topic, now);
+        }
+    }
+
+    /// Takes in a new message. One that finds no room does not count as seen, so another copy can still come.
+    fn hand_up(&mut self, from: &PeerId, topic: Topic, id: Id, message: &Message<'_>) {
+        count(&mut self.messages_in);
+        let size = message.data.len();
+        let has_room = size <= MAX_PUBLISH_BYTES && self.cache.has_room(size);
+        let Some(place) = self.events.try_reserve().ok().filter(|_| has_room) else {
+            self.asking.forgive();
+            return self.drops.count(DropReason::EventQueueFull);
+        };
+        // Go takes ids that libp2p refuses, and passes them on. An author proves nothing, so such a one is replaced.
+        let (author, (frame, data)) = match PeerId::from_bytes(message.author) {
+            Ok(author) => (author, message.frame()),
+            Err(_) => (*from, Message { author: &from.to_bytes(), ..*message }.frame()),
+        };
+        let receipt = Receipt { id: id.to_bytes(), key: id.on(topic), from: *from, topic };
+        self.seen.insert(receipt.key);
+        self.cache.insert(id, topic, frame, Some((author, *from)));
+        let received_at = SystemTime::now();
+        place.send(NetworkEvent::Message(InboundMessage {
+            receipt,
+            topic,
+            data,
+            from: *from,
+            author,
+            received_at,
+        }));
+        if size >= IDONTWANT_FROM {
+            self.decline_copies(from, topic, id, size >= LARGE);
+        }
+    }
+
+    fn decline_copies(&mut self, from: &PeerId, topic: Topic, id: Id, at_once: bool) {
+        let frame = Control::idontwant(id).frame();
+        for other in
+            self.meshes.get(&topic).into_iter().flat_map(|mesh| &mesh.peers).filter(|peer| *peer != from)
+        {
+            if let Some(peer) = self.peers.get_mut(other).filter(|peer| peer.takes_idontwant)
+                && peer.outbox.hint(&frame)
+                && at_once
+            {
+                peer.outbox.wake();
+            }
+        }
+    }
+
+    /// A peer brought an invalid message. It pays for that even if it has left since.
+    fn penalise(&mut self, id: &PeerId, topic: Topic, now: Instant) {
+        if let Some(peer) = self.peers.get_mut(id) {
+            peer.conduct.delivered_invalid(topic);
+            peer.rescore(now);
+        } else {
+            self.departed.get_or_insert_mut(*id, Default::default).delivered_invalid(topic);
+        }
+    }
+
+    /// Acts on a verdict; `urgency` is that of an accepted message.
+    pub(crate) fn judged(&mut self, receipt: &Receipt, verdict: Verdict, urgency: Urgency, now: Instant) {
+        let Receipt { key, from, topic, .. } = *receipt;
+        if self.cache.get_mut(key).is_none_or(|entry| entry.is_accepted()) {
+            return self.drops.count(DropReason::VerdictTooLate);
+        }
+        match verdict {
+            Verdict::Accept => {
+                self.cache.accept(key);
+                if let Some((peer, mesh)) = self.peers.get_mut(&from).zip(self.meshes.get(&topic)) {
+                    peer.conduct.delivered_first(topic, mesh.first_deliveries_cap);
+                }
+                match urgency {
+                    Urgency::Now => self.forward(key, now),
+                    Urgency::Soon => self.waiting.soon.push(key),
+                    Urgency::Later => self.waiting.later.push_back((now, key)),
+                }
+            }
+            Verdict::Ignore => drop(self.cache.remove(key)),
+            Verdict::Reject(_) => {
+                self.seen.reject(key);
+                for peer in self.cache.remove(key).into_iter().flat_map(|entry| entry.brought) {
+                    self.penalise(&peer, topic, now);
+                }
+            }
+        }
+    }
+
+    /// When [`Self::relay`] is due; none if nothing waits.
+    pub(crate) fn next_relay(&self, now: Instant) -> Option<Instant> {
+        let Waiting { soon, later, last_step } = &self.waiting;
+        let soon = soon.first().map(|_| last_step.map_or(now, |last| last + STEP));
+        soon.into_iter().chain(later.front().map(|(since, _)| *since + HOLD + HOLD_STEP)).min()
+    }
+
+    /// Passes on what has waited long enough.
+    pub(crate) fn relay(&mut self, now: Instant) {
+        self.waiting.last_step = Some(now);
+        for key in std::mem::take(&mut self.waiting.soon) {
+            self.forward(key, now);
+        }
+        while let Some((_, key)) = self.waiting.later.pop_front_if(|(since, _)| *since + HOLD <= now) {
+            self.forward(key, now);
+        }
+    }
+
+    /// Sends a message to the mesh peers that have not brought it. Not to its author: the Go node penalises that.
+    fn forward(&mut self, key: Key, now: Instant) {
+        let Some(entry) = self.cache.get_mut(key) else { return };
+        let brought = std::mem::take(&mut entry.brought);
+        let mesh = self.meshes.get(&entry.topic).into_iter().flat_map(|mesh| &mesh.peers);
+        for id in mesh.filter(|id| !brought.contains(id) && Some(**id) != entry.author) {
+            if let Some(peer) = self.peers.get_mut(id) {
+                peer.outbox.send(Lane::Relayed, entry.id, &entry.frame, now);
+            }
+        }
+    }
+
+    /// Sends an own message to the mesh, filled up with other subscribers while it is thin.
+    pub(crate) fn publish(
+        &mut self,
+        topic: Topic,
+        data: &[u8],
+        now: Instant,
+    ) -> Result<[u8; 12], PublishError> {
+        let name = self.names.wire(topic).ok_or(PublishError::UnknownTopic)?;
+        let id = Id::of(data);
+        let key = id.on(topic);
+        if self.seen.contains(key) {
+            return Err(PublishError::Duplicate);
+        }
+        let mut recipients = self.meshes.get(&topic).map(|mesh| mesh.peers.clone()).unwrap_or_default();
+        if recipients.len() < MESH_TARGET.into() {
+            let mut others = self.outside_mesh(topic, |_, peer| peer.score >= PUBLISH);
+            others.shuffle(&mut rand::rng());
+            recipients.extend(others.into_iter().take(usize::from(MESH_TARGET) - recipients.len()));
+        }
+        if recipients.is_empty() {
+            return Err(PublishError::NoPeers);
+        }
+        self.sequence = self.sequence.wrapping_add(1);
+        let (author, sequence) = (&self.own_id, &self.sequence.to_be_bytes());
+        let (frame, _) = Message { author, data, sequence, topic: name.as_bytes(), signature: None }.frame();
+        let mut is_sent = false;
+        for recipient in &recipients {
+            is_sent |= self
+                .peers
+                .get_mut(recipient)
+                .is_some_and(|peer| peer.outbox.send(Lane::Own, id, &frame, now));
+        }
+        if !is_sent {
+            return Err(PublishError::PeersBusy);
+        }
+        self.seen.insert(key);
+        self.cache.insert(id, topic, frame, None);
+        self.cache.accept(key);
+        count(&mut self.messages_out);
+        Ok(id.to_bytes())
+    }
+}

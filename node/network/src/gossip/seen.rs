@@ -1,0 +1,104 @@
+//! The messages seen in the last 385 s: some 25 bytes each.
+//!
+//! **Bound**: [`MAX_SEEN`]; beyond it the oldest heartbeat's are forgotten early. A late copy of one is then validated again.
+
+use std::collections::{HashSet, VecDeque};
+
+use super::message_id::Key;
+use super::params::SEEN_HEARTBEATS;
+
+/// Six times what the whole main network says in that time.
+const MAX_SEEN: usize = 1 << 22;
+/// One large table would stall all gossip for milliseconds whenever it is rebuilt.
+const SHARDS: usize = 256;
+
+pub(super) struct Seen {
+    shards: Box<[HashSet<Key>; SHARDS]>,
+    rejected: HashSet<Key>,
+    /// By heartbeat, the oldest first; without the present one.
+    past: VecDeque<Box<[Key]>>,
+    present: Vec<Key>,
+    count: usize,
+    most: usize,
+}
+
+fn shard(key: Key) -> usize {
+    key.0.to_le_bytes()[0].into()
+}
+
+impl Seen {
+    pub(super) fn new() -> Self {
+        Self {
+            shards: Box::new(std::array::from_fn(|_| HashSet::new())),
+            rejected: HashSet::new(),
+            past: VecDeque::new(),
+            present: Vec::new(),
+            count: 0,
+            most: MAX_SEEN,
+        }
+    }
+
+    pub(super) fn contains(&self, key: Key) -> bool {
+        self.shards[shard(key)].contains(&key)
+    }
+
+    pub(super) fn insert(&mut self, key: Key) {
+        if self.shards[shard(key)].insert(key) {
+            self.present.push(key);
+            self.count += 1;
+        }
+    }
+
+    /// Notes that a message that was seen is invalid.
+    pub(super) fn reject(&mut self, key: Key) {
+        if self.contains(key) {
+            self.rejected.insert(key);
+        }
+    }
+
+    pub(super) fn is_rejected(&self, key: Key) -> bool {
+        self.rejected.contains(&key)
+    }
+
+    pub(super) fn heartbeat(&mut self) {
+        self.past.push_back(std::mem::take(&mut self.present).into());
+        while (self.past.len() > SEEN_HEARTBEATS || self.count > self.most)
+            && let Some(oldest) = self.past.pop_front()
+        {
+            self.count -= oldest.len();
+            for key in oldest {
+                self.shards[shard(key)].remove(&key);
+                self.rejected.remove(&key);
+            }
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_message_is_remembered_for_550_heartbeats_with_its_rejection() {
+        let mut seen = Seen::new();
+        seen.insert(Key(1));
+        seen.reject(Key(1));
+        seen.reject(Key(2));
+        (0..550).for_each(|_| seen.heartbeat());
+        assert!(seen.contains(Key(1)) && seen.is_rejected(Key(1)) && !seen.is_rejected(Key(2)));
+        seen.heartbeat();
+        assert!(!seen.contains(Key(1)) && !seen.is_rejected(Key(1)));
+        assert_eq!(seen.count, 0);
+    }
+
+    #[test]
+    fn the_oldest_leave_at_the_bound() {
+        let mut seen = Seen { most: 4, ..Seen::new() };
+        for beat in 0..3 {
+            seen.insert(Key(2 * beat));
+            seen.insert(Key(2 * beat + 1));
+            seen.heartbeat();
+        }
+        assert_eq!([0, 1, 2, 5].map(|key| seen.contains(Key(key))), [false, false, true, true]);
+    }
+}
