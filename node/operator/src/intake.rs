@@ -5,7 +5,7 @@
 //! network ─> gate: own duties apart, peers and duties in turns ─> crypto pool: judge, RSA, commit what was seen ─> verdict ─> mailbox of the committee
 //! ```
 //!
-//! **Bound**: what waits in each lane of the gate ([`queue::BOUNDS`]); what finds no place is ignored, and counted by reason. As many messages are being judged as the
+//! **Bound**: what waits in each lane of the gate ([`queue::BOUNDS`], [`queue::BURST_BOUNDS`]); what finds no place is ignored, and counted by reason. As many messages are being judged as the
 //! pool has threads.
 
 pub(crate) mod newcomer;
@@ -175,9 +175,11 @@ impl MessageHandler for Intake {
 
     fn handle(&self, message: InboundMessage) {
         let context = &self.context;
-        let accepted = self
-            .verdicts
-            .give(&context.network, &context.clock, message, |message| self.validate_signed(message));
+        let is_own = |candidate: &Candidate| {
+            context.directory.load().committee(candidate.committee).is_some_and(|committee| committee.ours)
+        };
+        let validate = |message: &InboundMessage| self.validate_signed(message);
+        let accepted = self.verdicts.give(&context.network, &context.clock, message, is_own, validate);
         if let Some((candidate, from)) = accepted
             && !self.is_second_copy(&candidate, &from)
             && Probe::of(&candidate.message.ssv_message).is_none()

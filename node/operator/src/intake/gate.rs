@@ -1,17 +1,17 @@
-//! The gate between the network and the crypto pool. Messages about this operator's votes and blocks, about its other duties, and those that it
-//! only relays have a lane each, with a [`FairQueue`]. The first goes before the second; the third has threads of its own, so a flood of one kind never
+//! The gate between the network and the crypto pool. There are four lanes, each with a [`FairQueue`]: this operator's votes and blocks, its other
+//! duties, and the same two for what it only relays. Votes and blocks go before the rest. Relaying has threads of its own, so a flood of one kind never
 //! stops the other.
 //!
 //! The lane is chosen from unverified bytes. A peer that lies about them gets its one turn among the peers in that lane.
 //!
-//! **Bound**: [`BOUNDS`] for each lane.
+//! **Bound**: [`BOUNDS`] for each lane, but [`BURST_BOUNDS`] for that of strangers' selection proofs.
 
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use types::{MessageId, RunnerRole};
 use validation::claimed_id;
 
-use super::queue::{BOUNDS, FairQueue, ReachedBound};
+use super::queue::{BOUNDS, BURST_BOUNDS, FairQueue, ReachedBound};
 use crate::pool::{CryptoPool, Priority, Threads};
 
 /// Messages about own duties that one job handles before it goes to the end of the pool's queue: about a millisecond.
@@ -38,35 +38,40 @@ pub struct Gate<P: MessageHandler> {
     own: Arc<Lane<P>>,
     own_later: Arc<Lane<P>>,
     relayed: Arc<Lane<P>>,
+    relayed_later: Arc<Lane<P>>,
 }
 
 impl<P: MessageHandler> Gate<P> {
     /// A gate on this pool. To be called within the runtime.
     pub fn new(handler: P, pool: CryptoPool) -> Self {
         let handler = Arc::new(handler);
-        let lane = |threads, priority, helps| {
+        let lane = |threads, priority, bounds, helps| {
             Arc::new(Lane {
                 handler: Arc::clone(&handler),
                 threads,
                 priority,
                 helps,
                 runtime: tokio::runtime::Handle::current(),
-                backlog: Mutex::new(Backlog { queue: FairQueue::new(BOUNDS), jobs: 0 }),
+                backlog: Mutex::new(Backlog { queue: FairQueue::new(bounds), jobs: 0 }),
             })
         };
-        let own = lane(Arc::clone(&pool.duties), Priority::First, None);
-        let own_later = lane(pool.duties, Priority::Later, None);
-        Self { relayed: lane(pool.relay, Priority::Later, Some(Arc::clone(&own))), own, own_later, handler }
+        let own = lane(Arc::clone(&pool.duties), Priority::First, BOUNDS, Vec::new());
+        let own_later = lane(pool.duties, Priority::Later, BOUNDS, Vec::new());
+        let relayed = lane(Arc::clone(&pool.relay), Priority::First, BOUNDS, vec![Arc::clone(&own)]);
+        let before = vec![Arc::clone(&own), Arc::clone(&relayed)];
+        let relayed_later = lane(pool.relay, Priority::Later, BURST_BOUNDS, before);
+        Self { handler, own, own_later, relayed, relayed_later }
     }
 
     /// Takes over a message that `peer` (its id) forwarded. Never waits.
     pub fn admit(&self, peer: &[u8], data: &[u8], message: P::Message) {
         let about = claimed_id(data);
-        let own = about.as_ref().filter(|about| self.handler.is_own(about));
-        let lane = match own.map(|about| Priority::of(about.role())) {
-            Some(Priority::First) => &self.own,
-            Some(Priority::Later) => &self.own_later,
-            None => &self.relayed,
+        let is_own = about.as_ref().is_some_and(|about| self.handler.is_own(about));
+        let lane = match (is_own, about.map_or(Priority::Later, |about| Priority::of(about.role()))) {
+            (true, Priority::First) => &self.own,
+            (true, Priority::Later) => &self.own_later,
+            (false, Priority::First) => &self.relayed,
+            (false, Priority::Later) => &self.relayed_later,
         };
         let dropped = lane.backlog().queue.push(&peer.to_vec(), &about.map(Turn::of), data.len(), message);
         for (message, bound) in dropped {
@@ -95,8 +100,8 @@ struct Lane<P: MessageHandler> {
     handler: Arc<P>,
     threads: Arc<Threads>,
     priority: Priority,
-    /// The lane of own votes and blocks, if this is the one that relays: a running thread reaches a message sooner than a sleeping one.
-    helps: Option<Arc<Self>>,
+    /// Of a lane that relays, the more urgent ones: a running thread reaches their messages sooner than a sleeping one.
+    helps: Vec<Arc<Self>>,
     runtime: tokio::runtime::Handle,
     backlog: Mutex<Backlog<P::Message>>,
 }
@@ -128,6 +133,13 @@ impl<P: MessageHandler> Lane<P> {
         true
     }
 
+    /// Handles a message of each lane that this one helps.
+    fn help(&self) {
+        for lane in &self.helps {
+            lane.handle_next();
+        }
+    }
+
     fn backlog(&self) -> MutexGuard<'_, Backlog<P::Message>> {
         self.backlog.lock().unwrap_or_else(PoisonError::into_inner)
     }
@@ -141,17 +153,17 @@ impl<P: MessageHandler> Job<P> {
         let lane = &self.0;
         // The handler may start tasks.
         let _within = lane.runtime.enter();
-        if let Some(own) = &lane.helps {
-            // Nothing else waits for a relay thread, so it works until its queue is empty.
-            own.handle_next();
+        if !lane.helps.is_empty() {
+            // Whatever is more urgent is helped along, so a relay thread works until its queue is empty.
+            lane.help();
             while lane.handle_next() {
-                own.handle_next();
+                lane.help();
                 // A thread that brings a duty's message may be waiting for this core. A lower priority would serve it too, but would
                 // let a busy machine suspend this thread while it holds a lock. With a backlog, keeping up matters more.
                 let keeps_up = lane.backlog().queue.is_short();
                 if keeps_up {
                     std::thread::yield_now();
-                    own.handle_next();
+                    lane.help();
                 }
             }
         } else {

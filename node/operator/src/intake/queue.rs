@@ -5,18 +5,15 @@
 //! checked: a peer that lies about it changes only its own turns, and which of its messages are dropped. Gossipsub takes no second copy of a
 //! dropped message, so a peer that both outruns validation and delivers a message first can make this node lose that message.
 //!
-//! **Bound**: a message weighs its bytes and [`BASE`]; all together weigh at most [`Bounds::total`], those of one peer
+//! **Bound**: a message weighs its bytes and [`Bounds::base`]; all together weigh at most [`Bounds::total`], those of one peer
 //! [`Bounds::per_peer`]. At a bound the newest message about the duty with the most goes, of the peer that is over its share, or else of
 //! the peer with the most: the flood pays, not what comes beside it.
 
 use std::collections::{HashMap, VecDeque};
 use std::hash::Hash;
 
-/// What a message weighs beside its bytes.
-const BASE: usize = 16 * 1024;
-
-/// A queue that weighs less is short: some 16 usual messages.
-const SHORT: usize = 16 * BASE;
+/// A queue with fewer usual messages is short.
+const SHORT: usize = 16;
 
 /// How much may wait.
 #[derive(Debug, Clone, Copy)]
@@ -25,10 +22,15 @@ pub struct Bounds {
     pub total: usize,
     /// Of one peer.
     pub per_peer: usize,
+    /// What a message weighs beside its bytes.
+    pub base: usize,
 }
 
 /// About 2,000 usual messages, 1,000 of one peer; the largest message that gossip carries still finds a place.
-pub const BOUNDS: Bounds = Bounds { total: 32 * 1024 * 1024, per_peer: 16 * 1024 * 1024 };
+pub const BOUNDS: Bounds = Bounds { total: 32 * 1024 * 1024, per_peer: 16 * 1024 * 1024, base: 16 * 1024 };
+
+/// For what comes in bursts and can wait: about 60,000 selection proofs, four times those of a slot of the main network, and a quarter of them from one peer.
+pub const BURST_BOUNDS: Bounds = Bounds { total: 64 * 1024 * 1024, per_peer: 16 * 1024 * 1024, base: 512 };
 
 /// Which bound was reached.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -145,7 +147,7 @@ impl<P: Eq + Hash + Clone, D: Eq + Hash + Clone, T> FairQueue<P, D, T> {
 
     /// Puts in a message of `len` bytes. Gives back what had to go for it, perhaps itself.
     pub fn push(&mut self, peer: &P, duty: &D, len: usize, item: T) -> Vec<(T, ReachedBound)> {
-        let weight = len.saturating_add(BASE);
+        let weight = len.saturating_add(self.bounds.base);
         let lane = self.peers.lane(peer);
         let of_duty = lane.duties.lane(duty);
         of_duty.items.push_back((item, weight));
@@ -181,7 +183,7 @@ impl<P: Eq + Hash + Clone, D: Eq + Hash + Clone, T> FairQueue<P, D, T> {
     /// Whether little waits, far from any bound.
     #[must_use]
     pub fn is_short(&self) -> bool {
-        self.weight < SHORT
+        self.weight < SHORT * self.bounds.base
     }
 
     fn give_up(&mut self, peer: &P) -> Option<T> {
@@ -199,11 +201,13 @@ impl<P: Eq + Hash + Clone, D: Eq + Hash + Clone, T> FairQueue<P, D, T> {
 mod tests {
     use super::*;
 
+    const BASE: usize = BOUNDS.base;
+
     type Queue = FairQueue<&'static str, u32, u32>;
 
     /// Room for so many empty messages.
     fn queue(total: usize, per_peer: usize) -> Queue {
-        FairQueue::new(Bounds { total: total * BASE, per_peer: per_peer * BASE })
+        FairQueue::new(Bounds { total: total * BASE, per_peer: per_peer * BASE, base: BASE })
     }
 
     fn drain(queue: &mut Queue) -> Vec<u32> {

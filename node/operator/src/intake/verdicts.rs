@@ -6,10 +6,10 @@ use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
-use network::{InboundMessage, NetworkHandle, PeerId, Verdict};
+use network::{InboundMessage, NetworkHandle, PeerId, Urgency, Verdict};
 use types::timings::Timings;
-use types::{OperatorId, RunnerRole, Slot};
-use validation::{Candidate, Refusal, claimed_id};
+use types::{OperatorId, PartialSignatureType, RunnerRole, Slot};
+use validation::{Candidate, Content, Refusal, claimed_id};
 
 use crate::clock::SlotClock;
 
@@ -34,18 +34,23 @@ pub(crate) struct Verdicts(Arc<Mutex<GossipCounts>>);
 
 impl Verdicts {
     /// Validates a message, tells the network the verdict and counts it. An accepted message comes back with its forwarder.
+    /// One of our own committees is relayed at once, as a member may hear it through us alone.
     pub(crate) fn give(
         &self,
         network: &NetworkHandle,
         clock: &SlotClock,
         message: InboundMessage,
+        is_own: impl FnOnce(&Candidate) -> bool,
         validate: impl FnOnce(&InboundMessage) -> Result<Candidate, Refusal>,
     ) -> Option<(Candidate, PeerId)> {
         let began = Instant::now();
         match validate(&message) {
             Ok(candidate) => {
                 self.accepted(&candidate, clock.slot(), began.elapsed());
-                network.verdict(message.receipt, Verdict::Accept);
+                network.accept(
+                    message.receipt,
+                    if is_own(&candidate) { Urgency::Now } else { urgency(&candidate) },
+                );
                 Some((candidate, message.from))
             }
             Err(refusal) => {
@@ -97,6 +102,20 @@ impl Verdicts {
     fn lock(&self) -> MutexGuard<'_, GossipCounts> {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
+}
+
+/// How soon a stranger's message has to be passed on.
+fn urgency(candidate: &Candidate) -> Urgency {
+    let is_unhurried = match (candidate.message.ssv_message.msg_id.role(), &candidate.content) {
+        (RunnerRole::ValidatorRegistration | RunnerRole::VoluntaryExit, _) => true,
+        // Selection proofs are sent at the start of the slot, and needed two thirds into it.
+        (
+            RunnerRole::Aggregator | RunnerRole::SyncCommitteeContribution | RunnerRole::AggregatorCommittee,
+            Content::PartialSignatures(bundle),
+        ) => bundle.msg_type != PartialSignatureType::PostConsensus,
+        _ => false,
+    };
+    if is_unhurried { Urgency::Later } else { Urgency::Soon }
 }
 
 fn count<K: Ord>(counts: &mut BTreeMap<K, u64>, key: K) {

@@ -33,9 +33,15 @@ impl MessageHandler for Listener {
     fn handle(&self, message: InboundMessage) {
         let Overview { clock, directory, duty_cache, verdicts, guards, ledger, .. } = &*self.node;
         let duties = DutyCacheView { duty_cache, exits: None, rules: &clock.rules().network };
-        let accepted = verdicts.give(&self.network, clock, message, |message| {
-            validate(message, clock, (&directory.load(), &self.registry_view.load()), &duties, &self.seen)
-        });
+        let accepted = verdicts.give(
+            &self.network,
+            clock,
+            message,
+            |_| false,
+            |message| {
+                validate(message, clock, (&directory.load(), &self.registry_view.load()), &duties, &self.seen)
+            },
+        );
         let Some((candidate, _)) = accepted else { return };
         let (slot, message) = (candidate.slot(), &candidate.message);
         let id = &message.ssv_message.msg_id;

@@ -80,6 +80,11 @@ impl NetworkHandle {
         world::with(|world| world.judged(receipt, verdict));
     }
 
+    /// The simulated network has delays of its own.
+    pub fn accept(&self, receipt: Receipt, _: Urgency) {
+        self.verdict(receipt, Verdict::Accept);
+    }
+
     pub async fn subscribe(&self, topics: Vec<Topic>) -> Result<(), CommandError> {
         world::with(|world| world.here().topics = topics);
         Ok(())
