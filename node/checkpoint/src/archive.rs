@@ -161,6 +161,15 @@ impl Archive {
         Ok(head)
     }
 
+    /// The tuples of all clusters; of two of one cluster the later counts. They are not held against a digest: the contract refuses a wrong one.
+    ///
+    /// # Errors
+    /// [`CheckpointError`]
+    pub fn clusters(&self) -> Result<Vec<crate::ClusterRow>, CheckpointError> {
+        self.reach().ok_or(CheckpointError::NotKept)?;
+        self.view()?.clusters()
+    }
+
     /// Writes the checkpoint of a block that [`Self::head`] takes.
     ///
     /// # Errors

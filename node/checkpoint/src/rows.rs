@@ -151,6 +151,10 @@ pub(crate) fn of_validator(key: &PublicKeyBytes) -> Subject {
     [&[REGISTRATION][..], &key.0].concat()
 }
 
+pub(crate) fn is_of_cluster(subject: &[u8]) -> bool {
+    subject.first() == Some(&CLUSTER)
+}
+
 pub(crate) fn decode<R: Decode>(bytes: &[u8]) -> Result<R, CheckpointError> {
     R::from_ssz_bytes(bytes).map_err(|_| CheckpointError::Damaged("a row cannot be read"))
 }

@@ -5,10 +5,10 @@ use std::io::{self, Seek, Write};
 use std::path::Path;
 
 use super::tail::{self, Block, Place, Reach};
-use super::{BASE, TAIL};
+use super::{BASE, Fact, TAIL};
 use crate::error::CheckpointError;
 use crate::file::{Head, Reader, Sum};
-use crate::rows::Row;
+use crate::rows::{self, ClusterRow, Row};
 
 /// The open files. Whatever happens to their names, what they had stays.
 pub(super) struct View {
@@ -40,6 +40,27 @@ impl View {
         let reach = Reach::new(head.map(|head| (head.block, head.block_hash)), deploy_block);
         let scanned = tail::scan(&tail, reach)?;
         Ok(Self { base, tail, scanned })
+    }
+
+    /// The clusters of the base, then each change of one. Registrations, which are nearly all of the files, are not read.
+    pub(super) fn clusters(&self) -> Result<Vec<ClusterRow>, CheckpointError> {
+        let mut clusters = Vec::new();
+        if let Some(mut base) = self.base.as_ref() {
+            base.rewind()?;
+            for row in Reader::new(base)? {
+                match row? {
+                    Row::Operator(_) | Row::Owner(_) => {}
+                    Row::Cluster(row) => clusters.push(row),
+                    Row::Registration(_) => break,
+                }
+            }
+        }
+        for place in self.scanned.1.iter().filter(|place| rows::is_of_cluster(&place.subject)) {
+            if let Fact::Row(Row::Cluster(row)) = place.fact(&self.tail)? {
+                clusters.push(row);
+            }
+        }
+        Ok(clusters)
     }
 
     /// Writes the rows as of a block, and returns the head that belongs before them.

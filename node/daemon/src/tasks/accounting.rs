@@ -1,7 +1,7 @@
 //! What the contract's views say of this node's clusters and of all operators: funds, fees, privacy; and what the clusters will pay once
 //! the oracles have reported their [stakes](weights) and declared fees apply. No duty depends on it.
 //!
-//! The contract keeps only a hash of a cluster's tuple, and its views refuse any other than the latest. So a tuple is taken from the logs, searching
+//! The contract keeps only a hash of a cluster's tuple, and its views refuse any other than the latest. So a tuple is taken from the node's checkpoints or from the logs, searching
 //! back from the head, and used until it is refused: a wrong answer of a client cannot become a wrong balance.
 //!
 //! **Bounds**: one entry for each cluster of this node and each operator. In a slot, [`NEW_AT_ONCE`] that were never read are asked about, and one that
@@ -145,6 +145,7 @@ impl Accounting {
             if activity.has_changed().unwrap_or(false) {
                 activity.borrow_and_update().iter().for_each(|activity| self.notice_fees(activity));
             }
+            self.recall_tuples(registry.checkpoints(), round).await;
             let read = async {
                 let open = match client.take() {
                     Some(open) => open,
@@ -196,6 +197,20 @@ impl Accounting {
                 && account.terms.as_ref().is_some_and(|(block, _)| *block < place.block)
             {
                 account.due = 0;
+            }
+        }
+    }
+
+    /// Gives clusters without a tuple that of the node's checkpoints: the client may have dropped the logs of their last change.
+    async fn recall_tuples(&self, archive: checkpoint::Archive, round: u64) {
+        if !self.lock().clusters.values().any(|account| account.tuple.is_none() && account.due <= round) {
+            return;
+        }
+        let Ok(Ok(rows)) = tokio::task::spawn_blocking(move || archive.clusters()).await else { return };
+        let mut accounts = self.lock();
+        for row in rows.into_iter().rev() {
+            if let Some(account) = accounts.clusters.get_mut(&(row.owner, row.operators.clone())) {
+                account.tuple.get_or_insert(ClusterRef { operator_ids: row.operators, cluster: row.tuple });
             }
         }
     }

@@ -187,6 +187,10 @@ fn a_node_begins_from_a_file_with_its_digest_and_audits_it_when_it_gets_the_hist
         &format!("rests on the checkpoint of block {block}"),
     );
     has(new.get("/v1/checkpoint").unwrap(), "set checkpoint.serve");
+    // The client has no event of these clusters.
+    new.until("/v1/clusters", |answer| {
+        [0, 1].iter().all(|one| answer["clusters"][one]["runway_days"].is_number())
+    });
 
     let basis = |status: &Value, field| status["registry"]["completeness"]["checkpoint"][field].clone();
     new.start(&world.chain.url, "");
