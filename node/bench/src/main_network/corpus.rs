@@ -15,7 +15,7 @@ use super::{FIRST_SLOT, MainNetwork};
 
 /// Slots of messages. The load changes with this file's format: its name says both.
 const SLOTS: u64 = 4;
-const FILE: &str = "messages-4-slots.v1";
+const FILE: &str = "messages-4-slots.v2";
 
 /// One signed message.
 #[derive(Debug)]

@@ -2,24 +2,28 @@
 //!
 //! The mix follows from the protocol, because no published figure gives it. A duty with consensus is, as the reference counts for its
 //! score parameters (`ssv network/topics/params/message_rate.go`), one proposal, a prepare and a commit of each operator, two decided messages
-//! (of three and of four signers here), and a bundle of partial signatures of each operator after it; duties with a
+//! (of a quorum and of all), and a bundle of partial signatures of each operator after it; duties with a
 //! proof have a bundle of each operator before it too. The duties of a slot:
 //!
 //! * a committee has one when a validator of it attests (one slot in 32) or is in the sync committee;
-//! * an attester aggregates with probability 16 in the size of its beacon committee;
-//! * a validator in the sync committee contributes with probability 16 in a quarter of it;
+//! * every attester makes its selection proof, and aggregates with probability 16 in the size of its beacon committee;
+//! * a validator in the sync committee makes its proof too, and contributes with probability 16 in a quarter of it;
+//! * from Boole on a committee does both for all its validators at once: one bundle of proofs, and at most one consensus;
 //! * a validator proposes with probability 1 in all of the beacon chain; a block counts for 100 kB;
 //! * a validator's registration is signed anew every ten epochs, without consensus.
 //!
-//! All rounds are first rounds, so there are no round changes. Committees of four operators only: larger ones have more signatures for each
-//! decided message, which makes the raw verification a larger part of the whole.
+//! All rounds are first rounds, so there are no round changes. Proofs come at the start of the slot, as fast as operators sign; votes follow the
+//! head, and aggregates begin at two thirds of a slot of 12 s.
+
+use std::collections::BTreeSet;
 
 use rand_chacha::ChaCha20Rng;
 use rand_chacha::rand_core::{RngCore, SeedableRng};
 use types::{
-    ByteList, DomainType, Encode, List, MessageId, MsgType, OperatorId, PartialSignatureMessage,
-    PartialSignatureMessages, PartialSignatureType, PublicKeyBytes, QbftMessage, QbftMessageType, Root,
-    Round, RunnerRole, SignatureBytes, SignedSsvMessage, Slot, SsvFork, SsvMessage, ValidatorIndex, leader,
+    ByteList, DomainType, Encode, List, MessageId, MsgType, NetworkRules, OperatorId,
+    PartialSignatureMessage, PartialSignatureMessages, PartialSignatureType, PublicKeyBytes, QbftMessage,
+    QbftMessageType, Root, Round, RunnerRole, SignatureBytes, SignedSsvMessage, Slot, SsvFork, SsvMessage,
+    ValidatorIndex, leader,
 };
 
 use super::{BEACON_VALIDATORS, Committee, MainNetwork};
@@ -35,14 +39,22 @@ pub enum Kind {
     Commit,
     /// A quorum's commits in one.
     Decided,
-    /// A bundle of partial signatures.
+    /// A bundle of partial signatures from which a committee learns who aggregates.
+    SelectionProofs,
+    /// Any other bundle of partial signatures.
     PartialSignatures,
 }
 
 impl Kind {
     /// All kinds.
-    pub const ALL: [Self; 5] =
-        [Self::Proposal, Self::Prepare, Self::Commit, Self::Decided, Self::PartialSignatures];
+    pub const ALL: [Self; 6] = [
+        Self::Proposal,
+        Self::Prepare,
+        Self::Commit,
+        Self::Decided,
+        Self::SelectionProofs,
+        Self::PartialSignatures,
+    ];
 
     /// Its name in a table.
     #[must_use]
@@ -52,6 +64,7 @@ impl Kind {
             Self::Prepare => "prepares",
             Self::Commit => "commits",
             Self::Decided => "decided",
+            Self::SelectionProofs => "selection proofs",
             Self::PartialSignatures => "partial signatures",
         }
     }
@@ -64,6 +77,8 @@ pub struct Payload {
     pub kind: Kind,
     /// Place of its committee in the network's list.
     pub committee: usize,
+    /// How far into its slot it comes, in milliseconds.
+    pub at_millis: u64,
     /// What is signed.
     pub message: SsvMessage,
     /// Who signs.
@@ -95,82 +110,175 @@ const AGGREGATE: usize = 730;
 const CONTRIBUTION: usize = 420;
 const BLOCK: usize = 100_000;
 
+/// 16 of a beacon committee aggregate, and 16 of a quarter of the sync committee.
+const ONE_AGGREGATES_IN: u64 = BEACON_VALIDATORS / 2_048 / 16;
+const ONE_CONTRIBUTES_IN: u64 = 8;
+
 /// Slots between two registrations of one validator.
 const REGISTRATION_SLOTS: u64 = 320;
+
+/// Milliseconds into the slot at which the first committee has the head, and within which all have it.
+const HEAD: u64 = 1_500;
+const HEAD_SPREAD: u64 = 1_000;
+/// Milliseconds into the slot at which aggregates are due.
+const AGGREGATES: u64 = 8_000;
+/// Milliseconds that a committee's messages travel at least, and by how many committees and single messages differ.
+const TRAVEL: u64 = 20;
+const TRAVEL_SPREAD: u64 = 150;
+const JITTER: u64 = 60;
+/// Milliseconds from one step of a duty to the next.
+const STEP: u64 = 80;
+/// Milliseconds in which an operator signs for one validator.
+const SIGNING: u64 = 2;
 
 /// All messages of a slot, in an order in which they may come.
 ///
 /// # Errors
 /// When a message does not fit its type, which is a defect of this module.
 pub fn of_slot(network: &MainNetwork, slot: Slot) -> anyhow::Result<Vec<Payload>> {
-    let mut rng = ChaCha20Rng::seed_from_u64(slot.get());
-    let domain = network.rules.network.domain_at(slot);
     let mut payloads = Vec::new();
-    for (place, committee) in network.committees.iter().enumerate() {
-        let mut builder = Builder { rng: &mut rng, domain, slot, committee, place, payloads: &mut payloads };
-        builder.committee_duty(network)?;
-        builder.validator_duties(network)?;
+    for committee in network.committees.iter().enumerate() {
+        payloads.extend(of_committee(&network.rules.network, &network.sync_committee, committee, slot)?);
     }
     Ok(payloads)
 }
 
+/// The messages of one committee, which has this place in the network's list.
+pub(super) fn of_committee(
+    rules: &NetworkRules,
+    sync_committee: &BTreeSet<ValidatorIndex>,
+    (place, committee): (usize, &Committee),
+    slot: Slot,
+) -> anyhow::Result<Vec<Payload>> {
+    let mut rng = ChaCha20Rng::seed_from_u64(slot.get());
+    rng.set_stream(u64::try_from(place)?);
+    let travel = TRAVEL + rng.next_u64() % TRAVEL_SPREAD;
+    let (domain, fork) = (rules.domain_at(slot), rules.fork_at(slot));
+    let mut builder =
+        Builder { rng, domain, fork, slot, committee, place, travel, now: 0, payloads: Vec::new() };
+    let validators = committee.validators.iter();
+    let attesting: Vec<_> = validators.clone().filter(|(index, _)| attests(*index, slot)).collect();
+    let syncing: Vec<_> = validators.filter(|(index, _)| sync_committee.contains(index)).collect();
+    builder.votes(&indices(&[attesting.as_slice(), &syncing].concat()))?;
+    match fork {
+        SsvFork::Alan => builder.aggregates_one_by_one(&attesting, &syncing)?,
+        SsvFork::Boole => builder.aggregates_together(&indices(&attesting), &indices(&syncing))?,
+    }
+    builder.validator_duties()?;
+    Ok(builder.payloads)
+}
+
+type Validator = (ValidatorIndex, PublicKeyBytes);
+
+fn indices(validators: &[&Validator]) -> Vec<ValidatorIndex> {
+    validators.iter().map(|(index, _)| *index).collect()
+}
+
 struct Builder<'a> {
-    rng: &'a mut ChaCha20Rng,
+    rng: ChaCha20Rng,
     domain: DomainType,
+    fork: SsvFork,
     slot: Slot,
     committee: &'a Committee,
     place: usize,
-    payloads: &'a mut Vec<Payload>,
+    /// Milliseconds that its messages travel.
+    travel: u64,
+    /// Milliseconds into the slot at which the next message is said.
+    now: u64,
+    payloads: Vec<Payload>,
 }
 
 impl Builder<'_> {
-    fn committee_duty(&mut self, network: &MainNetwork) -> anyhow::Result<()> {
-        let validators = self.committee.validators.iter().map(|(index, _)| *index);
-        let attesting = validators.clone().filter(|index| attests(*index, self.slot));
-        let syncing = validators.filter(|index| network.sync_committee.contains(index));
-        let signing: Vec<_> = attesting.chain(syncing).collect();
-        if signing.is_empty() {
-            return Ok(());
-        }
+    fn votes(&mut self, signing: &[ValidatorIndex]) -> anyhow::Result<()> {
+        self.now = HEAD + self.rng.next_u64() % HEAD_SPREAD;
         let id = MessageId::committee(self.domain, RunnerRole::Committee, &self.committee.id);
-        self.consensus(id, BEACON_VOTE)?;
-        self.bundles(id, PartialSignatureType::PostConsensus, &signing)
+        self.decide_and_sign(id, BEACON_VOTE, signing)
     }
 
-    fn validator_duties(&mut self, network: &MainNetwork) -> anyhow::Result<()> {
+    fn aggregates_one_by_one(
+        &mut self,
+        attesting: &[&Validator],
+        syncing: &[&Validator],
+    ) -> anyhow::Result<()> {
         use PartialSignatureType as Type;
-        // 16 of a beacon committee of this size aggregate.
-        let beacon_committee = BEACON_VALIDATORS / 2_048;
-        for (index, key) in &self.committee.validators {
-            if attests(*index, self.slot) && self.one_in(beacon_committee / 16) {
-                self.duty_with_proof(RunnerRole::Aggregator, (*index, key), Type::SelectionProof, AGGREGATE)?;
-            }
-            if network.sync_committee.contains(index) && self.one_in(8) {
-                let role = RunnerRole::SyncCommitteeContribution;
-                self.duty_with_proof(role, (*index, key), Type::ContributionProofs, CONTRIBUTION)?;
-            }
-            if proposes(*index, self.slot) {
-                self.duty_with_proof(RunnerRole::Proposer, (*index, key), Type::Randao, BLOCK)?;
-            }
-            if index.get() % REGISTRATION_SLOTS == self.slot.get() % REGISTRATION_SLOTS {
-                let id = MessageId::validator(self.domain, RunnerRole::ValidatorRegistration, key);
-                self.bundles(id, Type::ValidatorRegistration, &[*index])?;
+        let aggregate = (RunnerRole::Aggregator, Type::SelectionProof, ONE_AGGREGATES_IN, AGGREGATE);
+        let contribution = (
+            RunnerRole::SyncCommitteeContribution,
+            Type::ContributionProofs,
+            ONE_CONTRIBUTES_IN,
+            CONTRIBUTION,
+        );
+        let duties =
+            attesting.iter().map(|of| (of, aggregate)).chain(syncing.iter().map(|of| (of, contribution)));
+        for (turn, ((index, key), (role, proof, many, value))) in (1..).zip(duties) {
+            let id = MessageId::validator(self.domain, role, key);
+            self.now = turn * SIGNING;
+            self.bundles(id, proof, &[*index])?;
+            if self.one_in(many) {
+                self.now = AGGREGATES;
+                self.decide_and_sign(id, value, &[*index])?;
             }
         }
         Ok(())
     }
 
-    fn duty_with_proof(
+    fn aggregates_together(
         &mut self,
-        role: RunnerRole,
-        (index, key): (ValidatorIndex, &PublicKeyBytes),
-        proof: PartialSignatureType,
-        value: usize,
+        attesting: &[ValidatorIndex],
+        syncing: &[ValidatorIndex],
     ) -> anyhow::Result<()> {
-        let id = MessageId::validator(self.domain, role, key);
-        self.bundles(id, proof, &[index])?;
+        let all = [attesting, syncing].concat();
+        if all.is_empty() {
+            return Ok(());
+        }
+        let id = MessageId::committee(self.domain, RunnerRole::AggregatorCommittee, &self.committee.id);
+        self.now = u64::try_from(all.len())? * SIGNING;
+        self.bundles(id, PartialSignatureType::AggregatorCommittee, &all)?;
+        let aggregating: Vec<_> =
+            attesting.iter().copied().filter(|_| self.one_in(ONE_AGGREGATES_IN)).collect();
+        let contributing: Vec<_> =
+            syncing.iter().copied().filter(|_| self.one_in(ONE_CONTRIBUTES_IN)).collect();
+        let value = aggregating.len() * AGGREGATE + contributing.len() * CONTRIBUTION;
+        self.now = AGGREGATES;
+        self.decide_and_sign(id, value, &[aggregating, contributing].concat())
+    }
+
+    fn validator_duties(&mut self) -> anyhow::Result<()> {
+        for (index, key) in &self.committee.validators {
+            if proposes(*index, self.slot) {
+                let id = MessageId::validator(self.domain, RunnerRole::Proposer, key);
+                self.now = SIGNING;
+                self.bundles(id, PartialSignatureType::Randao, &[*index])?;
+                self.now += STEP;
+                self.decide_and_sign(id, BLOCK, &[*index])?;
+            }
+            if index.get() % REGISTRATION_SLOTS == self.slot.get() % REGISTRATION_SLOTS {
+                let id = MessageId::validator(self.domain, RunnerRole::ValidatorRegistration, key);
+                self.now = SIGNING;
+                self.bundles(id, PartialSignatureType::ValidatorRegistration, &[*index])?;
+            }
+        }
+        Ok(())
+    }
+
+    /// Consensus on a value of so many bytes, and the signatures after it; nothing if nobody would sign.
+    fn decide_and_sign(
+        &mut self,
+        id: MessageId,
+        value: usize,
+        signing: &[ValidatorIndex],
+    ) -> anyhow::Result<()> {
+        if signing.is_empty() {
+            return Ok(());
+        }
         self.consensus(id, value)?;
-        self.bundles(id, PartialSignatureType::PostConsensus, &[index])
+        self.bundles(id, PartialSignatureType::PostConsensus, signing)
+    }
+
+    fn say(&mut self, kind: Kind, message: SsvMessage, signers: &[OperatorId], full_data: &[u8]) {
+        let at_millis = self.now + self.travel + self.rng.next_u64() % JITTER;
+        let (committee, signers, full_data) = (self.place, signers.to_vec(), full_data.to_vec());
+        self.payloads.push(Payload { kind, committee, at_millis, message, signers, full_data });
     }
 
     fn consensus(&mut self, id: MessageId, value: usize) -> anyhow::Result<()> {
@@ -178,7 +286,15 @@ impl Builder<'_> {
         let mut data = vec![0; value];
         self.rng.fill_bytes(&mut data);
         let root = types::message::full_data_root(&data);
-        let mut say = |kind, msg_type, signers: &[OperatorId], full_data: &[u8]| {
+        let leader = leader(self.fork, operators, self.slot, Round::FIRST);
+        let each: Vec<_> = operators.chunks(1).collect();
+        let quorum = operators.split_at(operators.len() - (operators.len() - 1) / 3).0;
+        for (kind, msg_type, signers, full_data) in [
+            (Kind::Proposal, QbftMessageType::Proposal, [leader.as_slice()].as_slice(), data.as_slice()),
+            (Kind::Prepare, QbftMessageType::Prepare, &each, &[]),
+            (Kind::Commit, QbftMessageType::Commit, &each, &[]),
+            (Kind::Decided, QbftMessageType::Commit, &[quorum, operators], &data),
+        ] {
             let message = QbftMessage {
                 msg_type,
                 height: self.slot,
@@ -190,25 +306,16 @@ impl Builder<'_> {
                 prepare_justification: List::empty(),
             };
             let data = ByteList::new(message.as_ssz_bytes())?;
-            self.payloads.push(Payload {
-                kind,
-                committee: self.place,
-                message: SsvMessage { msg_type: MsgType::Consensus, msg_id: id, data },
-                signers: signers.to_vec(),
-                full_data: full_data.to_vec(),
-            });
-            anyhow::Ok(())
-        };
-        let leader = leader(SsvFork::Alan, operators, self.slot, Round::FIRST);
-        say(Kind::Proposal, QbftMessageType::Proposal, leader.as_slice(), &data)?;
-        for operator in operators {
-            say(Kind::Prepare, QbftMessageType::Prepare, &[*operator], &[])?;
+            let message = SsvMessage { msg_type: MsgType::Consensus, msg_id: id, data };
+            for signers in signers {
+                self.say(kind, message.clone(), signers, full_data);
+            }
+            // Who has decided signs at once.
+            if kind != Kind::Decided {
+                self.now += STEP;
+            }
         }
-        for operator in operators {
-            say(Kind::Commit, QbftMessageType::Commit, &[*operator], &[])?;
-        }
-        say(Kind::Decided, QbftMessageType::Commit, operators.get(..3).unwrap_or(operators), &data)?;
-        say(Kind::Decided, QbftMessageType::Commit, operators, &data)
+        Ok(())
     }
 
     fn bundles(
@@ -217,6 +324,10 @@ impl Builder<'_> {
         msg_type: PartialSignatureType,
         validators: &[ValidatorIndex],
     ) -> anyhow::Result<()> {
+        use PartialSignatureType as Type;
+        let is_proof =
+            [Type::SelectionProof, Type::ContributionProofs, Type::AggregatorCommittee].contains(&msg_type);
+        let kind = if is_proof { Kind::SelectionProofs } else { Kind::PartialSignatures };
         for operator in &self.committee.operators {
             let mut entries = Vec::with_capacity(validators.len());
             for index in validators {
@@ -233,13 +344,12 @@ impl Builder<'_> {
             let bundle =
                 PartialSignatureMessages { msg_type, slot: self.slot, messages: List::new(entries)? };
             let data = ByteList::new(bundle.as_ssz_bytes())?;
-            self.payloads.push(Payload {
-                kind: Kind::PartialSignatures,
-                committee: self.place,
-                message: SsvMessage { msg_type: MsgType::PartialSignature, msg_id: id, data },
-                signers: vec![*operator],
-                full_data: Vec::new(),
-            });
+            self.say(
+                kind,
+                SsvMessage { msg_type: MsgType::PartialSignature, msg_id: id, data },
+                &[*operator],
+                &[],
+            );
         }
         Ok(())
     }
@@ -263,4 +373,25 @@ const fn attests(index: ValidatorIndex, slot: Slot) -> bool {
 /// Whether a validator proposes in a slot.
 pub(super) const fn proposes(index: ValidatorIndex, slot: Slot) -> bool {
     scatter(index, slot.get().wrapping_add(1 << 40)).is_multiple_of(BEACON_VALIDATORS)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::super::FIRST_SLOT;
+    use super::*;
+
+    #[test]
+    fn every_attester_sends_its_selection_proof_at_the_start_of_the_slot() {
+        let mut network = MainNetwork::new().unwrap();
+        network.committees.truncate(20);
+        let validators = network.committees.iter().flat_map(|committee| &committee.validators);
+        let attesters = validators.filter(|(index, _)| attests(*index, FIRST_SLOT)).count();
+        let mut proofs = of_slot(&network, FIRST_SLOT).unwrap();
+        proofs.retain(|of| {
+            (of.kind, of.message.msg_id.role()) == (Kind::SelectionProofs, RunnerRole::Aggregator)
+        });
+        assert!(attesters > 50);
+        assert_eq!(proofs.len(), 4 * attesters);
+        assert!(proofs.iter().all(|proof| proof.at_millis < 300));
+    }
 }

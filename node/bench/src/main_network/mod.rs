@@ -1,18 +1,21 @@
 //! The main network as a load: about 700 committees of 1,300 operators with 110,000 validators, and the messages of some of its slots.
 //!
 //! Everything follows from a seed but the operators' keys and what they sign, which takes minutes once and is kept
-//! ([`Corpus`]).
+//! ([`Corpus`]). [`Strangers`] are a network of any size that signs as it goes.
 
 pub mod cache;
 mod corpus;
 mod gossip;
 mod loaded;
 mod mix;
+mod quick_key;
+mod strangers;
 
 pub use corpus::{Corpus, Message};
 pub use gossip::{Gossip, peer_id};
 pub use loaded::Loaded;
 pub use mix::{Kind, Payload, of_slot};
+pub use strangers::{Said, Strangers};
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -39,7 +42,7 @@ pub const MESSAGES_PER_SECOND: u32 = 1_783;
 /// The first slot of the load: the first of an epoch.
 pub const FIRST_SLOT: Slot = Slot(13_000_000);
 
-/// One committee: four operators, the commonest size, and the one with the fewest signatures for each message.
+/// One committee. Those of [`MainNetwork`] have four operators: the commonest size, and the one with the fewest signatures for each message.
 #[derive(Debug)]
 pub struct Committee {
     /// Its name.
@@ -88,11 +91,11 @@ impl MainNetwork {
         }
         let sync_committee = (0..VALIDATORS).filter(|_| rng.next_u64() % BEACON_VALIDATORS < 512);
         let sync_committee = sync_committee.map(ValidatorIndex).collect();
-        Ok(Self { rules: rules()?, committees, sync_committee })
+        Ok(Self { rules: rules_of(Arc::new(NetworkRules::builtin("mainnet")?))?, committees, sync_committee })
     }
 }
 
-fn rules() -> Result<ChainRules> {
+fn rules_of(network: Arc<NetworkRules>) -> Result<ChainRules> {
     let mut config = BTreeMap::from([("PRESET_BASE".to_owned(), "mainnet".to_owned())]);
     for fork in ["ALTAIR", "BELLATRIX", "CAPELLA", "DENEB", "ELECTRA"] {
         config.insert(format!("{fork}_FORK_VERSION"), "0x01000000".to_owned());
@@ -102,7 +105,6 @@ fn rules() -> Result<ChainRules> {
         genesis_validators_root: Root::ZERO,
         genesis_fork_version: ForkVersion::default(),
     };
-    let network = Arc::new(NetworkRules::builtin("mainnet")?);
     Ok(ChainRules::new(network, Arc::new(BeaconSpec::new(&config, genesis)?))?)
 }
 
