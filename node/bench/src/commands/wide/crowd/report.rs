@@ -26,7 +26,7 @@ pub struct Report {
     pub slot: Slot,
     pub messages: usize,
     pub signatures: usize,
-    /// Of the payloads, each counted once.
+    /// Of the messages, each counted once and as an RPC of its own: what a plain router sends to each peer.
     pub bytes: usize,
     pub copies_brought: usize,
     /// Of those copies, each as an RPC of its own; so are [`Self::bytes_got`].

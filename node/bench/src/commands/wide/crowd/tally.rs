@@ -58,7 +58,7 @@ impl Play {
         Report {
             messages: messages.len(),
             signatures: messages.iter().map(|message| message.signatures).sum(),
-            bytes: messages.iter().map(|message| message.data.len()).sum(),
+            bytes: messages.iter().map(|message| message.rpc.len()).sum(),
             missed: self.missed(),
             proofs: Delays::of(self.proofs),
             others: Delays::of(self.others),
