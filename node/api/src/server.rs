@@ -6,8 +6,10 @@ mod starting;
 mod threads;
 
 use std::net::SocketAddr;
-use std::sync::{Arc, OnceLock};
+use std::sync::Arc;
 use std::time::Duration;
+
+use tokio::sync::SetOnce;
 
 use self::requests::{BODY_TURNS, Requests, Routes, TURNS};
 use self::threads::Threads;
@@ -52,12 +54,12 @@ pub struct Server {
     address: SocketAddr,
     is_for_metrics: bool,
     allowed_hosts: Vec<String>,
-    routes: Arc<OnceLock<Routes>>,
+    routes: Arc<SetOnce<Routes>>,
 }
 
 /// Gives a server that runs already its node.
 pub struct Opener {
-    routes: Arc<OnceLock<Routes>>,
+    routes: Arc<SetOnce<Routes>>,
     is_for_metrics: bool,
 }
 
@@ -65,7 +67,8 @@ impl Opener {
     /// From now on the server answers from `view`.
     pub fn open<V: NodeView>(self, view: Arc<V>) {
         let table = if self.is_for_metrics { routes::monitoring() } else { routes::all() };
-        self.routes.get_or_init(|| Routes::new(table.into_router(view)));
+        // The first node stays.
+        let _ = self.routes.set(Routes::new(table.into_router(view)));
     }
 }
 

@@ -6,7 +6,7 @@
 //! for its turn gives way to a new connection: there is always room for `/livez`.
 
 use std::io;
-use std::sync::{Arc, OnceLock};
+use std::sync::Arc;
 use std::time::Duration;
 
 use axum::Router;
@@ -19,8 +19,8 @@ use futures::{StreamExt, stream};
 use hyper::service::Service;
 use hyper_util::service::TowerToHyperService;
 use tokio::runtime::Handle;
-use tokio::sync::Semaphore;
-use tokio::time::{Instant, timeout_at};
+use tokio::sync::{Semaphore, SetOnce};
+use tokio::time::{Instant, timeout, timeout_at};
 use tokio_util::task::AbortOnDropHandle;
 
 use super::{hosts, starting};
@@ -37,7 +37,7 @@ pub(super) type Routes = TowerToHyperService<Router>;
 
 pub(super) struct Requests {
     /// Empty while the node starts.
-    routes: Arc<OnceLock<Routes>>,
+    routes: Arc<SetOnce<Routes>>,
     allowed_hosts: Vec<String>,
     work: Handle,
     turns: Arc<Semaphore>,
@@ -45,7 +45,7 @@ pub(super) struct Requests {
 }
 
 impl Requests {
-    pub(super) fn new(routes: Arc<OnceLock<Routes>>, allowed_hosts: Vec<String>, work: Handle) -> Self {
+    pub(super) fn new(routes: Arc<SetOnce<Routes>>, allowed_hosts: Vec<String>, work: Handle) -> Self {
         let (turns, body_turns) = (Arc::new(Semaphore::new(TURNS)), Arc::new(Semaphore::new(BODY_TURNS)));
         Self { routes, allowed_hosts, work, turns, body_turns }
     }
@@ -56,7 +56,12 @@ impl Requests {
 
     async fn try_answer(&self, request: Request, place: Place) -> Result<Response, Refusal> {
         hosts::check(&request, &self.allowed_hosts)?;
-        let Some(routes) = self.routes.get() else { return Ok(starting::answer(request.uri().path())) };
+        let patience = starting::patience(request.uri().path());
+        let routes = match self.routes.get() {
+            Some(routes) => Ok(routes),
+            None => timeout(patience, self.routes.wait()).await,
+        };
+        let Ok(routes) = routes else { return Ok(starting::answer(request.uri().path())) };
         if request.uri().path() == "/livez" {
             return Ok(routes.call(request).await.into_response());
         }

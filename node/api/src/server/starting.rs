@@ -1,5 +1,7 @@
 //! What a server answers until the node has opened its keys and databases.
 
+use std::time::Duration;
+
 use axum::Json;
 use axum::http::StatusCode;
 use axum::response::{IntoResponse, Response};
@@ -8,6 +10,11 @@ use crate::http::answer::Refusal;
 use crate::probes::{Liveness, Readiness};
 
 const STARTING: &str = "the node is starting: it opens its keys and databases; ask again in a moment";
+
+/// How long a request waits for the node. Most starts are over by then, so that a script which finds the port open gets its answer.
+pub(super) fn patience(path: &str) -> Duration {
+    if matches!(path, "/livez" | "/readyz") { Duration::ZERO } else { Duration::from_secs(2) }
+}
 
 pub(super) fn answer(path: &str) -> Response {
     match path {
