@@ -38,7 +38,7 @@ fn cast(committees: &[Vec<u64>], niceness: u8, warm_up: u64, out: &mut impl Writ
 pub fn run(options: &Options, out: &mut impl Write) -> Result<Vec<Judged>> {
     Syncs::check()?;
     let committees = own::committees(options.validators.unwrap_or(1_000), COMMITTEES, &[4], NODES.into())?;
-    let cast = cast(&committees, 0, 3, out)?;
+    let cast = cast(&committees, 0, 5, out)?;
     let (slots, syncs) = tokio::runtime::Runtime::new()?.block_on(async {
         let stage = Stage::start(cast, options, out).await?;
         stage.ready(out).await?;
@@ -78,7 +78,7 @@ fn judge(slots: &Slots, cryptography: f64, syncs: u64) -> Vec<Judged> {
 /// Three times the validators, in committees of all sizes: every vote is made.
 pub fn run_large(options: &Options, out: &mut impl Write) -> Result<Vec<Judged>> {
     let committees = own::committees(options.validators.unwrap_or(3_000), COMMITTEES, &SIZES, NODES.into())?;
-    let cast = cast(&committees, NICENESS, 6, out)?;
+    let cast = cast(&committees, NICENESS, 9, out)?;
     let slots = tokio::runtime::Runtime::new()?.block_on(async {
         let stage = Stage::start(cast, options, out).await?;
         stage.ready(out).await?;

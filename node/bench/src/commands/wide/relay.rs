@@ -19,7 +19,7 @@ use super::options::Options;
 use super::own;
 use super::past::Past;
 use super::slots::{MIB, Row, Slots, Watch};
-use super::stage::{Cast, FIRST_SLOT, Stage};
+use super::stage::{Cast, FIRST_SLOT, FIRST_VOTES, LOOK, Stage};
 use crate::commands::committee::cryptography;
 use crate::commands::committee::node::network_text;
 
@@ -49,7 +49,7 @@ pub struct Size {
 pub struct Gossip {
     pub messages: usize,
     pub signatures: usize,
-    /// Of the messages, each once.
+    /// Of the messages, each once and as an RPC of its own.
     pub bytes: usize,
     /// Messages that some peer of the mesh never had.
     pub missed: usize,
@@ -71,7 +71,7 @@ pub struct Measured {
 
 pub fn run(options: &Options, out: &mut impl Write) -> Result<Vec<Judged>> {
     let (quiet, loud) = (options.quiet.unwrap_or(QUIET), options.slots.unwrap_or(LOUD));
-    let size = Size { strangers: options.strangers, times: 1, quiet, loud, warm_up: 3 };
+    let size = Size { strangers: options.strangers, times: 1, quiet, loud, warm_up: 4 };
     let measured = measure(size, options, out)?;
     // The nodes have ended, so nothing disturbs this.
     let check = cryptography::of_an_rsa_check()?.as_secs_f64() * 1e3;
@@ -111,6 +111,9 @@ pub fn measure(size: Size, options: &Options, out: &mut impl Write) -> Result<Me
     let measured = tokio::runtime::Runtime::new()?.block_on(async {
         let stage = Stage::start(cast, options, out).await?;
         stage.ready(out).await?;
+        // A new node listens for a second copy of itself under another peer id, for up to three slots. Those would overfill the own committee's mesh.
+        stage.world.until(FIRST_VOTES).await?;
+        tokio::time::sleep(LOOK).await;
         let (node, port) = (stage.node.peer_id.parse()?, stage.node.port());
         let crowd = Crowd::connect(Setting { node, port, ..setting }).await?;
         let mut plays = Vec::new();

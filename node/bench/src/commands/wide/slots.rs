@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::io::Write;
 use std::time::Duration;
 
-use anyhow::{Context, Result};
+use anyhow::{Result, ensure};
 use bench::measure::{number, percentile};
 use types::Slot;
 
@@ -26,7 +26,7 @@ pub struct Row {
     pub memory: f64,
     /// MiB at most.
     pub peak: f64,
-    /// Bytes to peers.
+    /// Bytes to peers; not a number if a connection has taken its count with it.
     pub sent: f64,
     pub vote_requests: usize,
     /// Milliseconds from the head to each vote that came in the slot.
@@ -52,6 +52,10 @@ pub struct Watch<'a> {
 impl<'a> Watch<'a> {
     /// Returns when that slot is about to begin.
     pub async fn begin(stage: &'a Stage, out: &mut impl Write) -> Result<Self> {
+        ensure!(
+            stage.world.now()?.0 < FIRST_SLOT,
+            "the first slot has begun already: the machine is too busy"
+        );
         let last = sample_before(stage, FIRST_SLOT).await?;
         writeln!(
             out,
@@ -91,7 +95,7 @@ impl<'a> Watch<'a> {
             processor: number(now.processor_millis - before.processor_millis),
             memory: number(now.memory_kib) / 1_024.0,
             peak: number(now.peak_kib) / 1_024.0,
-            sent: number(now.sent.checked_sub(before.sent).context("operator 1 has lost a connection")?),
+            sent: now.sent.checked_sub(before.sent).map_or(f64::NAN, number),
             vote_requests: now.beacon.vote_requests - before.beacon.vote_requests,
             delays: votes.values().map(|delay| delay.as_secs_f64() * 1e3).collect(),
             missing: due.saturating_sub(votes.len()),

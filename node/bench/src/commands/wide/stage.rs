@@ -21,7 +21,7 @@ use crate::commands::registry::client::{self, Pace};
 use crate::commands::support::unix_seconds;
 
 /// The first slot with votes: new shares sign from the next epoch on. It is not measured, as all is done for the first time in it.
-const FIRST_VOTES: Slot = Slot(1_001 * SLOTS_PER_EPOCH);
+pub const FIRST_VOTES: Slot = Slot(1_001 * SLOTS_PER_EPOCH);
 /// The first slot that is measured.
 pub const FIRST_SLOT: Slot = Slot(FIRST_VOTES.0 + 1);
 /// Own registrations in an execution block.
@@ -124,24 +124,43 @@ impl Stage {
         reaches(&status["validators"]["known"], self.registered)
     }
 
-    /// Waits until operator 1 is ready and connected to all other nodes, which must be before its first votes.
+    /// Waits until every node is ready and operator 1 is connected to all. That must be before the first votes: a node that arms its shares
+    /// later is silent for an epoch, and the others lose the rounds that it leads.
     pub async fn ready(&self, out: &mut impl Write) -> Result<()> {
         loop {
             let status = self.status().await?.unwrap_or_default();
-            let (known, peers) = (&status["validators"]["known"], &status["peers"]["connected"]);
+            let peers = &status["peers"]["connected"];
             if status["ready"] == true && self.knows_all(&status) && reaches(peers, self.others.len()) {
                 break;
             }
-            ensure!(
-                self.world.now()?.0 < FIRST_VOTES,
-                "operator 1 is not ready, with {known} validators and {peers} peers ({}): give a longer --warm-up",
-                status["not_ready_because"]
-            );
-            tokio::time::sleep(LOOK).await;
+            self.wait_for(1, &status).await?;
         }
         let (seconds, millis) = (self.started.elapsed().as_secs(), self.node.processor_millis()?);
         let memory = self.node.memory_kib()? / 1_024;
-        Ok(writeln!(out, "ready after {seconds} s, with {millis} ms of processor time and {memory} MiB")?)
+        writeln!(out, "ready after {seconds} s, with {millis} ms of processor time and {memory} MiB")?;
+        for (operator, node) in (2..).zip(&self.others) {
+            loop {
+                let status = node.get("/v1/status").await.unwrap_or_default();
+                if status["ready"] == true {
+                    break;
+                }
+                self.wait_for(operator, &status).await?;
+            }
+        }
+        Ok(writeln!(out, "all nodes are ready after {} s", self.started.elapsed().as_secs())?)
+    }
+
+    /// Gives an operator that is not ready a little more time, if there is any.
+    async fn wait_for(&self, operator: usize, status: &Value) -> Result<()> {
+        tokio::time::sleep(LOOK).await;
+        ensure!(
+            self.world.now()?.0 < FIRST_VOTES,
+            "operator {operator} is not ready, with {} validators and {} peers ({}): give a longer --warm-up",
+            status["validators"]["known"],
+            status["peers"]["connected"],
+            status["not_ready_because"]
+        );
+        Ok(())
     }
 
     /// When a slot begins.
