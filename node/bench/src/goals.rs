@@ -51,7 +51,7 @@ pub const API_ANSWER: Goal = goal("slowest answer", Below(100.0), " ms", 0);
 pub const API_PAGE: Goal = goal("page load", Below(300.0), " kB", 0);
 /// `wide relay`: loud slots less quiet ones.
 pub const RELAY_PROCESSOR: Goal = goal("a relayed message against its RSA checks", AtMost(5.0), "", 1);
-/// `wide relay`: against every message sent to the seven other peers of its mesh, without any framing.
+/// `wide relay`: against every message sent, as an RPC of its own, to the seven other peers of its mesh.
 pub const RELAY_SENT: Goal = goal("sent against forwarding to the whole mesh", AtMost(2.0 / 3.0), "", 2);
 /// `wide relay`: over all votes of operator 1.
 pub const RELAY_DELAY_MEDIAN: Goal =

@@ -27,7 +27,7 @@ fn median(mut work: impl FnMut() -> Result<()>) -> Result<Duration> {
 
 /// Of one RSA signature, hashing aside.
 pub fn of_an_rsa_check() -> Result<Duration> {
-    const CHECKS: u32 = 200;
+    const CHECKS: u32 = 5_000;
     let (key, digest) = (OperatorPrivateKey::generate()?, [7; 32]);
     let signature = key.sign_digest(&digest)?;
     let all = median(|| {
