@@ -81,7 +81,7 @@ async fn a_first_start_has_the_registry_of_a_full_reading_and_signs_when_it_may(
 async fn what_the_chain_contradicts_is_refused_and_leaves_nothing() {
     let world = World::new();
     let old = world.checkpoint().await;
-    world.mine(3);
+    world.chain.send(&account(2), validator::set_fee_recipient(Address::repeat_byte(2)));
     let file = world.checkpoint().await;
     world.remove(1, 11, LOW);
     world.prune_before(&file);
@@ -133,6 +133,7 @@ async fn what_the_chain_contradicts_is_refused_and_leaves_nothing() {
     let unvouched = File { head: file.head, ..file.with(added) };
     let others = [("too old", old), ("cut short", cut), ("its digest is", unvouched)];
     for (words, false_one) in lies.map(|(words, lie)| (words, file.with(lie))).into_iter().chain(others) {
+        println!("expected: {words}");
         let node = Node::start(&world, 1, Some((&false_one, Sign)));
         let reason = node.refusal().await;
         assert!(reason.contains(words), "{words}: {reason}");
