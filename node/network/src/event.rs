@@ -103,10 +103,12 @@ pub enum Verdict {
 /// How soon an accepted message is relayed. Waiting saves writes, and copies for the peers that bring it meanwhile.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub enum Urgency {
-    /// At once: a duty of ours may wait for it.
+    /// At once.
     Now,
     /// Within 10 ms.
-    Soon,
-    /// After 200 to 250 ms: nobody needs it for seconds.
-    Later,
+    High,
+    /// After 50 to 70 ms, in which nearby peers decline a large message.
+    Medium,
+    /// After half a second, in which all peers that get it elsewhere send their copy.
+    Low,
 }

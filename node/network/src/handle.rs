@@ -6,6 +6,7 @@ use std::sync::Arc;
 use bytes::Bytes;
 use libp2p::{Multiaddr, PeerId};
 use tokio::sync::{mpsc, oneshot, watch};
+use tokio_util::task::AbortOnDropHandle;
 use types::SsvFork;
 
 use crate::drops::{DropCounts, DropReason, Drops};
@@ -20,7 +21,7 @@ use crate::traffic::Traffic;
 
 /// Messages waiting to be published. Beyond it [`NetworkHandle::publish`] fails at once.
 pub const PUBLISH_QUEUE: usize = 1024;
-/// Verdicts and other commands waiting. Beyond it a verdict is dropped and counted; other commands wait.
+/// Verdicts and other commands waiting, and as many accepted messages that are in no hurry. Beyond it a verdict is dropped and counted; other commands wait.
 pub const COMMAND_QUEUE: usize = 32_768;
 /// Events waiting for the consumer: the selection proofs of all subnets fit.
 pub const EVENT_QUEUE: usize = 32_768;
@@ -81,7 +82,7 @@ pub(crate) struct Publication {
 }
 
 pub(crate) enum Command {
-    Verdict(Receipt, Verdict, Urgency),
+    Verdict(Receipt, Verdict),
     Subscribe(BTreeSet<Topic>, oneshot::Sender<Result<(), CommandError>>),
     Load(BTreeMap<Topic, Vec<CommitteeLoad>>),
     Fork(SsvFork, oneshot::Sender<Result<(), CommandError>>),
@@ -101,6 +102,8 @@ pub struct NetworkHandle {
     pub(crate) address: Multiaddr,
     pub(crate) publications: mpsc::Sender<Publication>,
     pub(crate) commands: mpsc::Sender<Command>,
+    pub(crate) accepted: mpsc::Sender<(Receipt, Urgency)>,
+    pub(crate) runtime: tokio::runtime::Handle,
     pub(crate) record: watch::Receiver<String>,
     pub(crate) connected: watch::Receiver<usize>,
     pub(crate) drops: Arc<Drops>,
@@ -130,17 +133,31 @@ impl NetworkHandle {
 
     /// Passes the verdict on a message; an accepted one is relayed at once. Never waits.
     pub fn verdict(&self, receipt: Receipt, verdict: Verdict) {
-        self.pass(Command::Verdict(receipt, verdict, Urgency::Now));
+        self.count_if_full(&self.commands.try_send(Command::Verdict(receipt, verdict)));
     }
 
     /// Accepts a message, and says how soon it is to be relayed. Never waits.
     pub fn accept(&self, receipt: Receipt, urgency: Urgency) {
-        self.pass(Command::Verdict(receipt, Verdict::Accept, urgency));
+        if urgency == Urgency::Now {
+            self.verdict(receipt, Verdict::Accept);
+        } else {
+            self.count_if_full(&self.accepted.try_send((receipt, urgency)));
+        }
     }
 
-    fn pass(&self, verdict: Command) {
-        if let Err(mpsc::error::TrySendError::Full(_)) = self.commands.try_send(verdict) {
+    fn count_if_full<T>(&self, sent: &Result<(), mpsc::error::TrySendError<T>>) {
+        if let Err(mpsc::error::TrySendError::Full(_)) = sent {
             self.drops.count(DropReason::VerdictQueueFull);
+        }
+    }
+
+    /// Runs the consumer of the events on the network's thread, until it ends, the network does, or this future is dropped. Waking
+    /// another thread for each message costs a third of its signature check. The consumer must not block.
+    pub async fn host(&self, consumer: impl Future<Output = ()> + Send + 'static) {
+        if let Err(error) = AbortOnDropHandle::new(self.runtime.spawn(consumer)).await
+            && let Ok(panic) = error.try_into_panic()
+        {
+            std::panic::resume_unwind(panic);
         }
     }
 
@@ -306,6 +323,8 @@ mod tests {
             address: Multiaddr::empty(),
             publications,
             commands,
+            accepted: mpsc::channel(1).0,
+            runtime: tokio::runtime::Handle::current(),
             record: watch::channel(String::new()).1,
             connected: watch::channel(0).1,
             drops: Arc::default(),

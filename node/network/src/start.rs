@@ -70,6 +70,7 @@ impl Network {
         info!(%peer_id, %tcp_port, enr = %record, "the network is up");
         let (publications, publication_queue) = mpsc::channel(PUBLISH_QUEUE);
         let (commands, command_queue) = mpsc::channel(COMMAND_QUEUE);
+        let (accepted, accepted_queue) = mpsc::channel(COMMAND_QUEUE);
         let (record, known_record) = watch::channel(record);
         let (connected, known_connected) = watch::channel(0);
         let mut service = Service::new(Parts {
@@ -81,6 +82,7 @@ impl Network {
             ports: Ports {
                 publications: publication_queue,
                 commands: command_queue,
+                accepted: accepted_queue,
                 events,
                 record,
                 connected,
@@ -93,12 +95,14 @@ impl Network {
         });
         service.dial_bootnodes(&bootnodes);
         service.meet_kept();
-        run_apart(Box::new(service)).await.map_err(StartError::Thread)?;
+        let runtime = run_apart(Box::new(service)).await.map_err(StartError::Thread)?;
         let handle = NetworkHandle {
             peer_id,
             address: tcp_multiaddr(config.listen, tcp_port),
             publications,
             commands,
+            accepted,
+            runtime,
             record: known_record,
             connected: known_connected,
             drops,
@@ -109,11 +113,11 @@ impl Network {
 
 /// Runs the task and all connections on one thread of their own. Gossip then never waits in a queue with the caller's tasks, nor they with it, and
 /// a message passes from socket to socket without waking another core.
-async fn run_apart(service: Box<Service>) -> std::io::Result<()> {
+async fn run_apart(service: Box<Service>) -> std::io::Result<tokio::runtime::Handle> {
     let (started, outcome) = oneshot::channel();
     let run = move || match tokio::runtime::Builder::new_current_thread().enable_all().build() {
         Ok(runtime) => {
-            let _ = started.send(Ok(()));
+            let _ = started.send(Ok(runtime.handle().clone()));
             runtime.block_on(Box::pin(service.run()));
         }
         Err(error) => drop(started.send(Err(error))),

@@ -22,7 +22,7 @@ use std::sync::{Arc, Mutex};
 use std::time::UNIX_EPOCH;
 
 use arc_swap::ArcSwap;
-use network::{InboundMessage, NetworkEvent, Verdict};
+use network::{InboundMessage, NetworkEvent, NetworkHandle, Verdict};
 use qbft::CommitteeKeys;
 use tokio::sync::mpsc;
 use types::{CommitteeId, MessageId, OperatorId, RunnerRole, Thresholds};
@@ -58,8 +58,8 @@ pub(crate) struct Intake {
 impl Intake {
     /// Runs until the network stops.
     pub(crate) async fn run(self, events: mpsc::Receiver<NetworkEvent>) {
-        let pool = self.context.pool.clone();
-        handle_all(self, pool, events).await;
+        let (pool, network) = (self.context.pool.clone(), self.context.network.clone());
+        handle_all(self, pool, network, events).await;
     }
 
     /// The same rules for what comes in by another way, with a memory of its own.
@@ -207,9 +207,17 @@ impl From<ReachedBound> for DropReason {
 pub(crate) async fn handle_all(
     handler: impl MessageHandler<Message = InboundMessage>,
     pool: CryptoPool,
+    network: NetworkHandle,
+    events: mpsc::Receiver<NetworkEvent>,
+) {
+    // The gate is made here, so that the tasks which messages start run on the caller's threads.
+    network.host(admit_all(Gate::new(handler, pool), events)).await;
+}
+
+async fn admit_all(
+    gate: Gate<impl MessageHandler<Message = InboundMessage>>,
     mut events: mpsc::Receiver<NetworkEvent>,
 ) {
-    let gate = Gate::new(handler, pool);
     while let Some(event) = events.recv().await {
         match event {
             NetworkEvent::Message(message) => {

@@ -132,7 +132,7 @@ impl Observer {
             stopped: Box::new(HashSet::new),
         };
         let mut tasks = Tasks::default();
-        tasks.start("registry follower", follow(Arc::clone(&node), network, bell, directories));
+        tasks.start("registry follower", follow(Arc::clone(&node), network.clone(), bell, directories));
         tasks.start("duty fetcher", duties.run());
         tasks.start("beacon listener", head_events.run(beacon.subscribe()));
         let slot_millis = node.clock.rules().network.slot_millis();
@@ -140,7 +140,7 @@ impl Observer {
             "lag",
             lag::measure(Arc::clone(&node.guards), pool.clone(), node.journal.clone(), slot_millis),
         );
-        tasks.start("gossip intake", handle_all(listener, pool, events));
+        tasks.start("gossip intake", handle_all(listener, pool, network, events));
         tasks.start("schedule", pending.run(beacon));
         tasks.start("inclusion tracker", tracker.run(seen_heads, node.journal.clone()));
         tasks.start("monitors", monitors.run());

@@ -53,6 +53,6 @@ pub(crate) const FOLLOW_UP: Duration = Duration::from_secs(3);
 /// How often one peer gets one message on request.
 pub(crate) const RETRANSMISSIONS: usize = 3;
 /// From this size on, mesh peers are told that we have a message (IDONTWANT).
-pub(crate) const IDONTWANT_FROM: usize = 1024;
+pub const IDONTWANT_FROM: usize = 1024;
 /// Heartbeats for which such word of a peer holds.
 pub(crate) const IDONTWANT_HEARTBEATS: u64 = 3;

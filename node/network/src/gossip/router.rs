@@ -21,7 +21,7 @@ use tokio::sync::{Notify, mpsc};
 
 use self::announcements::{Asking, Requests};
 use self::mesh::{Backoffs, Mesh};
-use self::messages::Waiting;
+use self::messages::Held;
 use super::admission::Admission;
 use super::cache::Cache;
 use super::links::LinkTable;
@@ -103,7 +103,7 @@ pub(crate) struct Router {
     admission: Admission,
     seen: Seen,
     cache: Cache,
-    waiting: Waiting,
+    held: Held,
     asking: Asking,
     heartbeats: u64,
     last_decay: Instant,
@@ -138,7 +138,7 @@ impl Router {
             backoffs: Backoffs::new(),
             seen: Seen::new(),
             cache: Cache::default(),
-            waiting: Waiting::default(),
+            held: Held::default(),
             asking: Asking::default(),
             heartbeats: 0,
             last_decay: Instant::now(),

@@ -187,7 +187,7 @@ impl ConnectionHandler for Handler {
         if let ConnectionEvent::FullyNegotiatedInbound(opened) = event {
             // The peer has given up its earlier stream.
             let read = async move {
-                line.read(opened.protocol).await.unwrap_or_else(|error| ended(line.peer, error))
+                line.read(opened.protocol).await.unwrap_or_else(|error| ended(line.peer, error));
             };
             self.reader = Some(AbortOnDropHandle::new(tokio::spawn(read)));
         } else if let ConnectionEvent::FullyNegotiatedOutbound(opened) = event {

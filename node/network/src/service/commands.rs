@@ -49,7 +49,7 @@ impl Service {
 
     pub(super) fn command(&mut self, command: Command) {
         match command {
-            Command::Verdict(receipt, verdict, urgency) => self.verdict(&receipt, verdict, urgency),
+            Command::Verdict(receipt, verdict) => self.verdict(&receipt, verdict),
             Command::Subscribe(topics, reply) => {
                 let _ = reply.send(self.subscribe(topics));
             }
@@ -80,8 +80,8 @@ impl Service {
         }
     }
 
-    fn verdict(&mut self, receipt: &Receipt, verdict: Verdict, urgency: Urgency) {
-        self.router.lock().judged(receipt, verdict, urgency, Instant::now());
+    fn verdict(&mut self, receipt: &Receipt, verdict: Verdict) {
+        self.router.lock().judged(receipt, verdict, Urgency::Now, Instant::now());
         if let Verdict::Reject(rule) = verdict {
             debug!(peer = %receipt.from, topic = ?receipt.topic, rule, "a message was rejected");
             if let Some(known) = self.peers.get_mut(&receipt.from) {

@@ -1,25 +1,39 @@
 //! What the gossip router has to tell.
 
 use std::collections::HashMap;
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
 use libp2p::PeerId;
 
 use super::Service;
-use crate::event::NetworkEvent;
+use crate::event::{NetworkEvent, Receipt, Urgency, Verdict};
 use crate::gossip::protocol::Silenced;
 use crate::peers::table::{DisconnectReason, GossipView};
 use crate::subnets::SubnetBits;
 use crate::topic::Topic;
 
+/// A write to a socket costs as much as half a signature check, so relayed messages leave together, in steps. The first after a pause leaves at once.
+const STEP: Duration = Duration::from_millis(10);
+
 impl Service {
-    /// Relays what is due, and gives the time when more is.
-    pub(super) fn relay_due(&self) -> Option<Instant> {
+    /// Takes all accepted messages that wait, and then none for a [`STEP`].
+    pub(super) fn step(&mut self, first: (Receipt, Urgency)) {
         let (mut router, now) = (self.router.lock(), Instant::now());
-        if router.next_relay(now)? <= now {
-            router.relay(now);
+        let waiting = self.ports.accepted.len();
+        let more = std::iter::from_fn(|| self.ports.accepted.try_recv().ok()).take(waiting);
+        for (receipt, urgency) in std::iter::once(first).chain(more) {
+            router.judged(&receipt, Verdict::Accept, urgency, now);
         }
-        router.next_relay(now)
+        self.next_step = now + STEP;
+    }
+
+    /// Relays what has been held long enough, and gives the time when more has.
+    pub(super) fn release(&self, now: Instant) -> Option<Instant> {
+        let mut router = self.router.lock();
+        if router.next_release()? <= now {
+            router.release(now);
+        }
+        router.next_release()
     }
 
     pub(super) fn silenced(&mut self, peer: PeerId, why: Silenced) {

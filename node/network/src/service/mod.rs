@@ -13,13 +13,16 @@ mod upkeep;
 pub(crate) use upkeep::limits;
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::num::NonZeroUsize;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use enr::NodeId;
 use futures::StreamExt;
 use libp2p::identity::Keypair;
 use libp2p::swarm::SwarmEvent;
 use libp2p::{PeerId, Swarm};
+use lru::LruCache;
 use tokio::sync::{Notify, mpsc, oneshot, watch};
 use tokio::time::MissedTickBehavior;
 use types::DomainType;
@@ -27,7 +30,7 @@ use types::DomainType;
 use crate::behaviour::{Behaviour, BehaviourEvent};
 use crate::discovery::{Discovered, Discovery};
 use crate::drops::{DropReason, Drops};
-use crate::event::NetworkEvent;
+use crate::event::{NetworkEvent, Receipt, Urgency};
 use crate::gossip::params::HEARTBEAT;
 use crate::gossip::rate::CommitteeLoad;
 use crate::gossip::router::SharedRouter;
@@ -44,11 +47,14 @@ use crate::topic::Topic;
 use crate::traffic::Traffic;
 
 const UPKEEP_INTERVAL: Duration = Duration::from_secs(1);
+/// Twice the operators of the main network.
+const MAX_PEER_IDS: NonZeroUsize = NonZeroUsize::new(4096).unwrap();
 
 /// The ends of the channels that the task keeps.
 pub(crate) struct Ports {
     pub publications: mpsc::Receiver<Publication>,
     pub commands: mpsc::Receiver<Command>,
+    pub accepted: mpsc::Receiver<(Receipt, Urgency)>,
     pub events: mpsc::Sender<NetworkEvent>,
     pub record: watch::Sender<String>,
     pub connected: watch::Sender<usize>,
@@ -73,6 +79,8 @@ pub(crate) struct Service {
     drops: Arc<Drops>,
     peers: PeerTable,
     candidates: Candidates,
+    /// Discovery reports a node again and again, and reading its key takes two square roots on the curve.
+    peer_ids: LruCache<NodeId, Option<PeerId>>,
     kept: KeptPeers,
     file: Option<PeersFile>,
     dialing: BTreeSet<PeerId>,
@@ -91,6 +99,8 @@ pub(crate) struct Service {
     traffic: Traffic,
     upkeeps: u64,
     last_upkeep: Instant,
+    /// Before this no more accepted messages are taken from their queue.
+    next_step: Instant,
     stopping: Option<oneshot::Sender<()>>,
 }
 
@@ -152,6 +162,7 @@ impl Service {
             drops,
             peers: PeerTable::new(),
             candidates: Candidates::new(),
+            peer_ids: LruCache::sparse(MAX_PEER_IDS),
             kept,
             file,
             dialing: BTreeSet::new(),
@@ -165,6 +176,7 @@ impl Service {
             traffic: Traffic::default(),
             upkeeps: 0,
             last_upkeep: Instant::now(),
+            next_step: Instant::now(),
             stopping: None,
         }
     }
@@ -179,7 +191,9 @@ impl Service {
         let has_changes = self.router.lock().has_changes();
         let mut relay = Box::pin(tokio::time::sleep(Duration::ZERO));
         while self.stopping.is_none() {
-            let due = self.relay_due().map(tokio::time::Instant::from_std);
+            let now = Instant::now();
+            let pause = Some(self.next_step).filter(|until| *until > now);
+            let due = pause.or_else(|| self.release(now)).map(tokio::time::Instant::from_std);
             if let Some(due) = due.filter(|due| *due != relay.deadline()) {
                 relay.as_mut().reset(due);
             }
@@ -196,6 +210,7 @@ impl Service {
                     Some(command) => self.command(command),
                     None => break,
                 },
+                Some(first) = self.ports.accepted.recv(), if pause.is_none() => self.step(first),
                 input = next_input(&mut self.swarm, &mut self.discovery, &has_changes) => match input {
                     Input::Swarm(event) => self.swarm_event(event),
                     Input::Discovered(discovered) => self.discovered(discovered),

@@ -124,7 +124,8 @@ impl Service {
         if !entries.ssv || entries.domain != Some(self.domain()) {
             return count(&mut self.traffic.records_of_other_networks);
         }
-        let (Some(peer), Some(address)) = (record::peer_id(enr), record::tcp_address(enr)) else {
+        let peer = *self.peer_ids.get_or_insert(enr.node_id(), || record::peer_id(enr));
+        let (Some(peer), Some(address)) = (peer, record::tcp_address(enr)) else {
             return count(&mut self.traffic.records_without_address);
         };
         if peer == self.identity.peer_id {

@@ -61,7 +61,7 @@ fn score(other: &Other, node: &Node) -> f64 {
 async fn messages_of_every_size_and_urgency_pass_through_us_and_earn_score() {
     let mut node = Node::join(None).await;
     let (mut writer, mut reader) = (scoring_peer(&mut node).await, scoring_peer(&mut node).await);
-    let urgencies = [Urgency::Now, Urgency::Soon, Urgency::Later].into_iter().cycle();
+    let urgencies = [Urgency::Now, Urgency::High, Urgency::Medium, Urgency::Low].into_iter().cycle();
     for (size, urgency) in [1, 500, 1024, 20_000, 70_000, 3 << 20].into_iter().zip(urgencies) {
         let data = vec![7; size];
         writer.swarm.behaviour_mut().gossip.publish(wire(), data.clone()).unwrap();

@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
-use network::{InboundMessage, NetworkHandle, PeerId, Urgency, Verdict};
+use network::{IDONTWANT_FROM, InboundMessage, NetworkHandle, PeerId, Urgency, Verdict};
 use types::timings::Timings;
 use types::{OperatorId, PartialSignatureType, RunnerRole, Slot};
 use validation::{Candidate, Content, Refusal, claimed_id};
@@ -34,7 +34,6 @@ pub(crate) struct Verdicts(Arc<Mutex<GossipCounts>>);
 
 impl Verdicts {
     /// Validates a message, tells the network the verdict and counts it. An accepted message comes back with its forwarder.
-    /// One of our own committees is relayed at once, as a member may hear it through us alone.
     pub(crate) fn give(
         &self,
         network: &NetworkHandle,
@@ -47,10 +46,8 @@ impl Verdicts {
         match validate(&message) {
             Ok(candidate) => {
                 self.accepted(&candidate, clock.slot(), began.elapsed());
-                network.accept(
-                    message.receipt,
-                    if is_own(&candidate) { Urgency::Now } else { urgency(&candidate) },
-                );
+                let urgency = urgency(&candidate, message.data.len(), is_own(&candidate));
+                network.accept(message.receipt, urgency);
                 Some((candidate, message.from))
             }
             Err(refusal) => {
@@ -104,18 +101,24 @@ impl Verdicts {
     }
 }
 
-/// How soon a stranger's message has to be passed on.
-fn urgency(candidate: &Candidate) -> Urgency {
-    let is_unhurried = match (candidate.message.ssv_message.msg_id.role(), &candidate.content) {
-        (RunnerRole::ValidatorRegistration | RunnerRole::VoluntaryExit, _) => true,
+/// How soon a message of so many bytes has to be passed on. A member of an own committee may hear it through us alone.
+fn urgency(candidate: &Candidate, bytes: usize, is_own: bool) -> Urgency {
+    let unhurried = if is_own { Urgency::Medium } else { Urgency::Low };
+    match (candidate.message.ssv_message.msg_id.role(), &candidate.content) {
+        (RunnerRole::Proposer, _) if is_own => Urgency::Now,
+        (RunnerRole::Proposer, _) => Urgency::High,
+        (RunnerRole::ValidatorRegistration | RunnerRole::VoluntaryExit, _) => unhurried,
         // Selection proofs are sent at the start of the slot, and needed two thirds into it.
         (
             RunnerRole::Aggregator | RunnerRole::SyncCommitteeContribution | RunnerRole::AggregatorCommittee,
             Content::PartialSignatures(bundle),
-        ) => bundle.msg_type != PartialSignatureType::PostConsensus,
-        _ => false,
-    };
-    if is_unhurried { Urgency::Later } else { Urgency::Soon }
+        ) if bundle.msg_type != PartialSignatureType::PostConsensus => unhurried,
+        _ if is_own => Urgency::High,
+        // A decided message repeats commits that have been passed on already.
+        _ if candidate.message.operator_ids.len() > 1 => Urgency::Low,
+        _ if bytes >= IDONTWANT_FROM => Urgency::Medium,
+        _ => Urgency::High,
+    }
 }
 
 fn count<K: Ord>(counts: &mut BTreeMap<K, u64>, key: K) {

@@ -85,6 +85,10 @@ impl NetworkHandle {
         self.verdict(receipt, Verdict::Accept);
     }
 
+    pub async fn host(&self, consumer: impl Future<Output = ()>) {
+        consumer.await;
+    }
+
     pub async fn subscribe(&self, topics: Vec<Topic>) -> Result<(), CommandError> {
         world::with(|world| world.here().topics = topics);
         Ok(())

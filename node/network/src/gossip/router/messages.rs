@@ -3,8 +3,7 @@
 //! **The author rule.** The Go node publishes with its peer id as author and without a signature, and penalises whoever forwards
 //! anything else. So do we, before the message counts as seen.
 //!
-//! **Pace.** A write to a socket costs as much as half a signature check, and a peer that has sent us a message needs no copy of
-//! it. So what we only relay leaves in steps, and waits for as long as its [`Urgency`] allows.
+//! **Pace.** A peer that has sent us a message, or declined it, needs no copy. So what we only relay waits for as long as its [`Urgency`] allows.
 
 use std::collections::VecDeque;
 use std::time::{Duration, Instant, SystemTime};
@@ -24,24 +23,17 @@ use crate::handle::PublishError;
 use crate::topic::Topic;
 use crate::traffic::count;
 
-/// Between two steps of relaying. The first message after a pause leaves at once.
-pub(super) const STEP: Duration = Duration::from_millis(10);
-/// An unhurried message waits this long, which is time for a copy from any continent, and at most [`HOLD_STEP`] more.
-pub(super) const HOLD: Duration = Duration::from_millis(200);
-pub(super) const HOLD_STEP: Duration = Duration::from_millis(50);
+/// How long messages of [`Urgency::Medium`] and [`Urgency::Low`] wait.
+pub(super) const HOLDS: [Duration; 2] = [Duration::from_millis(50), Duration::from_millis(500)];
+/// They may wait a fifth longer, to leave together.
+const SLACK: u32 = 5;
 /// A message of this size takes long enough to send that its IDONTWANT is worth a write of its own.
 const LARGE: usize = 16 * 1024;
 /// Peers that are noted for one message: twice the largest mesh.
 const MAX_BROUGHT: usize = 24;
 
-/// Accepted messages that are not passed on yet. Each is in the cache, so they are as bounded.
-#[derive(Default)]
-pub(super) struct Waiting {
-    soon: Vec<Key>,
-    /// With the time of their verdict, the oldest first.
-    later: VecDeque<(Instant, Key)>,
-    last_step: Option<Instant>,
-}
+/// Accepted messages that are held, for each of [`HOLDS`], with the time when they may leave. Each is in the cache, so they are as bounded.
+pub(super) type Held = [VecDeque<(Instant, Key)>; 2];
 
 impl Router {
     pub(super) fn message(&mut self, from: &PeerId, message: &Message<'_>, now: Instant) {
@@ -143,9 +135,9 @@ impl Router {
                     peer.conduct.delivered_first(topic, mesh.first_deliveries_cap);
                 }
                 match urgency {
-                    Urgency::Now => self.forward(key, now),
-                    Urgency::Soon => self.waiting.soon.push(key),
-                    Urgency::Later => self.waiting.later.push_back((now, key)),
+                    Urgency::Now | Urgency::High => self.forward(key, now),
+                    Urgency::Medium => self.held[0].push_back((now + HOLDS[0], key)),
+                    Urgency::Low => self.held[1].push_back((now + HOLDS[1], key)),
                 }
             }
             Verdict::Ignore => drop(self.cache.remove(key)),
@@ -158,21 +150,17 @@ impl Router {
         }
     }
 
-    /// When [`Self::relay`] is due; none if nothing waits.
-    pub(crate) fn next_relay(&self, now: Instant) -> Option<Instant> {
-        let Waiting { soon, later, last_step } = &self.waiting;
-        let soon = soon.first().map(|_| last_step.map_or(now, |last| last + STEP));
-        soon.into_iter().chain(later.front().map(|(since, _)| *since + HOLD + HOLD_STEP)).min()
+    /// When [`Self::release`] is due; none if nothing is held.
+    pub(crate) fn next_release(&self) -> Option<Instant> {
+        self.held.iter().zip(HOLDS).filter_map(|(held, hold)| Some(held.front()?.0 + hold / SLACK)).min()
     }
 
-    /// Passes on what has waited long enough.
-    pub(crate) fn relay(&mut self, now: Instant) {
-        self.waiting.last_step = Some(now);
-        for key in std::mem::take(&mut self.waiting.soon) {
-            self.forward(key, now);
-        }
-        while let Some((_, key)) = self.waiting.later.pop_front_if(|(since, _)| *since + HOLD <= now) {
-            self.forward(key, now);
+    /// Passes on what has been held long enough.
+    pub(crate) fn release(&mut self, now: Instant) {
+        for class in 0..HOLDS.len() {
+            while let Some((_, key)) = self.held[class].pop_front_if(|(until, _)| *until <= now) {
+                self.forward(key, now);
+            }
         }
     }
 

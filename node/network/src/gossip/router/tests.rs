@@ -8,7 +8,7 @@ use tokio::sync::mpsc;
 use types::{NetworkRules, SsvFork, SubnetId};
 
 use super::Router;
-use super::messages::{HOLD, HOLD_STEP, STEP};
+use super::messages::HOLDS;
 use crate::gossip::message_id::Id;
 use crate::gossip::params::{FOLLOW_UP, HEARTBEAT, MAX_IDS, PRUNE_BACKOFF};
 use crate::gossip::wire::{self, Control, Message, Part};
@@ -96,8 +96,8 @@ impl World {
 
     fn wait(&mut self, time: Duration) {
         self.now += time;
-        if self.router.next_relay(self.now).is_some_and(|due| due <= self.now) {
-            self.router.relay(self.now);
+        if self.router.next_release().is_some_and(|due| due <= self.now) {
+            self.router.release(self.now);
         }
     }
 
@@ -160,29 +160,18 @@ fn a_message_is_relayed_after_its_verdict_but_not_to_its_author_or_those_who_bro
 
 #[test]
 fn an_unhurried_message_waits_for_copies_and_then_goes_to_all_the_others() {
-    let mut world = World::new();
-    let peers = world.mesh();
-    let receipt = world.brings(&peers[0], b"proof").unwrap();
-    world.judge(&receipt, Verdict::Accept, Urgency::Later);
-    world.wait(HOLD);
-    peers[1..4].iter().for_each(|peer| assert!(world.brings(peer, b"proof").is_none()));
-    assert_eq!(world.who_got(&peers, &message(b"proof")), [0; 0]);
-    world.wait(HOLD_STEP);
-    assert_eq!(world.who_got(&peers, &message(b"proof")), [4, 5, 6, 7]);
-    assert_eq!(world.router.next_relay(world.now), None);
-}
-
-#[test]
-fn after_a_pause_a_message_leaves_at_once_and_the_next_ones_in_steps() {
-    let mut world = World::new();
-    let peers = world.mesh();
-    for (data, urgency) in [(b"a", Urgency::Soon), (b"b", Urgency::Soon), (b"c", Urgency::Now)] {
-        let receipt = world.brings(&peers[0], data).unwrap();
+    for (urgency, hold) in [Urgency::Medium, Urgency::Low].into_iter().zip(HOLDS) {
+        let mut world = World::new();
+        let peers = world.mesh();
+        let receipt = world.brings(&peers[0], b"proof").unwrap();
         world.judge(&receipt, Verdict::Accept, urgency);
+        world.wait(hold);
+        peers[1..4].iter().for_each(|peer| assert!(world.brings(peer, b"proof").is_none()));
+        assert_eq!(world.who_got(&peers, &message(b"proof")), [0; 0]);
+        world.wait(hold / 5);
+        assert_eq!(world.who_got(&peers, &message(b"proof")), [4, 5, 6, 7]);
+        assert_eq!(world.router.next_release(), None);
     }
-    assert_eq!(world.got(&peers[1]), [message(b"a"), message(b"c")]);
-    world.wait(STEP);
-    assert_eq!(world.got(&peers[1]), [message(b"b")]);
 }
 
 #[test]
