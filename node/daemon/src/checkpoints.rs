@@ -36,18 +36,11 @@ impl CheckpointSource for Fetcher {
             tracing::info!("fetching a checkpoint");
             let found =
                 sources.fetch(&self.rules, newer_than, to).await.map_err(|error| error.to_string())?;
-            let warnings = Vec::from_iter(found.warnings.into_iter().chain(unprotected(sources)));
-            warnings.iter().for_each(|warning| tracing::warn!("{warning}"));
-            *self.warnings.lock().unwrap_or_else(PoisonError::into_inner) = warnings;
+            found.warnings.iter().for_each(|warning| tracing::warn!("{warning}"));
+            *self.warnings.lock().unwrap_or_else(PoisonError::into_inner) = found.warnings;
             Ok(found.head.digest)
         })
     }
-}
-
-fn unprotected(sources: &Sources) -> impl Iterator<Item = String> {
-    sources.unprotected().map(|source| {
-        format!("the checkpoint source {source} has no TLS, so anybody on the way can speak for it: use https, or give the digest")
-    })
 }
 
 /// What a running node has to do with checkpoints.
@@ -214,7 +207,7 @@ pub async fn probe(config: &NodeConfig, rules: &NetworkRules) -> Option<anyhow::
                 "{digest} of block {block}, from {}",
                 common::words::plural(found.sources.len(), "source")
             );
-            Vec::from_iter([first].into_iter().chain(found.warnings).chain(unprotected(&sources))).join("; ")
+            [vec![first], found.warnings].concat().join("; ")
         }
         // Sources move on, and a node with a registry starts without them.
         Err(error) if config.data_dir.join(store::DatabaseFile::Registry.name()).exists() => {

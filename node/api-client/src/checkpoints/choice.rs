@@ -23,7 +23,7 @@ pub struct Found {
     pub head: Head,
     /// The sources that have it, each with its own words for it: a liar may name the operator's digest with another block or size.
     pub sources: Vec<(Source, Head)>,
-    /// Each source that failed, or has another checkpoint of that block. To be told to the operator.
+    /// Each source that failed, has another checkpoint of a block, or is believed without TLS. To be told to the operator.
     pub warnings: Vec<String>,
 }
 
@@ -107,7 +107,9 @@ pub(super) fn choose(
         let is_it = |one: &&Head| one.digest == head.digest && vouched.contains(one);
         Some((source.clone(), *told.heads.iter().find(is_it)?))
     };
-    let sources = told().filter_map(claim).collect();
+    let mut sources: Vec<_> = told().filter_map(claim).collect();
+    // Then nobody's lie takes longer to download than the truth.
+    sources.sort_by_key(|(_, head)| head.length);
     Ok(Found { head, sources, warnings: answers.iter().filter_map(warning).collect() })
 }
 

@@ -71,7 +71,9 @@ impl Sources {
             (source, told)
         };
         let answers: Vec<_> = self.all.iter().map(ask).collect();
-        choose(&join_all(answers).await, self.trust, newer_than)
+        let mut found = choose(&join_all(answers).await, self.trust, newer_than)?;
+        found.warnings.extend(self.unprotected());
+        Ok(found)
     }
 
     /// The same, stored at `to` and verified against its digest.

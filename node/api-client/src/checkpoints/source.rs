@@ -51,8 +51,7 @@ impl Source {
     }
 
     /// Whether anybody on the way could answer in its place.
-    #[must_use]
-    pub fn is_unprotected(&self) -> bool {
+    fn is_unprotected(&self) -> bool {
         let (Self::Download(url) | Self::Node(url)) = self else { return false };
         url.expose().scheme() == "http" && !is_local(url.expose())
     }
@@ -152,9 +151,12 @@ impl Sources {
         Self { all: vec![Source::Node(url.into())], trust: Trust::Agreement(1) }
     }
 
-    /// Those whose word counts, although anybody on the way could answer in their place.
-    pub fn unprotected(&self) -> impl Iterator<Item = &Source> {
-        self.all.iter().filter(|source| source.is_unprotected() && matches!(self.trust, Trust::Agreement(_)))
+    /// Warns of strangers whose word counts, although anybody on the way could answer in their place.
+    pub(super) fn unprotected(&self) -> impl Iterator<Item = String> {
+        let is_by_word = matches!(self.trust, Trust::Agreement(LEAST_AGREEMENT..));
+        self.all.iter().filter(move |source| is_by_word && source.is_unprotected()).map(|source| {
+            format!("a checkpoint source has no TLS, so anybody on the way can speak for {source}: use https, or give the digest")
+        })
     }
 }
 
@@ -186,6 +188,15 @@ mod tests {
         assert_eq!(sources(&["file"], 1), Err(SourcesError::TooFew { needed: 2, different: 1 }));
         assert!(Sources::new(vec!["file".parse().unwrap()], Some(Root::ZERO), 2).is_ok());
         assert_eq!(Sources::new(Vec::new(), Some(Root::ZERO), 2), Err(SourcesError::Count));
+    }
+
+    #[test]
+    fn a_word_that_comes_from_afar_without_tls_is_warned_of() {
+        let named =
+            sources(&["http://a.example", "https://b.example", "http://127.0.0.1:1", "file"], 2).unwrap();
+        let warnings: Vec<_> = named.unprotected().collect();
+        assert!(matches!(&warnings[..], [only] if only.contains("http://a.example")), "{warnings:?}");
+        assert_eq!(Sources::new(named.all, Some(Root::ZERO), 2).unwrap().unprotected().count(), 0);
     }
 
     #[test]

@@ -126,6 +126,14 @@ async fn a_source_that_brings_something_else_than_it_names_is_passed_over() {
 }
 
 #[tokio::test]
+async fn a_source_that_names_the_digest_with_a_larger_size_is_asked_last() {
+    let (head, bytes) = honest();
+    let large = node("a", &[Head { length: checkpoint::MAX_BYTES, ..head }], bytes).await;
+    let said = Folder::new().fetch(&[&large, &having("b", honest()).await], Some(head.digest)).await;
+    assert_eq!(said.unwrap(), "");
+}
+
+#[tokio::test]
 async fn a_checkpoint_that_is_old_or_of_another_digest_or_network_is_refused() {
     let (folder, old) = (Folder::new(), file(&rules(), 255, 1));
     let source = having("a", old.clone()).await;

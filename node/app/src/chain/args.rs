@@ -48,10 +48,10 @@ pub struct ChainArgs {
 #[derive(Debug, Clone, Default, Args)]
 pub struct BasisArgs {
     /// API of a node of your own that serves checkpoints; it is believed
-    #[arg(long, value_name = "URL", conflicts_with = "checkpoint", help_heading = BASIS)]
+    #[arg(long, value_name = "URL", conflicts_with = "checkpoint", requires = "execution_url", help_heading = BASIS)]
     pub node_url: Option<String>,
     /// A checkpoint's file, its URL, or a node's API; without a digest, two must agree
-    #[arg(long, value_name = "FILE|URL", help_heading = BASIS)]
+    #[arg(long, value_name = "FILE|URL", requires = "execution_url", help_heading = BASIS)]
     pub checkpoint: Vec<String>,
     /// The digest that the checkpoint must have
     #[arg(long, value_name = "0xDIGEST", requires = "checkpoint", help_heading = BASIS)]

@@ -241,6 +241,8 @@ fn the_table_of_keys_and_the_structs_are_the_same() {
     let mut layers = layers(folder.path(), FILE);
     layers.environment = vec![
         variable("CAPSTAN__P2P__EXTERNAL_ADDRESS", "10.0.0.1"),
+        variable("CAPSTAN__CHECKPOINT__SOURCES", "file"),
+        variable("CAPSTAN__CHECKPOINT__DIGEST", &types::Root::ZERO.to_string()),
         variable("CAPSTAN__PROPOSALS__GAS_LIMIT", "36000000"),
         variable("CAPSTAN__SAFETY__REGISTRY_MAX_AGE_S", "300"),
         variable("CAPSTAN__DKG__TLS_CERT_FILE", "tls.crt"),

@@ -5,14 +5,14 @@
 
 use std::collections::BTreeMap;
 use std::fs::File;
-use std::io::BufReader;
+use std::io::{BufReader, Seek};
+use std::sync::{Arc, Mutex, PoisonError};
 
 use alloy_primitives::Address;
 use api_client::checkpoints::Sources;
 use checkpoint::{CheckpointError, ClusterRow, Operator, Reader, Registration, Row};
 use execution::BlockRef;
 use keyshares::nonce;
-use tempfile::TempPath;
 use tokio::sync::OnceCell;
 use types::{OperatorId, PublicKeyBytes};
 
@@ -23,8 +23,11 @@ use super::registry::Registry;
 /// Where a registry gets its checkpoint, and the one that it got.
 pub(super) struct Basis {
     sources: Sources,
-    fetched: OnceCell<(BlockRef, TempPath)>,
+    fetched: OnceCell<Fetched>,
 }
+
+/// Its block and its file. That has no name, so an interrupted command leaves nothing behind.
+type Fetched = (BlockRef, Arc<Mutex<File>>);
 
 /// What a checkpoint says of one owner and of some keys. Without a checkpoint it is empty.
 #[derive(Default)]
@@ -43,8 +46,9 @@ pub(super) struct Before {
 }
 
 impl Before {
-    fn read(file: File, owner: Address, keys: &[PublicKeyBytes]) -> Result<Self, CheckpointError> {
+    fn read(mut file: &File, owner: Address, keys: &[PublicKeyBytes]) -> Result<Self, CheckpointError> {
         let mut before = Self::default();
+        file.rewind()?;
         for row in Reader::new(BufReader::new(file))? {
             match row? {
                 Row::Operator(row) => before.operators.push(row),
@@ -75,7 +79,7 @@ impl Registry {
         Self { basis: Some(Basis { sources, fetched: OnceCell::new() }), ..self }
     }
 
-    async fn fetched(&self) -> Result<Option<&(BlockRef, TempPath)>, ChainError> {
+    async fn fetched(&self) -> Result<Option<&Fetched>, ChainError> {
         let Some(Basis { sources, fetched }) = &self.basis else { return Ok(None) };
         let fetch = async || {
             let file = tempfile::NamedTempFile::new().map_err(unreadable)?.into_temp_path();
@@ -90,7 +94,7 @@ impl Registry {
             if oldest > block.number.saturating_add(1) {
                 return Err(ChainError::OldCheckpoint { block: block.number });
             }
-            Ok((block, file))
+            Ok((block, Arc::new(Mutex::new(File::open(file).map_err(unreadable)?))))
         };
         fetched.get_or_try_init(fetch).await.map(Some)
     }
@@ -108,9 +112,11 @@ impl Registry {
     /// What the checkpoint says of this owner and these keys.
     pub(super) async fn before(&self, owner: Address, keys: &[PublicKeyBytes]) -> Result<Before, ChainError> {
         let Some((block, file)) = Box::pin(self.fetched()).await? else { return Ok(Before::default()) };
-        let (file, mut keys) = (File::open(file).map_err(unreadable)?, keys.to_vec());
+        let (file, mut keys) = (Arc::clone(file), keys.to_vec());
         keys.sort_unstable();
-        let read = tokio::task::spawn_blocking(move || Before::read(file, owner, &keys));
+        let read = tokio::task::spawn_blocking(move || {
+            Before::read(&file.lock().unwrap_or_else(PoisonError::into_inner), owner, &keys)
+        });
         Ok(Before { block: Some(*block), ..read.await.map_err(unreadable)?.map_err(unreadable)? })
     }
 
