@@ -1,4 +1,4 @@
-//! The registry and the beacon chain as validation sees them: the directory and the statuses of one moment, of which it copies nothing.
+//! The registry and the beacon chain as validation sees them: the directory and the statuses of one moment, and two indexes that follow their changes.
 //!
 //! A committee is shown with the registry, before the beacon nodes know a single validator of it: what bounds its messages is how many
 //! validators are registered, and nobody is punished for what we do not know.
@@ -20,6 +20,32 @@ pub(crate) struct DirectoryView {
     directory: Arc<Directory>,
     statuses: Statuses,
     indices: Indices,
+    shortcuts: Shortcuts,
+}
+
+/// What both the directory and the statuses have of a validator, by eight bytes of its key. Most messages are of a validator that was not looked
+/// up for minutes, and this misses the processor's cache far less often. Of two with the same bytes, one at most is here.
+#[derive(Debug, Default, Clone)]
+struct Shortcuts(SharedMap<u64, (PublicKeyBytes, Registered, ValidatorStanding)>);
+
+impl Shortcuts {
+    fn short(key: &PublicKeyBytes) -> u64 {
+        key.0.as_chunks().0.iter().fold(0, |short, word| short ^ u64::from_le_bytes(*word))
+    }
+
+    fn set(&mut self, key: PublicKeyBytes, registered: Option<&Registered>, known: Option<&Validator>) {
+        match registered.zip(known) {
+            Some((registered, known)) => {
+                self.0.insert(Self::short(&key), (key, *registered, standing(*known)))
+            }
+            None => self.0.remove(&Self::short(&key)),
+        };
+    }
+
+    fn get(&self, key: &PublicKeyBytes) -> Option<(Registered, ValidatorStanding)> {
+        let (of, registered, standing) = self.0.get(&Self::short(key))?;
+        (of == key).then_some((*registered, *standing))
+    }
 }
 
 /// The indices that are known of each committee's validators, ascending.
@@ -74,19 +100,21 @@ impl DirectoryView {
 
     /// The view of another moment. It costs as much as has changed.
     fn followed_by(&self, directory: Arc<Directory>, statuses: Statuses) -> Self {
-        let mut indices = self.indices.clone();
+        let (mut indices, mut shortcuts) = (self.indices.clone(), self.shortcuts.clone());
         // The first directory is all new, and comes before any status.
         if !self.statuses.is_empty() {
             for (key, before, after) in self.directory.validators.changes_to(&directory.validators) {
                 let known = self.statuses.get(&key);
                 indices.shift(place(before, known), place(after, known));
+                shortcuts.set(key, after, known);
             }
         }
         for (key, before, after) in self.statuses.changes_to(&statuses) {
             let registered = directory.validators.get(&key);
             indices.shift(place(registered, before), place(registered, after));
+            shortcuts.set(key, registered, after);
         }
-        Self { directory, statuses, indices }
+        Self { directory, statuses, indices, shortcuts }
     }
 }
 
@@ -124,12 +152,15 @@ impl RegistryView for DirectoryView {
     }
 
     fn validator(&self, key: &PublicKeyBytes) -> Option<ValidatorView<'_>> {
-        let Registered { committee, liquidated } = *self.directory.validators.get(key)?;
+        let (Registered { committee, liquidated }, standing) = self.shortcuts.get(key).or_else(|| {
+            let standing = self.statuses.get(key).copied().map_or(ValidatorStanding::Unknown, standing);
+            Some((*self.directory.validators.get(key)?, standing))
+        })?;
         Some(ValidatorView {
             committee,
             operators: self.directory.committee(committee).map_or(&[], |committee| &committee.members),
             liquidated,
-            standing: self.statuses.get(key).copied().map_or(ValidatorStanding::Unknown, standing),
+            standing,
         })
     }
 }

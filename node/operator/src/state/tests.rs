@@ -228,6 +228,12 @@ fn the_statuses_say_what_is_news_and_forget_what_the_chain_forgot() {
 
 #[test]
 fn what_follows_its_changes_is_what_would_be_built_anew() {
+    // The view's shortcuts take each of the last hundred for one of the first.
+    let key = |number: u64| {
+        let mut key = key(number % 200);
+        (key.0[8], key.0[16]) = (u8::from(number >= 200), u8::from(number >= 200));
+        key
+    };
     let (mut random, selection) = (StdRng::seed_from_u64(1), Selection::OwnShares);
     let (mut rows, mut surveyor, mut selected) =
         (SharedMap::default(), Surveyor::default(), Selected::default());
