@@ -299,7 +299,7 @@ mod tests {
         queue.push(&"other", &0, 0, 15);
         assert!(!queue.is_short());
         drain(&mut queue);
-        queue.push(&"peer", &0, SHORT, 0);
+        queue.push(&"peer", &0, SHORT * BASE, 0);
         assert!(!queue.is_short());
     }
 
