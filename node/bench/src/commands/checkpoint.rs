@@ -32,7 +32,7 @@ use super::committee::beacon_chain::{BeaconChain, SECONDS_PER_SLOT, SLOTS_PER_EP
 use super::committee::beacon_node::World;
 use super::committee::cluster::{Cluster, OWNER};
 use super::committee::node::{Node, Site, network_text};
-use super::registry::chain::{self, Chain, Log, OPERATORS, Shape};
+use super::registry::chain::{self, Chain, OPERATORS, Shape};
 use super::registry::client::{self, Pace};
 use super::registry::corpus::{self, Registration};
 use super::support::{count_argument, unix_seconds};
@@ -69,25 +69,34 @@ pub fn run(out: &mut impl Write) -> Result<Verdict> {
 
 /// A chain with a block for each owner's cluster, and each operator's validators. The last owner comes after every checkpoint.
 fn history(cluster: &mut Cluster, strangers: &[Registration]) -> Result<(Chain, BTreeMap<u64, u64>)> {
-    let mut counts = BTreeMap::new();
-    let mut funded = |owner, operator_ids: [u64; 4], validators: usize| -> Result<Log> {
-        let validator_count = u32::try_from(validators)?;
-        operator_ids.iter().for_each(|id| *counts.entry(*id).or_default() += u64::from(validator_count));
-        let cluster = contracts_abi::Cluster { validator_count, ..contracts_abi::Cluster::NEW };
-        Ok(chain::log(&RegistryEvent::ClusterDeposited { owner, operator_ids: operator_ids.into(), cluster }))
-    };
-    let mut first = std::mem::take(&mut cluster.logs);
-    first.push(funded(OWNER, OPERATORS, cluster.validators.len())?);
+    let tuple = |validator_count| contracts_abi::Cluster { validator_count, ..contracts_abi::Cluster::NEW };
+    let own = u32::try_from(cluster.validators.len())?;
+    let (mut counts, mut first) =
+        (BTreeMap::from(OPERATORS.map(|id| (id, u64::from(own)))), std::mem::take(&mut cluster.logs));
+    // The cluster's own events do not count its validators.
+    first.push(chain::log(&RegistryEvent::ClusterReactivated {
+        owner: OWNER,
+        operator_ids: OPERATORS.into(),
+        cluster: tuple(own),
+    }));
     first.extend((5..=LAST_OPERATOR).map(|id| chain::operator(id, &format!("{id:0612}"))));
     let mut events = BTreeMap::from([(2, first)]);
-    for (block, own) in (3..).zip(strangers.chunk_by(|a, b| a.owner() == b.owner())) {
+    for (block, of_owner) in (3..).zip(strangers.chunk_by(|a, b| a.owner() == b.owner())) {
         let operators = [0, 1, 2, 3].map(|place| 5 + (3 * block) % (LAST_OPERATOR - 7) + place);
-        // Of four shares nobody here opens any.
-        let shares = |one: &Registration| [one.signature.0.to_vec(), vec![7; 4 * (48 + 256)]].concat();
-        let mut logs: Vec<_> =
-            own.iter().map(|one| chain::validator(one.owner(), &operators, &one.key, shares(one))).collect();
-        logs.push(funded(own.first().context("no validator")?.owner(), operators, own.len())?);
-        events.insert(block, logs);
+        let added = |(count, one): (u32, &Registration)| {
+            operators.iter().for_each(|id| *counts.entry(*id).or_default() += 1);
+            // Of four shares nobody here opens any.
+            let shares = [one.signature.0.to_vec(), vec![7; 4 * (48 + 256)]].concat();
+            let (owner, operator_ids, public_key) = (one.owner(), operators.into(), one.key.0.into());
+            chain::log(&RegistryEvent::ValidatorAdded {
+                owner,
+                operator_ids,
+                public_key,
+                shares,
+                cluster: tuple(count),
+            })
+        };
+        events.insert(block, (1..).zip(of_owner).map(added).collect());
     }
     let (last, late) = events.pop_last().context("no block")?;
     let head = last + KEPT + 100;
