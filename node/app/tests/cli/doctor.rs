@@ -34,6 +34,7 @@ fn problems_are_graded_and_come_with_advice() {
 #[test]
 fn a_pruned_client_fails_unless_another_one_has_the_history() {
     let place = place_with(&node::start(), &node::start_pruned());
+    place.write("network.toml", include_str!("../../../types/samples/local.toml"), 0o644);
     let config = std::fs::read_to_string(place.path("capstan.toml")).unwrap();
     let doctor = |history: &str| -> Value {
         let config = config.replace("[execution]", &format!("[execution]\nhistory_urls = [{history}]"));

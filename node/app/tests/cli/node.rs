@@ -70,7 +70,11 @@ pub fn start_chain(branch: u8, head: u64) -> String {
 /// One that has the last 100 of 300 blocks, and refuses the receipts of the others as Erigon does.
 pub fn start_pruned() -> String {
     let script = Script { receipts: true, keeps: Some(100), pruning: Pruning::Erigon, ..Script::plain() };
-    execution(chain(0, 300), script)
+    let mut chain = Chain::new();
+    // The deployment is a transaction.
+    chain.mine_among(&[], 1);
+    chain.mine_empty(299);
+    execution(chain, script)
 }
 
 /// So many blocks after the first, none of which holds a log. Another branch has other blocks.
