@@ -34,8 +34,8 @@ const EPOCHS: u64 = 1_000;
 const KEPT_EPOCHS: u64 = 256;
 /// The defaults of a node.
 const RETENTION: Retention = Retention { age: Duration::from_secs(21 * 24 * 3600), bytes: 256 * 1024 * 1024 };
-/// Starts of each kind. Each takes two slots, since a node first searches a whole one for a second copy of itself.
-const ROUNDS: usize = 2;
+/// Starts of each kind.
+const ROUNDS: usize = 3;
 /// After the votes of a slot, so that little but the start is counted.
 const INTO_SLOT: Duration = Duration::from_secs(5);
 const PATIENCE: Duration = Duration::from_secs(120);
