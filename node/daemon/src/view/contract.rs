@@ -11,7 +11,7 @@ use staking::chain::Funds;
 use types::{CommitteeId, NetworkRules, OperatorId, PublicKeyBytes};
 
 use super::{Known, exits, hex};
-use crate::tasks::accounting::{clusters_of, operator_ids};
+use crate::tasks::accounting::operator_ids;
 
 const SECONDS_OF_A_DAY: u64 = 86_400;
 
@@ -60,7 +60,7 @@ impl Known {
         let (set, seconds_per_block) = (self.registry.set(), self.clock.rules().network.seconds_per_slot);
         let (mut clusters, head) = (Vec::new(), self.registry.status().head_block.unwrap_or(0));
         let stake_problem = self.accounting.stake_problem();
-        for (key, membership) in clusters_of(&set, &self.selection) {
+        for (key, membership) in self.accounting.clusters_of(&set, &self.selection) {
             let account = self.accounting.cluster(&key);
             let ((block, funds), (owner, operators)) = (account.funds.unzip(), key);
             let outlook = account.outlook.as_ref();
