@@ -77,6 +77,7 @@ pub struct InboundMessage {
 pub struct Receipt {
     pub(crate) id: [u8; 12],
     pub(crate) key: Key,
+    pub(crate) size: usize,
     pub(crate) from: PeerId,
     pub(crate) topic: Topic,
 }

@@ -83,6 +83,7 @@ pub(crate) struct Publication {
 
 pub(crate) enum Command {
     Verdict(Receipt, Verdict),
+    TurnAway(Receipt),
     Subscribe(BTreeSet<Topic>, oneshot::Sender<Result<(), CommandError>>),
     Load(BTreeMap<Topic, Vec<CommitteeLoad>>),
     Fork(SsvFork, oneshot::Sender<Result<(), CommandError>>),
@@ -134,6 +135,11 @@ impl NetworkHandle {
     /// Passes the verdict on a message; an accepted one is relayed at once. Never waits.
     pub fn verdict(&self, receipt: Receipt, verdict: Verdict) {
         self.count_if_full(&self.commands.try_send(Command::Verdict(receipt, verdict)));
+    }
+
+    /// Gives a message back unjudged, for lack of room. It does not count as seen, so another peer can still bring it. Never waits.
+    pub fn turn_away(&self, receipt: Receipt) {
+        self.count_if_full(&self.commands.try_send(Command::TurnAway(receipt)));
     }
 
     /// Accepts a message, and says how soon it is to be relayed. Never waits.

@@ -41,7 +41,7 @@ impl Entry {
 #[derive(Default)]
 struct Window {
     came: Vec<Key>,
-    accepted: Vec<(Topic, Id)>,
+    accepted: Vec<(Topic, Id, Key)>,
 }
 
 #[derive(Default)]
@@ -61,8 +61,15 @@ impl Cache {
     }
 
     /// Keeps a message until its verdict. One of others comes with its author and its forwarder.
-    pub(super) fn insert(&mut self, id: Id, topic: Topic, frame: Frame, came: Option<(PeerId, PeerId)>) {
-        let (key, (author, from)) = (id.on(topic), came.unzip());
+    pub(super) fn insert(
+        &mut self,
+        key: Key,
+        id: Id,
+        topic: Topic,
+        frame: Frame,
+        came: Option<(PeerId, PeerId)>,
+    ) {
+        let (author, from) = came.unzip();
         let brought = from.into_iter().collect();
         self.remove(key);
         self.bytes += frame.len() + OVERHEAD;
@@ -87,7 +94,7 @@ impl Cache {
         let Some(entry) = self.entries.get_mut(&key) else { return false };
         entry.is_accepted = true;
         self.accepted.insert(entry.id, key);
-        self.present.accepted.push((entry.topic, entry.id));
+        self.present.accepted.push((entry.topic, entry.id, key));
         true
     }
 
@@ -101,7 +108,11 @@ impl Cache {
     pub(super) fn recent(&self) -> BTreeMap<Topic, Vec<Id>> {
         let mut recent = BTreeMap::<_, Vec<_>>::new();
         for window in std::iter::once(&self.present).chain(&self.past).take(HISTORY_GOSSIP) {
-            window.accepted.iter().rev().for_each(|(topic, id)| recent.entry(*topic).or_default().push(*id));
+            window
+                .accepted
+                .iter()
+                .rev()
+                .for_each(|(topic, id, _)| recent.entry(*topic).or_default().push(*id));
         }
         recent
     }
@@ -114,9 +125,9 @@ impl Cache {
                     self.remove(key);
                 }
             }
-            for (topic, id) in oldest.accepted {
+            for (_, id, key) in oldest.accepted {
                 self.accepted.remove(&id);
-                self.remove(id.on(topic));
+                self.remove(key);
             }
         }
     }
@@ -135,7 +146,7 @@ mod tests {
     #[test]
     fn a_message_stays_six_heartbeats_for_its_verdict_and_six_more_after_it() {
         let (mut cache, [late, judged]) = (Cache::default(), [Id::of(b"a"), Id::of(b"b")]);
-        [late, judged].iter().for_each(|id| cache.insert(*id, topic(), Frame::new(), None));
+        [late, judged].iter().for_each(|id| cache.insert(id.on(topic()), *id, topic(), Frame::new(), None));
         (0..5).for_each(|_| cache.heartbeat());
         assert!(cache.by_id(judged).is_none() && cache.accept(judged.on(topic())));
         cache.heartbeat();
@@ -156,7 +167,7 @@ mod tests {
         let (mut cache, large) = (Cache::default(), Frame::from(vec![0; MAX_MESSAGE_BYTES]));
         let mut number = 0_u8;
         while cache.has_room(large.len()) {
-            cache.insert(Id::of(&[number]), topic(), large.clone(), None);
+            cache.insert(Key(number.into()), Id::of(&[number]), topic(), large.clone(), None);
             number += 1;
         }
         assert!(number > 8 && cache.bytes < MAX_BYTES / 2 && cache.has_room(1 << 20));

@@ -2,6 +2,8 @@
 //!
 //! The hash covers the data only, not topic, author or sequence number. Source: ssv `network/topics/msg_id.go`.
 
+use std::hash::{BuildHasher, RandomState};
+
 use twox_hash::XxHash64;
 
 use crate::topic::Topic;
@@ -27,17 +29,27 @@ impl Id {
         id
     }
 
-    /// The key of this message on a topic.
+    /// What an announcement of this id on a topic is looked up by.
     pub(crate) fn on(self, topic: Topic) -> Key {
         let seed = (topic.fork as u64) << 8 | u64::from(topic.subnet.get());
         Key(XxHash64::oneshot(seed, &self.0.to_le_bytes()))
     }
 }
 
-/// What a message is remembered by: its id and its topic. By the id alone, anybody could hide an honest message from us,
-/// and have its forwarders penalised, by sending it first on another topic.
+/// What is remembered of a message, or of its id.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub(crate) struct Key(pub u64);
+
+/// Tells messages apart, by a hash of topic and data with a secret of this run. By the id, anybody could hide an honest message from us,
+/// and have its forwarders penalised: by sending it first on another topic, or other data with its id, which is easy to make.
+#[derive(Default)]
+pub(crate) struct Keys(RandomState);
+
+impl Keys {
+    pub(crate) fn of(&self, topic: Topic, data: &[u8]) -> Key {
+        Key(self.0.hash_one((topic, data)))
+    }
+}
 
 /// The id of non-empty data from a known author.
 #[must_use]

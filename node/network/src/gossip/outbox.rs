@@ -68,9 +68,13 @@ impl Outbox {
         }
     }
 
+    pub(super) const fn takes_hints(&self) -> bool {
+        self.control.len() < MAX_CONTROL / 4
+    }
+
     /// Queues a control message that a slow peer can do without. It leaves with the next write.
     pub(super) fn hint(&mut self, frame: &[u8]) -> bool {
-        let has_room = self.control.len() < MAX_CONTROL / 4;
+        let has_room = self.takes_hints();
         if has_room {
             self.control.extend_from_slice(frame);
         }

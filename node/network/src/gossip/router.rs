@@ -25,6 +25,7 @@ use self::messages::Held;
 use super::admission::Admission;
 use super::cache::Cache;
 use super::links::LinkTable;
+use super::message_id::Keys;
 use super::outbox::Outbox;
 use super::params::MAX_HEARD_TOPICS;
 use super::pongs::Pongs;
@@ -62,6 +63,8 @@ struct Peer {
     /// Peers too many at its address.
     surplus: u32,
     takes_idontwant: bool,
+    /// It has opened a stream to us.
+    has_spoken: bool,
     topics: BTreeSet<Topic>,
     conduct: Conduct,
     /// As of the last heartbeat or penalty.
@@ -101,6 +104,7 @@ pub(crate) struct Router {
     backoffs: Backoffs,
 
     admission: Admission,
+    keys: Keys,
     seen: Seen,
     cache: Cache,
     held: Held,
@@ -136,6 +140,7 @@ impl Router {
             has_changes: Arc::default(),
             meshes: BTreeMap::new(),
             backoffs: Backoffs::new(),
+            keys: Keys::default(),
             seen: Seen::new(),
             cache: Cache::default(),
             held: Held::default(),
@@ -155,6 +160,7 @@ impl Router {
             address,
             surplus: 0,
             takes_idontwant: false,
+            has_spoken: false,
             topics: BTreeSet::new(),
             score: conduct.score(0, now),
             conduct,
@@ -202,6 +208,15 @@ impl Router {
             out.extend(wire::subscribe(self.meshes.keys().map(|topic| self.names.name(*topic)), true));
         }
         Some(peer.outbox.waker())
+    }
+
+    /// A peer has opened its stream. A Go node that lost an earlier one has forgotten our topics with it.
+    pub(super) fn speaks(&mut self, id: &PeerId) {
+        if let Some(peer) = self.peers.get_mut(id)
+            && std::mem::replace(&mut peer.has_spoken, true)
+        {
+            peer.outbox.tell(&wire::subscribe(self.meshes.keys().map(|topic| self.names.name(*topic)), true));
+        }
     }
 
     /// Moves what is to be written to a peer next into `out`; false if that connection has been replaced.

@@ -1,4 +1,4 @@
-//! The messages seen in the last 385 s: some 25 bytes each.
+//! The messages seen in the last 385 s. Each has two keys of some 25 bytes, one for its data and one for its id.
 //!
 //! **Bound**: [`MAX_SEEN`]; beyond it the oldest heartbeat's are forgotten early. A late copy of one is then validated again.
 
@@ -7,7 +7,7 @@ use std::collections::{HashSet, VecDeque};
 use super::message_id::Key;
 use super::params::SEEN_HEARTBEATS;
 
-/// Six times what the whole main network says in that time.
+/// Keys: three times what the whole main network says in that time.
 const MAX_SEEN: usize = 1 << 22;
 /// One large table would stall all gossip for milliseconds whenever it is rebuilt.
 const SHARDS: usize = 256;
@@ -47,6 +47,10 @@ impl Seen {
             self.present.push(key);
             self.count += 1;
         }
+    }
+
+    pub(super) fn remove(&mut self, key: Key) {
+        self.shards[shard(key)].remove(&key);
     }
 
     /// Notes that a message that was seen is invalid.

@@ -79,6 +79,7 @@ pub(super) struct Line {
 impl Line {
     /// Reads until the stream ends or breaks a rule. The buffer grows with what has come, not with what a length promises.
     async fn read(&self, mut stream: Stream) -> io::Result<()> {
+        self.router.lock().speaks(&self.peer);
         let (mut buffer, mut filled) = (vec![0; READ], 0);
         loop {
             if filled + READ / 2 > buffer.len() {

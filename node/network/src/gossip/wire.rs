@@ -29,6 +29,8 @@ mod field {
 
 /// The longest number of protobuf, in bytes.
 const MAX_VARINT: usize = 10;
+/// Parts of one RPC; libp2p takes 5,000 messages. All gossip waits while an RPC is taken in, and millions of empty parts would need a second.
+const MAX_PARTS: usize = 8192;
 
 /// Bytes that are no RPC. The stream that brought them is ended.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
@@ -168,12 +170,17 @@ pub(crate) fn subscriptions(rpc: &[u8]) -> usize {
 
 /// Hands the parts of an RPC to `take`, in their order. What later versions add is skipped.
 pub(crate) fn read<'a>(rpc: &'a [u8], mut take: impl FnMut(Part<'a>)) -> Result<(), Malformed> {
+    let mut parts = 0;
+    let mut take = |part| {
+        parts += 1;
+        (parts <= MAX_PARTS).then(|| take(part)).ok_or(Malformed)
+    };
     for field in fields(rpc) {
         match field? {
             (field::SUBSCRIPTION, Value::Bytes(bytes)) => {
                 let record = Record::read(bytes)?;
                 let joins = record.number(1).is_some_and(|flag| flag != 0);
-                take(Part::Subscription { topic: record.bytes(2).unwrap_or_default(), joins });
+                take(Part::Subscription { topic: record.bytes(2).unwrap_or_default(), joins })?;
             }
             (field::MESSAGE, Value::Bytes(bytes)) => {
                 let record = Record::read(bytes)?;
@@ -186,7 +193,7 @@ pub(crate) fn read<'a>(rpc: &'a [u8], mut take: impl FnMut(Part<'a>)) -> Result<
                     sequence,
                     topic,
                     signature: record.bytes(field::SIGNATURE),
-                }));
+                }))?;
             }
             (field::CONTROL, Value::Bytes(bytes)) => read_control(bytes, &mut take)?,
             _ => {}
@@ -195,7 +202,10 @@ pub(crate) fn read<'a>(rpc: &'a [u8], mut take: impl FnMut(Part<'a>)) -> Result<
     Ok(())
 }
 
-fn read_control<'a>(control: &'a [u8], take: &mut impl FnMut(Part<'a>)) -> Result<(), Malformed> {
+fn read_control<'a>(
+    control: &'a [u8],
+    take: &mut impl FnMut(Part<'a>) -> Result<(), Malformed>,
+) -> Result<(), Malformed> {
     for field in fields(control) {
         let (kind @ field::IHAVE..=field::IDONTWANT, Value::Bytes(within)) = field? else { continue };
         let record = Record::read(within)?;
@@ -206,7 +216,7 @@ fn read_control<'a>(control: &'a [u8], take: &mut impl FnMut(Part<'a>)) -> Resul
             field::GRAFT => Part::Graft { topic },
             field::PRUNE => Part::Prune { topic, backoff_seconds: record.number(3) },
             _ => Part::IDontWant(Ids { within, number: 1 }),
-        });
+        })?;
     }
     Ok(())
 }

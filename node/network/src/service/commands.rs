@@ -50,6 +50,7 @@ impl Service {
     pub(super) fn command(&mut self, command: Command) {
         match command {
             Command::Verdict(receipt, verdict) => self.verdict(&receipt, verdict),
+            Command::TurnAway(receipt) => self.router.lock().turn_away(&receipt),
             Command::Subscribe(topics, reply) => {
                 let _ = reply.send(self.subscribe(topics));
             }

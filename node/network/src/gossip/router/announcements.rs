@@ -4,13 +4,13 @@
 //! what it announces and then does not deliver. After a stall (the network was cut, or one side was suspended) old announcements
 //! arrive, of messages that the peer no longer has. A timely pong shows that what follows it on the connection is recent.
 
-use std::collections::{HashMap, VecDeque};
+use std::collections::{HashMap, HashSet, VecDeque};
 use std::time::Instant;
 
 use libp2p::PeerId;
-use rand::seq::{IndexedRandom, SliceRandom};
+use rand::seq::{IndexedRandom, IteratorRandom, SliceRandom};
 
-use super::Router;
+use super::{Peer, Router};
 use crate::drops::DropReason;
 use crate::gossip::message_id::{Id, Key};
 use crate::gossip::outbox::Lane;
@@ -32,7 +32,7 @@ pub(super) struct Requests {
     announced: usize,
     requested: usize,
     /// The messages that we asked it for.
-    asked: Vec<Key>,
+    asked: HashSet<Key>,
 }
 
 /// What we have asked for.
@@ -60,25 +60,23 @@ impl Router {
         let Some(topic) = self.names.topic(name).filter(|topic| self.meshes.contains_key(topic)) else {
             return;
         };
-        let Some(peer) = self.peers.get_mut(from).filter(|peer| peer.score >= GOSSIP) else { return };
+        // A peer that reads nothing cannot be asked, and must not count as one that was.
+        let can_ask = |peer: &Peer| peer.score >= GOSSIP && peer.outbox.takes_hints();
+        let Some(peer) = self.peers.get_mut(from).filter(|peer| can_ask(peer)) else { return };
         let (requests, mut wanted) = (&mut peer.requests, Vec::new());
-        let earlier = requests.asked.len();
         for id in ids.iter().take(MAX_LOOKED_AT - requests.announced) {
             requests.announced += 1;
             let key = id.on(topic);
             if requests.asked.len() < MAX_IDS && !self.seen.contains(key) {
                 let times = self.asking.times.entry(key).or_default();
-                if *times < ASKED_OF && !requests.asked.contains(&key) {
+                if *times < ASKED_OF && requests.asked.insert(key) {
                     *times += 1;
-                    requests.asked.push(key);
                     wanted.push(id);
                 }
             }
         }
         if !wanted.is_empty() && peer.outbox.hint(&Control::iwant(&wanted).frame()) {
             peer.outbox.wake();
-        } else {
-            requests.asked.truncate(earlier);
         }
     }
 
@@ -112,7 +110,7 @@ impl Router {
             let asked = std::mem::take(&mut peer.requests).asked;
             self.asking
                 .promises
-                .extend(asked.choose(&mut rand::rng()).map(|key| (now + FOLLOW_UP, *id, *key)));
+                .extend(asked.iter().choose(&mut rand::rng()).map(|key| (now + FOLLOW_UP, *id, *key)));
         }
         self.asking.times = HashMap::new();
     }

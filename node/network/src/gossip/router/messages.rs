@@ -53,22 +53,21 @@ impl Router {
                 DropReason::AuthorMissing
             });
         }
-        let id = Id::of(message.data);
-        let key = id.on(topic);
+        let key = self.keys.of(topic, message.data);
         if let Some(entry) = self.cache.get_mut(key) {
             if !entry.brought.is_empty() && entry.brought.len() < MAX_BROUGHT && !entry.brought.contains(from)
             {
                 entry.brought.push(*from);
             }
         } else if !self.seen.contains(key) {
-            self.hand_up(from, topic, id, message);
+            self.hand_up(from, topic, key, message);
         } else if self.seen.is_rejected(key) {
             self.penalise(from, topic, now);
         }
     }
 
     /// Takes in a new message. One that finds no room does not count as seen, so another copy can still come.
-    fn hand_up(&mut self, from: &PeerId, topic: Topic, id: Id, message: &Message<'_>) {
+    fn hand_up(&mut self, from: &PeerId, topic: Topic, key: Key, message: &Message<'_>) {
         count(&mut self.messages_in);
         let size = message.data.len();
         let has_room = size <= MAX_PUBLISH_BYTES && self.cache.has_room(size);
@@ -81,9 +80,11 @@ impl Router {
             Ok(author) => (author, message.frame()),
             Err(_) => (*from, Message { author: &from.to_bytes(), ..*message }.frame()),
         };
-        let receipt = Receipt { id: id.to_bytes(), key: id.on(topic), from: *from, topic };
-        self.seen.insert(receipt.key);
-        self.cache.insert(id, topic, frame, Some((author, *from)));
+        let id = Id::of(message.data);
+        let receipt = Receipt { id: id.to_bytes(), key, size, from: *from, topic };
+        self.seen.insert(key);
+        self.seen.insert(id.on(topic));
+        self.cache.insert(key, id, topic, frame, Some((author, *from)));
         let received_at = SystemTime::now();
         place.send(NetworkEvent::Message(InboundMessage {
             receipt,
@@ -93,19 +94,27 @@ impl Router {
             author,
             received_at,
         }));
-        if size >= IDONTWANT_FROM {
-            self.decline_copies(from, topic, id, size >= LARGE);
+    }
+
+    /// A message was not judged, for lack of room: another copy is taken, and asked for.
+    pub(crate) fn turn_away(&mut self, receipt: &Receipt) {
+        if let Some(entry) = self.cache.remove(receipt.key) {
+            self.seen.remove(receipt.key);
+            self.seen.remove(entry.id.on(entry.topic));
+            self.asking.forgive();
         }
     }
 
-    fn decline_copies(&mut self, from: &PeerId, topic: Topic, id: Id, at_once: bool) {
-        let frame = Control::idontwant(id).frame();
-        for other in
-            self.meshes.get(&topic).into_iter().flat_map(|mesh| &mesh.peers).filter(|peer| *peer != from)
-        {
+    /// Tells the mesh that we need no copy of a large message. It must be valid: an id names no topic and can be forged, so
+    /// a stranger could otherwise have us decline an honest message.
+    fn decline_copies(&mut self, key: Key) {
+        let Some(entry) = self.cache.get_mut(key) else { return };
+        let frame = Control::idontwant(entry.id).frame();
+        let mesh = self.meshes.get(&entry.topic).into_iter().flat_map(|mesh| &mesh.peers);
+        for other in mesh.filter(|peer| !entry.brought.contains(peer)) {
             if let Some(peer) = self.peers.get_mut(other).filter(|peer| peer.takes_idontwant)
                 && peer.outbox.hint(&frame)
-                && at_once
+                && entry.frame.len() >= LARGE
             {
                 peer.outbox.wake();
             }
@@ -131,6 +140,9 @@ impl Router {
         match verdict {
             Verdict::Accept => {
                 self.cache.accept(key);
+                if receipt.size >= IDONTWANT_FROM {
+                    self.decline_copies(key);
+                }
                 if let Some((peer, mesh)) = self.peers.get_mut(&from).zip(self.meshes.get(&topic)) {
                     peer.conduct.delivered_first(topic, mesh.first_deliveries_cap);
                 }
@@ -184,8 +196,7 @@ impl Router {
         now: Instant,
     ) -> Result<[u8; 12], PublishError> {
         let name = self.names.wire(topic).ok_or(PublishError::UnknownTopic)?;
-        let id = Id::of(data);
-        let key = id.on(topic);
+        let (id, key) = (Id::of(data), self.keys.of(topic, data));
         if self.seen.contains(key) {
             return Err(PublishError::Duplicate);
         }
@@ -212,7 +223,8 @@ impl Router {
             return Err(PublishError::PeersBusy);
         }
         self.seen.insert(key);
-        self.cache.insert(id, topic, frame, None);
+        self.seen.insert(id.on(topic));
+        self.cache.insert(key, id, topic, frame, None);
         self.cache.accept(key);
         count(&mut self.messages_out);
         Ok(id.to_bytes())

@@ -234,11 +234,13 @@ fn large_messages_are_declined_and_not_sent_to_those_who_decline() {
     let (mut world, large) = (World::new(), [7; 1024]);
     let peers = world.mesh();
     world.router.peers.get_mut(&peers[7]).unwrap().takes_idontwant = false;
-    assert!(world.brings(&peers[0], &large[1..]).is_some());
+    let small = world.brings(&peers[0], &large[1..]).unwrap();
+    world.judge(&small, Verdict::Accept, Urgency::Now);
     assert_eq!(world.who_got(&peers, &Got::IDontWant), [0; 0]);
     let receipt = world.brings(&peers[0], &large).unwrap();
+    world.judge(&receipt, Verdict::Accept, Urgency::Medium);
     assert_eq!(world.who_got(&peers, &Got::IDontWant), [1, 2, 3, 4, 5, 6]);
-    world.judge(&receipt, Verdict::Accept, Urgency::Now);
+    world.wait(2 * HOLDS[0]);
     world.says(&peers[1], &Control::idontwant(Id::of(&large)).frame());
     assert_eq!(world.who_got(&peers, &message(&large)), [2, 3, 4, 5, 6, 7]);
 }
@@ -362,4 +364,77 @@ fn peers_beyond_ten_at_one_address_all_lose_score() {
         world.heartbeat();
         assert_eq!(world.score(&peers[0]), if count > 10 { -32.72 } else { 0.0 });
     }
+}
+
+#[test]
+fn a_forgery_with_the_id_of_a_message_does_not_hide_it_and_costs_honest_peers_nothing() {
+    let (honest, forged) =
+        (b"an honest commit", [*b"a forged", 0xd38e_2325_2312_685d_u64.to_le_bytes()].concat());
+    assert_eq!(Id::of(honest), Id::of(&forged));
+    let mut world = World::new();
+    let peers = world.mesh();
+    let forgery = world.brings(&peers[0], &forged).unwrap();
+    let receipt = world.brings(&peers[1], honest).unwrap();
+    world.judge(&forgery, Verdict::Reject("signature"), Urgency::Now);
+    world.judge(&receipt, Verdict::Accept, Urgency::Now);
+    assert_eq!(world.got(&peers[3]), [message(honest)]);
+    world.says(&peers[3], &Control::iwant(&[Id::of(honest)]).frame());
+    assert_eq!(world.got(&peers[3]), [message(honest)]);
+    (0..7).for_each(|_| world.heartbeat());
+    assert!(world.brings(&peers[2], honest).is_none());
+    assert!(world.score(&peers[0]) < 0.0 && world.score(&peers[1]) > 0.0 && world.score(&peers[2]) == 0.0);
+}
+
+#[test]
+fn no_copies_are_declined_of_a_message_that_is_not_accepted() {
+    let mut world = World::new();
+    let peers = world.mesh();
+    // IDONTWANT names no topic: the mesh would withhold the message on its right one too.
+    let misplaced = world.brings(&peers[0], &[7; 1024]).unwrap();
+    world.judge(&misplaced, Verdict::Ignore, Urgency::Now);
+    assert_eq!(world.who_got(&peers, &Got::IDontWant), [0; 0]);
+}
+
+#[test]
+fn a_peer_that_cannot_be_asked_keeps_us_from_asking_nobody_else() {
+    let mut world = World::new();
+    let peers = world.mesh();
+    while world.router.peers.get_mut(&peers[0]).unwrap().outbox.hint(&[0; 1024]) {}
+    for peer in [0, 0, 1] {
+        world.says(&peers[peer], &Control::ihave(NAME, &[Id::of(b"m")]).frame());
+    }
+    assert_eq!(world.got(&peers[1]), [Got::IWant(1)]);
+}
+
+#[test]
+fn an_rpc_of_more_parts_than_any_client_writes_ends_the_stream() {
+    let mut world = World::new();
+    let peer = world.mesh()[0];
+    let mut control = Control::default();
+    (0..100_000).for_each(|_| control.append(&Control::graft("")));
+    assert_eq!(world.router.receive(&peer, &control.frame(), world.now), Err(wire::Malformed));
+}
+
+#[test]
+fn a_message_that_was_turned_away_is_asked_for_and_taken_from_another_peer() {
+    let mut world = World::new();
+    let peers = world.mesh();
+    let receipt = world.brings(&peers[0], b"m").unwrap();
+    world.router.turn_away(&receipt);
+    world.says(&peers[1], &Control::ihave(NAME, &[Id::of(b"m")]).frame());
+    assert_eq!(world.got(&peers[1]), [Got::IWant(1)]);
+    assert!(world.brings(&peers[1], b"m").is_some());
+}
+
+#[test]
+fn a_peer_that_opens_another_stream_is_told_our_topics_again() {
+    let mut world = World::new();
+    let peer = world.mesh()[0];
+    let told = [(); 2].map(|()| {
+        let mut bytes = Vec::new();
+        world.router.speaks(&peer);
+        world.router.peers.get_mut(&peer).unwrap().outbox.take(&mut bytes);
+        bytes
+    });
+    assert_eq!(told, [Vec::new(), wire::subscribe([NAME, "ssv.v2.2"], true).to_vec()]);
 }
