@@ -190,7 +190,12 @@ impl MessageHandler for Intake {
 
     fn dropped(&self, message: InboundMessage, bound: ReachedBound) {
         self.context.drops.count(bound.into(), 1);
-        self.context.network.verdict(message.receipt, Verdict::Ignore);
+        // Another peer's copy of an own duty's message is still welcome; those of strangers would only add to the load.
+        if validation::claimed_id(&message.data).is_some_and(|about| self.is_own(&about)) {
+            self.context.network.turn_away(message.receipt);
+        } else {
+            self.context.network.verdict(message.receipt, Verdict::Ignore);
+        }
     }
 }
 

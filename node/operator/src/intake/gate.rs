@@ -73,7 +73,10 @@ impl<P: MessageHandler> Gate<P> {
             (false, Priority::First) => &self.relayed,
             (false, Priority::Later) => &self.relayed_later,
         };
-        let dropped = lane.backlog().queue.push(&peer.to_vec(), &about.map(Turn::of), data.len(), message);
+        // A full queue searches a peer's turns for each message, on the network's thread. In the lane of bursts they would be 30,000.
+        let is_burst = Arc::ptr_eq(lane, &self.relayed_later);
+        let turn = about.map(Turn::of).filter(|turn| !is_burst || matches!(turn, Turn::Bulk(_)));
+        let dropped = lane.backlog().queue.push(&peer.to_vec(), &turn, data.len(), message);
         for (message, bound) in dropped {
             self.handler.dropped(message, bound);
         }

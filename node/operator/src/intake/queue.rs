@@ -2,8 +2,7 @@
 //!
 //! So a flood of one peer delays another peer's message by one message, and a flood about one committee, whoever relays it, delays the
 //! messages about other committees by one message of each peer. What a message is about is read off its bytes before anything is
-//! checked: a peer that lies about it changes only its own turns, and which of its messages are dropped. Gossipsub takes no second copy of a
-//! dropped message, so a peer that both outruns validation and delivers a message first can make this node lose that message.
+//! checked: a peer that lies about it changes only its own turns, and which of its messages are dropped.
 //!
 //! **Bound**: a message weighs its bytes and [`Bounds::base`]; all together weigh at most [`Bounds::total`], those of one peer
 //! [`Bounds::per_peer`]. At a bound the newest message about the duty with the most goes, of the peer that is over its share, or else of

@@ -161,3 +161,17 @@ async fn the_selection_proofs_of_all_subnets_find_a_place() {
     }
     assert!(flooded.outcomes.try_recv().is_err(), "none is dropped");
 }
+
+/// Looking for the heaviest of 30,000 duties would take the network's thread milliseconds for each message.
+#[tokio::test]
+async fn a_peer_with_too_many_selection_proofs_loses_its_newest_without_a_search() {
+    let mut flooded = Flooded::by(false);
+    for (number, len) in (0..).zip([500_000].into_iter().chain([400_000; 45])) {
+        let id =
+            MessageId::validator(DomainType([0; 4]), RunnerRole::Aggregator, &PublicKeyBytes([number; 48]));
+        // The flag marks the heaviest.
+        flooded.gate.admit(b"other peer", &message(id, len), number == 0);
+    }
+    let dropped: Vec<_> = std::iter::from_fn(|| flooded.outcomes.try_recv().ok()).collect();
+    assert!(!dropped.is_empty() && !dropped.contains(&Outcome::Dropped { is_own: true }));
+}
