@@ -16,7 +16,7 @@ use crate::{StoreError, frame, room};
 
 /// Its folder, inside the journal's.
 pub(crate) const FOLDER: &str = "duties";
-const FILE: DatabaseFile = DatabaseFile::Journal;
+pub(crate) const FILE: DatabaseFile = DatabaseFile::Journal;
 const INDEX_LEN: u64 = 4 + 4 * Archive::SLOTS;
 
 /// The files. The key of a row begins with its slot, big-endian. One thread at a time may change them.
@@ -139,7 +139,7 @@ impl Archive {
     }
 }
 
-fn failed(action: &'static str, path: &Path) -> impl FnOnce(io::Error) -> StoreError {
+pub(crate) fn failed(action: &'static str, path: &Path) -> impl FnOnce(io::Error) -> StoreError {
     move |source| StoreError::Io { file: FILE, action, path: path.to_owned(), source }
 }
 

@@ -364,6 +364,8 @@ struct Engine {
     log: File,
     /// Of all keys and values: counted when the file is verified, and kept up by writes.
     bytes: AtomicU64,
+    /// Those of the journal's duty records among them.
+    duty_bytes: AtomicU64,
     device: Device,
     path: PathBuf,
     file: DatabaseFile,
@@ -440,7 +442,8 @@ impl Engine {
             path: log_path,
             source,
         })?;
-        Ok(Self { db, log, bytes: AtomicU64::default(), device, path: path.to_owned(), file })
+        let (bytes, duty_bytes) = (AtomicU64::default(), AtomicU64::default());
+        Ok(Self { db, log, bytes, duty_bytes, device, path: path.to_owned(), file })
     }
 
     /// Holds every row against the head, and returns that; a new one for an empty file.
@@ -482,16 +485,22 @@ impl Engine {
     /// Reads every row once.
     fn tally(&self) -> Result<Tally, StoreError> {
         let head_key = full_key(HEAD_TABLE, HEAD_KEY);
-        let (mut tally, mut size) = (Tally::default(), 0_u64);
+        let duties = full_key(JournalTable::Duties.name(), &[]);
+        let (mut tally, mut size, mut of_duties) = (Tally::default(), 0_u64, 0_u64);
         for row in self.db.iter() {
             let (full, bytes) = row.map_err(|error| self.failed("reading", error))?;
             if full != head_key {
                 let row = self.open_row(&full, &bytes)?;
                 tally.add(row.sum);
-                size = size.saturating_add(row_bytes(&row.key, Some(&row.value)));
+                let length = row_bytes(&row.key, Some(&row.value));
+                size = size.saturating_add(length);
+                if full.starts_with(&duties) {
+                    of_duties = of_duties.saturating_add(length);
+                }
             }
         }
         self.bytes.store(size, Ordering::Relaxed);
+        self.duty_bytes.store(of_duties, Ordering::Relaxed);
         Ok(tally)
     }
 
@@ -532,8 +541,10 @@ impl Engine {
         let mut batch = sled::Batch::default();
         for ((table, key), value) in changes {
             let (old, before) = self.get(&table, &key)?.unzip();
-            self.bytes.fetch_add(row_bytes(&key, value.as_deref()), Ordering::Relaxed);
-            self.bytes.fetch_sub(row_bytes(&key, old.as_deref()), Ordering::Relaxed);
+            for bytes in std::iter::once(&self.bytes).chain(self.packs(&table).then_some(&self.duty_bytes)) {
+                bytes.fetch_add(row_bytes(&key, value.as_deref()), Ordering::Relaxed);
+                bytes.fetch_sub(row_bytes(&key, old.as_deref()), Ordering::Relaxed);
+            }
             let value = value.map(|value| if self.packs(&table) { packing::pack(&value) } else { value });
             let sealed = value.map(|value| frame::seal(&table, &key, &value));
             head.account(before, sealed.as_ref().map(|(_, sum)| *sum));

@@ -24,7 +24,7 @@ const LONGEST_PAUSE: Duration = Duration::from_secs(60);
 /// The same for a file that was found damaged. It is looked at again, since a bad disk can make a sound file seem so.
 const PAUSE_AFTER_DAMAGE: Duration = Duration::from_secs(600);
 /// What opening needs of the disk: sled writes a summary and may begin new segments of 512 KiB.
-const ROOM_BYTES: u64 = 2 * 1024 * 1024;
+pub(super) const ROOM_BYTES: u64 = 2 * 1024 * 1024;
 
 impl Shared {
     pub(super) fn recover(&self) -> Result<(), StoreError> {
