@@ -160,6 +160,25 @@ fn whatever_the_slots_the_bytes_are_bounded() {
     }
 }
 
+#[test]
+fn the_bytes_are_bounded_too_while_no_file_can_be_written() {
+    let folder = tempfile::tempdir().unwrap();
+    let one = u64::try_from(serde_json::to_vec(&submitted(400)).unwrap().len()).unwrap();
+    let log = DutyLog::bounded(journal(folder.path()), 128 * one);
+    log.write(&Vec::from_iter((320..416).map(submitted))).unwrap();
+    tidy(&log, 416);
+    let in_the_way = folder.path().join("journal/duties/draft");
+    std::fs::create_dir(&in_the_way).unwrap();
+    for end in (448..=640).step_by(32) {
+        log.write(&Vec::from_iter((end - 32..end).map(submitted))).unwrap();
+        assert!(log.tidy(Slot(end)).is_err());
+        assert_eq!(slots(&log, 0..end), Vec::from_iter(end - 128..end));
+    }
+    std::fs::remove_dir(in_the_way).unwrap();
+    tidy(&log, 640);
+    assert_eq!((slots(&log, 0..640).len(), in_table(&log).len()), (128, 32));
+}
+
 /// `capstan duties` counts back from there.
 #[test]
 fn the_newest_slot_is_not_one_that_is_still_to_come() {

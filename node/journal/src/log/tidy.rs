@@ -19,21 +19,31 @@ impl DutyLog {
     /// Does one step of upkeep, and returns whether more may be due in slot `now`. Blocks. For one thread at a time.
     ///
     /// # Errors
-    /// [`LogError::Store`]; no record is lost then.
+    /// [`LogError::Store`]; no record within the bounds is lost then.
     pub fn tidy(&self, now: Slot) -> Result<bool, LogError> {
         let Some((first, rows)) = self.settled(now)? else {
             if self.has_grown.swap(false, Ordering::Relaxed) {
-                self.prune()?;
+                self.prune(0)?;
             }
             self.journal.compact_if_sparse()?;
             return Ok(false);
         };
         self.has_grown.store(true, Ordering::Relaxed);
-        if let Err(error) = self.journal.archive().add(first, &rows) {
-            // It may lack the room that this makes.
-            self.prune()?;
+        if let Err(error) = self.journal.add_to_archive(first, &rows) {
+            // The table grows meanwhile, so it counts against the bound. Pruning may make the room that is lacking.
+            let waiting = self.journal.duty_bytes()?;
+            if waiting > self.bound() {
+                self.remove(&rows)?;
+            }
+            self.prune(waiting)?;
             return Err(error.into());
         }
+        self.remove(&rows)?;
+        Ok(true)
+    }
+
+    /// Removes from the table those of `rows` that have not changed.
+    fn remove(&self, rows: &[Row]) -> Result<(), StoreError> {
         for rows in rows.chunks(ROWS_AT_ONCE) {
             let (_writing, mut batch) = (self.writing(), Batch::new());
             for (key, value) in rows {
@@ -43,7 +53,7 @@ impl DutyLog {
             }
             self.journal.commit(batch)?;
         }
-        Ok(true)
+        Ok(())
     }
 
     /// The oldest rows that are due for one file, with its first slot. Open duties stay for the next start to end, until they expire.
@@ -72,15 +82,18 @@ impl DutyLog {
         slot.saturating_add(Self::KEEP_SLOTS) <= self.present.load(Ordering::Relaxed)
     }
 
-    /// Removes the oldest files until the rest is within both bounds.
-    fn prune(&self) -> Result<(), StoreError> {
+    /// Keys and lengths add less than a sixteenth to the records.
+    const fn bound(&self) -> u64 {
+        self.keep_bytes.saturating_add(self.keep_bytes / 16)
+    }
+
+    /// Removes the oldest files until the rest is within both bounds, with `waiting` bytes more.
+    fn prune(&self, waiting: u64) -> Result<(), StoreError> {
         let archive = self.journal.archive();
         let files = archive.files()?;
-        let mut bytes = files.values().fold(0_u64, |sum, bytes| sum.saturating_add(*bytes));
-        // Keys and lengths add less than a sixteenth to the records.
-        let bound = self.keep_bytes.saturating_add(self.keep_bytes / 16);
+        let mut bytes = files.values().fold(waiting, |sum, bytes| sum.saturating_add(*bytes));
         for (first, length) in files {
-            if bytes <= bound && !self.is_expired(first.saturating_add(Archive::SLOTS - 1)) {
+            if bytes <= self.bound() && !self.is_expired(first.saturating_add(Archive::SLOTS - 1)) {
                 break;
             }
             archive.remove(first)?;
