@@ -83,6 +83,9 @@ impl Follower {
         }
         // What the contract says on this branch is not known.
         self.senders.status.send_modify(|status| status.block_time = None);
+        if lost_since.elapsed() > self.timing.stale_after && self.takes_any_checkpoint(client).await? {
+            return Ok(());
+        }
         self.report(Problem::Syncing);
         match self.second_reading(self.timing.poll_with_subscription).await {
             Some(second) => self.change_over(second, client, None).await,

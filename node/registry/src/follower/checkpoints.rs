@@ -120,15 +120,20 @@ impl Follower {
             self.note(&report);
             self.publish_basis();
         }
-        let is_first =
-            self.checkpoints.failed.is_none() && (self.cursor().is_none() || self.is_from_snapshot());
-        let is_lost = self.lost_since.is_some_and(|since| since.elapsed() > self.timing.stale_after);
-        if !is_first && !is_lost {
-            return Ok(());
+        if self.checkpoints.failed.is_none() && (self.cursor().is_none() || self.is_from_snapshot()) {
+            self.takes_any_checkpoint(client).await?;
+        }
+        Ok(())
+    }
+
+    /// Tries a checkpoint of any block, where the history can be read instead.
+    pub(super) async fn takes_any_checkpoint(&mut self, client: &Client) -> Result<bool, Trouble> {
+        if !self.checkpoints.has_source() {
+            return Ok(false);
         }
         match self.take_checkpoint(client, None).await {
-            Err(Trouble::Client(_)) => Ok(()),
-            other => other,
+            Err(Trouble::Client(_)) => Ok(false),
+            other => other.map(|()| true),
         }
     }
 
@@ -250,7 +255,7 @@ impl Follower {
         };
         // An operator may have encoded its key in another way, so this refuses nothing. A false key costs duties.
         for row in candidate.fellows().iter().filter(|_| confirmed.is_ok()) {
-            if contract.has_key(&row.public_text).await.map_err(failed)? == Some(false) {
+            if matches!(contract.has_key(&row.public_text).await, Ok(Some(false))) {
                 tracing::warn!(operator = %row.id, "the contract does not know the key that the checkpoint has for this operator");
             }
         }

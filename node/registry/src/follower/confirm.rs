@@ -89,7 +89,11 @@ impl Contract<'_> {
             return Err(wrong(format!("has {counted} validators, not {listed}")));
         }
         let cluster = ClusterRef { operator_ids: ids.to_vec(), cluster: account.tuple };
-        let answer = self.call(ANYBODY, Books::Current.burn_rate_call(owner, &cluster)).await?;
+        let mut answer = self.call(ANYBODY, Books::Current.burn_rate_call(owner, &cluster)).await?;
+        // It has not migrated to ether.
+        if matches!(answer, Err(Revert::Registry { name: "IncorrectClusterVersion", .. })) {
+            answer = self.call(ANYBODY, Books::Legacy.burn_rate_call(owner, &cluster)).await?;
+        }
         answer.map_err(|revert| wrong(format!("is another in the contract: {revert}")))?;
         let keys: Vec<_> = account.keys.iter().collect();
         for keys in keys.chunks(KEYS_AT_ONCE) {

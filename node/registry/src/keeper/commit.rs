@@ -23,6 +23,7 @@ use crate::storage::origin::{self, Milestone};
 impl Keeper {
     /// Arms, cancels and keeps exits, commits, disarms.
     pub(super) fn commit(&mut self, work: &mut Work, end: BlockRef) -> Result<(), KeeperError> {
+        self.put_off_claims(work);
         self.leave_out_foreign(work)?;
         work.taken = self.taken_at(work, end);
         work.report.changed = !work.changes.is_empty() || work.taken.is_some();

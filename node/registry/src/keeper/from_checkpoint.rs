@@ -68,7 +68,14 @@ impl Keeper {
             (unproven, is_operator_new, self.still_proven(&candidate).collect());
         candidate.ignored.iter().for_each(|(key, owner)| word.add_rival(*key, *owner, end.number));
         let (digest, finding) = (candidate.head.digest, Finding::Unread);
-        work.taken = Some(Taken { block: end.number, block_hash: end.hash, digest, finding, word });
+        work.taken = Some(Taken {
+            block: end.number,
+            block_hash: end.hash,
+            digest,
+            finding,
+            word,
+            unclaimed: Vec::new(),
+        });
 
         // Any of them may have been with other operators until that block, also those that were ours before.
         work.returned = candidate.state.shares.keys().map(|validator| (*validator, time)).collect();
@@ -165,10 +172,24 @@ impl Keeper {
             && taken.word().is_some_and(|word| word.unproven != unproven)
         {
             taken.word.unproven = unproven;
+            work.given =
+                taken.unclaimed.drain(..).map(|(validator, share)| SharePlace { validator, share }).collect();
             work.taken = Some(taken);
-            self.commit(&mut work, end)?;
+            self.replace_state(&mut work, end, self.proven)?;
         }
         Ok(work.report)
+    }
+
+    /// The signing history keeps for ever whose a share is said to be, and would overrule the audit. So it is not told of shares that wait for that.
+    pub(super) fn put_off_claims(&self, work: &mut Work) {
+        let Some(taken) = work.taken.as_ref().or(self.taken.as_ref()) else { return };
+        let Some(word) = taken.word().filter(|word| word.unproven == UnprovenShares::Hold) else { return };
+        let waiting: Vec<_> = work.given.extract_if(.., |place| !word.is_proven(place)).collect();
+        if !waiting.is_empty() {
+            let mut taken = taken.clone();
+            taken.unclaimed.extend(waiting.iter().map(|place| (place.validator, place.share)));
+            work.taken = Some(taken);
+        }
     }
 
     /// Marks the shares that the checkpoint's word is not enough for.
@@ -198,6 +219,10 @@ impl Keeper {
             return;
         };
         let (Some(_), Outcome::Skipped(why)) = (taken.word(), outcome) else { return };
+        // Such a registration counts, and only our share of it does not.
+        if why == Malformed::OwnShare {
+            return;
+        }
         // Anybody can register the key of a running validator with a signature that is none, and that must not stop it.
         let is_rival = why == Malformed::OtherOwner || !self.state.validators.contains_key(&key);
         let word = &mut work.taken.get_or_insert_with(|| taken.clone()).word;
@@ -231,7 +256,7 @@ impl Keeper {
         };
         let finding = is_same
             .map_or(Finding::OtherBlock, |same| if same { Finding::Same } else { Finding::OtherState });
-        Some(Taken { finding, word: Word::default(), ..*taken })
+        Some(Taken { finding, word: Word::default(), unclaimed: Vec::new(), ..*taken })
     }
 }
 

@@ -3,7 +3,7 @@
 use execution::BlockRef;
 use serde::{Deserialize, Serialize};
 use store::{Batch, RegistryDb, RegistryTable};
-use types::Root;
+use types::{PublicKeyBytes, Root};
 
 use crate::error::RegistryError;
 use crate::state::word::{UnprovenShares, Word};
@@ -36,6 +36,9 @@ pub(crate) struct Taken {
     pub digest: Root,
     pub finding: Finding,
     pub word: Word,
+    /// Validators with the shares that are said to be theirs, in the order of the chain, of which the signing history is not told yet.
+    /// **Bound**: the checkpoint's registrations with us, and later ones, each of which has cost gas.
+    pub unclaimed: Vec<(PublicKeyBytes, PublicKeyBytes)>,
 }
 
 impl Taken {

@@ -1,6 +1,12 @@
 //! The chain goes another way.
 
-use super::following::{Node, followed, served, short_chain};
+use std::sync::atomic::AtomicU32;
+use std::sync::atomic::Ordering::SeqCst;
+use std::time::Duration;
+
+use futures::future::BoxFuture;
+
+use super::following::{Node, followed, served, short_chain, timing};
 use super::*;
 use crate::follower::status::Problem;
 
@@ -172,4 +178,50 @@ async fn a_client_that_knows_none_of_our_blocks_is_left_for_one_that_does() {
     node.at_head(&sound).await;
     assert_eq!(node.registry.set().own_active().count(), 1);
     assert_eq!(spy.asked(), []);
+}
+
+/// A source without checkpoints, and how often it was asked.
+#[derive(Default)]
+struct Empty(AtomicU32);
+
+impl crate::CheckpointSource for Empty {
+    fn fetch<'a>(
+        &'a self,
+        _: Option<u64>,
+        _: &'a std::path::Path,
+    ) -> BoxFuture<'a, Result<types::Root, String>> {
+        self.0.fetch_add(1, SeqCst);
+        Box::pin(std::future::ready(Err("it has none".to_owned())))
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_checkpoint_is_asked_for_only_while_our_blocks_are_lost() {
+    let (strange, sound) = (Backend::new(short_chain(200)), Backend::new(short_chain(200)));
+    let (first, second) = (Running::start(&strange).await, Running::start(&sound).await);
+    let (folder, source) = (tempfile::tempdir().unwrap(), Arc::new(Empty::default()));
+    let timing = crate::Timing { stale_after: Duration::from_secs(3), ..timing() };
+    let node = Node::start_as(folder.path(), vec![first.http(), second.http()], timing, |follower| {
+        follower.with_checkpoints(Arc::<Empty>::clone(&source), crate::UnprovenShares::Hold)
+    });
+    node.at_head(&strange).await;
+
+    // One client loses our blocks, both are away for long, and the one that has them comes back.
+    let second = second.stop().await;
+    strange.change(|chain| {
+        chain.fork(chain.head() + 1);
+        chain.mine_empty(210);
+    });
+    node.until(|status| matches!(status.problem, Some(Problem::Inconsistent { .. }))).await;
+    let first = first.stop().await;
+    tokio::time::sleep(timing.stale_after).await;
+    let (asked, second) = (source.0.load(SeqCst), Running::start_at(&sound, second).await);
+    sound.change(|chain| chain.mine(&[]));
+    node.at_head(&sound).await;
+    assert_eq!(source.0.load(SeqCst), asked);
+
+    second.stop().await;
+    let _first = Running::start_at(&strange, first).await;
+    node.at_head(&strange).await;
+    assert!(source.0.load(SeqCst) > asked);
 }

@@ -10,7 +10,7 @@ use checkpoint::{Head, Registration, Row, Standing};
 use contracts_abi::call::{cluster, operator, validator};
 use contracts_abi::{Generation, operator_key};
 use registry::UnprovenShares::{Hold, Sign};
-use registry::{Finding, ShareFault};
+use registry::{Finding, Problem, ShareFault};
 use test_support::execution::events::key;
 use types::{Address, Root};
 
@@ -190,8 +190,79 @@ async fn the_share_of_a_validator_that_has_left_signs_for_no_other() {
     let hiding = file.with(|_, rows| {
         rows.retain(|row| !matches!(row, Row::Registration(row) if row.standing == Standing::Removed));
     });
-    assert!(Node::from(&world, 1, &hiding, Hold).await.armed().is_empty());
+    let holding = Node::from(&world, 1, &hiding, Hold).await;
+    assert!(holding.armed().is_empty());
     assert_eq!(Node::from(&world, 1, &hiding, Sign).await.active(), [10, 11, 30], "the price of trust");
+
+    // Trust that comes later has the same order to go by.
+    let later = Node::from(&world, 1, &file, Hold).await.restart(&world, Some((&file, Sign))).await;
+    assert_eq!(later.armed(), [10, 11]);
+
+    // Without trust, the lie does not outlast the audit.
+    world.unprune();
+    holding.audited(&world, Finding::OtherState).await;
+    assert_eq!(holding.armed(), [10, 11]);
+    assert_eq!([30, 31].map(|validator| holding.fault(validator)), [Some(ShareFault::OtherValidator); 2]);
+}
+
+/// The registry of local networks answers `getBurnRate` for every cluster, and that of the public ones only for those that pay in ether.
+#[tokio::test(flavor = "multi_thread")]
+async fn clusters_that_pay_in_tokens_are_confirmed() {
+    let world = World::new();
+    let file = world.checkpoint().await;
+    world.prune_before(&file);
+    // `migrateClusterToETH` checks the tuple too, and then refuses these clusters with the same error.
+    world.calls.get_or_init(|| {
+        |params| {
+            let data = params[0]["data"].as_str().unwrap().to_owned();
+            let Some(words) = data.strip_prefix("0xca162e5e") else { return };
+            params[0]["from"] = format!("0x{}", &words[24..64]).into();
+            params[0]["data"] = format!("0x36e87b12{:064x}{}", 6 * 32, &words[128..]).into();
+        }
+    });
+    let false_one = file.with(|_, rows| {
+        remove(rows, 12);
+        count(rows, HIGH, -1);
+    });
+    let reason = Node::start(&world, 1, Some((&false_one, Sign))).refusal().await;
+    assert!(reason.contains("is another in the contract") && !reason.contains("migrate"), "{reason}");
+    assert_eq!(Node::from(&world, 1, &file, Sign).await.armed(), [10, 11]);
+}
+
+/// Clients word a revert in many ways, and this one is asked for only to warn.
+#[tokio::test(flavor = "multi_thread")]
+async fn a_client_that_does_not_tell_of_operators_keys_refuses_nothing() {
+    let world = World::new();
+    let file = world.checkpoint().await;
+    world.prune_before(&file);
+    world.calls.get_or_init(|| {
+        |params| {
+            if params[0]["data"].as_str().unwrap().starts_with("0xc9bbc9fa") {
+                params[1] = "0xffffff".into();
+            }
+        }
+    });
+    let node = Node::start(&world, 1, Some((&file, Sign)));
+    world::until(|| {
+        let status = node.registry.status();
+        assert!(!matches!(status.problem, Some(Problem::Checkpoint { .. })), "{status:?}");
+        status.block_time.is_some()
+    })
+    .await;
+    assert_eq!(node.armed(), [10, 11]);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_removed_registration_with_a_broken_share_stops_no_other_owner() {
+    let world = World::new();
+    let file = world.checkpoint().await;
+    let mut broken = shares(15, account(3).address(), 0, LOW, 1);
+    broken[96 + 4 * 48 + 32] = 9;
+    world.register_with(3, 15, LOW, broken);
+    world.remove(3, 15, LOW);
+    world.register(1, 15, LOW);
+    world.prune_before(&file);
+    assert_eq!(Node::from(&world, 1, &file, Sign).await.armed(), [10, 11, 15]);
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -6,7 +6,7 @@ use std::path::Path;
 use std::pin::Pin;
 use std::sync::atomic::AtomicU32;
 use std::sync::atomic::Ordering::SeqCst;
-use std::sync::{Arc, Mutex};
+use std::sync::{Arc, Mutex, OnceLock};
 use std::time::Duration;
 
 use alloy_primitives::U256;
@@ -22,7 +22,7 @@ use registry::{
     ArmFailed, Armer, Arming, CheckpointSource, ExitRequest, Finding, Follower, HistoryMark, Nobody, Problem,
     Registry, RegistryConfig, ShareDecryptor, ShareFault, SharePlace, ShareToArm, Timing, UnprovenShares,
 };
-use serde_json::json;
+use serde_json::{Value, json};
 use tempfile::TempDir;
 use test_support::execution::events::{key, secret};
 use test_support::execution::proxy::{self, Faults};
@@ -165,6 +165,8 @@ pub struct World {
     pub chain: Chain,
     /// Of operator 7, with a client that has everything.
     pub full: Node,
+    /// Changes the parameters of the other nodes' `eth_call`s.
+    pub calls: Arc<OnceLock<fn(&mut Value)>>,
     url: String,
     faults: Arc<Faults>,
 }
@@ -174,10 +176,15 @@ impl World {
     /// and a registration of 21 that nodes ignore.
     pub fn new() -> Self {
         let chain = Chain::with_operators(7);
-        let (url, faults) = proxy::before(chain.rpc, |_, _| None);
+        let calls = Arc::<OnceLock<fn(&mut Value)>>::default();
+        let change = Arc::clone(&calls);
+        let (url, faults) = proxy::before(chain.rpc, move |method, params| {
+            change.get().filter(|_| method == "eth_call")?(params);
+            None
+        });
         let folder = tempfile::tempdir().unwrap();
         let full = Node::run(&chain, &chain.anvil.url, 7, folder, Arc::default(), |follower| follower);
-        let world = Self { chain, full, url, faults };
+        let world = Self { chain, full, calls, url, faults };
         for (validator, operators) in [(10, LOW), (11, LOW), (12, HIGH), (13, LOW)] {
             world.register(1, validator, operators);
         }
