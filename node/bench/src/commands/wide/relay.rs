@@ -24,9 +24,9 @@ use crate::commands::committee::cryptography;
 use crate::commands::committee::node::network_text;
 
 const QUIET: u64 = 12;
-const LOUD: u64 = 40;
-/// Loud slots after which a node forgets as much as it learns: validation remembers an epoch and two slots.
-const FILLING: usize = 34;
+const LOUD: u64 = 74;
+/// Loud slots after which a node forgets as much as it learns: validation remembers two epochs and four slots.
+const FILLING: usize = 68;
 /// The fewest slots after those by which memory is called flat.
 const FULL: usize = 6;
 /// Peers of a mesh but the one that brought the message.
@@ -282,11 +282,11 @@ mod tests {
         };
         Measured {
             quiet: Slots((1..13).map(|slot| row(slot, 100.0, 50.0, 40.0)).collect()),
-            loud: Slots((13..53).map(|slot| row(slot, 1_100.0, 50.0 + 14_000.0, 50.0)).collect()),
+            loud: Slots((13..87).map(|slot| row(slot, 1_100.0, 50.0 + 14_000.0, 50.0)).collect()),
             gossip: Gossip {
-                messages: 40_000,
-                signatures: 64_000,
-                bytes: 120_000,
+                messages: 74_000,
+                signatures: 118_400,
+                bytes: 222_000,
                 missed: 0,
                 seats: 8,
                 seats_in_mesh: 8,
@@ -321,7 +321,7 @@ mod tests {
             (|it| it.gossip.missed = 1, goals::RELAY_MISSED),
             (|it| it.quiet.0[3].peak = 501.0, goals::RELAY_MEMORY),
             (|it| (it.loud.0[3].processor, it.loud.0[4].processor) = (1_700.0, 500.0), goals::RELAY_BUSIEST),
-            (|it| it.loud.0[39].memory += 1.0, goals::RELAY_GROWTH),
+            (|it| it.loud.0[73].memory += 1.0, goals::RELAY_GROWTH),
         ];
         for (change, goal) in cases {
             let missed = missed(change);
