@@ -85,6 +85,11 @@ impl NetworkHandle {
         self.verdict(receipt, Verdict::Accept);
     }
 
+    /// The worst case: no other copy comes.
+    pub fn turn_away(&self, receipt: Receipt) {
+        self.verdict(receipt, Verdict::Ignore);
+    }
+
     pub async fn host(&self, consumer: impl Future<Output = ()>) {
         consumer.await;
     }
