@@ -130,7 +130,7 @@ impl Stage {
         loop {
             let status = self.status().await?.unwrap_or_default();
             let peers = &status["peers"]["connected"];
-            if status["ready"] == true && self.knows_all(&status) && reaches(peers, self.others.len()) {
+            if is_ready(&status) && self.knows_all(&status) && reaches(peers, self.others.len()) {
                 break;
             }
             self.wait_for(1, &status).await?;
@@ -141,7 +141,7 @@ impl Stage {
         for (operator, node) in (2..).zip(&self.others) {
             loop {
                 let status = node.get("/v1/status").await.unwrap_or_default();
-                if status["ready"] == true {
+                if is_ready(&status) {
                     break;
                 }
                 self.wait_for(operator, &status).await?;
@@ -169,6 +169,13 @@ impl Stage {
         let ahead = slot.0.checked_sub(now.0).context("the measurement has fallen behind the slots")?;
         Ok(at + Duration::from_secs(ahead * SECONDS_PER_SLOT) - into)
     }
+}
+
+/// A new node sits out the epoch of the warm-up, and says so once it has looked at its duties. Nothing else may be in its way.
+fn is_ready(status: &Value) -> bool {
+    let sits_out =
+        |why: &Value| why.as_str().is_some_and(|why| why.starts_with("the shares were armed anew"));
+    status["not_ready_because"].as_array().is_some_and(|obstacles| obstacles.iter().all(sits_out))
 }
 
 fn reaches(count: &Value, least: usize) -> bool {
