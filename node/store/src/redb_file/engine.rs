@@ -10,8 +10,9 @@ use crate::lock::Witness;
 use crate::migrate::{refuse_newer, step_failed};
 use crate::{StoreError, frame};
 
-/// Page cache of one file, bytes: room for the marks and the inner pages. Verifying the file fills it, and a page of votes is needed once an epoch.
-const CACHE_BYTES: usize = 8 * 1024 * 1024;
+/// Page cache of one file, bytes: room for the marks and the upper pages. Verifying the file fills it, and a page of votes is needed once an epoch:
+/// the system's cache serves those.
+const CACHE_BYTES: usize = 4 * 1024 * 1024;
 
 pub(super) type Bytes = &'static [u8];
 

@@ -84,7 +84,7 @@ fn open_created(path: PathBuf, file: DatabaseFile, lock: FileLock) -> Result<(Di
     let failed = |error: std::io::Error| open_failed(file, error.into());
     let handle = File::options().read(true).write(true).open(&path).map_err(failed)?;
     // The process before this one may have ended after a failed sync.
-    page_cache::forget(&handle);
+    page_cache::reload(&handle);
     let backend =
         FileBackend::new(handle.try_clone().map_err(failed)?).map_err(|error| open_failed(file, error))?;
     let disk = Disk::new(backend).reserving(handle.try_clone().map_err(failed)?);

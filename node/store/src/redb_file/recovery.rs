@@ -53,7 +53,7 @@ impl<T: Table> RedbFile<T> {
         self.disk.repeat_failed().map_err(|error| failed(file, "writing", error))?;
         self.state.close()?;
         if let Some(place) = &self.place {
-            page_cache::forget(&place.handle);
+            page_cache::reload(&place.handle);
         }
         let engine = Engine::open(self.disk.clone(), file)?;
         let found = engine.verify(T::LINEAGE)?;
