@@ -9,9 +9,9 @@ use common::http::{self, BodyError};
 use common::{parse_errors, text};
 use crypto::rsa::OperatorPublicKey;
 use dkg::committee::{Committee, Member};
-use dkg::envelope::is_compatible;
-use dkg::initiator::{Answer, Answers, read_pong};
+use dkg::initiator::{Answer, Answers, error_text, read_pong};
 use dkg::message::limits;
+use dkg::refusal::Refusal;
 use futures::future::join_all;
 use reqwest::{Client, StatusCode};
 use serde::Deserialize;
@@ -21,12 +21,16 @@ use url::Url;
 
 use crate::usage;
 
-/// An operator of the reference answers after up to twenty seconds.
-const TIMEOUT: Duration = Duration::from_secs(30);
+/// For an answer that the operator can give at once.
+pub(crate) const TIMEOUT: Duration = Duration::from_secs(30);
+/// For the result of a ceremony: `ssv-dkg` has it after twenty seconds at best, and gives up after sixty.
+pub(crate) const RESULT_TIMEOUT: Duration = Duration::from_secs(65);
+/// A request has a second more for so many bytes: one about a hundred validators has megabytes, and goes to all operators over one line.
+const BYTES_PER_SECOND: usize = 20_000;
 /// An operator that has too much to do is asked again for so long: its limits are by the minute.
 const RETRY_FOR: Duration = Duration::from_secs(75);
-const RETRY_PAUSE: Duration = Duration::from_secs(5);
-/// How long an operator has to tell its version. One that does not is asked in ours.
+pub(crate) const RETRY_PAUSE: Duration = Duration::from_secs(5);
+/// How long an operator has to tell its version.
 const VERSION_TIMEOUT: Duration = Duration::from_secs(5);
 /// The largest file of operators that is read.
 const MAX_FILE: u64 = 16 * 1024 * 1024;
@@ -46,8 +50,23 @@ pub struct Entry {
     pub id: OperatorId,
     /// Its key as it is registered.
     pub public_key: String,
-    /// Its address, `https://host:port`.
-    pub ip: String,
+    /// Its address, `https://host:port`. Lists of all operators have many without one.
+    pub ip: Option<String>,
+}
+
+impl Entry {
+    /// The operator and its address.
+    ///
+    /// # Errors
+    /// What of it cannot be used.
+    pub fn check(&self) -> Result<(Member, Url), String> {
+        // Messages have one layout of a key's text; files and the registry have several.
+        let key = self.public_key.parse::<OperatorPublicKey>();
+        let text = key.map_or_else(|_| self.public_key.clone(), |key| key.to_base64());
+        let member = Member::new(self.id, text.as_bytes()).map_err(|error| error.to_string())?;
+        let ip = self.ip.as_deref().filter(|ip| !ip.trim().is_empty());
+        Ok((member, address(ip.ok_or("its \"ip\" is missing: ask the operator for https://host:port")?)?))
+    }
 }
 
 /// Which certificates are trusted.
@@ -92,14 +111,15 @@ impl Operators {
     pub fn new(entries: &[Entry], trust: Trust<'_>) -> anyhow::Result<Self> {
         let mut known = BTreeMap::new();
         for entry in entries {
-            // Messages have one layout of a key's text; files and the registry have several.
-            let key = entry.public_key.parse::<OperatorPublicKey>();
-            let text = key.map_or_else(|_| entry.public_key.clone(), |key| key.to_base64());
-            let member = Member::new(entry.id, text.as_bytes());
-            let member = member.map_err(|error| usage(error.to_string()))?;
-            let url = address(&entry.ip).map_err(|why| usage(format!("operator {}: {why}", entry.id)))?;
-            if known.insert(entry.id, (member, url)).is_some() {
-                return Err(usage(format!("operator {} is there twice", entry.id)));
+            let (member, url) =
+                entry.check().map_err(|why| usage(format!("operator {}: {why}", entry.id)))?;
+            // The lists of two committees, put together, have those twice who are in both.
+            let before = known.insert(entry.id, (member.clone(), url.clone()));
+            if before.is_some_and(|(other, at)| other.text != member.text || at != url) {
+                return Err(usage(format!(
+                    "operator {} is there twice, with another key or address",
+                    entry.id
+                )));
             }
         }
         if let Some(path) = trust.ca_file {
@@ -107,7 +127,7 @@ impl Operators {
             std::fs::File::open(path).with_context(|| format!("cannot read {}", path.display()))?;
         }
         let tls = Some(common::tls::client(trust.ca_file)?).filter(|_| !trust.insecure);
-        let client = || http::client_with(tls.clone()).timeout(TIMEOUT);
+        let client = || http::client_with(tls.clone()).connect_timeout(TIMEOUT);
         let unmade = |error| usage(format!("no HTTPS client can be made: {}", http::cause(&error)));
         let proxy = known.values().find_map(|(_, url)| http::proxy_for(url));
         let proxied = proxy
@@ -143,46 +163,53 @@ impl Operators {
         body: &[u8],
         limit: usize,
     ) -> Answers {
-        self.post_timed(to, path, body, limit).await.0
+        let upload = Duration::from_secs(u64::try_from(body.len() / BYTES_PER_SECOND).unwrap_or_default());
+        self.post_timed(to, path, body, limit, TIMEOUT + upload).await.0
     }
 
-    /// As [`Self::post`], and how long each took.
-    pub async fn post_timed(
+    /// As [`Self::post`] with a time limit, and how long each took.
+    pub(crate) async fn post_timed(
         &self,
         to: impl IntoIterator<Item = OperatorId>,
         path: &str,
         body: &[u8],
         limit: usize,
+        patience: Duration,
     ) -> (Answers, BTreeMap<OperatorId, Duration>) {
         // One copy for all of them.
         let (body, began) = (axum::body::Bytes::copy_from_slice(body), Instant::now());
         let ask = |id| {
             let body = body.clone();
             async move {
-                let answer = self.ask(id, path, Some(body), limit).await;
+                let answer = self.ask(id, path, Some(body), limit, patience).await;
                 ((id, answer), (id, began.elapsed()))
             }
         };
         join_all(to.into_iter().map(ask)).await.into_iter().unzip()
     }
 
-    /// The operators that announce another version than ours but a compatible one, with that version.
-    pub async fn other_versions(&self, ours: &[u8]) -> BTreeMap<OperatorId, String> {
+    /// The versions of the operators that tell theirs in time.
+    pub(crate) async fn versions(&self) -> BTreeMap<OperatorId, String> {
         let ask = async |(member, _): (&Member, &Url)| {
             let answer = timeout(VERSION_TIMEOUT, self.ping(member.id, limits::ANSWER)).await.ok()?;
-            let (_, theirs) = read_pong(answer, member).ok()?;
-            (theirs.as_bytes() != ours && is_compatible(theirs.as_bytes(), ours))
-                .then_some((member.id, theirs))
+            Some((member.id, read_pong(answer, member).ok()?.1))
         };
         join_all(self.all().map(ask)).await.into_iter().flatten().collect()
     }
 
     /// Asks an operator whether it is there.
     pub async fn ping(&self, id: OperatorId, limit: usize) -> Answer {
-        self.ask(id, "health_check", None, limit).await
+        self.ask(id, "health_check", None, limit, TIMEOUT).await
     }
 
-    async fn ask(&self, id: OperatorId, path: &str, body: Option<axum::body::Bytes>, limit: usize) -> Answer {
+    async fn ask(
+        &self,
+        id: OperatorId,
+        path: &str,
+        body: Option<axum::body::Bytes>,
+        limit: usize,
+        patience: Duration,
+    ) -> Answer {
         let Some((_, url)) = self.known.get(&id) else {
             return Answer::Silent("its address is not given".to_owned());
         };
@@ -197,42 +224,93 @@ impl Operators {
                 Some(body) => client.post(&url).body(body.clone()),
                 None => client.get(&url),
             };
-            match exchange(request, limit).await {
-                Ok((StatusCode::TOO_MANY_REQUESTS, _)) if began.elapsed() < RETRY_FOR => {
+            match exchange(request, limit, patience).await {
+                Ok((status, body)) if status.is_success() => return Answer::Body(body),
+                Ok((status, body)) if is_busy(status, &body) && began.elapsed() < RETRY_FOR => {
                     sleep(RETRY_PAUSE).await;
                 }
-                Ok((status, body)) if status.is_success() => return Answer::Body(body),
-                Ok((_, body)) => return Answer::Refused(body),
+                Ok((status, body)) => return failed(status, body),
                 Err(why) => return Answer::Silent(why + hint.as_deref().unwrap_or_default()),
             }
         }
     }
 }
 
-async fn exchange(request: reqwest::RequestBuilder, limit: usize) -> Result<(StatusCode, Vec<u8>), String> {
-    let response = request.send().await.map_err(|error| explain(&error))?;
+/// Operators of both programs refuse with 400 while all their places for ceremonies are taken.
+fn is_busy(status: StatusCode, body: &[u8]) -> bool {
+    let text = error_text(body);
+    status == StatusCode::TOO_MANY_REQUESTS
+        || text.contains("max number of instances")
+        || text == Refusal::Full.to_string()
+}
+
+/// Operators refuse with 400. Other codes are mostly those of a reverse proxy, whose page says no more than the code.
+fn failed(status: StatusCode, body: Vec<u8>) -> Answer {
+    let text = error_text(&body);
+    let has_words = !text.trim().is_empty() && !text.trim_start().starts_with('<');
+    if status == StatusCode::BAD_REQUEST && has_words {
+        return Answer::Refused(body);
+    }
+    let why = if has_words { format!("HTTP {status}: {text}") } else { format!("HTTP {status}") };
+    let may_pass = [StatusCode::REQUEST_TIMEOUT, StatusCode::TOO_MANY_REQUESTS].contains(&status);
+    if may_pass || status.is_server_error() { Answer::Silent(why) } else { Answer::Refused(why.into_bytes()) }
+}
+
+async fn exchange(
+    request: reqwest::RequestBuilder,
+    limit: usize,
+    patience: Duration,
+) -> Result<(StatusCode, Vec<u8>), String> {
+    let response = request.timeout(patience).send().await.map_err(|error| explain(&error, patience))?;
     let status = response.status();
     match http::body(response, limit).await {
         Ok(body) => Ok((status, body)),
+        Err(_) if !status.is_success() => Ok((status, Vec::new())),
         Err(BodyError::TooLarge(_)) => {
             Err(format!("it sends more than the {limit} bytes that an answer can have"))
         }
-        Err(BodyError::Broken(error)) => Err(explain(&error)),
+        Err(BodyError::Broken(error)) => Err(explain(&error, patience)),
     }
 }
 
 /// The innermost reason; the outer ones repeat the address.
-fn explain(error: &reqwest::Error) -> String {
+fn explain(error: &reqwest::Error, patience: Duration) -> String {
     if error.is_timeout() {
-        return format!("no answer within {} s", TIMEOUT.as_secs());
+        let waited = if error.is_connect() { TIMEOUT } else { patience };
+        return format!("no answer within {} s", waited.as_secs());
     }
     let reason = http::cause(error);
     let hint = if reason.contains("not valid for name") || reason.contains("NotValidForName") {
         " (use an address that the certificate names, or --insecure: operators sign their messages all the same)"
     } else if reason.contains("certificate") || reason.contains("UnknownIssuer") {
         " (--ca-file takes those of more authorities, or the operator's own; --insecure takes any)"
+    } else if reason.contains("InvalidContentType") {
+        " (this port has no TLS: ask the operator for the address of its ceremonies)"
     } else {
         ""
     };
     format!("{reason}{hint}")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_proxy_is_not_quoted_as_the_operator() {
+        let failed = |code, body: &str| failed(StatusCode::from_u16(code).unwrap(), body.into());
+        assert_eq!(failed(502, "<html>..."), Answer::Silent("HTTP 502 Bad Gateway".to_owned()));
+        assert_eq!(failed(301, ""), Answer::Refused("HTTP 301 Moved Permanently".into()));
+        assert_eq!(failed(403, "not you"), Answer::Refused("HTTP 403 Forbidden: not you".into()));
+        assert_eq!(failed(400, "no"), Answer::Refused("no".into()));
+    }
+
+    #[test]
+    fn an_operator_without_a_free_place_is_busy() {
+        let is_busy = |text: &str| is_busy(StatusCode::BAD_REQUEST, &dkg::refusal::body(text));
+        assert!(is_busy(
+            "operator 1, failed to initialize instance, err: max number of instances ongoing, please wait"
+        ));
+        assert!(is_busy(&Refusal::Full.to_string()) && !is_busy(&Refusal::Signature.to_string()));
+    }
 }

@@ -2,10 +2,12 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::num::NonZeroUsize;
+use std::sync::{Mutex, PoisonError};
 use std::time::Instant;
 
 use anyhow::Context;
 use common::Reporter;
+use crypto::rsa::OperatorPrivateKey;
 use dkg::committee::Committee;
 use dkg::envelope::Signer;
 use dkg::fault::{Failure, Fault};
@@ -17,26 +19,29 @@ use futures::future::join_all;
 use futures::{StreamExt, TryFutureExt, TryStreamExt, stream};
 use rand::RngCore;
 use tokio::sync::Semaphore;
+use tokio::time::sleep;
 use types::OperatorId;
 
-use super::client::Operators;
+use super::client::{Operators, RESULT_TIMEOUT, RETRY_PAUSE, TIMEOUT};
 use super::files::{self, ValidatorFiles};
-use super::pace::{Dealing, PER_REPETITION, TRIES, may_be_load};
+use super::pace::{DEALING_AT_ONCE, Dealing, PER_REPETITION, TRIES, may_pass};
+use super::versions::Versions;
+use super::{VERSION, version};
 
 /// The initiator.
 pub struct Initiator<'o> {
-    /// The operators that take part.
-    pub operators: &'o Operators,
+    operators: &'o Operators,
     /// Signs its requests, with a key that was made for this run.
-    pub signer: Signer,
-    /// The operators that are asked in another version than the signer's: see [`Operators::other_versions`].
-    pub versions: BTreeMap<OperatorId, String>,
+    signer: Signer,
+    versions: Versions,
     /// How many ceremonies are held at once.
-    pub at_once: NonZeroUsize,
+    at_once: NonZeroUsize,
+    /// Turns to deal.
+    dealing: Semaphore,
     /// The chain's name, for the files.
-    pub network: String,
+    network: String,
     /// For progress and warnings.
-    pub out: Box<dyn Reporter>,
+    out: Box<dyn Reporter>,
 }
 
 /// What ceremonies made. The operators do not have the files yet.
@@ -52,7 +57,47 @@ fn seed() -> CeremonyId {
     CeremonyId(seed)
 }
 
-impl Initiator<'_> {
+impl<'o> Initiator<'o> {
+    /// Makes the key for this run, and asks the operators for their versions. Unless one is `given`, it is that of the `committee` that
+    /// will have the shares.
+    ///
+    /// # Errors
+    /// No key can be made, or the version is none.
+    pub async fn new(
+        operators: &'o Operators,
+        committee: &Committee,
+        given: Option<&str>,
+        at_once: NonZeroUsize,
+        network: String,
+        out: Box<dyn Reporter>,
+    ) -> anyhow::Result<Self> {
+        let key = OperatorPrivateKey::generate().context("no key for this ceremony can be made")?;
+        let needed: Vec<_> = committee.ids().collect();
+        let versions = Versions::agree(given, operators.versions().await, &needed);
+        if given.is_none() && !versions.is_known() {
+            out.note(format_args!(
+                "note: announcing version {}, as the operators do. Capstan is made for {VERSION}, and verifies every result",
+                versions.announced()
+            ));
+        }
+        let signer = Signer::new(key, version(versions.announced())?);
+        Ok(Self {
+            operators,
+            signer,
+            versions,
+            at_once,
+            dealing: Semaphore::new(DEALING_AT_ONCE),
+            network,
+            out,
+        })
+    }
+
+    /// What the operators speak.
+    #[must_use]
+    pub const fn versions(&self) -> &Versions {
+        &self.versions
+    }
+
     /// Makes a new validator key for each of the terms. All succeed, or none does.
     ///
     /// # Errors
@@ -75,11 +120,15 @@ impl Initiator<'_> {
         loop {
             let (asked, body) = Asked::init(&self.signer, committee.clone(), terms, seed())?;
             let answers = self.begin(committee.ids(), "init", &body, limits::ANSWER).await?;
-            match self.go_on(asked, answers).await {
-                Err(failure) if tries < TRIES && may_be_load(&failure) => self
-                    .out
-                    .note(format_args!("{failure}. Trying the validator with nonce {} again", terms.nonce)),
+            let failure = match self.go_on(asked, answers).await {
+                Err(failure) if tries < TRIES && may_pass(&failure, |id| self.versions.has_answered(id)) => {
+                    failure
+                }
                 made => return Ok(made?),
+            };
+            self.out.note(format_args!("{failure}. Trying the validator with nonce {} again", terms.nonce));
+            if failure.faults.iter().any(|(_, fault)| matches!(fault, Fault::Silent(_))) {
+                sleep(RETRY_PAUSE).await;
             }
             tries += 1;
             if turn.is_none() {
@@ -96,14 +145,31 @@ impl Initiator<'_> {
         body: &[u8],
         limit: usize,
     ) -> anyhow::Result<Answers> {
+        let asked = to.map(|id| (id, self.versions.to_ask(id)));
+        let mut answers = self.post_in(asked, path, body, limit).await?;
+        let refusal = |(id, answer): (&OperatorId, &Answer)| {
+            if let Answer::Refused(body) = answer { Some((*id, initiator::error_text(body))) } else { None }
+        };
+        let refusals: Vec<_> = answers.iter().filter_map(refusal).collect();
+        let again = refusals.iter().filter_map(|(id, text)| Some((*id, self.versions.wanted_by(text)?)));
+        answers.extend(self.post_in(again, path, body, limit).await?);
+        Ok(answers)
+    }
+
+    /// Sends one request to operators, announcing to each the version that is given with it.
+    async fn post_in(
+        &self,
+        to: impl Iterator<Item = (OperatorId, &str)>,
+        path: &str,
+        body: &[u8],
+        limit: usize,
+    ) -> anyhow::Result<Answers> {
         let mut by_version = BTreeMap::<_, Vec<_>>::new();
-        to.for_each(|id| by_version.entry(self.versions.get(&id)).or_default().push(id));
+        to.for_each(|(id, own)| by_version.entry(own).or_default().push(id));
         let mut posts = Vec::new();
-        for (version, ids) in by_version {
-            let own = match version {
-                Some(version) => Some(self.signer.reissue(body, crate::version(version)?)?),
-                None => None,
-            };
+        for (own, ids) in by_version {
+            let is_other = own != self.versions.announced();
+            let own = if is_other { Some(self.signer.reissue(body, version(own)?)?) } else { None };
             posts.push(
                 async move { self.operators.post(ids, path, own.as_deref().unwrap_or(body), limit).await },
             );
@@ -133,7 +199,7 @@ impl Initiator<'_> {
     /// # Errors
     /// As [`Self::init`].
     pub async fn reshare(&self, messages: Vec<ReshareMessage>, signature: &[u8]) -> anyhow::Result<Results> {
-        let leaving = leaving(&messages);
+        let (leaving, spare) = leaving(&messages);
         let mut without = BTreeSet::new();
         loop {
             let failure = match self.reshare_without(&without, messages.clone(), signature).await {
@@ -143,7 +209,14 @@ impl Initiator<'_> {
             let named = failure.downcast_ref::<Failure>().map_or(&[][..], |failure| &failure.faults);
             let in_the_way: BTreeSet<OperatorId> =
                 named.iter().map(|(id, _)| *id).filter(|id| leaving.contains(id)).collect();
-            if in_the_way.is_subset(&without) {
+            // The same would be refused again by one that is needed.
+            let is_needed_refusal = |(id, fault): &(OperatorId, Fault)| {
+                !leaving.contains(id) && matches!(fault, Fault::Refused(_))
+            };
+            if in_the_way.is_subset(&without)
+                || in_the_way.union(&without).count() > spare
+                || named.iter().any(is_needed_refusal)
+            {
                 return Err(failure);
             }
             without.extend(in_the_way);
@@ -191,12 +264,19 @@ impl Initiator<'_> {
     async fn go_on(&self, mut asked: Asked, answers: Answers) -> Result<Validator, Failure> {
         let body = asked.exchanges(&self.signer, answers)?;
         let participants: Vec<OperatorId> = asked.participants().collect();
+        let tolerated = participants.len().saturating_sub(1) / 3;
+        // The semaphore is never closed.
+        let turn = self.dealing.acquire().await;
         let began = Instant::now();
-        let (answers, answered) = self.operators.post_timed(participants, "dkg", &body, limits::ANSWER).await;
+        let (answers, answered) =
+            self.operators.post_timed(participants, "dkg", &body, limits::ANSWER, TIMEOUT).await;
+        drop(turn);
         let body = asked.deals(&self.signer, answers)?;
-        let dealing = Dealing { answered, passed_on: began.elapsed() };
         let committee: Vec<OperatorId> = asked.committee().ids().collect();
-        let answers = self.operators.post(committee, "dkg", &body, limits::ANSWER).await;
+        let passed_on = began.elapsed();
+        let (answers, finished) =
+            self.operators.post_timed(committee, "dkg", &body, limits::ANSWER, RESULT_TIMEOUT).await;
+        let dealing = Dealing { answered, passed_on, finished, tolerated };
         asked.outputs(answers, &mut rand::rng()).map_err(|failure| dealing.explain(failure))
     }
 
@@ -216,22 +296,32 @@ impl Initiator<'_> {
     /// The files do not fit into a message.
     pub async fn hand_over(&self, results: &Results) -> anyhow::Result<()> {
         let Results { made, validators } = results;
-        let each = validators.iter().zip(made).map(|(validator, made)| self.hand_over_one(validator, made));
+        let silent = Mutex::default();
+        let each =
+            validators.iter().zip(made).map(|(validator, made)| self.hand_over_one(validator, made, &silent));
         stream::iter(each).buffered(self.at_once.get()).try_collect::<()>().await
     }
 
-    /// An operator that does not keep the files has its share all the same: it is in the proofs.
-    async fn hand_over_one(&self, validator: &Validator, made: &ValidatorFiles) -> anyhow::Result<()> {
+    /// An operator that does not keep the files has its share all the same: it is in the proofs. One that is `silent` is not waited for again.
+    async fn hand_over_one(
+        &self,
+        validator: &Validator,
+        made: &ValidatorFiles,
+        silent: &Mutex<BTreeSet<OperatorId>>,
+    ) -> anyhow::Result<()> {
         let deposit = serde_json::to_vec(&made.deposit)?;
         let shares = serde_json::to_vec(&files::keyshares(made))?;
         let proofs = serde_json::to_vec(&made.proofs)?;
         let body = initiator::results(&self.signer, validator, &deposit, &shares, &proofs)?;
-        let answers = self.operators.post(validator.committee.ids(), "results", &body, limits::ERROR).await;
+        let silent = || silent.lock().unwrap_or_else(PoisonError::into_inner);
+        let to: Vec<_> = validator.committee.ids().filter(|id| !silent().contains(id)).collect();
+        let answers = self.operators.post(to, "results", &body, limits::ERROR).await;
         for (id, answer) in answers {
             let fault = match answer {
                 Answer::Body(_) => continue,
                 Answer::Refused(body) => Fault::Refused(initiator::error_text(&body)),
-                Answer::Silent(why) => Fault::Silent(why),
+                Answer::Silent(why) if silent().insert(id) => Fault::Silent(why),
+                Answer::Silent(_) => continue,
             };
             let failure = Failure { faults: vec![(id, fault)], other: None };
             self.out.note(format_args!(
@@ -243,9 +333,11 @@ impl Initiator<'_> {
     }
 }
 
-/// The operators that have shares now and will have none.
-fn leaving(messages: &[ReshareMessage]) -> BTreeSet<OperatorId> {
-    let Some(ReshareMessage { reshare, .. }) = messages.first() else { return BTreeSet::new() };
+/// The operators that have shares now and will have none, and how many of those who have shares are not needed.
+fn leaving(messages: &[ReshareMessage]) -> (BTreeSet<OperatorId>, usize) {
+    let Some(ReshareMessage { reshare, .. }) = messages.first() else { return Default::default() };
     let new: BTreeSet<_> = reshare.new_operators.iter().map(|operator| operator.id).collect();
-    reshare.old_operators.iter().map(|operator| operator.id).filter(|id| !new.contains(id)).collect()
+    let old = || reshare.old_operators.iter().map(|operator| operator.id);
+    let spare = old().count().saturating_sub(usize::try_from(reshare.old_threshold).unwrap_or(usize::MAX));
+    (old().filter(|id| !new.contains(id)).collect(), spare)
 }

@@ -1,5 +1,6 @@
 //! The I/O of key ceremonies, whose rules are in [`dkg`]: the operator's HTTPS server, the initiator's client, and the files of both.
 
+pub mod advice;
 mod certificate;
 pub mod client;
 mod concurrency;
@@ -10,11 +11,12 @@ pub mod pace;
 mod rate_limit;
 mod replay_cache;
 pub mod server;
+pub mod versions;
 
 use dkg::message::Version;
 
 /// The version of `ssv-dkg` that is announced unless told otherwise.
-pub const VERSION: &str = "v3.1.0";
+pub const VERSION: &str = "v3.1.1";
 
 /// A version from the command line or the configuration.
 ///

@@ -10,11 +10,12 @@ use crate::bundle::{SessionId, sha256};
 use crate::message::{CeremonyId, Hash, KeyText, Kind, Round, SignedTransport, Transport, Version, decode};
 
 /// Versions that are taken for one protocol.
-const COMPATIBLE: [&[u8]; 2] = [b"v3.1.0", b"v3.1.1"];
+const COMPATIBLE: [&[u8]; 2] = [b"3.1.0", b"3.1.1"];
 
-/// Whether programs that announce these versions can hold a ceremony together.
+/// Whether programs that announce these versions can hold a ceremony together. People write them with a `v` and without.
 #[must_use]
 pub fn is_compatible(one: &[u8], other: &[u8]) -> bool {
+    let [one, other] = [one, other].map(|version| version.strip_prefix(b"v").unwrap_or(version));
     one == other || (COMPATIBLE.contains(&one) && COMPATIBLE.contains(&other))
 }
 

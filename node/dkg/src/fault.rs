@@ -52,6 +52,9 @@ pub enum Fault {
     /// Its deals took so many seconds that others complained of not having them.
     #[error("took {0} s to deal")]
     Slow(u64),
+    /// Its time ran out before it had read the deals, which were sent on in time.
+    #[error("was too slow to read the deals")]
+    Behind,
     /// It has another validator in mind.
     #[error("signed for another validator, {0}")]
     ValidatorKey(PublicKeyBytes),

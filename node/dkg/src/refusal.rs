@@ -19,7 +19,9 @@ pub enum Refusal {
     #[error("a message of kind {0} does not belong here")]
     Kind(u64),
     /// The versions are not [compatible](crate::envelope::is_compatible).
-    #[error("wrong version: remote {theirs} local {ours}")]
+    #[error(
+        "wrong version: remote {theirs} local {ours}; Capstan sets its own with --protocol-version or dkg.protocol_version"
+    )]
     Version {
         /// The initiator's.
         theirs: String,

@@ -54,7 +54,18 @@ pub(super) fn handler(
     execution: &str,
     results: PathBuf,
 ) -> Arc<Handler> {
-    let operator = Operator::new(OperatorId(id), Signer::new(key, version(VERSION).unwrap()), None);
+    handler_of(VERSION, id, key, execution, results)
+}
+
+/// The same, of this version.
+fn handler_of(
+    own: &str,
+    id: u64,
+    key: impl Into<Arc<OperatorPrivateKey>>,
+    execution: &str,
+    results: PathBuf,
+) -> Arc<Handler> {
+    let operator = Operator::new(OperatorId(id), Signer::new(key, version(own).unwrap()), None);
     Arc::new(Handler::new(operator, Accounts::new(vec![execution.to_owned()], None), results, 2))
 }
 
@@ -121,6 +132,11 @@ impl World {
 
     /// Operators with this certificate, one of which may not do its part.
     async fn with(name: &str, bad: Option<(u64, Conduct)>) -> Self {
+        Self::of(name, |id| bad.filter(|(it, _)| *it == id).map(|(_, conduct)| conduct)).await
+    }
+
+    /// Operators with this certificate, each with its conduct if it has a special one.
+    async fn of(name: &str, conduct: impl Fn(u64) -> Option<Conduct>) -> Self {
         let dir = tempfile::tempdir().unwrap();
         let write = |name: &str, text: &str| fs::write(dir.path().join(name), text).unwrap();
         fs::copy(authority(), dir.path().join("ca.pem")).unwrap();
@@ -132,15 +148,17 @@ impl World {
         for (id, pem) in (1..).zip(KEYS.iter()) {
             let key = Arc::new(OperatorPrivateKey::from_pem(pem).unwrap());
             let text = key.public_key().to_base64();
-            let handler = handler(id, Arc::clone(&key), &url, dir.path().join(format!("operator-{id}")));
-            let address = match bad {
-                Some((it, conduct)) if it == id => {
+            let own = if let Some(Conduct::Reference(own)) = conduct(id) { own } else { VERSION };
+            let handler =
+                handler_of(own, id, Arc::clone(&key), &url, dir.path().join(format!("operator-{id}")));
+            let address = match conduct(id) {
+                Some(conduct) => {
                     let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).await.unwrap();
                     let address = format!("https://{}", listener.local_addr().unwrap());
                     tokio::spawn(bad::serve(listener, handler, key, conduct));
                     address
                 }
-                Some(_) | None => serve(handler, name, &stop).await,
+                None => serve(handler, name, &stop).await,
             };
             listed.push(json!({ "id": id, "public_key": text, "ip": address }));
             addresses.insert(id, address);
@@ -267,11 +285,18 @@ async fn certificates_are_checked_unless_told_otherwise_and_who_is_silent_is_nam
     world.command(&ping(&format!("--ca-file {}", authority.display()))).await.unwrap();
     world.command(&ping("--insecure --operators 3,4")).await.unwrap();
     assert!(world.command(&ping("--operators 3")).await.is_err(), "an unknown authority");
-    let listed = fs::read_to_string(&file).unwrap().replace(&world.addresses[&3], "https://127.0.0.1:1");
+    let closed = tokio::net::TcpSocket::new_v4().unwrap();
+    closed.bind((Ipv4Addr::LOCALHOST, 0).into()).unwrap();
+    let nobody = format!("https://{}", closed.local_addr().unwrap());
+    let listed = fs::read_to_string(&file).unwrap().replace(&world.addresses[&3], &nobody);
     fs::write(&file, listed).unwrap();
     let error = world.run("init --operators 1,2,3,4 --first-nonce 0", OWNER, "none").await.unwrap_err();
     let text = error.to_string();
     assert!(text.starts_with("operator 3 did not answer") && !text.contains("operator 2"), "{text}");
+    let plain = execution_client().replace("http:", "https:");
+    fs::write(&file, fs::read_to_string(&file).unwrap().replace(&nobody, &plain)).unwrap();
+    let error = world.run("init --operators 1,2,3,4 --first-nonce 0", OWNER, "none").await.unwrap_err();
+    assert!(error.to_string().contains("this port has no TLS"), "{error}");
     assert!(!world.path("none").exists());
 }
 

@@ -174,7 +174,7 @@ pub const KEYS: &[Key] = &[
     Key::new("dkg.tls_cert_file", Kind::Path),
     Key::new("dkg.tls_key_file", Kind::Path),
     Key::new("dkg.results_dir", Kind::Path).or("ceremonies"),
-    Key::new("dkg.protocol_version", Kind::Text).or("v3.1.0"),
+    Key::new("dkg.protocol_version", Kind::Text).or(ceremony::VERSION),
     Key::new("log.level", Kind::Text).or("info").flag("log-level"),
     Key::new("log.format", Kind::Word(&["text", "json"])).or("text").flag("log-format"),
 ];

@@ -360,7 +360,10 @@ fn requests_that_cannot_be_followed_are_refused_for_their_reason() {
     );
     let (_, body) = Asked::init(&other, committee(&IDS), terms(0), seed).unwrap();
     let refusal = world.ask(OperatorId(1), Path::Init, &body).unwrap_err();
-    assert_eq!(refusal.to_string(), "wrong version: remote v2.0.0 local v3.1.0");
+    assert_eq!(
+        refusal.to_string(),
+        "wrong version: remote v2.0.0 local v3.1.0; Capstan sets its own with --protocol-version or dkg.protocol_version"
+    );
     let (_, body) = Asked::init(&world.initiator, committee(&IDS), terms(0), seed).unwrap();
     for place in [100, 3000, body.len() - 1] {
         let mut changed = body.clone();
@@ -383,7 +386,7 @@ fn a_version_is_shown_without_control_characters() {
     };
     let (_, body) = Asked::init(&odd(0), committee(&IDS), terms(0), CeremonyId::default()).unwrap();
     let refusal = World::new(&[1]).ask(OperatorId(1), Path::Init, &body).unwrap_err();
-    assert_eq!(refusal.to_string(), "wrong version: remote v1[2Jforged local v3.1.0");
+    assert!(refusal.to_string().starts_with("wrong version: remote v1[2Jforged local v3.1.0;"), "{refusal}");
     let pong = Operator::new(OperatorId(1), odd(1), None).pong(true).unwrap();
     let (_, version) =
         crate::initiator::read_pong(Answer::Body(pong), &committee(&IDS).members()[0]).unwrap();

@@ -3,19 +3,16 @@
 use std::num::NonZeroUsize;
 use std::path::PathBuf;
 
-use ::dkg::envelope::Signer;
+use ::dkg::committee::Committee;
 use ::dkg::terms::{LEAST_STAKE, Terms, chain_of};
 use alloy_primitives::Address;
-use anyhow::Context;
 use ceremony::client::{self, Entry, Operators, Trust};
 use ceremony::files;
 use ceremony::initiator::Initiator;
 use ceremony::pace::AT_ONCE;
-use ceremony::{VERSION, version};
 use clap::Args;
 use common::address;
 use common::networks;
-use crypto::rsa::OperatorPrivateKey;
 use types::{ForkVersion, NetworkRules, OperatorId};
 
 use crate::chain::Registry;
@@ -44,9 +41,9 @@ pub struct ReachArgs {
     /// Take any certificate. Messages are signed by the operators all the same, but anybody on the way can read and stop them
     #[arg(long)]
     pub insecure: bool,
-    /// The version to announce; operators refuse any but their own. Those of v3.1.0 and v3.1.1 are each asked in theirs
-    #[arg(long, value_name = "TEXT", default_value = VERSION)]
-    pub protocol_version: String,
+    /// The version to announce; v3.1.0 and v3.1.1 count as one. If left out, the one that all operators report, or else v3.1.1
+    #[arg(long, value_name = "TEXT")]
+    pub protocol_version: Option<String>,
     /// How many ceremonies to hold at once. Take fewer if they fail as too slow
     #[arg(long, value_name = "N", default_value_t = AT_ONCE, value_parser = clap::value_parser!(u8).range(1..=100))]
     pub at_once: u8,
@@ -120,6 +117,7 @@ pub async fn prepare(
     out: Output,
 ) -> anyhow::Result<Prepared> {
     let rules = networks::by_name_or_file(&terms.network)?;
+    rules.warning().inspect(|why| out.note(format_args!("warning: {why}")));
     files::can_write(&terms.out)?;
     let history = match &reach.execution_url {
         None => None,
@@ -194,9 +192,13 @@ impl ChainState {
                             entry.id
                         )));
                     }
-                    (Some(url), Some(entry)) => entry.ip.clone_from(url),
+                    (Some(url), Some(entry)) => entry.ip = Some(url.clone()),
                     (Some(url), None) => {
-                        entries.push(Entry { id: operator.id, public_key: operator.text, ip: url.clone() });
+                        entries.push(Entry {
+                            id: operator.id,
+                            public_key: operator.text,
+                            ip: Some(url.clone()),
+                        });
                     }
                     (None, _) => {}
                 }
@@ -215,25 +217,19 @@ impl ReachArgs {
         Operators::new(entries, Trust { ca_file: self.ca_file.as_deref(), insecure: self.insecure })
     }
 
-    /// Generates the initiator's key for this run, which signs its requests, and asks the operators for their versions.
+    /// The initiator of ceremonies after which `committee` has the shares.
     ///
     /// # Errors
     /// No key can be made.
     pub async fn initiator<'o>(
         &self,
         operators: &'o Operators,
+        committee: &Committee,
         network: String,
         out: Output,
     ) -> anyhow::Result<Initiator<'o>> {
-        let key = OperatorPrivateKey::generate().context("no key for this ceremony can be made")?;
-        let signer = Signer::new(key, version(&self.protocol_version)?);
-        Ok(Initiator {
-            operators,
-            versions: operators.other_versions(signer.version()).await,
-            signer,
-            at_once: NonZeroUsize::new(self.at_once.into()).unwrap_or(NonZeroUsize::MIN),
-            network,
-            out: Box::new(out),
-        })
+        let at_once = NonZeroUsize::new(self.at_once.into()).unwrap_or(NonZeroUsize::MIN);
+        let given = self.protocol_version.as_deref();
+        Initiator::new(operators, committee, given, at_once, network, Box::new(out)).await
     }
 }

@@ -174,7 +174,7 @@ pub async fn resign(args: &ResignArgs, out: Output) -> anyhow::Result<()> {
     let Some(signature) = signature(owned, reach, &first, &messages, out).await? else {
         return Ok(());
     };
-    let initiator = reach.initiator(&operators, network, out).await?;
+    let initiator = reach.initiator(&operators, &committee, network, out).await?;
     let results = initiator.resign(&committee, messages, &signature).await;
     super::finish(&initiator, &terms.out, results, &first, out).await
 }
@@ -196,7 +196,7 @@ pub async fn reshare(args: &ReshareArgs, out: Output) -> anyhow::Result<()> {
     let Some(signature) = signature(owned, reach, &first, &messages, out).await? else {
         return Ok(());
     };
-    let initiator = reach.initiator(&operators, network, out).await?;
+    let initiator = reach.initiator(&operators, &new, network, out).await?;
     let results = initiator.reshare(messages, &signature).await;
     super::finish(&initiator, &terms.out, results, &first, out).await
 }

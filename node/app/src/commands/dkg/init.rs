@@ -37,7 +37,7 @@ pub async fn run(args: &InitArgs, out: Output) -> anyhow::Result<()> {
         let nonce = nonce::later(first.nonce, more);
         ::dkg::terms::Terms { nonce, ..first }
     });
-    let initiator = args.reach.initiator(&operators, network, out).await?;
+    let initiator = args.reach.initiator(&operators, &committee, network, out).await?;
     let results = initiator.init(&committee, terms.collect()).await;
     super::finish(&initiator, &args.terms.out, results, &first, out).await
 }

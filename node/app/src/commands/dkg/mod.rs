@@ -1,6 +1,5 @@
 //! `capstan dkg ...`: validator keys that never exist whole.
 
-mod advice;
 pub mod args;
 pub mod existing;
 pub mod init;
@@ -12,6 +11,7 @@ use std::path::{Path, PathBuf};
 
 use ::dkg::terms::Terms;
 use alloy_primitives::Address;
+use ceremony::advice::with_remedy;
 use ceremony::files::{self, KEYSHARES, ValidatorFiles};
 use ceremony::initiator::{Initiator, Results};
 use clap::Subcommand;
@@ -88,7 +88,7 @@ async fn finish(
     terms: &Terms,
     out: Output,
 ) -> anyhow::Result<()> {
-    let results = results.map_err(|error| advice::with_remedy(error, terms))?;
+    let results = results.map_err(|error| with_remedy(error, terms, initiator.versions()))?;
     let made = results.made.as_slice();
     let folder = files::write(parent, made, "")?;
     initiator.hand_over(&results).await?;

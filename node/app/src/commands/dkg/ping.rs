@@ -3,12 +3,11 @@
 use std::fmt;
 use std::path::PathBuf;
 
-use ::dkg::envelope::is_compatible;
 use ::dkg::initiator::read_pong;
 use ::dkg::message::limits;
 use anyhow::bail;
-use ceremony::VERSION;
 use ceremony::client::{self, Operators, Trust};
+use ceremony::versions::{REMEDY, Versions};
 use clap::Args;
 use common::words::by_count;
 use futures::future::join_all;
@@ -33,9 +32,9 @@ pub struct PingArgs {
     /// Take any certificate
     #[arg(long)]
     pub insecure: bool,
-    /// The version that the ceremony will announce; operators that would refuse it are not ready
-    #[arg(long, value_name = "TEXT", default_value = VERSION)]
-    pub protocol_version: String,
+    /// The version that the ceremony will announce; operators that would refuse it are not ready. If left out, the one that all report, or else v3.1.1
+    #[arg(long, value_name = "TEXT")]
+    pub protocol_version: Option<String>,
 }
 
 /// What came back.
@@ -67,27 +66,45 @@ pub struct Pong {
 pub async fn run(args: &PingArgs, out: Output) -> anyhow::Result<()> {
     let mut entries = client::read(&args.operators_file)?;
     entries.retain(|entry| args.operators.is_empty() || args.operators.contains(&entry.id));
-    let trust = Trust { ca_file: args.ca_file.as_deref(), insecure: args.insecure };
-    let operators = Operators::new(&entries, trust)?;
-    let missing = args.operators.iter().find(|id| operators.all().all(|(member, _)| member.id != **id));
-    if let Some(missing) = missing {
+    if let Some(missing) = args.operators.iter().find(|id| entries.iter().all(|entry| entry.id != **id)) {
         bail!("operator {missing} is not in {}", args.operators_file.display());
     }
+    if entries.is_empty() {
+        bail!("there is no operator in {}", args.operators_file.display());
+    }
+    let unready =
+        |id, url, problem| Pong { id, url, version: None, is_chain_connected: false, problem: Some(problem) };
+    let mut pongs = Vec::new();
+    entries.retain(|entry| {
+        let Err(why) = entry.check() else { return true };
+        let url = entry.ip.clone().unwrap_or_default();
+        pongs.push(unready(entry.id, url, format!("cannot be asked: {why}")));
+        false
+    });
+    let trust = Trust { ca_file: args.ca_file.as_deref(), insecure: args.insecure };
+    let operators = Operators::new(&entries, trust)?;
     let ping = async |(member, url): (&::dkg::committee::Member, &url::Url)| {
-        let read = read_pong(operators.ping(member.id, limits::ANSWER).await, member);
-        let (version, is_chain_connected, problem) = match read {
-            Ok((pong, version)) => {
-                let ours = &args.protocol_version;
-                let problem = (!is_compatible(version.as_bytes(), ours.as_bytes())).then(|| {
-                    format!("speaks version {version}, not {ours}: it must change, or the ceremony needs --protocol-version")
-                });
-                (Some(version), pong.is_chain_connected, problem)
-            }
-            Err(fault) => (None, false, Some(fault.to_string())),
-        };
-        Pong { id: member.id, url: url.to_string(), version, is_chain_connected, problem }
+        let (id, url) = (member.id, url.to_string());
+        match read_pong(operators.ping(id, limits::ANSWER).await, member) {
+            Ok((pong, version)) => Pong {
+                id,
+                url,
+                version: Some(version),
+                is_chain_connected: pong.is_chain_connected,
+                problem: None,
+            },
+            Err(fault) => unready(id, url, fault.to_string()),
+        }
     };
-    let pinged = Pinged { operators: join_all(operators.all().map(ping)).await };
+    pongs.extend(join_all(operators.all().map(ping)).await);
+    pongs.sort_by_key(|pong| pong.id);
+    let told = pongs.iter().filter_map(|pong| Some((pong.id, pong.version.clone()?))).collect();
+    let ids: Vec<_> = pongs.iter().map(|pong| pong.id).collect();
+    let versions = Versions::agree(args.protocol_version.as_deref(), told, &ids);
+    for pong in pongs.iter_mut().filter(|pong| pong.problem.is_none()) {
+        pong.problem = versions.problem(pong.id).map(|problem| format!("{problem}; {REMEDY}"));
+    }
+    let pinged = Pinged { operators: pongs };
     out.result(&pinged, &pinged)?;
     let silent = pinged.operators.iter().filter(|pong| pong.problem.is_some()).count();
     if silent > 0 {

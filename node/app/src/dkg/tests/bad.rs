@@ -5,7 +5,7 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Instant;
 
 use ::dkg::bundle::{Responses, SessionId};
-use ::dkg::message::{BundleMessage, Init, Kind, Output as OperatorOutput, SignedTransport, decode};
+use ::dkg::message::{BundleMessage, Init, Kind, Output as OperatorOutput, Round, SignedTransport, decode};
 use axum::body::{Body, to_bytes};
 use axum::response::Response;
 use crypto::bls::SecretKey;
@@ -35,6 +35,16 @@ pub enum Conduct {
     Leaves,
     /// As `ssv-dkg` of this version: it takes no other, and no deposit below 32 ether.
     Reference(&'static str),
+    /// The same while its execution client hangs: it tells no version.
+    Unpingable(&'static str),
+    /// As a reshare is refused by `ssv-dkg` 3.1.0 and earlier, which announces this version: without a reason.
+    Secretive(&'static str),
+    /// Its reverse proxy does not reach it for the first so many requests to this path.
+    Away(&'static str, usize),
+    /// Has its result after more than thirty seconds.
+    Lingers,
+    /// Takes a second to deal, and refuses to do so in more than four ceremonies at once.
+    Small,
     /// Says that the first so many ceremonies failed.
     Fails(usize),
     /// Refuses a ceremony while it is in another.
@@ -65,6 +75,10 @@ pub async fn serve(
                 async move {
                     let (parts, body) = request.into_parts();
                     let body = to_bytes(Body::new(body), limits::RESHARE).await.unwrap();
+                    if conduct.is_away(parts.uri.path(), &counts) {
+                        let page = Body::from(format!("<html>{}</html>", " ".repeat(1000)));
+                        return Ok(Response::builder().status(502).body(page).unwrap());
+                    }
                     if let Some(why) = conduct.refusal(parts.uri.path(), &body, &counts) {
                         return Ok(Response::builder().status(400).body(Body::from(why)).unwrap());
                     }
@@ -85,9 +99,15 @@ pub async fn serve(
 struct Counts {
     begun: AtomicUsize,
     ended: AtomicUsize,
+    dealing: AtomicUsize,
+    missed: AtomicUsize,
 }
 
 impl Conduct {
+    fn is_away(self, path: &str, counts: &Counts) -> bool {
+        matches!(self, Self::Away(own, first) if own == path && counts.missed.fetch_add(1, Ordering::SeqCst) < first)
+    }
+
     fn refusal(self, path: &str, body: &[u8], counts: &Counts) -> Option<String> {
         match (self, path) {
             (Self::Leaves, "/dkg") => Some("no".to_owned()),
@@ -96,7 +116,14 @@ impl Conduct {
                     counts.begun.fetch_add(1, Ordering::SeqCst) > counts.ended.load(Ordering::SeqCst);
                 is_busy.then(|| "busy".to_owned())
             }
-            (Self::Reference(own), "/init" | "/resign" | "/reshare") => {
+            (Self::Small, "/dkg") => {
+                let round: Round = decode(body, limits::ROUND).unwrap();
+                let is_to_deal = round.messages.iter().all(|signed| signed.message.kind != Kind::KYBER);
+                (is_to_deal && counts.dealing.fetch_add(1, Ordering::SeqCst) >= 4).then(|| "busy".to_owned())
+            }
+            (Self::Unpingable(_), "/health_check") => Some("no".to_owned()),
+            (Self::Secretive(_), "/reshare") => Some(::dkg::refusal::FAILED.to_owned()),
+            (Self::Reference(own) | Self::Unpingable(own), "/init" | "/resign" | "/reshare") => {
                 let message = decode::<SignedTransport>(body, body.len()).unwrap().message;
                 let theirs = String::from_utf8_lossy(&message.version);
                 if theirs != own {
@@ -117,11 +144,15 @@ impl Conduct {
         let Ok(signed) = decode::<SignedTransport>(&body, limits::ANSWER) else { return body };
         let message = signed.message;
         let signer = Signer::new(Arc::clone(key), version(VERSION).unwrap());
-        if let Self::Reference(own) = self {
+        if let Self::Secretive(own) = self {
             return signer.reissue(&body, version(own).unwrap()).unwrap();
         }
         if matches!(self, Self::Overloaded) && message.kind == Kind::KYBER {
             sleep(Duration::from_secs(10)).await;
+        }
+        if matches!(self, Self::Small) && message.kind == Kind::KYBER {
+            sleep(Duration::from_secs(1)).await;
+            counts.dealing.fetch_sub(1, Ordering::SeqCst);
         }
         if message.kind != Kind::OUTPUT {
             return body;
@@ -139,8 +170,13 @@ impl Conduct {
                 let complaint = BundleMessage { kind: Kind::RESPONSES, data: ByteList::new(json).unwrap() };
                 return signer.message(Kind::KYBER, message.identifier, &complaint).unwrap();
             }
+            Self::Lingers => sleep(Duration::from_secs(31)).await,
             Self::Silent
             | Self::Late
+            | Self::Unpingable(_)
+            | Self::Secretive(_)
+            | Self::Away(..)
+            | Self::Small
             | Self::Leaves
             | Self::Reference(_)
             | Self::Fails(_)
@@ -197,4 +233,9 @@ async fn an_operator_that_is_to_leave_cannot_keep_its_shares_by_not_going_on() {
     // One that stays is needed.
     let error = world.run(&to("1,2,3,5"), OWNER, "none").await.unwrap_err().to_string();
     assert!(error.starts_with("operator 1 refused"), "{error}");
+    // What all refuse is not asked again without those who leave: that would hide their reason.
+    let foreign = format!("--proofs {} --signature 0x{}", proofs.display(), "11".repeat(65));
+    let words = format!("reshare --operators 1,2,3,4 --new-operators 2,3,4,5 --first-nonce 1 {foreign}");
+    let error = before.run(&words, OWNER, "none").await.unwrap_err().to_string();
+    assert!(error.contains("operator 1 refused") && !error.contains("not asked"), "{error}");
 }

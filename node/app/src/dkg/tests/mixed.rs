@@ -51,7 +51,7 @@ async fn a_deposit_is_signed_in_two_steps_unless_an_operator_cannot() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn each_operator_is_asked_in_its_version_and_ping_agrees_with_the_ceremony() {
-    let world = World::with("server", Some((3, Conduct::Reference("v3.1.1")))).await;
+    let world = World::with("server", Some((3, Conduct::Reference("v3.1.0")))).await;
     world.ping("").await.unwrap();
     let owned = world.owned(&world.run(INIT, OWNER, "first").await.unwrap().unwrap());
     for (words, out) in [("resign", "again"), ("reshare --new-operators 2,3,4,5", "others")] {
@@ -64,6 +64,76 @@ async fn each_operator_is_asked_in_its_version_and_ping_agrees_with_the_ceremony
     world.ping("--operators 3 --protocol-version v3.0.3").await.unwrap();
     let error = world.failure(INIT).await;
     assert!(error.contains("local v3.0.3") && error.contains("--protocol-version"), "{error}");
+    assert!(error.contains("dkg.protocol_version"), "{error}");
+
+    let world = World::with("server", Some((5, Conduct::Secretive("v3.0.3")))).await;
+    let error = world
+        .failure(&format!("reshare --new-operators 2,3,4,5 --operators 1,2,3,4 --first-nonce 1 {owned}"))
+        .await;
+    assert!(error.contains("operator 5 speaks version v3.0.3, not v3.1.1"), "{error}");
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn the_version_that_all_report_is_taken_unless_one_is_given() {
+    let world = World::of("server", |_| Some(Conduct::Reference("v3.2.0"))).await;
+    world.ping("").await.unwrap();
+    world.run(INIT, OWNER, "first").await.unwrap().unwrap();
+    assert!(world.ping("--protocol-version v3.1.1").await.is_err());
+    let error = world.failure(&format!("{INIT} --protocol-version v3.1.1")).await;
+    assert!(error.contains("remote v3.1.1 local v3.2.0"), "{error}");
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn an_operator_that_tells_its_version_only_by_refusing_is_asked_again() {
+    let world = World::with("server", Some((3, Conduct::Unpingable("v3.1.0")))).await;
+    world.run(INIT, OWNER, "first").await.unwrap().unwrap();
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn an_operator_that_is_away_for_a_moment_spoils_nothing() {
+    let world = World::with("server", Some((2, Conduct::Away("/dkg", 1)))).await;
+    let folder = world.run(&format!("{INIT} --validators 2"), OWNER, "first").await.unwrap().unwrap();
+    assert_eq!((folders(&folder).len(), world.kept(2)), (2, 2));
+    let error = World::with("server", Some((2, Conduct::Away("/init", 3)))).await.failure(INIT).await;
+    assert_eq!(error, "operator 2 did not answer: HTTP 502 Bad Gateway");
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn an_operator_that_is_gone_at_the_end_is_not_waited_for_with_each_validator() {
+    let world = World::with("server", Some((2, Conduct::Away("/results", 1)))).await;
+    world.run(&format!("{INIT} --validators 2 --at-once 1"), OWNER, "first").await.unwrap().unwrap();
+    assert_eq!((world.kept(1), world.kept(2)), (2, 0));
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_result_is_waited_for_longer_than_other_answers() {
+    let world = World::with("server", Some((2, Conduct::Lingers))).await;
+    world.run(INIT, OWNER, "first").await.unwrap().unwrap();
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn operators_deal_in_few_ceremonies_at_once() {
+    let world = World::with("server", Some((2, Conduct::Small))).await;
+    let folder = world.run(&format!("{INIT} --validators 8"), OWNER, "first").await.unwrap().unwrap();
+    assert_eq!(folders(&folder).len(), 8);
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn an_entry_that_cannot_be_used_spoils_no_other() {
+    let world = World::new().await;
+    let file = world.path("operators.json");
+    let mut listed: Vec<serde_json::Value> = read(&file);
+    listed[4]["ip"] = json!(null);
+    listed[5]["ip"] = json!(world.addresses[&6].replace("https", "http"));
+    listed[6]["public_key"] = json!("");
+    listed.push(listed[0].clone());
+    fs::write(&file, serde_json::to_string(&listed).unwrap()).unwrap();
+    assert_eq!(world.ping("").await.unwrap_err().to_string(), "3 operators are not ready for a ceremony");
+    world.run(INIT, OWNER, "first").await.unwrap().unwrap();
+    let error = world.run("init --operators 1,2,3,5 --first-nonce 0", OWNER, "none").await.unwrap_err();
+    assert!(error.to_string().starts_with("operator 5: its \"ip\" is missing"), "{error}");
+    fs::write(&file, "[]").unwrap();
+    assert!(world.ping("").await.unwrap_err().to_string().starts_with("there is no operator in"));
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

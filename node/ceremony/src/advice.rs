@@ -1,0 +1,48 @@
+//! What the initiator can do about a failed ceremony.
+
+use dkg::fault::{Failure, Fault};
+use dkg::refusal::FAILED;
+use dkg::terms::Terms;
+
+use crate::pace::may_pass;
+use crate::versions::{REMEDY, Versions};
+
+/// Adds the remedy to the failure of a ceremony on these terms, where one is known.
+#[must_use]
+pub fn with_remedy(mut error: anyhow::Error, terms: &Terms, versions: &Versions) -> anyhow::Error {
+    if let Some(failure) = error.downcast_mut::<Failure>() {
+        // `ssv-dkg` 3.1.0 does not say why it refuses a reshare, even if the version is the reason.
+        let others = failure.faults.iter().filter_map(|(id, _)| Some((id, versions.problem(*id)?)));
+        let others: Vec<_> = others.map(|(id, problem)| format!("operator {id} {problem}")).collect();
+        let remedy = if others.is_empty() { remedy(failure, terms) } else { Some(REMEDY) };
+        let parts: Vec<_> =
+            failure.other.take().into_iter().chain(others).chain(remedy.map(Into::into)).collect();
+        failure.other = (!parts.is_empty()).then(|| parts.join("; "));
+    }
+    error
+}
+
+fn remedy(failure: &Failure, terms: &Terms) -> Option<&'static str> {
+    let faults = || failure.faults.iter().map(|(_, fault)| fault);
+    let says =
+        |words: &str| faults().any(|fault| matches!(fault, Fault::Refused(text) if text.contains(words)));
+    // ssv-dkg keeps some of its reasons to itself.
+    let is_unexplained = says(FAILED) || faults().any(|fault| *fault == Fault::Failed);
+    if says("wrong version") {
+        Some(REMEDY)
+    } else if terms.is_partial() && (says("amount") || is_unexplained) {
+        Some(
+            "ssv-dkg and earlier versions of Capstan sign no deposit below 32 ether: choose other operators, or leave out --partial and \
+             deposit in one step",
+        )
+    } else if says(FAILED) {
+        Some(
+            "the operator's log has the reason. With --execution-url the owner's signature is checked first, and `capstan dkg ping` shows \
+             whether the operator's execution client answers",
+        )
+    } else if may_pass(failure, |_| false) {
+        Some("if a machine is overloaded, try again with a lower --at-once")
+    } else {
+        None
+    }
+}

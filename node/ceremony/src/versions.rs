@@ -1,0 +1,107 @@
+//! Which version a ceremony announces. `ssv-dkg` refuses every version but its own, also one whose messages are the same.
+
+use std::collections::BTreeMap;
+
+use dkg::envelope::is_compatible;
+use types::OperatorId;
+
+use crate::VERSION;
+
+/// What operators say that they speak, and what follows for the initiator.
+#[derive(Debug)]
+pub struct Versions {
+    reported: BTreeMap<OperatorId, String>,
+    announced: String,
+}
+
+impl Versions {
+    /// Takes the version that was given; else the one that all `needed` operators report, as far as they answered; else [`VERSION`].
+    #[must_use]
+    pub fn agree(given: Option<&str>, reported: BTreeMap<OperatorId, String>, needed: &[OperatorId]) -> Self {
+        let theirs = || needed.iter().filter_map(|id| reported.get(id)).map(String::as_str);
+        let common = theirs().max().filter(|one| theirs().all(|other| fit(one, other)));
+        let announced = given.or(common).unwrap_or(VERSION).to_owned();
+        Self { reported, announced }
+    }
+
+    /// The version of the ceremony.
+    #[must_use]
+    pub fn announced(&self) -> &str {
+        &self.announced
+    }
+
+    /// Whether ceremonies of this version are known to work.
+    pub(crate) fn is_known(&self) -> bool {
+        fit(&self.announced, VERSION)
+    }
+
+    /// Whether an operator has told its version, and so was there.
+    pub(crate) fn has_answered(&self, id: OperatorId) -> bool {
+        self.reported.contains_key(&id)
+    }
+
+    /// The version in which an operator is asked.
+    pub(crate) fn to_ask(&self, id: OperatorId) -> &str {
+        self.reported.get(&id).filter(|own| fit(own, &self.announced)).unwrap_or(&self.announced)
+    }
+
+    /// The version that an operator's refusal asks for, if the ceremony can be held in it. `ssv-dkg` answers no ping while its execution
+    /// client hangs, and makes new keys all the same.
+    pub(crate) fn wanted_by<'r>(&self, refusal: &'r str) -> Option<&'r str> {
+        let (asked, rest) = refusal.split_once("wrong version: remote ")?.1.split_once(" local ")?;
+        rest.split([' ', ';']).next().filter(|own| *own != asked && fit(own, &self.announced))
+    }
+
+    /// Why an operator will refuse the ceremony, if its version is the reason.
+    #[must_use]
+    pub fn problem(&self, id: OperatorId) -> Option<String> {
+        let own = self.reported.get(&id).filter(|own| !fit(own, &self.announced))?;
+        Some(format!("speaks version {own}, not {}", self.announced))
+    }
+}
+
+/// What to do about an operator of another version.
+pub const REMEDY: &str = "all must speak one version: operators upgrade ssv-dkg or set Capstan's dkg.protocol_version, and \
+    --protocol-version sets that of a command";
+
+fn fit(one: &str, other: &str) -> bool {
+    is_compatible(one.as_bytes(), other.as_bytes())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Operators 1 to 4 are needed; an empty version is none.
+    fn agree(given: Option<&str>, reported: &[&str]) -> Versions {
+        let reported = (1..).map(OperatorId).zip(reported.iter().map(ToString::to_string));
+        let reported = reported.filter(|(_, version)| !version.is_empty()).collect();
+        Versions::agree(given, reported, &[1, 2, 3, 4].map(OperatorId))
+    }
+
+    #[test]
+    fn the_version_is_the_given_one_then_that_of_all_then_ours() {
+        for (given, reported, expected) in [
+            (None, &["v3.2.0"; 4][..], "v3.2.0"),
+            (None, &["v3.2.0", "", "v3.2.0", "v3.2.0"], "v3.2.0"),
+            (None, &["v3.2.0", "v3.2.0", "v3.2.0", "v3.2.0", "v3.0.3"], "v3.2.0"),
+            (None, &["v3.2.0", "v3.2.0", "v3.2.0", "v3.0.3"], "v3.1.1"),
+            (None, &[], "v3.1.1"),
+            (Some("v3.1.0"), &["v3.2.0"; 4], "v3.1.0"),
+        ] {
+            assert_eq!(agree(given, reported).announced(), expected, "{given:?} {reported:?}");
+        }
+    }
+
+    #[test]
+    fn an_operator_is_asked_in_its_own_version_only_if_that_fits() {
+        let versions = agree(None, &["v3.1.0", "3.1.1", "v3.0.3", ""]);
+        let ids = [1, 2, 3, 4].map(OperatorId);
+        assert_eq!(ids.map(|id| versions.to_ask(id)), ["v3.1.0", "3.1.1", "v3.1.1", "v3.1.1"]);
+        let problem = Some("speaks version v3.0.3, not v3.1.1".to_owned());
+        assert_eq!(ids.map(|id| versions.problem(id)), [None, None, problem, None]);
+        let wanted =
+            |own| versions.wanted_by(&format!("err: wrong version: remote v3.1.1 local {own}")).is_some();
+        assert_eq!(["v3.1.0", "v3.1.1", "v3.0.3"].map(wanted), [true, false, false]);
+    }
+}
