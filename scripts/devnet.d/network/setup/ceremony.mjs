@@ -21,7 +21,7 @@ export const FORK_VERSION = "0x00000001";
 export const hasCeremonies = ({ clusters }) => clusters.some(({ isFromCeremony }) => isFromCeremony);
 
 /** @param {Layout} layout */
-const authoritiesFile = (layout) => layout.path("certificates.pem");
+export const authoritiesFile = (layout) => layout.path("certificates.pem");
 
 /**
  * A certificate for each operator, made as the handbook says, and a file with all of them for whoever asks for a ceremony.
@@ -54,6 +54,28 @@ const terms = (layout, { owner, operators }) => ({
   out: layout.path("ceremonies"),
 });
 
+/** @param {number} operator */
+const serverName = (operator) => `ceremony-${operator}`;
+
+/**
+ * Lets an operator take part in ceremonies without its node, and waits until it listens.
+ * @param {{ layout: Layout, processes: Processes, capstan: Capstan }} input
+ * @param {number} operator
+ */
+export async function startCeremonyServer({ layout, processes, capstan }, operator) {
+  const port = layout.ports(operator).dkg;
+  processes.start(serverName(operator), {
+    command: capstan.binary,
+    args: [
+      ...["dkg", "operator", "--id", String(operator), "--key", "operator.json", "--password-file", "operator.pass"],
+      ...["--tls-cert", CERTIFICATE.certificate, "--tls-key", CERTIFICATE.secret, "--listen", "127.0.0.1", "--port", String(port)],
+      ...["--execution-url", layout.executionUrl],
+    ],
+    cwd: layout.operatorDir(operator),
+  });
+  await waitFor(`server of operator ${operator} for ceremonies`, () => accepts(port), { deadlineMillis: 20_000 });
+}
+
 /**
  * Operators whose nodes do not run yet make the keys of a cluster, and its owner registers them. Returns the transactions and the ceremony's folder.
  * @param {object} input
@@ -65,22 +87,9 @@ const terms = (layout, { owner, operators }) => ({
  */
 export async function makeValidators({ layout, processes, capstan, cluster, owner }) {
   const { account, operators, first, last } = cluster;
-  /** @param {number} operator */
-  const name = (operator) => `ceremony-${operator}`;
-  for (const operator of operators) {
-    processes.start(name(operator), {
-      command: capstan.binary,
-      args: [
-        ...["dkg", "operator", "--id", String(operator), "--key", "operator.json", "--password-file", "operator.pass"],
-        ...["--tls-cert", CERTIFICATE.certificate, "--tls-key", CERTIFICATE.secret, "--listen", "127.0.0.1", "--port", String(layout.ports(operator).dkg)],
-        ...["--execution-url", layout.executionUrl],
-      ],
-      cwd: layout.operatorDir(operator),
-    });
-  }
-  await Promise.all(operators.map((operator) => waitFor(`server of operator ${operator} for ceremonies`, () => accepts(layout.ports(operator).dkg), { deadlineMillis: 20_000 })));
+  await Promise.all(operators.map((operator) => startCeremonyServer({ layout, processes, capstan }, operator)));
   const made = await capstan.makeKeys({ ...terms(layout, { owner, operators }), operators, validators: last - first + 1 });
-  await Promise.all(operators.map((operator) => processes.stop(name(operator))));
+  await Promise.all(operators.map((operator) => processes.stop(serverName(operator))));
   const answer = await capstan.registerValidators({ ...layout.sender(account), keyshares: made.keyshares });
   const transactions = answer.transactions.map(({ transaction_hash, block, validators }) => ({ transaction_hash, block, count: validators.length }));
   return { transactions, folder: made.folder };
