@@ -18,12 +18,30 @@ use rustls::{
 use crate::{Unusable, text};
 
 /// Read once: a machine has some hundred, and connections are made again and again.
-static ROOTS: LazyLock<RootCertStore> = LazyLock::new(|| {
-    let mut roots = RootCertStore { roots: webpki_roots::TLS_SERVER_ROOTS.to_vec() };
-    // Machines have some that cannot be read, and do without them.
-    roots.add_parsable_certificates(rustls_native_certs::load_native_certs().certs);
-    roots
-});
+static USUAL: LazyLock<Trusted> =
+    LazyLock::new(|| Trusted::usual(rustls_native_certs::load_native_certs().certs));
+
+/// Authorities, and those of their certificates that a server may show as its own.
+#[derive(Clone)]
+struct Trusted {
+    roots: RootCertStore,
+    given: Arc<[CertificateDer<'static>]>,
+}
+
+impl Trusted {
+    fn usual(of_machine: Vec<CertificateDer<'static>>) -> Self {
+        let mut roots = RootCertStore { roots: webpki_roots::TLS_SERVER_ROOTS.to_vec() };
+        // Machines have some that cannot be read, and do without them.
+        roots.add_parsable_certificates(of_machine.iter().cloned());
+        Self { roots, given: of_machine.into() }
+    }
+
+    fn with(mut self, pem: &str) -> Result<Self, Unusable> {
+        let more = certificates(pem)?;
+        more.iter().try_for_each(|certificate| self.roots.add(certificate.clone())).map_err(unusable)?;
+        Ok(Self { given: self.given.iter().cloned().chain(more).collect(), ..self })
+    }
+}
 
 /// Whom a client trusts. Certificates are in PEM, and may be those of authorities or of the servers themselves.
 #[derive(Debug, Clone, Copy, Default)]
@@ -40,11 +58,11 @@ pub enum Trust<'a> {
 /// Checks the certificates of servers.
 ///
 /// Many sign their own. By the habit of `openssl req -x509`, which the containers of `ssv-dkg` have too, such a certificate calls itself
-/// an authority, and authorities are no servers to the library. One that was given as it is may be both, when everything else about it is right.
+/// an authority, and authorities are no servers to the library. One that the machine or a file holds as it is may be both, when everything else about it is right.
 #[derive(Debug)]
 struct Verifier {
     authorities: Arc<WebPkiServerVerifier>,
-    given: Vec<CertificateDer<'static>>,
+    given: Arc<[CertificateDer<'static>]>,
 }
 
 /// A client's side of TLS. `identity` is its own certificate and key in PEM, for servers that ask for one.
@@ -70,6 +88,21 @@ pub fn client(file: Option<&Path>) -> Result<ClientConfig, Unusable> {
     made.map_err(|why| Unusable(format!("{} cannot be used for certificates: {why}", path.display())))
 }
 
+/// Why there is no connection to a server that has [the usual trust](Trust::Usual), and what to do if the reason is TLS.
+pub fn with_advice(why: String) -> String {
+    let advice = [
+        ("InvalidContentType", "this port has no TLS: leave the s out of https:// or wss://"),
+        (
+            "UnknownIssuer",
+            "if the certificate is your own, name its file or that of its authority in SSL_CERT_FILE",
+        ),
+    ];
+    match advice.iter().find(|(words, _)| why.contains(words)) {
+        Some((_, advice)) => format!("{why}: {advice}"),
+        None => why,
+    }
+}
+
 fn certificates(pem: &str) -> Result<Vec<CertificateDer<'static>>, Unusable> {
     let all: Vec<_> =
         CertificateDer::pem_slice_iter(pem.as_bytes()).collect::<Result<_, _>>().map_err(unusable)?;
@@ -82,12 +115,14 @@ fn unusable(why: impl std::fmt::Display) -> Unusable {
 
 impl Verifier {
     fn new(trust: Trust<'_>) -> Result<Self, Unusable> {
-        let (mut roots, given) = match trust {
-            Trust::Usual => (ROOTS.clone(), Vec::new()),
-            Trust::Also(pem) => (ROOTS.clone(), certificates(pem)?),
-            Trust::Only(pem) => (RootCertStore::empty(), certificates(pem)?),
-        };
-        given.iter().try_for_each(|certificate| roots.add(certificate.clone())).map_err(unusable)?;
+        Self::of(match trust {
+            Trust::Usual => USUAL.clone(),
+            Trust::Also(pem) => USUAL.clone().with(pem)?,
+            Trust::Only(pem) => Trusted { roots: RootCertStore::empty(), given: Arc::default() }.with(pem)?,
+        })
+    }
+
+    fn of(Trusted { roots, given }: Trusted) -> Result<Self, Unusable> {
         let authorities =
             WebPkiServerVerifier::builder_with_provider(Arc::new(roots), Arc::new(default_provider()));
         Ok(Self { authorities: authorities.build().map_err(unusable)?, given })
@@ -168,5 +203,19 @@ mod tests {
         assert!(!is_believed(OTHER, "127.0.0.1", 2030));
         assert!(!is_believed(OWN, "127.0.0.2", 2030));
         assert!(!is_believed(OWN, "127.0.0.1", 2020) && !is_believed(OWN, "127.0.0.1", 2130));
+    }
+
+    /// `SSL_CERT_FILE` is how the clients of a node are given one.
+    #[test]
+    fn a_server_is_believed_with_its_own_certificate_if_the_machine_holds_it() {
+        let own = certificates(OWN).unwrap().remove(0);
+        let is_believed = |held: &str| {
+            let now = UnixTime::since_unix_epoch(Duration::from_secs(60 * 31_556_952));
+            let verifier = Verifier::of(Trusted::usual(certificates(held).unwrap())).unwrap();
+            verifier
+                .verify_server_cert(&own, &[], &ServerName::try_from("127.0.0.1").unwrap(), &[], now)
+                .is_ok()
+        };
+        assert!(is_believed(OWN) && !is_believed(OTHER));
     }
 }
