@@ -7,8 +7,9 @@ use std::time::Duration;
 
 use alloy_primitives::{U64, keccak256};
 use axum::body::Body;
-use axum::extract::State;
+use axum::extract::{Request, State};
 use axum::http::StatusCode;
+use axum::middleware::{self, Next};
 use axum::response::{IntoResponse, Response};
 use axum::serve::ListenerExt;
 use axum::{Json, Router, routing};
@@ -24,22 +25,35 @@ use types::Address;
 use url::Url;
 
 use super::chain::Chain;
+use super::habits::{Habits, Refused};
 use super::pruning::{self, Pruning};
 use super::{JSON, answer};
 use crate::rpc::{RpcError, number};
 
+const TOO_MANY_RESULTS: Refused = (-32005, "query returned more than 10000 results", 200);
+
 /// What a client is like. Chances are in a thousand answers.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Script {
+    /// Whose errors it has, and whose manner of pruning.
+    pub habits: Option<Habits>,
+    /// Every request and handshake gets this HTTP status alone.
+    pub status: Option<u16>,
+    /// A provider before it answers this method with this HTTP status.
+    pub forbids: Option<(&'static str, u16)>,
+    /// A provider before it answers so many calls of a batch, and throttles the rest.
+    pub budget: Option<usize>,
     /// The chain that it says it serves.
     pub chain_id: u64,
     /// There is code at every address.
     pub code: bool,
     /// Blocks it says it is behind.
     pub behind: u64,
+    /// It says that it is syncing even if it is not behind.
+    pub is_syncing: bool,
     /// What is shown of the chain ends this many blocks early.
     pub hidden: u64,
-    /// Blocks between the newest and the finalized one.
+    /// Blocks between the newest and the finalized one. With habits and more than there are, none is finalized.
     pub unfinalized: u64,
     /// It tells of new heads over WebSocket.
     pub subscribes: bool,
@@ -51,6 +65,8 @@ pub struct Script {
     pub most_calls: usize,
     /// Blocks in one question of logs.
     pub most_blocks: u64,
+    /// Logs in one answer for several blocks.
+    pub most_logs: Option<u64>,
     /// How more blocks are refused.
     pub refusal: Refusal,
     /// A range that ends beyond the head is answered, not refused.
@@ -109,6 +125,30 @@ impl Script {
             ..rest
         }
     }
+
+    /// One of the real clients, with its default settings.
+    pub fn of(habits: Habits) -> Self {
+        Self {
+            habits: Some(habits),
+            bare_headers: habits.has("eth_getHeaderByNumber"),
+            receipts: habits.has("eth_getBlockReceipts"),
+            most_calls: habits.most("calls").try_into().unwrap_or(usize::MAX),
+            most_blocks: habits.most("blocks"),
+            most_logs: Some(habits.most("results")),
+            index_alone: habits.get("/index_alone").is_some(),
+            order: Order::FirstToLast,
+            ..Self::plain()
+        }
+    }
+
+    fn habit(&self, pointer: &str) -> Option<&'static Value> {
+        self.habits?.get(pointer)
+    }
+
+    /// The client's own error, if it has habits and this one.
+    fn error(&self, pointer: &str, plain: Refused) -> Refused {
+        self.habits.and_then(|habits| habits.error(pointer)).unwrap_or(plain)
+    }
 }
 
 /// How a range that is too wide is refused.
@@ -138,9 +178,6 @@ pub enum Order {
 /// A chain that several clients serve.
 pub type Shared = Arc<Mutex<Chain>>;
 
-/// JSON-RPC code and words, and the HTTP status.
-type Refused = (i32, &'static str, u16);
-
 /// A client without its socket.
 pub struct Backend {
     chain: Shared,
@@ -157,6 +194,11 @@ impl Backend {
     /// A plain one with a chain of its own.
     pub fn new(chain: Chain) -> Arc<Self> {
         Self::with(Arc::new(Mutex::new(chain)), Script::plain(), 0)
+    }
+
+    /// One of the real clients with a chain of its own.
+    pub fn of(habits: Habits, chain: Chain) -> Arc<Self> {
+        Self::with(Arc::new(Mutex::new(chain)), Script::of(habits), 0)
     }
 
     /// One whose chances follow from this seed.
@@ -254,16 +296,25 @@ impl Turn<'_> {
             _ => true,
         };
         let block = pruning::first_block(method, parameters).or_else(|| self.named(first));
+        if let Some((_, status)) = script.forbids.filter(|(forbidden, _)| *forbidden == method) {
+            return Err((-32000, "not in your plan", status));
+        }
         if is_served
             && block.is_some_and(|block| block < self.oldest())
-            && let Some(answer) = script.pruning.answer(method)
+            && let Some(answer) = self.dropped(method)
         {
-            return answer.map_err(|(code, words)| (code, words, 200));
+            return answer;
+        }
+        if *first == "finalized"
+            && script.unfinalized > self.head()
+            && let Some(answer) = script.habits.and_then(|habits| habits.answer("/no_finality"))
+        {
+            return answer;
         }
         Ok(match method {
             "eth_chainId" => json!(U64::from(script.chain_id)),
-            "eth_syncing" if script.behind == 0 => json!(false),
-            "eth_syncing" => json!({ "currentBlock": "0x0", "highestBlock": U64::from(script.behind) }),
+            "eth_syncing" => self.syncing(),
+            "web3_clientVersion" if script.habits.is_some() => json!(script.habit("/version")),
             "eth_getCode" => json!(if script.code { "0x01" } else { "0x" }),
             "eth_getBlockByNumber" => self.block(first),
             "eth_getHeaderByNumber" if is_served => {
@@ -277,8 +328,28 @@ impl Turn<'_> {
                 receipts
             }
             "eth_getLogs" => self.logs(first)?.into(),
-            _ => return Err((-32601, "Method not found", 200)),
+            _ => return Err(script.error("/unknown_method", (-32601, "Method not found", 200))),
         })
+    }
+
+    /// The answer for a block that is pruned, unless it is the usual one without logs.
+    fn dropped(&self, method: &str) -> Option<Result<Value, Refused>> {
+        match self.script.habits {
+            Some(habits) => habits.answer(&format!("/pruned/{method}")),
+            None => Some(self.script.pruning.answer(method)?.map_err(|(code, words)| (code, words, 200))),
+        }
+    }
+
+    fn syncing(&self) -> Value {
+        let script = self.script;
+        if script.behind == 0 && !script.is_syncing {
+            return json!(false);
+        }
+        let is_told = script.habit("/syncing/tells_distance") != Some(&json!(false));
+        let mut progress = script.habit("/syncing/result").cloned().unwrap_or_default();
+        progress["currentBlock"] = json!(U64::from(self.head()));
+        progress["highestBlock"] = json!(U64::from(self.head() + if is_told { script.behind } else { 0 }));
+        progress
     }
 
     fn block(&mut self, name: &Value) -> Value {
@@ -303,7 +374,9 @@ impl Turn<'_> {
             return Err((-32000, "logs are not available", 200));
         }
         let mut logs = if filter["blockHash"].is_string() {
-            let number = self.named(filter).ok_or((-32000, "unknown block", 200))?;
+            let number = self
+                .named(filter)
+                .ok_or(self.script.error("/unknown_hash", (-32000, "unknown block", 200)))?;
             if self.script.index_alone && filter["address"].is_string() && self.is_hole(number) {
                 Vec::new()
             } else {
@@ -335,15 +408,13 @@ impl Turn<'_> {
     fn of_range(&mut self, filter: &Value) -> Result<Vec<Value>, Refused> {
         let (from, to) = (number(&filter["fromBlock"]), number(&filter["toBlock"]));
         if to > self.head() && !self.script.overlooks_end {
-            return Err((-32602, "the range ends beyond the head", 200));
+            return Err(self.script.error("/beyond_head", (-32602, "the range ends beyond the head", 200)));
         }
         let to = match (to.min(self.head()), self.script.refusal) {
             (to, _) if to.saturating_sub(from) < self.script.most_blocks => to,
             (_, Refusal::BadRequest) => return Err((-32602, "the range is too wide", 400)),
             (_, Refusal::TooLarge) => return Err((-32614, "limited to a smaller range", 413)),
-            (_, Refusal::TooManyResults) => {
-                return Err((-32005, "query returned more than 10000 results", 200));
-            }
+            (_, Refusal::TooManyResults) => return Err(self.script.error("/blocks/error", TOO_MANY_RESULTS)),
             (_, Refusal::CutSilently) => from + self.script.most_blocks - 1,
         };
         let mut logs = Vec::new();
@@ -358,6 +429,9 @@ impl Turn<'_> {
             }
             logs.extend(own);
         }
+        if from < to && self.script.most_logs.is_some_and(|most| logs.len() as u64 > most) {
+            return Err(self.script.error("/results/error", TOO_MANY_RESULTS));
+        }
         Ok(if self.happens(self.script.repeats) { [logs.clone(), logs].concat() } else { logs })
     }
 
@@ -367,11 +441,19 @@ impl Turn<'_> {
             return (StatusCode::TOO_MANY_REQUESTS.into_response(), 0);
         }
         let (is_batch, mut status) = (asked.is_array(), StatusCode::OK);
+        let first = json!([asked[0]]);
         asked.as_array_mut().into_iter().for_each(|calls| calls.shuffle(self.random));
         let mut text = if asked.as_array().is_some_and(|calls| calls.len() > self.script.most_calls) {
-            answer::<Value>(&Value::Null, |_, _| Err(RpcError::new(-32600, "batch too large")))
+            let (code, words, whole) = self.script.error("/calls/error", (-32600, "batch too large", 200));
+            status = StatusCode::from_u16(whole).unwrap();
+            let is_listed = self.script.habit("/calls/form") == Some(&json!("first"));
+            answer::<Value>(if is_listed { &first } else { &Value::Null }, |_, _| {
+                Err(RpcError::new(code, words))
+            })
         } else {
+            let mut budget = 0..self.script.budget.unwrap_or(usize::MAX);
             answer(&asked, |method, parameters| {
+                budget.next().ok_or_else(|| RpcError::new(429, "capacity exceeded"))?;
                 self.call(method, parameters).map_err(|(code, words, alone)| {
                     status = StatusCode::from_u16(if is_batch { 200 } else { alone }).unwrap();
                     RpcError::new(code, words)
@@ -389,6 +471,14 @@ impl Turn<'_> {
     }
 }
 
+async fn admit(State(backend): State<Arc<Backend>>, request: Request, next: Next) -> Response {
+    let status = backend.script().status;
+    match status {
+        Some(status) => StatusCode::from_u16(status).unwrap().into_response(),
+        None => next.run(request).await,
+    }
+}
+
 async fn over_http(State(backend): State<Arc<Backend>>, Json(asked): Json<Value>) -> Response {
     for call in asked.as_array().map_or(std::slice::from_ref(&asked), Vec::as_slice) {
         backend.arrives(call["method"].as_str().unwrap(), &call["params"]).await;
@@ -402,7 +492,8 @@ async fn over_http(State(backend): State<Arc<Backend>>, Json(asked): Json<Value>
 
 fn over_websocket(backend: &Arc<Backend>) -> RpcModule<Backend> {
     let mut module = RpcModule::from_arc(Arc::clone(backend));
-    let methods = "eth_chainId eth_syncing eth_getCode eth_getBlockByNumber eth_getHeaderByNumber eth_getBlockReceipts eth_getLogs";
+    let methods = "eth_chainId eth_syncing eth_getCode eth_getBlockByNumber eth_getHeaderByNumber eth_getBlockReceipts eth_getLogs \
+        web3_clientVersion";
     for method in methods.split(' ') {
         let registered = module.register_async_method(method, move |parameters, backend, _| async move {
             let parameters: Value = parameters.parse().unwrap_or_default();
@@ -457,6 +548,7 @@ impl Running {
             .build(over_websocket(backend), stop.clone());
         let sockets = routing::get_service(sockets).handle_error(async |_| StatusCode::BAD_REQUEST);
         let routes = Router::new().route("/", sockets.post(over_http)).with_state(Arc::clone(backend));
+        let routes = routes.layer(middleware::from_fn_with_state(Arc::clone(backend), admit));
         let listener = tokio::net::TcpListener::bind(address).await.unwrap();
         let address = listener.local_addr().unwrap();
         let listener = listener.tap_io(|connection| drop(connection.set_nodelay(true)));

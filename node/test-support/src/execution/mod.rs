@@ -5,6 +5,7 @@ pub mod chain;
 #[cfg(feature = "websocket")]
 pub mod client;
 pub mod events;
+pub mod habits;
 pub mod proxy;
 pub mod pruning;
 

@@ -17,6 +17,8 @@ pub struct Faults {
     pub receipts: AtomicU32,
     /// Transactions that it takes without a word.
     pub sent: AtomicU32,
+    /// It takes transactions, and then answers with this error: a provider has handed them over twice.
+    pub refuses_taken: Mutex<Option<RpcError>>,
     /// A method whose daily quota is used up.
     pub over_quota: OnceLock<&'static str>,
     /// A block whose logs are missing from its answers for ranges.
@@ -91,6 +93,10 @@ pub fn before(
             }
             (None, "eth_sendRawTransaction") if takes_one(&faults.sent) => {
                 behind.ask(method, &params).map(|_| Value::Null)
+            }
+            (None, "eth_sendRawTransaction") => {
+                let hash = behind.ask(method, &params)?;
+                faults.refuses_taken.lock().unwrap().clone().map_or(Ok(hash), Err)
             }
             (None, "eth_getLogs" | "eth_getBlockReceipts") if faults.pruned.load(SeqCst) => Ok(json!([])),
             (None, "eth_getLogs") if params[0]["fromBlock"].is_string() => {
