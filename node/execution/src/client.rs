@@ -2,18 +2,20 @@
 
 use std::collections::BTreeMap;
 use std::fmt::Debug;
-use std::sync::atomic::AtomicU64;
+use std::sync::atomic::Ordering::Relaxed;
+use std::sync::atomic::{AtomicBool, AtomicU64};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
 use alloy_primitives::{Bytes, U64};
 use common::{Backoff, tls};
-use jsonrpsee::core::client::{BatchResponse, ClientT, Subscription, SubscriptionClientT};
+use futures::future::join_all;
+use jsonrpsee::core::client::{BatchResponse, ClientT, Error as RpcError, Subscription, SubscriptionClientT};
 use jsonrpsee::core::params::{ArrayParams, BatchRequestBuilder};
 use jsonrpsee::core::traits::ToRpcParams;
 use jsonrpsee::http_client::{HttpClient, HttpClientBuilder};
 use jsonrpsee::rpc_params;
-use jsonrpsee::ws_client::{WsClient, WsClientBuilder};
+use jsonrpsee::ws_client::WsClientBuilder;
 use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
 use types::timings::Timings;
@@ -24,12 +26,15 @@ use crate::clients::Other;
 use crate::error::CallError;
 use crate::limits::Limits;
 use crate::query::Query;
-use crate::wire::{Header, RawLog, Receipt, SyncProgress};
+use crate::socket::Socket;
+use crate::wire::{Header, RawLog, Receipt};
 
 /// The largest answer that is read, bytes: the receipts of a block that is full of logs.
 const MAX_RESPONSE_BYTES: u32 = 128 * 1024 * 1024;
 /// The same for the logs of several blocks over HTTP, where fewer can be asked for: those of 4,000 registrations.
 const MAX_RANGE_BYTES: u32 = 16 * 1024 * 1024;
+/// For opening a WebSocket, however long its calls may take.
+const CONNECT_WITHIN: Duration = Duration::from_secs(30);
 /// Between two reports of a long reading.
 const REPORT_EVERY: Duration = Duration::from_secs(10);
 /// New heads that may wait unread; beyond it the subscription ends, which is noticed and answered by a reconnect.
@@ -60,7 +65,7 @@ impl Counter {
 
 enum Transport {
     Http(HttpClient),
-    Ws(WsClient),
+    Ws(Box<Socket>),
 }
 
 /// A subscription to new heads. It only signals that there is one.
@@ -98,6 +103,8 @@ pub struct Client {
     pub(crate) is_for_history: bool,
     /// It was found to lack the blocks below this one.
     pub(crate) oldest: AtomicU64,
+    /// It has answered in JSON-RPC: the address is right.
+    has_answered: AtomicBool,
     reported: Mutex<Instant>,
 }
 
@@ -115,10 +122,10 @@ impl Client {
             let builder = WsClientBuilder::default()
                 .with_custom_cert_store(tls)
                 .request_timeout(timeout)
-                .connection_timeout(timeout)
+                .connection_timeout(timeout.min(CONNECT_WITHIN))
                 .max_response_size(MAX_RESPONSE_BYTES)
                 .max_buffer_capacity_per_subscription(HEADS_WAITING);
-            (Transport::Ws(builder.build(url.as_str()).await?), None)
+            (Transport::Ws(Box::new(Socket::open(builder, url).await?)), None)
         } else {
             let http = |most_bytes| {
                 let builder = HttpClientBuilder::default()
@@ -138,6 +145,7 @@ impl Client {
             others: Vec::new(),
             is_for_history: false,
             oldest: AtomicU64::new(0),
+            has_answered: AtomicBool::new(false),
             reported: Instant::now().into(),
         })
     }
@@ -150,6 +158,17 @@ impl Client {
             *reported = Instant::now();
         }
         is_due
+    }
+
+    /// Whether it has given a result since it was connected.
+    pub fn has_answered(&self) -> bool {
+        self.has_answered.load(Relaxed)
+    }
+
+    /// Once the address is known to be right, a refusal speaks of the question.
+    fn understood<R>(&self, answer: Result<R, RpcError>) -> Result<R, CallError> {
+        let has_answered = self.has_answered.fetch_or(answer.is_ok(), Relaxed);
+        answer.map_err(if has_answered { CallError::of_question } else { CallError::from })
     }
 
     /// Calls any method, and waits out rate limits.
@@ -172,17 +191,18 @@ impl Client {
             let began = Instant::now();
             let answer = match transport {
                 Transport::Http(client) => client.request(method, parameters.clone()).await,
-                Transport::Ws(client) => client.request(method, parameters.clone()).await,
+                Transport::Ws(socket) => socket.client().await?.request(method, parameters.clone()).await,
             };
             self.counter.request(method, began);
-            match answer.map_err(CallError::from) {
+            match self.understood(answer) {
                 Err(CallError::Throttled) if waits(&mut backoff).await => {}
                 answer => return answer,
             }
         }
     }
 
-    /// Many calls of one method in one request; the answers stand in the order of the questions.
+    /// Many calls of one method at once; the answers stand in the order of the questions. Providers throttle call by call, so only
+    /// what was throttled is asked again.
     pub(crate) async fn batch<R: DeserializeOwned + Debug + Send + 'static>(
         &self,
         method: &'static str,
@@ -191,54 +211,64 @@ impl Client {
         if let [question] = questions.as_slice() {
             return Ok(vec![self.call(method, question.clone()).await?]);
         }
-        let mut backoff = THROTTLE_PAUSES;
+        let mut open: Vec<_> = questions.into_iter().enumerate().collect();
+        let (mut answers, mut backoff) = (BTreeMap::new(), THROTTLE_PAUSES);
         loop {
-            let began = Instant::now();
-            let answers = self.batch_once(method, &questions).await;
+            let (began, asked) =
+                (Instant::now(), open.iter().map(|(_, question)| question.clone()).collect());
+            let given = self.batch_once(method, asked).await;
             self.counter.request(method, began);
-            match answers {
-                Err(CallError::Throttled) if waits(&mut backoff).await => {}
-                answer => return answer,
+            if !matches!(given, Err(CallError::Throttled)) {
+                for ((place, question), answer) in std::mem::take(&mut open).into_iter().zip(given?) {
+                    if matches!(answer, Err(CallError::Throttled)) {
+                        open.push((place, question));
+                    } else {
+                        answers.insert(place, answer?);
+                        backoff.reset();
+                    }
+                }
+            }
+            if open.is_empty() {
+                return Ok(answers.into_values().collect());
+            }
+            if !waits(&mut backoff).await {
+                return Err(CallError::Throttled);
             }
         }
     }
 
+    /// An answer for each question.
     async fn batch_once<R: DeserializeOwned + Debug + Send + 'static>(
         &self,
         method: &str,
-        questions: &[ArrayParams],
-    ) -> Result<Vec<R>, CallError> {
-        let mut batch = BatchRequestBuilder::new();
+        questions: Vec<ArrayParams>,
+    ) -> Result<Vec<Result<R, CallError>>, CallError> {
+        let client = match &self.transport {
+            Transport::Http(client) => client,
+            // The refusal of a whole batch has no id that fits, which would end the connection. Single calls need not wait for each other here.
+            Transport::Ws(socket) => {
+                let client = socket.client().await?;
+                let asked: Vec<_> =
+                    questions.into_iter().map(|question| client.request(method, question)).collect();
+                return Ok(join_all(asked).await.into_iter().map(|answer| self.understood(answer)).collect());
+            }
+        };
+        let (mut batch, count) = (BatchRequestBuilder::new(), questions.len());
         for question in questions {
             let unreadable = |error: serde_json::Error| CallError::Unreadable(error.to_string());
-            batch.insert(method, question.clone()).map_err(unreadable)?;
+            batch.insert(method, question).map_err(unreadable)?;
         }
-        let answers: BatchResponse<'_, R> = match &self.transport {
-            Transport::Http(client) => client.batch_request(batch).await?,
-            Transport::Ws(client) => client.batch_request(batch).await?,
-        };
-        if answers.len() != questions.len() {
+        let answers: BatchResponse<'_, R> = self.understood(client.batch_request(batch).await)?;
+        if answers.len() != count {
             return Err(CallError::Unreadable("it left out answers".to_owned()));
         }
-        let answers = answers.into_iter();
-        answers.map(|answer| answer.map_err(|error| CallError::of_answer(&error))).collect()
+        Ok(answers.into_iter().map(|answer| answer.map_err(|error| CallError::of_answer(&error))).collect())
     }
 
     /// The chain it serves.
     pub async fn chain_id(&self) -> Result<u64, CallError> {
         let id: U64 = self.call("eth_chainId", rpc_params![]).await?;
         Ok(id.to())
-    }
-
-    /// Blocks it is behind, by its own account.
-    pub async fn behind(&self) -> Result<u64, CallError> {
-        let answer: Value = self.call("eth_syncing", rpc_params![]).await?;
-        if answer == Value::Bool(false) {
-            return Ok(0);
-        }
-        let progress: SyncProgress =
-            serde_json::from_value(answer).map_err(|error| CallError::Unreadable(error.to_string()))?;
-        Ok(progress.behind())
     }
 
     /// Whether there is code at an address.
@@ -284,11 +314,13 @@ impl Client {
 
     /// Subscribes to new heads; `None` where the client has no subscriptions.
     pub async fn heads(&self) -> Result<Option<Heads>, CallError> {
-        let Transport::Ws(client) = &self.transport else { return Ok(None) };
-        match client.subscribe("eth_subscribe", rpc_params!["newHeads"], "eth_unsubscribe").await {
+        let Transport::Ws(socket) = &self.transport else { return Ok(None) };
+        let client = socket.client().await?;
+        match self
+            .understood(client.subscribe("eth_subscribe", rpc_params!["newHeads"], "eth_unsubscribe").await)
+        {
             Ok(heads) => Ok(Some(Heads(heads))),
             Err(error) => {
-                let error = CallError::from(error);
                 if matches!(error, CallError::Lost(_) | CallError::NotServed(_)) {
                     return Err(error);
                 }

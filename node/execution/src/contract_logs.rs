@@ -11,7 +11,7 @@ use url::Url;
 use crate::BlockRef;
 use crate::clients::{Clients, check_urls};
 use crate::reading::{self, FoundBlock, ReadError, WINDOW};
-use crate::{CallError, Client, Query, RawLog};
+use crate::{CallError, Client, Header, Query, RawLog};
 
 /// How often each client may fail in a row before the reading is given up.
 const ATTEMPTS: u32 = 3;
@@ -193,8 +193,7 @@ impl ContractLogs {
         is_over: impl Fn() -> bool,
     ) -> Result<(), ReadError> {
         let client = self.clients.connect(place).await?;
-        self.check_chain(&client).await?;
-        let head = client.head().await?;
+        let head = self.checked_head(&client).await?;
         loop {
             let first = found.end.map_or(self.rules.deploy_block, |end| end.number.saturating_add(1));
             if first > head.number() || is_over() {
@@ -211,16 +210,18 @@ impl ContractLogs {
         }
     }
 
-    async fn check_chain(&self, client: &Client) -> Result<(), CallError> {
+    /// The head of a client that serves this chain and is not syncing.
+    async fn checked_head(&self, client: &Client) -> Result<Header, CallError> {
         let (found, expected) = (client.chain_id().await?, self.rules.chain_id);
         if found != expected {
             return Err(CallError::Lost(format!(
                 "it serves chain {found}, this network is on chain {expected}"
             )));
         }
-        match client.behind().await? {
-            0 => Ok(()),
-            behind => Err(CallError::Lost(format!("it is syncing, {behind} blocks behind"))),
+        let (syncing, head) = (client.syncing().await?, client.head().await?);
+        if syncing.lags(&head, &self.rules) {
+            return Err(CallError::Lost(format!("it is {syncing}")));
         }
+        Ok(head)
     }
 }

@@ -13,6 +13,10 @@ const METHOD_NOT_FOUND: i32 = -32601;
 const HISTORY_PRUNED: i32 = 4444;
 /// Geth and most others: the call was reverted.
 const REVERTED: i32 = 3;
+/// Older Nethermind: the call failed in the virtual machine, and the data say how.
+const VM_ERROR: i32 = -32015;
+const UNAUTHORIZED: u16 = 401;
+const REQUEST_TIMEOUT: u16 = 408;
 const TOO_MANY_REQUESTS: u16 = 429;
 
 /// Why a call failed.
@@ -64,7 +68,12 @@ impl CallError {
 
     /// Whether the client has understood the question and gives no answer, in whatever words.
     pub(crate) const fn is_refusal(&self) -> bool {
-        matches!(self, Self::Refused { .. } | Self::Status(400..500))
+        matches!(self, Self::Refused { .. } | Self::Status(400..=499 | 501)) && !self.is_passing()
+    }
+
+    /// Whether the client, or a gateway before it, says that it is busy or away.
+    pub const fn is_passing(&self) -> bool {
+        matches!(self, Self::Status(REQUEST_TIMEOUT | 500 | 502..))
     }
 
     /// Whether the client says, by the code that JSON-RPC has for it, that it does not know the method.
@@ -84,20 +93,18 @@ impl CallError {
         }
         Self::Refused { code, message: message.to_owned(), revert }
     }
-}
 
-impl From<RpcError> for CallError {
-    fn from(error: RpcError) -> Self {
-        if let Some(why) = refusal(&error) {
-            return Self::NotServed(why);
-        }
+    /// The failure of a client that has answered before. Providers refuse a method or old blocks under any status.
+    pub(crate) fn of_question(error: RpcError) -> Self {
         if let RpcError::Transport(cause) = &error
             && let Some(HttpError::Rejected { status_code }) = cause.downcast_ref()
         {
-            return if *status_code == TOO_MANY_REQUESTS {
-                Self::Throttled
-            } else {
-                Self::Status(*status_code)
+            return match *status_code {
+                TOO_MANY_REQUESTS => Self::Throttled,
+                UNAUTHORIZED => Self::NotServed(
+                    "it answered with HTTP status 401: it no longer takes the login or key".to_owned(),
+                ),
+                status => Self::Status(status),
             };
         }
         if let RpcError::Transport(cause) = &error
@@ -118,17 +125,30 @@ impl From<RpcError> for CallError {
             | RpcError::HttpNotImplemented
             | RpcError::EmptyBatchRequest(_)
             | RpcError::RegisterMethod(_)
-            | RpcError::ServiceDisconnect) => Self::Lost(in_full(&error)),
+            | RpcError::ServiceDisconnect) => Self::Lost(common::tls::with_advice(in_full(&error))),
         }
     }
 }
 
-/// The data of a revert, where the error is one: hex text, which some clients wrap in an object.
+/// The failure of a first contact.
+impl From<RpcError> for CallError {
+    fn from(error: RpcError) -> Self {
+        refusal(&error).map_or_else(|| Self::of_question(error), Self::NotServed)
+    }
+}
+
+/// The data of a revert, where the error is one: hex text, which some clients wrap in an object or put after a word.
 fn revert_of(error: &ErrorObject<'_>) -> Option<Vec<u8>> {
     let data = error.data().and_then(|data| serde_json::from_str::<serde_json::Value>(data.get()).ok());
-    let text = data.as_ref().and_then(|data| data.as_str().or_else(|| data.get("data")?.as_str()));
-    let bytes = text.and_then(|text| alloy_primitives::hex::decode(text.strip_prefix("0x")?).ok());
-    bytes.or_else(|| (error.code() == REVERTED || error.message().contains("revert")).then(Vec::new))
+    let text = data
+        .as_ref()
+        .and_then(|data| data.as_str().or_else(|| data.get("data")?.as_str()))
+        .unwrap_or_default();
+    let bytes =
+        text.split(' ').take(2).find_map(|word| alloy_primitives::hex::decode(word.strip_prefix("0x")?).ok());
+    let is_named = [error.message(), text].iter().any(|words| words.to_lowercase().contains("revert"));
+    let is_revert = error.code() == REVERTED || is_named || (error.code() == VM_ERROR && bytes.is_some());
+    is_revert.then(|| bytes.unwrap_or_default())
 }
 
 /// An error with its causes: the first one alone mostly says "transport".
@@ -162,11 +182,34 @@ mod tests {
             (3, "execution reverted", json!("0x961e"), Some(vec![0x96, 0x1e])),
             (-32000, "reverted", json!({ "data": "0x961e" }), Some(vec![0x96, 0x1e])),
             (3, "execution reverted: rate limit", Value::Null, Some(Vec::new())),
+            (-32015, "VM execution error.", json!("err: revert (supplied gas 36000000)"), Some(Vec::new())),
+            (-32015, "VM execution error.", json!("Out of gas"), None),
             (-32000, "nonce too low", Value::Null, None),
+            (-32000, "not processed in time", json!("0x961e"), None),
         ] {
             let error = answered(code, message, data);
             assert!(matches!(&error, CallError::Refused { revert, .. } if *revert == expected), "{error:?}");
         }
+    }
+
+    #[test]
+    fn the_reason_of_a_revert_is_found_with_each_client() {
+        for habits in test_support::execution::habits::Habits::all() {
+            for answer in habits.get("/revert").unwrap().as_array().unwrap() {
+                let error = CallError::of_answer(&serde_json::from_str(&answer.to_string()).unwrap());
+                let reason = [0x96, 0x1e, 0x3e, 0x8c];
+                assert!(
+                    matches!(&error, CallError::Refused { revert: Some(data), .. } if *data == reason),
+                    "{answer}"
+                );
+            }
+        }
+    }
+
+    /// Besu answers 408 when a call takes too long.
+    #[test]
+    fn a_busy_client_has_refused_nothing() {
+        assert_eq!([408, 500, 503].map(|status| CallError::Status(status).is_refusal()), [false; 3]);
     }
 
     #[test]
@@ -184,10 +227,11 @@ mod tests {
     /// Providers say "too much" in every way there is.
     #[test]
     fn less_is_asked_for_however_a_request_is_refused() {
-        let is_too_much = |error: HttpError| CallError::from(RpcError::Transport(error.into())).is_too_much();
+        let is_too_much =
+            |error: HttpError| CallError::of_question(RpcError::Transport(error.into())).is_too_much();
         let status = |status_code| is_too_much(HttpError::Rejected { status_code });
-        assert_eq!([400, 413, 422, 500, 502, 504].map(status), [true; 6]);
-        assert_eq!([401, 403, 404, 429].map(status), [false; 4]);
+        assert_eq!([400, 403, 413, 422, 500, 502, 504].map(status), [true; 7]);
+        assert_eq!([401, 429].map(status), [false; 2]);
         assert!(is_too_much(HttpError::Http(BodyError::TooLarge)));
         assert!(CallError::from(RpcError::RequestTimeout).is_too_much());
     }

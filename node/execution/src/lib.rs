@@ -17,6 +17,10 @@ mod query;
 pub mod reading;
 mod refusal;
 mod retention;
+mod socket;
+mod syncing;
+#[cfg(test)]
+mod tests;
 mod wire;
 
 pub use client::{Client, Counter, Heads};
@@ -25,5 +29,5 @@ pub use contract_logs::{CompleteLogs, ContractLog, ContractLogs, LogsError, Prog
 pub use error::CallError;
 pub use limits::{Has, Limits};
 pub use query::Query;
-pub use refusal::refusal;
+pub use syncing::Syncing;
 pub use wire::{BlockRef, Header, RawLog, Receipt};

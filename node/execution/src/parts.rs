@@ -213,6 +213,11 @@ impl Client {
                 self.limits.refused(kind, size);
                 true
             }
+            // A batch may be more than a provider allows in any second.
+            Err(CallError::Throttled) if kind == Kind::Calls => {
+                self.limits.refused(kind, size);
+                true
+            }
             Err(_) => true,
         }
     }

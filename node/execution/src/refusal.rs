@@ -6,36 +6,49 @@ use jsonrpsee::http_client::transport::Error as HttpError;
 /// The engine port lets nobody in without a token that execution client and beacon node share.
 const LOCKED: &str = "this is the engine port of an execution client (8551 as a rule), which serves its beacon node alone, or a login is wanted: \
     give the JSON-RPC port (8545 as a rule), or an address such as http://user:password@host:port";
+/// Geth, Erigon and Besu check the name in the address. Reth says the same to the wrong protocol, and older Nethermind at its engine port.
+const FORBIDDEN: &str = "it does not take this host name: allow it with --http.vhosts (Geth and Erigon, which take any IP address), \
+    --host-allowlist (Besu) or --JsonRpc.AllowedHosts (Nethermind). Otherwise check the key or login, and the port: as a rule http:// for 8545, \
+    ws:// for 8546, and never the engine port, 8551";
 const ABSENT: &str = "there is no JSON-RPC at this address, and beacon nodes answer like this: give that of an execution client (port 8545 as a \
-    rule), with the path that its provider names";
+    rule), with the path that its provider names. A WebSocket port (8546 as a rule) needs ws://";
+const NO_HTTP: &str = "it takes no such request: a WebSocket port (8546 as a rule) needs ws://, a port with TLS https://, and a provider its path";
+const NO_WEBSOCKET: &str =
+    "this port takes no WebSocket: write http://, or give the WebSocket port (8546 as a rule)";
+const MOVED: &str =
+    "it redirects, which is not followed: give the address that it leads to, often the same with https://";
 /// How clients speak of the missing token when they answer in JSON-RPC.
 const TOKEN: [&str; 3] = ["jwt", "missing token", "authentication error"];
 
-/// What an answer means that speaks of the address and not of the question, and what to do; `None` for any other.
-#[must_use]
-pub fn refusal(error: &RpcError) -> Option<String> {
+/// What a first answer means that speaks of the address and not of the question, and what to do; `None` for any other.
+pub(crate) fn refusal(error: &RpcError) -> Option<String> {
     if let RpcError::Call(answer) = error {
         let message = answer.message().to_lowercase();
         let is_locked = TOKEN.iter().any(|words| message.contains(words));
         return is_locked.then(|| format!("it answered {:?}: {LOCKED}", answer.message()));
     }
-    let status = status(error)?;
+    let (status, is_handshake) = status(error)?;
     let meaning = match status {
-        401 | 403 => LOCKED,
+        401 => LOCKED,
+        403 => FORBIDDEN,
+        200..300 | 400 | 405 if is_handshake => NO_WEBSOCKET,
+        300..400 => MOVED,
+        400 | 426 => NO_HTTP,
         404 | 405 | 501 => ABSENT,
         _ => return None,
     };
     Some(format!("it answered with HTTP status {status}: {meaning}"))
 }
 
-fn status(error: &RpcError) -> Option<u16> {
+/// The HTTP status, and whether it answered the handshake of a WebSocket.
+fn status(error: &RpcError) -> Option<(u16, bool)> {
     let RpcError::Transport(cause) = error else { return None };
     if let Some(HttpError::Rejected { status_code }) = cause.downcast_ref() {
-        return Some(*status_code);
+        return Some((*status_code, false));
     }
-    // The type of a refused WebSocket handshake is not public.
+    // The type of a refused handshake is not public.
     let words = cause.to_string();
-    words.split_once("rejected with status code: ")?.1.trim().parse().ok()
+    Some((words.split_once("rejected with status code: ")?.1.trim().parse().ok()?, true))
 }
 
 #[cfg(test)]
@@ -54,7 +67,8 @@ mod tests {
         for status in [404, 405, 501] {
             assert!(rejected(status).unwrap().contains("beacon nodes answer like this"));
         }
-        assert_eq!((rejected(400), rejected(413), rejected(429), rejected(503)), (None, None, None, None));
+        assert!(rejected(308).unwrap().contains("redirects"));
+        assert_eq!([413, 429, 503].map(rejected), [None, None, None]);
         let handshake = RpcError::Transport("Connection rejected with status code: 401".into());
         assert!(refusal(&handshake).unwrap().contains("engine port"));
         let answered =

@@ -2,7 +2,7 @@
 
 use jsonrpsee::rpc_params;
 
-use crate::Client;
+use crate::{Client, Syncing};
 
 macro_rules! advice {
     ($flags:literal) => {
@@ -32,6 +32,8 @@ const ADVICE: [(&str, &str); 6] = [
 ];
 const UNKNOWN: &str =
     advice!("use a client that keeps all receipts: deploy/RUNNING.md has the flags of each");
+/// Nethermind fetches old receipts after it has reached the head.
+const SYNCING: &str = advice!("let the client finish: it is still syncing, and may be fetching them");
 
 fn advice_for(version: &str) -> &'static str {
     let version = version.to_lowercase();
@@ -41,6 +43,9 @@ fn advice_for(version: &str) -> &'static str {
 impl Client {
     /// What to do if this client lacks the contract's first blocks.
     pub async fn advice_on_history(&self) -> &'static str {
+        if self.syncing().await.is_ok_and(|syncing| syncing != Syncing::No) {
+            return SYNCING;
+        }
         advice_for(&self.call::<String>("web3_clientVersion", rpc_params![]).await.unwrap_or_default())
     }
 }

@@ -145,18 +145,3 @@ impl RawLog {
         self.counted.unwrap_or_else(|| self.log_index.to())
     }
 }
-
-/// The answer of `eth_syncing`, when it is not `false`.
-#[derive(Debug, Deserialize)]
-#[serde(rename_all = "camelCase")]
-pub(crate) struct SyncProgress {
-    current_block: U64,
-    highest_block: U64,
-}
-
-impl SyncProgress {
-    /// Blocks it is behind.
-    pub(crate) fn behind(&self) -> u64 {
-        self.highest_block.to::<u64>().saturating_sub(self.current_block.to())
-    }
-}

@@ -49,7 +49,7 @@ mod storage;
 pub mod strangers;
 
 pub use error::RegistryError;
-pub use execution::{BlockRef, CompleteLogs, ContractLog, ContractLogs, LogsError, Progress, refusal};
+pub use execution::{BlockRef, CompleteLogs, ContractLog, ContractLogs, LogsError, Progress};
 pub use follower::Follower;
 pub use follower::checkpoints::CheckpointSource;
 pub use follower::handle::{Registry, RegistryConfig, Timing};

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use execution::{CallError, Client};
+use execution::{CallError, Client, Syncing};
 
 use super::{Follower, Trouble, staleness, unreachable};
 use crate::error::RegistryError;
@@ -79,31 +79,28 @@ impl Follower {
                 RegistryError::OtherChain { url: name.to_string(), found, expected },
             ));
         }
-        let behind = client.behind().await.map_err(failed)?;
+        let syncing = client.syncing().await.map_err(failed)?;
         let newest = client.head().await.map_err(failed)?;
         let head = newest.number();
         // The block of a snapshot may be one that never comes.
         let read = self.cursor().filter(|_| !self.is_from_snapshot());
         let read = read.map_or(rules.deploy_block, |cursor| cursor.number);
-        let problem = if behind > TOLERATED_BEHIND {
+        let behind = syncing.blocks();
+        let lags = syncing.lags(&newest, &rules);
+        let problem = if behind > TOLERATED_BEHIND || (lags && syncing == Syncing::Untold) {
             Some(Problem::ClientSyncing { url: name.to_string(), behind })
         } else if head < read {
             Some(Problem::ClientBehind { url: name.to_string(), head, read })
         } else {
             None
         };
-        let has_contract = behind <= TOLERATED_BEHIND && head >= rules.deploy_block;
-        match problem {
-            // Whether the contract is there cannot be told before the client knows the block it was deployed in.
-            Some(problem) if !self.has_connected && !has_contract => Err(Trouble::Client(problem)),
-            problem => {
-                if !client.has_code(rules.contract).await.map_err(failed)? {
-                    let contract = rules.contract;
-                    return Err(self.unfit(
-                        name.to_string(),
-                        RegistryError::NoContract { url: name.to_string(), contract },
-                    ));
-                }
+        // Whether the contract is there cannot be told before the client knows the block it was deployed in.
+        let can_tell = behind <= TOLERATED_BEHIND && head >= rules.deploy_block;
+        if let Some(problem) = problem.as_ref().filter(|_| !self.has_connected && !can_tell) {
+            return Err(Trouble::Client(problem.clone()));
+        }
+        match (client.has_code(rules.contract).await, problem) {
+            (Ok(true), problem) => {
                 self.has_connected = true;
                 let stands_still = staleness(&client, &newest, self.timing.leave_after);
                 Ok(Tried {
@@ -112,6 +109,13 @@ impl Follower {
                     problem: problem.or(stands_still),
                 })
             }
+            // One that syncs anew has no state yet.
+            (_, Some(problem)) if lags || !can_tell => Err(Trouble::Client(problem)),
+            (Ok(false), _) => {
+                let (url, contract) = (name.to_string(), rules.contract);
+                Err(self.unfit(url.clone(), RegistryError::NoContract { url, contract }))
+            }
+            (Err(error), _) => Err(failed(error)),
         }
     }
 

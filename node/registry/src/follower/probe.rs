@@ -4,7 +4,7 @@ use std::time::{Duration, Instant};
 
 use execution::Clients;
 use execution::reading;
-use execution::{CallError, Client, Has, Query};
+use execution::{CallError, Client, Has, Query, Syncing};
 use types::rules::NetworkRules;
 use url::Url;
 
@@ -26,8 +26,10 @@ pub struct Probe {
     client: Client,
     /// Its address without credentials.
     pub name: String,
-    /// Blocks that it has still to sync, by its own account.
-    pub behind: u64,
+    /// Whether it is syncing, by its own account.
+    pub syncing: Syncing,
+    /// It has not reached the chain's head: what it lacks says nothing yet.
+    pub lags: bool,
     /// Its newest block.
     pub head: u64,
     /// When that was made, in Unix seconds.
@@ -50,15 +52,18 @@ impl Probe {
         if found != expected {
             return Err(ProbeError::Unfit(RegistryError::OtherChain { url: name, found, expected }));
         }
-        let behind = client.behind().await.map_err(failed)?;
+        let syncing = client.syncing().await.map_err(failed)?;
         let began = Instant::now();
         let head = client.head().await.map_err(failed)?;
         let latency = began.elapsed();
-        let is_deployed = behind == 0 && head.number() >= rules.deploy_block;
-        if is_deployed && !client.has_code(rules.contract).await.map_err(failed)? {
+        let lags = syncing.lags(&head, rules);
+        if !lags
+            && head.number() >= rules.deploy_block
+            && !client.has_code(rules.contract).await.map_err(failed)?
+        {
             return Err(ProbeError::Unfit(RegistryError::NoContract { url: name, contract: rules.contract }));
         }
-        Ok(Self { client, name, behind, head: head.number(), head_time: head.timestamp(), latency })
+        Ok(Self { client, name, syncing, lags, head: head.number(), head_time: head.timestamp(), latency })
     }
 
     /// Tests a history client, which is not asked for its head; returns its address without credentials.

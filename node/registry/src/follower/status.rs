@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use execution::BlockRef;
+use execution::{BlockRef, Syncing};
 use types::{PublicKeyBytes, Root};
 
 use crate::storage::basis::Basis;
@@ -24,21 +24,21 @@ pub enum Problem {
         reason: String,
     },
     /// It is catching up itself.
-    #[error("execution client {url} is syncing, {behind} blocks behind")]
+    #[error("execution client {url} is {}", if *.behind == 0 { Syncing::Untold } else { Syncing::Behind(*.behind) })]
     ClientSyncing {
         /// Without credentials.
         url: String,
-        /// Blocks.
+        /// Blocks; 0 if it does not tell.
         behind: u64,
     },
     /// Its head is below what was read before.
-    #[error("execution client {url} is behind: its head is block {head}, block {read} was read already")]
+    #[error("execution client {url} is behind: its head is block {head}, and block {read} is needed")]
     ClientBehind {
         /// Without credentials.
         url: String,
         /// Its head.
         head: u64,
-        /// Our cursor.
+        /// Our cursor, or the contract's first block.
         read: u64,
     },
     /// No new block for a long time: the client is stalled, or the chain is.

@@ -7,6 +7,7 @@ mod binding;
 mod changing_over;
 mod client_trouble;
 mod completeness;
+mod each_client;
 mod first_start;
 mod following;
 mod keeping;

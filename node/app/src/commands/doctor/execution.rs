@@ -30,19 +30,23 @@ pub(super) async fn check(
             return vec![Grade::Failed.of("execution client", error, advice)];
         }
     };
-    let Probe { name, behind, head, head_time, latency, .. } = &client;
+    let Probe { name, syncing, lags, head, head_time, latency, .. } = &client;
     let (age, timing) = ((operator::unix_millis() / 1_000).saturating_sub(*head_time), Timing::of(rules));
     let late = age.saturating_sub(empty_slots.saturating_mul(rules.seconds_per_slot));
     let sync = Grade::at_most(late, timing.leave_after.as_secs(), timing.stale_after.as_secs())
-        .max(Grade::Warning.when(*behind > 0 || age > timing.leave_after.as_secs()));
+        .max(Grade::Warning.when(*lags || age > timing.leave_after.as_secs()));
+    let sync = sync.of(
+        "execution client",
+        format!("{name}: block {head}, {age} s old, {syncing}"),
+        "unless the chain itself lacks blocks, let it sync, and check the beacon node that drives it",
+    );
+    if *lags {
+        return vec![sync, Grade::Skipped.of("execution history", name, "let the client sync")];
+    }
     let history = history(&client, rules, if_pruned).await;
     let has_receipts = client.has_receipts().await;
     vec![
-        sync.of(
-            "execution client",
-            format!("{name}: block {head}, {age} s old, {behind} left to sync"),
-            "unless the chain itself lacks blocks, let it sync, and check the beacon node that drives it",
-        ),
+        sync,
         Grade::at_most(latency.as_millis(), 500, 5_000).of(
             "execution latency",
             format!("{name}: {}", millis(*latency)),

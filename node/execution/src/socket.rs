@@ -1,0 +1,35 @@
+//! A WebSocket that is opened again when it has ended, as HTTP connections are: clients restart, and proxies close what is idle.
+
+use std::sync::Arc;
+
+use jsonrpsee::ws_client::{WsClient, WsClientBuilder};
+use tokio::sync::Mutex;
+use url::Url;
+
+use crate::CallError;
+
+pub(crate) struct Socket {
+    builder: WsClientBuilder,
+    url: Url,
+    client: Mutex<Arc<WsClient>>,
+}
+
+impl Socket {
+    pub(crate) async fn open(builder: WsClientBuilder, url: &Url) -> Result<Self, CallError> {
+        let client = Mutex::new(connect(&builder, url).await?);
+        Ok(Self { builder, url: url.clone(), client })
+    }
+
+    /// The open connection. Calls that were under way on an earlier one have failed.
+    pub(crate) async fn client(&self) -> Result<Arc<WsClient>, CallError> {
+        let mut client = self.client.lock().await;
+        if !client.is_connected() {
+            *client = connect(&self.builder, &self.url).await?;
+        }
+        Ok(Arc::clone(&client))
+    }
+}
+
+async fn connect(builder: &WsClientBuilder, url: &Url) -> Result<Arc<WsClient>, CallError> {
+    Ok(Arc::new(Box::pin(builder.clone().build(url.as_str())).await?))
+}
