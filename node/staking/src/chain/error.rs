@@ -72,6 +72,11 @@ pub enum ChainError {
         /// The client's chain.
         found: u64,
     },
+    /// The client has not reached the registry yet.
+    #[error(
+        "the execution client is {0}: wait, or use another client (--execution-url; execution.urls in the configuration)"
+    )]
+    Syncing(execution::Syncing),
     /// Nothing is deployed where the registry should be.
     #[error(
         "there is no contract at {address} on chain {chain_id}: check `contract` in the network file (is the registry deployed? is the client synchronised?)"
@@ -324,7 +329,7 @@ pub enum ChainError {
     NoToken,
     /// What the registry logged cannot be read completely.
     #[error(
-        "what the registry logged cannot be read completely: {0}. Give a client that keeps all receipts with --execution-url"
+        "what the registry logged cannot be read completely: {0}. Run the command again, or give another client with --execution-url"
     )]
     Logs(#[from] execution::LogsError),
     /// The client has dropped events that are needed.

@@ -195,12 +195,12 @@ impl Rpc {
     }
 
     pub async fn send_raw(&self, transaction: &[u8]) -> Result<B256, ChainError> {
-        self.ask("eth_sendRawTransaction", rpc_params![Bytes::copy_from_slice(transaction)]).await
+        self.ask_once("eth_sendRawTransaction", rpc_params![Bytes::copy_from_slice(transaction)]).await
     }
 
-    /// `None` while the transaction is in no block.
+    /// `None` while the transaction is in no block. Whoever waits for it asks again at their own pace.
     pub async fn receipt(&self, hash: B256) -> Result<Option<Receipt>, ChainError> {
-        self.ask("eth_getTransactionReceipt", rpc_params![hash]).await
+        self.ask_once("eth_getTransactionReceipt", rpc_params![hash]).await
     }
 
     /// Whether the client has the transaction, in its pool or in a block.

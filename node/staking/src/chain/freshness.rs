@@ -56,10 +56,13 @@ impl Registry {
 
     /// The head, if the account has at least this many transactions by then. A client may take a moment to show a new block in all its answers.
     async fn head_with(&self, account: Address, transactions: u64) -> Result<Option<u64>, ChainError> {
-        for _ in 0..ATTEMPTS {
+        for left in (0..ATTEMPTS).rev() {
             let head = self.rpc.block_number().await?;
-            if self.rpc.nonce_at(account, head).await? >= transactions {
-                return Ok(Some(head));
+            match self.rpc.nonce_at(account, head).await {
+                Ok(count) if count >= transactions => return Ok(Some(head)),
+                // One that lacks the block, or its state, refuses.
+                Err(error) if left == 0 || !error.is_refusal() => return Err(error),
+                Ok(_) | Err(_) => {}
             }
             tokio::time::sleep(PAUSE).await;
         }

@@ -103,8 +103,14 @@ impl Registry {
         if found != expected {
             return Err(ChainError::OtherChain { network: network.name.clone(), expected, found });
         }
-        if rpc.code(address).await?.is_empty() {
-            return Err(ChainError::NoContract { address, chain_id: found });
+        let no_contract = ChainError::NoContract { address, chain_id: found };
+        if let Some(error) =
+            rpc.code(address).await.map_or_else(Some, |code| code.is_empty().then_some(no_contract))
+        {
+            // One that syncs has no state, or an old one.
+            let lag =
+                if matches!(error, ChainError::Unreachable { .. }) { None } else { rpc.lag(network).await };
+            return Err(lag.map_or(error, ChainError::Syncing));
         }
         let generation = generation(&rpc, address).await?;
         Ok(Self {

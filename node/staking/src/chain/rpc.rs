@@ -4,16 +4,20 @@ use std::ops::RangeInclusive;
 use std::sync::Arc;
 use std::time::Duration;
 
-use common::SafeUrl;
+use common::{Backoff, SafeUrl};
 use contracts_abi::Revert;
-use execution::{BlockRef, CallError, Client, ContractLog, Counter, Limits, Query};
+use execution::{BlockRef, CallError, Client, ContractLog, Counter, Limits, Query, Syncing};
 use jsonrpsee::core::params::ArrayParams;
 use serde::de::DeserializeOwned;
+use types::NetworkRules;
 
 use super::error::ChainError;
 
 /// A request that takes longer is given up.
 pub(super) const REQUEST_TIMEOUT: Duration = Duration::from_secs(30);
+/// Pauses after a failure that may pass, and how many are made.
+const PAUSES: Backoff = Backoff::new(Duration::from_millis(250), Duration::MAX);
+const REPEATS: u32 = 4;
 /// Blocks whose logs are held at once, and between two reports of progress.
 const WINDOW: u64 = 40_000;
 
@@ -26,6 +30,11 @@ pub struct Rpc {
 impl Rpc {
     /// Prepares the connection; a WebSocket is opened at once.
     pub async fn connect(url: &str) -> Result<Self, ChainError> {
+        Self::connect_with(url, REQUEST_TIMEOUT).await
+    }
+
+    /// The same, with this time for each request.
+    pub(super) async fn connect_with(url: &str, timeout: Duration) -> Result<Self, ChainError> {
         let url: SafeUrl =
             url.parse().map_err(|_| ChainError::Url { url: common::redact::HIDDEN.to_owned() })?;
         let name = url.to_string();
@@ -33,13 +42,21 @@ impl Rpc {
             return Err(ChainError::Url { url: name });
         }
         let limits = Arc::new(Limits::for_few_logs());
-        let client =
-            Client::connect(url.expose(), name.as_str().into(), limits, Counter::default(), REQUEST_TIMEOUT);
+        let client = Client::connect(url.expose(), name.as_str().into(), limits, Counter::default(), timeout);
         Ok(Self { client: client.await.map_err(|error| explained(&name, "connect", error))?, url })
     }
 
-    /// Makes one request, and retries it while the client rate-limits.
+    /// Asks a question that changes nothing, and again after a failure that may pass.
     pub async fn ask<T: DeserializeOwned>(
+        &self,
+        method: &'static str,
+        params: ArrayParams,
+    ) -> Result<T, ChainError> {
+        self.patiently(method, || self.client.call(method, params.clone())).await
+    }
+
+    /// Makes a request, and repeats it only if it was throttled.
+    pub(super) async fn ask_once<T: DeserializeOwned>(
         &self,
         method: &'static str,
         params: ArrayParams,
@@ -47,22 +64,49 @@ impl Rpc {
         self.client.call(method, params).await.map_err(|error| explained(&self.client.name, method, error))
     }
 
+    /// A client that has never answered is not waited for: its address may be wrong.
+    async fn patiently<T, F: Future<Output = Result<T, CallError>>>(
+        &self,
+        method: &'static str,
+        ask: impl Fn() -> F,
+    ) -> Result<T, ChainError> {
+        let mut pauses = PAUSES;
+        loop {
+            let error = match Box::pin(ask()).await {
+                Ok(answer) => return Ok(answer),
+                Err(error) => error,
+            };
+            let may_pass = error.is_passing() || matches!(error, CallError::Lost(_));
+            if !may_pass || !self.client.has_answered() || pauses.failures() >= REPEATS {
+                return Err(explained(&self.client.name, method, error));
+            }
+            tokio::time::sleep(pauses.failed()).await;
+        }
+    }
+
+    /// What the client says of itself, if it is known to lack the chain's head.
+    pub(super) async fn lag(&self, rules: &NetworkRules) -> Option<Syncing> {
+        let (syncing, head) = (self.client.syncing().await.ok()?, self.client.head().await.ok()?);
+        syncing.lags(&head, rules).then_some(syncing)
+    }
+
     /// Whether a block is known to be in the client's chain.
     pub(super) async fn has_block(&self, block: BlockRef) -> bool {
-        self.client.newest_of(&[block]).await.is_ok_and(|found| found.is_some())
+        self.is_in_chain(block).await.unwrap_or(false)
     }
 
     /// The same, where a client that does not answer is an error.
     pub(super) async fn is_in_chain(&self, block: BlockRef) -> Result<bool, ChainError> {
-        let found = self.client.newest_of(&[block]).await;
-        Ok(found.map_err(|error| explained(&self.client.name, "eth_getBlockByNumber", error))?.is_some())
+        let blocks = [block];
+        Ok(self.patiently("eth_getBlockByNumber", || self.client.newest_of(&blocks)).await?.is_some())
     }
 
     /// The first block from this one on after which the client has all receipts.
     pub(super) async fn oldest_block(&self, from: u64) -> Result<u64, ChainError> {
+        let client = &self.client;
         let oldest =
-            async { execution::reading::oldest_block(&self.client, from, &self.client.head().await?).await };
-        Box::pin(oldest).await.map_err(|error| explained(&self.client.name, "eth_getBlockReceipts", error))
+            || async move { execution::reading::oldest_block(client, from, &client.head().await?).await };
+        self.patiently("eth_getBlockReceipts", oldest).await
     }
 
     /// Reads the logs of any range of blocks from the client's index. `take` gets the number of blocks done and the next logs, in order.
@@ -77,8 +121,7 @@ impl Rpc {
         while let Some(from) = next.filter(|from| *from <= last) {
             let to = from.saturating_add(WINDOW - 1).min(last);
             // One request at a time: hosted clients limit how many may be under way.
-            let logs = self.client.logs_of(query, from..=to).await;
-            let mut logs = logs.map_err(|error| explained(&self.client.name, "eth_getLogs", error))?;
+            let mut logs = self.patiently("eth_getLogs", || self.client.logs_of(query, from..=to)).await?;
             logs.retain(|log| !log.removed);
             logs.sort_by_key(|log| (log.block().number, log.place()));
             take(to - first, logs.into_iter().map(ContractLog::from).collect());
@@ -101,7 +144,62 @@ fn explained(url: &str, method: &'static str, error: CallError) -> ChainError {
 
 #[cfg(test)]
 mod tests {
+    use std::sync::atomic::AtomicU32;
+    use std::sync::atomic::Ordering::SeqCst;
+
+    use test_support::execution::chain::Chain;
+    use test_support::execution::client::{Backend, Running};
+    use test_support::execution::habits::Habits;
+
     use super::*;
+    use crate::chain::fate::{is_known, is_outbid};
+    use crate::chain::registry::Registry;
+
+    test_support::with_each_execution_client!(
+        its_words_for_a_transaction_are_understood,
+        a_client_that_syncs_anew_is_not_blamed_on_the_network_file
+    );
+
+    async fn its_words_for_a_transaction_are_understood(habits: Habits) {
+        let read = |case| {
+            let (code, message, _) = habits.error(&format!("/transactions/{case}")).unwrap();
+            let error =
+                ChainError::Refused { method: "eth_sendRawTransaction", code, message: message.to_owned() };
+            (is_known(&error), is_outbid(&error))
+        };
+        assert_eq!(["known", "outbid", "mined"].map(read), [(true, true), (false, true), (false, false)]);
+    }
+
+    async fn a_client_that_syncs_anew_is_not_blamed_on_the_network_file(habits: Habits) {
+        let (backend, rules) = (Backend::of(habits, Chain::new()), test_support::rules::mainnet());
+        let server = Running::start(&backend).await;
+        backend.script().chain_id = rules.chain_id;
+        backend.script().code = false;
+        for is_syncing in [true, false] {
+            backend.script().is_syncing = is_syncing;
+            let error = Registry::open(server.http().as_str(), &rules).await.err().unwrap();
+            assert_eq!(error.to_string().contains("is syncing"), is_syncing, "{error}");
+            assert_eq!(error.needs_decision(), !is_syncing);
+        }
+    }
+
+    #[tokio::test(flavor = "multi_thread")]
+    async fn only_a_failure_that_may_pass_is_asked_again() {
+        let server = Running::start(&Backend::new(Chain::new())).await;
+        let rpc = Rpc::connect(server.http().as_str()).await.unwrap();
+        let outlasts = async |error: CallError| {
+            let asked = AtomicU32::new(0);
+            let ask = || {
+                std::future::ready(if asked.fetch_add(1, SeqCst) == 0 { Err(error.clone()) } else { Ok(()) })
+            };
+            rpc.patiently("eth_call", ask).await.is_ok()
+        };
+        let lost = || CallError::Lost("reset".to_owned());
+        assert!(!outlasts(lost()).await, "the address may be wrong");
+        rpc.chain_id().await.unwrap();
+        assert!(outlasts(lost()).await && outlasts(CallError::Status(503)).await);
+        assert!(!outlasts(CallError::Status(400)).await);
+    }
 
     #[test]
     fn a_client_that_answered_is_not_suspected_of_being_down() {

@@ -214,6 +214,10 @@ impl<'a> Sender<'a> {
                 }
                 Err(error) if is_known(&error) => break true,
                 Err(source) if source.is_refusal() => {
+                    // In whatever words: a provider that repeats a request passes on the refusal of the second, such as "nonce too low".
+                    if rpc.has_transaction(signed.hash).await.unwrap_or(false) {
+                        break true;
+                    }
                     return Err(ChainError::NotTaken { hash: signed.hash, source: Box::new(source) });
                 }
                 Err(_) => break false,

@@ -1,5 +1,7 @@
 //! What signs transactions: a key in this process, or a remote signer.
 
+use std::time::Duration;
+
 use alloy_primitives::{Address, Bytes, U64, U128};
 use contracts_abi::{Fees, SignedTransaction, Signer, Transaction};
 use jsonrpsee::rpc_params;
@@ -9,6 +11,9 @@ use serde_json::json;
 use super::error::ChainError;
 use super::eth;
 use super::rpc::Rpc;
+
+/// The time for a remote signer's answer: a person may have to approve it.
+const APPROVAL: Duration = Duration::from_secs(300);
 
 /// An account and the means to sign for it.
 pub(super) enum Wallet {
@@ -27,7 +32,7 @@ enum Signed {
 impl Wallet {
     /// A remote signer. `account` chooses among its keys.
     pub async fn remote(url: &str, account: Option<Address>) -> crate::Result<Self> {
-        let rpc = Box::new(Rpc::connect(url).await.map_err(of_the_signer)?);
+        let rpc = Box::new(Rpc::connect_with(url, APPROVAL).await.map_err(of_the_signer)?);
         let held: Vec<Address> = rpc.ask("eth_accounts", rpc_params![]).await.map_err(of_the_signer)?;
         let account = match (account, held.as_slice()) {
             (Some(account), _) if held.contains(&account) => account,
@@ -71,7 +76,7 @@ impl Wallet {
             }
         }
         let (Signed::Bare(raw) | Signed::Wrapped { raw }) =
-            rpc.ask("eth_signTransaction", rpc_params![request]).await.map_err(of_the_signer)?;
+            rpc.ask_once("eth_signTransaction", rpc_params![request]).await.map_err(of_the_signer)?;
         transaction.signed_by(account, &raw).ok_or_else(|| {
             ChainError::Signer(
                 "it returned another transaction than it was given, which is not sent: check its chain id"

@@ -59,6 +59,15 @@ async fn a_transaction_that_is_over_the_quota_is_not_called_sent() {
     );
 }
 
+#[tokio::test(flavor = "multi_thread")]
+async fn a_transaction_that_was_taken_is_not_called_refused() {
+    let mut world = World::start(&[]).await;
+    let refusal = test_support::rpc::RpcError::new(-32000, "nonce too low");
+    *world.behind_a_faulty_client().refuses_taken.lock().unwrap() = Some(refusal);
+    let registered = world.register_operator(0).await.unwrap();
+    assert!(matches!(registered, OperatorRegistered::Sent { operator_id: 1, .. }));
+}
+
 /// Two accounts register the same key in one block: both estimates succeed, one transaction is reverted in the block.
 ///
 /// The steps are taken in a fixed order, since the client estimates on top of what waits in its pool: an estimate made after
