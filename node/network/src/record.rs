@@ -2,7 +2,9 @@
 //!
 //! Besides the standard entries it carries `ssv` (true), `domaintype` and `next_domaintype` (4 bytes) and `subnets` (16 bytes).
 //! The next domain is that of the next scheduled fork; with none scheduled, as on every public network, it is the current one, as
-//! the Go node publishes it. Nobody reads a peer's. Source: ssv `network/records/entries.go`.
+//! the Go node publishes it. After a fork the Go node keeps the old domain in `domaintype` and has the one in force in `next_domaintype`, so a
+//! peer's record may have ours in either. We write it into both, which the Go node and Anchor accept.
+//! Source: ssv `network/records/entries.go`.
 //! Our own addition is `tmp` (true), in the record of a name that is used for one search alone; other clients ignore it.
 
 use std::net::IpAddr;
@@ -26,7 +28,7 @@ pub(crate) const TEMPORARY: &str = "tmp";
 /// The domains that a record states.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct RecordDomains {
-    /// That of the fork in force; whoever states another one is of another network.
+    /// That of the fork in force.
     pub current: DomainType,
     /// That of the next scheduled fork; the current one again if none is.
     pub next: DomainType,
@@ -99,15 +101,25 @@ impl RecordContent {
 pub(crate) struct Entries {
     pub ssv: bool,
     pub domain: Option<DomainType>,
+    pub next_domain: Option<DomainType>,
     pub subnets: Option<SubnetBits>,
+}
+
+impl Entries {
+    /// Whether this is an operator that may be on the fork with this domain. The handshake decides.
+    pub(crate) fn is_on(&self, domain: DomainType) -> bool {
+        self.ssv && [self.domain, self.next_domain].contains(&Some(domain))
+    }
 }
 
 /// Reads the entries. What does not decode counts as absent; surplus bytes of a domain are ignored.
 pub(crate) fn entries(enr: &Enr) -> Entries {
     let bytes = |key: &str| enr.get_decodable::<bytes::Bytes>(key).and_then(Result::ok);
+    let domain = |key| bytes(key).and_then(|domain| domain.first_chunk().map(|four| DomainType(*four)));
     Entries {
         ssv: enr.get_decodable::<bool>(SSV).and_then(Result::ok).unwrap_or(false),
-        domain: bytes(DOMAIN).and_then(|domain| domain.first_chunk().map(|four| DomainType(*four))),
+        domain: domain(DOMAIN),
+        next_domain: domain(NEXT_DOMAIN),
         subnets: bytes(SUBNETS).map(|bytes| SubnetBits::from_wire(&bytes)),
     }
 }
@@ -169,7 +181,12 @@ mod tests {
         assert_eq!(enr.get_raw_rlp(SUBNETS), Some(subnets.as_slice()));
         assert_eq!(
             entries(&enr),
-            Entries { ssv: true, domain: Some(content().domains.current), subnets: Some(content().subnets) }
+            Entries {
+                ssv: true,
+                domain: Some(content().domains.current),
+                next_domain: Some(content().domains.next),
+                subnets: Some(content().subnets)
+            }
         );
         assert_eq!(peer_id(&enr), Some(key.peer_id().unwrap()));
         assert_eq!(enr.node_id().raw(), key.node_id().unwrap());
@@ -182,7 +199,7 @@ mod tests {
     fn a_public_bootnode_is_read() {
         let text = "enr:-Ja4QAbDe5XANqJUDyJU1GmtS01qqMwDYx9JNZgymjBb55fMaha80E2HznRYoUGy6NFVSvs1u1cFqSM0MgJI-h1QKLeGAZKaTo7LgmlkgnY0gmlwhDQrfraJc2VjcDI1NmsxoQNEj0Pgq9-VxfeX83LPDOUPyWiTVzdI-DnfMdO1n468u4Nzc3YBg3RjcIITioN1ZHCCD6I";
         let enr: Enr = text.parse().unwrap();
-        assert_eq!(entries(&enr), Entries { ssv: true, domain: None, subnets: None });
+        assert_eq!(entries(&enr), Entries { ssv: true, domain: None, next_domain: None, subnets: None });
         assert_eq!(enr.udp4_socket().unwrap().to_string(), "52.43.126.182:4002");
     }
 
@@ -213,7 +230,7 @@ mod tests {
     fn short_entries_are_absent_and_long_domains_are_cut() {
         let key = CombinedKey::generate_secp256k1();
         let short = Enr::builder().add_value(DOMAIN, &[1_u8, 2, 3]).build(&key).unwrap();
-        assert_eq!(entries(&short), Entries { ssv: false, domain: None, subnets: None });
+        assert_eq!(entries(&short), Entries { ssv: false, domain: None, next_domain: None, subnets: None });
         let long = Enr::builder().add_value(DOMAIN, &[0_u8, 0, 4, 2, 9]).build(&key).unwrap();
         assert_eq!(entries(&long).domain, Some(DomainType([0, 0, 4, 2])));
         assert_eq!(tcp_address(&long), None);

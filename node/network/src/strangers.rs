@@ -54,7 +54,7 @@ pub struct ReadRecord {
 #[must_use]
 pub fn record(text: &str) -> Option<ReadRecord> {
     let enr: discv5::Enr = text.parse().ok()?;
-    let record::Entries { ssv, domain, subnets } = record::entries(&enr);
+    let record::Entries { ssv, domain, subnets, .. } = record::entries(&enr);
     let (peer, address) = (record::peer_id(&enr), record::tcp_address(&enr));
     Some(ReadRecord { ssv, domain, subnets, peer, address })
 }

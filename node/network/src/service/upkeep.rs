@@ -1,4 +1,4 @@
-//! Once a second: deadlines, dialling; every thirty seconds: who has to go.
+//! At each heartbeat: deadlines, dialling; every thirty seconds: who has to go.
 
 use std::time::{Duration, Instant};
 
@@ -10,6 +10,7 @@ use libp2p::swarm::SwarmEvent;
 use tracing::{debug, info};
 
 use super::Service;
+use crate::gossip::params::HEARTBEAT_MILLIS;
 use crate::peers::candidates::{Found, Room, Sighting};
 use crate::peers::table::{Direction, DisconnectReason, Peer};
 use crate::peers::trim::{self, Crowding, Standing};
@@ -17,11 +18,11 @@ use crate::record;
 use crate::traffic::count;
 
 /// Ticks between two trims.
-const TRIM_EVERY: u64 = 30;
+const TRIM_EVERY: u64 = MINUTE / 2;
 /// Ticks between two occasions on which useful inbound peers are trimmed for newcomers.
 const ROTATE_EVERY: u64 = 5 * TRIM_EVERY;
 /// Ticks after which peers may begin handshakes again.
-const MINUTE: u64 = 60;
+const MINUTE: u64 = 60_000_u64.div_ceil(HEARTBEAT_MILLIS);
 /// Peers that each subnet of ours adds to the target, and what it adds up to at most.
 const PER_SUBNET: u32 = 3;
 const MAX_PEERS: u32 = 150;
@@ -121,7 +122,7 @@ impl Service {
     /// A node record came in: remember it if it is of our network, and dial if there is room.
     pub(super) fn node_found(&mut self, enr: &Enr, how: Sighting) {
         let entries = record::entries(enr);
-        if !entries.ssv || entries.domain != Some(self.domain()) {
+        if !entries.is_on(self.domain()) {
             return count(&mut self.traffic.records_of_other_networks);
         }
         let peer = *self.peer_ids.get_or_insert(enr.node_id(), || record::peer_id(enr));
@@ -135,7 +136,7 @@ impl Service {
         self.kept.heard_of(peer, enr);
         let subnets = entries.subnets.unwrap_or_default();
         if self.candidates.found(Found { peer, address, subnets, how }, Instant::now()) {
-            self.discovery.found_new_node();
+            self.discovery.hurry();
         }
         self.dial_due();
     }

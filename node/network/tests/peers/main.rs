@@ -17,5 +17,7 @@ mod handshake;
 mod kept;
 mod libp2p_peer;
 mod nodes;
+mod pings;
+mod records;
 mod returns;
 mod support;
