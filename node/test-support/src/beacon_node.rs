@@ -1,7 +1,9 @@
 //! A beacon node that says what the test tells it to: a real HTTP server, with answers recorded from Lodestar 1.44.0 as defaults:
-//! minimal preset, Fulu from genesis. A path that ends with `/` stands for all paths below it.
+//! minimal preset, Fulu from genesis. A path that ends with `/` stands for all paths below it. [`FakeNode::start_as`] gives it the habits of a real client.
 
 #![allow(missing_docs, reason = "answers, routes and the parts of a request have their own names")]
+
+mod habits;
 
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::{Arc, Mutex, MutexGuard};
@@ -15,6 +17,9 @@ use axum::response::{IntoResponse, Response};
 use axum::serve::ListenerExt;
 use tokio::net::TcpListener;
 use tokio::sync::{mpsc, watch};
+
+use self::habits::Acting;
+pub use self::habits::{BAD_SIGNATURE, Conditions, clients};
 
 pub const GENESIS: &str = include_str!("../answers/genesis.json");
 pub const SPEC: &str = include_str!("../answers/spec.json");
@@ -34,6 +39,16 @@ pub const PATH_DATA: &str = "/eth/v1/validator/attestation_data";
 pub const PATH_ATTESTATIONS: &str = "/eth/v2/beacon/pool/attestations";
 pub const PATH_SYNC_MESSAGES: &str = "/eth/v1/beacon/pool/sync_committees";
 pub const PATH_EVENTS: &str = "/eth/v1/events";
+pub const PATH_AGGREGATE: &str = "/eth/v2/validator/aggregate_attestation";
+pub const PATH_AGGREGATES: &str = "/eth/v2/validator/aggregate_and_proofs";
+pub const PATH_CONTRIBUTION: &str = "/eth/v1/validator/sync_committee_contribution";
+pub const PATH_CONTRIBUTIONS: &str = "/eth/v1/validator/contribution_and_proofs";
+pub const PATH_COMMITTEE_SUBSCRIPTIONS: &str = "/eth/v1/validator/beacon_committee_subscriptions";
+pub const PATH_SYNC_SUBSCRIPTIONS: &str = "/eth/v1/validator/sync_committee_subscriptions";
+pub const PATH_PREPARE: &str = "/eth/v1/validator/prepare_beacon_proposer";
+pub const PATH_REGISTER: &str = "/eth/v1/validator/register_validator";
+pub const PATH_PUBLISH: &str = "/eth/v2/beacon/blocks";
+pub const PATH_PUBLISH_BLINDED: &str = "/eth/v2/beacon/blinded_blocks";
 
 /// What to answer.
 #[derive(Clone)]
@@ -53,6 +68,12 @@ impl Answer {
     pub fn ok(body: &str) -> Self {
         Self::Json(200, body.to_owned())
     }
+
+    /// `ssz` where the request puts that first, else this JSON.
+    pub fn either(ssz: Self, json: &str) -> Self {
+        let json = Self::ok(json);
+        Self::By(Arc::new(move |seen| if seen.prefers_ssz() { ssz.clone() } else { json.clone() }))
+    }
 }
 
 /// A request as it came in.
@@ -65,11 +86,34 @@ pub struct Seen {
     pub body: Bytes,
 }
 
+impl Seen {
+    /// Whether SSZ is the first of what it accepts.
+    pub fn prefers_ssz(&self) -> bool {
+        let accept = self.headers.get(header::ACCEPT);
+        accept.is_some_and(|accept| accept.as_bytes().starts_with(b"application/octet-stream"))
+    }
+}
+
+/// An open event stream.
+#[derive(Clone)]
+struct Stream {
+    sender: mpsc::UnboundedSender<Result<Bytes, std::io::Error>>,
+    topics: Vec<String>,
+}
+
+impl Stream {
+    fn send(&self, text: &str) {
+        // Its reader may have gone.
+        drop(self.sender.send(Ok(text.to_owned().into())));
+    }
+}
+
 #[derive(Default)]
 struct Script {
     /// Answers by path; the last one of a queue stays.
     answers: BTreeMap<String, VecDeque<Answer>>,
-    streams: Vec<mpsc::UnboundedSender<Result<Bytes, std::io::Error>>>,
+    streams: Vec<Stream>,
+    acting: Acting,
     /// A topic that is answered with 400.
     refused_topic: Option<&'static str>,
     /// Seconds by which the `Date` of answers is ahead.
@@ -168,7 +212,7 @@ impl FakeNode {
     /// The same where there may be none; returns how many there are.
     pub fn offer_event(&self, bytes: &str) -> usize {
         let script = self.script();
-        script.streams.iter().for_each(|stream| drop(stream.send(Ok(bytes.to_owned().into()))));
+        script.streams.iter().for_each(|stream| stream.send(bytes));
         script.streams.len()
     }
 
@@ -176,7 +220,7 @@ impl FakeNode {
     pub async fn until_streams_close(&self) {
         let streams = self.script().streams.clone();
         for stream in streams {
-            stream.closed().await;
+            stream.sender.closed().await;
         }
     }
 
@@ -221,9 +265,10 @@ async fn answer(node: &FakeNode, request: Request) -> Response {
     let (parts, body) = request.into_parts();
     let body = axum::body::to_bytes(body, usize::MAX).await.unwrap();
     let (path, query) = (parts.uri.path().to_owned(), parts.uri.query().unwrap_or_default().to_owned());
-    let seen = Seen { method: parts.method, path, query, headers: parts.headers, body };
-    let next = node.script().answer(&seen);
+    let mut seen = Seen { method: parts.method, path, query, headers: parts.headers, body };
+    let next = node.script().answer(&mut seen);
     let next = if let Ok(Answer::By(make)) = next { Ok(make(&seen)) } else { next };
+    let next = next.map(|answer| node.script().acting.after(&seen, answer));
     node.shared.count.send_modify(|count| *count += 1);
     match next {
         Err(stream) => ([(header::CONTENT_TYPE, "text/event-stream")], stream).into_response(),
@@ -247,11 +292,14 @@ async fn answer(node: &FakeNode, request: Request) -> Response {
 impl Script {
     /// The next answer to this request, or else a new event stream.
     #[allow(clippy::disallowed_methods, reason = "a test's own script, as long as the test says")]
-    fn answer(&mut self, seen: &Seen) -> Result<Answer, Body> {
+    fn answer(&mut self, seen: &mut Seen) -> Result<Answer, Body> {
         if self.is_down {
             return Ok(Answer::Json(503, "{}".to_owned()));
         }
         self.seen.extend((!self.forgets).then(|| seen.clone()));
+        if let Some(answer) = self.acting.before(seen) {
+            return Ok(answer);
+        }
         if seen.path != PATH_EVENTS {
             // Of the patterns that fit, the longest is the last.
             let (_, queue) =
@@ -261,8 +309,16 @@ impl Script {
         if self.refused_topic.is_some_and(|topic| seen.query.contains(topic)) {
             return Ok(Answer::Json(400, r#"{"code":400,"message":"unknown topic"}"#.to_owned()));
         }
+        let (topics, greeting) = match self.acting.open(seen) {
+            Ok(opened) => opened,
+            Err(refusal) => return Ok(refusal),
+        };
         let (sender, mut receiver) = mpsc::unbounded_channel();
-        self.streams.push(sender);
+        let stream = Stream { sender, topics };
+        if !greeting.is_empty() {
+            stream.send(greeting);
+        }
+        self.streams.push(stream);
         Err(Body::from_stream(futures::stream::poll_fn(move |context| receiver.poll_recv(context))))
     }
 }

@@ -2,7 +2,7 @@
 
 use std::sync::{Arc, Mutex};
 
-use axum::http::{Method, header};
+use axum::http::Method;
 use serde_json::{Value, json};
 
 use super::{
@@ -99,8 +99,7 @@ fn queue<'a, const N: usize>(
     names: [&str; N],
     entries: impl Iterator<Item = [Field<'a>; N]>,
 ) -> Answer {
-    let accept = seen.headers.get(header::ACCEPT);
-    if accept.is_some_and(|accept| accept.as_bytes().starts_with(b"application/octet-stream")) {
+    if seen.prefers_ssz() {
         let bytes = entries.flatten().flat_map(|field| match field {
             Field::Number(number) => number.to_le_bytes().to_vec(),
             Field::Bytes(bytes) => bytes.to_vec(),
