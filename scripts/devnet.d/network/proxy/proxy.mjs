@@ -1,7 +1,7 @@
 // The logging proxies: one per operator and node, all in this process.
 //   node network/proxy/proxy.mjs --dir LOGS --proxy 1-beacon=19621:19601 --proxy 1-execution=19611:19600 ... [--control 19609]
 // `POST /NAME` with {"mode":"pass"}, {"mode":"freeze"} or {"mode":"delay","millis":N} at the control port changes
-// the mode of that proxy's link.
+// the mode of that proxy's link. `--proxy 1-beacon=19621:19601:prysm` gives the node that client's habits; the log has what the operator saw.
 import http from "node:http";
 import path from "node:path";
 import { parseArgs } from "node:util";
@@ -9,6 +9,7 @@ import { messageOf } from "../../lib/errors.mjs";
 import { exitOnSignal } from "../../lib/exit.mjs";
 import { given } from "../../lib/given.mjs";
 import { bodyOf, listen } from "../../lib/http.mjs";
+import { startHabits } from "./habits.mjs";
 import { Journal } from "./journal.mjs";
 import { Link } from "./link.mjs";
 import { startProxyServer } from "./server.mjs";
@@ -24,12 +25,13 @@ const links = new Map();
 const dir = given(args.dir, "dir");
 for (const proxy of args.proxy) {
   const [name, ports] = proxy.split("=");
-  const [port, targetPort] = ports.split(":").map(Number);
+  const [port, nodePort, client] = ports.split(":");
+  const targetPort = client ? (await startHabits(client, Number(nodePort))).port : Number(nodePort);
   const journal = new Journal(path.join(dir, `proxy-${name}.jsonl`));
   journals.push(journal);
   const link = new Link();
   links.set(name, link);
-  await startProxyServer({ port, targetPort, journal, link });
+  await startProxyServer({ port: Number(port), targetPort, journal, link });
 }
 
 /**

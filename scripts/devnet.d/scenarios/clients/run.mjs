@@ -1,0 +1,99 @@
+// Each operator has the habits of another beacon client and another execution client before its nodes, with default settings and no relay.
+// A committee would hide one operator that fails, so each is also judged alone.
+import { claimBlocks, claimFinality, claimRecipients, claimSync, claimVotes, noteRefusals, recipientsOf } from "../../judge/claims.mjs";
+import { ratio } from "../../judge/inclusion.mjs";
+import { claimSelected, noteLedgers, selectedIn } from "../../judge/ledger-claims.mjs";
+import { keyOf } from "../../lib/keys.mjs";
+import { SLOTS_PER_EPOCH } from "../../lib/layout.mjs";
+import { valueAt } from "../../lib/maps.mjs";
+import { ALL_DUTIES, validatorsOf } from "../../lib/plans.mjs";
+import { examples, inPercent } from "../../lib/report.mjs";
+import { inWindow, slotsOf, windowOf } from "../../lib/window.mjs";
+/** @import { Plan, Window } from "../../lib/types.mjs" */
+/** @import { Network } from "../../network/network.mjs" */
+
+/**
+ * One beacon node for each: a second would stand in for the first.
+ * @satisfies {Plan}
+ */
+export const CLIENTS = {
+  ...ALL_DUTIES,
+  name: "clients",
+  beacons: ["beacon"],
+  forks: { fulu: 0, boole: 1 },
+  doppelganger: [],
+  asksBuilder: true,
+  habits: {
+    1: { beacon: "lighthouse", execution: "geth" },
+    2: { beacon: "prysm", execution: "nethermind" },
+    3: { beacon: "teku_26_6", execution: "besu" },
+    4: { beacon: "nimbus", execution: "reth" },
+    5: { beacon: "grandine", execution: "erigon" },
+    6: { beacon: "teku", execution: "geth" },
+    7: { beacon: "lodestar", execution: "nethermind" },
+  },
+};
+
+const EPOCHS = { first: 2, last: 4, settling: 1 };
+/** Of an operator's own votes and of the heads that it is told. Where its committee has a quorum without it, a busy machine may drop one. */
+const OWN_SHARE = 0.95;
+
+/** @param {Network} net */
+export async function runClients(net) {
+  const { report } = net;
+  report.section("each operator with other clients: the chain");
+  const window = windowOf(EPOCHS.first, EPOCHS.last);
+  const end = EPOCHS.last + EPOCHS.settling;
+  await net.reachEndOf(end);
+  await net.readLedgers(window);
+  claimFinality(net, { from: EPOCHS.first, to: end, slotsPerEpoch: SLOTS_PER_EPOCH });
+  claimBlocks(net, window);
+  claimRecipients(net, window, recipientsOf(net));
+  claimVotes(net, window);
+  claimSync(net, window);
+  claimSelected(net, window, await selectedIn(net, window));
+
+  report.section("each operator alone");
+  const digests = new Set();
+  for (const [id, { beacon, execution }] of Object.entries(CLIENTS.habits)) {
+    const operator = Number(id);
+    const who = `operator ${operator} (${beacon}, ${execution})`;
+    claimOwnWork(net, window, operator, who);
+    const status = await net.status(operator);
+    const validators = validatorsOf(net.plan, operator).length;
+    report.check(`${who} is ready with all its validators`, status?.ready === true && status.validators.ready === validators, status ? `${status.validators.ready} of ${validators}${examples(status.not_ready_because)}` : "no answer");
+    digests.add(status?.registry.digest ?? null);
+  }
+  report.check("all have read the same registry", digests.size === 1 && !digests.has(null), [...digests].join(" "));
+  noteLedgers(net, window);
+  noteRefusals(net);
+}
+
+/**
+ * @param {Network} net
+ * @param {Window} window
+ * @param {number} operator
+ * @param {string} who
+ */
+function claimOwnWork(net, window, operator, who) {
+  const { report, evidence } = net;
+  const traffic = valueAt(evidence.traffic, operator);
+  const own = new Set(validatorsOf(net.plan, operator));
+  const due = evidence.duties.filter(({ slot, validator }) => inWindow(window, slot) && own.has(validator));
+  const accepted = traffic.accepted("attester", window);
+  const taken = due.filter(({ slot, validator }) => accepted.has(keyOf("attester", slot, validator))).length;
+  report.check(`${who}: its beacon node took ${inPercent(OWN_SHARE)} of its attestations`, due.length > 0 && ratio(taken, due.length) >= OWN_SHARE, `${taken} of ${due.length}`);
+
+  const blocks = [...slotsOf(window)].filter((slot) => evidence.blocks.has(slot));
+  const told = blocks.filter((slot) => traffic.heads.some((head) => head.slot === slot)).length;
+  report.check(`${who}: it was told of ${inPercent(OWN_SHARE)} of the heads`, blocks.length > 0 && ratio(told, blocks.length) >= OWN_SHARE, `${told} of ${blocks.length}`);
+
+  const rows = net.rows(operator, window);
+  const registrations = rows.filter(({ role }) => role === "validator_registration");
+  const failed = rows.filter(({ outcome }) => outcome === "failed");
+  report.check(
+    `${who}: none of its duties has failed, and registrations were among them`,
+    registrations.length > 0 && failed.length === 0,
+    `${failed.length} of ${rows.length} failed; ${registrations.length} registrations${examples(failed, ({ role, slot, reason }) => `${role}/${slot} ${reason}`)}`,
+  );
+}
