@@ -22,11 +22,10 @@ pub fn by_name_or_file(text: &str) -> Result<NetworkRules, Unusable> {
     if path.is_file() {
         return from_file(path);
     }
-    let known: Vec<&str> = NetworkRules::builtin_names().collect();
     Err(Unusable(format!(
         "{} is neither a network file nor one of the built-in networks: {}",
         redact::plain(text),
-        known.join(", ")
+        NetworkRules::offered_names()
     )))
 }
 
@@ -71,7 +70,7 @@ mod tests {
     #[test]
     fn a_name_that_is_nothing_lists_what_there_is() {
         let error = by_name_or_file("mainet").unwrap_err();
-        assert!(error.to_string().contains("mainnet, "), "{error}");
+        assert!(error.to_string().ends_with("mainnet, hoodi, sepolia"), "{error}");
         assert_eq!(by_name_or_file("mainnet").unwrap().chain_id, 1);
     }
 }

@@ -103,6 +103,7 @@ pub async fn run(args: &SignerArgs, out: Output) -> anyhow::Result<()> {
     let format = if args.log_format == "json" { LogFormat::Json } else { LogFormat::Text };
     logging::start(&LogSection { level: args.log_level.clone(), format })?;
     let network = Arc::new(networks::by_name_or_file(&args.network)?);
+    network.warning().inspect(|warning| tracing::warn!("{warning}"));
     if args.data_dir.join(store::DatabaseFile::Journal.name()).exists() {
         return Err(usage(format!(
             "{} is the data folder of a node: give the signer one of its own",

@@ -12,6 +12,9 @@ use crate::preset::PresetName;
 /// discv5 protocol id of every public network: "ssvdv5".
 pub(super) const DISCOVERY_PROTOCOL_ID: [u8; 6] = *b"ssvdv5";
 
+/// Holesky's chain id. Configurations that name it are still read.
+const SHUT_DOWN: u64 = 17_000;
+
 /// One public network.
 pub(super) struct Row {
     pub(super) name: &'static str,
@@ -84,14 +87,29 @@ impl NetworkRules {
         ROWS.iter().map(|row| row.name)
     }
 
+    /// Those of them that still run, as a list for people.
+    #[must_use]
+    pub fn offered_names() -> String {
+        let running = ROWS.iter().filter(|row| row.chain_id != SHUT_DOWN);
+        running.map(|row| row.name).collect::<Vec<_>>().join(", ")
+    }
+
+    /// What whoever uses this network must know.
+    #[must_use]
+    pub const fn warning(&self) -> Option<&'static str> {
+        match self.chain_id {
+            SHUT_DOWN => Some("the network holesky is shut down: move to hoodi, with a new data folder"),
+            _ => None,
+        }
+    }
+
     /// A built-in network.
     ///
     /// # Errors
     /// [`RulesError::UnknownNetwork`] with the names that exist.
     pub fn builtin(name: &str) -> Result<Self, RulesError> {
         let Some(row) = ROWS.iter().find(|row| row.name == name) else {
-            let known = Self::builtin_names().collect::<Vec<_>>().join(", ");
-            return Err(RulesError::UnknownNetwork { name: name.to_owned(), known });
+            return Err(RulesError::UnknownNetwork { name: name.to_owned(), known: Self::offered_names() });
         };
         Ok(Self {
             name: row.name.to_owned(),
@@ -136,6 +154,12 @@ mod tests {
     #[test]
     fn an_unknown_name_is_answered_with_the_known_ones() {
         let error = NetworkRules::builtin("goerli").unwrap_err().to_string();
-        assert!(error.contains("mainnet, hoodi, sepolia, holesky"), "{error}");
+        assert!(error.contains("mainnet, hoodi, sepolia."), "{error}");
+    }
+
+    #[test]
+    fn only_holesky_comes_with_a_warning() {
+        let is_warned = |name: &&str| NetworkRules::builtin(name).unwrap().warning().is_some();
+        assert_eq!(NetworkRules::builtin_names().filter(is_warned).collect::<Vec<_>>(), ["holesky"]);
     }
 }
