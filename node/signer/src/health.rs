@@ -67,7 +67,7 @@ impl Health {
         }
     }
 
-    pub(crate) fn count(&self, answers: &[Result<SignatureBytes, Refused>]) {
+    pub(crate) fn count<'a>(&self, answers: impl IntoIterator<Item = &'a Result<SignatureBytes, Refused>>) {
         let mut status = self.lock();
         for answer in answers {
             let count = match answer {

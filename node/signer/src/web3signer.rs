@@ -1,34 +1,34 @@
 //! A node's side of web3signer. That program has no RSA key, so the node keeps the operator key, and decrypts each share for the moment of its import.
 
 mod api;
-mod body;
+pub(crate) mod body;
+mod gloas;
+pub(crate) mod lanes;
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use crypto::keystore::{Kdf, Password, ValidatorKeystore};
 use crypto::rsa::OperatorPrivateKey;
 use futures::{StreamExt, stream};
-use operator::unix_millis;
 use registry::{ArmFailed, ShareFault, ShareKey, ShareOpener};
 use tokio::runtime::Handle;
-use tokio::sync::Semaphore;
 use tokio_util::sync::CancellationToken;
-use types::{BeaconFork, ChainRules, PublicKeyBytes, SignatureBytes};
+use types::{ChainRules, PublicKeyBytes, SignatureBytes};
 use vault::interchange::Interchange;
-use vault::{Answers, EncryptedShare, Marks, Refused, Remote, Request, Signer};
+use vault::{Answers, EncryptedShare, Marks, Message, Object, Refused, Remote, Request, Signer};
 use zeroize::Zeroizing;
 
 pub use api::Web3Api;
 
+use self::api::Reply;
+use self::gloas::Gloas;
+use self::lanes::Lanes;
 use crate::RemoteSigner;
 use crate::error::SignerError;
 use crate::health::{Health, Status};
 use crate::shares::Shares;
-
-/// Requests under way for one duty, and for all; further ones wait. A long list of registrations so leaves room for votes.
-const REQUESTS_EACH: usize = 16;
-const REQUESTS_ALL: usize = 64;
 
 /// The signer of a node whose shares are in web3signer.
 pub struct Web3Signer {
@@ -37,42 +37,33 @@ pub struct Web3Signer {
     chain: Arc<ChainRules>,
     runtime: Handle,
     closed: CancellationToken,
-    in_flight: Semaphore,
+    lanes: Lanes,
+    gloas: Gloas,
     health: Health,
     shares: Shares,
     /// Whether web3signer must be asked which keys it has.
     is_list_stale: AtomicBool,
+    /// Whether the log has said that it does not tell.
+    is_list_failing: AtomicBool,
 }
 
 impl Web3Signer {
     /// Nothing is sent yet. The calls run on `runtime`.
-    ///
-    /// # Errors
-    /// The chain has reached a fork whose duties web3signer's API lacks.
-    pub fn new(
-        api: Web3Api,
-        key: Arc<OperatorPrivateKey>,
-        chain: Arc<ChainRules>,
-        runtime: Handle,
-    ) -> Result<Self, SignerError> {
-        if let Some(warning) = fork_warning(&chain)
-            && chain.beacon.fork_at(chain.epoch_at(unix_millis()).unwrap_or_default()).is_gloas()
-        {
-            return Err(SignerError::Mismatch(warning));
-        }
-        let (health, in_flight) =
-            (Health::new("web3signer", api.url().to_owned()), Semaphore::new(REQUESTS_ALL));
-        Ok(Self {
+    #[must_use]
+    pub fn new(api: Web3Api, key: Arc<OperatorPrivateKey>, chain: Arc<ChainRules>, runtime: Handle) -> Self {
+        Self {
+            health: Health::new("web3signer", api.url().to_owned()),
             api,
             key,
             chain,
             runtime,
             closed: CancellationToken::new(),
-            in_flight,
-            health,
+            lanes: Lanes::new(),
+            gloas: Gloas::default(),
             shares: Shares::default(),
             is_list_stale: AtomicBool::new(true),
-        })
+            is_list_failing: AtomicBool::new(false),
+        }
     }
 
     /// Blocks until the work is done; `None` once the signer is closed.
@@ -86,19 +77,61 @@ impl Web3Signer {
         })
     }
 
-    async fn sign_one(&self, request: &Request) -> Result<SignatureBytes, Refused> {
-        let _counted = self.in_flight.acquire().await;
-        self.health.require_up().map_err(|_| Refused::SignerDown)?;
-        let ask = async {
-            let refused = |why: &str| SignerError::Refused(why.to_owned());
-            let body = body::body(&request.message, &self.chain)
-                .ok_or_else(|| refused("web3signer has no request for this duty"))?;
-            self.api.sign(request.signer.share, &body).await?.ok_or_else(|| {
+    /// A failure costs this request alone: only the check in [`RemoteSigner::maintain`] finds the signer down.
+    async fn sign_one(&self, Request { signer, message }: &Request) -> Result<SignatureBytes, SignerError> {
+        let _place = self.lanes.of(message).acquire().await;
+        self.health.require_up()?;
+        let body = body::body(message, &self.chain).map_err(|why| SignerError::Refused(why.to_owned()))?;
+        match self.api.sign(signer.share, &body).await? {
+            Reply::Signed(signature) => Ok(signature),
+            Reply::NoKey => {
                 self.is_list_stale.store(true, Ordering::Relaxed);
-                refused("it does not hold the share yet")
-            })
-        };
-        ask.await.inspect_err(|error| self.health.note_error(error)).map_err(|error| error.refusal())
+                Err(SignerError::Refused("it does not hold the share yet".to_owned()))
+            }
+            Reply::Refused(status) => {
+                let lack = self.gloas.lack().filter(|_| self.needs_gloas(message) && status.as_u16() != 412);
+                Err(lack.map_or_else(|| api::refused(status), SignerError::Refused))
+            }
+        }
+    }
+
+    /// Whether Gloas has brought or changed the request for this message.
+    fn needs_gloas(&self, message: &Message) -> bool {
+        if let Message::Block(header) = message {
+            return self.chain.beacon.fork_at(self.chain.network.epoch_of(header.slot)).is_gloas();
+        }
+        matches!(
+            message,
+            Message::Object(
+                _,
+                Object::AggregateGloas(_)
+                    | Object::PayloadAttestation(_)
+                    | Object::Preferences(_)
+                    | Object::RequestAuth(_)
+            )
+        )
+    }
+
+    /// The answers in the order of the requests, and one line in the log for each cause of failure.
+    async fn sign_all(&self, requests: &[Request]) -> Vec<Result<SignatureBytes, Refused>> {
+        let mut answers = vec![Err(Refused::SignerDown); requests.len()];
+        let mut causes = BTreeMap::<String, usize>::new();
+        // Unordered, so that a slow answer holds one place and not all behind it.
+        let mut calls = stream::iter(requests.iter().zip(&mut answers))
+            .map(|(request, answer)| async move { (answer, self.sign_one(request).await) })
+            .buffer_unordered(lanes::URGENT);
+        while let Some((answer, outcome)) = calls.next().await {
+            *answer = outcome.map_err(|error| {
+                *causes.entry(error.to_string()).or_default() += 1;
+                error.refusal()
+            });
+        }
+        drop(calls);
+        // An outage has its own line.
+        for (cause, count) in causes.iter().filter(|_| self.health.require_up().is_ok()) {
+            tracing::warn!(address = self.api.url(), count, "{cause}");
+        }
+        answers
     }
 
     /// The share as a keystore, and its random password.
@@ -128,41 +161,52 @@ impl Web3Signer {
         self.api.import(&keystore, &password, &history).await
     }
 
-    /// Whether a call about one share succeeded. A refusal must not hold up the other shares.
-    fn is_done(share: &Signer, outcome: Result<(), SignerError>, what: &str) -> Result<bool, SignerError> {
-        if let Err(SignerError::Refused(why)) = &outcome {
-            tracing::error!(validator = %share.validator, share = %share.share, "web3signer did not {what} this share: {why}");
-            return Ok(false);
+    /// Learns which shares it holds; false if it does not tell, which keeps nothing from being signed.
+    async fn read_list(&self) -> Result<bool, SignerError> {
+        let held = self.api.keys().await;
+        let was_failing = self.is_list_failing.swap(held.is_err(), Ordering::Relaxed);
+        self.is_list_stale.fetch_or(held.is_err(), Ordering::Relaxed);
+        match &held {
+            Ok(held) => self.shares.note_held(|share| held.contains(share)),
+            Err(error @ SignerError::Mismatch(_)) => return Err(error.clone()),
+            Err(_) if was_failing => {}
+            Err(error) => {
+                tracing::warn!("web3signer does not list its keys, so no share is imported: {error}");
+            }
         }
-        outcome.map(|()| true)
+        Ok(held.is_ok())
     }
 
     async fn try_maintain(&self) -> Result<bool, SignerError> {
         let round_trip = self.api.upcheck().await?;
-        if self.is_list_stale.swap(false, Ordering::Relaxed) || self.health.require_up().is_err() {
-            let held =
-                self.api.keys().await.inspect_err(|_| self.is_list_stale.store(true, Ordering::Relaxed))?;
-            self.shares.note_held(|share| held.contains(share));
-        }
+        let was_down = self.health.require_up().is_err();
+        let is_stale = self.is_list_stale.swap(false, Ordering::Relaxed) || was_down;
+        let is_list_known = !is_stale || self.read_list().await?;
         self.health.note_up(None, round_trip);
+        self.gloas.check(&self.api, &self.chain, was_down).await;
+        if !is_list_known {
+            return Ok(false);
+        }
+        // A failure with one share holds up neither the others nor any duty.
+        let report = |Signer { validator, share }: Signer, what: &str, error: &SignerError| {
+            tracing::error!(%validator, %share, "web3signer did not {what} this share: {error}");
+        };
         if let Some((share, marks)) = self.shares.missing(1).pop() {
-            let is_taken = Self::is_done(&share.signer, self.import(&share, marks).await, "import")?;
+            let outcome = self.import(&share, marks).await;
+            let is_taken = outcome.inspect_err(|error| report(share.signer, "import", error)).is_ok();
             self.shares.note_offered(&share.signer, is_taken);
         } else if let Some(signer) = self.shares.released(1).pop() {
-            Self::is_done(&signer, self.api.delete(signer.share).await, "delete")?;
+            match self.api.delete(signer.share).await {
+                Ok(()) => {}
+                Err(SignerError::Unreachable(_) | SignerError::Busy) => return Ok(false),
+                Err(error) => report(signer, "delete", &error),
+            }
             self.shares.note_dropped(&[signer]);
         } else {
             return Ok(false);
         }
         Ok(true)
     }
-}
-
-fn fork_warning(chain: &ChainRules) -> Option<String> {
-    let epoch = chain.beacon.forks.epoch_of(BeaconFork::Gloas)?;
-    Some(format!(
-        "from epoch {epoch} on (Gloas) web3signer cannot sign blocks, aggregates and payload duties: move to `capstan signer`"
-    ))
 }
 
 impl Remote for Web3Signer {
@@ -177,11 +221,14 @@ impl Remote for Web3Signer {
 
     fn sign<'a>(&'a self, requests: &'a [Request]) -> Answers<'a> {
         Box::new(move || {
-            let calls = stream::iter(requests).map(|request| self.sign_one(request)).buffered(REQUESTS_EACH);
-            let answers: Vec<_> =
-                self.wait(calls.collect()).unwrap_or_else(|| vec![Err(Refused::SignerDown); requests.len()]);
+            let answers = self.wait(self.sign_all(requests));
+            let answers = answers.unwrap_or_else(|| vec![Err(Refused::SignerDown); requests.len()]);
             self.shares.note_signed(requests, &answers);
-            self.health.count(&answers);
+            // An envelope was never asked for: it must not wake anybody as a signer that fails.
+            let is_asked =
+                |request: &Request| !matches!(request.message, Message::Object(_, Object::Envelope(_)));
+            let asked = requests.iter().zip(&answers).filter(|(request, _)| is_asked(request));
+            self.health.count(asked.map(|(_, answer)| answer));
             answers
         })
     }
@@ -217,6 +264,6 @@ impl RemoteSigner for Web3Signer {
     }
 
     fn status(&self) -> Status {
-        Status { warning: fork_warning(&self.chain), ..self.health.status(&self.shares) }
+        Status { warning: self.gloas.lack(), ..self.health.status(&self.shares) }
     }
 }

@@ -110,7 +110,7 @@ impl ConfiguredSigner {
             Self::Web3(api) => {
                 let key = key.context("web3signer needs operator.key_file")?;
                 let signer = Web3Signer::new(api, Arc::clone(&key), chain, Handle::current());
-                (Arc::new(signer.map_err(with_exit_code)?), key.into())
+                (Arc::new(signer), key.into())
             }
         };
         maintain_once(&signer).await?;

@@ -2,6 +2,7 @@
 
 mod guards;
 mod outages;
+mod schemas;
 mod signing;
 mod web3signer;
 

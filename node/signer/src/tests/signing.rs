@@ -5,7 +5,8 @@ use std::sync::atomic::Ordering;
 use serde_json::json;
 use ssz::Decode;
 use types::beacon::VoluntaryExit;
-use types::beacon::gloas::preferences::BuilderRequestAuth;
+use types::beacon::gloas::payload_attestation::PayloadAttestationData;
+use types::beacon::gloas::preferences::{BuilderRequestAuth, ProposerPreferences};
 use types::preset::ByPreset;
 use types::{ByteList, SignatureBytes};
 use vault::group::{Fence, Position, SharedRow};
@@ -23,7 +24,7 @@ pub(super) fn request_exit(vault: &Vault) {
     vault.put_exit(PendingExit { slot: SLOT, validator: share(1).validator }).unwrap();
 }
 
-fn ones<T: Decode>() -> T {
+pub(super) fn ones<T: Decode>() -> T {
     T::from_ssz_bytes(&vec![1; T::ssz_fixed_len()]).unwrap()
 }
 
@@ -54,7 +55,7 @@ pub(super) fn messages_before_gloas() -> impl Iterator<Item = Message> {
     objects.into_iter().map(|object| Message::Object(SLOT, object)).chain(others)
 }
 
-pub(super) fn messages_of_gloas() -> [Message; 5] {
+pub(super) fn messages_of_gloas() -> impl Iterator<Item = Message> {
     [
         Object::AggregateGloas(Box::new(ByPreset::Mainnet(aggregate(true)))),
         Object::Envelope(ones()),
@@ -65,7 +66,38 @@ pub(super) fn messages_of_gloas() -> [Message; 5] {
             slot: SLOT,
         }),
     ]
+    .into_iter()
     .map(|object| Message::Object(SLOT, object))
+}
+
+/// Every kind of message on a chain whose Gloas begins in epoch 21, with what is signed for it in the epoch before.
+pub(super) fn messages_through_gloas() -> impl Iterator<Item = Message> {
+    let slot = Slot(672);
+    let objects = |duty| {
+        [
+            Object::Preferences(ProposerPreferences { proposal_slot: slot, ..ones() }),
+            Object::RequestAuth(BuilderRequestAuth {
+                data: ByteList::new(b"builder".to_vec()).unwrap(),
+                slot,
+            }),
+        ]
+        .map(|object| Message::Object(duty, object))
+    };
+    let after = [
+        Object::Randao(Epoch(21)),
+        Object::SlotSelection(slot),
+        Object::AggregateGloas(Box::new(ByPreset::Mainnet(aggregate(true)))),
+        Object::PayloadAttestation(PayloadAttestationData { slot, ..ones() }),
+    ];
+    messages_before_gloas()
+        .chain(objects(SLOT))
+        .chain(objects(slot))
+        .chain(after.map(|object| Message::Object(slot, object)))
+        .chain([vote(20, 21, 1), block(672, 1), Message::Sync(slot, Root::repeat_byte(5))])
+}
+
+pub(super) fn chain_with_gloas() -> Arc<ChainRules> {
+    Arc::new(chain_rules(mainnet(), GENESIS, Root::repeat_byte(7), &[1, 2, 3, 4, 5, 6, 21], &[]))
 }
 
 #[test]

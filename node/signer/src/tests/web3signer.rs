@@ -1,5 +1,6 @@
-//! Against a test server written from web3signer's OpenAPI description. It computes each signing root from the JSON, as web3signer does.
+//! Against a test server written from web3signer's source. Like that, it computes each signing root from the JSON, and then looks for the key.
 
+use std::collections::VecDeque;
 use std::sync::Mutex;
 
 use axum::extract::{self, State};
@@ -9,18 +10,28 @@ use axum::{Json, Router};
 use crypto::keystore::{Password, ValidatorKeystore};
 use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
+use types::beacon::gloas::{attestation, payload_attestation, preferences};
 use types::signing::{compute_domain, signing_root};
 use types::{BeaconDomainType as Domain, Mainnet, TreeHash, beacon};
+use vault::{Object, Remote, Request};
 
-use super::signing::{messages_before_gloas, messages_of_gloas, request_exit};
+use super::signing::{SLOT, chain_with_gloas, messages_through_gloas, ones, request_exit};
 use super::*;
-use crate::{SignerError, Web3Api, Web3Signer};
+use crate::web3signer::lanes;
+use crate::{Web3Api, Web3Signer};
 
 #[derive(Default)]
 struct Held {
     keys: BTreeMap<PublicKeyBytes, SecretKey>,
     histories: Vec<Value>,
-    failure: Option<StatusCode>,
+    /// The next answers to requests for signatures.
+    failures: VecDeque<u16>,
+    /// The answer to the types that Gloas has brought, as of an older release.
+    to_gloas: Option<u16>,
+    /// The answer to everything.
+    to_all: Option<u16>,
+    /// Requests that get no answer while this is set: all but votes.
+    stalled: Option<usize>,
 }
 
 type Shared = Arc<Mutex<Held>>;
@@ -36,9 +47,15 @@ fn root<T: DeserializeOwned + TreeHash>(value: &Value) -> Root {
 fn root_to_sign(body: &Value) -> Root {
     let number = |value: &Value| value.as_str().unwrap().parse::<u64>().unwrap().tree_hash_root();
     let (aggregate, block) = (&body["aggregate_and_proof"], &body["beacon_block"]);
+    let of_gloas = |field: &str| {
+        assert_eq!(body[field]["version"], "GLOAS");
+        &body[field]["data"]
+    };
+    let for_builders =
+        |kind, object| signing_root(object, compute_domain(kind, ForkVersion::default(), Root::ZERO));
     let (kind, object) = match body["type"].as_str().unwrap() {
         "ATTESTATION" => (Domain::Attester, root::<AttestationData>(&body["attestation"])),
-        "BLOCK_V2" if block["version"] == "FULU" => {
+        "BLOCK_V2" if ["FULU", "GLOAS"].contains(&block["version"].as_str().unwrap()) => {
             (Domain::Proposer, root::<BeaconBlockHeader>(&block["block_header"]))
         }
         "RANDAO_REVEAL" => (Domain::Randao, number(&body["randao_reveal"]["epoch"])),
@@ -46,6 +63,10 @@ fn root_to_sign(body: &Value) -> Root {
         "AGGREGATE_AND_PROOF_V2" if aggregate["version"] == "DENEB" => {
             (Domain::AggregateAndProof, root::<beacon::AggregateAndProof>(&aggregate["data"]))
         }
+        "AGGREGATE_AND_PROOF_V2" if aggregate["version"] == "GLOAS" => (
+            Domain::AggregateAndProof,
+            root::<attestation::AggregateAndProofGloas<Mainnet>>(&aggregate["data"]),
+        ),
         "AGGREGATE_AND_PROOF_V2" => {
             (Domain::AggregateAndProof, root::<beacon::AggregateAndProofElectra<Mainnet>>(&aggregate["data"]))
         }
@@ -61,12 +82,21 @@ fn root_to_sign(body: &Value) -> Root {
             root::<beacon::ContributionAndProof<Mainnet>>(&body["contribution_and_proof"]),
         ),
         "VOLUNTARY_EXIT" => (Domain::VoluntaryExit, root::<beacon::VoluntaryExit>(&body["voluntary_exit"])),
+        "PAYLOAD_ATTESTATION_MESSAGE" => (
+            Domain::PtcAttester,
+            root::<payload_attestation::PayloadAttestationData>(of_gloas("payload_attestation_message")),
+        ),
+        "PROPOSER_PREFERENCES" => (
+            Domain::ProposerPreferences,
+            root::<preferences::ProposerPreferences>(of_gloas("proposer_preferences")),
+        ),
         "VALIDATOR_REGISTRATION" => {
-            let domain = compute_domain(Domain::ApplicationBuilder, ForkVersion::default(), Root::ZERO);
-            return signing_root(
-                root::<beacon::ValidatorRegistration>(&body["validator_registration"]),
-                domain,
-            );
+            let object = root::<beacon::ValidatorRegistration>(&body["validator_registration"]);
+            return for_builders(Domain::ApplicationBuilder, object);
+        }
+        "BUILDER_REQUEST_AUTH" => {
+            let object = root::<preferences::BuilderRequestAuth>(of_gloas("builder_request_auth"));
+            return for_builders(Domain::BuilderRequestAuth, object);
         }
         other => panic!("{other} is not in the API"),
     };
@@ -83,8 +113,9 @@ fn root_to_sign(body: &Value) -> Root {
 
 fn routes() -> Router<Shared> {
     let list = async |State(held): State<Shared>| {
-        let keys: Vec<_> =
+        let mut keys: Vec<_> =
             held.lock().unwrap().keys.keys().map(|key| json!({ "validating_pubkey": key })).collect();
+        keys.push(json!({ "validating_pubkey": "0x02" }));
         Json(json!({ "data": keys }))
     };
     let import = async |State(held): State<Shared>, Json(body): Json<Value>| {
@@ -99,62 +130,154 @@ fn routes() -> Router<Shared> {
         held.lock().unwrap().keys.remove(&parse::<PublicKeyBytes>(&body["pubkeys"][0]));
         Json(json!({ "data": [{ "status": "deleted" }] }))
     };
-    let sign =
-        async |State(held): State<Shared>, key: extract::Path<PublicKeyBytes>, Json(body): Json<Value>| {
-            let (held, root) = (held.lock().unwrap(), root_to_sign(&body));
-            assert_eq!(body["signingRoot"], json!(root));
-            let key = held.keys.get(&key).ok_or(StatusCode::NOT_FOUND)?;
-            held.failure.map_or(Ok(Json(json!({ "signature": crypto::bls::sign(key, root) }))), Err)
-        };
     Router::new()
         .route("/eth/v1/keystores", get(list).post(import).delete(delete))
-        .route("/api/v1/eth2/sign/{key}", post(sign))
+        .route("/api/v1/eth2/sign/{key}", post(answer))
 }
 
-fn start(
-    runtime: &Runtime,
-    routes: Router<Shared>,
-    chain: Arc<ChainRules>,
-) -> Result<(Arc<Web3Signer>, Shared), SignerError> {
-    let _already = rustls::crypto::aws_lc_rs::default_provider().install_default();
+fn failure(status: Option<u16>) -> Result<(), StatusCode> {
+    status.map_or(Ok(()), |status| Err(StatusCode::from_u16(status).unwrap()))
+}
+
+async fn answer(
+    State(held): State<Shared>,
+    key: extract::Path<PublicKeyBytes>,
+    Json(body): Json<Value>,
+) -> Result<String, StatusCode> {
+    let kind = body["type"].as_str().unwrap();
+    if kind != "ATTESTATION" && held.lock().unwrap().stalled.as_mut().map(|count| *count += 1).is_some() {
+        std::future::pending::<()>().await;
+    }
+    let (mut held, root) = (held.lock().unwrap(), root_to_sign(&body));
+    let is_of_gloas =
+        ["PAYLOAD_ATTESTATION_MESSAGE", "PROPOSER_PREFERENCES", "BUILDER_REQUEST_AUTH"].contains(&kind);
+    failure(held.failures.pop_front().or(held.to_gloas.filter(|_| is_of_gloas)))?;
+    failure((body["signingRoot"] != json!(root)).then_some(500))?;
+    let signature = json!(crypto::bls::sign(held.keys.get(&key).ok_or(StatusCode::NOT_FOUND)?, root));
+    // The API knows both forms.
+    Ok(match kind {
+        "RANDAO_REVEAL" => signature.as_str().unwrap().to_owned(),
+        _ => json!({ "signature": signature }).to_string(),
+    })
+}
+
+fn start(runtime: &Runtime, routes: Router<Shared>, chain: Arc<ChainRules>) -> (Arc<Web3Signer>, Shared) {
     let held = Shared::default();
-    let routes = routes.route("/upcheck", get(async || "OK")).with_state(Arc::clone(&held));
-    let url = runtime.block_on(test_support::http::serve(routes)).parse().unwrap();
-    let signer = Web3Signer::new(
-        Web3Api::new(&url, None, PATIENCE)?,
-        Arc::clone(&KEY),
-        chain,
-        runtime.handle().clone(),
-    )?;
-    Ok((Arc::new(signer), held))
+    let upcheck = async |State(held): State<Shared>| failure(held.lock().unwrap().to_all);
+    let routes = routes.route("/upcheck", get(upcheck)).with_state(Arc::clone(&held));
+    (client(runtime, &runtime.block_on(test_support::http::serve(routes)), chain), held)
+}
+
+fn client(runtime: &Runtime, url: &str, chain: Arc<ChainRules>) -> Arc<Web3Signer> {
+    let _already = rustls::crypto::aws_lc_rs::default_provider().install_default();
+    let api = Web3Api::new(&url.parse().unwrap(), None, PATIENCE).unwrap();
+    Arc::new(Web3Signer::new(api, Arc::clone(&KEY), chain, runtime.handle().clone()))
+}
+
+fn requests(messages: impl IntoIterator<Item = Message>) -> Vec<Request> {
+    let signer = share(1).signer();
+    messages.into_iter().map(|message| Request { signer, message }).collect()
 }
 
 #[test]
-fn everything_before_gloas_gets_the_signature_of_a_local_share() {
+fn everything_but_an_envelope_gets_the_signature_of_a_local_share() {
     let runtime = runtime();
-    let (signer, held) = start(&runtime, routes(), chain()).unwrap();
-    let (remote, local) = (node(&signer, 1), local(in_memory(), 1));
+    let (signer, held) = start(&runtime, routes(), chain_with_gloas());
+    let vault = || Vault::open(in_memory(), chain_with_gloas()).unwrap();
+    let (remote, local) = (connect(vault(), &signer, 1), vault());
+    local.arm(vec![share(1)], LONG_AGO, Arming::Anew).unwrap();
     request_exit(&remote);
     request_exit(&local);
-    for message in messages_before_gloas() {
+    for message in messages_through_gloas() {
         assert_eq!(sign(&remote, message.clone()), Ok(sign(&local, message.clone()).unwrap()), "{message:?}");
     }
-    for message in messages_of_gloas() {
-        assert_eq!(sign(&remote, message), Err(Refused::SignerRefused));
-    }
+    let answers = signer.sign(&requests([Message::Object(SLOT, Object::Envelope(ones())), block(673, 1)]))();
+    assert!(matches!(answers[..], [Err(Refused::SignerRefused), Ok(_)]));
+    let status = signer.status();
+    assert_eq!((status.warning, status.refused), (None, 0), "no alert may fire for an envelope");
     assert!(
-        matches!(sign(&remote, vote(19, 20, 2)), Err(Refused::Slashable(_))),
+        matches!(sign(&remote, vote(20, 21, 2)), Err(Refused::Slashable(_))),
         "this server would sign it"
     );
-    held.lock().unwrap().failure = Some(StatusCode::PRECONDITION_FAILED);
-    assert_eq!(sign(&remote, vote(20, 21, 1)), Err(Refused::SignerRefused));
+    held.lock().unwrap().failures.push_back(412);
+    assert_eq!(sign(&remote, vote(21, 22, 1)), Err(Refused::SignerRefused));
     assert!(signer.status().problem.is_none());
+}
+
+#[test]
+fn one_that_lacks_gloas_is_named_before_the_fork_and_signs_the_rest() {
+    let runtime = runtime();
+    for (status, cause) in [(400, "upgrade it to 26.9.0"), (500, "--network")] {
+        let (signer, held) = start(&runtime, routes(), chain_with_gloas());
+        held.lock().unwrap().to_gloas = Some(status);
+        node(&signer, 1);
+        let warning = signer.status().warning.unwrap();
+        assert!(warning.contains("from epoch 21 on") && warning.contains(cause), "{warning}");
+        let payload = Message::Object(SLOT, Object::PayloadAttestation(ones()));
+        let answers = signer.sign(&requests([payload, vote(20, 21, 1)]))();
+        assert!(matches!(answers[..], [Err(Refused::SignerRefused), Ok(_)]));
+        // It is upgraded.
+        for to_all in [Some(403), None] {
+            let mut held = held.lock().unwrap();
+            (held.to_all, held.to_gloas) = (to_all, None);
+            drop(held);
+            signer.maintain();
+            assert_eq!(signer.status().problem.is_some(), to_all.is_some());
+        }
+        assert_eq!(signer.status().warning, None);
+    }
+}
+
+#[test]
+fn only_a_failure_that_may_pass_is_repeated_and_none_costs_another_request() {
+    let runtime = runtime();
+    let (signer, held) = start(&runtime, routes(), chain());
+    node(&signer, 1);
+    for (failures, is_signed) in [
+        (vec![502, 503, 504, 429, 408], true),
+        (vec![500], true),
+        (vec![500, 500], false),
+        (vec![400], false),
+        (vec![412], false),
+        // Without a signature.
+        (vec![204], false),
+    ] {
+        held.lock().unwrap().failures = failures.clone().into();
+        let votes = requests([vote(19, 20, 1)]);
+        assert_eq!(signer.sign(&votes)()[0].is_ok(), is_signed, "{failures:?}");
+        assert!(held.lock().unwrap().failures.is_empty() && signer.sign(&votes)()[0].is_ok(), "{failures:?}");
+    }
+}
+
+#[test]
+fn the_votes_of_3000_validators_pass_while_all_other_requests_hang() {
+    let runtime = runtime();
+    let (signer, held) = start(&runtime, routes(), chain());
+    node(&signer, 1);
+    held.lock().unwrap().stalled = Some(0);
+    let stalled = || held.lock().unwrap().stalled.unwrap();
+    std::thread::scope(|scope| {
+        for (object, count) in [(Object::Registration(ones()), 750), (Object::SlotSelection(SLOT), 24)] {
+            for _ in 0..4 {
+                let (signer, all) = (&signer, requests(vec![Message::Object(SLOT, object.clone()); count]));
+                scope.spawn(move || signer.sign(&all)());
+            }
+        }
+        while stalled() < lanes::IN_SLOT + lanes::AHEAD {
+            std::thread::sleep(Duration::from_millis(1));
+        }
+        let votes = signer.sign(&requests(vec![vote(19, 20, 1); 3_000_usize.div_ceil(32)]))();
+        let others = stalled();
+        signer.close();
+        assert!(votes.iter().all(Result::is_ok));
+        assert!(others < 20, "{others} requests leave none of web3signer's workers to the votes");
+    });
 }
 
 #[test]
 fn a_share_is_imported_once_with_its_marks_again_when_lost_and_deleted_at_the_end() {
     let runtime = runtime();
-    let (signer, held) = start(&runtime, routes(), chain()).unwrap();
+    let (signer, held) = start(&runtime, routes(), chain());
     node(&signer, 1);
     let vault = node(&signer, 1);
     sign(&vault, vote(19, 20, 1)).unwrap();
@@ -172,13 +295,31 @@ fn a_share_is_imported_once_with_its_marks_again_when_lost_and_deleted_at_the_en
 }
 
 #[test]
-fn gloas_and_a_missing_key_manager_are_refused_with_a_remedy() {
+fn a_missing_key_manager_and_a_strange_certificate_are_named() {
     let runtime = runtime();
-    assert!(
-        matches!(start(&runtime, routes(), chain_with(7, 0, 7)), Err(SignerError::Mismatch(why)) if why.contains("capstan signer"))
-    );
-    let (signer, _) = start(&runtime, Router::new(), chain_with(7, unix_millis() / 1_000, 7)).unwrap();
-    signer.maintain();
-    assert!(signer.status().warning.unwrap().contains("from epoch 7 on"));
-    assert!(signer.status().problem.unwrap().to_string().contains("--key-manager-api-enabled"));
+    let problem = |signer: Arc<Web3Signer>| {
+        signer.maintain();
+        signer.status().problem.unwrap().to_string()
+    };
+    for status in [404, 405, 501] {
+        let routes = Router::new().fallback(async move || failure(Some(status)));
+        assert!(
+            problem(start(&runtime, routes, chain()).0).contains("--key-manager-api-enabled"),
+            "{status}"
+        );
+    }
+    let url = runtime.block_on(test_support::http::serve(Router::new()));
+    let url = runtime.block_on(test_support::http::secured(&url));
+    assert!(problem(client(&runtime, &url, chain())).contains("signer.ca_file"));
+}
+
+#[test]
+fn a_key_manager_that_fails_stops_no_signature() {
+    let runtime = runtime();
+    let routes = Router::new()
+        .route("/eth/v1/keystores", get(async || failure(Some(503))))
+        .route("/api/v1/eth2/sign/{key}", post(answer));
+    let (signer, held) = start(&runtime, routes, chain());
+    held.lock().unwrap().keys.insert(share(1).share, share(1).secret);
+    sign(&node(&signer, 1), vote(19, 20, 1)).unwrap();
 }

@@ -24,12 +24,24 @@ const JSON: &str = "application/json";
 const MAX_ANSWER: usize = 16 << 20;
 /// For the key manager, which derives keys from passwords and exports histories.
 const SLOW_CALL: Duration = Duration::from_secs(30);
+/// web3signer closes a connection after 30 s without a request.
+const IDLE: Duration = Duration::from_secs(20);
+/// Before a request is repeated.
+const RETRY_PAUSE: Duration = Duration::from_millis(50);
 
 /// Where a web3signer is.
 #[derive(Clone)]
 pub struct Web3Api {
     http: reqwest::Client,
     url: String,
+    timeout: Duration,
+}
+
+/// The answer to a request for a signature.
+pub(super) enum Reply {
+    Signed(SignatureBytes),
+    NoKey,
+    Refused(StatusCode),
 }
 
 #[derive(Deserialize)]
@@ -51,8 +63,8 @@ impl Web3Api {
     pub fn new(url: &Url, tls: Option<&ClientConfig>, timeout: Duration) -> Result<Self, SignerError> {
         let tls = tls.cloned().map_or_else(|| common::tls::client(None), Ok);
         let tls = tls.map_err(|error| SignerError::Unreachable(error.0))?;
-        let http = http::client_with(Some(tls)).timeout(timeout).http1_only();
-        Ok(Self { http: http.build()?, url: url.as_str().trim_end_matches('/').to_owned() })
+        let http = http::client_with(Some(tls)).pool_idle_timeout(IDLE).http1_only();
+        Ok(Self { http: http.build()?, url: url.as_str().trim_end_matches('/').to_owned(), timeout })
     }
 
     /// Its address.
@@ -73,8 +85,8 @@ impl Web3Api {
 
     pub(super) async fn upcheck(&self) -> Result<Duration, SignerError> {
         let begun = Instant::now();
-        match send(self.request(Method::GET, "upcheck")).await?.0 {
-            StatusCode::OK => Ok(begun.elapsed()),
+        match self.repeat(|| self.request(Method::GET, "upcheck")).await?.0 {
+            status if status.is_success() => Ok(begun.elapsed()),
             status => Err(SignerError::Unfit(format!(
                 "/upcheck answers {status}: check signer.web3signer_url and web3signer's --http-host-allowlist"
             ))),
@@ -82,12 +94,10 @@ impl Web3Api {
     }
 
     pub(super) async fn keys(&self) -> Result<BTreeSet<PublicKeyBytes>, SignerError> {
-        #[derive(Deserialize)]
-        struct Key {
-            validating_pubkey: PublicKeyBytes,
-        }
-        let keys: Vec<Key> = manage(self.request(Method::GET, KEYSTORES)).await?;
-        Ok(keys.into_iter().map(|key| key.validating_pubkey).collect())
+        let keys: Vec<Value> = manage(self.request(Method::GET, KEYSTORES)).await?;
+        // An entry that is no BLS key is somebody else's.
+        let key = |entry: &Value| PublicKeyBytes::deserialize(entry.get("validating_pubkey")?).ok();
+        Ok(keys.iter().filter_map(key).collect())
     }
 
     /// `password` must need no escaping in JSON.
@@ -109,25 +119,41 @@ impl Web3Api {
         expect(manage(request).await?, &["deleted", "not_active", "not_found"])
     }
 
-    /// `None` if it does not have the key.
-    pub(super) async fn sign(
-        &self,
-        key: PublicKeyBytes,
-        body: &Value,
-    ) -> Result<Option<SignatureBytes>, SignerError> {
+    pub(super) async fn sign(&self, key: PublicKeyBytes, body: &Value) -> Result<Reply, SignerError> {
         #[derive(Deserialize)]
         struct Signed {
             signature: SignatureBytes,
         }
-        let request =
-            self.request(Method::POST, &format!("api/v1/eth2/sign/{key}")).header(ACCEPT, JSON).json(body);
-        match send(request).await? {
-            (StatusCode::OK, answer) => Ok(Some(parse::<Signed>(&answer)?.signature)),
-            (StatusCode::NOT_FOUND, _) => Ok(None),
-            (StatusCode::PRECONDITION_FAILED, _) => {
-                Err(SignerError::Refused("its slashing protection forbids it".to_owned()))
+        let path = format!("api/v1/eth2/sign/{key}");
+        match self.repeat(|| self.request(Method::POST, &path).header(ACCEPT, JSON).json(body)).await? {
+            (status, answer) if status.is_success() => {
+                // The API's other form is the bare signature.
+                let bare = |_| parse(&[b"\"".as_slice(), answer.trim_ascii(), b"\""].concat());
+                parse::<Signed>(&answer).map(|signed| signed.signature).or_else(bare).map(Reply::Signed)
             }
-            (status, _) => Err(refused(status)),
+            (StatusCode::NOT_FOUND, _) => Ok(Reply::NoKey),
+            (status, _) => Ok(Reply::Refused(status)),
+        }
+    }
+
+    /// Repeats a request within the timeout while its failure may pass. Slashing protection permits the same root twice.
+    async fn repeat(
+        &self,
+        request: impl Fn() -> RequestBuilder,
+    ) -> Result<(StatusCode, Vec<u8>), SignerError> {
+        let (begun, mut is_first) = (Instant::now(), true);
+        loop {
+            let outcome = send(request().timeout(self.timeout.saturating_sub(begun.elapsed()))).await;
+            let may_pass = match &outcome {
+                // A conflict in its database, or a root that it will never compute: one more attempt tells which.
+                Ok((status, _)) => *status == StatusCode::INTERNAL_SERVER_ERROR && is_first,
+                Err(error) => matches!(error, SignerError::Unreachable(_) | SignerError::Busy),
+            };
+            if !may_pass || begun.elapsed() + RETRY_PAUSE * 2 >= self.timeout {
+                return outcome;
+            }
+            is_first = false;
+            tokio::time::sleep(RETRY_PAUSE).await;
         }
     }
 
@@ -139,6 +165,11 @@ impl Web3Api {
 async fn send(request: RequestBuilder) -> Result<(StatusCode, Vec<u8>), SignerError> {
     let response = request.send().await?;
     let status = response.status();
+    match status.as_u16() {
+        429 => return Err(SignerError::Busy),
+        408 | 502..=504 => return Err(SignerError::Unreachable(format!("its address answers {status}"))),
+        _ => {}
+    }
     match http::body(response, MAX_ANSWER).await {
         Ok(body) => Ok((status, body)),
         Err(BodyError::TooLarge(_)) => Err(SignerError::Malformed),
@@ -148,10 +179,12 @@ async fn send(request: RequestBuilder) -> Result<(StatusCode, Vec<u8>), SignerEr
 
 async fn manage<T: DeserializeOwned>(request: RequestBuilder) -> Result<Vec<T>, SignerError> {
     match send(request.timeout(SLOW_CALL)).await? {
-        (StatusCode::OK, answer) => Ok(parse::<Data<T>>(&answer)?.data),
-        (StatusCode::NOT_FOUND, _) => Err(SignerError::Mismatch(
-            "web3signer takes no keys: start it with `eth2 --key-manager-api-enabled=true`".to_owned(),
-        )),
+        (status, answer) if status.is_success() => Ok(parse::<Data<T>>(&answer)?.data),
+        (StatusCode::NOT_FOUND | StatusCode::METHOD_NOT_ALLOWED | StatusCode::NOT_IMPLEMENTED, _) => {
+            Err(SignerError::Mismatch(
+                "web3signer takes no keys: start it with `eth2 --key-manager-api-enabled=true`".to_owned(),
+            ))
+        }
         (status, _) => Err(refused(status)),
     }
 }
@@ -164,8 +197,15 @@ fn expect(mut outcomes: Vec<Outcome>, good: &[&str]) -> Result<(), SignerError> 
     Err(SignerError::Refused(crate::wire::Text::new(message.unwrap_or(status)).read()))
 }
 
-fn refused(status: StatusCode) -> SignerError {
-    SignerError::Refused(format!("{status}; see web3signer's log, and check its --network and its database"))
+pub(super) fn refused(status: StatusCode) -> SignerError {
+    let advice = match status.as_u16() {
+        300..400 => "redirects are not followed: check signer.web3signer_url",
+        400 => "web3signer cannot use the request: see its log, and check its version and its --network",
+        401 | 403 => "check web3signer's --http-host-allowlist, and the rules of a proxy before it",
+        412 => "its slashing protection forbids it",
+        _ => "see web3signer's log, and check its --network and its database",
+    };
+    SignerError::Refused(format!("{status}; {advice}"))
 }
 
 fn parse<T: DeserializeOwned>(answer: &[u8]) -> Result<T, SignerError> {
@@ -174,6 +214,14 @@ fn parse<T: DeserializeOwned>(answer: &[u8]) -> Result<T, SignerError> {
 
 impl From<reqwest::Error> for SignerError {
     fn from(error: reqwest::Error) -> Self {
-        Self::Unreachable(http::cause(&error))
+        let cause = http::cause(&error);
+        // The library hands on TLS errors as text only.
+        if cause.contains("certificate") || cause.contains("fatal alert") {
+            return Self::Unfit(format!(
+                "{cause}: check that web3signer's certificate is from signer.ca_file and names its address, and that its \
+                 --tls-known-clients-file has the node's, under a name without blanks"
+            ));
+        }
+        Self::Unreachable(cause)
     }
 }

@@ -1,19 +1,25 @@
-//! The bodies of `POST /api/v1/eth2/sign/{key}` (web3signer, `openapi-specs/eth2/signing/schemas.yaml`).
+//! The bodies of `POST /api/v1/eth2/sign/{key}`, by the remote-signing API 1.4 (`decisions/0131-web3signer.md`).
 
 use serde_json::{Value, json};
-use types::{BeaconFork, ChainRules};
+use types::{BeaconFork, ChainRules, Slot};
 use vault::{Message, Object};
 
-/// `None` for what that API has no request for: blocks by their header before Bellatrix, and what Gloas adds or changes.
-pub(crate) fn body(message: &Message, chain: &ChainRules) -> Option<Value> {
+/// What a node with web3signer never signs, and what follows from that.
+pub(super) const NO_ENVELOPE: &str = "web3signer signs no payload envelope, as it would need the whole payload: this operator signs the block, \
+     and a payload that is not from a builder needs a quorum of the other operators. `capstan signer` signs both";
+
+/// The request for a message, or why the API has none.
+pub(crate) fn body(message: &Message, chain: &ChainRules) -> Result<Value, &'static str> {
     let forks = &chain.beacon.forks;
-    let mut fork = forks.current(chain.network.epoch_of(message.slot()));
+    let mut fork = forks.current(chain.network.epoch_of(slot(message)));
     let version = fork.fork.name().to_ascii_uppercase();
-    let aggregate =
-        |data| ("AGGREGATE_AND_PROOF_V2", "aggregate_and_proof", json!({ "version": version, "data": data }));
+    let versioned = |data| json!({ "version": version, "data": data });
+    let aggregate = |data| ("AGGREGATE_AND_PROOF_V2", "aggregate_and_proof", versioned(data));
     let (kind, field, content) = match message {
         Message::Vote(data) => ("ATTESTATION", "attestation", json!(data)),
-        Message::Block(_) if !(BeaconFork::Bellatrix..=BeaconFork::Fulu).contains(&fork.fork) => return None,
+        Message::Block(_) if fork.fork < BeaconFork::Bellatrix => {
+            return Err("web3signer signs no block by its header before Bellatrix");
+        }
         Message::Block(header) => {
             ("BLOCK_V2", "beacon_block", json!({ "version": version, "block_header": header }))
         }
@@ -33,29 +39,46 @@ pub(crate) fn body(message: &Message, chain: &ChainRules) -> Option<Value> {
             }
             Object::Aggregate(data) => aggregate(json!(data)),
             Object::AggregateElectra(data) => aggregate(json!(data)),
+            Object::AggregateGloas(data) => aggregate(json!(data)),
             Object::Contribution(data) => {
                 ("SYNC_COMMITTEE_CONTRIBUTION_AND_PROOF", "contribution_and_proof", json!(data))
             }
             Object::Registration(data) => ("VALIDATOR_REGISTRATION", "validator_registration", json!(data)),
             Object::Exit(exit) => {
                 // EIP-7044.
-                fork = forks.row(BeaconFork::Capella)?;
+                fork = forks.row(BeaconFork::Capella).unwrap_or(fork);
                 ("VOLUNTARY_EXIT", "voluntary_exit", json!(exit))
             }
-            Object::AggregateGloas(_)
-            | Object::Envelope(_)
-            | Object::PayloadAttestation(_)
-            | Object::Preferences(_)
-            | Object::RequestAuth(_) => return None,
+            Object::PayloadAttestation(data) => {
+                ("PAYLOAD_ATTESTATION_MESSAGE", "payload_attestation_message", versioned(json!(data)))
+            }
+            Object::Preferences(data) => {
+                ("PROPOSER_PREFERENCES", "proposer_preferences", versioned(json!(data)))
+            }
+            Object::RequestAuth(data) => {
+                ("BUILDER_REQUEST_AUTH", "builder_request_auth", versioned(json!(data)))
+            }
+            Object::Envelope(_) => return Err(NO_ENVELOPE),
         },
     };
-    // One version on both sides of the fork: the duty's slot has chosen it already.
-    let fork = json!({ "previous_version": fork.version, "current_version": fork.version, "epoch": fork.epoch.to_string() });
-    Some(json!({
-        "type": kind,
-        field: content,
-        "fork_info": { "fork": fork, "genesis_validators_root": chain.beacon.genesis.genesis_validators_root },
-        // web3signer refuses if it computes another one.
-        "signingRoot": message.signing_root(chain),
-    }))
+    // web3signer refuses if it computes another root.
+    let mut body = json!({ "type": kind, field: content, "signingRoot": message.signing_root(chain) });
+    // Builders' domains do not depend on the fork.
+    if !matches!(message, Message::Object(_, Object::Registration(_) | Object::RequestAuth(_))) {
+        // One version on both sides of the fork: the slot has chosen it already.
+        let fork = json!({ "previous_version": fork.version, "current_version": fork.version, "epoch": fork.epoch.to_string() });
+        body["fork_info"] =
+            json!({ "fork": fork, "genesis_validators_root": chain.beacon.genesis.genesis_validators_root });
+    }
+    Ok(body)
+}
+
+/// The slot whose fork counts. What prepares a proposal is signed up to two epochs ahead, so also before Gloas.
+const fn slot(message: &Message) -> Slot {
+    match message {
+        Message::Object(_, Object::PayloadAttestation(data)) => data.slot,
+        Message::Object(_, Object::Preferences(data)) => data.proposal_slot,
+        Message::Object(_, Object::RequestAuth(data)) => data.slot,
+        Message::Vote(_) | Message::Block(_) | Message::Sync(..) | Message::Object(..) => message.slot(),
+    }
 }

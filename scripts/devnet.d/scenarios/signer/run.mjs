@@ -12,7 +12,7 @@ import { waitFor } from "../../lib/wait.mjs";
 import { windowOf } from "../../lib/window.mjs";
 import { SignerMachine } from "./machine.mjs";
 import { claimNoSecrets } from "./secrets.mjs";
-import { REQUESTS, startWeb3Signer } from "./web3signer.mjs";
+import { GLOAS_REQUESTS, REQUESTS, startWeb3Signer } from "./web3signer.mjs";
 /** @import { Plan, Window } from "../../lib/types.mjs" */
 /** @import { Network } from "../../network/network.mjs" */
 
@@ -131,7 +131,7 @@ async function claimDoctor(machine) {
 }
 
 /**
- * Two of the four still have a signer, so every quorum needs one.
+ * Three of the four still have a signer, so every quorum needs one.
  * @param {Network} net
  * @param {SignerMachine[]} machines
  */
@@ -194,11 +194,13 @@ export async function runSigner(net) {
     }
     await loseHistory(tls);
     await moveBack(returning);
-    await moveBack(web3);
     claimVotes(net, { from, to: net.slot - 3 });
 
     report.section("Gloas, the exit, and what is left behind");
-    await gloas(net, [tls, socket]);
+    await gloas(net, [tls, socket, web3]);
+    const lacking = Object.keys(GLOAS_REQUESTS).filter((type) => !server.signed.has(`${type} of Gloas`));
+    report.check("the test server for web3signer signed the requests of Gloas, under the node's root", lacking.length + server.errors.length === 0, [...lacking, ...server.errors.slice(0, 3)].join("; "));
+    await moveBack(web3);
     exit.stop();
     claimExit(net, exit);
     for (const machine of [tls, socket]) {

@@ -28,6 +28,16 @@ export const REQUESTS = {
 };
 
 /**
+ * What Gloas adds or changes.
+ * @type {typeof REQUESTS}
+ */
+export const GLOAS_REQUESTS = {
+  AGGREGATE_AND_PROOF_V2: [params.DOMAIN_AGGREGATE_AND_PROOF, ssz.gloas.AggregateAndProof, "aggregate_and_proof", "data"],
+  PAYLOAD_ATTESTATION_MESSAGE: [params.DOMAIN_PTC_ATTESTER, ssz.gloas.PayloadAttestationData, "payload_attestation_message", "data"],
+  PROPOSER_PREFERENCES: [params.DOMAIN_PROPOSER_PREFERENCES, ssz.gloas.ProposerPreferences, "proposer_preferences", "data"],
+};
+
+/**
  * Listens until `close`. `signed` has the request types that it has signed, `errors` what it could not read or found another root for.
  * @param {{ dir: string, port: number }} machine
  * @param {string} genesisVersion
@@ -55,12 +65,14 @@ export function startWeb3Signer({ dir, port }, genesisVersion) {
     }
     const key = keys.get(route.replace("POST /api/v1/eth2/sign/", ""));
     if (!key) return null;
-    const [kind, type, ...fields] = REQUESTS[body.type];
-    const { fork, genesis_validators_root: genesis } = body.fork_info;
+    const gloas = GLOAS_REQUESTS[body.type];
+    const isOfGloas = gloas && body[gloas[2]].version === "GLOAS";
+    const [kind, type, ...fields] = isOfGloas ? gloas : REQUESTS[body.type];
+    const { fork, genesis_validators_root: genesis } = body.fork_info ?? {};
     const domain = body.type === "VALIDATOR_REGISTRATION" ? computeDomain(kind, bytesOf(genesisVersion), Buffer.alloc(32)) : computeDomain(kind, bytesOf(fork.current_version), bytesOf(genesis));
     const root = computeSigningRoot(ssz.Root, type.hashTreeRoot(type.fromJson(fields.reduce((outer, field) => outer[field], body))), domain);
     if (!bytesOf(body.signingRoot).equals(root)) throw new Error(`another signing root for ${body.type}`);
-    signed.add(body.type);
+    signed.add(isOfGloas ? `${body.type} of Gloas` : body.type);
     return { signature: key.sign(root).toHex() };
   }
 

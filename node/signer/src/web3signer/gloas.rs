@@ -1,0 +1,77 @@
+//! Whether a web3signer can sign for Gloas. It tells no version, but it reads a request and checks the root before it looks for the key:
+//! a payload attestation for a key that cannot exist gets "not found" only from one that would sign it.
+
+use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::time::{Duration, Instant};
+
+use reqwest::StatusCode;
+use types::beacon::gloas::payload_attestation::PayloadAttestationData;
+use types::{BeaconFork, ChainRules, PublicKeyBytes, Root};
+use vault::{Message, Object};
+
+use super::api::{Reply, Web3Api};
+use super::body::{NO_ENVELOPE, body};
+
+/// One that cannot is asked again after this time: behind a proxy its upgrade is no outage.
+const AGAIN: Duration = Duration::from_secs(60);
+
+#[derive(Default)]
+enum State {
+    #[default]
+    Unknown,
+    Signs,
+    Lacks(Instant, String),
+}
+
+#[derive(Default)]
+pub(super) struct Gloas(Mutex<State>);
+
+impl Gloas {
+    /// Asks if Gloas is scheduled and the answer may have changed.
+    pub(super) async fn check(&self, api: &Web3Api, chain: &ChainRules, was_down: bool) {
+        let is_due = match &*self.lock() {
+            State::Unknown => true,
+            State::Signs => was_down,
+            State::Lacks(asked, _) => was_down || asked.elapsed() >= AGAIN,
+        };
+        let Some(epoch) = chain.beacon.forks.epoch_of(BeaconFork::Gloas).filter(|_| is_due) else { return };
+        let slot = chain.network.first_slot(epoch);
+        let data = PayloadAttestationData {
+            beacon_block_root: Root::ZERO,
+            slot,
+            payload_present: false,
+            blob_data_available: false,
+        };
+        let Ok(body) = body(&Message::Object(slot, Object::PayloadAttestation(data)), chain) else { return };
+        let cause = match api.sign(PublicKeyBytes([0; 48]), &body).await {
+            Ok(Reply::Signed(_) | Reply::NoKey) => {
+                tracing::info!("web3signer knows Gloas. {NO_ENVELOPE}");
+                *self.lock() = State::Signs;
+                return;
+            }
+            Ok(Reply::Refused(StatusCode::BAD_REQUEST)) => {
+                "it is too old for Gloas: upgrade it to 26.9.0 or newer".to_owned()
+            }
+            Ok(Reply::Refused(status)) => format!(
+                "it answers {status} to a request of Gloas: check that its --network has the fork, which may need a newer release"
+            ),
+            Err(error) => format!("it did not answer a request of Gloas ({error})"),
+        };
+        let why = format!(
+            "from epoch {epoch} on web3signer cannot sign aggregates, payload attestations and proposer preferences, and perhaps blocks; {cause}"
+        );
+        if was_down || self.lack().is_some_and(|old| old != why) {
+            tracing::warn!("{why}");
+        }
+        *self.lock() = State::Lacks(Instant::now(), why);
+    }
+
+    /// What it cannot sign, and why.
+    pub(super) fn lack(&self) -> Option<String> {
+        if let State::Lacks(_, why) = &*self.lock() { Some(why.clone()) } else { None }
+    }
+
+    fn lock(&self) -> MutexGuard<'_, State> {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}

@@ -1,0 +1,44 @@
+//! How many requests web3signer has at a time. Each kind of work has places of its own, so that none waits behind another.
+
+use tokio::sync::Semaphore;
+use vault::{Message, Object};
+
+/// For votes and blocks. With 3,000 validators a slot's 94 votes take three turns.
+pub(crate) const URGENT: usize = 32;
+/// For what is due later in its slot. With [`AHEAD`] it stays below web3signer's 20 workers, so some are always free for votes.
+pub(crate) const IN_SLOT: usize = 12;
+/// For what is signed ahead of time, often for all validators at once.
+pub(crate) const AHEAD: usize = 4;
+
+pub(super) struct Lanes {
+    urgent: Semaphore,
+    in_slot: Semaphore,
+    ahead: Semaphore,
+}
+
+impl Lanes {
+    pub(super) const fn new() -> Self {
+        Self {
+            urgent: Semaphore::const_new(URGENT),
+            in_slot: Semaphore::const_new(IN_SLOT),
+            ahead: Semaphore::const_new(AHEAD),
+        }
+    }
+
+    pub(super) const fn of(&self, message: &Message) -> &Semaphore {
+        let Message::Object(_, object) = message else { return &self.urgent };
+        match object {
+            Object::Randao(_) | Object::Envelope(_) => &self.urgent,
+            Object::SlotSelection(_)
+            | Object::SyncSelection(_)
+            | Object::Aggregate(_)
+            | Object::AggregateElectra(_)
+            | Object::AggregateGloas(_)
+            | Object::Contribution(_)
+            | Object::PayloadAttestation(_) => &self.in_slot,
+            Object::Registration(_) | Object::Preferences(_) | Object::RequestAuth(_) | Object::Exit(_) => {
+                &self.ahead
+            }
+        }
+    }
+}
