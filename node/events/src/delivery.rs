@@ -23,7 +23,7 @@ pub use self::addresses::AddressPolicy;
 pub use self::letters::DeadLetter;
 pub use self::nats::{Nats, NatsLogin};
 pub use self::signature::SigningKey;
-pub use self::webhook::Webhook;
+pub use self::webhook::{ContentType, Webhook};
 use self::worker::Worker;
 use crate::facts::{Fact, Test};
 use crate::log::Transaction;
@@ -39,6 +39,8 @@ pub struct Subscriber {
     pub start: Start,
     /// Refusals of one event after which that becomes a dead letter.
     pub attempts: u32,
+    /// How long an event is tried beyond `attempts` while the fault may be the target's own.
+    pub patience: Duration,
     /// The pause after a first failure; it doubles with each further one.
     pub retry: Duration,
     /// Where the events go.
@@ -75,7 +77,13 @@ enum Failure {
     /// No event would get through now: this one waits.
     #[error("{0}")]
     Unavailable(String),
-    /// The target answered, and did not take this event.
+    /// The same, and the target has said for how long.
+    #[error("{0}")]
+    Postponed(String, Duration),
+    /// The target is broken, or this event breaks it.
+    #[error("{0}")]
+    Faulty(String),
+    /// The target objects to this event.
     #[error("{0}")]
     Refused(String),
 }

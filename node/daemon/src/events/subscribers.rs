@@ -8,7 +8,9 @@ use anyhow::{Context, bail, ensure};
 use common::parse_errors;
 use common::text;
 use events::FilterText;
-use events::delivery::{AddressPolicy, Nats, NatsLogin, SigningKey, Subscriber, Target, Webhook};
+use events::delivery::{
+    AddressPolicy, ContentType, Nats, NatsLogin, SigningKey, Subscriber, Target, Webhook,
+};
 use serde::Deserialize;
 use url::Url;
 
@@ -17,6 +19,8 @@ use crate::errors::usage;
 
 const MAX_FILE: u64 = 1024 * 1024;
 const MAX_SUBSCRIBERS: usize = 16;
+/// About as long as the schedule of Standard Webhooks.
+const RETRY_HOURS: u16 = 72;
 
 #[derive(Default, Deserialize)]
 #[serde(default, deny_unknown_fields)]
@@ -41,10 +45,14 @@ struct Entry {
     timeout_ms: Option<u64>,
     retry_ms: Option<u64>,
     attempts: Option<u32>,
+    retry_hours: Option<u16>,
+    content_type: Option<ContentType>,
     secret_file: Option<PathBuf>,
     allow_private: Vec<String>,
     stream: Option<String>,
     subject: Option<String>,
+    max_mb: Option<u32>,
+    replicas: Option<usize>,
     token_file: Option<PathBuf>,
     user: Option<String>,
     password_file: Option<PathBuf>,
@@ -111,11 +119,14 @@ impl Entry {
             owners: self.owners.join(","),
             final_only: self.final_only,
         };
+        // Whoever names a number of attempts means that number.
+        let hours = self.retry_hours.unwrap_or(if self.attempts.is_some() { 0 } else { RETRY_HOURS });
         Ok(Subscriber {
             name: self.name.clone(),
             filter: filter.parse()?,
             start: self.start.as_deref().unwrap_or("now").parse().context("start")?,
             attempts: self.attempts.unwrap_or(8),
+            patience: Duration::from_secs(u64::from(hours) * 3600),
             retry: millis("retry_ms", self.retry_ms.unwrap_or(1_000))?,
             target,
         })
@@ -138,8 +149,9 @@ impl Entry {
     fn webhook(&self, folder: &Path) -> anyhow::Result<Target> {
         ensure!(
             [&self.stream, &self.subject, &self.user] == [&None; 3]
-                && [&self.token_file, &self.password_file, &self.ca_file] == [&None; 3],
-            "stream, subject, user, token_file, password_file and ca_file are keys of [[nats]]"
+                && [&self.token_file, &self.password_file, &self.ca_file] == [&None; 3]
+                && (self.max_mb, self.replicas) == (None, None),
+            "stream, subject, max_mb, replicas, user, token_file, password_file and ca_file are keys of [[nats]]"
         );
         let file = self
             .secret_file
@@ -151,18 +163,17 @@ impl Entry {
             .map(SigningKey::parse)
             .collect::<Result<_, _>>()
             .context("secret_file")?;
-        Ok(Target::Webhook(Webhook::new(
-            self.url()?,
-            keys,
-            AddressPolicy::allowing(&self.allow_private)?,
-            self.timeout()?,
-        )?))
+        let webhook =
+            Webhook::new(self.url()?, keys, AddressPolicy::allowing(&self.allow_private)?, self.timeout()?)?;
+        Ok(Target::Webhook(webhook.with_content_type(self.content_type)))
     }
 
     fn nats(&self, folder: &Path) -> anyhow::Result<Target> {
         ensure!(
-            self.secret_file.is_none() && self.allow_private.is_empty(),
-            "secret_file and allow_private are keys of [[webhook]]"
+            self.secret_file.is_none()
+                && self.allow_private.is_empty()
+                && (self.content_type, self.retry_hours) == (None, None),
+            "secret_file, allow_private, content_type and retry_hours are keys of [[webhook]]"
         );
         let url = self.url()?;
         ensure!(
@@ -188,7 +199,19 @@ impl Entry {
         if let Some(file) = &ca_file {
             ensure!(file.is_file(), "ca_file: there is no file {}", file.display());
         }
-        Ok(Target::Nats(Nats { url, stream, subject, login, ca_file, timeout: self.timeout()? }))
+        let (max_bytes, replicas) = (self.max_mb.map(|mb| i64::from(mb) << 20), self.replicas.unwrap_or(1));
+        ensure!(max_bytes != Some(0), "max_mb must be at least 1");
+        ensure!((1..=5).contains(&replicas), "replicas must be from 1 to 5");
+        Ok(Target::Nats(Nats {
+            url,
+            stream,
+            subject,
+            max_bytes,
+            replicas,
+            login,
+            ca_file,
+            timeout: self.timeout()?,
+        }))
     }
 }
 
@@ -213,6 +236,12 @@ mod tests {
     }
 
     #[test]
+    fn a_broken_receiver_is_waited_for_unless_attempts_alone_is_set() {
+        let hours = |keys| changed("start", keys).unwrap()[0].patience.as_secs() / 3600;
+        assert_eq!(["#", "attempts = 2 #", "attempts = 2\nretry_hours = 5 #"].map(hours), [72, 0, 5]);
+    }
+
+    #[test]
     fn the_file_of_the_handbook_is_read_and_mistakes_are_named() {
         assert_eq!(changed("", "").unwrap().len(), 2);
         for (from, to, expected) in [
@@ -225,6 +254,9 @@ mod tests {
             ("start", "types = [\"duties\"] #", "duty.missed"),
             ("start", "types = \"nats://me:hunter2@bus\" #", "invalid type: text"),
             ("start", "retry_ms = 0 #", "from 10 to 60000"),
+            ("start", "content_type = \"json\" #", "application/json"),
+            ("start", "replicas = 3 #", "keys of [[nats]]"),
+            ("\"bus\"", "\"bus\"\nreplicas = 6", "from 1 to 5"),
         ] {
             let error = changed(from, to).err().unwrap().to_string();
             assert!(error.contains(expected) && !error.contains("hunter2"), "{error}");

@@ -3,16 +3,20 @@
 //! The server drops a message whose `Nats-Msg-Id` it has seen, but only within the stream's duplicate window. An outage may be longer, so every new
 //! connection first reads from the stream's last message how far it has got.
 
+use std::error::Error as _;
 use std::fmt::Display;
 use std::path::PathBuf;
 use std::sync::atomic::Ordering;
+use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
-use async_nats::jetstream::context::PublishErrorKind;
+use async_nats::jetstream::context::{
+    CreateStreamError, CreateStreamErrorKind, PublishError, PublishErrorKind,
+};
 use async_nats::jetstream::message::StreamMessage;
 use async_nats::jetstream::stream::{Config, RawMessageErrorKind, Stream};
-use async_nats::jetstream::{self, Context};
-use async_nats::{ConnectOptions, HeaderMap, header};
+use async_nats::jetstream::{self, Context, ErrorCode};
+use async_nats::{ConnectOptions, HeaderMap, ServerError, header};
 use url::Url;
 use zeroize::Zeroizing;
 
@@ -27,6 +31,8 @@ const SEARCHED: usize = 10_000;
 /// Of a stream that the node creates.
 const DUPLICATE_WINDOW: Duration = Duration::from_secs(24 * 3600);
 const MAX_AGE: Duration = Duration::from_secs(30 * 24 * 3600);
+/// For an account that demands a size: what the event log keeps by default.
+const DEMANDED_BYTES: i64 = 256 << 20;
 
 /// A stream of NATS JetStream.
 pub struct Nats {
@@ -36,6 +42,10 @@ pub struct Nats {
     pub stream: String,
     /// An event's subject is this, a full stop and its type.
     pub subject: String,
+    /// The size of a stream that the node creates.
+    pub max_bytes: Option<i64>,
+    /// How many servers of a cluster keep a stream that the node creates.
+    pub replicas: usize,
     /// How to log in.
     pub login: Option<NatsLogin>,
     /// Certificates to trust in place of the public authorities and the system's.
@@ -57,10 +67,43 @@ pub(super) struct Connection {
     stream: Stream,
     subject: String,
     publisher: String,
+    denial: Denial,
+}
+
+/// The server names a missing permission apart from the request, which only times out.
+#[derive(Clone, Default)]
+struct Denial(Arc<OnceLock<String>>);
+
+impl Denial {
+    fn note(&self, event: async_nats::Event) {
+        if let async_nats::Event::ServerError(ServerError::Other(text)) = event
+            && text.to_ascii_lowercase().contains("permissions violation")
+        {
+            self.0.get_or_init(|| text);
+        }
+    }
+
+    /// Puts it in place of the failure that it has caused.
+    fn explain(&self, failure: Failure) -> Failure {
+        self.0.get().map_or(failure, |text| {
+            Failure::Unavailable(format!("{}: give the user the permissions in EVENTS.md", unavailable(text)))
+        })
+    }
 }
 
 fn unavailable(error: impl Display) -> Failure {
-    Failure::Unavailable(format!("NATS: {:.200}", error.to_string()))
+    Failure::Unavailable(format!("NATS: {}", types::text::printable(&error.to_string(), " ", 200)))
+}
+
+/// Whether the server or the stream takes no message of this size, so that only this event is concerned.
+fn is_too_large(error: &PublishError) -> bool {
+    let of_stream = error.source().and_then(|source| source.downcast_ref::<jetstream::Error>());
+    error.kind() == PublishErrorKind::MaxPayloadExceeded
+        || of_stream.is_some_and(|error| error.error_code() == ErrorCode::STREAM_MESSAGE_EXCEEDS_MAXIMUM)
+}
+
+fn code(error: &CreateStreamError) -> Option<ErrorCode> {
+    if let CreateStreamErrorKind::JetStream(error) = error.kind() { Some(error.error_code()) } else { None }
 }
 
 impl Nats {
@@ -70,6 +113,42 @@ impl Nats {
         log: &EventLog,
         name: &str,
         progress: &mut Progress,
+    ) -> Result<Connection, Failure> {
+        let denial = Denial::default();
+        self.open(log, name, progress, &denial).await.map_err(|failure| denial.explain(failure))
+    }
+
+    /// The stream as it is, or a new one.
+    async fn stream(&self, context: &Context) -> Result<Stream, Failure> {
+        let config = |max_bytes| Config {
+            name: self.stream.clone(),
+            subjects: vec![format!("{}.>", self.subject)],
+            duplicate_window: DUPLICATE_WINDOW,
+            max_age: MAX_AGE,
+            max_bytes,
+            num_replicas: self.replicas,
+            ..Config::default()
+        };
+        // A size is reserved at the server, so none is given unasked.
+        let mut stream = context.get_or_create_stream(config(self.max_bytes.unwrap_or(-1))).await;
+        if stream.as_ref().err().and_then(code) == Some(ErrorCode::STREAM_MAX_BYTES_REQUIRED) {
+            stream = context.get_or_create_stream(config(DEMANDED_BYTES)).await;
+        }
+        stream.map_err(|error| {
+            let advice = match code(&error) {
+                Some(_) => "check stream, subject, max_mb, replicas and the account",
+                None => "is JetStream enabled?",
+            };
+            unavailable(format_args!("stream {} ({advice}): {error}", self.stream))
+        })
+    }
+
+    async fn open(
+        &self,
+        log: &EventLog,
+        name: &str,
+        progress: &mut Progress,
+        denial: &Denial,
     ) -> Result<Connection, Failure> {
         let mut options = match &self.login {
             None => ConnectOptions::new(),
@@ -84,23 +163,19 @@ impl Nats {
             None => options.tls_client_config(common::tls::client(None).map_err(unavailable)?).tls_optional(),
         };
         // The worker reconnects. A client that kept trying would deliver its buffered message at any later time.
+        let noted = denial.clone();
         let options = options
             .name("capstan")
+            .event_callback(move |event| {
+                noted.note(event);
+                std::future::ready(())
+            })
             .ignore_discovered_servers()
             .max_reconnects(1)
             .connection_timeout(self.timeout);
         let mut context = jetstream::new(options.connect(self.url.as_str()).await.map_err(unavailable)?);
         context.set_timeout(self.timeout);
-        let config = Config {
-            name: self.stream.clone(),
-            subjects: vec![format!("{}.>", self.subject)],
-            duplicate_window: DUPLICATE_WINDOW,
-            max_age: MAX_AGE,
-            ..Config::default()
-        };
-        let stream = context.get_or_create_stream(config).await.map_err(|error| {
-            unavailable(format_args!("stream {} (is JetStream enabled?): {error}", self.stream))
-        })?;
+        let stream = Box::pin(self.stream(&context)).await?;
         let publisher = format!("{}/{name}", log.name());
         let last = stream.cached_info().state.last_sequence;
         let start = if has_lost(&stream, progress).await? {
@@ -119,7 +194,7 @@ impl Nats {
         {
             progress.cursor = cursor;
         }
-        Ok(Connection { context, stream, subject: self.subject.clone(), publisher })
+        Ok(Connection { context, stream, subject: self.subject.clone(), publisher, denial: denial.clone() })
     }
 }
 
@@ -169,6 +244,10 @@ impl Connection {
         body: Vec<u8>,
         progress: &mut Progress,
     ) -> Result<(), Failure> {
+        Box::pin(self.store(event, body, progress)).await.map_err(|failure| self.denial.explain(failure))
+    }
+
+    async fn store(&self, event: &Event, body: Vec<u8>, progress: &mut Progress) -> Result<(), Failure> {
         // Its one attempt to reconnect has worked, and nobody has looked at the stream since.
         if self.context.client().statistics().connects.load(Ordering::Relaxed) > 1 {
             return Err(unavailable("the connection was interrupted"));
@@ -197,9 +276,7 @@ impl Connection {
                 }
                 Ok(())
             }
-            Err(error) if error.kind() == PublishErrorKind::MaxPayloadExceeded => {
-                Err(Failure::Refused(error.to_string()))
-            }
+            Err(error) if is_too_large(&error) => Err(Failure::Refused(error.to_string())),
             Err(error) => Err(unavailable(error)),
         }
     }

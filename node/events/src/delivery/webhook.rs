@@ -1,16 +1,39 @@
 //! One signed POST for each event.
 
-use std::sync::Arc;
-use std::time::Duration;
+use std::sync::{Arc, OnceLock};
+use std::time::{Duration, SystemTime};
 
 use common::{SafeUrl, http};
-use reqwest::Client;
-use reqwest::header::CONTENT_TYPE;
+use reqwest::header::{CONTENT_TYPE, RETRY_AFTER};
+use reqwest::{Client, Response};
+use serde::Deserialize;
 use url::{Host, Url};
 
 use super::{AddressPolicy, Failure, SigningKey};
 use crate::Invalid;
 use crate::event::{MEDIA_TYPE, unix_millis};
+
+/// `Retry-After` is heeded up to this time.
+const LONGEST_WAIT: Duration = Duration::from_secs(3600);
+/// After status 410, by which a receiver asks for no more events.
+const GONE_WAIT: Duration = Duration::from_secs(24 * 3600);
+/// Of a refusal's body, which could be endless: the bytes that are read, for how long, and the characters that are kept.
+const REASON_BYTES: usize = 4_096;
+const REASON_WAIT: Duration = Duration::from_millis(500);
+const REASON_CHARS: usize = 200;
+/// A part of the address that is this long may be a token.
+const TOKEN_CHARS: usize = 8;
+
+/// What a request calls its body, which is the same in both cases.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize)]
+pub enum ContentType {
+    /// As CloudEvents prescribes.
+    #[serde(rename = "application/cloudevents+json")]
+    CloudEvent,
+    /// As chat services and workflow tools demand.
+    #[serde(rename = "application/json")]
+    Json,
+}
 
 /// A receiver of webhooks.
 pub struct Webhook {
@@ -18,6 +41,8 @@ pub struct Webhook {
     /// More than one while the secret is being changed.
     keys: Vec<SigningKey>,
     client: Client,
+    /// The configured one, or the first that was accepted.
+    content_type: OnceLock<ContentType>,
 }
 
 impl Webhook {
@@ -46,35 +71,108 @@ impl Webhook {
         // It uses no proxy and follows no redirect, which would reach addresses that nobody checked.
         let client = http::client().map_err(|error| Invalid(error.0))?;
         let client = client.dns_resolver(Arc::new(policy)).timeout(timeout).build();
-        Ok(Self { url: url.into(), keys, client: client.map_err(|error| Invalid(http::cause(&error)))? })
+        let client = client.map_err(|error| Invalid(http::cause(&error)))?;
+        Ok(Self { url: url.into(), keys, client, content_type: OnceLock::new() })
     }
 
-    /// Only the status counts. The body of the answer is never read: it could be endless.
-    pub(super) async fn send(&self, id: &str, body: Vec<u8>) -> Result<(), Failure> {
+    /// Sends only this type. Without one, plain JSON is tried when the receiver objects to a CloudEvent.
+    #[must_use]
+    pub fn with_content_type(self, content_type: Option<ContentType>) -> Self {
+        Self { content_type: content_type.map(OnceLock::from).unwrap_or_default(), ..self }
+    }
+
+    pub(super) async fn send(&self, id: &str, body: &[u8]) -> Result<(), Failure> {
+        if let Some(settled) = self.content_type.get() {
+            return self.post(id, body, *settled).await;
+        }
+        let (tried, answer) = match self.post(id, body, ContentType::CloudEvent).await {
+            Err(Failure::Refused(_)) => (ContentType::Json, self.post(id, body, ContentType::Json).await),
+            answer => (ContentType::CloudEvent, answer),
+        };
+        answer.inspect(|()| {
+            self.content_type.get_or_init(|| tried);
+        })
+    }
+
+    async fn post(&self, id: &str, body: &[u8], content_type: ContentType) -> Result<(), Failure> {
         let timestamp = unix_millis() / 1000;
-        let signatures: Vec<String> = self.keys.iter().map(|key| key.sign(id, timestamp, &body)).collect();
+        let signatures: Vec<String> = self.keys.iter().map(|key| key.sign(id, timestamp, body)).collect();
         let request = self
             .client
             .post(self.url.expose().clone())
-            .header(CONTENT_TYPE, MEDIA_TYPE)
+            .header(
+                CONTENT_TYPE,
+                if content_type == ContentType::Json { "application/json" } else { MEDIA_TYPE },
+            )
             .header("webhook-id", id)
             .header("webhook-timestamp", timestamp)
             .header("webhook-signature", signatures.join(" "))
-            .body(body);
-        let status = match request.send().await {
-            Ok(answer) => answer.status(),
+            .body(body.to_vec());
+        match request.send().await {
+            Ok(answer) if answer.status().is_success() => Ok(()),
+            Ok(answer) => Err(self.failure(answer).await),
             Err(error) if error.is_connect() || error.is_timeout() => {
-                return Err(Failure::Unavailable(http::cause(&error)));
+                Err(Failure::Unavailable(http::cause(&error)))
             }
-            Err(error) => return Err(Failure::Refused(http::cause(&error))),
-        };
-        match status.as_u16() {
-            200..300 => Ok(()),
-            300..400 => {
-                Err(Failure::Refused(format!("it answered {status}, and redirects are not followed")))
-            }
-            408 | 429 | 502..=504 => Err(Failure::Unavailable(format!("it answered {status}"))),
-            _ => Err(Failure::Refused(format!("it answered {status}"))),
+            Err(error) => Err(Failure::Faulty(http::cause(&error))),
         }
+    }
+
+    async fn failure(&self, answer: Response) -> Failure {
+        let status = answer.status();
+        let wait = answer.headers().get(RETRY_AFTER).and_then(|value| retry_after(value.to_str().ok()?));
+        let said = format!("it answered {status}{}", self.reason(answer).await);
+        match (status.as_u16(), wait) {
+            (300..400, _) => Failure::Faulty(format!("it answered {status}, and redirects are not followed")),
+            (400 | 406 | 409 | 413 | 415 | 422, _) => Failure::Refused(said),
+            (410, _) => Failure::Postponed(
+                format!("{said}; it is asked once a day, and at a reload: correct its url, or remove it"),
+                GONE_WAIT,
+            ),
+            (_, Some(wait)) => {
+                Failure::Postponed(format!("{said}; it asks for a pause of {} s", wait.as_secs()), wait)
+            }
+            (408 | 429 | 502..=504, None) => Failure::Unavailable(said),
+            (_, None) => Failure::Faulty(said),
+        }
+    }
+
+    /// The beginning of the body after a colon, or nothing. Error pages quote the address, whose tokens must not reach the API.
+    async fn reason(&self, mut answer: Response) -> String {
+        let mut body = Vec::new();
+        let read = async {
+            while body.len() < REASON_BYTES
+                && let Ok(Some(chunk)) = answer.chunk().await
+            {
+                body.extend(chunk.iter().take(REASON_BYTES));
+            }
+        };
+        let _incomplete = tokio::time::timeout(REASON_WAIT, read).await;
+        let url = self.url.expose();
+        let parts = url.path().split('/').chain(url.query().unwrap_or_default().split(['&', '=']));
+        let text = parts
+            .filter(|part| part.len() >= TOKEN_CHARS)
+            .fold(String::from_utf8_lossy(&body).into_owned(), |text, part| text.replace(part, "..."));
+        let text = types::text::printable(text.trim(), " ", REASON_CHARS);
+        if text.is_empty() { text } else { format!(": {text}") }
+    }
+}
+
+/// From seconds or a date.
+fn retry_after(value: &str) -> Option<Duration> {
+    let until = || httpdate::parse_http_date(value).ok()?.duration_since(SystemTime::now()).ok();
+    value.parse().ok().map(Duration::from_secs).or_else(until).map(|wait| wait.min(LONGEST_WAIT))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_pause_is_given_in_seconds_or_by_date_and_has_a_bound() {
+        let values =
+            ["7", "999999999", "Fri, 31 Dec 9999 23:59:59 GMT", "Sun, 06 Nov 1994 08:49:37 GMT", "-1"];
+        let seconds = values.map(|value| retry_after(value).map(|wait| wait.as_secs()));
+        assert_eq!(seconds, [Some(7), Some(3600), Some(3600), None, None]);
     }
 }

@@ -31,6 +31,8 @@ pub(super) struct Worker<'a> {
     failures: u32,
     /// Refusals of the event after the cursor.
     refusals: u32,
+    /// When the first of them came.
+    refused_since: Option<Instant>,
     /// Dead letters may be queued.
     has_queued: bool,
 }
@@ -59,6 +61,7 @@ impl Worker<'_> {
             connection: None,
             failures: 0,
             refusals: 0,
+            refused_since: None,
             has_queued: true,
         };
         worker.run().await;
@@ -78,7 +81,11 @@ impl Worker<'_> {
             if let Err(error) = Box::pin(self.step()).await {
                 self.set_status(Some(error.to_string()));
                 self.connection = None;
-                let pause = Backoff::new(self.subscriber.retry, LONGEST_PAUSE).after(self.failures).pause();
+                let mut pause =
+                    Backoff::new(self.subscriber.retry, LONGEST_PAUSE).after(self.failures).pause();
+                if let StepError::Target(Failure::Postponed(_, asked)) = error {
+                    pause = pause.max(asked);
+                }
                 self.failures = self.failures.saturating_add(1);
                 let _elapsed = tokio::time::timeout(pause, self.replaced()).await;
             }
@@ -130,7 +137,7 @@ impl Worker<'_> {
             return Ok(());
         }
         let answer = self.send(&event).await;
-        self.refusals = self.refusals.saturating_add(matches!(answer, Err(Failure::Refused(_))).into());
+        let is_given_up = answer.as_ref().is_err_and(|failure| self.is_last(failure));
         let lost = event.data["left_out"].as_u64().unwrap_or(0);
         let after = Progress {
             cursor: event.cursor,
@@ -142,17 +149,27 @@ impl Worker<'_> {
                 self.progress = after;
                 self.set_status(None);
             }
-            Err(Failure::Refused(reason)) if self.refusals >= subscriber.attempts => {
-                self.give_up(event, reason, after).await?;
-            }
+            Err(failure) if is_given_up => self.give_up(event, failure.to_string(), after).await?,
             Err(failure) => {
                 // The pause may be long: a restart in it must not repeat what was accepted before.
                 self.store().await?;
                 return Err(failure.into());
             }
         }
-        (self.failures, self.refusals) = (0, 0);
+        (self.failures, self.refusals, self.refused_since) = (0, 0, None);
         Ok(())
+    }
+
+    /// Counts a failure of the event after the cursor; whether that event is now a dead letter.
+    fn is_last(&mut self, failure: &Failure) -> bool {
+        let patience = match failure {
+            Failure::Unavailable(_) | Failure::Postponed(..) => return false,
+            Failure::Faulty(_) => self.subscriber.patience,
+            Failure::Refused(_) => Duration::ZERO,
+        };
+        self.refusals = self.refusals.saturating_add(1);
+        let since = self.refused_since.get_or_insert_with(Instant::now);
+        self.refusals >= self.subscriber.attempts && since.elapsed() >= patience
     }
 
     /// Offers each queued dead letter until the target answers, and drops the outdated ones.
@@ -172,7 +189,9 @@ impl Worker<'_> {
                     self.progress = self.log.blocking(move |log| letter.remove(log, progress)).await?;
                     self.set_status(None);
                 }
-                Err(Failure::Refused(reason)) => self.give_up(letter.event, reason, self.progress).await?,
+                Err(Failure::Refused(reason) | Failure::Faulty(reason)) => {
+                    self.give_up(letter.event, reason, self.progress).await?;
+                }
                 Err(failure) => return Err(failure.into()),
             }
         }
@@ -182,7 +201,7 @@ impl Worker<'_> {
     async fn send(&mut self, event: &Event) -> Result<(), Failure> {
         let body = serde_json::to_vec(event).map_err(|error| Failure::Refused(error.to_string()))?;
         match (&self.subscriber.target, &self.connection) {
-            (Target::Webhook(webhook), _) => webhook.send(&event.id, body).await?,
+            (Target::Webhook(webhook), _) => webhook.send(&event.id, &body).await?,
             (Target::Nats(_), Some(connection)) => {
                 connection.publish(event, body, &mut self.progress).await?;
             }

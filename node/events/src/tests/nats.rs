@@ -42,6 +42,16 @@ impl Server {
         command.stderr(Stdio::null()).kill_on_drop(true).spawn().expect("nats-server: run scripts/setup")
     }
 
+    fn start_from(&self, configuration: &str) -> Child {
+        std::fs::write(self.folder.path().join("nats.conf"), configuration).unwrap();
+        self.start_with("-c nats.conf")
+    }
+
+    /// For a user whose password is the token.
+    fn of_user(&self, user: &str) -> Nats {
+        Nats { login: Some(NatsLogin::Password(user.into(), TOKEN.to_owned().into())), ..self.nats() }
+    }
+
     /// Writes NAME.pem and NAME.key for 127.0.0.1, signed by itself.
     fn certify(&self, name: &str) {
         let options = format!(
@@ -60,7 +70,8 @@ impl Server {
     fn nats(&self) -> Nats {
         let login = Some(NatsLogin::Token(TOKEN.to_owned().into()));
         let (url, timeout) = (self.url().parse().unwrap(), Duration::from_secs(3));
-        Nats { url, stream: "SSV".into(), subject: "ssv".into(), login, ca_file: None, timeout }
+        let (stream, subject) = ("SSV".into(), "ssv".into());
+        Nats { url, stream, subject, max_bytes: None, replicas: 1, login, ca_file: None, timeout }
     }
 
     async fn context(&self) -> Context {
@@ -215,6 +226,62 @@ async fn tls_and_a_password_admit_only_the_right_server_and_user() {
             .await;
         assert_eq!(refused.status().subscribers[0].backlog, 3);
     }
+}
+
+async fn fails_with(journal: &Journal, nats: Nats, cause: &str) {
+    let refused = journal.deliveries([("refused", Target::Nats(nats))]);
+    let is_named = |problem: &String| problem.contains(cause);
+    while_delivering(&refused, until(&refused, |all| all[0].problem.as_ref().is_some_and(is_named))).await;
+}
+
+#[tokio::test]
+async fn the_permissions_of_the_handbook_suffice_and_a_missing_one_is_named() {
+    let (server, journal) = (Server::new(), Journal::new());
+    let page = include_str!("../../../../deploy/EVENTS.md");
+    let printed = page.split("```conf\n").nth(1).unwrap().split("```").next().unwrap();
+    let all = printed.replace("SSV_EVENTS", "SSV").replace("ssv.events", "ssv");
+    let lacking = ["STREAM.INFO", "ssv."];
+    let users =
+        lacking.map(|right| (right, all.replace(right, "other."))).into_iter().chain([("all", all.clone())]);
+    let users = users.map(|(name, rights)| format!("{{ user: {name:?}, password: {TOKEN:?}\n{rights} }}\n"));
+    let users = users.collect::<String>().replace("other..", "other.");
+    let _process = server.start_from(&format!("authorization {{ users: [\n{users}] }}\n"));
+    journal.append(3);
+    let admitted = journal.deliveries([("all", Target::Nats(server.of_user("all")))]);
+    while_delivering(&admitted, until(&admitted, |all| all[0].delivered == 3)).await;
+    for right in lacking {
+        fails_with(&journal, server.of_user(right), right).await;
+    }
+}
+
+#[tokio::test]
+async fn an_account_that_demands_a_size_gets_one_and_settings_that_it_refuses_are_named() {
+    let (server, journal) = (Server::new(), Journal::new());
+    let _process = server.start_from(&format!(
+        "accounts {{ A {{ jetstream {{ max_bytes_required: true }}, users: [{{ user: me, password: {TOKEN:?} }}] }} }}\n"
+    ));
+    journal.append(3);
+    fails_with(
+        &journal,
+        Nats { replicas: 3, max_bytes: Some(1 << 20), ..server.of_user("me") },
+        "replicas > 1",
+    )
+    .await;
+    fails_with(&journal, Nats { max_bytes: Some(1 << 60), ..server.of_user("me") }, "max_mb").await;
+    let admitted = journal.deliveries([("one", Target::Nats(server.of_user("me")))]);
+    while_delivering(&admitted, until(&admitted, |all| all[0].delivered == 3)).await;
+}
+
+#[tokio::test]
+async fn an_event_that_is_too_large_for_the_stream_holds_up_no_other() {
+    let (server, journal) = (Server::new(), Journal::new());
+    let _process = server.start();
+    let subjects = vec!["ssv.>".into()];
+    let config = stream::Config { name: "SSV".into(), subjects, max_message_size: 10, ..Default::default() };
+    server.context().await.create_stream(config).await.unwrap();
+    journal.append(2);
+    let deliveries = journal.deliveries([("one", server.target())]);
+    while_delivering(&deliveries, until(&deliveries, |all| all[0].dead_letters == 2)).await;
 }
 
 /// Whether the stored cursor is at the end of the log.

@@ -5,9 +5,10 @@ use std::sync::atomic::{AtomicU16, Ordering};
 
 use axum::body::Bytes;
 use axum::http::{HeaderMap, StatusCode};
+use axum::response::IntoResponse;
 
 use super::*;
-use crate::delivery::{AddressPolicy, SigningKey, Webhook};
+use crate::delivery::{AddressPolicy, ContentType, SigningKey, Webhook};
 
 /// In place of a status: it never answers.
 const HANGS: u16 = 0;
@@ -55,6 +56,90 @@ impl Receiver {
 
     fn take(&self) -> Vec<String> {
         std::mem::take(&mut self.received.lock().unwrap())
+    }
+}
+
+/// A receiver with an answer of its own to each content type, and the types that it got.
+async fn scripted<A: IntoResponse + 'static>(
+    answer: impl Fn(&str) -> A + Clone + Send + Sync + 'static,
+) -> (impl Fn() -> Webhook, Arc<Mutex<Vec<String>>>) {
+    install_tls();
+    let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
+    let url = format!("http://{}/a-long-token", listener.local_addr().unwrap());
+    let types = Arc::<Mutex<Vec<String>>>::default();
+    let noted = Arc::clone(&types);
+    let answer = move |headers: HeaderMap, _: Bytes| async move {
+        let kind = headers["content-type"].to_str().unwrap();
+        noted.lock().unwrap().push(kind.to_owned());
+        answer(kind).into_response()
+    };
+    tokio::spawn(axum::serve(listener, axum::Router::new().fallback(answer)).into_future());
+    let policy = AddressPolicy::allowing(&["127.0.0.1".into()]).unwrap();
+    (move || Webhook::new(url.parse().unwrap(), vec![key()], policy.clone(), PATIENCE).unwrap(), types)
+}
+
+#[tokio::test]
+async fn a_receiver_that_wants_plain_json_gets_it_and_a_refusal_keeps_its_reason() {
+    const JSON: &str = "application/json";
+    for refusal in
+        [StatusCode::BAD_REQUEST, StatusCode::UNSUPPORTED_MEDIA_TYPE, StatusCode::UNPROCESSABLE_ENTITY]
+    {
+        let reason = format!("POST /a-long-token:\nwrong type {}", "x".repeat(9_000));
+        let (webhook, types) =
+            scripted(move |kind| (if kind == JSON { StatusCode::OK } else { refusal }, reason.clone())).await;
+        let journal = Journal::new();
+        journal.append(2);
+        let free = journal.deliveries([("free", Target::Webhook(webhook()))]);
+        while_delivering(&free, until(&free, |all| all[0].delivered == 2)).await;
+        assert_eq!(*types.lock().unwrap(), ["application/cloudevents+json", JSON, JSON]);
+
+        let fixed = Target::Webhook(webhook().with_content_type(Some(ContentType::CloudEvent)));
+        let fixed = journal.deliveries([("fixed", fixed)]);
+        while_delivering(&fixed, until(&fixed, |all| all[0].dead_letters == 2)).await;
+        let reason = fixed.dead_letters(None).unwrap().remove(0).reason;
+        assert!(reason.contains("POST /...: wrong type") && reason.len() < 300, "{reason}");
+    }
+}
+
+#[tokio::test]
+async fn a_broken_receiver_loses_nothing_and_an_event_that_it_objects_to_holds_up_no_other() {
+    for (status, dead_letters) in [(500, 0), (521, 0), (401, 0), (404, 0), (308, 0), (400, 2), (413, 2)] {
+        let (receiver, journal) = (Receiver::start(status).await, Journal::new());
+        journal.append(2);
+        let mut patient = subscribers([("one", receiver.target())]);
+        patient[0].patience = Duration::MAX;
+        let deliveries = Deliveries::open(journal.log.clone(), patient).unwrap();
+        while_delivering(&deliveries, async {
+            until(&deliveries, |all| all[0].backlog == 0 || receiver.received.lock().unwrap().len() > 8)
+                .await;
+            receiver.status.store(200, Ordering::SeqCst);
+            until(&deliveries, |all| all[0].backlog == 0).await;
+        })
+        .await;
+        assert_eq!(deliveries.status().subscribers[0].dead_letters, dead_letters, "{status}");
+    }
+}
+
+#[tokio::test]
+async fn a_receiver_that_is_gone_or_asks_for_a_pause_is_left_alone_until_a_reload() {
+    let down = Receiver::start(503).await;
+    for (status, wait, said) in [(410, "", "once a day"), (429, "900", "900 s"), (500, "900", "900 s")] {
+        let answer = (StatusCode::from_u16(status).unwrap(), [("retry-after", wait)]);
+        let ((webhook, asked), journal) = (scripted(move |_| answer).await, Journal::new());
+        journal.append(1);
+        let all = || subscribers([("paused", Target::Webhook(webhook())), ("down", down.target())]);
+        let deliveries = Deliveries::open(journal.log.clone(), all()).unwrap();
+        while_delivering(&deliveries, async {
+            until(&deliveries, |all| all[0].problem.as_ref().is_some_and(|why| why.contains(said))).await;
+            // The other one's attempts are the clock.
+            down.take();
+            until(&deliveries, |_| down.received.lock().unwrap().len() > 3).await;
+            assert_eq!(asked.lock().unwrap().len(), 1, "{status}");
+            deliveries.replace(all()).unwrap();
+            until(&deliveries, |_| asked.lock().unwrap().len() == 2).await;
+        })
+        .await;
+        assert_eq!(deliveries.status().subscribers[0].backlog, 1);
     }
 }
 
@@ -165,6 +250,7 @@ async fn a_foreign_start_begins_with_the_oldest_event() {
         filter: Filter::default(),
         start,
         attempts: 1,
+        patience: Duration::ZERO,
         retry: PATIENCE,
         target,
     };
