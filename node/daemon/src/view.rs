@@ -228,6 +228,7 @@ impl NodeView for View {
         let is_at_work = conductor.is_some() && known.is_some_and(|known| known.operator().is_some());
         let mut notes = Vec::from_iter(health::slashing_note(&validators));
         notes.extend(self.key_lock.conflict());
+        notes.extend(self.standby.iter().filter_map(|member| member.status().note));
         notes.extend(readiness::notes(&validators, is_at_work));
         notes.extend(conductor.iter().flat_map(operator::Status::notes).chain(beacon.notes()));
         if conductor

@@ -35,7 +35,7 @@ const SHORT_PAUSE: u64 = 3;
 
 const STUCK: &str = "this machine's schedule is stuck: if that lasts, restart it";
 const STARTING: &str = "this machine is starting";
-const NO_LEASE: &str = "this machine has no lease of etcd: if that lasts, see `etcdctl alarm list`";
+const NO_LEASE: &str = "this machine has no lease of etcd yet";
 const CLOCK_JUMPED: &str = "this machine's clock has just jumped";
 const CUT_OFF: &str = "another machine of the standby group has heard later votes of the committees than this one: if that lasts, check its network";
 const NEW: &str = "this machine has just joined the standby group: its shares vote from the next epoch on";
@@ -171,7 +171,9 @@ impl Election {
         bars.extend(self.follow(&state, seen).await.err().map(|error| error.to_string()));
         bars.extend(health.is_none().then(|| STARTING.to_owned()));
         bars.extend(member.clock_has_jumped().then(|| CLOCK_JUMPED.to_owned()));
-        bars.extend(lease.is_none().then(|| NO_LEASE.to_owned()));
+        if lease.is_none() {
+            bars.push(member.shared().no_lease.clone().unwrap_or_else(|| NO_LEASE.to_owned()));
+        }
         let is_stuck =
             member.shared().scheduled.is_some_and(|at| at.elapsed() > member.slot_length * STUCK_SLOTS);
         bars.extend(is_stuck.then(|| STUCK.to_owned()));
@@ -339,8 +341,11 @@ async fn keep_lease(member: &Member, lease: &watch::Sender<Option<i64>>) {
         if needs_new {
             lease.send_replace(None);
             match etcd.grant(member.lease_length).await {
-                Ok(id) => drop(lease.send_replace(Some(id))),
-                Err(error) => tracing::debug!(%error, "no lease"),
+                Ok((id, length)) => {
+                    member.note_lease(length);
+                    lease.send_replace(Some(id));
+                }
+                Err(error) => member.shared().no_lease = Some(error.to_string()),
             }
         }
         sleep(member.lease_length / RENEWALS_PER_LEASE).await;

@@ -3,13 +3,31 @@
 use types::Slot;
 use vault::HistoryError;
 
+/// etcd's words for what does not pass by itself, and the remedy. Its statuses differ between versions.
+const REFUSALS: [(&str, &str); 5] = [
+    ("database space exceeded", "it is full: compact and defragment it, then run `etcdctl alarm disarm`"),
+    ("user name is empty", NO_USERS),
+    ("will be ignored and not used", NO_USERS),
+    ("too many operations", "leave its --max-txn-ops at 128 or more"),
+    ("status 404", "check standby.etcd_urls, and that etcd is 3.4 or newer and has enable-grpc-gateway"),
+];
+const NO_USERS: &str =
+    "users and roles are not supported: run `etcdctl auth disable`, and require client certificates";
+
+fn of_etcd(answers: &str) -> String {
+    match REFUSALS.iter().find(|(words, _)| answers.contains(words)) {
+        Some((_, remedy)) => format!("etcd refuses ({answers}): {remedy}"),
+        None => format!(
+            "etcd does not answer ({answers}): check standby.etcd_urls, the certificates, and that most of its members run"
+        ),
+    }
+}
+
 /// Why a machine cannot follow, found or dissolve its group.
 #[derive(Debug, thiserror::Error)]
 pub enum StandbyError {
-    /// No member of etcd gave an answer.
-    #[error(
-        "etcd does not answer ({0}): check standby.etcd_urls, the certificates, and that most of its members run"
-    )]
+    /// No member of etcd gave an answer that can be used.
+    #[error("{}", of_etcd(.0))]
     Etcd(String),
     /// The certificates are not usable.
     #[error("the certificates for etcd cannot be used: {0}")]

@@ -154,9 +154,10 @@ impl Etcd {
         Ok(outcome.succeeded)
     }
 
-    /// A new lease.
-    pub(crate) async fn grant(&self, length: Duration) -> Result<i64, StandbyError> {
-        Ok(self.call::<Granted>("lease/grant", &json!({ "TTL": length.as_secs() })).await?.id)
+    /// A new lease and its length, which is at least one and a half of etcd's election timeout.
+    pub(crate) async fn grant(&self, length: Duration) -> Result<(i64, Duration), StandbyError> {
+        let Granted { id, seconds } = self.call("lease/grant", &json!({ "TTL": length.as_secs() })).await?;
+        Ok((id, Duration::from_secs(seconds.unsigned_abs())))
     }
 
     /// False if the lease has expired.

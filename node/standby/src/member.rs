@@ -31,6 +31,8 @@ pub struct MemberStatus {
     pub takeovers: u64,
     /// Records and slot claims that the fence has refused since the start.
     pub fenced: u64,
+    /// What its operator should know, and is no obstacle.
+    pub note: Option<String>,
 }
 
 /// One running machine of a group.
@@ -61,6 +63,8 @@ pub(crate) struct Shared {
     /// The last slot in whose vote other operators were heard.
     pub heard: u64,
     pub heard_second_copy: bool,
+    /// Why etcd granted no lease at the last attempt.
+    pub no_lease: Option<String>,
     pub status: MemberStatus,
 }
 
@@ -89,6 +93,21 @@ impl Member {
     pub fn status(&self) -> MemberStatus {
         let is_active = self.term().is_some();
         MemberStatus { is_active, ..self.shared().status.clone() }
+    }
+
+    /// Notes that etcd has granted a lease of this length.
+    pub(crate) fn note_lease(&self, granted: Duration) {
+        let note = (granted > self.lease_length).then(|| {
+            format!(
+                "etcd grants a longer lease than asked for, {} s in place of {} s, and a takeover after a crash waits that long: \
+                 lower etcd's election timeout, or raise standby.lease_s to it",
+                granted.as_secs(),
+                self.lease_length.as_secs()
+            )
+        });
+        note.iter().for_each(|note| tracing::warn!("{note}"));
+        let mut shared = self.shared();
+        (shared.status.note, shared.no_lease) = (note, None);
     }
 
     /// The term that this process holds, as far as it knows.

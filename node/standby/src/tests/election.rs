@@ -139,3 +139,32 @@ async fn a_holder_that_stops_as_a_slot_begins_still_takes_that_slot() {
     assert!(node.member.is_held() && claim(slot).await);
     assert!(!claim(clock.slot().next()).await);
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_longer_lease_than_was_asked_for_is_told() {
+    let server = Server::start_with(&["--election-timeout", "2000"]).await;
+    let (first, _second) = pair(&server, Duration::from_secs(2)).await;
+    assert!(first.node.member.status().note.unwrap().contains("3 s in place of 2 s"));
+    let third = Candidate::start(&server, folder(), LONG).await;
+    until("it has a lease", async || third.node.member.status().group.machines.len() == 3).await;
+    assert_eq!(third.node.member.status().note, None);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn an_etcd_that_refuses_is_not_said_to_be_silent() {
+    let server = Server::start().await;
+    let problem = async |url: &Url| group(&[url]).etcd.grant(LONG).await.unwrap_err().to_string();
+    assert!(problem(&server.url.join("elsewhere/").unwrap()).await.contains("enable-grpc-gateway"));
+    let client = reqwest::Client::builder().no_proxy().build().unwrap();
+    let call = async |path: &str, body: &'static str| {
+        let answer = client.post(server.url.join(path).unwrap()).body(body).send().await;
+        answer.unwrap().error_for_status().unwrap();
+    };
+    call("v3/maintenance/alarm", r#"{"action":"ACTIVATE","memberID":"1","alarm":"NOSPACE"}"#).await;
+    assert!(problem(&server.url).await.contains("it is full"));
+    call("v3/auth/user/add", r#"{"name":"root","password":"of-a-test"}"#).await;
+    call("v3/auth/role/add", r#"{"name":"root"}"#).await;
+    call("v3/auth/user/grant", r#"{"user":"root","role":"root"}"#).await;
+    call("v3/auth/enable", "{}").await;
+    assert!(server.group().state().await.unwrap_err().to_string().contains("users and roles"));
+}

@@ -16,7 +16,7 @@ async fn a_group_begins_and_ends_with_a_complete_history() {
     second.take_over(&server).await.unwrap();
     assert!(vote(&second.vault, (0, 1), 2).is_err() && vote(&second.vault, (1, 2), 2).is_ok());
 
-    let lease = group.etcd.grant(LONG).await.unwrap();
+    let lease = group.etcd.grant(LONG).await.unwrap().0;
     group.report(&MachineReport::default(), lease).await.unwrap();
     assert!(matches!(dissolve(&group, &db(&first), true).await, Err(StandbyError::Running(_))));
     group.etcd.revoke(lease).await.unwrap();

@@ -150,7 +150,7 @@ impl Node {
         self.replica
             .take_over(
                 group.intact_head(&state, self.replica.position().await?).await?,
-                group.etcd.grant(LONG).await?,
+                group.etcd.grant(LONG).await?.0,
                 share_all,
             )
             .await

@@ -20,6 +20,10 @@ pub(super) struct Server {
 
 impl Server {
     pub(super) async fn start() -> Self {
+        Self::start_with(&[]).await
+    }
+
+    pub(super) async fn start_with(options: &[&str]) -> Self {
         static UNPACKED: Once = Once::new();
         UNPACKED.call_once(|| {
             let _already = rustls::crypto::aws_lc_rs::default_provider().install_default();
@@ -39,6 +43,7 @@ impl Server {
                 "--listen-peer-urls",
                 "http://127.0.0.1:0",
             ])
+            .args(options)
             .current_dir(folder.path())
             .stderr(Stdio::null())
             .spawn()
