@@ -6,3 +6,5 @@ pub(crate) mod cache;
 pub(crate) mod choice;
 pub(crate) mod failover;
 pub(crate) mod gather;
+pub(crate) mod hold;
+pub(crate) mod parts;

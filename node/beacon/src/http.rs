@@ -122,6 +122,11 @@ impl Request {
         Self::new(path, Some((Encoding::Ssz, body)))
     }
 
+    /// The same request, as a POST of this JSON body.
+    pub(crate) fn with_body(&self, body: Bytes) -> Self {
+        Self { body: Some((Encoding::Json, body)), ..self.clone() }
+    }
+
     /// The HTTP method.
     pub const fn method(&self) -> &'static str {
         if self.body.is_some() { "POST" } else { "GET" }
@@ -289,7 +294,8 @@ impl Http {
             builder = builder.header(CONSENSUS_VERSION, fork);
         }
         if request.blobs_included {
-            builder = builder.header(BLOBS_INCLUDED, "true");
+            // The second is the name in an earlier draft of the API, which Prysm 7.1 demands.
+            builder = builder.header(BLOBS_INCLUDED, "true").header(PAYLOAD_BLINDED, "false");
         }
         if let Some(url) = &request.builder_url {
             builder = builder.header(BUILDER_URL, url.clone());
@@ -350,7 +356,10 @@ enum Index {
 
 fn read_refusal(body: &[u8]) -> (String, Vec<ItemFailure>) {
     let Ok(parsed) = serde_json::from_slice::<ErrorBody>(body) else {
-        return (shorten(&String::from_utf8_lossy(body)), Vec::new());
+        let text = String::from_utf8_lossy(body);
+        // Of a gateway's page the title says all.
+        let title = text.split_once("<title>").and_then(|(_, rest)| rest.split_once("</title>"));
+        return (shorten(title.map_or(&text, |(title, _)| title)), Vec::new());
     };
     let failures = parsed.failures.into_iter().take(MAX_FAILURES).filter_map(|item| {
         let index = match item.index {
@@ -378,7 +387,7 @@ pub(crate) fn transport(error: &reqwest::Error) -> CallError {
     if error.is_timeout() && !error.is_connect() {
         CallError::Timeout
     } else if error.is_connect() {
-        CallError::Connect(root_cause(error))
+        CallError::Connect(common::tls::with_advice(root_cause(error)))
     } else if error.is_decode() {
         CallError::Malformed(root_cause(error))
     } else {
@@ -415,5 +424,9 @@ mod tests {
         assert!(message.len() <= MAX_MESSAGE && message.starts_with("<html>  bad gateway"), "{message}");
         assert!(!message.chars().any(char::is_control));
         assert!(failures.is_empty());
+        assert_eq!(
+            read_refusal(b"<html><head><title>502 Bad Gateway</title></head><body>").0,
+            "502 Bad Gateway"
+        );
     }
 }

@@ -10,10 +10,10 @@
 //! * Every node has a score, one integer (`score`); the order of asking follows it.
 //! * Reads go to the best node first and to the next one after a short patience; the first good answer wins (`failover`).
 //! * Submissions go to all nodes at once; the first that accepts everything wins, partial refusals are reported item by item
-//!   (`broadcast`).
+//!   (`broadcast`), and a batch that is refused as a whole is offered in parts (`parts`).
 //! * Events of all nodes come through one bounded queue, each once, with the moment its first byte was read (`stream`, `sse`).
 //! * Blocks are raced for among the nodes in step, and published through all (`blocks`); from Gloas on their payloads follow (`payloads`).
-//! * Attestation data is fetched once per slot, from every node (`data`, `gather`); the best answer within a deadline is taken, and
+//! * Attestation data is fetched once per slot, from every node that has the slot's block (`data`, `hold`, `gather`); the best answer within a deadline is taken, and
 //!   only if as many nodes as must agree on its checkpoints (`choice`).
 //!
 //! Every call has a budget, and every budget is a row in [`Budgets`]. Sources of the calls and their forms: beacon-APIs; how the

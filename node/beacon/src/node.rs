@@ -7,6 +7,7 @@ pub(crate) mod heads;
 pub(crate) mod health;
 pub(crate) mod lookup;
 pub(crate) mod optimism;
+pub(crate) mod relay;
 pub(crate) mod requests;
 pub(crate) mod score;
 pub(crate) mod set;
@@ -42,6 +43,8 @@ pub(crate) struct Node {
     usable: watch::Sender<bool>,
     /// Notified when a call failed through the node's fault: its supervisor looks at once instead of at the next probe.
     pub trouble: Notify,
+    /// The slot of the head that its event stream told last.
+    pub told: watch::Sender<Option<Slot>>,
 }
 
 impl Node {
@@ -55,6 +58,7 @@ impl Node {
             health,
             usable: watch::Sender::new(false),
             trouble: Notify::new(),
+            told: watch::Sender::new(None),
         }
     }
 

@@ -4,13 +4,14 @@ use crate::ask::bids::Bids;
 use crate::ask::broadcast::{Outgoing, Submission, to_all};
 use crate::ask::cache::DataCache;
 use crate::ask::failover::{first_good, race};
+use crate::ask::parts::Batch;
+use crate::http::Reply;
 use crate::http::call::{Budget, Budgets, Call};
-use crate::http::clock_offset::unix_micros;
 use crate::http::error::{BeaconError, CallError, ChainError, NodeName, SettingsError};
 use crate::http::event::{BeaconEvent, NodeId};
-use crate::http::{Reply, Request};
 use crate::node::Node;
 use crate::node::agreement::Expectations;
+use crate::node::chain::slot_now;
 use crate::node::forks::{self, ForkNotice, watch_forks};
 use crate::node::heads::Heads;
 use crate::node::optimism::Named;
@@ -20,6 +21,7 @@ use crate::node::settings::{Settings, build_nodes};
 use crate::node::status::{NodeStatus, Status};
 use crate::node::stream::{Sink, follow};
 use crate::node::supervise::{Query, Supervision};
+use crate::node::timekeeper;
 use crate::node::verdicts::Validity;
 use bytes::Bytes;
 use serde::Serialize;
@@ -153,6 +155,12 @@ impl BeaconNodes {
         Status { nodes, agreement: self.agreement(), slot: self.slot_now(Call::Syncing).ok(), events_dropped }
     }
 
+    /// Asks each usable node for as many dated answers as [`NodeStatus::clock`] still lacks: for whoever cannot wait until duties have brought them.
+    pub async fn complete_clocks(&self) {
+        let nodes = self.ordered(None);
+        futures::future::join_all(nodes.iter().map(|node| timekeeper::complete(self.budgets(), node))).await;
+    }
+
     /// How long requests took since the start, by node and kind.
     #[must_use]
     pub fn requests(&self) -> Vec<(NodeName, RequestKind, Timings)> {
@@ -187,11 +195,7 @@ impl BeaconNodes {
         if items.is_empty() {
             return Err(BeaconError::Unsendable { call, why: "an empty batch" });
         }
-        let mut request = Request::post(path.into(), encode(call, items)?);
-        if let Some(fork) = fork {
-            request = request.version(fork.name());
-        }
-        self.submit(call, request).await
+        self.submit(call, Batch::new(call, path, fork.map(BeaconFork::name), items)?).await
     }
 
     /// Counts up whenever a node may not know what all were told of duties to come (fee recipients, subscriptions): it came back, perhaps from
@@ -307,7 +311,7 @@ impl BeaconNodes {
     }
 
     /// The chain, which a usable node has settled.
-    fn spec(&self, call: Call) -> Result<Arc<BeaconSpec>, BeaconError> {
+    pub(crate) fn spec(&self, call: Call) -> Result<Arc<BeaconSpec>, BeaconError> {
         self.supervision().agreement.spec().ok_or_else(|| self.no_usable_node(call))
     }
 
@@ -323,9 +327,7 @@ impl BeaconNodes {
 
     /// The slot that our clock shows.
     pub(crate) fn slot_now(&self, call: Call) -> Result<Slot, BeaconError> {
-        let spec = self.spec(call)?;
-        let seconds = (unix_micros() / 1_000_000).saturating_sub(spec.genesis.genesis_time);
-        Ok(Slot(seconds.checked_div(spec.seconds_per_slot).unwrap_or_default()))
+        Ok(slot_now(&*self.spec(call)?))
     }
 
     /// The fork of a slot on the chain.

@@ -51,7 +51,9 @@ impl BeaconNodes {
             if voters(&aggregate) == 0 { Err(nothing_collected()) } else { Ok(aggregate) }
         };
         let named = |aggregate: &Aggregate| Named::Asked(voted_for(aggregate));
-        self.read_verified(Call::Aggregate, Request::get(path).prefer_ssz(), read, named).await
+        self.read_verified(Call::Aggregate, Request::get(path).prefer_ssz(), read, named)
+            .await
+            .map_err(as_not_found)
     }
 
     /// The votes of one sync subcommittee for this head block.
@@ -90,7 +92,9 @@ impl BeaconNodes {
             if signers == 0 { Err(nothing_collected()) } else { Ok(contribution) }
         };
         let named = |_: &AnyContribution| Named::Asked(block_root);
-        self.read_verified(Call::Contribution, Request::get(path).prefer_ssz(), read, named).await
+        self.read_verified(Call::Contribution, Request::get(path).prefer_ssz(), read, named)
+            .await
+            .map_err(as_not_found)
     }
 
     /// Submits signed aggregates of one slot of `fork` to every node.
@@ -144,7 +148,19 @@ fn read_aggregate(reply: &Reply, fork: BeaconFork, preset: PresetName) -> Result
 
 /// What a node says that has nothing for us, in the words of the API.
 fn nothing_collected() -> CallError {
-    CallError::not_found("an aggregate of nobody's signatures")
+    CallError::not_found("it has collected nobody's signatures")
+}
+
+/// Nimbus says with 400 that it has collected nothing.
+fn as_not_found(mut error: BeaconError) -> BeaconError {
+    if let BeaconError::AllFailed { attempts, .. } = &mut error {
+        for (_, failure) in attempts {
+            if failure.mentions(&["unable to produce contribution", "unable to retrieve an aggregated"]) {
+                *failure = nothing_collected();
+            }
+        }
+    }
+    error
 }
 
 fn voted_for(aggregate: &Aggregate) -> Root {

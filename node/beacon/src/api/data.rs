@@ -3,7 +3,9 @@
 use crate::ask::cache::{DataAnswer, Question};
 use crate::ask::choice::Choice;
 use crate::ask::gather::{Answers, Verdict, Wait, gather};
+use crate::ask::hold::Hold;
 use crate::http::call::Call;
+use crate::http::clock_offset::unix_micros;
 use crate::http::error::{BeaconError, CallError};
 use crate::http::event::NodeId;
 use crate::http::json::read_object;
@@ -16,6 +18,7 @@ use crate::node::verdicts::Validity;
 use crate::nodes::BeaconNodes;
 use futures::future::join_all;
 use std::sync::Arc;
+use std::time::Duration;
 use tokio::time::{Instant, timeout_at};
 use types::beacon::AttestationData;
 use types::{CommitteeIndex, Epoch, Slot};
@@ -23,7 +26,7 @@ use types::{CommitteeIndex, Epoch, Slot};
 impl BeaconNodes {
     /// The attestation data of a slot; fetched once, however many ask. `index` is 0 from Electra on; what Gloas answers in its place says
     /// whether the payload of the head is there. Every usable node that is not optimistic is asked at
-    /// once, `head_source` first: the node whose head event started the duty has that head. Which answer is taken and how long others are
+    /// once; but if `head_source`, whose event started the duty, has the slot's block, those that lack it are asked later (`hold`). Which answer is taken and how long others are
     /// waited for is `choice`'s.
     ///
     /// # Errors
@@ -53,7 +56,30 @@ impl BeaconNodes {
         // A head of a later slot is not what is asked for.
         let newest = self.best_head().map(|head| head.min(slot));
         let supervision = Arc::clone(self.supervision());
-        Ok(Fetcher { nodes, supervision, heads, asked, agreement: self.agreement(), newest, wait })
+        let has_block = |node: &Arc<Node>| node.health().head_slot >= Some(slot);
+        let source = head_source.filter(|id| nodes.iter().any(|node| node.id == *id && has_block(node)));
+        let held = if source.is_some() { self.longest_hold(slot)? } else { Duration::ZERO };
+        let agreement = self.agreement();
+        let hold = Hold::new(slot, Instant::now() + held, source.filter(|_| agreement == 1));
+        Ok(Fetcher { nodes, supervision, heads, asked, agreement, newest, wait, hold })
+    }
+
+    /// How long nodes that lack the block of a slot are not asked.
+    fn longest_hold(&self, slot: Slot) -> Result<Duration, BeaconError> {
+        let (budgets, spec) = (self.budgets(), self.spec(Call::AttestationData)?);
+        if self.agreement() == 1 {
+            return Ok(budgets.data.patience);
+        }
+        if !slot.get().is_multiple_of(spec.preset.slots_per_epoch()) {
+            return Ok(budgets.choice);
+        }
+        // This block is the target, so whoever lacks it cannot agree: it is waited for until the vote is due.
+        let length = Duration::from_secs(spec.seconds_per_slot);
+        let start =
+            spec.genesis.genesis_time.saturating_add(slot.get().saturating_mul(spec.seconds_per_slot));
+        let due = Duration::from_secs(start).saturating_add(length / 3);
+        let left = due.saturating_sub(Duration::from_micros(unix_micros()));
+        Ok(left.min((budgets.data.total / 4).saturating_mul(3)).max(budgets.choice))
     }
 }
 
@@ -82,6 +108,7 @@ struct Fetcher {
     agreement: usize,
     newest: Option<Slot>,
     wait: Wait,
+    hold: Hold,
 }
 
 impl Fetcher {
@@ -94,10 +121,13 @@ impl Fetcher {
         };
         let (request, asked, supervision) =
             (&Query::from(request(self.asked)), self.asked, &self.supervision);
+        let hold = &self.hold;
         let ask = |node: Arc<Node>, deadline| async move {
             let read = |reply: &Reply| read(reply, asked);
             let named = |data: &AttestationData| Named::Head(data.beacon_block_root);
-            supervision.ask_verified(&node, Call::AttestationData, request, deadline, read, named).await
+            let question =
+                supervision.ask_verified(&node, Call::AttestationData, request, deadline, read, named);
+            hold.ask(&node, question).await
         };
         let gathered = gather(self.nodes.clone(), self.wait, ask, |answers| choice.judge(answers)).await;
         let answers = match gathered {

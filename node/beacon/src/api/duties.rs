@@ -172,7 +172,9 @@ impl BeaconNodes {
     pub async fn proposer_duties(&self, epoch: Epoch) -> Result<ProposerDuties, BeaconError> {
         let first = self.proposers("v1", epoch).await;
         match first {
-            Err(error) if error.is_not_found_somewhere() => self.proposers("v2", epoch).await,
+            Err(error) if error.failures().any(CallError::is_unknown_call) => {
+                self.proposers("v2", epoch).await
+            }
             answer => answer,
         }
     }

@@ -1,12 +1,11 @@
 //! What is submitted: signed objects, and announcements of the duties to come.
 
-use bytes::Bytes;
 use serde::Serialize;
 
 use crate::ask::broadcast::Submission;
 use crate::http::Request;
 use crate::http::call::Call;
-use crate::http::error::BeaconError;
+use crate::http::error::{BeaconError, ItemFailure};
 use crate::http::quoted::Quoted;
 use crate::nodes::{BeaconNodes, unencodable};
 use types::beacon::{Attestation, BeaconFork, SingleAttestation, SyncCommitteeMessage};
@@ -110,16 +109,6 @@ impl From<&SyncSubscription> for SyncSubscriptionJson {
     }
 }
 
-fn committee_subscriptions(items: &[CommitteeSubscription]) -> Result<Bytes, serde_json::Error> {
-    let items: Vec<CommitteeSubscriptionJson> = items.iter().map(Into::into).collect();
-    serde_json::to_vec(&items).map(Into::into)
-}
-
-fn sync_subscriptions(items: &[SyncSubscription]) -> Result<Bytes, serde_json::Error> {
-    let items: Vec<SyncSubscriptionJson> = items.iter().map(Into::into).collect();
-    serde_json::to_vec(&items).map(Into::into)
-}
-
 impl BeaconNodes {
     /// Submits signed attestations of one slot to every node.
     ///
@@ -159,11 +148,15 @@ impl BeaconNodes {
     /// Announces attestations to come to every node. No subscriptions, no call.
     ///
     /// # Errors
-    /// See [`BeaconError`]; nothing to do but to announce again with the next duties.
+    /// See [`BeaconError`]. A list that is taken in part is no error, and is told in the log.
     pub async fn subscribe_committees(&self, items: &[CommitteeSubscription]) -> Result<(), BeaconError> {
-        let call = Call::CommitteeSubscriptions;
-        let body = committee_subscriptions(items).map_err(|_| unencodable(call))?;
-        self.announce(call, items.is_empty(), "/eth/v1/validator/beacon_committee_subscriptions", body).await
+        let items: Vec<CommitteeSubscriptionJson> = items.iter().map(Into::into).collect();
+        self.announce(
+            Call::CommitteeSubscriptions,
+            "/eth/v1/validator/beacon_committee_subscriptions",
+            &items,
+        )
+        .await
     }
 
     /// Announces sync committee seats to every node. No subscriptions, no call.
@@ -171,16 +164,22 @@ impl BeaconNodes {
     /// # Errors
     /// As [`Self::subscribe_committees`].
     pub async fn subscribe_sync_committees(&self, items: &[SyncSubscription]) -> Result<(), BeaconError> {
-        let call = Call::SyncSubscriptions;
-        let body = sync_subscriptions(items).map_err(|_| unencodable(call))?;
-        self.announce(call, items.is_empty(), "/eth/v1/validator/sync_committee_subscriptions", body).await
+        let items: Vec<SyncSubscriptionJson> = items.iter().map(Into::into).collect();
+        self.announce(Call::SyncSubscriptions, "/eth/v1/validator/sync_committee_subscriptions", &items).await
     }
 
-    async fn announce(&self, call: Call, empty: bool, path: &str, body: Bytes) -> Result<(), BeaconError> {
-        if empty {
-            return Ok(());
+    async fn announce<T: Serialize>(&self, call: Call, path: &str, items: &[T]) -> Result<(), BeaconError> {
+        if !items.is_empty() {
+            warn_of_refused(call, &self.submit_batch(call, path, None, items).await?.refused);
         }
-        self.submit(call, Request::post(path.into(), body)).await.map(|_| ())
+        Ok(())
+    }
+}
+
+/// For announcements, of whose items no duty keeps a record.
+pub(crate) fn warn_of_refused(call: Call, refused: &[ItemFailure]) {
+    if let Some(first) = refused.first() {
+        tracing::warn!(%call, count = refused.len(), reason = first.message, "the beacon nodes refused a part of a list");
     }
 }
 
@@ -198,7 +197,7 @@ mod tests {
             is_aggregator: true,
         };
         assert_eq!(
-            committee_subscriptions(&[committee]).unwrap(),
+            serde_json::to_string(&[CommitteeSubscriptionJson::from(&committee)]).unwrap(),
             r#"[{"validator_index":"7","committee_index":"1","committees_at_slot":"4","slot":"33","is_aggregator":true}]"#
         );
         let sync = SyncSubscription {
@@ -207,7 +206,7 @@ mod tests {
             until_epoch: Epoch(16),
         };
         assert_eq!(
-            sync_subscriptions(&[sync]).unwrap(),
+            serde_json::to_string(&[SyncSubscriptionJson::from(&sync)]).unwrap(),
             r#"[{"validator_index":"7","sync_committee_indices":["3","26"],"until_epoch":"16"}]"#
         );
     }

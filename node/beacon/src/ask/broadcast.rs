@@ -1,10 +1,11 @@
 //! Submissions: to every node at once, the first that accepts everything wins.
 //!
 //! Each node is served by a task of its own, so that the others still get their copy after the first has accepted; none lives
-//! longer than the call's budget. A connection that breaks is tried again within the budget (signed objects may be sent twice:
+//! longer than the call's budget. A connection that breaks, or a gateway's failure, is tried again within the budget (signed objects may be sent twice:
 //! a node that has one answers 200 or says so). When no node accepts the whole batch, an item counts as refused only if every
 //! node that looked at the items refused it.
 
+use crate::ask::parts::Batch;
 use crate::http::Request;
 use crate::http::call::{Budget, Call};
 use crate::http::error::{BeaconError, CallError, ItemFailure, NodeName};
@@ -13,6 +14,11 @@ use crate::node::supervise::Supervision;
 use std::sync::Arc;
 use tokio::sync::mpsc;
 use tokio::time::{Instant, sleep};
+
+/// Further attempts after a gateway's failure.
+const HICCUPS: u32 = 2;
+/// The pause between attempts doubles so many times.
+const DOUBLINGS: u32 = 3;
 
 /// What became of a batch.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -27,21 +33,49 @@ pub struct Submission {
 /// Makes the same request in JSON, for a node that does not take SSZ; `None` if that cannot be done.
 pub(crate) type InJson = Box<dyn Fn() -> Option<Request> + Send + Sync>;
 
-/// A request, and what to send instead to a node that does not take its encoding (415).
-pub(crate) struct Outgoing {
-    request: Request,
-    in_json: Option<InJson>,
+/// What is sent.
+pub(crate) enum Outgoing {
+    /// A request, and what to send instead to a node that does not take its encoding.
+    One(Request, Option<InJson>),
+    /// Items that can be sent in parts.
+    Many(Batch),
 }
 
 impl From<Request> for Outgoing {
     fn from(request: Request) -> Self {
-        Self { request, in_json: None }
+        Self::One(request, None)
+    }
+}
+
+impl From<Batch> for Outgoing {
+    fn from(batch: Batch) -> Self {
+        Self::Many(batch)
     }
 }
 
 impl Outgoing {
     pub fn or_in_json(request: Request, in_json: InJson) -> Self {
-        Self { request, in_json: Some(in_json) }
+        Self::One(request, Some(in_json))
+    }
+
+    async fn send(
+        &self,
+        node: &Node,
+        call: Call,
+        budget: Budget,
+        deadline: Instant,
+    ) -> Result<(), CallError> {
+        let send = |request: Request| async move { submit(node, call, &request, budget, deadline).await };
+        match self {
+            Self::Many(batch) => batch.offer(call, send).await,
+            Self::One(request, in_json) => match send(request.clone()).await {
+                Err(error) if error.is_unsupported_encoding() => {
+                    let another = in_json.as_ref().and_then(|encode| encode());
+                    send(another.ok_or(error)?).await
+                }
+                outcome => outcome,
+            },
+        }
     }
 }
 
@@ -54,18 +88,25 @@ pub(crate) async fn to_all(
 ) -> Result<Submission, BeaconError> {
     let budget = supervision.budgets.of(call);
     let deadline = Instant::now() + budget.total;
+    let has_items = call.is_itemwise() || matches!(request, Outgoing::Many(_));
     let request = Arc::new(request);
     let (tell, mut outcomes) = mpsc::channel(nodes.len().max(1));
+    let is_any_there = nodes.iter().any(|node| !node.health().is_lost());
     for node in nodes {
+        // One attempt is enough for a node that is known to be down, unless all are.
+        let is_spared = is_any_there && node.health().is_lost();
+        let budget = if is_spared { Budget { patience: budget.total, ..budget } } else { budget };
         let (tell, request, supervision) = (tell.clone(), Arc::clone(&request), Arc::clone(supervision));
         tokio::spawn(async move {
-            let outcome = submit(&node, call, &request, budget, deadline).await;
-            // A lost node is told when it is back, and one that does not know the call need not know.
-            if call.is_for_every_node()
-                && outcome.as_ref().is_err_and(|error| !error.is_unknown_call())
-                && !node.health().is_lost()
-            {
-                supervision.note_uninformed();
+            let sending = request.send(&node, call, budget, deadline);
+            let outcome = if call == Call::RegisterValidators {
+                node.register(supervision.budgets.keep_up, sending).await
+            } else {
+                sending.await
+            };
+            // What a node finds fault with, it would refuse again.
+            if call.is_for_every_node() && outcome.as_ref().is_err_and(|error| !error.is_final()) {
+                supervision.note_untold(&node);
             }
             // The caller is gone when another node was faster: nobody is left to tell.
             let _ = tell.try_send((node.name.clone(), outcome));
@@ -79,7 +120,7 @@ pub(crate) async fn to_all(
             Err(error) => attempts.push((node, error)),
         }
     }
-    match refused_by_all(&attempts).filter(|_| call.is_itemwise()) {
+    match refused_by_all(&attempts).filter(|_| has_items) {
         Some((node, refused)) => Ok(Submission { node, refused }),
         None => Err(BeaconError::AllFailed { call, budget: budget.total, attempts }),
     }
@@ -88,36 +129,28 @@ pub(crate) async fn to_all(
 async fn submit(
     node: &Node,
     call: Call,
-    sending: &Outgoing,
+    request: &Request,
     budget: Budget,
     deadline: Instant,
 ) -> Result<(), CallError> {
-    let mut in_json = None;
+    let mut failures = 0_u32;
     loop {
-        let request = in_json.as_ref().unwrap_or(&sending.request);
-        let outcome = node.ask(call, request, deadline, |reply| Ok(reply.merely_accepted)).await;
-        match outcome {
+        let error = match node.ask(call, request, deadline, |reply| Ok(reply.merely_accepted)).await {
             Ok(false) => return Ok(()),
             Ok(true) => {
                 tracing::warn!(node = %node.name, %call, "the beacon node broadcast the object but did not import it (202)");
                 return Ok(());
             }
-            Err(error) if error.is_transport() && Instant::now() + budget.patience < deadline => {
-                sleep(budget.patience).await;
-            }
-            Err(error) => {
-                // Only once: whoever refuses JSON too gets nothing more.
-                let another = if in_json.is_none() && error.is_unsupported_encoding() {
-                    sending.in_json.as_ref().and_then(|encode| encode())
-                } else {
-                    None
-                };
-                match another {
-                    Some(request) => in_json = Some(request),
-                    None => return Err(error),
-                }
-            }
+            Err(error) => error,
+        };
+        // A relay that fails is given more time, by the caller.
+        let is_hiccup = error.is_hiccup() && failures < HICCUPS && call != Call::RegisterValidators;
+        let pause = budget.patience.saturating_mul(2_u32.saturating_pow(failures.min(DOUBLINGS)));
+        if !(error.is_transport() || is_hiccup) || Instant::now() + pause >= deadline {
+            return Err(error);
         }
+        failures = failures.saturating_add(1);
+        sleep(pause).await;
     }
 }
 

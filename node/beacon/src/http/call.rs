@@ -194,7 +194,7 @@ impl Call {
 
     /// Whether an error answered to this call is about what was submitted and not about the node's health: nodes answer 500 to a block they know
     /// already, to a blinded one whose payload they do not have, and to a registration when they have no builder. Duties can be done
-    /// without headers.
+    /// without headers, and without liveness and rewards, which some clients serve only with a flag.
     #[must_use]
     pub(crate) const fn is_refused_with_any_status(self) -> bool {
         matches!(
@@ -204,6 +204,8 @@ impl Call {
                 | Self::RegisterValidators
                 | Self::SubmitExit
                 | Self::Header
+                | Self::Liveness
+                | Self::Rewards
         )
     }
 

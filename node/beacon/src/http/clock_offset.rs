@@ -23,7 +23,7 @@ const SPAN: Duration = Duration::from_secs(3);
 /// Spans that are held and count.
 const KEPT: usize = 60;
 /// With fewer exchanges nothing is said, unless they prove [`BEHIND_MICROS`] or [`JUMP_MICROS`].
-const FEWEST: u64 = 12;
+pub(crate) const FEWEST: u64 = 12;
 /// A clock that is certainly so far behind is reported at once: a node that starts builds its slashing floor on it.
 const BEHIND_MICROS: i64 = 500_000;
 /// More than a repeated date explains. A clock that is so far ahead is reported at once, and dates that move so far have jumped.

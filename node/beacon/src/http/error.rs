@@ -243,10 +243,46 @@ impl CallError {
         matches!(self, Self::Status { status: 404, .. })
     }
 
-    /// Whether the node does not know the call in this form (404, 405).
+    /// Whether the node does not know the call in this form, or not any more.
     #[must_use]
     pub(crate) const fn is_unknown_call(&self) -> bool {
-        matches!(self, Self::Status { status: 404 | 405, .. })
+        matches!(self, Self::Status { status: 404 | 405 | 410 | 501, .. })
+    }
+
+    /// Whether a gateway or a rate limit answered in the node's place: the same request may be taken in a moment.
+    pub(crate) const fn is_hiccup(&self) -> bool {
+        matches!(self, Self::Status { status: 408 | 425 | 429 | 502 | 504, .. })
+    }
+
+    /// Whether the request is at fault, so that the same one would get the same answer.
+    pub(crate) const fn is_final(&self) -> bool {
+        matches!(self, Self::Status { status: 300..=499 | 501, .. }) && !self.is_hiccup()
+    }
+
+    /// Whether the node refused, with one of these words in its reason. Give them in lower case.
+    pub(crate) fn mentions(&self, words: &[&str]) -> bool {
+        let Self::Status { message, .. } = self else { return false };
+        let message = message.to_lowercase();
+        words.iter().any(|word| message.contains(word))
+    }
+
+    /// Whether a node says that it has no relay. The API has no status for that: clients answer 400 or 500, each in its own words.
+    pub(crate) fn says_no_relay(&self) -> bool {
+        const NONE: &[&str] = &[
+            "not configured",
+            "not enabled",
+            "disabled",
+            "no builder",
+            "no relay",
+            "buildermissing",
+            "missing builder",
+        ];
+        self.mentions(&["builder", "relay"]) && self.mentions(NONE)
+    }
+
+    /// Whether this answer to a registration means that the node takes none at all.
+    pub(crate) fn takes_no_registrations(&self) -> bool {
+        self.says_no_relay() || self.is_unknown_call()
     }
 
     /// An answer that a decoder refused.
@@ -264,10 +300,11 @@ impl CallError {
         Self::Status { status: 404, message: message.to_owned(), failures: Vec::new() }
     }
 
-    /// Whether the node does not take the encoding of the body (415).
+    /// Whether the node does not take a body in SSZ: it says 415, or has tried to read it as JSON.
     #[must_use]
-    pub const fn is_unsupported_encoding(&self) -> bool {
-        matches!(self, Self::Status { status: 415, .. })
+    pub fn is_unsupported_encoding(&self) -> bool {
+        matches!(self, Self::Status { status: 406 | 415 | 501, .. })
+            || self.is_final() && self.mentions(&["json", "content-type", "content type", "media type"])
     }
 
     /// Whether the request may never have arrived whole, so that sending the same bytes again is sensible.
@@ -347,24 +384,55 @@ impl BeaconError {
         }
     }
 
-    /// Whether every node that was asked does not know the call (404, 405).
-    #[must_use]
+    /// The failure of each node that was asked.
+    pub(crate) fn failures(&self) -> impl Iterator<Item = &CallError> {
+        let attempts = if let Self::AllFailed { attempts, .. } = self { attempts.as_slice() } else { &[] };
+        attempts.iter().map(|(_, error)| error)
+    }
+
+    /// Whether some node was asked, and all that were failed in this way.
+    fn is_everywhere(&self, test: impl Fn(&CallError) -> bool) -> bool {
+        self.failures().next().is_some() && self.failures().all(test)
+    }
+
+    /// Whether every node that was asked does not know the call.
     pub(crate) fn is_unknown_call(&self) -> bool {
-        match self {
-            Self::AllFailed { attempts, .. } => {
-                !attempts.is_empty() && attempts.iter().all(|(_, error)| error.is_unknown_call())
-            }
-            Self::NoUsableNode { .. } | Self::Unsendable { .. } => false,
-        }
+        self.is_everywhere(CallError::is_unknown_call)
+    }
+
+    /// Whether some node looked at what was submitted, and said no. One that is syncing, or a gateway before it, has not.
+    #[must_use]
+    pub fn is_refused(&self) -> bool {
+        let Self::AllFailed { call, .. } = self else { return false };
+        self.failures().any(|error| {
+            error.is_final()
+                || matches!(error, CallError::Malformed(_))
+                || call.is_refused_with_any_status() && matches!(error, CallError::Status { status: 500, .. })
+        })
+    }
+
+    /// Whether every node that was asked found fault with the request, so that it is of no use to make it again.
+    #[must_use]
+    pub fn is_final(&self) -> bool {
+        self.is_everywhere(CallError::is_final)
+    }
+
+    /// Whether registrations were not taken because no node that is at work has a relay.
+    #[must_use]
+    pub fn is_without_relay(&self) -> bool {
+        let is_away = |error: &CallError| {
+            error.is_transport()
+                || matches!(error, CallError::Timeout | CallError::Status { status: 503, .. })
+        };
+        matches!(self, Self::AllFailed { call: Call::RegisterValidators, .. })
+            && self.failures().any(CallError::takes_no_registrations)
+            && self.failures().all(|error| error.takes_no_registrations() || is_away(error))
     }
 
     /// Whether some node that was asked said that there is no such thing (404), whatever the others did.
     #[must_use]
     pub fn is_not_found_somewhere(&self) -> bool {
-        match self {
-            Self::AllFailed { attempts, .. } => attempts.iter().any(|(_, error)| error.is_not_found()),
-            Self::NoUsableNode { .. } | Self::Unsendable { .. } => false,
-        }
+        self.failures().any(CallError::is_not_found)
     }
 
     /// Whether every node that answered said that it is not ready (503: syncing). Try again at the next slot.
@@ -432,6 +500,57 @@ mod tests {
 
     fn name(text: &str) -> NodeName {
         NodeName::of(&text.parse().unwrap())
+    }
+
+    fn failed(call: Call, answers: &[(u16, &str)]) -> BeaconError {
+        let attempt = |(status, message): &(u16, &str)| {
+            let error =
+                CallError::Status { status: *status, message: (*message).to_owned(), failures: vec![] };
+            (name("http://a:1"), error)
+        };
+        BeaconError::AllFailed {
+            call,
+            budget: Duration::ZERO,
+            attempts: answers.iter().map(attempt).collect(),
+        }
+    }
+
+    #[test]
+    fn only_a_node_that_has_looked_at_a_submission_refuses_it() {
+        let of_votes = |status| failed(Call::SubmitAttestations, &[(status, "")]);
+        for status in [408, 425, 429, 500, 502, 503, 504, 521] {
+            assert!(!of_votes(status).is_refused() && !of_votes(status).is_final(), "{status}");
+        }
+        for status in [301, 400, 403, 404, 413, 501] {
+            assert!(of_votes(status).is_refused() && of_votes(status).is_final(), "{status}");
+        }
+        assert!(failed(Call::PublishBlock, &[(500, "known")]).is_refused());
+        let mixed = failed(Call::SubmitAttestations, &[(400, ""), (503, "")]);
+        assert!(mixed.is_refused() && !mixed.is_final());
+    }
+
+    #[test]
+    fn a_relay_that_fails_is_not_taken_for_none() {
+        let is_without =
+            |answers: &[(u16, &str)]| failed(Call::RegisterValidators, answers).is_without_relay();
+        let none = (400, "Could not register block builder: builder endpoint not configured");
+        for answer in [
+            none,
+            (500, "UNHANDLED_ERROR: BuilderMissing"),
+            (500, "Unable to register validators: builder not configured"),
+            (500, "Execution builder not enabled"),
+            (405, ""),
+        ] {
+            assert!(is_without(&[answer]) && is_without(&[answer, (503, "syncing")]), "{answer:?}");
+        }
+        for answer in [
+            (500, "builder not available"),
+            (502, "no successful relay response"),
+            (400, "invalid signature"),
+        ] {
+            assert!(!is_without(&[answer]) && !is_without(&[none, answer]), "{answer:?}");
+        }
+        assert!(!is_without(&[(503, "syncing")]));
     }
 
     #[test]

@@ -9,7 +9,7 @@ use types::{Epoch, Root, Slot};
 
 /// The topics subscribed to, as they stand in the request. Nodes that have `head_v2` may give up `head`.
 pub(crate) const TOPICS: &str = "head,head_v2,chain_reorg,finalized_checkpoint";
-/// Those of a node that does not know `head_v2`, and refuses all because of it.
+/// Those of a node that does not know `head_v2`, and because of it refuses all, or tells nothing.
 pub(crate) const FORMER_TOPICS: &str = "head,chain_reorg,finalized_checkpoint";
 
 /// Which of the configured nodes; its position in `beacon.urls`.
@@ -68,8 +68,6 @@ pub struct Reorg {
     pub old_head_block: Root,
     /// Root of the block that is.
     pub new_head_block: Root,
-    /// Epoch in which it happened.
-    pub epoch: Epoch,
 }
 
 /// A checkpoint became final.
@@ -164,7 +162,6 @@ struct ReorgJson {
     depth: Quoted,
     old_head_block: Root,
     new_head_block: Root,
-    epoch: Quoted,
 }
 
 impl From<ReorgJson> for Reorg {
@@ -174,7 +171,6 @@ impl From<ReorgJson> for Reorg {
             depth: json.depth.0,
             old_head_block: json.old_head_block,
             new_head_block: json.new_head_block,
-            epoch: Epoch(json.epoch.0),
         }
     }
 }
@@ -231,7 +227,9 @@ mod tests {
             r#"{"slot":"200","depth":"50","old_head_block":"0x9a2fefd2fdb57f74993c7780ea5b9030d2897b615b89f808011ca5aebed54eaf","new_head_block":"0x76262e91970d375a19bfe8a867288d7b9cde43c8635f598d93d39d041706fc76","old_head_state":"0x9a2fefd2fdb57f74993c7780ea5b9030d2897b615b89f808011ca5aebed54eaf","new_head_state":"0x600e852a08c1200654ddf11025f1ceacb3c2e74bdd5c630cde0838b2591b69f9","epoch":"2","execution_optimistic": false}"#,
         );
         let Some(EventKind::Reorg(read)) = EventKind::read(&reorg).unwrap() else { panic!("a reorg") };
-        assert_eq!((read.slot, read.depth, read.epoch), (Slot(200), 50, Epoch(2)));
+        assert_eq!((read.slot, read.depth), (Slot(200), 50));
+        let of_nimbus = frame("chain_reorg", &reorg.data.replace(r#""epoch":"2","#, ""));
+        assert_eq!(EventKind::read(&of_nimbus).unwrap(), Some(EventKind::Reorg(read)));
         let finalized = frame(
             "finalized_checkpoint",
             r#"{"block":"0x9a2fefd2fdb57f74993c7780ea5b9030d2897b615b89f808011ca5aebed54eaf","state":"0x600e852a08c1200654ddf11025f1ceacb3c2e74bdd5c630cde0838b2591b69f9","epoch":"2","execution_optimistic": false}"#,

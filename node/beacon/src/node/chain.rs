@@ -2,12 +2,14 @@
 //!
 //! Sources: beacon-APIs `getGenesis`, `getSpec`. What the words mean, and which must be there, is [`BeaconSpec`]'s.
 
+use crate::http::clock_offset::unix_micros;
 use crate::http::error::CallError;
 use crate::http::json::{Data, read_json};
 use crate::http::{Reply, Request};
 use crate::node::forks::{self, Schedule};
 use std::collections::BTreeMap;
 use std::sync::Arc;
+use types::Slot;
 use types::rules::{BeaconGenesis, BeaconSpec, GasLimitSchedule};
 
 /// Everything a node says about its chain.
@@ -27,6 +29,12 @@ impl Reported {
             BeaconSpec::new(config, genesis).map_err(|error| CallError::Malformed(error.to_string()))?;
         Ok(Self { spec: Arc::new(spec), forks: Arc::new(forks::schedule(config)) })
     }
+}
+
+/// The slot that our clock shows.
+pub(crate) fn slot_now(spec: &BeaconSpec) -> Slot {
+    let seconds = (unix_micros() / 1_000_000).saturating_sub(spec.genesis.genesis_time);
+    Slot(seconds.checked_div(spec.seconds_per_slot).unwrap_or_default())
 }
 
 pub(crate) fn genesis_request() -> Request {

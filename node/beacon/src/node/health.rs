@@ -48,6 +48,14 @@ impl SyncState {
     pub fn is_synced(&self) -> bool {
         !self.syncing || (self.head_slot == Slot(0) && self.distance <= 1)
     }
+
+    /// Without the flag where it is about old blocks alone: Grandine sets it while it fetches those, and serves duties meanwhile. The distance
+    /// does not tell that, as a node that has no peer yet knows of none; so the head must be recent in the slot `now` too.
+    #[must_use]
+    pub fn at(self, now: Slot) -> Self {
+        let is_at_the_head = self.distance <= 2 && self.head_slot.saturating_add(FAR_BEHIND) >= now;
+        Self { syncing: self.syncing && !is_at_the_head, ..self }
+    }
 }
 
 /// The condition of one node.
@@ -77,6 +85,12 @@ pub struct Health {
     pub finality_fails_since: Option<Instant>,
     /// Calls that it refused as syncing or optimistic, by name: until when they are not made again, and the refusal.
     pub resting: BTreeMap<&'static str, (Instant, CallError)>,
+    /// When it said last that it has no relay, and in which words.
+    pub no_relay: Option<(Instant, CallError)>,
+    /// It missed fee recipients or subscriptions while it was catching up.
+    pub is_untold: bool,
+    /// Event streams in a row that did not tell of a head which it had.
+    pub deaf_streams: u32,
     /// When it said last that it was far behind the clock.
     pub behind_at: Option<Instant>,
     /// The version that it reports.
@@ -106,6 +120,9 @@ impl Default for Health {
             justified: None,
             finality_fails_since: None,
             resting: BTreeMap::new(),
+            no_relay: None,
+            is_untold: false,
+            deaf_streams: 0,
             behind_at: None,
             version: None,
             latency_micros: None,
@@ -192,6 +209,12 @@ impl Health {
         }
     }
 
+    /// Whether its heads are told under neither set of topics.
+    #[must_use]
+    pub const fn lacks_events(&self) -> bool {
+        self.deaf_streams >= 2
+    }
+
     /// Whether its last word was a good one: worth waiting for.
     #[must_use]
     pub fn is_reliable(&self) -> bool {
@@ -231,6 +254,12 @@ impl Health {
     pub fn note_refusal(&mut self, error: &CallError) {
         let status = if let CallError::Status { status, .. } = error { *status } else { 0 };
         let remedy = match status {
+            300..=399 => {
+                ": redirects are not followed; give the address that it leads to, as a rule with https"
+            }
+            429 => {
+                ": its provider limits the rate of requests; duties need a beacon node without such a limit"
+            }
             401 | 403 => {
                 ": it wants a login, as in http://user:password@host:port, or this is the engine port of an execution client"
             }
@@ -249,6 +278,7 @@ impl Health {
     /// An event of this node told of a head.
     pub fn note_head(&mut self, slot: Slot, now: Instant) {
         self.told_at = Some(now);
+        self.deaf_streams = 0;
         self.sightings.note_event(slot, now);
         self.head_slot = Some(self.head_slot.map_or(slot, |known| known.max(slot)));
     }

@@ -32,7 +32,7 @@ impl Lookup {
         let half = sent / 2;
         match (self, *status) {
             (Self::Post(_), 413) if half >= KEYS_PER_GET => Some(Self::Post(half)),
-            (Self::Post(_), 400 | 403 | 404 | 405 | 413 | 415 | 501) => Some(Self::Get(KEYS_PER_GET)),
+            (Self::Post(_), _) if error.is_final() => Some(Self::Get(KEYS_PER_GET)),
             (Self::Get(_), 400 | 403 | 413 | 414 | 431) if half > 0 => Some(Self::Get(half)),
             (Self::Post(_) | Self::Get(_), _) => None,
         }

@@ -3,8 +3,10 @@
 use crate::http::clock_offset::{ClockOffset, unix_micros};
 use crate::http::error::NodeName;
 use crate::node::Node;
+use crate::node::relay::NO_RELAY;
 use crate::node::score::Score;
 use crate::node::sightings::Times;
+use crate::node::stream::NO_EVENTS;
 use crate::node::supervise::Supervision;
 use std::time::Instant;
 use types::Slot;
@@ -49,6 +51,10 @@ pub struct NodeStatus {
     pub wrong_date: Option<ClockOffset>,
     /// That it lacks a fork which is followed, and what to do.
     pub outdated: Option<String>,
+    /// It has lately refused registrations because it has no relay.
+    pub lacks_relay: bool,
+    /// Its event stream does not tell of its heads, whichever topics are asked for.
+    pub lacks_events: bool,
 }
 
 impl NodeStatus {
@@ -74,6 +80,12 @@ impl NodeStatus {
             clock: offset.filter(|_| wrong_date.is_none()),
             wrong_date,
             outdated,
+            // Registrations end with Gloas, and so must this.
+            lacks_relay: health
+                .no_relay
+                .as_ref()
+                .is_some_and(|(at, _)| at.elapsed() / 4 < supervision.budgets.keep_up),
+            lacks_events: health.lacks_events(),
         }
     }
 
@@ -104,13 +116,16 @@ impl Status {
         self.nodes.iter().filter(|node| node.not_ready_because.is_none()).count() >= self.agreement
     }
 
-    /// Trouble that stops no duty: a spare node that is optimistic or lacks a fork, a wrong `Date`, a block of the future.
+    /// Trouble that stops no duty: a spare node that is optimistic or lacks a fork, a wrong `Date`, a block of the future, no events, no relay.
     #[must_use]
     pub fn notes(&self) -> Vec<String> {
         let (is_ready, mut notes) = (self.is_ready(), Vec::new());
         for node in &self.nodes {
             let spare = node.outdated.clone().or_else(|| node.execution_problem()).filter(|_| is_ready);
             let problems = spare.into_iter().chain(node.date_problem()).chain(self.future_block(node));
+            let lacks = [(node.lacks_events, NO_EVENTS), (node.lacks_relay, NO_RELAY)];
+            let problems = problems
+                .chain(lacks.into_iter().filter(|(is_so, _)| *is_so).map(|(_, what)| what.to_owned()));
             notes.extend(problems.map(|problem| format!("beacon node {}: {problem}", node.name)));
         }
         notes

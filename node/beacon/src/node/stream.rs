@@ -6,6 +6,9 @@
 //! through one bounded queue: when the conductor does not keep up the newest event is dropped and counted, and the clock starts
 //! the duty instead. An ended stream is opened again after a pause, and so is one that does not tell of a head which the health probe
 //! has seen at its node; silence alone is no sign, since slots may be empty. What was missed shows in the next head event.
+//!
+//! A node that does not know one topic may refuse all with any status, close the stream, or leave it open and silent. So after a stream that
+//! has told no head at all the other set of topics is tried.
 
 use crate::http::call::Call;
 use crate::http::clock_offset::unix_micros;
@@ -31,6 +34,10 @@ use types::{Root, Slot};
 pub const EVENT_QUEUE: usize = 64;
 /// Events remembered to recognise them from the next node: some twenty slots' worth.
 const REMEMBERED: usize = 64;
+
+/// What to tell of a node whose heads are never told.
+pub(crate) const NO_EVENTS: &str = "no events: it has heads that its event stream does not tell, so votes begin late unless another node tells \
+    them. Let /eth/v1/events pass every proxy unbuffered";
 
 /// The streams of replaced nodes stay open this long, so that no head is missed while the new ones open.
 const OVERLAP: Duration = Duration::from_secs(1);
@@ -124,30 +131,54 @@ pub(crate) async fn follow(
 }
 
 async fn keep_open(node: &Node, supervision: &Supervision, sink: &Sink) {
+    node.until_usable().await;
+    let (mut topics, mut watch) = ([TOPICS, FORMER_TOPICS], StreamWatch::new(node.health().head_slot));
     loop {
         node.until_usable().await;
-        let ended = read_stream(node, supervision, sink).await;
+        let ended = read_stream(node, supervision, sink, topics, &mut watch).await;
         tracing::debug!(node = %node.name, reason = %ended, "event stream ended, opening it again");
-        sleep(supervision.budgets.events_pause).await;
+        if watch.has_failed {
+            if !watch.has_heard {
+                topics.reverse();
+                note_deaf(node);
+            }
+            watch = StreamWatch::new(node.health().head_slot);
+        }
+        let (budgets, is_hopeless) = (&supervision.budgets, ended.is_final() && node.health().lacks_events());
+        sleep(if is_hopeless { budgets.probe } else { budgets.events_pause }).await;
     }
 }
 
-/// Whether a stream still tells what its node knows.
+fn note_deaf(node: &Node) {
+    let mut health = node.health();
+    let was_known = health.lacks_events();
+    health.deaf_streams = health.deaf_streams.saturating_add(1);
+    if health.lacks_events() && !was_known {
+        tracing::warn!(node = %node.name, "the beacon node gives {NO_EVENTS}");
+    }
+}
+
+/// Whether the streams under one set of topics still tell what their node knows. It outlasts those that end by themselves.
 #[derive(Debug)]
 struct StreamWatch {
     told: Option<Slot>,
     missing_since: Option<Instant>,
+    /// It has told of some head.
+    has_heard: bool,
+    /// It has been found deaf.
+    has_failed: bool,
 }
 
 impl StreamWatch {
     /// For a stream that is opened now: what its node had before is not missing.
     const fn new(head: Option<Slot>) -> Self {
-        Self { told: head, missing_since: None }
+        Self { told: head, missing_since: None, has_heard: false, has_failed: false }
     }
 
     /// The stream told of a head.
     fn hear(&mut self, head: Slot) {
         self.told = self.told.max(Some(head));
+        self.has_heard = true;
     }
 
     /// Looks at the head that the node has by its own word: true if it is missing here for `limit`.
@@ -156,16 +187,17 @@ impl StreamWatch {
             self.missing_since = None;
             return false;
         }
-        now.duration_since(*self.missing_since.get_or_insert(now)) >= limit
+        self.has_failed = now.duration_since(*self.missing_since.get_or_insert(now)) >= limit;
+        self.has_failed
     }
 }
 
-/// Opens a stream, without the newer topics where the node refuses them.
-async fn open(node: &Node, deadline: Instant) -> Result<Response, CallError> {
-    let path = |topics| format!("/eth/v1/events?topics={topics}");
-    match node.http.open_stream(&path(TOPICS), deadline).await {
-        Err(CallError::Status { status: 400, .. }) => {
-            node.http.open_stream(&path(FORMER_TOPICS), deadline).await
+/// Opens a stream under the first set of topics, or under the second where the node refuses that.
+async fn open(node: &Node, topics: [&str; 2], deadline: Instant) -> Result<Response, CallError> {
+    let [first, second] = topics.map(|topics| format!("/eth/v1/events?topics={topics}"));
+    match node.http.open_stream(&first, deadline).await {
+        Err(error) if error.is_final() || matches!(error, CallError::Status { status: 500, .. }) => {
+            node.http.open_stream(&second, deadline).await
         }
         opened => opened,
     }
@@ -182,27 +214,45 @@ fn note_head(supervision: &Supervision, node: &Node, head: &Head, is_verified: b
 }
 
 /// Reads one stream to its end; says why it ended.
-async fn read_stream(node: &Node, supervision: &Supervision, sink: &Sink) -> CallError {
+async fn read_stream(
+    node: &Node,
+    supervision: &Supervision,
+    sink: &Sink,
+    topics: [&str; 2],
+    watch: &mut StreamWatch,
+) -> CallError {
     let budgets = &supervision.budgets;
     let deadline = Instant::now() + budgets.of(Call::Events).total;
-    let mut watch = StreamWatch::new(node.health().head_slot);
     let mut looks = interval(budgets.events_look);
     let is_deaf = |watch: &mut StreamWatch| {
-        let head = node.health().head_slot;
-        watch.is_deaf(head, Instant::now(), budgets.events_deaf)
+        let health = node.health();
+        // Nodes that catch up tell of no heads, and the first that is known of a node came before the stream.
+        if health.verified_head().is_none() || watch.told.is_none() {
+            watch.told = watch.told.max(health.head_slot);
+        }
+        // Topics that have never worked are given up sooner.
+        let limit = if watch.has_heard { budgets.events_deaf } else { budgets.events_deaf / 8 };
+        watch.is_deaf(health.head_slot, Instant::now(), limit)
     };
     let deaf = || CallError::Broken("the node has a head that its event stream did not tell".into());
-    let mut opening = pin!(open(node, deadline));
+    if is_deaf(watch) {
+        return deaf();
+    }
+    let mut opening = pin!(open(node, topics, deadline));
     let opened = loop {
         tokio::select! {
             opened = &mut opening => break opened,
-            _ = looks.tick() => if is_deaf(&mut watch) { return deaf() },
+            _ = looks.tick() => if is_deaf(watch) { return deaf() },
         }
     };
     let mut response = match opened {
         Ok(response) => response,
         Err(error) => {
             node.note_failure(Call::Events, &error);
+            // What it gets while it is down is not missing.
+            if error.is_transport() {
+                *watch = StreamWatch::new(node.health().head_slot);
+            }
             return error;
         }
     };
@@ -213,7 +263,7 @@ async fn read_stream(node: &Node, supervision: &Supervision, sink: &Sink) -> Cal
         let read = tokio::select! {
             read = response.chunk() => read,
             _ = looks.tick() => {
-                if is_deaf(&mut watch) {
+                if is_deaf(watch) {
                     return deaf();
                 }
                 continue;
@@ -251,6 +301,7 @@ async fn read_stream(node: &Node, supervision: &Supervision, sink: &Sink) -> Cal
             }
             if let EventKind::Head(head) = &kind {
                 note_head(supervision, node, head, says_verified(&frame));
+                node.told.send_replace(Some(head.slot));
             }
             sink.deliver(BeaconEvent {
                 node: node.id,

@@ -98,6 +98,7 @@ impl Supervision {
     pub async fn probe(&self, node: &Node, deadline: Instant) -> Result<SyncState, CallError> {
         let asked = std::time::Instant::now();
         let sync = node.ask(Call::Syncing, &state::syncing_request(), deadline, state::read_syncing).await?;
+        let sync = self.agreement.spec().map_or(sync, |spec| sync.at(chain::slot_now(&spec)));
         node.health().note_sync(sync, asked, std::time::Instant::now());
         Ok(sync)
     }
@@ -141,6 +142,16 @@ impl Supervision {
         self.uninformed.send_modify(|count| *count = count.wrapping_add(1));
     }
 
+    /// A node did not take what all are to know. One that is lost or catches up is told when that is over: it would refuse in every slot until then.
+    pub fn note_untold(&self, node: &Node) {
+        let mut health = node.health();
+        if health.is_syncing() || health.is_optimistic() {
+            health.is_untold = true;
+        } else if !health.is_lost() {
+            self.note_uninformed();
+        }
+    }
+
     /// Tells a node that came back the fee recipients at once. What else it is to know, and what it does not take, is told to all nodes again.
     async fn prepare(&self, node: &Node) {
         let call = Call::PrepareProposers;
@@ -174,7 +185,7 @@ impl Query {
 }
 
 impl Supervision {
-    /// As [`Self::ask`], in the older form where the node does not know the newer one.
+    /// As [`Self::ask`], in the older form where the node refuses the newer one: clients differ in the status for a form that they do not know.
     ///
     /// # Errors
     /// See [`CallError`].
@@ -188,8 +199,16 @@ impl Supervision {
     ) -> Result<T, CallError> {
         let answer = self.ask(node, call, &query.request, deadline, &read).await;
         match (&answer, &query.fallback) {
-            (Err(error), Some(fallback)) if error.is_unknown_call() => {
-                self.ask(node, call, fallback, deadline, read).await
+            (Err(error), Some(fallback)) if error.is_final() => {
+                match self.ask(node, call, fallback, deadline, read).await {
+                    // Then the first refusal was about the question, and names the cause.
+                    Err(second)
+                        if second.is_unknown_call() && (error.is_not_found() || !error.is_unknown_call()) =>
+                    {
+                        answer
+                    }
+                    second => second,
+                }
             }
             (Ok(_) | Err(_), _) => answer,
         }
@@ -218,7 +237,13 @@ pub(crate) async fn supervise(supervision: Arc<Supervision>, node: Arc<Node>) {
         let round = look(&supervision, &node, stale, &mut is_warm).await;
         supervision.agreement.note_attempt(node.id);
         if round == Round::Verified && verified_at.is_none() && node.health().is_usable() {
+            // It may have been restarted in order to get one.
+            node.health().no_relay = None;
             supervision.prepare(&node).await;
+            supervision.note_uninformed();
+        }
+        let has_caught_up = node.health().verified_head().is_some();
+        if has_caught_up && std::mem::take(&mut node.health().is_untold) {
             supervision.note_uninformed();
         }
         verified_at = match round {
@@ -305,8 +330,13 @@ async fn introduce(supervision: &Supervision, node: &Node) -> Result<(), CallErr
     let deadline = |call| Instant::now() + supervision.budgets.of(call).total;
     let reported = reported(node, deadline).await?;
     let ask_version = state::version_request();
-    let version = node.ask(Call::Version, &ask_version, deadline(Call::Version), state::read_version).await?;
-    node.health().version = Some(version);
+    let version =
+        match node.ask(Call::Version, &ask_version, deadline(Call::Version), state::read_version).await {
+            // Some gateways hide it, and no duty needs it.
+            Err(error) if error.is_final() => None,
+            version => Some(version?),
+        };
+    node.health().version = version;
     supervision.judge(node, &reported);
     Ok(())
 }

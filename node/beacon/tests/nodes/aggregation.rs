@@ -7,10 +7,6 @@ use types::beacon::{AnyContribution, AnyContributionAndProof, ContributionAndPro
 use types::preset::ByPreset;
 use types::{BeaconFork, CommitteeIndex, Root, SignatureBytes, Slot, TreeHash, ValidatorIndex};
 
-const PATH_AGGREGATE: &str = "/eth/v2/validator/aggregate_attestation";
-const PATH_CONTRIBUTION: &str = "/eth/v1/validator/sync_committee_contribution";
-const PATH_AGGREGATES: &str = "/eth/v2/validator/aggregate_and_proofs";
-const PATH_CONTRIBUTIONS: &str = "/eth/v1/validator/contribution_and_proofs";
 const FULU: &[(&str, &str)] = &[("eth-consensus-version", "fulu")];
 /// Of the recorded aggregate, computed by Lodestar.
 const DATA_ROOT: &str = "0xe5aa6cc39ab9f981d1a073628f41a154c181219c2bc57eda4cf048b3c7623a87";
@@ -198,4 +194,19 @@ async fn what_nobody_has_signed_is_not_there_and_the_next_node_is_asked() {
     let alone = connect(&[&empty]).await;
     assert!(contribution(&alone).await.unwrap_err().is_not_found());
     assert!(aggregate(&alone).await.unwrap_err().is_not_found());
+}
+
+#[tokio::test]
+async fn no_request_has_more_than_sixteen_aggregates_and_refusals_keep_their_places() {
+    let node = FakeNode::start().await;
+    let answer =
+        |seen: &Seen| match serde_json::from_slice::<Vec<serde_json::Value>>(&seen.body).unwrap().len() {
+            16 => Answer::ok(""),
+            _ => Answer::Json(400, r#"{"message":"some","failures":[{"index":1,"message":"KNOWN"}]}"#.into()),
+        };
+    node.on(PATH_AGGREGATES, Answer::By(std::sync::Arc::new(answer)));
+    let batch = vec![signed_aggregate(); 35];
+    let submission = connect(&[&node]).await.submit_aggregates(BeaconFork::Fulu, &batch).await.unwrap();
+    assert_eq!(submission.refused.iter().map(|item| item.index).collect::<Vec<_>>(), [33]);
+    assert_eq!(node.seen(PATH_AGGREGATES).len(), 3);
 }

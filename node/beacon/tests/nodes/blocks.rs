@@ -8,8 +8,6 @@ use types::preset::ByPreset;
 use types::{BeaconFork, List, PresetName, SignatureBytes, Slot, ValidatorIndex};
 
 const PATH: &str = "/eth/v3/validator/blocks/21";
-const PATH_PUBLISH: &str = "/eth/v2/beacon/blocks";
-const PATH_PUBLISH_BLINDED: &str = "/eth/v2/beacon/blinded_blocks";
 const FULU: &[(&str, &str)] =
     &[("eth-consensus-version", "fulu"), ("eth-execution-payload-blinded", "false")];
 const ELECTRA_BLINDED: &[(&str, &str)] =

@@ -172,10 +172,10 @@ async fn a_node_is_not_blamed_for_a_head_that_was_not_waited_for() {
 /// A node that did not answer, and of which nobody knows yet which chain it is on when it answers again.
 async fn lost(node: &FakeNode, nodes: &BeaconNodes) {
     let asked = node.seen(PATH_GENESIS).len();
-    node.on("/eth/v1/validator/liveness/2", Answer::Json(500, String::new()));
+    node.on("/eth/v1/validator/duties/sync/2", Answer::Json(500, String::new()));
     node.on(PATH_SYNCING, Answer::Json(500, String::new()));
     node.on(PATH_GENESIS, Answer::Never);
-    nodes.liveness(Epoch(2), &[ValidatorIndex(1)]).await.unwrap_err();
+    nodes.sync_duties(Epoch(2), &[ValidatorIndex(1)]).await.unwrap_err();
     // It is asked who it is once it is known to be lost; that question stays open.
     node.wait_for(PATH_GENESIS, asked + 1).await;
 }

@@ -76,3 +76,22 @@ async fn the_only_node_with_a_block_of_the_future_is_named() {
     next_report(&ahead).await;
     assert_eq!(named(), None);
 }
+
+#[tokio::test]
+async fn dates_that_are_still_lacking_can_be_asked_for() {
+    let node = FakeNode::start().await;
+    let settings = beacon::Settings { spare_connections: 0, ..settings(&[&node]) };
+    let nodes = BeaconNodes::connect(&settings, ANYTHING).await.unwrap().0;
+    nodes.complete_clocks().await;
+    assert!(nodes.status().nodes[0].clock.is_some());
+}
+
+/// Grandine says so while it fetches old blocks, and a node without peers before it knows how far it is behind.
+#[tokio::test]
+async fn syncing_at_no_distance_is_being_synced_only_with_a_recent_head() {
+    for (head, is_ready) in [(100, true), (90, false)] {
+        let (node, _) = on_a_slow_chain(head, 0, 0).await;
+        node.on(PATH_SYNCING, report(head, 0, &["is_syncing"]));
+        assert_eq!(probed(&[&node], 1).await.status().is_ready(), is_ready, "{head}");
+    }
+}

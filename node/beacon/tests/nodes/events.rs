@@ -189,3 +189,26 @@ async fn a_subscription_moves_to_the_nodes_that_replace_the_old_ones() {
     assert_eq!(events.recv().await.unwrap().name.as_str(), new.url);
     old.until_streams_close().await;
 }
+
+#[tokio::test]
+async fn a_silent_stream_is_followed_by_one_with_the_other_topics_and_then_by_a_note() {
+    let (node, slot) = (FakeNode::start().await, std::sync::atomic::AtomicU64::new(100));
+    let growing = move |_: &Seen| report(slot.fetch_add(1, std::sync::atomic::Ordering::Relaxed), 0, &[]);
+    node.on(PATH_SYNCING, Answer::By(std::sync::Arc::new(growing)));
+    let mut settings = settings(&[&node]);
+    settings.budgets.probe = Duration::from_millis(10);
+    settings.budgets.events_look = Duration::from_millis(10);
+    settings.budgets.events_deaf = Duration::from_millis(800);
+    let (nodes, _) = BeaconNodes::connect(&settings, ANYTHING).await.unwrap();
+    let _events = nodes.subscribe();
+    until("both sets of topics are tried", async || {
+        node.seen(PATH_EVENTS).iter().any(|seen| !seen.query.contains("head_v2"))
+    })
+    .await;
+    until("it is noted", async || nodes.status().notes().iter().any(|note| note.contains("no events"))).await;
+    until("an event ends the note", async || {
+        node.offer_event(&head(1_000_000));
+        !nodes.status().nodes[0].lacks_events
+    })
+    .await;
+}

@@ -13,7 +13,6 @@ use types::{
 };
 
 const PATH_BLOCK: &str = "/eth/v4/validator/blocks/17";
-const PATH_PUBLISH: &str = "/eth/v2/beacon/blocks";
 const PATH_ENVELOPES: &str = "/eth/v1/beacon/execution_payload_envelopes";
 const PATH_OBSERVATION: &str = "/eth/v1/validator/payload_attestation_data";
 const PATH_VOTES: &str = "/eth/v1/beacon/pool/payload_attestations";
@@ -89,7 +88,7 @@ async fn a_self_built_block_comes_with_its_payload_in_ssz_or_json() {
 
 #[tokio::test]
 async fn a_node_with_the_older_draft_is_asked_in_its_form() {
-    for status in [404, 405] {
+    for status in [400, 404, 405, 501] {
         let node = FakeNode::start().await;
         let unknown = Answer::Json(status, r#"{"code":404,"message":"Route not found"}"#.into());
         node.then(PATH_BLOCK, [unknown, Answer::SszWith(BLOCK_SSZ.to_vec(), WITH_PAYLOAD)]);
@@ -172,6 +171,7 @@ async fn a_payload_goes_to_every_node_with_its_blobs() {
     assert_eq!(in_ssz.body, payload.as_ssz_bytes());
     for seen in [in_json, in_ssz] {
         assert_eq!(seen.headers["eth-blob-data-included"], "true");
+        assert_eq!(seen.headers["eth-execution-payload-blinded"], "false");
         assert_eq!(seen.headers["eth-consensus-version"], "gloas");
         assert_eq!(seen.headers["accept"], "application/json");
     }

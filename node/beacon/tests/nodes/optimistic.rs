@@ -13,8 +13,6 @@ const NEW: Root = Root::repeat_byte(18);
 const OPTIMISTIC: &[&str] = &["is_optimistic"];
 
 const PATH_BLOCK: &str = "/eth/v3/validator/blocks/21";
-const PATH_AGGREGATE: &str = "/eth/v2/validator/aggregate_attestation";
-const PATH_CONTRIBUTION: &str = "/eth/v1/validator/sync_committee_contribution";
 const PATH_PAYLOAD: &str = "/eth/v1/validator/payload_attestation_data";
 const PAYLOAD_JSON: &str = include_str!("../answers/payload_attestation_data.json");
 

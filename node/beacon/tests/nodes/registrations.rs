@@ -5,8 +5,6 @@ use beacon::{BeaconError, BeaconNodes, ITEMS_PER_CALL};
 use types::beacon::{ValidatorRegistration, VoluntaryExit};
 use types::{Address, Epoch, PublicKeyBytes, SignatureBytes, ValidatorIndex};
 
-const PATH_REGISTER: &str = "/eth/v1/validator/register_validator";
-const PATH_PREPARE: &str = "/eth/v1/validator/prepare_beacon_proposer";
 const PATH_EXIT: &str = "/eth/v1/beacon/pool/voluntary_exits";
 
 async fn connect(nodes: &[&FakeNode]) -> BeaconNodes {

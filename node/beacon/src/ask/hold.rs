@@ -1,0 +1,45 @@
+//! When each node is asked for attestation data, after one of them has told of the slot's block.
+//!
+//! The question has an effect: Prysm up to 7.1.6 keeps its first answer of a slot for every caller, also when the block comes a moment later.
+//! So a node that lacks the block is asked only when it has told of it, or when the vote cannot do without it any longer.
+
+use crate::http::event::NodeId;
+use crate::node::Node;
+use tokio::sync::watch;
+use tokio::time::{Instant, sleep_until};
+use types::Slot;
+
+/// Holds back the nodes that lack the block of one slot.
+#[derive(Debug)]
+pub(crate) struct Hold {
+    slot: Slot,
+    until: Instant,
+    /// The node whose answer alone would do.
+    sole: Option<NodeId>,
+    is_over: watch::Sender<bool>,
+}
+
+impl Hold {
+    /// Until this moment, or until `sole` has answered or failed.
+    pub fn new(slot: Slot, until: Instant, sole: Option<NodeId>) -> Self {
+        Self { slot, until, sole, is_over: watch::Sender::new(false) }
+    }
+
+    /// Awaits the question to a node when its turn has come. If the answer of `sole` does, the caller drops the others before they are sent.
+    pub async fn ask<T>(&self, node: &Node, question: impl Future<Output = T>) -> T {
+        let (mut told, mut is_over) = (node.told.subscribe(), self.is_over.subscribe());
+        let lacks_block = node.health().head_slot < Some(self.slot);
+        if lacks_block && Instant::now() < self.until {
+            tokio::select! {
+                _ = told.wait_for(|head| *head >= Some(self.slot)) => {}
+                _ = is_over.wait_for(|is_over| *is_over) => {}
+                () = sleep_until(self.until) => {}
+            }
+        }
+        let answer = question.await;
+        if self.sole == Some(node.id) {
+            self.is_over.send_replace(true);
+        }
+        answer
+    }
+}
