@@ -383,8 +383,12 @@ impl Schedule {
         });
         if !due.is_empty() {
             tokio::spawn(async move {
-                if let Err(error) = context.beacon.register_validators(&due).await {
-                    tracing::warn!(%slot, count = due.len(), %error, "registrations not sent again");
+                let failure = match context.beacon.register_validators(&due).await {
+                    Ok(refused) => refused.first().map(|first| (refused.len(), first.message.clone())),
+                    Err(error) => (!error.is_without_relay()).then(|| (due.len(), error.to_string())),
+                };
+                if let Some((count, error)) = failure {
+                    tracing::warn!(%slot, count, %error, "registrations not sent again");
                 }
             });
         }

@@ -330,7 +330,7 @@ pub const DEFECTS: &[Defect] = &[
         name: "vote-not-submitted-again",
         rule: "liveness",
         file: "operator/src/committee/submit.rs",
-        sound: "!was_refused(error)",
+        sound: "!error.is_refused()",
         broken: "false",
         is_masked: false,
     },

@@ -66,14 +66,17 @@ impl<T: Send + 'static> SubmissionBatch<T> {
     }
 }
 
-/// Sends again after a pause, [`RETRIES`] times at most: for a batch that nobody waits for, so that one bad answer does not fail all its duties.
-pub(crate) async fn with_retries<E, F: Future<Output = Result<(), E>>>(
+/// Sends again after a pause, [`RETRIES`] times at most and while the failure `may_pass`: for a batch that nobody waits for, so that one bad
+/// answer does not fail all its duties.
+pub(crate) async fn with_retries<T, E, F: Future<Output = Result<T, E>>>(
     pause: Duration,
+    may_pass: impl Fn(&E) -> bool,
     send: impl Fn() -> F,
-) -> Result<(), E> {
+) -> Result<T, E> {
     for _ in 0..RETRIES {
-        if send().await.is_ok() {
-            return Ok(());
+        match send().await {
+            Err(error) if may_pass(&error) => {}
+            answer => return answer,
         }
         tokio::time::sleep(pause).await;
     }
@@ -133,7 +136,7 @@ mod tests {
             let sent = std::cell::Cell::new(0);
             let send =
                 || std::future::ready(if sent.replace(sent.get() + 1) < bad { Err(()) } else { Ok(()) });
-            assert_eq!((with_retries(Duration::ZERO, send).await, sent.get()), expected);
+            assert_eq!((with_retries(Duration::ZERO, |()| true, send).await, sent.get()), expected);
         }
     }
 

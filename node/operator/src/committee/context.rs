@@ -13,7 +13,7 @@ use types::{CommitteeId, CommitteeIndex, Root, Slot, SubnetId};
 
 use crate::batching::gathered::Gathered;
 use crate::batching::single_flight::SingleFlight;
-use crate::batching::submissions::{Refused, SubmissionBatch, with_retries};
+use crate::batching::submissions::{SubmissionBatch, with_retries};
 use crate::clock::SlotClock;
 use crate::committee::consensus_starts::ConsensusStarts;
 use crate::committee::proposals::Proposals;
@@ -133,7 +133,8 @@ pub(crate) fn together(
     let registrations = SubmissionBatch::start(Call::RegisterValidators, pause, move |_, all: Vec<_>| {
         let nodes = nodes.clone();
         let pause = Duration::from_millis(slot_millis / 2);
-        async move { with_retries(pause, || nodes.register_validators(&all)).await.map(|()| Refused::new()) }
+        let may_pass = |error: &BeaconError| !error.is_final() && !error.is_without_relay();
+        async move { with_retries(pause, may_pass, || nodes.register_validators(&all)).await }
     });
     (aggregates, contributions, registrations)
 }

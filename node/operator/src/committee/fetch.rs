@@ -23,6 +23,7 @@ use crate::committee::cast_votes::{CastVote, CastVotes};
 use crate::committee::context::Context;
 use crate::committee::deadlines;
 use crate::committee::proposals::LOCAL;
+use crate::committee::views::Note;
 
 /// How long to wait before a block is asked for again.
 const RETRY: Duration = Duration::from_millis(100);
@@ -31,9 +32,6 @@ const RETRY: Duration = Duration::from_millis(100);
 const VOTES_PATIENCE: u64 = 4;
 /// The same where contributions wait with them, which must reach the next slot's block: 1 s of 12 s.
 const SYNC_PATIENCE: u64 = 12;
-
-/// Records the error of a beacon node in the duty's ledger entry.
-type Note<'a> = dyn Fn(&str) + Send + Sync + 'a;
 
 /// Asks; `None` if no beacon node gave anything in time.
 pub(crate) async fn fetch(
@@ -179,7 +177,7 @@ pub(crate) async fn aggregates(
         return Some(found);
     }
     // The committee may have decided on a head that nobody else knows: then the others' votes are aggregated.
-    let data = context.views.data(slot, None).await?;
+    let data = context.views.data(slot, None, note).await?;
     aggregates_of(context, slot, wanted, (&data, data.beacon_block_root), note).await
 }
 

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU32, Ordering};
 use std::time::Duration;
 
-use beacon::{Attestations, BeaconError, BeaconNodes, Call, CallError};
+use beacon::{Attestations, BeaconError, BeaconNodes, Call};
 use duty::collector::SignatureSlot;
 use duty::runner::{AggregateObject, ShareObject, SignedShareObject};
 use duty::{SignedObject, SigningObject, SubmitError};
@@ -28,6 +28,9 @@ use crate::ledger::scope::Scope;
 
 /// Milliseconds between two checks whether the chain has a block or a payload.
 const POLL_MILLIS: u64 = 100;
+
+/// What the record of a registration says that no beacon node has a use for.
+const NO_RELAY: &str = "no beacon node of this operator has a relay";
 
 /// Which objects, and what became of them.
 pub(crate) type Answer<K> = (Vec<K>, Result<(), SubmitError>);
@@ -81,7 +84,7 @@ pub(crate) fn submit_together(beacon: &BeaconNodes, rules: &Arc<ChainRules>, bat
 async fn submit_group(beacon: BeaconNodes, rules: Arc<ChainRules>, group: Vec<VoteRequest>) {
     let all: Vec<_> = group.iter().flat_map(|(objects, _)| objects.iter().cloned()).collect();
     let result = send_votes(&beacon, &rules, &all).await;
-    if group.len() > 1 && result.as_ref().is_err_and(was_refused) {
+    if group.len() > 1 && result.as_ref().is_err_and(BeaconError::is_refused) {
         // No node said which vote is at fault, so each committee gets an answer of its own.
         let (beacon, rules) = (&beacon, &rules);
         let alone = |(objects, asker): VoteRequest| async move {
@@ -153,8 +156,15 @@ pub(crate) async fn submit(
             answers(vec![slot], payload(context, scope.slot, &contents).await, note)
         }
         duty::runner::Submission::Objects(objects) => {
-            let all = objects.iter().map(|object| object.slot).collect();
-            answers(all, objects_of_one_kind(context, scope.slot, objects).await, note)
+            let all: Vec<_> = objects.iter().map(|object| object.slot).collect();
+            match objects_of_one_kind(context, scope.slot, objects).await {
+                // This operator's part is done: the others' nodes may have a relay, and the registration is kept for when ours gets one.
+                Err(error) if error.is_without_relay() => {
+                    all.iter().for_each(|object| note(*object, NO_RELAY));
+                    vec![(all, Ok(()))]
+                }
+                result => answers(all, result, note),
+            }
         }
     }
 }
@@ -323,7 +333,7 @@ fn answers<K: Copy + PartialEq>(
             let said = error.to_string();
             all.iter().for_each(|object| note(*object, &said));
             tracing::warn!(count = all.len(), %error, "submission failed");
-            let refused = was_refused(&error);
+            let refused = error.is_refused();
             vec![(all, Err(if refused { SubmitError::Refused } else { SubmitError::Unanswered }))]
         }
     }
@@ -331,16 +341,7 @@ fn answers<K: Copy + PartialEq>(
 
 /// Whether the same request may succeed later.
 fn is_unanswered(error: &BeaconError) -> bool {
-    !was_refused(error) && !matches!(error, BeaconError::Unsendable { .. })
-}
-
-/// Whether some node answered, and said no.
-fn was_refused(error: &BeaconError) -> bool {
-    let refuses = |attempt: &CallError| matches!(attempt, CallError::Status { .. } | CallError::Malformed(_));
-    match error {
-        BeaconError::AllFailed { attempts, .. } => attempts.iter().any(|(_, attempt)| refuses(attempt)),
-        BeaconError::NoUsableNode { .. } | BeaconError::Unsendable { .. } => false,
-    }
+    !error.is_refused() && !matches!(error, BeaconError::Unsendable { .. })
 }
 
 fn split<K: Copy + PartialEq>(all: &[K], failures: &Refused, note: impl Fn(K, &str)) -> Vec<Answer<K>> {

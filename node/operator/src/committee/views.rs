@@ -11,14 +11,18 @@ use duty::Vote;
 use types::beacon::AttestationData;
 use types::{BeaconVote, CommitteeIndex, Epoch, Slot};
 
+use crate::batching::single_flight::SingleFlight;
 use crate::clock::{SlotClock, unix_millis};
 
 /// How long to wait before a failed question is asked again: at first, and at most.
 const RETRY_AT_FIRST: Duration = Duration::from_millis(100);
 const RETRY_AT_MOST: Duration = Duration::from_secs(1);
 
-/// Slots for which a question is urgent. All duties of an epoch may wait here at once, so older ones ask only a node that is ready, and twice a slot.
+/// Slots for which a question is urgent. All slots of an epoch may wait here at once, so older ones ask only a node that is ready, and twice a slot.
 const URGENT_SLOTS: u64 = 2;
+
+/// Records the error of a beacon node in the duty's ledger entry.
+pub(crate) type Note<'a> = dyn Fn(&str) + Send + Sync + 'a;
 
 /// The own view of the chain.
 #[derive(Clone)]
@@ -26,11 +30,13 @@ pub(crate) struct Views {
     beacon: BeaconNodes,
     clock: Arc<SlotClock>,
     last: Arc<ArcSwapOption<AttestationData>>,
+    /// By slot, and by the slot in which asking ends; a failure in words.
+    asking: Arc<SingleFlight<(Slot, Slot), AttestationData, String>>,
 }
 
 impl Views {
     pub(crate) fn new(beacon: BeaconNodes, clock: Arc<SlotClock>) -> Self {
-        Self { beacon, clock, last: Arc::default() }
+        Self { beacon, clock, last: Arc::default(), asking: Arc::default() }
     }
 
     /// What can be said of a slot's vote before the beacon node said it: that of the last slot, if it was of the same epoch.
@@ -53,8 +59,13 @@ impl Views {
     }
 
     /// The vote of this slot. `None` if no beacon node gave one before the duty expired.
-    pub(crate) async fn vote(&self, slot: Slot, head_source: Option<NodeId>) -> Option<Vote> {
-        self.data(slot, head_source).await.as_ref().map(|data| self.vote_of(data, slot))
+    pub(crate) async fn vote(
+        &self,
+        slot: Slot,
+        head_source: Option<NodeId>,
+        note: &Note<'_>,
+    ) -> Option<Vote> {
+        self.data(slot, head_source, note).await.as_ref().map(|data| self.vote_of(data, slot))
     }
 
     /// The vote of a slot that such data make: from Gloas on with the index that the beacon node gave.
@@ -65,31 +76,64 @@ impl Views {
         Vote { beacon, index: is_gloas.then_some(data.index) }
     }
 
-    /// The attestation data of this slot, the same for all who ask.
-    ///
-    /// The committee index is asked for as 0 in every fork: what is voted for does not depend on it.
-    pub(crate) async fn data(&self, slot: Slot, head_source: Option<NodeId>) -> Option<AttestationData> {
-        let rules = self.clock.rules();
-        let last = slot.saturating_add(rules.network.slots_per_epoch());
+    /// The attestation data of this slot, the same for all who ask. What stood in the way when the slot ended is noted: later the nodes
+    /// may only say that it is over.
+    pub(crate) async fn data(
+        &self,
+        slot: Slot,
+        head_source: Option<NodeId>,
+        note: &Note<'_>,
+    ) -> Option<AttestationData> {
+        let last = slot.saturating_add(self.clock.rules().network.slots_per_epoch());
+        if unix_millis() >= self.clock.start_of(last) {
+            return None;
+        }
+        let in_time = self.ask(slot, head_source, slot.next());
+        let why = match self.asking.get((slot, slot.next()), in_time).await {
+            Ok(data) => return Some(data),
+            Err(why) => why,
+        };
+        note(&why);
+        let late = async {
+            let answer = self.ask(slot, head_source, last).await;
+            answer.inspect_err(|_| tracing::warn!(%slot, why, "no beacon node gave attestation data"))
+        };
+        self.asking.get((slot, last), late).await.ok()
+    }
+
+    /// Asks until the slot `end` begins. The committee index is asked for as 0 in every fork: what is voted for does not depend on it.
+    async fn ask(
+        &self,
+        slot: Slot,
+        head_source: Option<NodeId>,
+        end: Slot,
+    ) -> Result<AttestationData, String> {
         let (mut backoff, mut least) = (Backoff::new(RETRY_AT_FIRST, RETRY_AT_MOST), Duration::ZERO);
-        while unix_millis() < self.clock.start_of(last) {
-            match self.beacon.attestation_data(slot, CommitteeIndex(0), head_source).await {
+        let is_over = || unix_millis() >= self.clock.start_of(end);
+        loop {
+            let error = match self.beacon.attestation_data(slot, CommitteeIndex(0), head_source).await {
                 Ok(answer) => {
                     self.keep(answer.data);
-                    return Some(answer.data);
+                    return Ok(answer.data);
                 }
-                Err(error) => tracing::debug!(%slot, %error, "no attestation data yet"),
+                Err(error) => error,
+            };
+            tracing::debug!(%slot, %error, "no attestation data yet");
+            // Prysm serves the present slot alone.
+            if is_over() || (error.is_final() && self.clock.slot() > slot) {
+                return Err(error.to_string());
             }
             tokio::time::sleep(backoff.failed().max(least)).await;
             if self.clock.slot() >= slot.saturating_add(URGENT_SLOTS) {
-                least = Duration::from_millis(rules.network.slot_millis() / 2);
-                while !self.beacon.status().is_ready() && unix_millis() < self.clock.start_of(last) {
+                least = Duration::from_millis(self.clock.rules().network.slot_millis() / 2);
+                while !self.beacon.status().is_ready() && !is_over() {
                     tokio::time::sleep(RETRY_AT_MOST).await;
                 }
             }
+            if is_over() {
+                return Err(error.to_string());
+            }
         }
-        tracing::warn!(%slot, "no beacon node gave attestation data");
-        None
     }
 
     fn keep(&self, data: AttestationData) {
@@ -109,6 +153,23 @@ mod tests {
     use super::*;
     use beacon::{Expectations, Settings};
     use types::Root;
+
+    #[tokio::test]
+    async fn a_past_slot_that_is_refused_is_given_up_once_for_all_duties_and_each_learns_why() {
+        use test_support::beacon_node::{Answer, FakeNode, PATH_DATA};
+        let _ = rustls::crypto::aws_lc_rs::default_provider().install_default();
+        let node = FakeNode::start().await;
+        node.on(PATH_DATA, Answer::Json(400, r#"{"message":"not the current slot"}"#.into()));
+        let settings = Settings::new(vec![node.url.clone()], Duration::from_secs(120));
+        let beacon = BeaconNodes::connect(&settings, Expectations::default()).await.unwrap().0;
+        let clock = Arc::new(SlotClock::new(crate::committee::tests::chain()));
+        let (past, views) = (clock.slot().saturating_sub(1), Views::new(beacon, clock));
+        let noted = std::sync::Mutex::new(Vec::new());
+        let note = |said: &str| noted.lock().unwrap().push(said.contains("not the current slot"));
+        let answers = futures::future::join_all((0..20).map(|_| views.data(past, None, &note))).await;
+        assert_eq!((answers, noted.into_inner().unwrap()), (vec![None; 20], vec![true; 20]));
+        assert_eq!(node.seen(PATH_DATA).len(), 2);
+    }
 
     #[tokio::test]
     async fn the_checkpoints_of_an_epoch_are_foreseen_and_of_no_other() {

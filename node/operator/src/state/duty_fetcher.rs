@@ -192,7 +192,7 @@ impl DutyFetcher {
         let (directory, known) = (self.directory.load_full(), self.statuses.all());
         let now = (epoch, uninformed, recipients(&directory, &known, epoch));
         if sent.recipients.as_ref() != Some(&now) {
-            self.beacon.prepare_proposers(&now.2).await?;
+            unless_final(self.beacon.prepare_proposers(&now.2).await)?;
             sent.recipients = Some(now);
         }
         Ok(())
@@ -218,7 +218,7 @@ impl DutyFetcher {
             let slot = self.clock.slot();
             let coming = now.2.iter().filter(|duty| duty.slot >= slot);
             let subscriptions: Vec<_> = coming.map(committee_subscription).collect();
-            self.beacon.subscribe_committees(&subscriptions).await?;
+            unless_final(self.beacon.subscribe_committees(&subscriptions).await)?;
             *sent = Some(now);
         }
         Ok(())
@@ -231,7 +231,14 @@ impl DutyFetcher {
     ) -> Result<(), BeaconError> {
         let now = (epoch, *self.beacon.uninformed().borrow(), self.seats(epoch));
         if sent.as_ref() != Some(&now) {
-            self.beacon.subscribe_sync_committees(&now.2).await?;
+            // A validator keeps its seat after it has left, but Prysm refuses every list that names one.
+            let (leaving, active): (Vec<_>, Vec<_>) =
+                now.2.iter().cloned().partition(|seat| self.statuses.leaves(seat.validator_index));
+            unless_final(self.beacon.subscribe_sync_committees(&active).await)?;
+            self.beacon
+                .subscribe_sync_committees(&leaving)
+                .await
+                .or_else(|error| if error.is_final() { Ok(()) } else { Err(error) })?;
             *sent = Some(now);
         }
         Ok(())
@@ -372,6 +379,17 @@ impl DutyFetcher {
         let duties = self.beacon.sync_duties(epoch, &indices).await?;
         self.duty_cache.put_period(period, asked, duties.duties);
         Ok(())
+    }
+}
+
+/// An announcement that every node finds fault with counts as made: it is made anew when it changes, and in the next epoch.
+fn unless_final(told: Result<(), BeaconError>) -> Result<(), BeaconError> {
+    match told {
+        Err(error) if error.is_final() => {
+            tracing::warn!(%error, "the beacon nodes refuse to prepare for duties; telling them again in the next epoch");
+            Ok(())
+        }
+        told => told,
     }
 }
 

@@ -264,8 +264,8 @@ impl BeaconNodes {
         submit(all).await
     }
 
-    pub async fn register_validators(&self, all: &[SignedValidatorRegistration]) -> Answer<()> {
-        submit(all).await.map(drop)
+    pub async fn register_validators(&self, all: &[SignedValidatorRegistration]) -> Answer<Vec<ItemFailure>> {
+        submit(all).await.map(|done| done.refused)
     }
 
     pub async fn publish_block(&self, block: &AnySignedProposal) -> Answer<()> {

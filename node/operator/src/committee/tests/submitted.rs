@@ -60,6 +60,31 @@ async fn an_aggregate_in_the_form_of_another_fork_costs_no_other() {
     assert_eq!((ours, theirs), (Ok(()), Err(SubmitError::Unanswered)));
 }
 
+#[tokio::test(flavor = "multi_thread")]
+async fn a_registration_fails_at_a_relay_and_not_for_want_of_one() {
+    for (words, expected) in
+        [("builder endpoint not configured", Ok(())), ("invalid signature", Err(SubmitError::Refused))]
+    {
+        let (node, path) = (beacon_node(public(50)).await, "/eth/v1/validator/register_validator");
+        node.on(path, test_support::beacon_node::Answer::Json(400, format!(r#"{{"message":"{words}"}}"#)));
+        let world = World::beside(&node.url, Watch::default()).await;
+        world.context.beacon.chain().await.unwrap();
+        let role = RunnerRole::ValidatorRegistration;
+        let scope = Scope { slot: world.slot, committee: id(), role, validator: Some(VALIDATOR) };
+        let message = types::beacon::ValidatorRegistration {
+            fee_recipient: types::Address::ZERO,
+            gas_limit: 1,
+            timestamp: 1,
+            pubkey: public(50),
+        };
+        let slot = SignatureSlot { validator: VALIDATOR, root: Root::ZERO };
+        let object =
+            SignedShareObject { slot, object: ShareObject::Registration(message), signature: SIGNATURE };
+        let answers = submit(&world.context, scope, Submission::Objects(vec![object])).await;
+        assert_eq!((answers[0].1, node.seen(path).len()), (expected, 1), "{words}");
+    }
+}
+
 /// Under tokio's paused clock the wall clock falls behind, as if it were set back.
 #[tokio::test(start_paused = true)]
 async fn a_clock_that_is_set_back_does_not_delay_the_next_offer_of_an_exit() {

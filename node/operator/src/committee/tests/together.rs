@@ -255,6 +255,14 @@ async fn a_vote_that_the_beacon_node_refuses_fails_alone_whether_it_is_named_or_
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn attestations_that_met_a_syncing_node_are_submitted_again() {
+    let slate = Slate::begun(1, None, None).await;
+    slate.node.then(PATH_ATTESTATIONS, [Answer::Json(503, "{}".to_owned()), Answer::ok("")]);
+    slate.decide(2, None).await;
+    until("they are offered again", async || slate.node.seen(PATH_ATTESTATIONS).len() == 2).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn the_own_signature_is_published_even_if_the_others_have_completed_the_vote() {
     let mut slate = Slate::begun(1, None, None).await;
     let mut witness = Witness::of(&mut slate.world).await;

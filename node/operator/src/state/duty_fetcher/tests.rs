@@ -200,6 +200,38 @@ async fn a_beacon_node_that_was_restarted_is_told_again_what_to_collect() {
     running.abort();
 }
 
+#[tokio::test]
+async fn a_seat_that_is_refused_for_good_is_announced_once_in_an_epoch() {
+    let _ = rustls::crypto::aws_lc_rs::default_provider().install_default();
+    let own = secret(50).public_key().to_bytes();
+    let node = beacon_node(own).await;
+    node.on(
+        SEATS,
+        Answer::Json(400, r#"{"message":"Validator at index 7 is not active or exiting"}"#.into()),
+    );
+    let settings = Settings::new(vec![node.url.clone()], std::time::Duration::from_secs(120));
+    let (beacon, _) = BeaconNodes::connect(&settings, Expectations::default()).await.unwrap();
+    beacon.uninformed().wait_for(|count| *count == 1).await.unwrap();
+    let fetcher = DutyFetcher {
+        clock: Arc::new(SlotClock::new(chain())),
+        beacon,
+        directory: Arc::new(ArcSwap::from_pointee(directory(own))),
+        statuses: ValidatorStatuses::default(),
+        duty_cache: Arc::default(),
+        registry_view: Arc::default(),
+        bell: Arc::default(),
+    };
+    let (epoch, index) = (fetcher.clock.epoch(), ValidatorIndex(7));
+    let seat = SyncDuty { public_key: own, validator_index: index, seats: vec![3] };
+    let period = fetcher.clock.rules().network.sync_period_of(epoch);
+    fetcher.duty_cache.put_period(period, BTreeSet::from([index]), vec![seat]);
+    let mut sent = LastSent::default();
+    for epoch in [epoch, epoch, epoch, epoch.next()] {
+        fetcher.subscribe(epoch, &mut sent).await.unwrap();
+    }
+    assert_eq!(node.seen(SEATS).len(), 2);
+}
+
 #[test]
 fn the_next_period_is_asked_for_before_its_border_and_each_period_once() {
     let network = NetworkRules::builtin("mainnet").unwrap();
