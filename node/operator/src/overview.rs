@@ -192,6 +192,9 @@ impl Overview {
     #[must_use]
     pub fn validators(&self) -> Vec<Assigned> {
         let mut all = condition::survey(&self.directory.load(), &self.statuses, &self.stopped());
+        for one in &mut all {
+            one.observed = one.index.and_then(|index| self.guards.watch.observed(index));
+        }
         all.extend(self.guards.conditions.removed());
         all
     }

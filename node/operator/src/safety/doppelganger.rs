@@ -219,6 +219,11 @@ impl Watch {
         self.rules().is_none_or(|rules| rules.is_safe(index))
     }
 
+    /// Of a validator under observation, whether it showed life in the last epoch asked about.
+    pub(crate) fn observed(&self, index: ValidatorIndex) -> Option<bool> {
+        self.rules()?.validators.get(&index).filter(|watched| !watched.is_safe()).map(|watched| watched.alive)
+    }
+
     /// As [`Doppelganger::saw_quorum`].
     pub(crate) fn saw_quorum(&self, index: ValidatorIndex) {
         if self.rules().is_some_and(|mut rules| rules.saw_quorum(index)) {

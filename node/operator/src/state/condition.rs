@@ -193,14 +193,23 @@ pub struct Assigned {
     pub cause: Cause,
     /// The beacon chain has slashed it and not released its stake yet. Apart from the cause, which a liquidation or a bad share hides.
     pub slashed: bool,
+    /// Doppelganger protection withholds its votes and blocks; with whether it has shown life meanwhile.
+    pub observed: Option<bool>,
 }
 
 impl Assigned {
-    /// The cause in words, with a slashing that it hides.
+    /// The cause in words, with a slashing or an observation that it hides.
     #[must_use]
     pub fn because(&self) -> String {
         if self.slashed && self.cause != (Cause::Left { slashed: true }) {
             format!("it was slashed, and {}", self.cause)
+        } else if let (Cause::Active | Cause::LeavesIn(_), Some(is_alive)) = (self.cause, self.observed) {
+            let life = if is_alive {
+                "; it shows life, so its key may run elsewhere: find that copy and stop it"
+            } else {
+                ""
+            };
+            format!("it is under observation (safety.doppelganger) and signs no votes and blocks here{life}")
         } else {
             self.cause.to_string()
         }
@@ -217,7 +226,14 @@ pub(crate) fn survey(
     let entry = |public_key: PublicKeyBytes, committee, cause| {
         let known = known.get(&public_key);
         let slashed = known.is_some_and(|known| Cause::of_chain(*known) == Cause::Left { slashed: true });
-        Assigned { public_key, index: known.map(|known| known.index), committee, cause, slashed }
+        Assigned {
+            public_key,
+            index: known.map(|known| known.index),
+            committee,
+            cause,
+            slashed,
+            observed: None,
+        }
     };
     let usable = directory.own_validators().map(|own| {
         let cause = if stopped.contains(&own.share) {

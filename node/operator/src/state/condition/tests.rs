@@ -144,3 +144,14 @@ fn a_slashing_is_news_once_whatever_else_is_wrong_with_the_validator() {
     );
     assert_eq!(look(&[known(3, ValidatorStatus::ExitedSlashed)]), []);
 }
+
+#[test]
+fn a_validator_under_observation_is_not_said_to_sign() {
+    let statuses = ValidatorStatuses::default();
+    statuses.add(&[known(1, ValidatorStatus::ActiveOngoing)]);
+    let one = survey(&directory(), &statuses, &HashSet::new())[0];
+    let because = |observed| Assigned { observed, ..one }.because();
+    assert!(because(None).contains("can sign"));
+    assert!(because(Some(false)).contains("signs no votes") && !because(Some(false)).contains("elsewhere"));
+    assert!(because(Some(true)).contains("may run elsewhere"));
+}
