@@ -13,8 +13,8 @@ use types::{NetworkRules, PublicKeyBytes, ValidatorIndex};
 use super::report::{Finding, Grade, millis};
 use crate::commands::CLIENT_TIMEOUT;
 
-/// Slots to wait for an event; some have no block.
-const EVENT_SLOTS: u64 = 3;
+/// Slots to wait for an event: some have no block, and topics that a node does not know take two to be given up.
+const EVENT_SLOTS: u64 = 5;
 /// Each second of dated answers halves the error of the clock's offset.
 const CLOCK_SAMPLING: Duration = Duration::from_secs(8);
 /// The public key of the secret 1. Any key does for a question, but some nodes refuse what is no point of the curve.
@@ -62,7 +62,11 @@ async fn check_one(url: &str, config: &NodeConfig, rules: &NetworkRules) -> anyh
     );
     let liveness = nodes.liveness(rules.epoch_of(head), &[ValidatorIndex(0)]).await;
     let validators = nodes.validators(&[ANY_KEY.parse::<PublicKeyBytes>()?]).await;
-    Ok(vec![
+    let relay = (config.proposals.builder && nodes.lacks_relay().await).then(|| {
+        let advice = "for builders' blocks give it mev-boost; leave proposals.builder on either way";
+        Grade::Warning.of("beacon relay", format!("{name}: has none, and builds its blocks itself"), advice)
+    });
+    let findings = [
         Grade::Failed.when(status.optimistic == Some(true)).of(
             "beacon node",
             format!("{name}: {}, synced to slot {head}", status.version.unwrap_or_default()),
@@ -92,7 +96,8 @@ async fn check_one(url: &str, config: &NodeConfig, rules: &NetworkRules) -> anyh
                 .map_err(|error| format!("safety.doppelganger needs it: {error}")),
             LIVENESS_FLAGS,
         ),
-    ])
+    ];
+    Ok(findings.into_iter().chain(relay).collect())
 }
 
 /// Forks and clock, which compare the nodes.
@@ -106,6 +111,7 @@ async fn check_together(config: &NodeConfig, rules: &NetworkRules) -> anyhow::Re
     // Head events may show a date to be wrong.
     let _events = nodes.subscribe();
     sleep(CLOCK_SAMPLING).await;
+    nodes.complete_clocks().await;
     let fork = |notice: beacon::ForkNotice| {
         Grade::Warning.max(Grade::Failed.when(notice.is_urgent())).of(
             "forks",
