@@ -199,8 +199,8 @@ impl Discovery {
         }
     }
 
-    /// A node was found that was not known.
-    pub(crate) fn found_new_node(&mut self) {
+    /// There may be more to find: a node was not known, or our subnets are others.
+    pub(crate) fn hurry(&mut self) {
         if self.pace.hurry() {
             self.bring_forward();
         }
@@ -248,6 +248,7 @@ impl Discovery {
             warn!(%error, "the node record could not be changed");
         }
         self.announce();
+        self.hurry();
     }
 
     /// Pings known nodes: the ping carries the new sequence number, and they fetch the record.

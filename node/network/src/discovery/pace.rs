@@ -6,8 +6,10 @@ use common::Backoff;
 
 /// While subnets lack peers and queries bring nodes that nobody knew.
 const SHORTEST: Duration = Duration::from_secs(5);
-/// While subnets have enough peers, or nobody new is found: a small network has no more nodes.
-const LONGEST: Duration = Duration::from_secs(30);
+/// While subnets have enough peers, and queries still bring such nodes.
+const SETTLED: Duration = Duration::from_secs(30);
+/// While nobody new is found: a small network has no more nodes. Each record in each answer costs a signature check, and a newcomer dials us.
+const LONGEST: Duration = Duration::from_secs(240);
 
 /// The pause after a query.
 #[derive(Debug)]
@@ -24,25 +26,19 @@ impl Pace {
 
     /// Takes note of the connected peers, and of whether subnets of ours lack some. Says whether the next query comes sooner now.
     pub(super) fn set(&mut self, lacks_peers: bool, peers: usize) -> bool {
-        let (lacked_peers, before) = (self.lacks_peers, self.peers);
-        (self.lacks_peers, self.peers) = (lacks_peers, peers);
-        match (lacks_peers, lacked_peers) {
-            (false, _) => {
-                self.pauses = self.pauses.after(u32::MAX);
-                false
-            }
-            (true, true) if peers >= before && peers > 0 => false,
-            (true, _) => self.hurry(),
+        let has_lost = peers < self.peers || peers == 0 || (lacks_peers && !self.lacks_peers);
+        if !lacks_peers && self.pause() < SETTLED {
+            self.pauses = Backoff::new(SETTLED, LONGEST);
         }
+        (self.lacks_peers, self.peers) = (lacks_peers, peers);
+        has_lost && self.hurry()
     }
 
-    /// A node was found that nobody knew, or a peer was lost. Says whether the next query comes sooner now.
+    /// A node was found that nobody knew, a peer was lost, or our subnets are others. Says whether the next query comes sooner now.
     pub(super) fn hurry(&mut self) -> bool {
-        let is_sooner = self.lacks_peers && self.pause() > SHORTEST;
-        if is_sooner {
-            self.pauses.reset();
-        }
-        is_sooner
+        let before = self.pause();
+        self.pauses = Backoff::new(if self.lacks_peers { SHORTEST } else { SETTLED }, LONGEST);
+        self.pause() < before
     }
 
     /// The pause after the query that has just ended. The next one is twice as long unless somebody new is found.
@@ -68,11 +64,11 @@ mod tests {
     fn queries_that_find_nobody_new_become_rare_until_somebody_comes_or_goes() {
         let mut pace = Pace::new();
         assert!(!pace.set(true, 3), "it is as fast as it can be");
-        assert_eq!(seconds(&mut pace), [5, 10, 20, 30]);
+        assert_eq!(seconds(&mut pace), [5, 10, 20, 40]);
         assert!(!pace.set(true, 3));
-        assert_eq!(pace.next().as_secs(), 30);
+        assert_eq!(seconds(&mut pace), [80, 160, 240, 240]);
         assert!(pace.hurry(), "somebody new");
-        assert_eq!(seconds(&mut pace), [5, 10, 20, 30]);
+        assert_eq!(seconds(&mut pace), [5, 10, 20, 40]);
         assert!(pace.set(true, 2), "a peer was lost");
         assert_eq!(pace.next().as_secs(), 5);
         assert!(pace.set(true, 0));
@@ -83,8 +79,12 @@ mod tests {
     fn whoever_has_enough_peers_searches_rarely() {
         let mut pace = Pace::new();
         assert!(!pace.set(false, 60));
-        assert_eq!(seconds(&mut pace), [30; 4]);
+        assert_eq!(seconds(&mut pace), [30, 60, 120, 240]);
+        assert!(pace.hurry(), "somebody new");
+        assert_eq!(pace.next().as_secs(), 30);
+        assert!(pace.set(false, 59), "a peer was lost");
         assert!(!pace.hurry());
+        assert_eq!(pace.next().as_secs(), 30);
         assert!(pace.set(true, 60));
         assert_eq!(pace.next().as_secs(), 5);
     }
