@@ -7,11 +7,10 @@ use libp2p::identity::Keypair;
 use libp2p::request_response::{self, ProtocolSupport};
 use libp2p::swarm::NetworkBehaviour;
 use libp2p::{Swarm, SwarmBuilder};
-use libp2p::{connection_limits, identify, ping};
+use libp2p::{connection_limits, identify};
 
 use crate::config::StartError;
 use crate::drops::Drops;
-use crate::gossip::pongs::PING_INTERVAL;
 use crate::gossip::protocol::Gossip;
 use crate::gossip::router::SharedRouter;
 use crate::handshake::codec::{EnvelopeCodec, PROTOCOL};
@@ -30,7 +29,6 @@ const IDENTIFY_VERSION: &str = "ipfs/0.1.0";
 pub(crate) struct Behaviour {
     pub(crate) gate: Gate,
     pub(crate) limits: connection_limits::Behaviour,
-    pub(crate) ping: ping::Behaviour,
     pub(crate) identify: identify::Behaviour,
     pub(crate) handshake: request_response::Behaviour<EnvelopeCodec>,
     pub(crate) gossip: Gossip,
@@ -68,7 +66,6 @@ fn behaviour(key: &Keypair, parts: &Parts<'_>) -> Behaviour {
     Behaviour {
         gate: Gate::new(parts.rules.inbound_capacity, parts.drops.clone()),
         limits: connection_limits::Behaviour::new(parts.limits.clone()),
-        ping: ping::Behaviour::new(ping::Config::new().with_interval(PING_INTERVAL)),
         identify: identify::Behaviour::new(identify),
         handshake: request_response::Behaviour::with_codec(
             EnvelopeCodec,

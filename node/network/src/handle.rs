@@ -19,7 +19,7 @@ use crate::subnets::SubnetBits;
 use crate::topic::Topic;
 use crate::traffic::Traffic;
 
-/// Messages waiting to be published. Beyond it [`NetworkHandle::publish`] fails at once.
+/// Requests to publish that wait. Beyond it [`NetworkHandle::publish`] fails at once.
 pub const PUBLISH_QUEUE: usize = 1024;
 /// Verdicts and other commands waiting, and as many accepted messages that are in no hurry. Beyond it a verdict is dropped and counted; other commands wait.
 pub const COMMAND_QUEUE: usize = 32_768;
@@ -76,10 +76,14 @@ pub enum CommandError {
 }
 
 pub(crate) struct Publication {
-    pub topic: Topic,
-    pub data: Bytes,
-    pub reply: oneshot::Sender<Result<[u8; 12], PublishError>>,
+    pub messages: Vec<(Topic, Bytes)>,
+    /// They may wait a moment for others, to leave in one write.
+    pub can_wait: bool,
+    pub reply: oneshot::Sender<Vec<Published>>,
 }
+
+/// The id of a message that is in the send queues, or why it is not.
+type Published = Result<[u8; 12], PublishError>;
 
 pub(crate) enum Command {
     Verdict(Receipt, Verdict),
@@ -117,19 +121,26 @@ impl NetworkHandle {
     /// # Errors
     /// [`PublishError`]; nothing was sent by then.
     pub async fn publish(&self, topic: Topic, data: impl Into<Bytes>) -> Result<[u8; 12], PublishError> {
-        let data = data.into();
-        if data.len() > MAX_PUBLISH_BYTES {
-            return Err(PublishError::TooLarge(data.len()));
-        }
-        let (reply, answer) = oneshot::channel();
-        self.publications.try_send(Publication { topic, data, reply }).map_err(|error| match error {
-            mpsc::error::TrySendError::Full(_) => {
-                self.drops.count(DropReason::PublishQueueFull);
+        let mut outcomes = self.publish_all(vec![(topic, data.into())], false).await;
+        outcomes.pop().unwrap_or(Err(PublishError::Stopped))
+    }
+
+    /// As [`Self::publish`] for each message, with one request to the network's thread; answers in their order. Those that `can_wait` leave
+    /// within 10 ms, in one write with what others publish meanwhile. The answer does not wait for that.
+    pub async fn publish_all(&self, messages: Vec<(Topic, Bytes)>, can_wait: bool) -> Vec<Published> {
+        let ((reply, answer), count) = (oneshot::channel(), messages.len());
+        let error = match self.publications.try_send(Publication { messages, can_wait, reply }) {
+            Ok(()) => match answer_or_stop(answer, &self.publications).await {
+                Some(outcomes) => return outcomes,
+                None => PublishError::Stopped,
+            },
+            Err(mpsc::error::TrySendError::Full(_)) => {
+                (0..count).for_each(|_| self.drops.count(DropReason::PublishQueueFull));
                 PublishError::Busy
             }
-            mpsc::error::TrySendError::Closed(_) => PublishError::Stopped,
-        })?;
-        answer_or_stop(answer, &self.publications).await.ok_or(PublishError::Stopped)?
+            Err(mpsc::error::TrySendError::Closed(_)) => PublishError::Stopped,
+        };
+        vec![Err(error); count]
     }
 
     /// Passes the verdict on a message; an accepted one is relayed at once. Never waits.
@@ -320,10 +331,10 @@ mod tests {
 
     use super::*;
 
-    #[tokio::test]
-    async fn a_request_left_in_the_queue_of_a_stopped_network_fails() {
-        let (publications, mut published) = mpsc::channel(1);
-        let (commands, mut commanded) = mpsc::channel(1);
+    /// A handle without a task, whose queues have one place each.
+    fn handle() -> (NetworkHandle, mpsc::Receiver<Publication>, mpsc::Receiver<Command>, Topic) {
+        let (publications, published) = mpsc::channel(1);
+        let (commands, commanded) = mpsc::channel(1);
         let handle = NetworkHandle {
             peer_id: PeerId::random(),
             address: Multiaddr::empty(),
@@ -335,7 +346,23 @@ mod tests {
             connected: watch::channel(0).1,
             drops: Arc::default(),
         };
-        let topic = Topic { fork: SsvFork::Alan, subnet: SubnetId::new(114).unwrap() };
+        (handle, published, commanded, Topic { fork: SsvFork::Alan, subnet: SubnetId::new(114).unwrap() })
+    }
+
+    #[tokio::test]
+    async fn a_burst_is_one_request_and_fails_whole_at_a_full_queue() {
+        let (handle, mut published, _commanded, topic) = handle();
+        let burst = || handle.publish_all(vec![(topic, Bytes::new()); 31], true);
+        let mut first = pin!(burst());
+        assert!(poll!(&mut first).is_pending());
+        assert_eq!(burst().await, [Err(PublishError::Busy); 31]);
+        assert_eq!(handle.drops().borrow().get(DropReason::PublishQueueFull), 31);
+        assert_eq!(published.try_recv().unwrap().messages.len(), 31);
+    }
+
+    #[tokio::test]
+    async fn a_request_left_in_the_queue_of_a_stopped_network_fails() {
+        let (handle, mut published, mut commanded, topic) = handle();
         let (mut publish, mut peers) = (pin!(handle.publish(topic, &b"late"[..])), pin!(handle.peers()));
         assert!(poll!(&mut publish).is_pending() && poll!(&mut peers).is_pending());
 

@@ -1,6 +1,6 @@
 //! Gossipsub 1.0 to 1.2, as the network speaks it. Why it is not libp2p's: `node/decisions/0120-gossip-router.md`.
 //!
-//! The [`router`] decides and does no I/O. [`protocol`] tells it of connections, and [`streams`] carries its bytes.
+//! The [`router`] decides and does no I/O. [`protocol`] tells it of connections, [`streams`] carries its bytes, and [`pings`] its pings.
 
 mod admission;
 mod cache;
@@ -8,7 +8,8 @@ mod links;
 pub(crate) mod message_id;
 mod outbox;
 pub(crate) mod params;
-pub(crate) mod pongs;
+mod pings;
+mod pongs;
 pub(crate) mod protocol;
 pub(crate) mod rate;
 pub(crate) mod router;

@@ -83,14 +83,26 @@ impl Outbox {
 
     /// Queues a message; false if there is no room.
     pub(super) fn send(&mut self, lane: Lane, id: Id, frame: &Frame, now: Instant) -> bool {
+        self.wake();
+        self.put(lane, id, frame, now)
+    }
+
+    /// As [`Self::send`], but it leaves with the next write, or at [`Self::flush`].
+    pub(super) fn put(&mut self, lane: Lane, id: Id, frame: &Frame, now: Instant) -> bool {
         let queue = &mut self.lanes[lane as usize];
         if queue.len() >= lane.bounds().0 {
             self.dropped += 1;
             return false;
         }
         queue.push_back((now, id, frame.clone()));
-        self.wake();
         true
+    }
+
+    /// Has the own messages written that wait.
+    pub(super) fn flush(&self) {
+        if !self.lanes[Lane::Own as usize].is_empty() {
+            self.wake();
+        }
     }
 
     pub(super) fn unwant(&mut self, id: Id, heartbeat: u64) {

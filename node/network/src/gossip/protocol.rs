@@ -11,15 +11,19 @@ use std::time::Instant;
 use libp2p::core::Endpoint;
 use libp2p::core::transport::PortUse;
 use libp2p::swarm::{
-    ConnectionClosed, ConnectionDenied, ConnectionId, FromSwarm, NetworkBehaviour, THandlerInEvent, ToSwarm,
+    ConnectionClosed, ConnectionDenied, ConnectionHandler, ConnectionHandlerSelect, ConnectionId, FromSwarm,
+    NetworkBehaviour, THandlerInEvent, THandlerOutEvent, ToSwarm,
 };
 use libp2p::{Multiaddr, PeerId};
 
 use super::links::Link;
+use super::pings;
 use super::router::SharedRouter;
 pub(crate) use super::streams::Silenced;
-use super::streams::{Handler, Line};
+use super::streams::{self, Line};
 use crate::peers::gate::ip_of;
+
+type Handler = ConnectionHandlerSelect<streams::Handler, pings::Handler>;
 
 pub(crate) struct Gossip {
     router: SharedRouter,
@@ -55,7 +59,8 @@ impl Gossip {
             router.add_peer(peer, is_outbound, address, now);
         }
         router.links.add(peer, Link { id, is_outbound, since: now, is_mute });
-        Handler::new(Line { router: self.router.clone(), peer, link: id }, is_mute)
+        let line = Line { router: self.router.clone(), peer, link: id };
+        streams::Handler::new(line.clone(), is_mute).select(pings::Handler::new(line))
     }
 
     fn unlink(&mut self, peer: PeerId, id: ConnectionId) {
@@ -103,8 +108,10 @@ impl NetworkBehaviour for Gossip {
         }
     }
 
-    fn on_connection_handler_event(&mut self, peer: PeerId, id: ConnectionId, why: Silenced) {
-        if self.router.lock().links.has(&peer, id) {
+    fn on_connection_handler_event(&mut self, peer: PeerId, id: ConnectionId, event: THandlerOutEvent<Self>) {
+        if let Some(why) = event.left()
+            && self.router.lock().links.has(&peer, id)
+        {
             self.events.push_back((peer, why));
         }
     }

@@ -1,10 +1,12 @@
 //! The gossip router: who is on which topic, who is in our meshes, and what each peer is sent. It does no I/O and is told the time.
 //!
-//! This file has the peers and the heartbeat; `messages` takes and relays, `mesh` grafts and prunes, `announcements` does IHAVE and IWANT.
+//! This file has the peers and the heartbeat; `messages` takes and relays, `mesh` grafts and prunes, `announcements` does IHAVE and IWANT,
+//! `pings` says who is pinged when.
 
 mod announcements;
 mod mesh;
 mod messages;
+mod pings;
 #[cfg(test)]
 mod tests;
 
@@ -73,6 +75,9 @@ struct Peer {
     is_remembered: bool,
     /// It has been penalised in this heartbeat for grafting too early.
     grafted_early: bool,
+    /// The heartbeat in which it last announced messages.
+    announced_in: Option<u64>,
+    ping_due: Arc<Notify>,
     requests: Requests,
     outbox: Outbox,
 }
@@ -166,6 +171,8 @@ impl Router {
             conduct,
             is_remembered: true,
             grafted_early: false,
+            announced_in: None,
+            ping_due: Arc::default(),
             requests: Requests::default(),
             outbox: Outbox::default(),
         };
@@ -264,6 +271,7 @@ impl Router {
         self.rescore(now);
         self.tend_meshes(now);
         self.announce();
+        self.ping(now);
         self.cache.heartbeat();
         self.seen.heartbeat();
         let mut dropped = 0;

@@ -12,7 +12,7 @@ use types::SsvFork;
 use super::Service;
 use crate::drops::DropReason;
 use crate::event::{Receipt, Urgency, Verdict};
-use crate::gossip::params::MAX_TOPICS;
+use crate::gossip::params::{MAX_PUBLISH_BYTES, MAX_TOPICS};
 use crate::gossip::score;
 use crate::handle::{Command, CommandError, Publication, PublishError};
 use crate::peers::table::DisconnectReason;
@@ -20,17 +20,29 @@ use crate::topic::Topic;
 
 impl Service {
     pub(super) fn publish(&mut self, publication: Publication) {
-        let Publication { topic, data, reply } = publication;
-        let outcome = self.send(topic, data, Instant::now());
-        if outcome == Err(PublishError::NoPeers) {
-            self.drops.count(DropReason::NoPeerOnTopic);
+        let (Publication { messages, can_wait, reply }, now) = (publication, Instant::now());
+        let send = |(topic, data)| {
+            let outcome = self.send(topic, data, now);
+            if outcome == Err(PublishError::NoPeers) {
+                self.drops.count(DropReason::NoPeerOnTopic);
+            }
+            outcome
+        };
+        let outcomes = messages.into_iter().map(send).collect();
+        if can_wait {
+            self.flush_soon(now);
+        } else {
+            self.router.lock().flush();
         }
         // Whoever does not wait for the answer does not get one.
-        let _ = reply.send(outcome);
+        let _ = reply.send(outcomes);
     }
 
     /// Gives a message to the topic's peers; if there are none, it waits for one from `since` on.
     fn send(&mut self, topic: Topic, data: Bytes, since: Instant) -> Result<[u8; 12], PublishError> {
+        if data.len() > MAX_PUBLISH_BYTES {
+            return Err(PublishError::TooLarge(data.len()));
+        }
         let outcome = self.router.lock().publish(topic, &data, Instant::now());
         if outcome == Err(PublishError::NoPeers) {
             self.unsent.keep(topic, data, since);
@@ -41,8 +53,9 @@ impl Service {
     /// A peer has come to a topic: it gets what waited for one.
     pub(super) fn send_unsent(&mut self, topic: Topic) {
         for (since, data) in self.unsent.take(topic, Instant::now()) {
-            if let Err(error) = self.send(topic, data, since) {
-                debug!(?topic, %error, "a message that waited for a peer is not sent");
+            match self.send(topic, data, since) {
+                Ok(_) => self.router.lock().flush(),
+                Err(error) => debug!(?topic, %error, "a message that waited for a peer is not sent"),
             }
         }
     }

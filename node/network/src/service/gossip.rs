@@ -27,8 +27,21 @@ impl Service {
         self.next_step = now + STEP;
     }
 
+    /// Has own messages written a [`STEP`] after the first of them, with all that follow until then.
+    pub(super) fn flush_soon(&mut self, now: Instant) {
+        self.flush_at.get_or_insert(now + STEP);
+    }
+
+    /// Writes and relays what is due, and gives the time when more is.
+    pub(super) fn send_due(&mut self, now: Instant, pause: Option<Instant>) -> Option<Instant> {
+        if self.flush_at.take_if(|due| *due <= now).is_some() {
+            self.router.lock().flush();
+        }
+        pause.or_else(|| self.release(now)).into_iter().chain(self.flush_at).min()
+    }
+
     /// Relays what has been held long enough, and gives the time when more has.
-    pub(super) fn release(&self, now: Instant) -> Option<Instant> {
+    fn release(&self, now: Instant) -> Option<Instant> {
         let mut router = self.router.lock();
         if router.next_release()? <= now {
             router.release(now);

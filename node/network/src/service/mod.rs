@@ -46,7 +46,6 @@ use crate::subnets::SubnetBits;
 use crate::topic::Topic;
 use crate::traffic::Traffic;
 
-const UPKEEP_INTERVAL: Duration = Duration::from_secs(1);
 /// Twice the operators of the main network.
 const MAX_PEER_IDS: NonZeroUsize = NonZeroUsize::new(4096).unwrap();
 
@@ -101,6 +100,8 @@ pub(crate) struct Service {
     last_upkeep: Instant,
     /// Before this no more accepted messages are taken from their queue.
     next_step: Instant,
+    /// When own messages that can wait are written.
+    flush_at: Option<Instant>,
     stopping: Option<oneshot::Sender<()>>,
 }
 
@@ -177,23 +178,21 @@ impl Service {
             upkeeps: 0,
             last_upkeep: Instant::now(),
             next_step: Instant::now(),
+            flush_at: None,
             stopping: None,
         }
     }
 
     /// Runs until told to stop, or until every handle is gone.
     pub(crate) async fn run(mut self) {
-        let [mut upkeep, mut heartbeat] = [UPKEEP_INTERVAL, HEARTBEAT].map(|period| {
-            let mut interval = tokio::time::interval(period);
-            interval.set_missed_tick_behavior(MissedTickBehavior::Delay);
-            interval
-        });
+        let mut heartbeat = tokio::time::interval(HEARTBEAT);
+        heartbeat.set_missed_tick_behavior(MissedTickBehavior::Delay);
         let has_changes = self.router.lock().has_changes();
         let mut relay = Box::pin(tokio::time::sleep(Duration::ZERO));
         while self.stopping.is_none() {
             let now = Instant::now();
             let pause = Some(self.next_step).filter(|until| *until > now);
-            let due = pause.or_else(|| self.release(now)).map(tokio::time::Instant::from_std);
+            let due = self.send_due(now, pause).map(tokio::time::Instant::from_std);
             if let Some(due) = due.filter(|due| *due != relay.deadline()) {
                 relay.as_mut().reset(due);
             }
@@ -203,8 +202,10 @@ impl Service {
                     Some(publication) => self.publish(publication),
                     None => break,
                 },
-                _ = upkeep.tick() => self.upkeep(),
-                _ = heartbeat.tick() => self.router.lock().heartbeat(Instant::now()),
+                _ = heartbeat.tick() => {
+                    self.upkeep();
+                    self.router.lock().heartbeat(Instant::now());
+                }
                 () = &mut relay, if due.is_some() => {}
                 command = self.ports.commands.recv() => match command {
                     Some(command) => self.command(command),
@@ -227,7 +228,6 @@ impl Service {
                 BehaviourEvent::Gossip((peer, why)) => self.silenced(peer, why),
                 BehaviourEvent::Handshake(event) => self.handshake_event(event),
                 BehaviourEvent::Identify(event) => self.identify_event(event),
-                BehaviourEvent::Ping(event) => self.ping_event(&event),
                 BehaviourEvent::Gate(never) | BehaviourEvent::Limits(never) => match never {},
             }
         } else {

@@ -3,7 +3,7 @@
 use std::time::{Duration, Instant};
 
 use libp2p::swarm::{ListenError, SwarmEvent};
-use libp2p::{PeerId, connection_limits, identify, ping};
+use libp2p::{PeerId, connection_limits, identify};
 use tracing::{debug, warn};
 
 use super::Service;
@@ -137,15 +137,6 @@ impl Service {
                 debug!(peer = %peer_id, %error, "the peer did not identify itself");
             }
             identify::Event::Sent { .. } | identify::Event::Pushed { .. } => {}
-        }
-    }
-
-    pub(super) fn ping_event(&mut self, event: &ping::Event) {
-        match &event.result {
-            Ok(took) => self.router.lock().pongs.note(event.peer, *took, Instant::now()),
-            // A peer without ping is not at fault, and a broken stream shows as a closed connection. Who answers no more is found by upkeep: the
-            // library's own clock runs on while we stand still.
-            Err(ping::Failure::Timeout | ping::Failure::Unsupported | ping::Failure::Other { .. }) => {}
         }
     }
 }

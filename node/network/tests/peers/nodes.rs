@@ -29,6 +29,19 @@ async fn two_nodes_meet_by_one_record_and_a_message_arrives_once() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn a_burst_that_can_wait_arrives_and_each_message_has_its_own_outcome() {
+    let (first, mut second) = pair().await;
+    let burst = [(114, "one"), (114, "one"), (7, "unheard"), (114, "two")];
+    let burst = burst.map(|(subnet, text)| (topic(subnet), text.into())).to_vec();
+    let [one, two] = [b"one", b"two"].map(|data| message_id(data));
+    let outcomes = first.handle.publish_all(burst, true).await;
+    assert_eq!(outcomes, [Ok(one), Err(PublishError::Duplicate), Err(PublishError::NoPeers), Ok(two)]);
+    for id in [one, two] {
+        assert_eq!(second.message().await.receipt.message_id(), id);
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn each_node_knows_what_the_other_said_of_itself() {
     let (first, second) = pair().await;
     let subnets: SubnetBits = [topic(114).subnet].into_iter().collect();

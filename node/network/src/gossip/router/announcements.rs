@@ -54,6 +54,9 @@ impl Asking {
 impl Router {
     /// A peer has messages.
     pub(super) fn announced(&mut self, from: &PeerId, name: &[u8], ids: Ids<'_>, now: Instant) {
+        if let Some(peer) = self.peers.get_mut(from) {
+            peer.announced_in = Some(self.heartbeats);
+        }
         if !self.pongs.is_current(from, now) {
             return self.drops.count(DropReason::StaleAnnouncement);
         }

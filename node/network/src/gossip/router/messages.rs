@@ -188,7 +188,12 @@ impl Router {
         }
     }
 
-    /// Sends an own message to the mesh, filled up with other subscribers while it is thin.
+    /// Has all own messages written that wait.
+    pub(crate) fn flush(&self) {
+        self.peers.values().for_each(|peer| peer.outbox.flush());
+    }
+
+    /// Queues an own message for the mesh, filled up with other subscribers while it is thin. It leaves at the next [`Self::flush`] at the latest.
     pub(crate) fn publish(
         &mut self,
         topic: Topic,
@@ -214,10 +219,8 @@ impl Router {
         let (frame, _) = Message { author, data, sequence, topic: name.as_bytes(), signature: None }.frame();
         let mut is_sent = false;
         for recipient in &recipients {
-            is_sent |= self
-                .peers
-                .get_mut(recipient)
-                .is_some_and(|peer| peer.outbox.send(Lane::Own, id, &frame, now));
+            is_sent |=
+                self.peers.get_mut(recipient).is_some_and(|peer| peer.outbox.put(Lane::Own, id, &frame, now));
         }
         if !is_sent {
             return Err(PublishError::PeersBusy);

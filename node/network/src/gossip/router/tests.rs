@@ -3,6 +3,7 @@
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use futures::FutureExt;
 use libp2p::PeerId;
 use tokio::sync::mpsc;
 use types::{NetworkRules, SsvFork, SubnetId};
@@ -437,4 +438,69 @@ fn a_peer_that_opens_another_stream_is_told_our_topics_again() {
         bytes
     });
     assert_eq!(told, [Vec::new(), wire::subscribe([NAME, "ssv.v2.2"], true).to_vec()]);
+}
+
+/// The heartbeats among the next 24 at which each peer is pinged.
+fn pings(world: &mut World, peers: &[PeerId]) -> Vec<Vec<u64>> {
+    let due: Vec<_> = peers.iter().map(|peer| world.router.ping_due(peer).unwrap()).collect();
+    let mut pinged = vec![Vec::new(); peers.len()];
+    for heartbeat in 1..=24 {
+        let waiting: Vec<_> = due.iter().map(|due| due.notified()).collect();
+        world.wait(HEARTBEAT);
+        world.router.heartbeat(world.now);
+        for ((peer, waiting), pinged) in peers.iter().zip(waiting).zip(&mut pinged) {
+            if waiting.now_or_never().is_some() {
+                world.router.pongs.note(*peer, Duration::ZERO, world.now);
+                pinged.push(heartbeat);
+            }
+        }
+    }
+    pinged
+}
+
+#[test]
+fn only_peers_that_may_announce_are_pinged_often() {
+    let mut world = World::new();
+    let (inside, outside) = (world.mesh()[0], world.peers(1, false, false)[0]);
+    assert_eq!(pings(&mut world, &[inside, outside]), [vec![12, 24], vec![4, 8, 12, 16, 20, 24]]);
+    assert_eq!(world.router.pongs.dead(world.now + Duration::from_secs(3600)), []);
+}
+
+#[test]
+fn a_mesh_peer_that_announces_is_pinged_at_once_and_heard_from_then_on() {
+    let mut world = World::new();
+    let peer = world.mesh()[0];
+    let announcement = Control::ihave(NAME, &[Id::of(b"m")]).frame();
+    world.wait(7 * HEARTBEAT);
+    world.says(&peer, &announcement);
+    assert_eq!(world.got(&peer), []);
+    assert_eq!(pings(&mut world, &[peer]), [[1, 4, 8, 12, 24]]);
+    world.says(&peer, &announcement);
+    assert_eq!(world.got(&peer), [Got::IWant(1)]);
+}
+
+#[test]
+fn a_peer_that_owes_a_pong_is_dead_in_the_end() {
+    let mut world = World::new();
+    let peers = world.peers(1, true, true);
+    (0..12).for_each(|_| world.heartbeat());
+    assert_eq!(world.router.pongs.dead(world.now + Duration::from_secs(31)), peers);
+}
+
+#[test]
+fn own_messages_wake_a_writer_once_when_they_are_flushed() {
+    let mut world = World::new();
+    let peer = world.mesh()[0];
+    let waker = world.router.peers[&peer].outbox.waker();
+    let is_woken = || waker.notified().now_or_never().is_some();
+    assert!(is_woken(), "by its graft");
+    for number in 0..31 {
+        world.router.publish(topic(1), &[number], world.now).unwrap();
+    }
+    assert!(!is_woken());
+    world.router.flush();
+    assert!(is_woken());
+    assert_eq!(world.got(&peer).len(), 31);
+    world.router.flush();
+    assert!(!is_woken(), "nothing waits");
 }
