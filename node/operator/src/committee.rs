@@ -214,7 +214,7 @@ impl Committee {
         for event in events {
             self.handle(event).await;
         }
-        for (id, message) in self.interpreter.broadcast(std::mem::take(&mut self.outgoing)).await {
+        for (id, message) in self.interpreter.broadcast(std::mem::take(&mut self.outgoing), true).await {
             self.feed(id, Input::Message(message)).await;
         }
         self.failed.log(self.id);

@@ -12,7 +12,7 @@ use duty::{
     Effect, End, FailureReason, Input, OwnView, RecombineTask, SignRequest, Stage, Vote, Warning, Withheld,
 };
 use journal::RoundSpan;
-use network::PublishError;
+use network::{PublishError, Topic};
 use tokio::sync::mpsc::WeakSender;
 use tokio::time::timeout;
 use types::rules::RoundEnd;
@@ -110,12 +110,12 @@ impl Interpreter {
             Effect::Observe => self.observe(run),
             Effect::ArmTimer { round } => self.arm_timer(run, round),
             Effect::Broadcast(message) => {
-                let sent = self.broadcast(vec![Outgoing::of(run, message)]).await.pop();
+                let sent = self.broadcast(vec![Outgoing::of(run, message)], false).await.pop();
                 return sent.map(|(_, message)| Input::Message(message));
             }
             Effect::PublishDecided(message) => {
                 // Peers have their own.
-                let _is_out = self.publish(id.slot, &message).await;
+                let _is_out = self.publish(vec![(id.slot, &message)], false).await;
             }
             Effect::SignVotes(request) => {
                 self.cast_votes.note(&request);
@@ -163,9 +163,10 @@ impl Interpreter {
     fn fetch_view(&self, run: &Run) {
         let (context, id, head_source, shares) =
             (Arc::clone(&self.context), run.id, run.head_source, run.attesting_shares());
-        let mailbox = self.mailbox.clone();
+        let (mailbox, scope) = (self.mailbox.clone(), run.scope);
         tokio::spawn(async move {
-            let mut asking = std::pin::pin!(context.views.vote(id.slot, head_source));
+            let note = |said: &str| context.ledger.note(scope, |record| record.note_answer(said));
+            let mut asking = std::pin::pin!(context.views.vote(id.slot, head_source, &note));
             let patience = context.clock.rules().network.slot_millis() / VIEW_PATIENCE;
             let answered = timeout(Duration::from_millis(patience), &mut asking).await;
             if answered.is_err()
@@ -247,8 +248,12 @@ impl Interpreter {
     }
 
     /// Signs with the operator's key and publishes. The messages come back for their machines: own messages count like all others.
-    /// The ledger notes only those as sent that were published.
-    pub(crate) async fn broadcast(&self, all: Vec<Outgoing>) -> Vec<(RunId, SignedSsvMessage)> {
+    /// The ledger notes only those as sent that were published. What `can_wait` shares its writes with other committees' messages.
+    pub(crate) async fn broadcast(
+        &self,
+        all: Vec<Outgoing>,
+        can_wait: bool,
+    ) -> Vec<(RunId, SignedSsvMessage)> {
         if all.is_empty() {
             return Vec::new();
         }
@@ -259,41 +264,37 @@ impl Interpreter {
         let signed = signed.inspect_err(|closed| tracing::debug!(%closed, "own messages not signed"));
         let mut sent = Vec::new();
         for (id, scope, message) in signed.unwrap_or_default() {
-            let slot = id.slot;
             match message {
-                Ok(message) => {
-                    if self.publish(slot, &message).await {
-                        let micros = self.context.clock.micros_into(slot, unix_micros());
-                        ledger.hear(slot, self.committee, &message, micros);
-                    } else {
-                        ledger.note(scope, |record| warn(record, Warning::NotPublished));
-                    }
-                    sent.push((id, message));
-                }
+                Ok(message) => sent.push((id, scope, message)),
                 Err(error) => {
-                    tracing::error!(%slot, committee = %self.committee, %error, "own message not signed");
+                    tracing::error!(slot = %id.slot, committee = %self.committee, %error, "own message not signed");
                     ledger.note(scope, |record| warn(record, Warning::NotPublished));
                 }
             }
         }
-        sent
+        let messages: Vec<_> = sent.iter().map(|(id, _, message)| (id.slot, message)).collect();
+        for ((id, scope, message), is_out) in sent.iter().zip(self.publish(messages, can_wait).await) {
+            if is_out {
+                let micros = self.context.clock.micros_into(id.slot, unix_micros());
+                ledger.hear(id.slot, self.committee, message, micros);
+            } else {
+                ledger.note(*scope, |record| warn(record, Warning::NotPublished));
+            }
+        }
+        sent.into_iter().map(|(id, _, message)| (id, message)).collect()
     }
 
-    /// Publishes; whether it is out.
-    async fn publish(&self, slot: Slot, message: &SignedSsvMessage) -> bool {
+    /// Publishes messages of these slots with one request; whether each is out.
+    async fn publish(&self, messages: Vec<(Slot, &SignedSsvMessage)>, can_wait: bool) -> Vec<bool> {
+        let (mut slots, mut encoded) = (Vec::new(), Vec::new());
+        for (slot, message) in messages {
+            let wire = self.encode(slot, message);
+            slots.push(wire.is_some().then_some(slot));
+            encoded.extend(wire.map(|(topic, bytes)| (topic, bytes.into())));
+        }
+        let mut outcomes = self.context.network.publish_all(encoded, can_wait).await.into_iter();
         let committee = self.committee;
-        let Some(topic) = self.context.topic(slot, committee) else {
-            tracing::warn!(%slot, %committee, "message not published: the committee has left the registry");
-            return false;
-        };
-        let bytes = match message.to_wire(self.context.clock.rules().forks_at(slot).sizes()) {
-            Ok(bytes) => bytes,
-            Err(error) => {
-                tracing::error!(%slot, %committee, %error, "own message not published");
-                return false;
-            }
-        };
-        match self.context.network.publish(topic, bytes).await {
+        let mut is_out = |slot: Slot| match outcomes.next().unwrap_or(Err(PublishError::Stopped)) {
             Ok(_) => true,
             // A decided message is the same whoever makes it: a peer was faster.
             Err(PublishError::Duplicate) => {
@@ -304,7 +305,21 @@ impl Interpreter {
                 tracing::warn!(%slot, %committee, %error, "message not published");
                 false
             }
-        }
+        };
+        slots.into_iter().map(|slot| slot.is_some_and(&mut is_out)).collect()
+    }
+
+    /// The topic and the bytes of an own message.
+    fn encode(&self, slot: Slot, message: &SignedSsvMessage) -> Option<(Topic, Vec<u8>)> {
+        let committee = self.committee;
+        let Some(topic) = self.context.topic(slot, committee) else {
+            tracing::warn!(%slot, %committee, "message not published: the committee has left the registry");
+            return None;
+        };
+        let bytes = message.to_wire(self.context.clock.rules().forks_at(slot).sizes());
+        let bytes = bytes
+            .inspect_err(|error| tracing::error!(%slot, %committee, %error, "own message not published"));
+        Some((topic, bytes.ok()?))
     }
 
     fn sign_vote(&self, run: &mut Run, request: SignRequest) {
