@@ -197,7 +197,9 @@ impl DutyCache {
 
     /// Whether each of these validators has an attestation in the epoch, as every active one must.
     pub(crate) fn has_a_vote_for_each(&self, epoch: Epoch, active: &BTreeSet<ValidatorIndex>) -> bool {
-        active.is_subset(&self.votes(epoch).iter().map(|duty| duty.validator_index).collect())
+        let pages = self.read();
+        let duties = pages.attesters.duties(epoch).into_iter().flat_map(HashMap::values).flatten();
+        active.is_subset(&duties.map(|duty| duty.validator_index).collect())
     }
 
     /// Whether anything is known of the sync committee of a period.
