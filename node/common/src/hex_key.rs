@@ -36,6 +36,11 @@ fn instead(text: &str) -> String {
             "these are {words} words, as a recovery phrase has; export the secret key of one account"
         );
     }
+    let is_base64 = |letter: char| letter.is_ascii_alphanumeric() || "+/".contains(letter);
+    if text.ends_with('=') && text.trim_end_matches('=').chars().all(is_base64) {
+        return "this is base64; decode it with `base64 -d`, and add `| xxd -p -c 32` if that gives no hex"
+            .to_owned();
+    }
     if let Some(place) = text.chars().position(|letter| !letter.is_ascii_hexdigit()) {
         return format!("letter {} of it is no hexadecimal digit", place.saturating_add(1));
     }
@@ -70,6 +75,7 @@ mod tests {
         for (text, expected) in [
             ("", "empty"),
             ("{\"version\": 3}", "keystore"),
+            ("T09PT09PT09PT09PT09PT09PT09PT09PT09PT09PT08=", "base64 -d"),
             ("test test junk\n", "3 words"),
             ("0x9d8A62f656a8d1615C1294fd71e9CFb3E4855A4F", "address"),
             (&digits[1..], "63 digits"),

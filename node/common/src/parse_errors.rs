@@ -79,6 +79,13 @@ fn beginning(text: &str) -> Option<String> {
             "it was copied with the marks of a code block: remove the lines that begin with ```".to_owned(),
         );
     }
+    if text.starts_with("{\\rtf") {
+        return Some("it was saved as rich text (RTF): save it as plain text".to_owned());
+    }
+    // `{"`, `{` or `[` and a line end, and `[{`, as the secrets of Kubernetes show them.
+    if ["eyJ", "ewo", "ew0K", "Wwo", "Ww0K", "W3s"].iter().any(|start| text.starts_with(start)) {
+        return Some("it is JSON in base64: decode it with `base64 -d`".to_owned());
+    }
     text.starts_with('<').then(|| "it is a web page: download the file itself".to_owned())
 }
 
@@ -118,6 +125,8 @@ mod tests {
             ("", "empty", "copy the file again"),
             ("```json\n{}\n```", "code block", "remove the lines"),
             ("<!DOCTYPE html>", "web page", "download"),
+            ("{\\rtf1\\ansi secret}", "rich text", "plain text"),
+            ("eyJhIjogMX0=", "base64", "base64 -d"),
             ("{\"a\": \"secr", "line 1", "copy the file again"),
             ("{\n\u{201c}a\u{201d}: \"secret\"}", "line 2 has typographic quotes", "copy the file again"),
             ("{\"a\":\u{a0}\"secret\"}", "no-break space", "copy the file again"),

@@ -2,7 +2,7 @@
 //! altered.
 
 use std::fs::File;
-use std::io::{self, Read};
+use std::io::{self, BufRead, BufReader, Read};
 use std::path::Path;
 
 use zeroize::{Zeroize, Zeroizing};
@@ -21,6 +21,9 @@ pub enum NotText {
     /// Half a letter, or a binary file.
     #[error("damaged UTF-16 text: save the file as UTF-8")]
     Utf16,
+    /// An archive, or a compressed file.
+    #[error("it is packed with {0}: unpack it first")]
+    Packed(&'static str),
     /// Not a file.
     #[error("it is a folder: name a file in it")]
     Folder,
@@ -34,15 +37,10 @@ pub enum NotText {
 /// # Errors
 /// [`NotText`]
 pub fn decode(mut bytes: Zeroizing<Vec<u8>>) -> Result<Zeroizing<String>, NotText> {
-    // PowerShell and Notepad write UTF-16 with a mark; other tools leave it out, and no text begins with a zero byte in UTF-8.
-    let word: Option<fn([u8; 2]) -> u16> = match bytes.as_slice() {
-        [0xff, 0xfe, ..] => Some(u16::from_le_bytes),
-        [0xfe, 0xff, ..] => Some(u16::from_be_bytes),
-        [first, 0, ..] if *first != 0 => Some(u16::from_le_bytes),
-        [0, second, ..] if *second != 0 => Some(u16::from_be_bytes),
-        _ => None,
-    };
-    if let Some(word) = word {
+    if let Some(packer) = packer(&bytes) {
+        return Err(NotText::Packed(packer));
+    }
+    if let Some(word) = utf16_order(&bytes) {
         return utf16(&bytes, word);
     }
     if bytes.starts_with(&UTF8_MARK) {
@@ -53,6 +51,32 @@ pub fn decode(mut bytes: Zeroizing<Vec<u8>>) -> Result<Zeroizing<String>, NotTex
         error.into_bytes().zeroize();
         NotText::Utf8(position)
     })
+}
+
+/// The program that packed a file which begins like this.
+#[must_use]
+pub fn packer(start: &[u8]) -> Option<&'static str> {
+    match start {
+        [0x1f, 0x8b, ..] => Some("gzip"),
+        [b'P', b'K', 3, 4, ..] => Some("zip"),
+        [0x28, 0xb5, 0x2f, 0xfd, ..] => Some("zstd"),
+        [0xfd, b'7', b'z', b'X', b'Z', ..] => Some("xz"),
+        [b'B', b'Z', b'h', _, b'1', b'A', b'Y', b'&', b'S', b'Y', ..] => Some("bzip2"),
+        [b'7', b'z', 0xbc, 0xaf, ..] => Some("7-Zip"),
+        // The mark of POSIX, and that of GNU.
+        _ => matches!(start.get(257..265)?, b"ustar\x0000" | b"ustar  \0").then_some("tar"),
+    }
+}
+
+/// PowerShell and Notepad write UTF-16 with a mark; other tools leave it out, and no text begins with a zero byte in UTF-8.
+fn utf16_order(start: &[u8]) -> Option<fn([u8; 2]) -> u16> {
+    match start {
+        [0xff, 0xfe, ..] => Some(u16::from_le_bytes),
+        [0xfe, 0xff, ..] => Some(u16::from_be_bytes),
+        [first, 0, ..] if *first != 0 => Some(u16::from_le_bytes),
+        [0, second, ..] if *second != 0 => Some(u16::from_be_bytes),
+        _ => None,
+    }
 }
 
 fn utf16(bytes: &[u8], word: fn([u8; 2]) -> u16) -> Result<Zeroizing<String>, NotText> {
@@ -74,18 +98,51 @@ fn utf16(bytes: &[u8], word: fn([u8; 2]) -> u16) -> Result<Zeroizing<String>, No
 /// # Errors
 /// It cannot be read, is a folder or larger, or is no text.
 pub fn read(path: &Path, limit: u64) -> io::Result<Zeroizing<String>> {
+    let (file, length) = open(path, limit)?;
+    let mut bytes = Zeroizing::new(Vec::with_capacity(usize::try_from(length).unwrap_or_default()));
+    // A pipe has no length.
+    file.take(limit.saturating_add(1)).read_to_end(&mut bytes)?;
+    if u64::try_from(bytes.len()).is_ok_and(|length| length > limit) {
+        return Err(too_long(limit));
+    }
+    decode(bytes).map_err(invalid)
+}
+
+/// The text of a long file without secrets, as UTF-8 and piece by piece. Its reader must check that it is UTF-8. UTF-16 is read whole.
+///
+/// # Errors
+/// As [`read`].
+pub fn stream(path: &Path, limit: u64) -> io::Result<Box<dyn Read>> {
+    let mut file = BufReader::new(open(path, limit)?.0.take(limit));
+    let start = file.fill_buf()?;
+    if let Some(packer) = packer(start) {
+        return Err(invalid(NotText::Packed(packer)));
+    }
+    if utf16_order(start).is_some() {
+        return Ok(Box::new(io::Cursor::new(std::mem::take(&mut *read(path, limit)?))));
+    }
+    if start.starts_with(&UTF8_MARK) {
+        file.consume(UTF8_MARK.len());
+    }
+    Ok(Box::new(file))
+}
+
+/// The file and its length. One that is too long is refused before it takes any memory.
+fn open(path: &Path, limit: u64) -> io::Result<(File, u64)> {
     let file = File::open(path)?;
     let metadata = file.metadata()?;
     if metadata.is_dir() {
         return Err(io::Error::new(io::ErrorKind::IsADirectory, NotText::Folder));
     }
-    let mut bytes =
-        Zeroizing::new(Vec::with_capacity(usize::try_from(metadata.len().min(limit)).unwrap_or_default()));
-    file.take(limit.saturating_add(1)).read_to_end(&mut bytes)?;
-    if u64::try_from(bytes.len()).is_ok_and(|length| length > limit) {
-        return Err(io::Error::new(io::ErrorKind::FileTooLarge, NotText::Long(limit)));
-    }
-    decode(bytes).map_err(|error| io::Error::new(io::ErrorKind::InvalidData, error))
+    if metadata.len() > limit { Err(too_long(limit)) } else { Ok((file, metadata.len())) }
+}
+
+fn too_long(limit: u64) -> io::Error {
+    io::Error::new(io::ErrorKind::FileTooLarge, NotText::Long(limit))
+}
+
+fn invalid(error: NotText) -> io::Error {
+    io::Error::new(io::ErrorKind::InvalidData, error)
 }
 
 /// Reads certificates or a key in PEM. Lines may be indented, as after copying them from YAML or a web page.
@@ -123,6 +180,9 @@ mod tests {
             big,
         ] {
             assert_eq!(decoded(&bytes).as_deref(), Ok(text), "{bytes:x?}");
+            let file = tempfile::NamedTempFile::new().unwrap();
+            std::fs::write(&file, &bytes).unwrap();
+            assert_eq!(io::read_to_string(stream(file.path(), 100).unwrap()).unwrap(), text, "{bytes:x?}");
         }
         assert_eq!(decoded(b"").as_deref(), Ok(""));
     }
@@ -133,6 +193,30 @@ mod tests {
         assert_eq!(decoded(b"\xff\xfea"), Err(NotText::Utf16), "half a letter");
         assert_eq!(decoded(b"\xff\xfe\0\xd8a\0"), Err(NotText::Utf16), "half a pair");
         assert_eq!(decoded(b"\xff\xfe\0\0a\0\0\0"), Err(NotText::Utf16), "UTF-32");
+    }
+
+    #[test]
+    fn a_packed_file_is_told_by_its_packer() {
+        let tar = |mark: &[u8]| [&[b'a'; 257][..], mark].concat();
+        for (bytes, packer) in [
+            (b"\x1f\x8b\x08\0".to_vec(), "gzip"),
+            (b"PK\x03\x04\x14\0".to_vec(), "zip"),
+            (b"BZh91AY&SY".to_vec(), "bzip2"),
+            (tar(b"ustar  \0"), "tar"),
+            (tar(b"ustar\x0000"), "tar"),
+        ] {
+            assert_eq!(decoded(&bytes), Err(NotText::Packed(packer)));
+        }
+        assert!(decoded(b"BZh9 and PK may begin a password").is_ok());
+    }
+
+    /// No machine has the memory to read this one first.
+    #[test]
+    fn a_file_over_the_limit_is_refused_by_its_length() {
+        let file = tempfile::NamedTempFile::new().unwrap();
+        file.as_file().set_len((1 << 40) + 1).unwrap();
+        assert_eq!(read(file.path(), 1 << 40).unwrap_err().kind(), io::ErrorKind::FileTooLarge);
+        assert!(stream(file.path(), 1 << 40).is_err());
     }
 
     #[test]
