@@ -53,7 +53,7 @@ impl Error {
 /// # Errors
 /// It is no HTTP address.
 pub fn parse_url(text: &str) -> Result<Url, &'static str> {
-    Url::parse(text)
+    Url::parse(&common::urls::only(text)?)
         .ok()
         .filter(|url| matches!(url.scheme(), "http" | "https"))
         .ok_or("give it as http://HOST:PORT")

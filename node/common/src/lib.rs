@@ -17,6 +17,7 @@ pub mod text;
 pub mod time;
 #[cfg(feature = "client")]
 pub mod tls;
+pub mod urls;
 pub mod words;
 
 pub use backoff::Backoff;

@@ -11,7 +11,7 @@ use anyhow::Context;
 use clap::{ArgGroup, Args};
 use common::files::read_secret;
 use common::words::by_count;
-use common::{address, networks};
+use common::{address, networks, urls};
 use crypto::keystore::decrypt_account_key;
 use keyshares::Keyshares;
 use serde::Serialize;
@@ -86,7 +86,9 @@ impl ChainArgs {
     /// The network cannot be read, or [`ChainError`].
     pub async fn open(&self) -> anyhow::Result<Registry> {
         let network = networks::by_name_or_file(&self.network)?;
-        match Registry::open(&self.execution_url, &network).await {
+        network.warning().inspect(|warning| Output::new(false).note(format_args!("warning: {warning}")));
+        let url = urls::only(&self.execution_url).map_err(|why| usage(format!("--execution-url: {why}")))?;
+        match Registry::open(&url, &network).await {
             Err(error @ ChainError::Url { .. }) => Err(usage(error.to_string())),
             other => self.basis.give(other?.with_reporter(Arc::new(Output::new(false)))),
         }
@@ -260,7 +262,7 @@ impl FundingArgs {
     }
 }
 
-/// Public keys in one argument, as a shell makes it of a file: between commas, blanks or line ends.
+/// Public keys in one argument, as a shell makes it of a file: between commas, semicolons, blanks or line ends, or as a JSON list.
 #[derive(Debug, Clone)]
 pub struct KeyList(Vec<PublicKeyBytes>);
 
@@ -274,8 +276,7 @@ impl FromStr for KeyList {
     type Err = String;
 
     fn from_str(text: &str) -> Result<Self, Self::Err> {
-        let items =
-            text.split(|letter: char| letter == ',' || letter == '\u{feff}' || letter.is_whitespace());
+        let items = text.split(|letter: char| ",;\"'[]\u{feff}".contains(letter) || letter.is_whitespace());
         let read = |(number, item): (usize, &str)| {
             item.parse::<PublicKeyBytes>().map_err(|why| format!("key {number}: {why}"))
         };

@@ -81,6 +81,8 @@ fn a_list_of_keys_may_come_from_a_file_with_any_line_ends() {
     };
     let shown: Value = serde_json::from_str(&exit(&format!(" {two}\r, {three}\r,\r,")).stdout).unwrap();
     assert_eq!(shown["validators"], json!([one, two, three]));
+    let as_json: Value = serde_json::from_str(&exit(&json!([two, three]).to_string()).stdout).unwrap();
+    assert_eq!(as_json["validators"], shown["validators"]);
     for wrong in [",\r".to_owned(), format!("{two},0x12")] {
         assert_eq!(exit(&wrong).code, 2, "{wrong}");
     }
