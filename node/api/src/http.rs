@@ -1,6 +1,7 @@
 //! What all routes share: the table that serves and documents them, parameters, answers, and access to the node.
 
 pub(crate) mod answer;
+mod body;
 pub(crate) mod node;
 pub(crate) mod openapi;
 pub(crate) mod params;

@@ -13,6 +13,8 @@ use crate::http::answer::Refusal;
 pub(crate) trait Params: DeserializeOwned + JsonSchema + Send + 'static {
     /// What the route takes; follows the reason when they cannot be parsed.
     const HINT: &'static str;
+    /// Whether a GET may have them in a JSON body.
+    const READS_BODY: bool = true;
 
     /// What is wrong with parameters that could be parsed.
     fn problem(&self) -> Option<String> {
@@ -50,4 +52,5 @@ pub(crate) struct IgnoredParams {}
 
 impl Params for IgnoredParams {
     const HINT: &'static str = NoParams::HINT;
+    const READS_BODY: bool = false;
 }

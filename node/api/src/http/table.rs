@@ -2,14 +2,16 @@
 
 use std::sync::Arc;
 
+use axum::body::{Body, Bytes, to_bytes};
 use axum::extract::rejection::{JsonRejection, QueryRejection};
 use axum::extract::{DefaultBodyLimit, Query, State};
-use axum::http::{HeaderMap, StatusCode, header};
+use axum::http::{HeaderMap, StatusCode, Uri, header};
 use axum::routing::{get, post};
 use axum::{Json, Router};
 
 use crate::events::Token;
 use crate::http::answer::{Answer, Refusal};
+use crate::http::body;
 use crate::http::node::Node;
 use crate::http::openapi::Document;
 use crate::http::params::{NoParams, Params, checked};
@@ -29,7 +31,7 @@ impl<V: NodeView> RouteTable<V> {
         Self { router: Router::new(), document: Document::new() }
     }
 
-    /// A route whose parameters are in the query.
+    /// A route whose parameters are in the query, or in a JSON body.
     pub(crate) fn get<Q: Params, A: Answer, F: Future<Output = Result<A, Refusal>> + Send>(
         self,
         path: &'static str,
@@ -47,8 +49,8 @@ impl<V: NodeView> RouteTable<V> {
         handler: impl FnOnce(Node<V>, Q, HeaderMap) -> F + Clone + Send + Sync + 'static,
     ) -> Self {
         self.document.get::<Q, A>(path, summary);
-        let answer = move |State(node), headers: HeaderMap, params: Result<Query<Q>, QueryRejection>| async move {
-            handler(node, checked(params.map(|Query(params)| params))?, headers).await
+        let answer = move |State(node), headers: HeaderMap, uri: Uri, body: Body| async move {
+            handler(node, params_of_get(&uri, body).await?, headers).await
         };
         self.router = self.router.route(path, get(answer));
         self
@@ -83,12 +85,12 @@ impl<V: NodeView> RouteTable<V> {
         let answer = move |State(node): State<Node<V>>,
                            headers: HeaderMap,
                            params: Result<Query<Q>, QueryRejection>,
-                           body: axum::body::Body| async move {
+                           body: Body| async move {
             Token::authorize(&*node.view, &headers)?;
             // A filter in the body must not be taken for no filter.
             let no_body =
                 |_| Refusal::bad_request("this route takes its parameters in the query, and no body");
-            axum::body::to_bytes(body, 0).await.map_err(no_body)?;
+            to_bytes(body, 0).await.map_err(no_body)?;
             handler(node, checked(params.map(|Query(params)| params))?).await
         };
         self.router = self.router.route(path, post(answer));
@@ -97,7 +99,7 @@ impl<V: NodeView> RouteTable<V> {
 
     /// Adds the operator's page, and the OpenAPI document of the routes so far.
     pub(crate) fn with_page_and_document(mut self) -> Self {
-        let text = axum::body::Bytes::from(format!("{:#}\n", self.document.to_json()));
+        let text = Bytes::from(format!("{:#}\n", self.document.to_json()));
         let answer = move || async move { ([(header::CONTENT_TYPE, "application/json")], text) };
         self.router = page::serve(self.router).route("/openapi.json", get(answer));
         self
@@ -114,4 +116,16 @@ impl<V: NodeView> RouteTable<V> {
             .layer(DefaultBodyLimit::max(MAX_BODY))
             .with_state(Node::new(view))
     }
+}
+
+/// A filter in the body must not be taken for no filter.
+async fn params_of_get<Q: Params>(uri: &Uri, body: Body) -> Result<Q, Refusal> {
+    let unread = |error| {
+        Refusal::bad_request(format!("the body cannot be read: {error}; it may have {MAX_BODY} bytes"))
+    };
+    let bytes = if Q::READS_BODY { to_bytes(body, MAX_BODY).await.map_err(unread)? } else { Bytes::new() };
+    if matches!(bytes.trim_ascii(), b"" | b"null") {
+        return checked(Query::try_from_uri(uri).map(|Query(params)| params));
+    }
+    body::with_query(uri.query().unwrap_or_default(), &bytes)
 }

@@ -10,7 +10,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use axum::Router;
-use axum::body::Body;
+use axum::body::{Body, HttpBody};
 use axum::extract::Request;
 use axum::http::{Method, StatusCode};
 use axum::response::{IntoResponse, Response};
@@ -65,7 +65,7 @@ impl Requests {
         if request.uri().path() == "/livez" {
             return Ok(routes.call(request).await.into_response());
         }
-        let has_body = request.method() == Method::POST;
+        let has_body = request.method() == Method::POST || !request.body().is_end_stream();
         let turns = Arc::clone(if has_body { &self.body_turns } else { &self.turns });
         let stopping = || Refusal::new(StatusCode::SERVICE_UNAVAILABLE, "the node is stopping");
         let turn = turns.acquire_owned().await.map_err(|_| stopping())?;

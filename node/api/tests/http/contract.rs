@@ -116,6 +116,43 @@ async fn validators_answer_the_go_nodes_filters_in_its_form() {
     assert!(code == 400 && body.contains("40 hex digits"), "{body}");
 }
 
+/// Commit-Boost asks like this, and would apply one operator's rules to every validator that it is given.
+#[tokio::test]
+async fn filters_in_the_body_of_a_get_count_like_those_in_the_query() {
+    let base = serve(Busy).await;
+    let with_body = async |path: &str, body: String| {
+        let answer = reqwest::Client::new().get(format!("{base}/v1/{path}")).body(body).send().await.unwrap();
+        (answer.status().as_u16(), serde_json::from_str::<Value>(&answer.text().await.unwrap()).unwrap())
+    };
+    let (owner, key) = (format!("0x{}", "ab".repeat(20)), "01".repeat(48));
+    for (path, body, query) in [
+        ("validators", json!({ "operators": [99] }), "validators?operators=99".to_owned()),
+        ("validators", json!({ "operators": ["0x1"] }), "validators?operators=1".to_owned()),
+        ("validators", json!({ "owners": [owner], "indices": null }), format!("validators?owners={owner}")),
+        (
+            "validators",
+            json!({ "PubKeys": vec![&key; 1_000], "owners": [] }),
+            format!("validators?pubkeys={key}"),
+        ),
+        (
+            "validators",
+            json!({ "clusters": [[1, 2, 3, 4], [5, 6]] }),
+            "validators?clusters=1,2,3,4".to_owned(),
+        ),
+        ("validators?operators=4", json!({ "indices": [7, 30] }), "validators?indices=7,30".to_owned()),
+        ("node/identity", json!({}), "node/identity".to_owned()),
+    ] {
+        assert_eq!(with_body(path, body.to_string()).await, (200, ask(&base, &query).await), "{query}");
+    }
+    for body in
+        ["operators=1", "[1]", r#"{"operator": [1]}"#, r#"{"operators": [-1]}"#, r#"{"clusters": [[]]}"#]
+    {
+        assert_eq!(with_body("validators", body.to_owned()).await.0, 400, "{body}");
+    }
+    assert_eq!(with_body("validators?operators=1", r#"{"operators": [2]}"#.to_owned()).await.0, 400);
+    assert_eq!(with_body("status", "anything".to_owned()).await.0, 200);
+}
+
 #[tokio::test]
 async fn a_long_answer_streams_and_one_that_fails_midway_is_not_whole() {
     let base = serve(Busy).await;

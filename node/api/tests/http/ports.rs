@@ -65,7 +65,8 @@ async fn unfinished_requests_are_bounded_and_keep_out_neither_probes_nor_a_stop(
     let _files = FILES.lock().await;
     let no_body =
         "POST /v1/exporter/decideds HTTP/1.1\r\nContent-Type: application/json\r\nContent-Length: 9\r\n\r\n{";
-    for unfinished in ["", "GET /metrics HTTP/1.1\r\nX: ", no_body] {
+    let no_filter = "GET /v1/validators HTTP/1.1\r\nContent-Length: 9\r\n\r\n{";
+    for unfinished in ["", "GET /metrics HTTP/1.1\r\nX: ", no_body, no_filter] {
         let server = Running::start(Arc::new(Node), &[]).await;
         let streams = server.send_many(unfinished).await;
         assert_eq!(server.code("/livez", "localhost").await, "200");
