@@ -8,6 +8,7 @@ use common::files::{self, write_new_secret};
 use common::parse_errors;
 use common::text;
 use common::time;
+use serde::de::IgnoredAny;
 use serde::{Deserialize, Serialize, Serializer};
 use types::{OperatorId, PublicKeyBytes};
 
@@ -28,10 +29,21 @@ pub struct Keyshares {
     pub shares: Vec<Item>,
 }
 
-/// What every version has in common.
+/// What every version has in common, and what tells the layouts apart.
 #[derive(Deserialize)]
-struct Versioned {
+#[serde(rename_all = "camelCase")]
+struct Head {
     version: String,
+    #[serde(default)]
+    created_at: String,
+    shares: Option<IgnoredAny>,
+    payload: Option<IgnoredAny>,
+}
+
+/// The usual layout. The first tools of version 1.1 wrote one [`Item`] in its place.
+#[derive(Deserialize)]
+struct Listed {
+    shares: Vec<Item>,
 }
 
 /// One validator.
@@ -140,11 +152,15 @@ impl Keyshares {
         let text = text::read(path, MAX_FILE_BYTES).map_err(io)?;
         let json = |error| FileError::Json { path: path.to_owned(), why: parse_errors::json(&text, &error) };
         // Other versions have another layout, which would be told as a missing field.
-        let Versioned { version } = serde_json::from_str(&text).map_err(json)?;
+        let Head { version, created_at, shares, payload } = serde_json::from_str(&text).map_err(json)?;
         if !READ.iter().any(|known| version.starts_with(known)) {
             return Err(FileError::Version { path: path.to_owned(), version });
         }
-        serde_json::from_str(&text).map_err(json)
+        let shares = match (shares, payload) {
+            (None, Some(_)) => vec![serde_json::from_str(&text).map_err(json)?],
+            _ => serde_json::from_str::<Listed>(&text).map_err(json)?.shares,
+        };
+        Ok(Self { version, created_at, shares })
     }
 
     /// Writes a new file. One that is there already is kept: its shares may be registered.

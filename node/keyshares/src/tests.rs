@@ -137,6 +137,18 @@ fn a_file_is_written_once() {
     assert!(matches!(Keyshares::read(Path::new("/nowhere/file")), Err(FileError::Io { .. })));
 }
 
+#[test]
+fn one_validator_without_a_list_and_a_file_without_a_date_are_read() {
+    let (file, item) = (tempfile::NamedTempFile::new().unwrap(), split());
+    for layout in [
+        serde_json::json!({ "version": "v1.1.0", "createdAt": "", "data": item.data, "payload": item.payload }),
+        serde_json::json!({ "version": "v1.2.1", "shares": [item] }),
+    ] {
+        std::fs::write(&file, layout.to_string()).unwrap();
+        assert_eq!(Keyshares::read(file.path()).unwrap().shares, std::slice::from_ref(&item));
+    }
+}
+
 /// One more than a transaction takes: two numbered files beside the whole one, with nonces that follow on.
 #[test]
 fn what_takes_several_transactions_is_in_numbered_files_too() {
