@@ -3,3 +3,14 @@
 pub mod network_key;
 pub mod operator_key;
 pub mod password;
+
+/// What to say where [`is_key_itself`].
+pub(crate) const NO_FILE: &str =
+    "is a key itself, where the name of its file belongs: put it into a file, and name that";
+
+/// Whether what was given as the name of a key file is a key, as the Go node takes them: PEM, PEM in base64, JSON or hex.
+pub(crate) fn is_key_itself(name: &str) -> bool {
+    let digits = name.trim_start_matches("0x");
+    ["-----BEGIN", "LS0tLS1CRUdJT", "{\""].iter().any(|start| name.starts_with(start))
+        || digits.len() == 64 && digits.bytes().all(|byte| byte.is_ascii_hexdigit())
+}

@@ -125,9 +125,11 @@ pub struct RunArgs {
 impl RunArgs {
     /// The settings given as flags.
     fn flags(&self) -> Vec<Flag> {
-        let network = self.network.as_ref().map(|network| match networks::built_in(network) {
-            Some(_) => ("network.name", network),
-            None => ("network.file", network),
+        let network = self.network.as_ref().map(|network| {
+            match networks::built_in(network.trim_matches(['"', '\''])) {
+                Some(_) => ("network.name", network),
+                None => ("network.file", network),
+            }
         });
         let single = [
             ("data_dir", &self.data_dir),
@@ -165,6 +167,7 @@ impl RunArgs {
 pub fn run(args: &RunArgs, out: Output) -> anyhow::Result<()> {
     let layers = Layers::of_process(args.config.clone(), args.flags());
     let loaded = load(&layers)?;
+    layers.warnings(&loaded).iter().for_each(|warning| out.note(format_args!("warning: {warning}")));
     let runtime = tokio::runtime::Builder::new_multi_thread().enable_all().thread_name("capstan").build();
     let runtime = runtime.context("the runtime cannot be started")?;
     if args.check {

@@ -90,3 +90,22 @@ fn stray_spaces_and_old_line_ends_change_nothing_and_a_default_network_is_named(
         assert_eq!(written(&place, network).network.name.unwrap(), network);
     }
 }
+
+/// The paths in their files are those inside a container.
+#[test]
+fn the_keys_are_found_where_the_installers_keep_them() {
+    let yaml = "eth2: {BeaconNodeAddr: 'http://a:5052,http://b:5052'}\neth1: {ETH1Addr: 'ws://a:8546'}\n\
+                KeyStore: {PrivateKeyFile: /in-a-container/key, PasswordFile: /in-a-container/password}";
+    for (config, keys) in [("ssv-config", "ssv-config"), (".", "ssv-node-data"), ("data", "secrets")] {
+        let place = Place::new();
+        place.operator_key();
+        [config, keys].iter().for_each(|folder| std::fs::create_dir_all(place.path(folder)).unwrap());
+        for (made, kept) in [("operator.json", "key"), ("operator.pass", "password")] {
+            std::fs::rename(place.path(made), place.path(keys).join(kept)).unwrap();
+        }
+        let file = format!("{config}/config.yaml");
+        place.write(&file, yaml, 0o600);
+        place.json(&["import", "ssv", &file]);
+        assert_eq!(written(&place, "capstan.toml").beacon.urls, ["http://a:5052", "http://b:5052"]);
+    }
+}

@@ -4,13 +4,16 @@ use std::net::IpAddr;
 use std::path::{Path, PathBuf};
 
 use api_client::checkpoints::Source;
+use common::urls;
 use config::{Value, ValueKind};
 use serde::Serialize;
 use url::Url;
 
 use super::keys::{KEYS, Key, Kind, PREFIX};
+use super::observer::Observed;
 use super::problem::{Fault, Problem};
 use super::signer::WITHOUT_KEY_FILE;
+use super::{go_node, spelling};
 
 /// One value as it is shown.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
@@ -49,7 +52,9 @@ pub(super) fn check(merged: Value, base: &Path) -> Result<(Vec<Row>, Values), Ve
         problems.push(Problem::UnknownKey { nearest: nearest(&path), path, source_name });
     }
     let observes = |(path, value): &(String, Value)| {
-        path.starts_with("observer.") && value.kind != ValueKind::Array(Vec::new())
+        let is_empty =
+            Key::find(path).is_some_and(|key| items(key.kind, value).is_ok_and(|all| all.is_empty()));
+        path.starts_with("observer.") && !is_empty
     };
     let has_no_key = leaves.iter().any(|leaf| observes(leaf) || WITHOUT_KEY_FILE.contains(&leaf.0.as_str()));
     for key in KEYS {
@@ -119,13 +124,17 @@ fn flatten(path: String, value: Value, out: &mut Values) {
 
 /// A value of its kind: as it is shown, and as it is read.
 fn read(key: &Key, value: &Value, base: &Path) -> Result<(String, ValueKind), Fault> {
+    let items = || items(key.kind, value);
     match key.kind {
-        Kind::Urls(schemes) => read_list(value, |position, item| {
-            let address = with_scheme(item);
+        Kind::Urls(schemes) => read_list(&items()?, |position, item| {
+            if item.contains("${") {
+                return Err(Fault::Placeholder);
+            }
+            let address = urls::with_scheme(item);
             let shown = show_url(&address, schemes).ok_or(Fault::Url { position, schemes })?;
             Ok((shown, address))
         }),
-        Kind::Sources => read_list(value, |position, item| {
+        Kind::Sources => read_list(&items()?, |position, item| {
             let source = item.parse().map_err(|why| Fault::Source { position, why })?;
             if !matches!(source, Source::File(_)) {
                 return Ok((source.to_string(), item.trim().to_owned()));
@@ -134,11 +143,11 @@ fn read(key: &Key, value: &Value, base: &Path) -> Result<(String, ValueKind), Fa
             let path = base.join(with_home(item.trim())).display().to_string();
             Ok((path.clone(), path))
         }),
-        Kind::Observed(kind) => read_list(value, |_, item| match kind.check(item) {
+        Kind::Observed(kind) => read_list(&items()?, |_, item| match kind.check(item) {
             Ok(()) => Ok((item.to_owned(), item.to_owned())),
             Err(why) => Err(Fault::Entry { text: item.to_owned(), why }),
         }),
-        Kind::Hosts => read_list(value, |position, item| {
+        Kind::Hosts => read_list(&items()?, |position, item| {
             let name = item.trim().trim_end_matches('.');
             let fits = |letter: char| letter.is_ascii_alphanumeric() || "-._".contains(letter);
             if !name.is_empty() && name.chars().all(fits) {
@@ -147,7 +156,7 @@ fn read(key: &Key, value: &Value, base: &Path) -> Result<(String, ValueKind), Fa
                 Err(Fault::Host { position })
             }
         }),
-        Kind::Records => read_list(value, |position, item| {
+        Kind::Records => read_list(&items()?, |position, item| {
             let record = item.trim().to_owned();
             if record.starts_with("enr:") {
                 Ok((record.clone(), record))
@@ -156,7 +165,7 @@ fn read(key: &Key, value: &Value, base: &Path) -> Result<(String, ValueKind), Fa
             }
         }),
         Kind::Text | Kind::Word(_) | Kind::Path | Kind::Number(..) | Kind::Ip => {
-            let text = read_one(key.kind, value, base).map_err(|fault| {
+            let text = read_one(key, value, base).map_err(|fault| {
                 if let Fault::Ip { text } = &fault
                     && key.path == "p2p.external_address"
                 {
@@ -175,14 +184,6 @@ fn read(key: &Key, value: &Value, base: &Path) -> Result<(String, ValueKind), Fa
     }
 }
 
-/// An address as it is asked for: `host:port` alone means http.
-fn with_scheme(text: &str) -> String {
-    let text = text.trim();
-    let http = format!("http://{text}");
-    let has_port = || Url::parse(&http).is_ok_and(|url| url.port().is_some());
-    if !text.contains("://") && has_port() { http } else { text.to_owned() }
-}
-
 /// A path with the home folder for its `~`, which only a shell knows.
 fn with_home(text: &str) -> PathBuf {
     let home = || std::env::home_dir().filter(|home| !home.as_os_str().is_empty());
@@ -195,39 +196,74 @@ fn with_home(text: &str) -> PathBuf {
     }
 }
 
-fn read_one(kind: Kind, value: &Value, base: &Path) -> Result<String, Fault> {
+fn read_one(key: &Key, value: &Value, base: &Path) -> Result<String, Fault> {
     let text = value.clone().into_string().map_err(|_| Fault::NotSingle)?;
-    match kind {
+    match key.kind {
+        Kind::Text if key.path == "log.level" => Ok(spelling::log_level(&text).to_owned()),
         Kind::Text | Kind::Urls(_) | Kind::Sources | Kind::Records | Kind::Hosts | Kind::Observed(_) => {
             Ok(text)
         }
-        Kind::Word(words) if words.contains(&text.as_str()) => Ok(text),
-        Kind::Word(words) => Err(Fault::Word { text, words }),
-        Kind::Path if text.is_empty() => Err(Fault::EmptyPath),
-        Kind::Path if layer(value) <= Layer::File => Ok(base.join(with_home(&text)).display().to_string()),
-        Kind::Path => Ok(with_home(&text).display().to_string()),
-        Kind::Number(low, high) => match text.parse::<u64>() {
-            Ok(number) if (low..=high).contains(&number) => Ok(number.to_string()),
-            Ok(_) | Err(_) => Err(Fault::Number { text, low, high }),
+        Kind::Word(words) => {
+            // A word of the key itself comes before another's name for one.
+            let spellings = [text.trim().to_lowercase(), spelling::word(&text)];
+            spellings
+                .into_iter()
+                .find(|word| words.contains(&word.as_str()))
+                .ok_or(Fault::Word { text, words })
+        }
+        Kind::Path => read_path(&text, if layer(value) <= Layer::File { base } else { Path::new("") }),
+        Kind::Number(low, high) => match spelling::number(key.path, &text) {
+            Some(number) if (low..=high).contains(&number) => Ok(number.to_string()),
+            Some(_) | None => Err(Fault::Number { text, low, high }),
         },
-        Kind::Ip => match text.parse::<IpAddr>() {
+        Kind::Ip => match text.trim().trim_start_matches('[').trim_end_matches(']').parse::<IpAddr>() {
             Ok(address) => Ok(address.to_string()),
             Err(_) => Err(Fault::Ip { text }),
         },
     }
 }
 
+/// A folder of an odd name would be made without a word, and the node would begin a new history in it.
+fn read_path(text: &str, base: &Path) -> Result<String, Fault> {
+    let path = base.join(with_home(text));
+    if text.is_empty() {
+        Err(Fault::EmptyPath)
+    } else if crate::keys::is_key_itself(text) && !path.exists() {
+        Err(Fault::KeyItself)
+    } else if (text.starts_with('$') || text.contains("${")) && !path.exists() {
+        Err(Fault::Placeholder)
+    } else if spelling::uncommented(text) != text.trim() && !path.exists() {
+        Err(Fault::Comment)
+    } else {
+        Ok(path.display().to_string())
+    }
+}
+
+/// The items of a list. One text may stand in its place, and any text may hold several items, as the Go node's settings do.
+fn items(kind: Kind, value: &Value) -> Result<Vec<String>, Fault> {
+    let given = value.clone().into_array().unwrap_or_else(|_| vec![value.clone()]);
+    let texts: Result<Vec<_>, _> = given.into_iter().map(Value::into_string).collect();
+    let parts = |text: &String| {
+        let separators: &[char] = match kind {
+            Kind::Urls(_) => return urls::split(text).into_iter().map(str::to_owned).collect(),
+            // The name of a file may hold any letter.
+            Kind::Sources if text.contains("://") => {
+                return urls::split(text).into_iter().map(str::to_owned).collect();
+            }
+            Kind::Observed(Observed::Clusters) => &[';'],
+            Kind::Records | Kind::Hosts | Kind::Observed(_) => &[';', ','],
+            Kind::Sources | Kind::Text | Kind::Word(_) | Kind::Path | Kind::Number(..) | Kind::Ip => &[],
+        };
+        text.split(separators).filter(|item| !item.trim().is_empty()).map(str::to_owned).collect::<Vec<_>>()
+    };
+    Ok(texts.map_err(|_| Fault::NotAList)?.iter().flat_map(parts).collect())
+}
+
 /// A list: every item as it is shown and as it is used.
 fn read_list(
-    value: &Value,
+    items: &[String],
     read: impl Fn(usize, &str) -> Result<(String, String), Fault>,
 ) -> Result<(String, ValueKind), Fault> {
-    let items = value.clone().into_array().map_err(|_| Fault::NotAList)?;
-    let items = items
-        .into_iter()
-        .map(Value::into_string)
-        .collect::<Result<Vec<_>, _>>()
-        .map_err(|_| Fault::NotAList)?;
     let read = items.iter().enumerate().map(|(position, item)| read(position, item));
     let (shown, used): (Vec<_>, Vec<_>) = read.collect::<Result<Vec<_>, _>>()?.into_iter().unzip();
     let list = used.into_iter().map(|item| Value::new(None, ValueKind::String(item))).collect();
@@ -245,7 +281,7 @@ fn show_url(text: &str, schemes: &[&str]) -> Option<String> {
 /// The key that was probably meant.
 fn nearest(path: &str) -> Option<&'static str> {
     let key = KEYS.iter().min_by_key(|key| edits(path, key.path))?;
-    (edits(path, key.path) <= 3).then_some(key.path)
+    go_node::key_named(path).or_else(|| (edits(path, key.path) <= 3).then_some(key.path))
 }
 
 /// Letters to insert, drop or change to get from one word to the other (Levenshtein).

@@ -10,10 +10,12 @@ use config::{ConfigError, FileFormat, Format, Map, Source, Value, ValueKind};
 
 use super::NodeConfig;
 use super::effective::{self, Row};
-use super::keys::{KEYS, Key, PREFIX};
+use super::go_node;
+use super::keys::{KEYS, Key, Kind, PREFIX};
 use super::observer;
 use super::problem::Problem;
 use super::relations;
+use super::spelling::{uncommented, unquoted};
 use crate::errors::usage;
 
 /// No configuration file is longer, in bytes.
@@ -47,6 +49,28 @@ impl Layers {
             |(name, value): (OsString, OsString)| Some((name.into_string().ok()?, value.into_string().ok()?));
         Self { file, environment: std::env::vars_os().filter_map(unicode).collect(), flags }
     }
+
+    /// A warning for each variable that is not read, but looks like a setting for which nothing else was given.
+    #[must_use]
+    pub fn warnings(&self, loaded: &Loaded) -> Vec<String> {
+        self.unread(|key| loaded.rows.iter().all(|row| row.key != key || row.source == "default"))
+    }
+
+    /// What to say of the Go node's variables, and of ours with single underscores, whose keys `is_unset` names.
+    fn unread(&self, is_unset: impl Fn(&str) -> bool) -> Vec<String> {
+        let single = |name: &str| name.replace("__", "_");
+        let line = |(name, text): &(String, String)| {
+            let key = match go_node::counterpart(name) {
+                Some(key) => Key::find(key)?,
+                None => KEYS.iter().find(|key| single(&key.variable()) == single(name))?,
+            };
+            // Kubernetes sets CAPSTAN_API_PORT to `tcp://...` for a service of that name.
+            let is_meant = !name.starts_with(PREFIX) && !text.is_empty() && !text.starts_with("tcp://");
+            (is_meant && is_unset(key.path))
+                .then(|| format!("the variable {name} is not read: for {}, set {}", key.path, key.variable()))
+        };
+        self.environment.iter().filter_map(line).collect()
+    }
 }
 
 /// A configuration that passed every check.
@@ -71,11 +95,12 @@ pub fn load(layers: &Layers) -> anyhow::Result<Loaded> {
         builder.add_source(Given::environment(&layers.environment)).add_source(Given::flags(&layers.flags));
     let merged = builder.build().map_err(|error| unreadable(&error))?;
     let base = layers.file.as_deref().and_then(Path::parent).unwrap_or_else(|| Path::new("")).to_owned();
-    let (mut rows, values) = effective::check(merged.cache, &base).map_err(|problems| refused(&problems))?;
+    let refused = |problems: Vec<Problem>| refused(&problems, layers);
+    let (mut rows, values) = effective::check(merged.cache, &base).map_err(refused)?;
     let merged =
         config::Config::builder().add_source(Given(values)).build().map_err(|error| unreadable(&error))?;
     let mut config: NodeConfig = merged.try_deserialize().map_err(|error| unreadable(&error))?;
-    relations::check(&config, &rows).map_err(|problems| refused(&problems))?;
+    relations::check(&config, &rows).map_err(refused)?;
     let is_default_key = |row: &&mut Row| row.key == "p2p.key_file" && row.source == "default";
     if let Some(row) = rows.iter_mut().find(is_default_key)
         && config.observer.selection().is_observer()
@@ -90,8 +115,9 @@ fn unreadable(error: &ConfigError) -> anyhow::Error {
     usage(format!("the configuration cannot be read: {error}"))
 }
 
-fn refused(problems: &[Problem]) -> anyhow::Error {
-    let lines: Vec<String> = problems.iter().map(ToString::to_string).collect();
+fn refused(problems: &[Problem], layers: &Layers) -> anyhow::Error {
+    let unread = layers.unread(|key| problems.iter().any(|problem| problem.is_lack_of(key)));
+    let lines: Vec<String> = problems.iter().map(ToString::to_string).chain(unread).collect();
     usage(format!("the configuration cannot be used:\n  {}", lines.join("\n  ")))
 }
 
@@ -121,6 +147,11 @@ impl Given {
         }
         let text = text::read(path, MAX_FILE)
             .map_err(|error| usage(format!("configuration file {shown}: {error}")))?;
+        if go_node::is_its_file(&text) {
+            return Err(usage(format!(
+                "{shown} is a configuration of the Go node: `capstan import ssv {shown}` writes one for Capstan from it"
+            )));
+        }
         let values = FileFormat::Toml
             .parse(Some(&shown), &text)
             .map_err(|error| parse_errors::toml(&text, &redact::toml_error(&error.to_string())))
@@ -135,7 +166,8 @@ impl Given {
             let path = name.strip_prefix(PREFIX)?.to_lowercase().replace("__", ".");
             let value = match Key::find(&path) {
                 Some(key) if key.free_text => from_text(key, text, name),
-                Some(key) => match unquoted(text) {
+                // A path that is in use must not change: one with a comment is refused if it leads nowhere.
+                Some(key) => match unquoted(if key.kind == Kind::Path { text } else { uncommented(text) }) {
                     "" => return None,
                     text => from_text(key, text, name),
                 },
@@ -151,8 +183,10 @@ impl Given {
             let key = Key::find(flag.key)?;
             let origin = format!("--{}", key.flag.unwrap_or(key.path));
             let value = match flag.values.as_slice() {
-                [one] if !key.kind.is_list() => Value::new(Some(&origin), ValueKind::String(one.clone())),
-                many => list(&origin, many.iter().map(String::as_str)),
+                [one] if !key.kind.is_list() => {
+                    Value::new(Some(&origin), ValueKind::String(unquoted(one).to_owned()))
+                }
+                many => list(&origin, many.iter().map(|one| unquoted(one))),
             };
             Some((flag.key.to_owned(), value))
         };
@@ -177,13 +211,6 @@ fn from_text(key: &Key, text: &str, origin: &str) -> Value {
         return list(origin, inner.split(',').map(unquoted).filter(|item| !item.is_empty()));
     }
     Value::new(Some(&origin.to_owned()), ValueKind::String(text.to_owned()))
-}
-
-/// Without the quotes that stand around the whole text: `docker run --env-file` takes them for a part of the value.
-fn unquoted(text: &str) -> &str {
-    let text = text.trim();
-    let inside = |quote| text.strip_prefix(quote)?.strip_suffix(quote).filter(|inner| !inner.contains(quote));
-    inside('"').or_else(|| inside('\'')).unwrap_or(text)
 }
 
 fn list<'a>(origin: &str, items: impl Iterator<Item = &'a str>) -> Value {

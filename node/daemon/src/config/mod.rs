@@ -7,12 +7,14 @@
 
 mod checkpoint;
 mod effective;
+pub mod go_node;
 mod keys;
 mod layers;
 mod observer;
 mod problem;
 mod relations;
 mod signer;
+mod spelling;
 mod standby;
 
 use std::net::{IpAddr, SocketAddr};

@@ -23,6 +23,14 @@ pub(super) enum Problem {
     OnePort { tcp: String, api: String, port: u16 },
 }
 
+impl Problem {
+    /// Whether it is that this key has no value.
+    pub(super) fn is_lack_of(&self, path: &str) -> bool {
+        matches!(self, Self::Missing(key) if key.path == path)
+            || matches!(self, Self::NoNetwork) && path == "network.name"
+    }
+}
+
 /// What is wrong with one value.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub(super) enum Fault {
@@ -34,6 +42,12 @@ pub(super) enum Fault {
     Word { text: String, words: &'static [&'static str] },
     #[error("is an empty path")]
     EmptyPath,
+    #[error("has a variable in it that nobody has filled in: write its value out")]
+    Placeholder,
+    #[error("ends with a comment, which was taken for a part of the path: put it on a line of its own")]
+    Comment,
+    #[error("{}", crate::keys::NO_FILE)]
+    KeyItself,
     #[error("is a URL, which does not belong here")]
     MisplacedUrl,
     #[error("is {}; it must be a number from {low} to {high}", quoted(.text))]

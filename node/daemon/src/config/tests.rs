@@ -3,6 +3,8 @@ use std::path::Path;
 
 use super::*;
 
+mod other_habits;
+
 const FILE: &str = r#"
 data_dir = "data"
 [network]
@@ -101,7 +103,7 @@ fn the_protections_are_switched_by_true_and_false() {
     let age = |text| safety(text, vec![]).map(|safety| safety.registry_max_age_s);
     assert_eq!(age("registry_max_age_s = 300").unwrap(), Some(300));
     assert!(age("registry_max_age_s = 0").unwrap_err().to_string().contains("safety.registry_max_age_s"));
-    let told = safety("doppelganger = 1", vec![]).unwrap_err().to_string();
+    let told = safety("doppelganger = 2", vec![]).unwrap_err().to_string();
     assert!(told.contains("safety.doppelganger") && told.contains("it can be true or false"), "{told}");
 }
 

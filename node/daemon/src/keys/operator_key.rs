@@ -73,6 +73,9 @@ pub fn open_with(path: &Path, password: &Password) -> anyhow::Result<OperatorPri
 /// # Errors
 /// It cannot be read, or is no operator key file.
 pub fn parse(path: &Path) -> anyhow::Result<OperatorKeyFile> {
+    if super::is_key_itself(&path.to_string_lossy()) && !path.exists() {
+        return Err(usage(format!("what was given as the operator key file {}", super::NO_FILE)));
+    }
     let text = read_secret(path)?.text;
     let file = OperatorKeyFile::parse(&text).map_err(|error| unreadable(&text, error));
     file.with_context(|| format!("{} is not an operator key file, or is damaged", path.display()))

@@ -1,8 +1,5 @@
 //! `capstan import ssv`: a configuration and key files from those of the Go node.
 
-mod source;
-mod translate;
-
 use std::collections::BTreeMap;
 use std::fmt;
 use std::path::{Path, PathBuf, absolute};
@@ -14,14 +11,13 @@ use common::hex_key;
 use common::networks;
 use common::text;
 use crypto::keystore::OperatorKeyFile;
+use daemon::config::go_node::{self, GoSettings, set};
 use daemon::config::{Layers, load};
 use daemon::keys::operator_key;
 use serde::Serialize;
 use toml::Table;
 use zeroize::Zeroizing;
 
-use self::source::GoSettings;
-use self::translate::set;
 use crate::exit::usage;
 use crate::output::Output;
 
@@ -81,11 +77,12 @@ pub fn run(ImportCommand::Ssv(args): &ImportCommand, out: Output) -> anyhow::Res
     let text =
         text::read(&args.file, MAX_FILE).map_err(|error| usage(format!("cannot read {shown}: {error}")))?;
     let mut go = GoSettings::parse(&text).with_context(|| format!("cannot read {shown}"))?;
-    let config = translate::settings(&mut go)?;
+    let config = go_node::settings(&mut go)?;
     if !config.contains_key("beacon") {
-        let (path, variable) = translate::BEACON;
+        let (path, variable) = go_node::BEACON;
         return Err(usage(format!(
-            "{shown} has neither {path} nor {variable}: name the Go node's config.yaml or its file of variables"
+            "{shown} has neither {path} nor {variable}: name the Go node's config.yaml or its file of variables. If the Go node \
+             gets settings from a compose file, a unit or a config map, copy them into a file of their own"
         )));
     }
     let mut plan = Plan { args, go, config, files: Vec::new() };
@@ -95,7 +92,7 @@ pub fn run(ImportCommand::Ssv(args): &ImportCommand, out: Output) -> anyhow::Res
     plan.write()?;
     let done = Imported {
         written: plan.files.iter().map(|(path, _)| path).collect(),
-        not_taken_over: plan.go.names().map(|name| (name, translate::instead(name))).collect(),
+        not_taken_over: plan.go.names().map(|name| (name, go_node::instead(name))).collect(),
     };
     out.result(&done, &done)
 }
@@ -116,7 +113,7 @@ impl Plan<'_> {
     }
 
     fn network(&mut self, out: Output) -> anyhow::Result<()> {
-        let named = self.go.take(("ssv.Network", "NETWORK"));
+        let named = self.go.take(go_node::NETWORK);
         let is_custom =
             self.go.names().any(|name| name.starts_with("ssv.Custom") || name.starts_with("CUSTOM_"));
         let network = match &self.args.network {
@@ -140,14 +137,10 @@ impl Plan<'_> {
     }
 
     fn operator_key(&mut self, out: Output) -> anyhow::Result<()> {
-        let inline = self.go.take(("OperatorPrivateKey", "OPERATOR_KEY"));
-        let key =
-            self.locate(("KeyStore.PrivateKeyFile", "PRIVATE_KEY_FILE"), self.args.key.as_deref(), "--key")?;
-        let password = self.locate(
-            ("KeyStore.PasswordFile", "PASSWORD_FILE"),
-            self.args.password_file.as_deref(),
-            "--password-file",
-        )?;
+        let inline = self.go.take(go_node::OPERATOR_KEY);
+        let key = self.locate(go_node::KEY_FILE, self.args.key.as_deref(), "--key")?;
+        let password =
+            self.locate(go_node::PASSWORD_FILE, self.args.password_file.as_deref(), "--password-file")?;
         let Some(key) = key else {
             let inline = inline
                 .ok_or_else(|| usage("the file names no operator key: give --key and --password-file"))?;
@@ -164,16 +157,17 @@ impl Plan<'_> {
         Ok(())
     }
 
-    /// The Go node's paths are often those inside its container, so the file is also looked for near its configuration.
+    /// The Go node's paths are often those inside its container, so the file is also looked for where ssv-stack,
+    /// eth-docker and Stereum keep it.
     fn locate(
         &mut self,
-        name: source::Name,
+        name: go_node::Name,
         given: Option<&Path>,
         flag: &str,
     ) -> anyhow::Result<Option<PathBuf>> {
         let (Some(named), None) = (self.go.take(name), given) else { return Ok(given.map(Path::to_owned)) };
         let (path, near) = (Path::new(named.as_str()), files::folder_of(&self.args.file));
-        let by_name = ["", "data", "ssv-node-data"]
+        let by_name = ["", "data", "ssv-node-data", "secrets", "../secrets"]
             .map(|folder| near.join(folder).join(path.file_name().unwrap_or_default()));
         let found = [near.join(path), path.to_owned()].into_iter().chain(by_name).find(|path| path.is_file());
         found
@@ -187,7 +181,7 @@ impl Plan<'_> {
         set(&mut self.config, "data_dir", folder.as_deref().unwrap_or("data"));
         let key_file =
             folder.map_or_else(|| "network.key".to_owned(), |folder| format!("{folder}/network.key"));
-        match self.go.take(("NetworkPrivateKey", "NETWORK_PRIVATE_KEY")) {
+        match self.go.take(go_node::NETWORK_KEY) {
             Some(key) => {
                 hex_key::parse(&key).map_err(|why| usage(format!("NetworkPrivateKey: {why}")))?;
                 self.file("p2p.key_file", &key_file, key);

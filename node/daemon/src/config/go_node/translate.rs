@@ -2,20 +2,20 @@
 
 use toml::{Table, Value};
 
+use super::BEACON;
 use super::source::{GoSettings, Name};
-use crate::exit::usage;
+use crate::config::spelling;
+use crate::errors::usage;
 
 /// `None` for a value that the Go node would not take either.
 type Convert = fn(&str) -> Option<Value>;
 
-pub(super) const BEACON: Name = ("eth2.BeaconNodeAddr", "BEACON_NODE_ADDR");
-
-const SETTINGS: [(Name, &str, Convert); 16] = [
-    (BEACON, "beacon.urls", list),
-    (("eth1.ETH1Addr", "ETH_1_ADDR"), "execution.urls", list),
+pub(super) const SETTINGS: [(Name, &str, Convert); 16] = [
+    (BEACON, "beacon.urls", addresses),
+    (("eth1.ETH1Addr", "ETH_1_ADDR"), "execution.urls", addresses),
     (("global.LogLevel", "LOG_LEVEL"), "log.level", log_level),
     (("global.LogFormat", "LOG_FORMAT"), "log.format", |format| {
-        text(if format == "json" { "json" } else { "text" })
+        text(if format.eq_ignore_ascii_case("json") { "json" } else { "text" })
     }),
     (("p2p.TcpPort", "TCP_PORT"), "p2p.tcp_port", number),
     (("p2p.UdpPort", "UDP_PORT"), "p2p.udp_port", number),
@@ -44,7 +44,10 @@ const INSTEAD: [(&[&str], &str); 8] = [
 ];
 
 /// Takes the settings that have a counterpart.
-pub(super) fn settings(go: &mut GoSettings) -> anyhow::Result<Table> {
+///
+/// # Errors
+/// One has a value that the Go node would not take either.
+pub fn settings(go: &mut GoSettings) -> anyhow::Result<Table> {
     let mut config = Table::new();
     for (name, key, convert) in SETTINGS {
         let Some(value) = go.take(name) else { continue };
@@ -59,7 +62,7 @@ pub(super) fn settings(go: &mut GoSettings) -> anyhow::Result<Table> {
 }
 
 /// Sets `section.name`; a list is added to the one that is there.
-pub(super) fn set(table: &mut Table, key: &str, value: impl Into<Value>) {
+pub fn set(table: &mut Table, key: &str, value: impl Into<Value>) {
     match (key.split_once('.'), table.get_mut(key), value.into()) {
         (Some((section, name)), _, value) => {
             if let Value::Table(section) = table.entry(section).or_insert_with(|| Table::new().into()) {
@@ -71,7 +74,9 @@ pub(super) fn set(table: &mut Table, key: &str, value: impl Into<Value>) {
     }
 }
 
-pub(super) fn instead(name: &str) -> &'static str {
+/// What stands in the place of a setting that is not taken over.
+#[must_use]
+pub fn instead(name: &str) -> &'static str {
     let found = INSTEAD.iter().find(|(starts, _)| starts.iter().any(|start| name.starts_with(start)));
     found.map_or("no counterpart", |(_, words)| words)
 }
@@ -80,8 +85,12 @@ fn text(value: &str) -> Option<Value> {
     Some(value.into())
 }
 
+fn addresses(value: &str) -> Option<Value> {
+    Some(common::urls::split(value).into())
+}
+
 fn list(value: &str) -> Option<Value> {
-    Some(value.split(';').map(str::trim).filter(|item| !item.is_empty()).collect::<Vec<_>>().into())
+    Some(value.split([';', ',']).map(str::trim).filter(|item| !item.is_empty()).collect::<Vec<_>>().into())
 }
 
 fn number(value: &str) -> Option<Value> {
@@ -89,26 +98,15 @@ fn number(value: &str) -> Option<Value> {
 }
 
 fn switch(value: &str) -> Option<Value> {
-    match value.to_lowercase().as_str() {
-        "true" | "t" | "1" | "yes" | "on" => Some(true.into()),
-        "false" | "f" | "0" | "no" | "off" => Some(false.into()),
-        _ => None,
-    }
+    spelling::word(value).parse().ok().map(Value::Boolean)
 }
 
 fn log_level(value: &str) -> Option<Value> {
-    match value.to_lowercase().as_str() {
-        "dpanic" | "panic" | "fatal" => text("error"),
-        level => text(level),
-    }
+    text(&spelling::log_level(value).to_lowercase().replace("warning", "warn"))
 }
 
-/// A duration such as `300ms`, `0.5s` or `1s200ms`.
+/// A number alone would be nanoseconds there, and milliseconds here.
 fn millis(value: &str) -> Option<Value> {
-    let part = |part: &str| match part.strip_suffix("ms") {
-        Some(millis) => millis.parse::<f64>().ok(),
-        None if part == "0" => Some(0.0),
-        None => Some(part.strip_suffix('s')?.parse::<f64>().ok()? * 1_000.0),
-    };
-    number(&format!("{:.0}", value.split_inclusive('s').map(part).sum::<Option<f64>>()?))
+    let millis = if value == "0" { 0 } else { spelling::millis(value)? };
+    millis.try_into().ok().map(Value::Integer)
 }

@@ -6,16 +6,18 @@ use yaml_rust2::parser::{Event, Parser};
 use yaml_rust2::scanner::TScalarStyle;
 use zeroize::Zeroizing;
 
-use crate::exit::usage;
+use super::counterpart;
+use crate::config::spelling::uncommented;
+use crate::errors::usage;
 
 /// A setting's path in YAML, and its variable if it has one.
-pub(super) type Name = (&'static str, &'static str);
+pub type Name = (&'static str, &'static str);
 
 const MAX_DEPTH: usize = 16;
 
 /// Settings that nobody has taken yet. Lists are joined by `;`, as the Go node writes them; empty values count as absent.
 #[derive(Default)]
-pub(super) struct GoSettings(BTreeMap<String, Zeroizing<String>>);
+pub struct GoSettings(BTreeMap<String, Zeroizing<String>>);
 
 /// Where the YAML parser is.
 enum Level {
@@ -35,37 +37,75 @@ fn with_plain_spaces(text: &str) -> Zeroizing<String> {
     plain
 }
 
+/// The lines that say something, with their numbers.
+fn lines(text: &str) -> impl Iterator<Item = (usize, &str)> {
+    let all = (1..).zip(text.lines().flat_map(|line| line.split('\r')).map(str::trim));
+    all.filter(|(_, line)| !line.is_empty() && !line.starts_with('#'))
+}
+
+fn assignment(line: &str) -> Option<(&str, &str)> {
+    let (name, value) = line.trim_start_matches("export ").split_once('=')?;
+    is_name(name.trim()).then_some((name.trim(), value))
+}
+
+fn is_name(text: &str) -> bool {
+    text.bytes().all(|byte| byte.is_ascii_alphanumeric() || byte == b'_')
+}
+
 impl GoSettings {
-    pub(super) fn parse(text: &str) -> anyhow::Result<Self> {
-        Self::variables(text).map_or_else(|| Self::yaml(&with_plain_spaces(text)), Ok)
+    /// Reads either kind of file.
+    ///
+    /// # Errors
+    /// It is neither, or a setting that would be taken over has no certain value. The line is named.
+    pub fn parse(text: &str) -> anyhow::Result<Self> {
+        if lines(text).any(|(_, line)| assignment(line).is_some_and(|(name, _)| counterpart(name).is_some()))
+        {
+            return Self::variables(text);
+        }
+        Self::yaml(&with_plain_spaces(text))
     }
 
-    pub(super) fn take(&mut self, (path, variable): Name) -> Option<Zeroizing<String>> {
+    /// Takes a setting out.
+    pub fn take(&mut self, (path, variable): Name) -> Option<Zeroizing<String>> {
         self.0.remove(path).or_else(|| self.0.remove(variable))
     }
 
-    pub(super) fn names(&self) -> impl Iterator<Item = &str> {
+    /// Those that are left.
+    pub fn names(&self) -> impl Iterator<Item = &str> {
         self.0.keys().map(String::as_str)
     }
 
-    /// `None` unless every line is `NAME=value`.
-    fn variables(text: &str) -> Option<Self> {
+    /// Of two lines with one name the last counts, as in Docker and the shell.
+    fn variables(text: &str) -> anyhow::Result<Self> {
         let mut settings = Self::default();
-        for line in
-            text.split(['\n', '\r']).map(str::trim).filter(|line| !line.is_empty() && !line.starts_with('#'))
-        {
-            let (name, value) = line.trim_start_matches("export ").split_once('=')?;
-            let name = name.trim();
-            if !name.bytes().all(|byte| byte.is_ascii_alphanumeric() || byte == b'_') {
-                return None;
-            }
+        for (number, line) in lines(text) {
+            let Some((name, value)) = assignment(line) else {
+                if counterpart(line).is_some() {
+                    return Err(usage(format!(
+                        "line {number} has {line} without a value, which Docker takes from outside: write it out, or remove the line"
+                    )));
+                }
+                if is_name(line) && line == line.to_uppercase() {
+                    continue;
+                }
+                return Err(usage(format!(
+                    "line {number} is not NAME=value: correct it, or begin it with #"
+                )));
+            };
             let quoted = |quote| Some(value.trim_start().strip_prefix(quote)?.split_once(quote)?.0);
-            let value =
-                quoted('"').or_else(|| quoted('\'')).or_else(|| value.split(" #").next().map(str::trim))?;
+            let literal = quoted('\'');
+            let value = literal.or_else(|| quoted('"')).unwrap_or_else(|| uncommented(value));
+            let begins_name = |letter: char| letter.is_ascii_alphabetic() || "_{(".contains(letter);
+            let has_variable = value.split('$').skip(1).any(|rest| rest.starts_with(begins_name));
+            if has_variable && literal.is_none() && counterpart(name).is_some() {
+                return Err(usage(format!(
+                    "line {number} has a variable in the value of {name}: write its value out, or put the whole in single quotes if the $ is meant"
+                )));
+            }
             settings.0.remove(name);
             settings.add(name.to_owned(), value);
         }
-        Some(settings)
+        Ok(settings)
     }
 
     /// Read as events: values stay the text that was written, also where they look like numbers.
@@ -96,7 +136,12 @@ impl GoSettings {
                         let keys = levels.iter().filter_map(|level| {
                             if let Level::Mapping(key) = level { key.as_deref() } else { None }
                         });
-                        settings.add(keys.collect::<Vec<_>>().join("."), &value);
+                        let name = keys.collect::<Vec<_>>().join(".");
+                        let is_item = matches!(levels.last(), Some(Level::List));
+                        if !is_item && counterpart(&name).is_some() && !value.is_empty() {
+                            settings.refuse_other(&name, &value, at.line())?;
+                        }
+                        settings.add(name, &value);
                     }
                 }
                 Event::Nothing | Event::StreamStart | Event::DocumentStart | Event::DocumentEnd => {}
@@ -104,6 +149,16 @@ impl GoSettings {
             if let Some(Level::Mapping(key)) = levels.last_mut() {
                 *key = None;
             }
+        }
+    }
+
+    /// Makes room for a value, unless the setting has another one already.
+    fn refuse_other(&mut self, name: &str, value: &str, line: usize) -> anyhow::Result<()> {
+        match self.0.remove(name) {
+            Some(earlier) if *earlier != value => {
+                Err(usage(format!("line {line} sets {name} a second time: keep one")))
+            }
+            Some(_) | None => Ok(()),
         }
     }
 

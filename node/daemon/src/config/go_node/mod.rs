@@ -1,0 +1,58 @@
+//! The Go node's settings: for `capstan import ssv`, and to recognise them where somebody gives them to Capstan.
+
+mod source;
+mod translate;
+
+pub use source::{GoSettings, Name};
+pub use translate::{instead, set, settings};
+
+/// The beacon nodes, which every configuration names.
+pub const BEACON: Name = ("eth2.BeaconNodeAddr", "BEACON_NODE_ADDR");
+/// A built-in network.
+pub const NETWORK: Name = ("ssv.Network", "NETWORK");
+/// The operator key's file.
+pub const KEY_FILE: Name = ("KeyStore.PrivateKeyFile", "PRIVATE_KEY_FILE");
+/// The file with its password.
+pub const PASSWORD_FILE: Name = ("KeyStore.PasswordFile", "PASSWORD_FILE");
+/// The operator key itself.
+pub const OPERATOR_KEY: Name = ("OperatorPrivateKey", "OPERATOR_KEY");
+/// The network key itself.
+pub const NETWORK_KEY: Name = ("NetworkPrivateKey", "NETWORK_PRIVATE_KEY");
+
+/// Every setting that is taken over, and the key that stands in its place.
+fn counterparts() -> impl Iterator<Item = (Name, &'static str)> {
+    let others = [
+        (NETWORK, "network.name"),
+        (KEY_FILE, "operator.key_file"),
+        (PASSWORD_FILE, "operator.password_file"),
+        (OPERATOR_KEY, "operator.key_file"),
+        (NETWORK_KEY, "p2p.key_file"),
+    ];
+    translate::SETTINGS.into_iter().map(|(name, key, _)| (name, key)).chain(others)
+}
+
+/// Our key for the Go node's setting with this path or variable.
+pub(super) fn counterpart(name: &str) -> Option<&'static str> {
+    let found =
+        counterparts().find(|((path, variable), _)| !name.is_empty() && [*path, *variable].contains(&name));
+    found.map(|(_, key)| key)
+}
+
+/// The same for a name that somebody wrote into one of our sections, or behind our prefix.
+pub(super) fn key_named(path: &str) -> Option<&'static str> {
+    let last = |path: &str| path.rsplit('.').next().unwrap_or_default().to_lowercase();
+    let name = Some(last(path)).filter(|name| !name.is_empty())?;
+    counterparts()
+        .find(|((path, variable), _)| name == last(path) || name == last(variable))
+        .map(|(_, key)| key)
+}
+
+/// Whether this is the Go node's YAML or its file of variables.
+pub(super) fn is_its_file(text: &str) -> bool {
+    text.lines().any(|line| {
+        let line = line.trim().trim_start_matches("export ");
+        ["BeaconNodeAddr:", "eth2:", "eth1:", "BEACON_NODE_ADDR=", "ETH_1_ADDR="]
+            .iter()
+            .any(|start| line.starts_with(start))
+    })
+}
