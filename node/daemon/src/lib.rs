@@ -9,6 +9,7 @@ pub mod control;
 pub mod databases;
 pub mod errors;
 pub mod events;
+pub mod history_file;
 pub mod keys;
 pub mod lifecycle;
 mod lock_wait;

@@ -12,11 +12,10 @@ use anyhow::Context;
 use beacon::{BeaconNodes, Expectations};
 use clap::{Args, Subcommand};
 use common::files::{create_folder, write_new_secret};
-use common::parse_errors;
-use common::text;
 use common::words::{by_count, plural};
 use daemon::config::Loaded;
 use daemon::databases::{note_migration, refuse_lost_history, unopened};
+use daemon::history_file;
 use daemon::setup::{beacon_settings, rules};
 use serde::Serialize;
 use store::{DatabaseFile, HistoryDb, StoreError};
@@ -28,9 +27,6 @@ use super::CLIENT_TIMEOUT;
 use super::node_args::NodeArgs;
 use crate::exit::usage;
 use crate::output::Output;
-
-/// No document is longer: the whole history of some ten thousand keys fits.
-const MAX_DOCUMENT: u64 = 1024 * 1024 * 1024;
 
 const LOST_HISTORY_REMEDY: &str = "put the newest copy of `history.redb` there, or run `capstan restore`, and import then; only if there is \
     neither copy nor backup, and no other copy of this operator is running, move `registry` and `history.lock` away and import again with --new";
@@ -199,7 +195,7 @@ fn export(args: &ExportArgs, out: Output) -> anyhow::Result<()> {
 }
 
 async fn import(args: &ImportArgs, out: Output) -> anyhow::Result<()> {
-    let document = read(&args.file)?;
+    let document = history_file::read(&args.file)?;
     let now = beacon::unix_micros() / 1_000_000;
     let (folder, config) = args.node.resolve()?;
     let (data_dir, new_folder) = (absolute(&folder)?, !folder.exists());
@@ -225,15 +221,6 @@ async fn import(args: &ImportArgs, out: Output) -> anyhow::Result<()> {
     })?;
     let done = Imported { file: &args.file, data_dir, new_folder, unused_history, shares, other_keys };
     out.result(&done, &done)
-}
-
-fn read(path: &Path) -> anyhow::Result<Interchange> {
-    let text = text::read(path, MAX_DOCUMENT)
-        .map_err(|error| usage(format!("cannot read {}: {error}", path.display())))?;
-    serde_json::from_str(&text).map_err(|error| {
-        let (shown, why) = (path.display(), parse_errors::json(&text, &error));
-        usage(format!("{shown} is no interchange document (EIP-3076): {why}"))
-    })
 }
 
 /// Keys of a document that are no shares of this operator, as far as its history knows.

@@ -1,0 +1,231 @@
+//! Reads a slashing protection file (EIP-3076) as the validator clients write it.
+//!
+//! Only the highest epochs and slot of each entry count, so only these are kept: the history of years takes no more memory than a minimal one.
+
+use std::collections::BTreeMap;
+use std::io::BufReader;
+use std::marker::PhantomData;
+use std::path::Path;
+use std::{fmt, fs};
+
+use common::{parse_errors, text};
+use serde::Deserialize;
+use serde::de::{self, Deserializer, IgnoredAny, SeqAccess, Visitor};
+use serde_utils::quoted_u64::MaybeQuoted;
+use types::{Epoch, PublicKeyBytes, Root, Slot};
+use vault::interchange::{Entry, Interchange, Metadata, SignedAttestation, SignedBlock};
+
+use crate::errors::usage;
+
+/// No document is longer: the whole history of some ten thousand keys fits.
+const MAX_DOCUMENT: u64 = 1 << 30;
+/// Up to this length a document is read whole, so that a fault can be explained from its text.
+const READ_WHOLE: u64 = 16 << 20;
+
+/// The document in a file, with one block and one vote an entry at most.
+///
+/// # Errors
+/// The file cannot be read, or holds something else.
+pub fn read(path: &Path) -> anyhow::Result<Interchange> {
+    let shown = path.display();
+    let unreadable = |error| usage(format!("cannot read {shown}: {error}"));
+    let document = if fs::metadata(path).map_err(unreadable)?.len() > READ_WHOLE {
+        let stream = BufReader::new(text::stream(path, MAX_DOCUMENT).map_err(unreadable)?);
+        // Nothing is known of the text but that it should be an object.
+        serde_json::from_reader(stream).map_err(|error| parse_errors::json("{", &error))
+    } else {
+        parse(&text::read(path, MAX_DOCUMENT).map_err(unreadable)?)
+    };
+    let Document { metadata, data } =
+        document.map_err(|why| usage(format!("{shown} is no interchange document (EIP-3076): {why}")))?;
+    let metadata = Metadata {
+        interchange_format_version: metadata.interchange_format_version.value.to_string(),
+        genesis_validators_root: metadata.genesis_validators_root,
+    };
+    Ok(Interchange { metadata, data: data.unwrap_or_default().into_iter().map(Into::into).collect() })
+}
+
+fn parse(text: &str) -> Result<Document, String> {
+    /// What a client's key manager answers when keys are deleted.
+    #[derive(Deserialize)]
+    struct Deleted {
+        slashing_protection: String,
+    }
+    serde_json::from_str(text).or_else(|error| match serde_json::from_str(text) {
+        Ok(Deleted { slashing_protection: text }) => {
+            serde_json::from_str(&text).map_err(|error| parse_errors::json(&text, &error))
+        }
+        Err(_) => Err(parse_errors::json(text, &error)),
+    })
+}
+
+/// Here and below, a list may be `null`, as Go writes an empty one. It may not be left out: its name could be mistyped.
+#[derive(Deserialize)]
+struct Document {
+    metadata: Head,
+    #[serde(deserialize_with = "Option::deserialize")]
+    data: Option<Vec<Signed>>,
+}
+
+#[derive(Deserialize)]
+struct Head {
+    interchange_format_version: MaybeQuoted<u64>,
+    genesis_validators_root: Root,
+}
+
+#[derive(Deserialize)]
+struct Signed {
+    pubkey: PublicKeyBytes,
+    #[serde(deserialize_with = "highest::<_, Block, _>")]
+    signed_blocks: Option<[u64; 1]>,
+    #[serde(deserialize_with = "highest::<_, Vote, _>")]
+    signed_attestations: Option<[u64; 2]>,
+}
+
+impl From<Signed> for Entry {
+    fn from(signed: Signed) -> Self {
+        let block = |[slot]: [u64; 1]| SignedBlock { slot: Slot(slot), signing_root: None };
+        let vote = |[source, target]: [u64; 2]| SignedAttestation {
+            source_epoch: Epoch(source),
+            target_epoch: Epoch(target),
+            signing_root: None,
+        };
+        Self {
+            pubkey: signed.pubkey,
+            signed_blocks: signed.signed_blocks.map(block).into_iter().collect(),
+            signed_attestations: signed.signed_attestations.map(vote).into_iter().collect(),
+        }
+    }
+}
+
+/// Members besides the numbers. A signing root is not needed, so it may be anything.
+type Others = BTreeMap<String, IgnoredAny>;
+
+#[derive(Deserialize)]
+struct Block {
+    slot: Option<MaybeQuoted<u64>>,
+    #[serde(flatten)]
+    others: Others,
+}
+
+#[derive(Deserialize)]
+struct Vote {
+    source_epoch: Option<MaybeQuoted<u64>>,
+    target_epoch: Option<MaybeQuoted<u64>>,
+    #[serde(flatten)]
+    others: Others,
+}
+
+/// Something that was signed, with `N` numbers.
+trait Item<const N: usize> {
+    const NAMES: [&'static str; N];
+
+    fn parts(self) -> ([Option<MaybeQuoted<u64>>; N], Others);
+}
+
+impl Item<1> for Block {
+    const NAMES: [&'static str; 1] = ["slot"];
+
+    fn parts(self) -> ([Option<MaybeQuoted<u64>>; 1], Others) {
+        ([self.slot], self.others)
+    }
+}
+
+impl Item<2> for Vote {
+    const NAMES: [&'static str; 2] = ["source_epoch", "target_epoch"];
+
+    fn parts(self) -> ([Option<MaybeQuoted<u64>>; 2], Others) {
+        ([self.source_epoch, self.target_epoch], self.others)
+    }
+}
+
+/// The highest of each number in a list; none if it is empty.
+fn highest<'de, D: Deserializer<'de>, T: Item<N> + Deserialize<'de>, const N: usize>(
+    from: D,
+) -> Result<Option<[u64; N]>, D::Error> {
+    from.deserialize_any(Highest::<T, N>(PhantomData))
+}
+
+struct Highest<T, const N: usize>(PhantomData<T>);
+
+impl<'de, T: Item<N> + Deserialize<'de>, const N: usize> Visitor<'de> for Highest<T, N> {
+    type Value = Option<[u64; N]>;
+
+    fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("a list")
+    }
+
+    fn visit_unit<E>(self) -> Result<Self::Value, E> {
+        Ok(None)
+    }
+
+    fn visit_seq<A: SeqAccess<'de>>(self, mut items: A) -> Result<Self::Value, A::Error> {
+        let mut highest = None;
+        while let Some((numbers, others)) = items.next_element()?.map(T::parts) {
+            // Older versions of Teku write `{}` for a validator that has never attested.
+            if numbers.iter().all(Option::is_none) && others.is_empty() {
+                continue;
+            }
+            for ((high, number), name) in highest.get_or_insert([0; N]).iter_mut().zip(numbers).zip(T::NAMES)
+            {
+                *high = number.ok_or_else(|| de::Error::missing_field(name))?.value.max(*high);
+            }
+        }
+        Ok(highest)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::{Value, json};
+
+    use super::*;
+
+    fn document(blocks: &Value, votes: &Value) -> Value {
+        let metadata =
+            json!({ "interchange_format_version": "5", "genesis_validators_root": Root::repeat_byte(7) });
+        let entry = json!({ "pubkey": PublicKeyBytes([9; 48]), "signed_blocks": blocks, "signed_attestations": votes });
+        json!({ "metadata": metadata, "data": [entry] })
+    }
+
+    fn read_text(text: &str) -> anyhow::Result<Interchange> {
+        let file = tempfile::NamedTempFile::new().unwrap();
+        fs::write(&file, text).unwrap();
+        read(file.path())
+    }
+
+    #[test]
+    fn every_clients_export_gives_the_same_marks() {
+        let clean =
+            document(&json!([{ "slot": "90" }]), &json!([{ "source_epoch": "4", "target_epoch": "8" }]));
+        let expected: Interchange = serde_json::from_value(clean.clone()).unwrap();
+        let unordered = document(
+            &json!([{ "slot": 90, "signing_root": "" }, { "slot": "7", "signing_root": null }]),
+            &json!([{}, { "source_epoch": "1", "target_epoch": "8", "signing_root": "0x" }, { "source_epoch": 4, "target_epoch": 5 }]),
+        );
+        let deleted = json!({ "data": [{ "status": "deleted" }], "slashing_protection": clean.to_string() });
+        let long = format!("\u{feff}{unordered}{}", " ".repeat(usize::try_from(READ_WHOLE).unwrap()));
+        for text in
+            [unordered.to_string(), deleted.to_string(), clean.to_string().replace("\"5\"", "5"), long]
+        {
+            assert_eq!(read_text(&text).unwrap(), expected);
+        }
+        let idle = read_text(&document(&Value::Null, &json!([{}])).to_string()).unwrap();
+        assert!(idle.data[0].signed_blocks.is_empty() && idle.data[0].signed_attestations.is_empty());
+    }
+
+    #[test]
+    fn nothing_that_may_be_a_mark_is_passed_over() {
+        let with = |votes| document(&json!([]), &votes).to_string();
+        for (text, told) in [
+            (with(json!([{ "target_epoch": "8" }])), "source_epoch"),
+            (with(json!([{ "sourceEpoch": "4", "targetEpoch": "8" }])), "source_epoch"),
+            (with(json!({ "source_epoch": "4", "target_epoch": "8" })), "a list"),
+            (with(json!([])).replace("signed_attestations", "attestations"), "signed_attestations"),
+            (with(json!([])).replace("\"data\"", "\"entries\""), "data"),
+        ] {
+            let error = read_text(&text).unwrap_err().to_string();
+            assert!(error.contains(told), "{error}");
+        }
+    }
+}
