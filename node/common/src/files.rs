@@ -118,9 +118,8 @@ pub fn read_secret(path: &Path) -> Result<SecretFile, FileError> {
 pub enum Secret {
     /// It moves money: nobody.
     AccountKey,
-    /// Its group, with a warning: Kubernetes gives the group all files of a volume at each start of a pod.
-    NetworkKey,
-    /// A password or token: anybody, with a warning. Containers mount secrets like that.
+    /// A password, a token or the network key: anybody, with a warning. Containers mount secrets like that, and Kubernetes gives a group
+    /// all files of a volume at each start of a pod.
     Password,
 }
 
@@ -147,15 +146,10 @@ impl SecretFile {
         let (path, mode) = (path.display(), self.mode);
         let words = format!("{path} can be read by others (mode {mode:o}): chmod 600 {path}");
         match secret {
-            Secret::AccountKey if self.is_exposed() => {
-                Err(FileError::Unusable(format!("signer key file {words}")))
-            }
-            Secret::NetworkKey if mode & 0o007 != 0 => {
-                Err(FileError::Unusable(format!("network key file {words}")))
-            }
-            Secret::AccountKey | Secret::NetworkKey | Secret::Password => {
-                Ok(self.is_exposed().then_some(words))
-            }
+            Secret::AccountKey if self.is_exposed() => Err(FileError::Unusable(format!(
+                "signer key file {words}. Where its mode cannot be changed, use a keystore"
+            ))),
+            Secret::AccountKey | Secret::Password => Ok(self.is_exposed().then_some(words)),
         }
     }
 }
@@ -235,12 +229,9 @@ mod tests {
         fs::write(&path, "secret").unwrap();
         fs::set_permissions(&path, fs::Permissions::from_mode(0o640)).unwrap();
         assert!(read_secret(&path).unwrap().is_exposed());
-        for (mode, refused) in
-            [(0o600, [false; 3]), (0o660, [true, false, false]), (0o604, [true, true, false])]
-        {
+        for (mode, refused) in [(0o600, [false; 2]), (0o660, [true, false]), (0o604, [true, false])] {
             let file = SecretFile { text: String::new().into(), mode };
-            let found = [Secret::AccountKey, Secret::NetworkKey, Secret::Password]
-                .map(|secret| file.check_mode(&path, secret));
+            let found = [Secret::AccountKey, Secret::Password].map(|secret| file.check_mode(&path, secret));
             assert_eq!(found.each_ref().map(Result::is_err), refused, "{mode:o}");
             assert!(found.iter().flatten().all(|warning| warning.is_some() == (mode != 0o600)), "{mode:o}");
         }

@@ -51,10 +51,11 @@ impl Setup {
         let operator_key = open_operator_key(&config, out)?.map(Arc::new);
         let public_key =
             operator_key.as_ref().map(|key| key.public_key().clone()).or(stated_public_key(&config)?);
-        let network_key = open_network_key(&config.p2p.key_file)?;
+        let network_key = open_network_key(&config.p2p.key_file, out)?;
         if let Some(warning) = check_registry_max_age(config.safety.registry_max_age_s, &rules)? {
             tracing::warn!("{warning}");
         }
+        rules.warning().inspect(|warning| tracing::warn!("{warning}"));
         Ok(Self { config, rules, public_key, operator_key, network_key, stop })
     }
 
@@ -216,13 +217,17 @@ pub fn operator_public_key(
     Ok(open_operator_key(config, out)?.map(|key| key.public_key().clone()).or(stated_public_key(config)?))
 }
 
-fn open_network_key(path: &Path) -> anyhow::Result<NetworkKey> {
+fn open_network_key(path: &Path, out: impl Reporter + Copy) -> anyhow::Result<NetworkKey> {
     if path.symlink_metadata().is_ok() {
-        return network_key::read(path);
+        return network_key::read(path, out);
     }
     // It is often in the data folder, which is not there yet.
-    files::create_folder(&files::folder_of(path))?;
-    let key = network_key::create(path)?;
+    let key = files::create_folder(&files::folder_of(path))
+        .map_err(anyhow::Error::from)
+        .and_then(|()| network_key::create(path))
+        .map_err(|error| {
+            error.context(format!("the network key cannot be made; {}", network_key::ELSEWHERE))
+        })?;
     tracing::info!(file = %path.display(), "network key created");
     Ok(key)
 }

@@ -76,6 +76,7 @@ pub async fn run(loaded: Loaded, out: Output) -> anyhow::Result<()> {
                 "network",
                 format!("{} (chain {}, {} preset)", rules.name, rules.chain_id, rules.preset),
             ));
+            checks.extend(rules.warning().map(|why| Finding::good("network", format!("warning: {why}"))));
             checks.extend(registry_max_age(config, rules));
             checks.extend(execution_clients(config, rules).await);
             checks.extend(
@@ -142,9 +143,17 @@ pub(super) fn nearest_folder(path: &Path) -> &Path {
 
 pub(super) fn network_key_file(path: &Path) -> anyhow::Result<String> {
     if path.symlink_metadata().is_err() {
+        let folder = nearest_folder(path);
+        access(folder, Access::WRITE_OK).map_err(|error| {
+            usage(format!(
+                "absent, and this user cannot write {}: {error}; {}",
+                folder.display(),
+                network_key::ELSEWHERE
+            ))
+        })?;
         return Ok("absent; will be created at the first start".into());
     }
-    Ok(format!("peer id {}", network_key::read(path)?.peer_id()?.to_base58()))
+    Ok(format!("peer id {}", network_key::read(path, Output::new(false))?.peer_id()?.to_base58()))
 }
 
 pub(super) fn data_folder(path: &Path) -> anyhow::Result<String> {

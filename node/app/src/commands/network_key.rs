@@ -91,7 +91,7 @@ pub fn run(command: NetworkKeyCommand, out: Output) -> anyhow::Result<()> {
 
 fn show(args: &ShowArgs, out: Output) -> anyhow::Result<()> {
     let rules = by_name_or_file(&args.network)?;
-    let key = read(&args.key)?;
+    let key = read(&args.key, out)?;
     let content = RecordContent {
         address: Some(args.address),
         tcp_port: args.tcp_port,

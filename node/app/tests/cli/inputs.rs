@@ -121,8 +121,9 @@ fn the_check_sees_a_data_folder_that_belongs_to_another_user() {
         command.args(["run", "--config", "capstan.toml", "--check", "--json"]).env_clear();
         command.current_dir(place.path("")).uid(NOBODY).gid(NOBODY);
     }
-    let ended = Ended::of(command.output().unwrap());
+    let ended = Ended::of(command.env("CAPSTAN__P2P__KEY_FILE", "data/network.key").output().unwrap());
     let report: Value = serde_json::from_str(&ended.stdout).unwrap();
+    assert!(finding(&report, "network key")["detail"].to_string().contains("p2p.key_file"), "{report:#}");
     let folder = finding(&report, "data folder");
     assert_eq!((ended.code, &folder["ok"]), (2, &json!(false)), "{report:#}");
     assert!(folder["detail"].as_str().unwrap().contains("chown"), "{folder}");
@@ -142,4 +143,15 @@ fn the_history_of_a_whole_validator_comes_with_a_warning() {
     assert_eq!(ended.code, 0, "{}", ended.stderr);
     assert!(ended.stdout.contains("marks of 0 shares"), "{}", ended.stdout);
     assert!(ended.stdout.contains("whole validators") && ended.stdout.contains("stop it for good"));
+}
+
+/// The node's settings take them like this, so the commands must too.
+#[test]
+fn commands_take_an_address_without_a_scheme_and_say_that_they_take_one() {
+    let locked = node::start_refusing(401);
+    let (place, bare) = (place(nowhere()), locked.trim_start_matches("http://"));
+    for (address, told) in [(bare, "engine port"), (&format!("{locked};{locked}"), "give one")] {
+        let ended = place.run(&["operators", "--network", "network.toml", "--execution-url", address]);
+        assert!(ended.stderr.contains(told), "{}", ended.stderr);
+    }
 }

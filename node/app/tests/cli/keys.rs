@@ -110,13 +110,14 @@ fn the_worked_example_of_the_handshake_has_its_peer_id() {
     assert!(short.stderr.contains("32 bytes in hex"), "{}", short.stderr);
 }
 
+/// Kubernetes and Docker mount a secret for all to read, and nobody can change that mode.
 #[test]
-fn an_exposed_network_key_is_refused() {
+fn a_network_key_that_all_can_read_is_used() {
     let place = Place::new();
     place.write("network.key", &"11".repeat(32), 0o644);
     let args = ["network", "key", "show", "--key", "network.key", "--address", "10.0.0.1"];
     let ended =
         place.run(&[&args[..], &["--tcp-port", "1", "--udp-port", "2", "--network", "mainnet"]].concat());
-    assert_eq!(ended.code, 2);
+    assert!(ended.code == 0 && ended.stdout.contains("enr:"), "{}", ended.stderr);
     assert!(ended.stderr.contains("chmod 600"), "{}", ended.stderr);
 }

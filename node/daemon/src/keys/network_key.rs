@@ -5,12 +5,17 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use anyhow::Context;
+use common::Reporter;
 use common::files::{Secret, read_secret, write_new_secret};
 use common::hex_key;
 use network::NetworkKey;
 use zeroize::Zeroizing;
 
 use crate::errors::decide;
+
+/// What helps where the configuration's folder is read-only, as a config map of Kubernetes is.
+pub const ELSEWHERE: &str =
+    "set p2p.key_file to a file in a folder that the node can write, such as its data folder";
 
 /// A node that ends may close its databases a moment before this file.
 const LOCK_TRIES: u32 = 10;
@@ -30,10 +35,10 @@ pub fn create(path: &Path) -> anyhow::Result<NetworkKey> {
 /// Reads a key file.
 ///
 /// # Errors
-/// It cannot be read, is open to every user, or holds no key.
-pub fn read(path: &Path) -> anyhow::Result<NetworkKey> {
+/// It cannot be read, or holds no key.
+pub fn read(path: &Path, out: impl Reporter + Copy) -> anyhow::Result<NetworkKey> {
     let file = read_secret(path)?;
-    file.check_mode(path, Secret::NetworkKey)?.inspect(|warning| tracing::warn!("{warning}"));
+    file.check_mode(path, Secret::Password)?.inspect(|warning| out.note(format_args!("warning: {warning}")));
     let bytes = hex_key::parse(&file.text).map_err(|why| {
         anyhow::anyhow!(
             "network key file {}: {why}. Without the file, the next start makes a new key",
