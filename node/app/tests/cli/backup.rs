@@ -106,6 +106,48 @@ fn a_damaged_backup_and_one_of_another_chain_are_refused() {
 }
 
 #[test]
+fn a_backup_that_was_unpacked_and_packed_again_is_restored() {
+    let place = Place::new();
+    signed(&place.path("old"), 7, &[20]);
+    bind_registry(&place.path("old"));
+    place.json(&["backup", "--data-dir", "old", "--out", "saved.tar"]);
+    let tar = |words: &str| {
+        let mut tar = std::process::Command::new("tar");
+        assert!(
+            tar.args(words.split(' ')).current_dir(place.path("")).status().unwrap().success(),
+            "{words}"
+        );
+    };
+    let long = "a".repeat(120);
+    fs::create_dir(place.path(&long)).unwrap();
+    tar(&format!("-xf saved.tar -C {long}"));
+    place.write(&format!("{long}/.DS_Store"), "litter", 0o600);
+    place.write(&format!("{long}/registry/._db"), "litter", 0o600);
+    for words in [format!("-C {long} ."), format!("--format=gnu {long}"), format!("--format=pax ./{long}")] {
+        tar(&format!("-cf again.tar {words}"));
+        place.json(&["restore", "again.tar", "--data-dir", "data"]);
+        assert!(share(&place)["target"] == 20 && place.path("data/registry").is_dir(), "{words}");
+        fs::remove_dir_all(place.path("data")).unwrap();
+    }
+
+    tar(&format!("-czf packed.tgz {long}"));
+    place.write(&format!("{long}/registry/more"), "", 0o600);
+    tar(&format!("-cf more.tar {long}"));
+    place.write(&format!("{long}/history.json"), "{}", 0o600);
+    tar(&format!("-cf changed.tar {long}"));
+    for (file, told) in [
+        ("packed.tgz", "gzip"),
+        (&long, "tar -cf"),
+        ("more.tar", "registry/more"),
+        ("changed.tar", "history.json"),
+    ] {
+        let refused = place.run(&["restore", file, "--data-dir", "data"]);
+        assert!(refused.code == 2 && refused.stderr.contains(told), "{}", refused.stderr);
+    }
+    assert!(!place.path("data").exists());
+}
+
+#[test]
 fn a_history_is_imported_before_the_first_start() {
     let place = place(&node::start());
     signed(&place.path("old"), 7, &[20]);

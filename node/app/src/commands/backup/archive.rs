@@ -1,13 +1,18 @@
 //! The backup file: a tar archive whose last member lists the SHA-256 of all others.
+//!
+//! People unpack it to look inside, and pack it again. So its members may lie in a folder, in any order, beside what their system adds.
 
 use std::collections::BTreeMap;
+use std::ffi::OsStr;
 use std::fs::{self, File};
 use std::io::{self, Read, Seek, Write};
+use std::os::unix::ffi::OsStrExt;
 use std::path::{Component, Path, PathBuf};
 
-use anyhow::{Context, ensure};
+use anyhow::{Context, bail, ensure};
 use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
+use tar::EntryType;
 use zeroize::Zeroizing;
 
 use crate::exit::usage;
@@ -17,6 +22,8 @@ const FORMAT: u32 = 1;
 /// Bounds what is read into memory; databases never are.
 const MAX_MEMBER: u64 = 256 * 1024 * 1024;
 const MAX_MEMBERS: usize = 100_000;
+/// Bytes of a long name, or of the attributes that may hold one.
+const MAX_EXTENSION: u64 = 64 * 1024;
 
 #[derive(Serialize, Deserialize)]
 struct Manifest {
@@ -71,16 +78,42 @@ impl<W: Write> Writer<W> {
 }
 
 /// An archive whose checksums hold.
-pub(super) struct Archive(File);
+pub(super) struct Archive {
+    file: File,
+    /// The folder in it that has the manifest.
+    root: PathBuf,
+}
+
+/// What macOS and Windows put beside other files.
+fn is_litter(name: &Path) -> bool {
+    let name = name.file_name().unwrap_or_default().as_bytes();
+    name.starts_with(b"._") || [&b".DS_Store"[..], b"Thumbs.db", b"desktop.ini"].contains(&name)
+}
+
+/// The name that an extension gives the next member, if any.
+fn long_name(entry: &mut tar::Entry<'_, impl Read>) -> anyhow::Result<Option<PathBuf>> {
+    ensure!(entry.size() <= MAX_EXTENSION, "a name in it is too long");
+    let path = |bytes: &[u8]| PathBuf::from(OsStr::from_bytes(bytes.strip_suffix(b"\0").unwrap_or(bytes)));
+    if let Some(attributes) = entry.pax_extensions()? {
+        return Ok(attributes
+            .flatten()
+            .find(|one| one.key_bytes() == b"path")
+            .map(|one| path(one.value_bytes())));
+    }
+    let mut bytes = Vec::new();
+    entry.read_to_end(&mut bytes)?;
+    Ok(Some(path(&bytes)))
+}
 
 impl Archive {
     pub(super) fn open(path: &Path) -> anyhow::Result<Self> {
         let shown = path.display();
-        let archive = Self(File::open(path).map_err(|error| usage(format!("cannot read {shown}: {error}")))?);
+        let file = File::open(path).map_err(|error| usage(format!("cannot read {shown}: {error}")))?;
+        let mut archive = Self { file, root: PathBuf::new() };
         archive.verify().map_err(|error| {
             // The tar library quotes the bytes that it cannot read.
             let why = if error.is::<io::Error>() {
-                "it is no whole, uncompressed tar file".to_owned()
+                "it is no whole, uncompressed tar file: copy it again".to_owned()
             } else {
                 error.to_string()
             };
@@ -89,29 +122,62 @@ impl Archive {
         Ok(archive)
     }
 
-    fn verify(&self) -> anyhow::Result<()> {
+    fn verify(&mut self) -> anyhow::Result<()> {
+        const PACK: &str = "`tar -cf backup.tar -C FOLDER .`";
+        ensure!(!self.file.metadata()?.is_dir(), "it is a folder: pack an unpacked backup with {PACK}");
+        let mut start = Vec::new();
+        (&self.file).take(16).read_to_end(&mut start)?;
+        if let Some(packer) = common::text::packer(&start) {
+            bail!(
+                "it is packed with {packer}: unpack it, and if that gives no tar file, pack what it gives with {PACK}"
+            );
+        }
         let mut found = BTreeMap::new();
         self.each(|name, mut content| {
             ensure!(found.len() < MAX_MEMBERS, "it has too many files");
             ensure!(found.insert(name.to_owned(), sha256(&mut content)?).is_none(), "it has {name:?} twice");
             Ok(())
         })?;
-        let manifest: Manifest =
-            serde_json::from_slice(&self.read(MANIFEST)?.context("its manifest is missing")?)?;
+        let manifest =
+            found.keys().filter(|name| name.ends_with(MANIFEST)).min_by_key(|name| name.iter().count());
+        self.root = manifest.and_then(|name| name.parent()).unwrap_or(Path::new("")).to_owned();
+        let manifest = self.read(MANIFEST)?.context("its manifest is missing: copy it again, and whole")?;
+        let manifest: Manifest = serde_json::from_slice(&manifest)?;
         ensure!(manifest.format == FORMAT, "it has format {}, which needs a newer Capstan", manifest.format);
-        found.remove(Path::new(MANIFEST));
-        ensure!(found == manifest.sha256, "it is damaged, a checksum does not match");
-        Ok(())
+        found.remove(&self.root.join(MANIFEST));
+        for (name, sum) in &manifest.sha256 {
+            let found = found.remove(&self.root.join(name));
+            ensure!(found.is_some(), "it is damaged, {name:?} is missing: take another copy");
+            ensure!(
+                found.as_ref() == Some(sum),
+                "it is damaged, the checksum of {name:?} does not match: take another copy"
+            );
+        }
+        match found.keys().next() {
+            Some(name) => bail!("{name:?} does not belong in it: pack it again without"),
+            None => Ok(()),
+        }
     }
 
     fn each(&self, mut visit: impl FnMut(&Path, &mut dyn Read) -> anyhow::Result<()>) -> anyhow::Result<()> {
-        (&self.0).rewind()?;
-        for entry in tar::Archive::new(&self.0).entries_with_seek()?.raw(true) {
+        (&self.file).rewind()?;
+        let mut next_name = None;
+        // Raw, since the library reads extensions of any length.
+        for entry in tar::Archive::new(&self.file).entries_with_seek()?.raw(true) {
             let mut entry = entry?;
-            let name = entry.path()?.into_owned();
+            let kind = entry.header().entry_type();
+            if [EntryType::XHeader, EntryType::GNULongName].contains(&kind) {
+                next_name = long_name(&mut entry)?;
+                continue;
+            }
+            let name = next_name.take().map_or_else(|| entry.path().map(Into::into), Ok)?;
+            let name: PathBuf = name.components().filter(|part| *part != Component::CurDir).collect();
+            if kind.is_dir() || kind == EntryType::XGlobalHeader || is_litter(&name) {
+                continue;
+            }
             let stays_inside = name.components().all(|part| matches!(part, Component::Normal(_)));
-            ensure!(stays_inside && entry.header().entry_type().is_file(), "{name:?} does not belong in it");
-            visit(&name, &mut entry)?;
+            ensure!(stays_inside && kind.is_file(), "{name:?} does not belong in it");
+            visit(name.strip_prefix(&self.root).unwrap_or(&name), &mut entry)?;
         }
         Ok(())
     }
