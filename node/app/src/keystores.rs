@@ -72,7 +72,12 @@ fn is_keystore(path: &Path) -> bool {
     match serde_json::from_str::<BTreeMap<String, IgnoredAny>>(&text) {
         Ok(file) => file.contains_key("crypto"),
         // A damaged keystore must not be left out of a batch: whoever opens it says what is wrong.
-        Err(error) => error.is_eof() && path.extension().is_some_and(|extension| extension == "json"),
+        Err(error) => {
+            let is_named =
+                path.file_name().is_some_and(|name| name.to_string_lossy().starts_with("keystore"));
+            (error.is_eof() || is_named && text.contains("crypto"))
+                && path.extension().is_some_and(|extension| extension == "json")
+        }
     }
 }
 
@@ -105,6 +110,8 @@ mod tests {
         assert_eq!(keystore_files(&folders, out).unwrap(), [first, second]);
         let damaged = put("keystore-m_12381_3600_2_0_0-1700000000.json", r#"{"crypto": {"#);
         assert!(keystore_files(&folders, out).unwrap().contains(&damaged), "told by whoever opens it");
+        let pasted = put("keystore-m_12381_3600_3_0_0-1700000000.json", "```\n{\"crypto\": {}}\n```");
+        assert!(keystore_files(&folders, out).unwrap().contains(&pasted), "told by whoever opens it");
         let missing = [folder.path().join("missing")];
         assert_eq!(keystore_files(&missing, out).unwrap(), missing, "told by whoever opens it");
     }
