@@ -76,6 +76,11 @@ impl NetworkHandle {
         world::with(|world| world.publish(topic, data.into()))
     }
 
+    /// The simulated network has delays of its own.
+    pub async fn publish_all(&self, messages: Vec<(Topic, Bytes)>, _: bool) -> Vec<Result<(), PublishError>> {
+        messages.into_iter().map(|(topic, data)| world::with(|world| world.publish(topic, data))).collect()
+    }
+
     pub fn verdict(&self, receipt: Receipt, verdict: Verdict) {
         world::with(|world| world.judged(receipt, verdict));
     }
