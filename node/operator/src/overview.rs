@@ -152,7 +152,7 @@ impl Overview {
             strange_blocks: guards.strange_blocks(),
             results: guards.results.at(slot, self.clock.rules().network.slots_per_epoch()),
             lag: guards.lag(),
-            waiting_shares: signer.map_or(0, |signer| signer.waiting()),
+            waiting_shares: self.waiting_shares(),
             open_sources: signer.map_or(0, |signer| signer.open_sources()),
             blocked_shares: findings.blocked_shares,
             sits_out: findings.sits_out == Some(epoch),
@@ -164,6 +164,12 @@ impl Overview {
             history_failure: signer.and_then(|signer| signer.failure()),
             failed_proposals: self.ledger.failed_proposals(),
         }
+    }
+
+    /// [`Status::waiting_shares`], without a pass over all validators.
+    #[must_use]
+    pub fn waiting_shares(&self) -> usize {
+        self.signing.as_ref().map_or(0, |context| context.signer.waiting())
     }
 
     /// Whether any share can sign.

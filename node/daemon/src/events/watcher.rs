@@ -112,7 +112,7 @@ impl Watcher {
         let (log, now) = (view.events.deliveries.log(), known.clock.slot());
         // Before the contract's events are read: a validator is then never ready before it is assigned.
         let overview = view.overview.load_full().filter(|_| self.slots.is_none_or(|(_, last)| last != now));
-        let has_waiting = overview.as_ref().is_some_and(|overview| overview.status().waiting_shares > 0);
+        let has_waiting = overview.as_ref().is_some_and(|overview| overview.waiting_shares() > 0);
         let validators = overview.map(|overview| overview.validators());
         let activity =
             self.activity.get_or_insert_with(|| known.registry.activity()).borrow_and_update().clone();

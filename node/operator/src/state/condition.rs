@@ -284,6 +284,10 @@ impl Conditions {
     /// Compares with the last look, and writes to the log what has changed. `is_removed`: the contract does not know this operator any more.
     pub(crate) fn look(&self, now: Vec<Assigned>, is_removed: bool) {
         let mut seen = self.seen();
+        // Both are in the order of their keys, and in most slots nothing has changed.
+        if seen.last.values().eq(&now) {
+            return;
+        }
         tell_slashings(&seen.newly_slashed(&now));
         let assigned: HashSet<_> = now.iter().map(|one| one.public_key).collect();
         // Of whom nothing is known yet, nothing is told yet.
