@@ -5,7 +5,7 @@
 //! network ─> gate: own duties apart, peers and duties in turns ─> crypto pool: judge, RSA, commit what was seen ─> verdict ─> mailbox of the committee
 //! ```
 //!
-//! **Bound**: what waits in each lane of the gate ([`queue::BOUNDS`], [`queue::BURST_BOUNDS`]); what finds no place is ignored, and counted by reason. As many messages are being judged as the
+//! **Bound**: what waits in each lane of the gate ([`queue::BOUNDS`], [`queue::RELAY_BOUNDS`]); what finds no place is ignored, and counted by reason. As many messages are being judged as the
 //! pool has threads.
 
 pub(crate) mod newcomer;

@@ -4,14 +4,14 @@
 //!
 //! The lane is chosen from unverified bytes. A peer that lies about them gets its one turn among the peers in that lane.
 //!
-//! **Bound**: [`BOUNDS`] for each lane, but [`BURST_BOUNDS`] for that of strangers' selection proofs.
+//! **Bound**: [`BOUNDS`] for each lane of own duties, [`RELAY_BOUNDS`] for each of the others.
 
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use types::{MessageId, RunnerRole};
 use validation::claimed_id;
 
-use super::queue::{BOUNDS, BURST_BOUNDS, FairQueue, ReachedBound};
+use super::queue::{BOUNDS, FairQueue, RELAY_BOUNDS, ReachedBound};
 use crate::pool::{CryptoPool, Priority, Threads};
 
 /// Messages about own duties that one job handles before it goes to the end of the pool's queue: about a millisecond.
@@ -57,9 +57,9 @@ impl<P: MessageHandler> Gate<P> {
         };
         let own = lane(Arc::clone(&pool.duties), Priority::First, BOUNDS, Vec::new());
         let own_later = lane(pool.duties, Priority::Later, BOUNDS, Vec::new());
-        let relayed = lane(Arc::clone(&pool.relay), Priority::First, BOUNDS, vec![Arc::clone(&own)]);
+        let relayed = lane(Arc::clone(&pool.relay), Priority::First, RELAY_BOUNDS, vec![Arc::clone(&own)]);
         let before = vec![Arc::clone(&own), Arc::clone(&relayed)];
-        let relayed_later = lane(pool.relay, Priority::Later, BURST_BOUNDS, before);
+        let relayed_later = lane(pool.relay, Priority::Later, RELAY_BOUNDS, before);
         Self { handler, own, own_later, relayed, relayed_later }
     }
 
@@ -73,9 +73,7 @@ impl<P: MessageHandler> Gate<P> {
             (false, Priority::First) => &self.relayed,
             (false, Priority::Later) => &self.relayed_later,
         };
-        // A full queue searches a peer's turns for each message, on the network's thread. In the lane of bursts they would be 30,000.
-        let is_burst = Arc::ptr_eq(lane, &self.relayed_later);
-        let turn = about.map(Turn::of).filter(|turn| !is_burst || matches!(turn, Turn::Bulk(_)));
+        let turn = about.map(|about| Turn::of(about, is_own));
         let dropped = lane.backlog().queue.push(&peer.to_vec(), &turn, data.len(), message);
         for (message, bound) in dropped {
             self.handler.dropped(message, bound);
@@ -88,14 +86,15 @@ impl<P: MessageHandler> Gate<P> {
 #[derive(Clone, PartialEq, Eq, Hash)]
 enum Turn {
     Duty(MessageId),
-    /// Registrations or exits come by the thousand. Counted singly they would look small, and a block or a vote would be dropped for them.
+    /// What comes by the thousand: registrations, exits, and all of strangers. Counted singly they would look small, and a block would be
+    /// dropped for them. A full queue would also search 30,000 turns for each message, on the network's thread.
     Bulk(RunnerRole),
 }
 
 impl Turn {
-    fn of(id: MessageId) -> Self {
+    fn of(id: MessageId, is_own: bool) -> Self {
         let is_bulk = matches!(id.role(), RunnerRole::ValidatorRegistration | RunnerRole::VoluntaryExit);
-        if is_bulk { Self::Bulk(id.role()) } else { Self::Duty(id) }
+        if is_bulk || !is_own { Self::Bulk(id.role()) } else { Self::Duty(id) }
     }
 }
 

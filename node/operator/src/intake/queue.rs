@@ -28,8 +28,8 @@ pub struct Bounds {
 /// About 2,000 usual messages, 1,000 of one peer; the largest message that gossip carries still finds a place.
 pub const BOUNDS: Bounds = Bounds { total: 32 * 1024 * 1024, per_peer: 16 * 1024 * 1024, base: 16 * 1024 };
 
-/// For what comes in bursts and can wait: about 60,000 selection proofs, four times those of a slot of the main network, and a quarter of them from one peer.
-pub const BURST_BOUNDS: Bounds = Bounds { total: 64 * 1024 * 1024, per_peer: 16 * 1024 * 1024, base: 512 };
+/// For strangers' messages, which come in bursts: about 60,000, four times the selection proofs of a slot of the main network, and a quarter of them from one peer.
+pub const RELAY_BOUNDS: Bounds = Bounds { total: 64 * 1024 * 1024, per_peer: 16 * 1024 * 1024, base: 512 };
 
 /// Which bound was reached.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

@@ -132,7 +132,7 @@ async fn a_flood_about_others_takes_no_place_from_an_own_duty() {
 }
 
 #[tokio::test]
-async fn a_burst_of_registrations_pushes_no_block_out_of_the_queue() {
+async fn a_burst_of_strangers_votes_pushes_no_block_out_of_the_queue() {
     let mut flooded = Flooded::by(false);
     // Both wait for the stalled threads; the flag only tells them apart when they are dropped.
     let admit = |role, number: u16, len, is_block| {
@@ -142,7 +142,7 @@ async fn a_burst_of_registrations_pushes_no_block_out_of_the_queue() {
         flooded.gate.admit(b"other peer", &message(id, len), is_block);
     };
     for number in 0..1_100 {
-        admit(RunnerRole::ValidatorRegistration, number, 16_000, false);
+        admit(RunnerRole::Committee, number, 16_000, false);
     }
     admit(RunnerRole::Proposer, 0, 100_000, true);
     let dropped: Vec<_> = std::iter::from_fn(|| flooded.outcomes.try_recv().ok()).collect();
@@ -151,13 +151,15 @@ async fn a_burst_of_registrations_pushes_no_block_out_of_the_queue() {
 }
 
 #[tokio::test]
-async fn the_selection_proofs_of_all_subnets_find_a_place() {
+async fn the_selection_proofs_and_votes_of_all_subnets_find_a_place() {
     let mut flooded = Flooded::by(false);
     for number in 0..16_000_u16 {
         let mut key = [0; 48];
         key[..2].copy_from_slice(&number.to_be_bytes());
-        let id = MessageId::validator(DomainType([0; 4]), RunnerRole::Aggregator, &PublicKeyBytes(key));
-        flooded.gate.admit(&[u8::from(number % 2 == 0)], &message(id, 450), false);
+        for role in [RunnerRole::Aggregator, RunnerRole::Committee] {
+            let id = MessageId::validator(DomainType([0; 4]), role, &PublicKeyBytes(key));
+            flooded.gate.admit(&[u8::from(number % 2 == 0)], &message(id, 450), false);
+        }
     }
     assert!(flooded.outcomes.try_recv().is_err(), "none is dropped");
 }
