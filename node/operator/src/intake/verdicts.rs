@@ -46,8 +46,9 @@ impl Verdicts {
         match validate(&message) {
             Ok(candidate) => {
                 self.accepted(&candidate, clock.slot(), began.elapsed());
-                let urgency = urgency(&candidate, message.data.len(), is_own(&candidate));
-                network.accept(message.receipt, urgency);
+                let role = candidate.message.ssv_message.msg_id.role();
+                let step = Step::of(&candidate, message.data.len());
+                network.accept(message.receipt, urgency(role, step, is_own(&candidate)));
                 Some((candidate, message.from))
             }
             Err(refusal) => {
@@ -101,27 +102,73 @@ impl Verdicts {
     }
 }
 
-/// How soon a message of so many bytes has to be passed on. A member of an own committee may hear it through us alone.
-fn urgency(candidate: &Candidate, bytes: usize, is_own: bool) -> Urgency {
+/// What a message is, as far as its urgency goes.
+#[derive(Debug, Clone, Copy)]
+enum Step {
+    /// Proposal, prepare, commit or round change, of so many bytes.
+    Round(usize),
+    /// The commits of a quorum in one.
+    Decided,
+    /// Partial signatures before consensus.
+    Before,
+    /// Partial signatures of the decided value.
+    After,
+}
+
+impl Step {
+    fn of(candidate: &Candidate, bytes: usize) -> Self {
+        match &candidate.content {
+            Content::PartialSignatures(bundle) if bundle.msg_type == PartialSignatureType::PostConsensus => {
+                Self::After
+            }
+            Content::PartialSignatures(_) => Self::Before,
+            _ if candidate.message.operator_ids.len() > 1 => Self::Decided,
+            _ => Self::Round(bytes),
+        }
+    }
+}
+
+/// How soon a message has to be passed on. A member of an own committee may hear it through us alone.
+fn urgency(role: RunnerRole, step: Step, is_own: bool) -> Urgency {
     let unhurried = if is_own { Urgency::Medium } else { Urgency::Low };
-    match (candidate.message.ssv_message.msg_id.role(), &candidate.content) {
+    let aggregates = matches!(
+        role,
+        RunnerRole::Aggregator | RunnerRole::SyncCommitteeContribution | RunnerRole::AggregatorCommittee
+    );
+    match (role, step) {
         (RunnerRole::Proposer, _) if is_own => Urgency::Now,
         (RunnerRole::Proposer, _) => Urgency::High,
         (RunnerRole::ValidatorRegistration | RunnerRole::VoluntaryExit, _) => unhurried,
         // Selection proofs are sent at the start of the slot, and needed two thirds into it.
-        (
-            RunnerRole::Aggregator | RunnerRole::SyncCommitteeContribution | RunnerRole::AggregatorCommittee,
-            Content::PartialSignatures(bundle),
-        ) if bundle.msg_type != PartialSignatureType::PostConsensus => unhurried,
+        (_, Step::Before) if aggregates => unhurried,
         _ if is_own => Urgency::High,
         // A decided message repeats commits that have been passed on already.
-        _ if candidate.message.operator_ids.len() > 1 => Urgency::Low,
-        _ if bytes >= IDONTWANT_FROM => Urgency::Medium,
-        _ => Urgency::High,
+        (_, Step::Decided) => Urgency::Low,
+        // A vote's round has three steps, so a delay counts thrice; and nothing begins before it has ended.
+        (_, Step::Round(bytes)) if !aggregates && bytes < IDONTWANT_FROM => Urgency::High,
+        _ => Urgency::Medium,
     }
 }
 
 fn count<K: Ord>(counts: &mut BTreeMap<K, u64>, key: K) {
     let count = counts.entry(key).or_default();
     *count = count.saturating_add(1);
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn of_strangers_messages_only_blocks_and_the_rounds_of_votes_leave_at_once() {
+        let steps = [Step::Before, Step::Round(500), Step::Round(IDONTWANT_FROM), Step::Decided, Step::After];
+        let of = |role, is_own| steps.map(|step| urgency(role, step, is_own));
+        let (high, medium, low) = (Urgency::High, Urgency::Medium, Urgency::Low);
+        assert_eq!(of(RunnerRole::Proposer, false), [high; 5]);
+        assert_eq!(of(RunnerRole::Committee, false), [medium, high, medium, low, medium]);
+        assert_eq!(of(RunnerRole::Aggregator, false), [low, medium, medium, low, medium]);
+        assert_eq!(of(RunnerRole::Proposer, true), [Urgency::Now; 5]);
+        assert_eq!(of(RunnerRole::Committee, true), [high; 5]);
+        assert_eq!(of(RunnerRole::Aggregator, true), [medium, high, high, high, high]);
+    }
 }
