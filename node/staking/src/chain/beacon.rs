@@ -99,7 +99,8 @@ impl Beacon {
     /// # Errors
     /// It does not answer, is syncing, or is on another chain.
     pub async fn connect(url: &str, network: &NetworkRules) -> Result<Self, BeaconFailure> {
-        let settings = Settings::new(vec![url.to_owned()], Duration::from_millis(network.slot_millis()));
+        let url = common::urls::only(url).map_err(|why| BeaconFailure(why.to_owned()))?;
+        let settings = Settings::new(vec![url], Duration::from_millis(network.slot_millis()));
         let nodes = BeaconNodes::start(&settings, Expectations::of(network, None));
         let beacon = Self::new(nodes.map_err(|error| BeaconFailure(error.to_string()))?);
         beacon.spec().await?;
