@@ -7,7 +7,7 @@ import { slotsOf } from "../../lib/window.mjs";
 const TIMELY = 2 / 3;
 
 /**
- * A line of the relay's log (`scenarios/relay/relay.mjs`).
+ * A line of the relay's log (`network/relay.mjs`).
  * @typedef {{ type: "registrations", good: ToldRegistration[], bad: ToldRegistration[] }
  *   | { type: "header", slot: number, mode: string } | { type: "unknown" | "error" }} RelayLine
  */

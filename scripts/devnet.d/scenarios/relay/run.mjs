@@ -35,7 +35,7 @@ const relayLog = (layout) => `${layout.logDir}/relay.jsonl`;
 export async function beforeRelay({ layout, processes }, secondsPerSlot) {
   const lateMillis = secondsPerSlot * 500; // half a slot: later than any beacon node waits for a bid
   startScript(processes, "relay", [
-    ...["scenarios/relay/relay.mjs", "--beacon", layout.beaconUrl, "--port", String(layout.relayPort)],
+    ...["network/relay.mjs", "--beacon", layout.beaconUrl, "--port", String(layout.relayPort)],
     ...["--out", relayLog(layout), "--late-millis", String(lateMillis)],
   ]);
   await waitFor("relay", () => request(`${layout.relayUrl}/eth/v1/builder/status`).then(() => true), { deadlineMillis: 20_000 });

@@ -1,18 +1,18 @@
 // A faulty builder relay: it takes registrations and checks their signatures, and answers header requests according to
 // its mode: no bid (204), late, or garbage.
-//   node scenarios/relay/relay.mjs --beacon URL --port N --out FILE --late-millis N
+//   node network/relay.mjs --beacon URL --port N --out FILE --late-millis N
 // `POST /mode` with {"mode":"none"}, {"mode":"late"} or {"mode":"garbage"} changes the mode. What was asked and
 // answered goes to FILE, a line of JSON each.
 import http from "node:http";
 import { parseArgs } from "node:util";
-import { unixMicros } from "../../lib/clock.mjs";
-import { messageOf } from "../../lib/errors.mjs";
-import { exitOnSignal } from "../../lib/exit.mjs";
-import { given } from "../../lib/given.mjs";
-import { bodyOf, listen, request as fetchJson } from "../../lib/http.mjs";
-import { sleep } from "../../lib/wait.mjs";
-import { Journal } from "../../network/proxy/journal.mjs";
-import { readRegistrations } from "../../network/registrations.mjs";
+import { unixMicros } from "../lib/clock.mjs";
+import { messageOf } from "../lib/errors.mjs";
+import { exitOnSignal } from "../lib/exit.mjs";
+import { given } from "../lib/given.mjs";
+import { bodyOf, listen, request as fetchJson } from "../lib/http.mjs";
+import { sleep } from "../lib/wait.mjs";
+import { Journal } from "./proxy/journal.mjs";
+import { readRegistrations } from "./registrations.mjs";
 /** @import { IncomingMessage, ServerResponse } from "node:http" */
 
 const { values: args } = parseArgs({
