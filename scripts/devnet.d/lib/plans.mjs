@@ -11,6 +11,8 @@ export const range = ({ first, last }) => Array.from({ length: last - first + 1 
 /** Of the public networks: round timeouts in milliseconds, and what a node bears of its peers. */
 export const PUBLIC_TIMEOUTS = { quick: 2_000, slow: 120_000 };
 export const PUBLIC_LIMITS = { ipColocation: 10, inboundRate: 8 };
+/** And how many blocks behind the head the contract is read. */
+export const PUBLIC_FOLLOW_DISTANCE = 8;
 
 /** For plans that are not about a fork. */
 const ONE_SET_OF_RULES = { forks: { fulu: 0, boole: 1 }, shardCommitteePeriod: 64 };

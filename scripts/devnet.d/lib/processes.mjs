@@ -5,14 +5,25 @@ import path from "node:path";
 import { waitFor } from "./wait.mjs";
 /** @import { Layout } from "./layout.mjs" */
 
+/** Linux tells programs their times in hundredths of a second. */
+const TICK_MILLIS = 10;
+
+/**
+ * The fields of a process's `stat` that follow its name.
+ * @param {number | undefined} pid
+ */
+function statOf(pid) {
+  const stat = readFileSync(`/proc/${pid}/stat`, "utf8");
+  return stat.slice(stat.lastIndexOf(")") + 2).split(" ");
+}
+
 /**
  * State and start time of a process, so that a reused id is not taken for it. Null when there is none.
  * @param {number} pid
  */
 function inspect(pid) {
   try {
-    const stat = readFileSync(`/proc/${pid}/stat`, "utf8");
-    const fields = stat.slice(stat.lastIndexOf(")") + 2).split(" ");
+    const fields = statOf(pid);
     return { state: fields[0], started: fields[19] };
   } catch {
     if (existsSync("/proc/self/stat")) return null;
@@ -115,6 +126,15 @@ export class Processes {
     const memory = /^VmRSS:\s+(\d+) kB$/m.exec(status);
     if (!memory) throw new Error(`${name} has no memory in use`);
     return Math.round(Number(memory[1]) / 1024);
+  }
+
+  /**
+   * The processor time that a process has used, in all its threads and in the kernel.
+   * @param {string} name
+   */
+  processorMillisOf(name) {
+    const [user, kernel] = statOf(this.#record(name)?.pid).slice(11, 13);
+    return (Number(user) + Number(kernel)) * TICK_MILLIS;
   }
 
   /**

@@ -51,9 +51,12 @@
  * @property {{ ipColocation: number, inboundRate: number }} [limits]
  * @property {string} [logLevel]
  * @property {boolean} [asksBuilder]
+ * @property {Record<number, Record<string, string>>} [habits] by operator and name of a node, the client that the node acts as
  * @property {"geth"} [execution] the execution client, where it is not anvil
  * @property {"mainnet"} [preset] where it is not the minimal one
  * @property {number} [followDistance] blocks; 0 where it is not named
+ * @property {number} [startSlot] genesis lies so many slots back when the beacon nodes start, which spares most of epoch 0; the registrations are older still
+ * @property {number[]} [syncCommittee] the validators that have its seats of the first period, in turn, where these are not drawn
  */
 
 /**

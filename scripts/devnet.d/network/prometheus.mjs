@@ -1,4 +1,4 @@
-// A real Prometheus that scrapes a local network, with alert rules that wait seconds instead of minutes.
+// A real Prometheus that scrapes a local network, with alert rules that wait seconds instead of minutes, or with the rules as they are.
 import { readFileSync, rmSync, writeFileSync } from "node:fs";
 import path from "node:path";
 import { request } from "../lib/http.mjs";
@@ -6,7 +6,7 @@ import { repository } from "../lib/layout.mjs";
 import { waitFor } from "../lib/wait.mjs";
 /** @import { Network } from "./network.mjs" */
 
-const PORT = 7;
+const PORT = 5;
 
 /**
  * Rules with the same conditions, and times that fit a run of minutes.
@@ -28,11 +28,11 @@ const panelsOf = ({ panels = [] }) =>
 export class Prometheus {
   /**
    * @param {Network} net
-   * @param {{ ruleFiles: string[], jobs: Record<string, Record<string, string>>, keepsRanges?: boolean }} input `jobs` has the URLs of the nodes of each job, by name
+   * @param {{ ruleFiles: string[], jobs: Record<string, Record<string, string>>, keepsRanges?: boolean, keepsRules?: boolean }} input `jobs` has the URLs of the nodes of each job, by name
    */
-  constructor({ layout, processes }, { ruleFiles, jobs, keepsRanges }) {
+  constructor({ layout, processes }, { ruleFiles, jobs, keepsRanges, keepsRules }) {
     rmSync(layout.path("prometheus"), { recursive: true, force: true });
-    const rules = ruleFiles.map((file) => shortenWaits(readFileSync(file, "utf8"), keepsRanges));
+    const rules = ruleFiles.map((file) => readFileSync(file, "utf8")).map((text) => (keepsRules ? text : shortenWaits(text, keepsRanges)));
     rules.forEach((text, index) => writeFileSync(layout.path(`rules-${index}.yml`), text));
     /** The names of all alerts. */
     this.alerts = [...rules.join("\n").matchAll(/- alert: (\w+)/g)].map(([, name]) => name);

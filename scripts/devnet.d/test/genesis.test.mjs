@@ -30,3 +30,9 @@ test("a deposit whose signature is wrong makes no validator", () => {
   const deposit = { ...depositOf(config, 20), signature: depositOf(config, 19).signature };
   assert.throws(() => createGenesis({ validators: 16, deposits: [deposit], ...chain }), /1 deposits are not valid/);
 });
+
+test("a sync committee that is named has its members' keys in turn", () => {
+  const genesis = createGenesis({ validators: 16, syncMembers: [3, 9], ...chain });
+  const seats = genesis.state.currentSyncCommittee.pubkeys.getAllReadonly().map(hex);
+  assert.deepEqual(seats, seats.map((_key, seat) => keys(genesis)[seat % 2 === 0 ? 3 : 9]));
+});

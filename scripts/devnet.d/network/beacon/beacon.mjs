@@ -14,6 +14,7 @@ import { BeaconStateView, createBeaconStateView, isStatePostBellatrix } from "@l
 import { LogLevel, toRootHex } from "@lodestar/utils";
 import { generateKeyPair } from "@libp2p/crypto/keys";
 import { given } from "../../lib/given.mjs";
+import { parseRanges } from "../../lib/interop.mjs";
 import { mockExecution, realExecution } from "./execution.mjs";
 import { createGenesis } from "./genesis.mjs";
 import { ssz, sszTypesFor } from "@lodestar/types";
@@ -41,6 +42,7 @@ const { values: args } = parseArgs({
     "gloas-epoch": { type: "string", default: "Infinity" },
     "shard-committee-period": { type: "string", default: "64" },
     "withdrawability-delay": { type: "string", default: "256" },
+    "sync-committee": { type: "string" },
     peer: { type: "string", multiple: true, default: [] },
     builder: { type: "string" },
     deposits: { type: "string" },
@@ -83,6 +85,7 @@ const { config, state, pubkeyCache } = createGenesis({
   secondsPerSlot: Number(args["seconds-per-slot"]),
   genesisTime,
   executionHead: args["execution-head"],
+  syncMembers: args["sync-committee"] ? parseRanges(args["sync-committee"]) : [],
   fuluEpoch: Number(args["fulu-epoch"]),
   gloasEpoch: Number(args["gloas-epoch"]),
   shardCommitteePeriod: Number(args["shard-committee-period"]),

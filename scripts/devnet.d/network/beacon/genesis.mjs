@@ -1,9 +1,10 @@
 // Chain configuration and genesis state: interop validators, every fork up to Electra active from
 // genesis, Fulu and Gloas from epochs of choice.
+import { PublicKey, aggregatePublicKeys } from "@chainsafe/blst";
 import { Tree, toGindex } from "@chainsafe/persistent-merkle-tree";
 import { createBeaconConfig, createChainForkConfig } from "@lodestar/config";
 import { mainnetChainConfig, minimalChainConfig } from "@lodestar/config/configs";
-import { ACTIVE_PRESET, ForkSeq } from "@lodestar/params";
+import { ACTIVE_PRESET, ForkSeq, SYNC_COMMITTEE_SIZE } from "@lodestar/params";
 import { createCachedBeaconState } from "@lodestar/state-transition";
 import { ssz } from "@lodestar/types";
 import { bytesOf } from "../../lib/hex.mjs";
@@ -12,14 +13,14 @@ import { createPubkeyCache } from "../../node_modules/@lodestar/state-transition
 import { initializeProposerLookahead } from "../../node_modules/@lodestar/state-transition/lib/util/fulu.js";
 import { interopDeposits } from "../../node_modules/@lodestar/beacon-node/lib/node/utils/interop/deposits.js";
 import { getInteropState } from "../../node_modules/@lodestar/beacon-node/lib/node/utils/interop/state.js";
-/** @import { ChainForkConfig } from "@lodestar/config" */
+/** @import { ChainConfig, ChainForkConfig } from "@lodestar/config" */
 /** @import { BeaconStateFulu, CachedBeaconStateElectra } from "@lodestar/state-transition" */
 /** @import { DepositEntry } from "../../lib/types.mjs" */
 
-/** @typedef {{ secondsPerSlot: number, fuluEpoch: number, gloasEpoch: number, shardCommitteePeriod: number, withdrawabilityDelay?: number }} Chain */
+/** @typedef {{ secondsPerSlot: number, fuluEpoch: number, gloasEpoch: number, shardCommitteePeriod: number, withdrawabilityDelay?: number, overrides?: Partial<ChainConfig> }} Chain */
 
 /** @param {Chain} chain */
-function chainConfig({ secondsPerSlot, fuluEpoch, gloasEpoch, shardCommitteePeriod, withdrawabilityDelay }) {
+function chainConfig({ secondsPerSlot, fuluEpoch, gloasEpoch, shardCommitteePeriod, withdrawabilityDelay, overrides }) {
   // The genesis block has no payload beside it, on which the first block of Gloas could build.
   if (!(gloasEpoch > 0)) throw new Error("Gloas begins at epoch 1 or later");
   const preset = ACTIVE_PRESET === "minimal" ? minimalChainConfig : mainnetChainConfig;
@@ -41,6 +42,7 @@ function chainConfig({ secondsPerSlot, fuluEpoch, gloasEpoch, shardCommitteePeri
     // The operators hold this against the execution chain of their network file.
     DEPOSIT_CHAIN_ID: CHAIN_ID,
     DEPOSIT_NETWORK_ID: CHAIN_ID,
+    ...overrides,
   });
 }
 
@@ -67,11 +69,23 @@ function depositsOf(config, count, first) {
 }
 
 /**
+ * Gives the seats of the first sync committee to `members` in turn.
+ * @param {BeaconStateFulu} state
+ * @param {number[]} members
+ */
+function seatSyncCommittee(state, members) {
+  const pubkeys = Array.from({ length: SYNC_COMMITTEE_SIZE }, (_unused, seat) => state.validators.getReadonly(members[seat % members.length]).pubkey);
+  const aggregatePubkey = aggregatePublicKeys(pubkeys.map((bytes) => PublicKey.fromBytes(bytes))).toBytes();
+  state.currentSyncCommittee = ssz.altair.SyncCommittee.toViewDU({ pubkeys, aggregatePubkey });
+}
+
+/**
  * Configuration, state and public keys of a new chain; `genesisTime` in Unix seconds. `deposits` are those of its first validators, the others
  * are interop validators. `executionHead` is the hash of the block of a real execution client that the first payload builds on.
- * @param {{ validators: number, deposits?: DepositEntry[], genesisTime: number, executionHead?: string } & Chain} input
+ * `syncMembers` are the first sync committee, where it is not drawn.
+ * @param {{ validators: number, deposits?: DepositEntry[], genesisTime: number, executionHead?: string, syncMembers?: number[] } & Chain} input
  */
-export function createGenesis({ validators, deposits = [], genesisTime, executionHead, ...chain }) {
+export function createGenesis({ validators, deposits = [], genesisTime, executionHead, syncMembers = [], ...chain }) {
   const forkConfig = chainConfig(chain);
   const all = depositsOf(forkConfig, validators, deposits);
   // Without the tree, Lodestar hashes all earlier deposits again for each one.
@@ -79,6 +93,7 @@ export function createGenesis({ validators, deposits = [], genesisTime, executio
   // A deposit with a wrong signature makes no validator, and the indices of all others would be others.
   if (state.validators.length !== validators) throw new Error(`${validators - state.validators.length} deposits are not valid`);
   if (executionHead) Object.assign(/** @type {BeaconStateFulu} */ (state).latestExecutionPayloadHeader, { blockHash: bytesOf(executionHead), gasLimit: GAS_LIMIT });
+  if (syncMembers.length > 0) seatSyncCommittee(/** @type {BeaconStateFulu} */ (state), syncMembers);
   state.commit(); // a clone drops uncommitted changes, such as the genesis time
   const config = createBeaconConfig(forkConfig, state.genesisValidatorsRoot);
 

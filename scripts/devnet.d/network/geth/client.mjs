@@ -1,7 +1,7 @@
 // geth as the execution client of a network: its genesis, the registry, and its hand-over to the beacon node.
 import { spawnSync } from "node:child_process";
 import { randomBytes } from "node:crypto";
-import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
+import { cpSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import path from "node:path";
 import { firstSlotOf } from "../../lib/beacon-api.mjs";
 import { outputOf } from "../../lib/command.mjs";
@@ -9,8 +9,9 @@ import { hex, prefixedHex } from "../../lib/hex.mjs";
 import { rpc } from "../../lib/http.mjs";
 import { CHAIN_ID, GAS_LIMIT, range, repository } from "../../lib/layout.mjs";
 import { waitFor } from "../../lib/wait.mjs";
-import { startScript } from "../setup/consensus.mjs";
+import { accepts, startScript } from "../setup/consensus.mjs";
 import { ACCOUNTS, ACCOUNT_COUNT, addressOf, secretOf } from "./accounts.mjs";
+import { commitBlock } from "./blocks.mjs";
 import { quantity, signTransaction } from "./transactions.mjs";
 /** @import { Layout } from "../../lib/layout.mjs" */
 /** @import { Processes } from "../../lib/processes.mjs" */
@@ -56,24 +57,38 @@ async function genesisWith(funded) {
 }
 
 /**
- * Returns the hash of its newest block.
+ * Each beacon node drives a geth of its own. The first is the one that operators and scripts ask.
+ * @param {Layout} layout
+ */
+const clientsOf = (layout) =>
+  layout.beacons.map(({ name }, at) => ({
+    name: at === 0 ? "execution" : `execution-of-${name}`,
+    data: at === 0 ? filesOf(layout).data : layout.path("execution", `data-of-${name}`),
+    enginePort: layout.enginePort - at,
+    // the miner and the relay build their blocks with `testing`
+    http: at === 0 ? ["--http", "--http.addr", HOST, "--http.port", String(layout.executionPort), "--http.api", "eth,net,web3,testing"] : [],
+  }));
+
+/**
+ * Returns the hash of the newest block of the first one.
  * @param {Layout} layout
  * @param {Processes} processes
+ * @param {ReturnType<typeof clientsOf>[number]} client
  * @param {string[]} [flags]
  */
-async function launch(layout, processes, flags = []) {
-  const { data, config, jwt } = filesOf(layout);
-  processes.start("execution", {
+async function launch(layout, processes, { name, data, enginePort, http }, flags = []) {
+  const { config, jwt } = filesOf(layout);
+  processes.start(name, {
     command: PROGRAM,
     args: [
       ...["--config", config, "--datadir", data, "--networkid", String(CHAIN_ID), "--syncmode", "full", "--cache", "256"],
       ...["--nodiscover", "--bootnodes", "", "--nat", "none", "--maxpeers", "0", "--ipcdisable"],
-      // the miner and the relay build their blocks with `testing`
-      ...["--http", "--http.addr", HOST, "--http.port", String(layout.executionPort), "--http.api", "eth,net,web3,testing"],
-      ...["--authrpc.addr", HOST, "--authrpc.port", String(layout.enginePort), "--authrpc.jwtsecret", jwt, ...flags],
+      ...http,
+      ...["--authrpc.addr", HOST, "--authrpc.port", String(enginePort), "--authrpc.jwtsecret", jwt, ...flags],
     ],
     cwd: layout.dir,
   });
+  await waitFor(name, () => accepts(enginePort));
   /** @type {() => Promise<{ hash: string }>} */
   const head = () => rpc(layout.executionUrl, "eth_getBlockByNumber", ["latest", false]);
   return (await waitFor("geth", head)).hash;
@@ -81,7 +96,7 @@ async function launch(layout, processes, flags = []) {
 
 /** @type {ExecutionClient} */
 export const geth = {
-  async start(layout, processes) {
+  async start(layout, processes, behindSeconds = 0) {
     const files = filesOf(layout);
     const accounts = range({ first: 0, last: ACCOUNT_COUNT - 1 });
     const addresses = accounts.map(addressOf);
@@ -90,8 +105,8 @@ export const geth = {
     writeFileSync(files.config, NO_PEERS);
     writeFileSync(files.jwt, hex(randomBytes(32)), { mode: 0o600 });
     await outputOf(PROGRAM, ["init", "--datadir", files.data, files.genesis]);
-    await launch(layout, processes);
-    startScript(processes, "miner", ["network/geth/miner.mjs", "--execution", layout.executionUrl]);
+    await launch(layout, processes, clientsOf(layout)[0]);
+    startScript(processes, "miner", ["network/geth/miner.mjs", "--execution", layout.executionUrl, "--behind", String(behindSeconds)]);
     return { available_accounts: addresses, private_keys: accounts.map((account) => prefixedHex(secretOf(account))) };
   },
 
@@ -107,13 +122,21 @@ export const geth = {
     return { address, block: Number(blockNumber) };
   },
 
+  async catchUp({ executionUrl, plan: { followDistance = 0 } }, processes) {
+    await processes.stop("miner");
+    const now = Math.floor(Date.now() / 1000);
+    for (let ago = followDistance; ago >= 0; ago--) await commitBlock(executionUrl, now - ago);
+  },
+
   // Amsterdam must begin with Gloas, whose time is known only when the set-up is over, however long it took: geth is told by a restart.
   async handOver(layout, processes, { genesisTime, secondsPerSlot }) {
     await processes.stop("miner");
     await processes.stop("execution");
     const { gloas } = layout.plan.forks;
     const fork = gloas === undefined ? [] : ["--override.amsterdam", String(genesisTime + firstSlotOf(gloas) * secondsPerSlot)];
-    const head = await launch(layout, processes, fork);
-    return { engine: { url: `http://${HOST}:${layout.enginePort}`, jwtFile: filesOf(layout).jwt, head } };
+    const clients = clientsOf(layout);
+    for (const { data } of clients.slice(1)) cpSync(clients[0].data, data, { recursive: true });
+    const [head] = await Promise.all(clients.map((client) => launch(layout, processes, client, fork)));
+    return { engine: { urls: clients.map(({ enginePort }) => `http://${HOST}:${enginePort}`), jwtFile: filesOf(layout).jwt, head } };
   },
 };

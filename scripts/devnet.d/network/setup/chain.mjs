@@ -21,7 +21,7 @@ const READY_DEADLINE_MILLIS = 90_000;
 
 /**
  * Starts the chain of the layout's plan, with the recorder and the helper; returns the time of its genesis, `genesisDelaySeconds`
- * after the start of the beacon nodes. `beaconOptions` are those of `startBeacons`.
+ * after the start of the beacon nodes, less the plan's `startSlot`. `beaconOptions` are those of `startBeacons`; `startNodes` starts other beacon nodes than ours.
  * @param {object} input
  * @param {Layout} input.layout
  * @param {Processes} input.processes
@@ -30,13 +30,16 @@ const READY_DEADLINE_MILLIS = 90_000;
  * @param {number} input.genesisDelaySeconds
  * @param {(text: string) => void} input.step
  * @param {BeaconOptions} [input.beaconOptions]
+ * @param {typeof startBeacons} [input.startNodes]
  */
-export async function startChain({ layout, processes, program, secondsPerSlot, genesisDelaySeconds, step, beaconOptions = {} }) {
+export async function startChain({ layout, processes, program, secondsPerSlot, genesisDelaySeconds, step, beaconOptions = {}, startNodes = startBeacons }) {
   const { plan } = layout;
   const capstan = new Capstan(program);
   step("starting the execution client, deploying the registry");
   const execution = plan.execution === "geth" ? (await import("../geth/client.mjs")).geth : anvil;
-  const accounts = await execution.start(layout, processes);
+  // Shares that were registered before genesis sit out no epoch, and its very second is not before it.
+  const behindSeconds = (plan.startSlot ?? 0) * secondsPerSlot;
+  const accounts = await execution.start(layout, processes, behindSeconds > 0 ? behindSeconds + secondsPerSlot : 0);
   writeAccountKeys(layout, accounts);
   const contract = await execution.deployRegistry(layout);
   writeNetworkFile(layout, { contract, secondsPerSlot });
@@ -73,11 +76,12 @@ export async function startChain({ layout, processes, program, secondsPerSlot, g
     beaconOptions = { ...beaconOptions, deposits };
   }
 
-  const genesisTime = Math.floor(Date.now() / 1000) + genesisDelaySeconds;
+  if (behindSeconds > 0) await execution.catchUp(layout, processes, secondsPerSlot);
+  const genesisTime = Math.floor(Date.now() / 1000) + genesisDelaySeconds - behindSeconds;
   saveState(layout, { program, secondsPerSlot, genesisTime, contract, accounts: accounts.available_accounts, operators, clusters, changes: [] });
-  step(`starting ${plan.beacons.length === 1 ? "the beacon node" : `${plan.beacons.length} beacon nodes`}, genesis in ${genesisDelaySeconds} s`);
+  step(`starting ${plan.beacons.length === 1 ? "the beacon node" : `${plan.beacons.length} beacon nodes`}, genesis in ${genesisDelaySeconds} s${behindSeconds > 0 ? ` less ${plan.startSlot} slots` : ""}`);
   const clock = { genesisTime, secondsPerSlot };
-  await startBeacons(layout, processes, { ...clock, ...beaconOptions, ...(await execution.handOver?.(layout, processes, clock)) });
+  await startNodes(layout, processes, { ...clock, ...beaconOptions, ...(await execution.handOver?.(layout, processes, clock)) });
   startRecorder(layout, processes);
   if (plan.helper) startHelper(layout, processes, plan.helper);
   return genesisTime;

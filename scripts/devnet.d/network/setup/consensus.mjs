@@ -20,9 +20,9 @@ export function startScript(processes, name, args) {
 
 /**
  * `builder` is the URL of a relay; `isBlinded` makes the nodes answer with blinded blocks of their own payloads; `deposits` is a file with the
- * deposits of the first validators; `engine` is a real execution client in the place of the mock, with the block that the chain begins on;
+ * deposits of the first validators; `engine` has a real execution client for each node in the place of the mock, with the block that the chain begins on;
  * `emptySlots` are the places in every epoch whose blocks get lost, and `lostSlots` are single slots.
- * @typedef {{ builder?: string, isBlinded?: boolean, deposits?: string, engine?: { url: string, jwtFile: string, head: string }, emptySlots?: number[], lostSlots?: number[] }} BeaconOptions
+ * @typedef {{ builder?: string, isBlinded?: boolean, deposits?: string, engine?: { urls: string[], jwtFile: string, head: string }, emptySlots?: number[], lostSlots?: number[] }} BeaconOptions
  */
 
 /**
@@ -32,8 +32,8 @@ export function startScript(processes, name, args) {
  * @param {{ genesisTime: number, secondsPerSlot: number } & BeaconOptions} input
  */
 export async function startBeacons(layout, processes, { genesisTime, secondsPerSlot, builder, isBlinded = false, deposits, engine, emptySlots = [], lostSlots = [] }) {
-  const { forks, shardCommitteePeriod, withdrawabilityDelay, validators } = layout.plan;
-  for (const { name, port } of layout.beacons) {
+  const { forks, shardCommitteePeriod, withdrawabilityDelay, validators, syncCommittee } = layout.plan;
+  for (const [at, { name, port }] of layout.beacons.entries()) {
     const peers = layout.beacons.filter((other) => other.name !== name).flatMap(({ url }) => ["--peer", url]);
     startScript(processes, name, [
       ...["network/beacon/beacon.mjs", "--port", String(port), "--dir", layout.path(name)],
@@ -41,16 +41,19 @@ export async function startBeacons(layout, processes, { genesisTime, secondsPerS
       ...["--fulu-epoch", String(forks.fulu), "--gloas-epoch", String(forks.gloas ?? Infinity)],
       ...["--shard-committee-period", String(shardCommitteePeriod), ...peers],
       ...(withdrawabilityDelay === undefined ? [] : ["--withdrawability-delay", String(withdrawabilityDelay)]),
+      ...(syncCommittee ? ["--sync-committee", syncCommittee.join()] : []),
       ...(builder ? ["--builder", builder] : []),
       ...(deposits ? ["--deposits", deposits] : []),
-      ...(engine ? ["--engine", engine.url, "--jwt-file", engine.jwtFile, "--execution-head", engine.head] : []),
+      ...(engine ? ["--engine", engine.urls[at], "--jwt-file", engine.jwtFile, "--execution-head", engine.head] : []),
       ...emptySlots.flatMap((place) => ["--empty-slot", String(place)]),
       ...lostSlots.flatMap((slot) => ["--lost-slot", String(slot)]),
       ...(isBlinded ? ["--blinded-local"] : []),
       ...(layout.plan.isTimed ? ["--verify-last"] : []),
     ]);
   }
-  await Promise.all(layout.beacons.map(({ name, url }) => waitFor(name, () => new BeaconApi(url).clock(), { deadlineMillis: 60_000 })));
+  // Each validator's deposit is signed and verified first.
+  const deadlineMillis = 60_000 + 20 * validators;
+  await Promise.all(layout.beacons.map(({ name, url }) => waitFor(name, () => new BeaconApi(url).clock(), { deadlineMillis })));
 }
 
 /**
@@ -82,7 +85,7 @@ export function startRecorder(layout, processes) {
  */
 export async function startProxies(layout, processes) {
   const nodes = [{ name: "execution", port: layout.executionPort }, ...layout.beacons];
-  const proxies = layout.plan.operators.flatMap((operator) => nodes.map(({ name, port }) => `${operator}-${name}=${layout.ports(operator)[name]}:${port}`));
+  const proxies = layout.plan.operators.flatMap((operator) => nodes.map(({ name, port }) => `${operator}-${name}=${layout.ports(operator)[name]}:${port}:${layout.plan.habits?.[operator][name] ?? ""}`));
   startScript(processes, "proxy", ["network/proxy/proxy.mjs", "--dir", layout.logDir, "--control", String(layout.proxyControlPort), ...proxies.flatMap((proxy) => ["--proxy", proxy])]);
   const ports = [layout.proxyControlPort, ...layout.plan.operators.flatMap((operator) => nodes.map(({ name }) => layout.ports(operator)[name]))];
   await Promise.all(ports.map((port) => waitFor(`proxy on port ${port}`, () => accepts(port), { deadlineMillis: 20_000 })));

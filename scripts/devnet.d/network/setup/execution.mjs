@@ -26,9 +26,10 @@ function anvilBinary() {
  * Starts the execution client; returns its funded accounts.
  * @param {Layout} layout
  * @param {Processes} processes
+ * @param {number} [behindSeconds]
  * @returns {Promise<Accounts>}
  */
-async function startAnvil(layout, processes) {
+async function startAnvil(layout, processes, behindSeconds = 0) {
   mkdirSync(layout.path("execution"), { recursive: true });
   const accountsFile = layout.path("execution", "accounts.json");
   processes.start("execution", {
@@ -36,7 +37,7 @@ async function startAnvil(layout, processes) {
     args: [
       ...["--host", "127.0.0.1", "--port", String(layout.executionPort), "--chain-id", String(CHAIN_ID)],
       ...["--block-time", String(EXECUTION_BLOCK_SECONDS), "--silent", "--config-out", accountsFile],
-      ...["--state", layout.path("execution", "state.json"), "--state-interval", "5"],
+      ...(behindSeconds > 0 ? ["--timestamp", String(Math.floor(Date.now() / 1000) - behindSeconds)] : []),
     ],
     cwd: layout.dir,
   });
@@ -62,11 +63,21 @@ export function writeAccountKeys(layout, { private_keys: keys }) {
 /**
  * What the set-up asks of an execution client.
  * @typedef {object} ExecutionClient
- * @property {(layout: Layout, processes: Processes) => Promise<Accounts>} start it makes blocks from then on
+ * @property {(layout: Layout, processes: Processes, behindSeconds?: number) => Promise<Accounts>} start it makes blocks from then on, by a clock that is so far behind
+ * @property {(layout: Layout, processes: Processes, secondsPerSlot: number) => Promise<void>} catchUp sets that clock right, and makes blocks until one of
+ *   the present is beyond the follow distance
  * @property {(layout: Layout) => Promise<Contract>} deployRegistry account 0 deploys
  * @property {(layout: Layout, processes: Processes, clock: { genesisTime: number, secondsPerSlot: number }) => Promise<BeaconOptions>} [handOver] leaves
  *   the making of blocks to the beacon node, and says what that must know
  */
 
 /** @type {ExecutionClient} */
-export const anvil = { start: startAnvil, deployRegistry: (layout) => deploy({ url: layout.executionUrl }) };
+export const anvil = {
+  start: startAnvil,
+  deployRegistry: (layout) => deploy({ url: layout.executionUrl }),
+  async catchUp({ executionUrl: url, plan: { followDistance = 0 } }, _processes, secondsPerSlot) {
+    await rpc(url, "evm_setTime", [Math.floor(Date.now() / 1000)]);
+    await rpc(url, "anvil_mine", [followDistance + 1, 0]);
+    await rpc(url, "evm_setIntervalMining", [secondsPerSlot]);
+  },
+};

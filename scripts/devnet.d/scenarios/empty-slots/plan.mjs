@@ -1,8 +1,8 @@
 // The network of the scenario `empty-slots`, and which of its slots have no block.
+import { PUBLIC_FOLLOW_DISTANCE } from "../../lib/plans.mjs";
 /** @import { Plan } from "../../lib/types.mjs" */
 
-/** That of the public networks, in blocks. */
-export const FOLLOW_DISTANCE = 8;
+export const FOLLOW_DISTANCE = PUBLIC_FOLLOW_DISTANCE;
 /** Of the mainnet preset. The registry's allowed age, an epoch, must exceed the follow distance. */
 const EPOCH_SLOTS = 32;
 /** So many empty slots come in a row, around the beginning of an epoch: its checkpoint is an older block then. */
