@@ -7,6 +7,7 @@ import { lostSlots, planOf, readSchedule } from "./bad-days/schedule.mjs";
 import { runBlinded } from "./blinded/run.mjs";
 import { runCeremony } from "./ceremony/run.mjs";
 import { runChain } from "./chain/run.mjs";
+import { CLIENTS, runClients } from "./clients/run.mjs";
 import { runCopies } from "./copies/run.mjs";
 import { EMPTY_SLOTS, emptyPlaces } from "./empty-slots/plan.mjs";
 import { runEmptySlots } from "./empty-slots/run.mjs";
@@ -16,6 +17,8 @@ import { runFaults } from "./faults/run.mjs";
 import { runFinality } from "./finality/run.mjs";
 import { GETH, beforeGeth, runGeth } from "./geth/run.mjs";
 import { FORKS as GLOAS_FORKS, runGloas } from "./gloas/run.mjs";
+import { planOf as mixedPlanOf, readSettings } from "./go-node/plan.mjs";
+import { needsGoNode, runGoNode, startMixed } from "./go-node/run.mjs";
 import { INSTALL, beforeInstall, needsContainers, runInstall } from "./install/run.mjs";
 import { KILLS, runKills } from "./kills/run.mjs";
 import { LARGE } from "./large/plan.mjs";
@@ -25,9 +28,13 @@ import { runMoved } from "./moved/run.mjs";
 import { MOVES } from "./moves/plan.mjs";
 import { runMoves } from "./moves/run.mjs";
 import { runPool } from "./pool/run.mjs";
+import { PRYSM } from "./prysm/plan.mjs";
+import { needsPrysm, runPrysm, startPrysm } from "./prysm/run.mjs";
 import { beforeRelay, runRelay } from "./relay/run.mjs";
 import { SIGNER, runSigner } from "./signer/run.mjs";
 import { runSlow } from "./slow/run.mjs";
+import { SSV_DKG, needsSsvDkg, runSsvDkg } from "./ssv-dkg/run.mjs";
+import { startServers } from "./ssv-dkg/servers.mjs";
 import { startEtcd } from "./standby/etcd.mjs";
 import { STANDBY } from "./standby/plan.mjs";
 import { runStandby } from "./standby/run.mjs";
@@ -60,9 +67,11 @@ const settled = (name, forks) => ({ ...ALL_DUTIES, name, forks, doppelganger: []
  * @property {() => unknown} [needs]
  * @property {string[]} [tools]
  * @property {(net: Network, secondsPerSlot: number) => Promise<unknown>} [before]
+ * @property {(net: Network, input: { secondsPerSlot: number, step: (text: string) => void }) => Promise<unknown>} [start] in the place of the usual network
  * @property {(layout: Layout) => BeaconOptions} [beaconOptions]
  * @property {number} [secondsPerSlot]
  * @property {number} [minSecondsPerSlot] the command line may ask for more
+ * @property {boolean} [isIsolated] it runs in a network namespace that has the loopback device alone
  * @property {boolean} [isOnRequest] it runs only when it is named
  * @property {boolean} [isOpenEnded] its length is configurable or of no concern, so a run with it has no deadline
  * @property {number} [budgetSeconds] its own deadline, in the place of a share in that of all scenarios
@@ -104,6 +113,7 @@ export const SCENARIOS = {
   // The earlier release's data is of a chain with these slots.
   install: { plan: INSTALL, needs: needsContainers, before: beforeInstall, run: runInstall, secondsPerSlot: 3, isOnRequest: true },
   upkeep: { plan: UPKEEP, needs: countOfChanges, run: runUpkeep, isOnRequest: true, isOpenEnded: true },
+  clients: { plan: CLIENTS, run: runClients, isOnRequest: true, budgetSeconds: 240 },
   kills: { plan: KILLS, run: runKills, isOnRequest: true },
   // etcd's shortest lease is two seconds: half a slot, as on the public networks.
   standby: { plan: STANDBY, needs: faketimeLibrary, before: startEtcd, run: runStandby, tools: ["listener", "records"], secondsPerSlot: 4, isOnRequest: true, isOpenEnded: true },
@@ -112,5 +122,19 @@ export const SCENARIOS = {
   pool: { plan: POOL, run: runPool, secondsPerSlot: 2, isOnRequest: true },
   large: { plan: LARGE, needs: needsGeth, run: runLarge, secondsPerSlot: 2, isOnRequest: true },
   moves: { plan: MOVES, run: runMoves, isOnRequest: true },
+  prysm: { plan: PRYSM, needs: needsPrysm, start: startPrysm, run: runPrysm, secondsPerSlot: 12, isIsolated: true, isOnRequest: true, isOpenEnded: true },
+  "go-node": {
+    get plan() {
+      return mixedPlanOf(readSettings());
+    },
+    needs: needsGoNode,
+    start: startMixed,
+    run: runGoNode,
+    secondsPerSlot: 12,
+    isIsolated: true,
+    isOnRequest: true,
+    isOpenEnded: true,
+  },
+  "ssv-dkg": { plan: SSV_DKG, needs: needsSsvDkg, start: startServers, run: runSsvDkg, isIsolated: true, isOnRequest: true, budgetSeconds: 300 },
   slow: { plan: { ...settled("slow", { fulu: 0, boole: 1 }), timeouts: PUBLIC_TIMEOUTS }, run: runSlow, secondsPerSlot: 12, isOnRequest: true, isOpenEnded: true },
 };

@@ -2,6 +2,7 @@
 import { fork } from "node:child_process";
 import { once } from "node:events";
 import { cpSync, existsSync, rmSync } from "node:fs";
+import { ISOLATED_NODE } from "../lib/isolation.mjs";
 import { Layout } from "../lib/layout.mjs";
 import { Processes, endAll } from "../lib/processes.mjs";
 import { Network } from "../network/network.mjs";
@@ -26,7 +27,8 @@ export async function runScenario(name, { scenario, options, program, tools, rep
     clearFolder(layout, net.processes);
     rmSync(kept, { recursive: true, force: true });
     await scenario.before?.(net, secondsPerSlot);
-    await net.start({ secondsPerSlot, step, beaconOptions: scenario.beaconOptions?.(layout) });
+    if (scenario.start) await scenario.start(net, { secondsPerSlot, step });
+    else await net.start({ secondsPerSlot, step, beaconOptions: scenario.beaconOptions?.(layout) });
     await scenario.run(net, options);
   } catch (error) {
     report.broken(`the scenario ${name}`, error);
@@ -51,15 +53,16 @@ export async function runScenario(name, { scenario, options, program, tools, rep
  */
 
 /**
- * The same in a program of its own, for a plan with another preset than this program has. Its verdicts count in `report`.
+ * The same in a program of its own, for a plan with another preset than this program has, or in a network namespace. Its verdicts count in `report`.
  * @param {string} name
  * @param {Run} run
  */
 export async function runApart(name, { scenario, options: { faults: _faults, ...options }, program, tools, report, step }) {
   /** @type {Order} */
   const order = { name, options, program, tools };
-  const env = { ...process.env, CAPSTAN_DEVNET_PRESET: scenario.plan.preset, LODESTAR_PRESET: scenario.plan.preset };
-  const child = fork(new URL("./apart.mjs", import.meta.url), [JSON.stringify(order)], { env });
+  const { preset = "minimal" } = scenario.plan;
+  const env = { ...process.env, CAPSTAN_DEVNET_PRESET: preset, LODESTAR_PRESET: preset };
+  const child = fork(new URL("./apart.mjs", import.meta.url), [JSON.stringify(order)], { env, ...(scenario.isIsolated ? ISOLATED_NODE : {}) });
   child.on("message", (/** @type {Told} */ told) => {
     if ("step" in told) step(told.step);
     else if ("section" in told) report.section(told.section);

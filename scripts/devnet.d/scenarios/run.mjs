@@ -30,7 +30,7 @@ export async function runScenarios({ names, ...options }) {
   let sharedMillis = 0;
   for (const [name, scenario] of chosen) {
     const before = Date.now();
-    await (scenario.plan.preset ? runApart : runScenario)(name, { scenario, options, program, tools, report, step });
+    await (scenario.plan.preset || scenario.isIsolated ? runApart : runScenario)(name, { scenario, options, program, tools, report, step });
     const millis = Date.now() - before;
     const took = Math.round(millis / 1000);
     if (scenario.budgetSeconds === undefined) {

@@ -1,0 +1,53 @@
+// What the Go node says of its peers, in its log and its metrics: pure judgements.
+
+/**
+ * A line of its log; `M` is the message. The other fields are those of "peer scores".
+ * @typedef {{ M: string, peer_id?: string, peer_score?: string, connected?: boolean, p4_invalid_message_deliveries?: number, p7_behavior_penalty?: number }} GoLine
+ */
+
+/** @typedef {{ name: string, labels: string, value: number }} Sample */
+
+/**
+ * @param {string} text
+ * @returns {Sample[]}
+ */
+export const readMetrics = (text) => [...text.matchAll(/^(\w+)(?:\{(.*)\})? (\S+)$/gm)].map(([, name, labels = "", value]) => ({ name, labels, value: Number(value) }));
+
+/**
+ * @param {Sample[]} samples
+ * @param {string} name
+ */
+export const totalOf = (samples, name) => samples.reduce((sum, sample) => sum + (sample.name === name ? sample.value : 0), 0);
+
+/**
+ * How many messages were accepted, and how many were ignored and rejected for each reason.
+ * @param {Sample[]} samples
+ */
+export function verdictsIn(samples) {
+  const nameOf = (/** @type {string} */ verdict) => `ssv_p2p_message_validations_${verdict}_total`;
+  /** @param {string} verdict */
+  const byReason = (verdict) => {
+    /** @type {Map<string, number>} */
+    const counts = new Map();
+    for (const { labels, value } of samples.filter(({ name }) => name === nameOf(verdict))) {
+      const reason = /discard_reason="([^"]*)"/.exec(labels)?.[1] ?? "no reason";
+      counts.set(reason, (counts.get(reason) ?? 0) + value);
+    }
+    return [...counts].filter(([, count]) => count > 0).map(([reason, count]) => `[${count} ${reason}]`);
+  };
+  return { accepted: totalOf(samples, nameOf("accepted")), ignored: byReason("ignored"), rejected: byReason("rejected") };
+}
+
+/**
+ * A peer is good if it never had a penalty or a score below 0, and is connected and has earned a score at the last look. Of one that was never looked
+ * at, that is not known.
+ * @param {GoLine[]} lines
+ * @param {string} peer its id
+ */
+export function judgePeer(lines, peer) {
+  const looks = lines.filter((line) => line.M === "peer scores" && line.peer_id === peer);
+  const scores = looks.map((look) => Number(look.peer_score));
+  const penalized = looks.filter((look) => look.p4_invalid_message_deliveries !== 0 || look.p7_behavior_penalty !== 0).length;
+  const [least, last, isConnected] = [Math.min(...scores), scores.at(-1) ?? Number.NaN, looks.at(-1)?.connected === true];
+  return { looks: looks.length, least, last, penalized, isConnected, isGood: isConnected && last > 0 && least >= 0 && penalized === 0 };
+}

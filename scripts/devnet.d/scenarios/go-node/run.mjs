@@ -1,0 +1,185 @@
+// Two Capstans and two Go nodes in one committee. Every quorum has both kinds, so what is in the chain is their common work.
+import { claimBlocks, claimSync, claimVotes, noteRefusals } from "../../judge/claims.mjs";
+import { ratio } from "../../judge/inclusion.mjs";
+import { noteLedgers } from "../../judge/ledger-claims.mjs";
+import { claimNoSlashableVotes } from "../../judge/safety.mjs";
+import { firstSlotOf } from "../../lib/beacon-api.mjs";
+import { request } from "../../lib/http.mjs";
+import { needsIsolation } from "../../lib/isolation.mjs";
+import { valueAt } from "../../lib/maps.mjs";
+import { clusterValidators } from "../../lib/plans.mjs";
+import { examples, inPercent, span } from "../../lib/report.mjs";
+import { waitFor } from "../../lib/wait.mjs";
+import { inWindow, slotsOf } from "../../lib/window.mjs";
+import { startChain } from "../../network/setup/chain.mjs";
+import { startProxies, startScript } from "../../network/setup/consensus.mjs";
+import { operatorName } from "../../network/setup/operators.mjs";
+import { judgePeer, totalOf, verdictsIn } from "./judge.mjs";
+import { identitiesOf, logOf, metricsOf, startGoNode, writeConfiguration } from "./nodes.mjs";
+import { CAPSTANS, GO_NODES, goProgram, readSettings } from "./plan.mjs";
+/** @import { Peer, Window } from "../../lib/types.mjs" */
+/** @import { Network } from "../../network/network.mjs" */
+/** @import { Sample } from "./judge.mjs" */
+/** @import { Identities } from "./nodes.mjs" */
+
+/** From a start until the nodes have met and their meshes stand. */
+const MEETING_SLOTS = 3;
+const SETTLING_SLOTS = 2;
+/** Of the cluster's attestations, so many must each operator have completed and handed in itself. */
+const OWN_SHARE = 0.9;
+/** Records that a Go node's discovery may look at in a slot. In so small a network it sometimes spins, which would flatter Capstan. */
+const CALM_DISCOVERY = 200;
+
+/** @param {number} operator */
+const nameOf = (operator) => `${GO_NODES.includes(operator) ? "Go node" : "Capstan"} ${operator}`;
+
+export function needsGoNode() {
+  goProgram();
+  readSettings();
+  needsIsolation();
+}
+
+/**
+ * A Go node joins the subnets of validators that it has read at its first start only an epoch later; after a restart it does so at once.
+ * @param {Network} net
+ * @param {number} operator
+ */
+async function startTwice(net, operator) {
+  const [name, log] = [operatorName(operator), logOf(net.layout, operator)];
+  startGoNode(net, operator);
+  await waitFor(`start of ${nameOf(operator)}`, () => log.read().some((line) => line.M === "starting operator node") || !net.processes.isRunning(name), { deadlineMillis: 300_000 });
+  if (!net.processes.isRunning(name)) throw new Error(`${nameOf(operator)} has ended: see ${net.layout.log(name)}`);
+  await net.processes.stop(name);
+  startGoNode(net, operator);
+}
+
+/**
+ * @param {Network} net
+ * @param {{ secondsPerSlot: number, step: (text: string) => void }} input
+ */
+export async function startMixed(net, { secondsPerSlot, step }) {
+  const { layout, processes, program } = net;
+  startScript(processes, "relay", ["network/relay.mjs", "--beacon", layout.beaconUrl, "--port", String(layout.relayPort), "--out", layout.path("logs", "relay.jsonl")]);
+  await startChain({ layout, processes, program, secondsPerSlot, genesisDelaySeconds: 0, step, beaconOptions: { builder: layout.relayUrl } });
+  await startProxies(layout, processes);
+  await net.open();
+  const identities = await identitiesOf(net);
+  for (const operator of GO_NODES) writeConfiguration(net, operator, identities);
+  for (const operator of CAPSTANS) net.startOperator(operator);
+  await Promise.all(GO_NODES.map((operator) => startTwice(net, operator)));
+  step(`the Go nodes have read the registry in slot ${net.slot}`);
+}
+
+/**
+ * The processor time of each operator in each slot of the window, and the Go nodes' metrics around it: reading these costs them time.
+ * @param {Network} net
+ * @param {Window} window
+ */
+async function measure(net, window) {
+  const metrics = async () => new Map(await Promise.all(GO_NODES.map(async (operator) => /** @type {const} */ ([operator, await metricsOf(net.layout, operator)]))));
+  const used = () => net.plan.operators.map((operator) => net.processes.processorMillisOf(operatorName(operator)));
+  await net.reach(window.from - 1, 0.8);
+  const before = await metrics();
+  await net.reach(window.from - 1);
+  const looks = [used()];
+  for (const slot of slotsOf(window)) {
+    await net.reach(slot);
+    looks.push(used());
+  }
+  const millis = new Map(net.plan.operators.map((operator, at) => [operator, looks.slice(1).map((look, slot) => look[at] - looks[slot][at])]));
+  return { before, after: await metrics(), millis };
+}
+
+/**
+ * @param {Network} net
+ * @param {Window} window
+ */
+function claimChain(net, window) {
+  const { evidence, plan, report } = net;
+  const ours = new Set(clusterValidators(plan));
+  /** @param {number | undefined} proposer */
+  const isCounted = (proposer) => proposer !== undefined && ours.has(proposer);
+  claimVotes(net, window);
+  if ([...slotsOf(window)].some((slot) => isCounted(evidence.proposerOf(slot)))) claimBlocks(net, window, { isCounted, claim: "98 % of the committee's proposals are in the chain" });
+  else report.note("proposals are not judged: the committee had none");
+  if (readSettings().syncMembers > 0) claimSync(net, window);
+  const due = evidence.duties.filter(({ slot, validator }) => inWindow(window, slot) && ours.has(validator)).length;
+  for (const operator of plan.operators) {
+    const traffic = valueAt(evidence.traffic, operator);
+    const [votes, aggregates] = ["attester", "aggregator"].map((role) => traffic.accepted(role, window).size);
+    report.check(`${nameOf(operator)} hands in ${inPercent(OWN_SHARE)} of the attestations itself`, ratio(votes, due) >= OWN_SHARE, `${votes} of ${due}; ${aggregates} aggregates taken`);
+  }
+  claimNoSlashableVotes(net);
+}
+
+/**
+ * @param {Network} net
+ * @param {Identities} identities
+ * @param {Map<number, Sample[]>} metrics
+ */
+function claimGoOpinions({ layout, report }, identities, metrics) {
+  for (const operator of GO_NODES) {
+    const { accepted, ignored, rejected } = verdictsIn(valueAt(metrics, operator));
+    report.check(`${nameOf(operator)} has rejected no message`, accepted > 0 && rejected.length === 0, `${accepted} accepted${examples(rejected)}`);
+    if (ignored.length > 0) report.note(`it has ignored ${ignored.join(" ")}`);
+    const lines = logOf(layout, operator).read();
+    for (const other of CAPSTANS) {
+      const { looks, least, last, penalized, isConnected, isGood } = judgePeer(lines, valueAt(identities, other).peer_id);
+      const measured = `score at least ${least.toFixed(2)}, at last ${last.toFixed(2)}${isConnected ? "" : ", not connected"}; a penalty in ${penalized} of ${looks} looks`;
+      report.check(`${nameOf(other)} is a good peer of ${nameOf(operator)}`, isGood, looks > 0 ? measured : "it has logged no score; the first comes a minute after its start");
+    }
+  }
+}
+
+/**
+ * @param {Network} net
+ * @param {Identities} identities
+ */
+async function claimOwnOpinions({ layout, report }, identities) {
+  for (const operator of CAPSTANS) {
+    /** @type {{ peers: Peer[] }} */
+    const { peers } = await request(`${layout.apiUrl(operator)}/v1/peers`);
+    const seen = GO_NODES.map((other) => peers.find(({ id }) => id === valueAt(identities, other).peer_id));
+    report.check(
+      `${nameOf(operator)} has both Go nodes in its mesh, and has rejected nothing of theirs`,
+      seen.every((peer) => peer?.state === "connected" && peer.mesh.length > 0 && peer.rejected === 0),
+      seen.map((peer) => (peer ? `${peer.state}, in ${peer.mesh.length} meshes, ${peer.rejected} rejected` : "unknown")).join("; "),
+    );
+  }
+}
+
+/**
+ * @param {Network} net
+ * @param {Window} window
+ * @param {Awaited<ReturnType<typeof measure>>} measured
+ */
+function noteProcessor({ plan, processes, report }, window, { before, after, millis }) {
+  const slots = [...slotsOf(window)].length;
+  const perSlot = (/** @type {number[]} */ operators) => operators.flatMap((operator) => valueAt(millis, operator)).reduce((sum, each) => sum + each, 0) / slots / operators.length;
+  for (const operator of plan.operators) {
+    report.note(`${nameOf(operator)}: ${perSlot([operator]).toFixed(0)} ms a slot, ${Math.max(...valueAt(millis, operator))} ms at most; ${processes.megabytesOf(operatorName(operator))} MiB`);
+  }
+  const searched = GO_NODES.map((operator) => [after, before].map((metrics) => totalOf(valueAt(metrics, operator), "ssv_p2p_discovery_iterations_total"))).map(([end, start]) => Math.round((end - start) / slots));
+  const isCalm = report.check("the Go nodes' discovery does not spin, so that their time is that of their work", searched.every((count) => count < CALM_DISCOVERY), `${searched.join(" and ")} records a slot`);
+  if (isCalm) report.note(`processor time, Capstan to Go: ${(perSlot(CAPSTANS) / perSlot(GO_NODES)).toFixed(3)}`);
+}
+
+/** @param {Network} net */
+export async function runGoNode(net) {
+  const { report } = net;
+  const { validators, slots } = readSettings();
+  const from = Math.max(firstSlotOf(net.epoch + 1) + 1, net.slot + MEETING_SLOTS);
+  const window = { from, to: from + slots - 1 };
+  const identities = await identitiesOf(net);
+  report.section(`two Capstans and two Go nodes with ${validators} validators, ${span(window)}`);
+  const measured = await measure(net, window);
+  await net.reach(window.to + SETTLING_SLOTS);
+  claimChain(net, window);
+  claimGoOpinions(net, identities, measured.after);
+  await claimOwnOpinions(net, identities);
+  await net.readLedgers(window, CAPSTANS);
+  noteLedgers(net, window, CAPSTANS);
+  noteRefusals(net);
+  report.section("processor time");
+  noteProcessor(net, window, measured);
+}

@@ -1,0 +1,34 @@
+// Failed duties and counted requests: pure judgements.
+import { countBy } from "../../lib/maps.mjs";
+/** @import { DutyRow } from "../../lib/types.mjs" */
+
+/**
+ * Duties that failed or have not ended, so that they still may: how many of each slot, role and reason.
+ * @param {DutyRow[]} rows
+ */
+export function badDuties(rows) {
+  const bad = rows.filter(({ outcome }) => outcome === "failed" || outcome === "running");
+  return [...countBy(bad, ({ slot, role, outcome, reason }) => `${role}@${slot} ${reason ?? outcome}`)].map(([what, count]) => `${count} ${what}`);
+}
+
+/**
+ * A path without its query, and without the slots, epochs and roots in it.
+ * @param {string} path
+ */
+const routeOf = (path) => path.split("?")[0].replace(/\/(\d+|0x[0-9a-f]+)(?=\/|$)/gi, "/*");
+
+/**
+ * The requests that were sent from `fromMicros` until before `toMicros`; routes with the most come first.
+ * @param {{ node: string, path: string, micros: number, status: number | null }[]} exchanges
+ * @param {number} fromMicros
+ * @param {number} toMicros
+ */
+export function countRequests(exchanges, fromMicros, toMicros) {
+  const sent = exchanges.filter(({ micros }) => micros >= fromMicros && micros < toMicros);
+  return {
+    all: sent.length,
+    unserved: sent.filter(({ status }) => status === null || status >= 400).length,
+    nodes: countBy(sent, ({ node }) => node),
+    routes: [...countBy(sent, ({ path }) => routeOf(path))].sort((a, b) => b[1] - a[1]),
+  };
+}

@@ -1,0 +1,100 @@
+// Prysm's beacon nodes: their genesis and keys, and how each is started.
+import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
+import { BeaconApi } from "../../lib/beacon-api.mjs";
+import { bytesOf } from "../../lib/hex.mjs";
+import { CHAIN_ID } from "../../lib/layout.mjs";
+import { waitFor } from "../../lib/wait.mjs";
+import { slotsOf, windowOf } from "../../lib/window.mjs";
+import { prysmProgram } from "./plan.mjs";
+/** @import { BeaconStateFulu } from "@lodestar/state-transition" */
+/** @import { Network } from "../../network/network.mjs" */
+/** @import { BeaconOptions } from "../../network/setup/consensus.mjs" */
+
+const HOST = "127.0.0.1";
+/** From the base port, and one more for the second node. */
+const PORTS = { grpc: 81, p2p: 83 };
+/** Prysm refuses a configuration that shares a fork version with a network that it knows. */
+const FORK_VERSIONS = Object.fromEntries(["GENESIS", "ALTAIR", "BELLATRIX", "CAPELLA", "DENEB", "ELECTRA", "FULU", "GLOAS"].map((fork, at) => [`${fork}_FORK_VERSION`, `0x${at + 1}0000038`]));
+/** In all else the chain is as the main network, in Prysm as in the library that makes the genesis. */
+const OWN_KEYS = ["PRESET_BASE", "CONFIG_NAME", "SECONDS_PER_SLOT", "SLOT_DURATION_MS", "MIN_GENESIS_TIME", "SHARD_COMMITTEE_PERIOD", "DEPOSIT_CHAIN_ID", "DEPOSIT_NETWORK_ID"];
+
+/**
+ * The configuration file of a chain, from its values as the Beacon API has them.
+ * @param {Record<string, unknown>} values
+ */
+function chainFile(values) {
+  const keys = Object.keys(values).filter((key) => OWN_KEYS.includes(key) || key.replace(/_EPOCH$/, "_VERSION") in FORK_VERSIONS);
+  return `${keys.map((key) => `${key}: ${values[key]}\n`).join("")}BLOB_SCHEDULE: []\n`;
+}
+
+/**
+ * @param {Network} net
+ * @param {{ genesisTime: number, secondsPerSlot: number, executionHead: string }} chain
+ */
+async function writeChain({ layout, plan: { validators, shardCommitteePeriod, forks, helper } }, chain) {
+  const [{ createGenesis }, { chainConfigToJson }] = await Promise.all([import("../../network/beacon/genesis.mjs"), import("@lodestar/config")]);
+  const overrides = Object.fromEntries(Object.entries(FORK_VERSIONS).map(([key, version]) => [key, bytesOf(version)]));
+  const genesis = createGenesis({ ...chain, validators, shardCommitteePeriod, fuluEpoch: forks.fulu, gloasEpoch: Infinity, overrides });
+  const state = /** @type {BeaconStateFulu} */ (genesis.state);
+  // There is no deposit contract whose blocks a proposer could vote on.
+  state.depositRequestsStartIndex = BigInt(state.eth1DepositIndex);
+  // A share without a history signs no block in the first slots after its start: those of epoch 0 are the helper's.
+  if (helper) for (const slot of slotsOf(windowOf(0))) state.proposerLookahead.set(slot, helper.first);
+  const files = { config: layout.path("execution", "chain.yaml"), state: layout.path("execution", "genesis.ssz") };
+  writeFileSync(files.config, chainFile(chainConfigToJson(genesis.config)));
+  writeFileSync(files.state, state.serialize());
+  return files;
+}
+
+/**
+ * Without discovery Prysm does not tell its address, so its key is made here: it is of the same kind as an operator's.
+ * @param {Network} net
+ * @param {string} name
+ * @param {number} p2pPort
+ */
+async function createIdentity({ layout, capstan }, name, p2pPort) {
+  mkdirSync(layout.path(name), { recursive: true, mode: 0o700 });
+  const key = layout.path(name, "network.key");
+  await capstan.newNetworkKey({ out: key });
+  const { peer_id: id } = await capstan.networkKey({ key, networkFile: layout.networkFile, address: HOST, tcpPort: p2pPort, udpPort: p2pPort });
+  // Prysm takes the end of the line for a part of the key.
+  writeFileSync(key, readFileSync(key, "utf8").trim());
+  return { key, p2pPort, address: `/ip4/${HOST}/tcp/${p2pPort}/p2p/${id}` };
+}
+
+/**
+ * Starts a node with the folder that it has, and waits for its API.
+ * @param {Network} net
+ * @param {{ name: string, url: string }} node
+ */
+export async function startNode({ layout, processes }, { name, url }) {
+  // Its defaults put files into the home folder.
+  processes.start(name, { command: prysmProgram(), args: ["--config-file", "prysm.yaml"], cwd: layout.path(name), env: { HOME: layout.path(name) } });
+  await waitFor(`answer of Prysm (${layout.log(name)})`, () => new BeaconApi(url).clock(), { deadlineMillis: 120_000 });
+}
+
+/**
+ * Starts all of the plan, in empty folders.
+ * @param {Network} net
+ * @param {{ genesisTime: number, secondsPerSlot: number } & BeaconOptions} chain
+ */
+export async function startNodes(net, { genesisTime, secondsPerSlot, engine }) {
+  if (!engine) throw new Error("Prysm needs a real execution client");
+  const { layout } = net;
+  const files = await writeChain(net, { genesisTime, secondsPerSlot, executionHead: engine.head });
+  const nodes = await Promise.all(layout.beacons.map(async (node, at) => ({ ...node, ...(await createIdentity(net, node.name, layout.basePort + PORTS.p2p + at)) })));
+  for (const [at, { name, port, key, p2pPort }] of nodes.entries()) {
+    const flags = {
+      ...{ "accept-terms-of-use": true, datadir: layout.path(name, "data"), "disable-monitoring": true },
+      ...{ "chain-config-file": files.config, "genesis-state": files.state, "chain-id": CHAIN_ID, "contract-deployment-block": 0 },
+      ...{ "execution-endpoint": engine.urls[at], "jwt-secret": engine.jwtFile },
+      ...{ "http-host": HOST, "http-port": port, "rpc-host": HOST, "rpc-port": layout.basePort + PORTS.grpc + at },
+      ...{ "no-discovery": true, "bootstrap-node": [""], "disable-quic": true, "p2p-local-ip": HOST, "p2p-tcp-port": p2pPort, "p2p-priv-key": key },
+      peer: nodes.filter((other) => other.name !== name).map(({ address }) => address),
+      // The first syncs from the second after its restart. Meanwhile the second has no peer, and with any other number it would publish no block.
+      "min-sync-peers": at === 0 ? 1 : 0,
+    };
+    writeFileSync(layout.path(name, "prysm.yaml"), JSON.stringify(flags, null, 2));
+  }
+  await Promise.all(nodes.map((node) => startNode(net, node)));
+}

@@ -1,0 +1,77 @@
+// The scenarios with ready programs: that they never pass without these, their plans, and their judgements.
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { capture } from "../lib/command.mjs";
+import { givenCount, givenProgram } from "../lib/given.mjs";
+import { packageDir, repository } from "../lib/layout.mjs";
+import { clusterValidators, range } from "../lib/plans.mjs";
+import { judgePeer, readMetrics, verdictsIn } from "../scenarios/go-node/judge.mjs";
+import { planOf, readSettings } from "../scenarios/go-node/plan.mjs";
+import { badDuties, countRequests } from "../scenarios/prysm/judge.mjs";
+import { epochsOf } from "../scenarios/prysm/plan.mjs";
+
+test("without its program a scenario says that it did not run, and fails", async () => {
+  for (const [name, variable] of Object.entries({ prysm: "CAPSTAN_PRYSM", "go-node": "CAPSTAN_GO_NODE" })) {
+    const { code, stdout, stderr } = await capture("scripts/devnet", ["check", name, "--binary", "absent", "--dir", "target/no-network"], { cwd: repository, env: { [variable]: "" } });
+    assert.deepEqual([code, stdout], [1, ""]);
+    assert.match(stderr, new RegExp(`did not run: set ${variable} `));
+  }
+});
+
+test("a folder, a plain file and a path that leads nowhere are no program", () => {
+  assert.equal(givenProgram("P", "it", { P: process.execPath }), process.execPath);
+  for (const P of [packageDir, `${packageDir}package.json`, `${packageDir}absent`]) assert.throws(() => givenProgram("P", "it", { P }), /did not run: .* is no program/);
+});
+
+test("a count is whole and within its bounds", () => {
+  const count = (N) => givenCount("N", { usual: 5, least: 1, most: 9 }, { N });
+  assert.deepEqual([undefined, "", "1", "9"].map(count), [5, 5, 1, 9]);
+  for (const text of ["0", "10", "2.5", "-1", "five"]) assert.throws(() => count(text), /from 1 to 9/);
+});
+
+test("Prysm's restarts are within the run, and never in its ordinary epoch", () => {
+  assert.deepEqual([1, 2, 3, 5].map((last) => epochsOf(last)).map(({ restarts, ordinary }) => [restarts, ordinary]), [[1, null], [2, 1], [2, 3], [2, 5]]);
+});
+
+test("a duty that has not ended is as bad as one that failed", () => {
+  const row = (outcome, reason) => ({ slot: 40, role: "attester", outcome, reason });
+  assert.deepEqual(badDuties([row("submitted"), row("not_selected")]), []);
+  assert.deepEqual(badDuties([row("failed", "not_decided"), row("running", null), row("failed", "not_decided")]), ["2 attester@40 not_decided", "1 attester@40 running"]);
+});
+
+test("requests are counted by when they were sent, whatever was answered, and by route", () => {
+  const sent = (micros, path, status = 200, node = "a") => ({ micros, path, status, node });
+  const exchanges = [sent(9, "/early"), sent(10, "/eth/v1/data?slot=1"), sent(11, "/eth/v2/blocks/7/root", 404, "b"), sent(19, "/eth/v2/blocks/0xAb12/root", null), sent(20, "/late")];
+  assert.deepEqual(countRequests(exchanges, 10, 20), { all: 3, unserved: 2, nodes: new Map([["a", 2], ["b", 1]]), routes: [["/eth/v2/blocks/*/root", 2], ["/eth/v1/data", 1]] });
+});
+
+test("the mixed committee has each validator once and not the first, over a third of the stake, and the seats that were asked for", () => {
+  for (const [validators, syncMembers] of [[64, 32], [96, 2], [250, 0], [1000, 1]]) {
+    const plan = planOf(readSettings({ CAPSTAN_GO_NODE_VALIDATORS: String(validators), CAPSTAN_GO_NODE_SYNC_MEMBERS: String(syncMembers) }));
+    const ours = clusterValidators(plan);
+    assert.deepEqual([...ours, ...range(plan.helper)], range({ first: 1, last: plan.validators - 1 }));
+    assert.ok(ours.length === validators && 3 * validators > plan.validators && plan.startSlot > 0);
+    assert.deepEqual(plan.syncCommittee.filter((member) => ours.includes(member)), ours.slice(0, syncMembers));
+    assert.ok(plan.syncCommittee.every((member) => member < plan.validators));
+  }
+});
+
+test("the Go node's verdicts are summed over the roles, by reason", () => {
+  const text = `# HELP ssv_p2p_message_validations_rejected_total none
+ssv_p2p_message_validations_accepted_total{ssv_runner_role="COMMITTEE"} 7
+ssv_p2p_message_validations_accepted_total{ssv_runner_role="PROPOSER"} 1e+03
+ssv_p2p_message_validations_rejected_total{ssv_p2p_message_validation_discard_reason="no signers",ssv_runner_role="COMMITTEE"} 2
+ssv_p2p_message_validations_rejected_total{ssv_p2p_message_validation_discard_reason="no signers",ssv_runner_role="PROPOSER"} 1
+ssv_p2p_message_validations_ignored_total 4
+`;
+  assert.deepEqual(verdictsIn(readMetrics(text)), { accepted: 1007, ignored: ["[4 no reason]"], rejected: ["[3 no signers]"] });
+});
+
+test("a peer is good only if the Go node has looked at it, and never found fault with it", () => {
+  const look = (changes) => ({ M: "peer scores", peer_id: "us", peer_score: "2.5", connected: true, p4_invalid_message_deliveries: 0, p7_behavior_penalty: 0, ...changes });
+  const isGood = (...lines) => judgePeer(lines, "us").isGood;
+  assert.ok(isGood(look({ peer_score: "0" }), look({ peer_id: "other", peer_score: "-9" }), look()));
+  assert.ok(!isGood() && !isGood(look({ peer_id: "other" })) && !isGood(look({ M: "other" })));
+  for (const fault of [{ peer_score: "-0.1" }, { p4_invalid_message_deliveries: 1 }, { p7_behavior_penalty: 0.5 }, { p7_behavior_penalty: undefined }]) assert.ok(!isGood(look(fault), look()));
+  for (const end of [{ peer_score: "0" }, { connected: undefined }]) assert.ok(!isGood(look(), look(end)));
+});
