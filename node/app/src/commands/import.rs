@@ -76,7 +76,8 @@ pub fn run(ImportCommand::Ssv(args): &ImportCommand, out: Output) -> anyhow::Res
     let shown = args.file.display();
     let text =
         text::read(&args.file, MAX_FILE).map_err(|error| usage(format!("cannot read {shown}: {error}")))?;
-    let mut go = GoSettings::parse(&text).with_context(|| format!("cannot read {shown}"))?;
+    let mut go = GoSettings::parse(&text).map_err(|error| usage(format!("cannot read {shown}: {error}")))?;
+    go.warnings.iter().for_each(|warning| out.note(format_args!("warning: {warning}")));
     let config = go_node::settings(&mut go)?;
     if !config.contains_key("beacon") {
         let (path, variable) = go_node::BEACON;

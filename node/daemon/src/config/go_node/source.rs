@@ -17,7 +17,11 @@ const MAX_DEPTH: usize = 16;
 
 /// Settings that nobody has taken yet. Lists are joined by `;`, as the Go node writes them; empty values count as absent.
 #[derive(Default)]
-pub struct GoSettings(BTreeMap<String, Zeroizing<String>>);
+pub struct GoSettings {
+    values: BTreeMap<String, Zeroizing<String>>,
+    /// The lines that replace another value of a setting which is taken over. Of two the last counts, as in Docker and the shell.
+    pub warnings: Vec<String>,
+}
 
 /// Where the YAML parser is.
 enum Level {
@@ -67,15 +71,14 @@ impl GoSettings {
 
     /// Takes a setting out.
     pub fn take(&mut self, (path, variable): Name) -> Option<Zeroizing<String>> {
-        self.0.remove(path).or_else(|| self.0.remove(variable))
+        self.values.remove(path).or_else(|| self.values.remove(variable))
     }
 
     /// Those that are left.
     pub fn names(&self) -> impl Iterator<Item = &str> {
-        self.0.keys().map(String::as_str)
+        self.values.keys().map(String::as_str)
     }
 
-    /// Of two lines with one name the last counts, as in Docker and the shell.
     fn variables(text: &str) -> anyhow::Result<Self> {
         let mut settings = Self::default();
         for (number, line) in lines(text) {
@@ -102,8 +105,7 @@ impl GoSettings {
                     "line {number} has a variable in the value of {name}: write its value out, or put the whole in single quotes if the $ is meant"
                 )));
             }
-            settings.0.remove(name);
-            settings.add(name.to_owned(), value);
+            settings.replace(name, value, number);
         }
         Ok(settings)
     }
@@ -137,11 +139,10 @@ impl GoSettings {
                             if let Level::Mapping(key) = level { key.as_deref() } else { None }
                         });
                         let name = keys.collect::<Vec<_>>().join(".");
-                        let is_item = matches!(levels.last(), Some(Level::List));
-                        if !is_item && counterpart(&name).is_some() && !value.is_empty() {
-                            settings.refuse_other(&name, &value, at.line())?;
+                        match levels.last() {
+                            Some(Level::List) => settings.add(name, &value),
+                            Some(Level::Mapping(_)) | None => settings.replace(&name, &value, at.line()),
                         }
-                        settings.add(name, &value);
                     }
                 }
                 Event::Nothing | Event::StreamStart | Event::DocumentStart | Event::DocumentEnd => {}
@@ -152,19 +153,17 @@ impl GoSettings {
         }
     }
 
-    /// Makes room for a value, unless the setting has another one already.
-    fn refuse_other(&mut self, name: &str, value: &str, line: usize) -> anyhow::Result<()> {
-        match self.0.remove(name) {
-            Some(earlier) if *earlier != value => {
-                Err(usage(format!("line {line} sets {name} a second time: keep one")))
-            }
-            Some(_) | None => Ok(()),
+    fn replace(&mut self, name: &str, value: &str, line: usize) {
+        if self.values.remove(name).is_some_and(|earlier| *earlier != value) && counterpart(name).is_some() {
+            self.warnings
+                .push(format!("line {line} sets {name} a second time, and only that value is taken over"));
         }
+        self.add(name.to_owned(), value);
     }
 
     fn add(&mut self, name: String, value: &str) {
         if !value.is_empty() {
-            let list = self.0.entry(name).or_default();
+            let list = self.values.entry(name).or_default();
             let separator = if list.is_empty() { "" } else { ";" };
             list.extend([separator, value]);
         }

@@ -134,11 +134,19 @@ fn a_go_setting_without_a_certain_value_is_named_by_its_line() {
         ("# own\nETH_1_ADDR=\"ws://$HOST:8546\"", "line 2 has a variable"),
         ("NETWORK=hoodi\nHOST_ADDRESS\n", "line 2 has HOST_ADDRESS without a value"),
         ("NETWORK=hoodi\n\nBEACON_NODE_ADDR: a:1", "line 3 is not NAME=value"),
-        ("Graffiti: one\nGraffiti: two", "line 2 sets Graffiti a second time"),
     ] {
         assert!(parse(text).is_err_and(|error| error.contains(told)), "{text}");
     }
     for text in ["GRAFFITI='$ETH'\nTZ\nDB_PATH=$HOME/db", "Graffiti: $ETH\nGraffiti: $ETH"] {
         assert_eq!(parse(text).unwrap().take(("Graffiti", "GRAFFITI")).unwrap().as_str(), "$ETH");
+    }
+}
+
+#[test]
+fn of_a_go_setting_that_is_given_twice_the_last_counts_with_a_warning() {
+    for text in ["Graffiti: one\nGraffiti: two", "GRAFFITI=one\nGRAFFITI=two"] {
+        let mut go = go_node::GoSettings::parse(text).unwrap();
+        assert_eq!(go.take(("Graffiti", "GRAFFITI")).unwrap().as_str(), "two");
+        assert!(go.warnings.concat().starts_with("line 2 sets"), "{:?}", go.warnings);
     }
 }
