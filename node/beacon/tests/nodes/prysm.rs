@@ -40,6 +40,10 @@ impl Exchange {
         serde_json::from_value(pairs.find(|(key, _)| *key == name).unwrap().1.into()).unwrap()
     }
 
+    fn number(self, name: &str) -> u64 {
+        self.parameter::<String>(name).parse().unwrap()
+    }
+
     fn request<T: DeserializeOwned>(self) -> T {
         serde_json::from_slice(&file(self.0["request"].as_str().unwrap())).unwrap()
     }
@@ -148,7 +152,9 @@ async fn its_validators_and_their_duties_are_read() {
     assert_eq!(replay("validators-exited-and-exiting", statuses).await, expected);
     assert!(replay("validators-unknown-key", statuses).await.is_empty());
 
-    let indices = Exchange::request::<Vec<ValidatorIndex>>;
+    let indices = |it: Exchange| -> Vec<_> {
+        it.request::<Vec<String>>().iter().map(|index| ValidatorIndex(index.parse().unwrap())).collect()
+    };
     let votes =
         replay("attester-duties", async |nodes, it| nodes.attester_duties(Epoch(2), &indices(it)).await);
     assert_eq!(votes.await.unwrap().duties[0].slot, Slot(71));
@@ -168,7 +174,7 @@ async fn its_validators_and_their_duties_are_read() {
 #[tokio::test]
 async fn its_attestation_data_are_read_and_only_the_refusal_of_a_past_slot_is_final() {
     let data = async |nodes: &BeaconNodes, it: Exchange| {
-        nodes.attestation_data(it.parameter("slot"), CommitteeIndex(0), None).await
+        nodes.attestation_data(Slot(it.number("slot")), CommitteeIndex(0), None).await
     };
     assert_eq!(replay("attestation-data", data).await.unwrap().data.target.epoch, Epoch(2));
     assert!(replay("attestation-data-past-slot", data).await.unwrap_err().is_final());
@@ -181,14 +187,14 @@ async fn its_attestation_data_are_read_and_only_the_refusal_of_a_past_slot_is_fi
 #[tokio::test]
 async fn its_aggregates_are_read_and_so_is_that_it_has_none() {
     let aggregate = async |nodes: &BeaconNodes, it: Exchange| {
-        let (slot, root) = (it.parameter("slot"), it.parameter("attestation_data_root"));
+        let (slot, root) = (Slot(it.number("slot")), it.parameter("attestation_data_root"));
         nodes.aggregate(slot, BeaconFork::Fulu, root, CommitteeIndex(0)).await
     };
     replay("aggregate", aggregate).await.unwrap();
     assert!(replay("aggregate-none", aggregate).await.unwrap_err().is_not_found());
     let contribution = async |nodes: &BeaconNodes, it: Exchange| {
-        let subcommittee = it.parameter::<String>("subcommittee_index").parse().unwrap();
-        nodes.contribution(it.parameter("slot"), subcommittee, it.parameter("beacon_block_root")).await
+        let subcommittee = it.number("subcommittee_index");
+        nodes.contribution(Slot(it.number("slot")), subcommittee, it.parameter("beacon_block_root")).await
     };
     replay("contribution", contribution).await.unwrap();
     for name in ["contribution-none", "contribution-of-nobody"] {
