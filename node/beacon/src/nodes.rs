@@ -23,7 +23,6 @@ use crate::node::stream::{Sink, follow};
 use crate::node::supervise::{Query, Supervision};
 use crate::node::timekeeper;
 use crate::node::verdicts::Validity;
-use bytes::Bytes;
 use serde::Serialize;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -403,12 +402,4 @@ impl BeaconNodes {
         };
         BeaconError::NoUsableNode { call, nodes: self.all().iter().map(reason).collect() }
     }
-}
-
-pub(crate) fn encode<T: Serialize + ?Sized>(call: Call, value: &T) -> Result<Bytes, BeaconError> {
-    serde_json::to_vec(value).map(Bytes::from).map_err(|_| unencodable(call))
-}
-
-pub(crate) const fn unencodable(call: Call) -> BeaconError {
-    BeaconError::Unsendable { call, why: "the request cannot be encoded" }
 }

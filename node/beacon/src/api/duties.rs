@@ -2,10 +2,10 @@
 
 use crate::http::call::Call;
 use crate::http::error::{BeaconError, CallError};
-use crate::http::json::read_json;
+use crate::http::json::{encode, read_json};
 use crate::http::quoted::Quoted;
 use crate::http::{Reply, Request};
-use crate::nodes::{BeaconNodes, encode};
+use crate::nodes::BeaconNodes;
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
 use types::{

@@ -6,8 +6,9 @@ use crate::ask::broadcast::Submission;
 use crate::http::Request;
 use crate::http::call::Call;
 use crate::http::error::{BeaconError, ItemFailure};
+use crate::http::json::unencodable;
 use crate::http::quoted::Quoted;
-use crate::nodes::{BeaconNodes, unencodable};
+use crate::nodes::BeaconNodes;
 use types::beacon::{Attestation, BeaconFork, SingleAttestation, SyncCommitteeMessage};
 use types::{CommitteeIndex, Epoch, Slot, ValidatorIndex};
 

@@ -8,7 +8,7 @@
 use crate::http::Request;
 use crate::http::call::Call;
 use crate::http::error::{BeaconError, CallError, ItemFailure};
-use crate::nodes::encode;
+use crate::http::json::encode;
 use bytes::Bytes;
 use futures::future::join_all;
 use serde::Serialize;

@@ -1,9 +1,11 @@
-//! Answers in JSON, and those that may come in SSZ instead.
+//! Requests and answers in JSON, and answers that may come in SSZ instead.
 
-use crate::http::error::CallError;
+use crate::http::call::Call;
+use crate::http::error::{BeaconError, CallError};
 use crate::http::{Encoding, Reply};
-use serde::Deserialize;
+use bytes::Bytes;
 use serde::de::DeserializeOwned;
+use serde::{Deserialize, Serialize};
 use types::Decode;
 
 /// The envelope of most answers.
@@ -31,4 +33,13 @@ pub(crate) fn read_object<T: Decode + DeserializeOwned>(reply: &Reply) -> Result
         Encoding::Ssz => read_ssz(reply),
         Encoding::Json => Ok(read_json::<Data<T>>(reply)?.data),
     }
+}
+
+/// The body of a request.
+pub(crate) fn encode<T: Serialize + ?Sized>(call: Call, value: &T) -> Result<Bytes, BeaconError> {
+    serde_json::to_vec(value).map(Bytes::from).map_err(|_| unencodable(call))
+}
+
+pub(crate) const fn unencodable(call: Call) -> BeaconError {
+    BeaconError::Unsendable { call, why: "the request cannot be encoded" }
 }

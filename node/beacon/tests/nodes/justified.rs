@@ -16,7 +16,7 @@ fn checkpoints(justified: u8, is_optimistic: bool) -> Answer {
 
 async fn node(head: u64, justified: u8, flags: &[&str]) -> FakeNode {
     let node = FakeNode::start().await;
-    node.on(PATH_SYNCING, report(head, 0, flags));
+    node.on(PATH_SYNCING, report(head, if flags.contains(&"is_syncing") { 3 } else { 0 }, flags));
     node.on(PATH_FINALITY, checkpoints(justified, false));
     node
 }

@@ -10,7 +10,9 @@ const REGISTER: &str = "/eth/v1/validator/register_validator";
 const SEATS: &str = "/eth/v1/validator/sync_committee_subscriptions";
 
 async fn connect(nodes: &[&FakeNode]) -> BeaconNodes {
-    BeaconNodes::connect(&settings(nodes), ANYTHING).await.unwrap().0
+    let mut settings = settings(nodes);
+    settings.budgets.common.patience = std::time::Duration::from_millis(1);
+    BeaconNodes::connect(&settings, ANYTHING).await.unwrap().0
 }
 
 fn refusal(status: u16, message: &str) -> Answer {
@@ -134,10 +136,13 @@ async fn a_node_whose_version_is_hidden_is_used() {
 #[tokio::test]
 async fn a_node_that_is_known_to_be_down_gets_one_attempt_while_another_is_there() {
     let (there, down) = (FakeNode::start().await, FakeNode::start().await);
-    let nodes = probed(&[&there, &down], 1).await;
+    let nodes = connect(&[&there, &down]).await;
     for (node, path) in [(&there, SEATS), (&down, SEATS), (&down, PATH_SYNCING)] {
         node.on(path, refusal(502, ""));
     }
+    // A failed call has it probed.
+    down.on(PATH_FINALITY, refusal(502, ""));
+    nodes.justified().await.unwrap_err();
     until("it is missed", async || nodes.status().nodes.iter().any(|node| node.syncing.is_none())).await;
     nodes.subscribe_sync_committees(&seats()).await.unwrap_err();
     assert_eq!((there.seen(SEATS).len(), down.seen(SEATS).len()), (3, 1));
