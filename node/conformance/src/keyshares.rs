@@ -33,8 +33,7 @@ enum Reason {
     NotAscending,
 }
 
-const REFUSED: [(&str, Reason); 8] = [
-    ("ssv-keys/old-shares.json", Reason::Form),
+const REFUSED: [(&str, Reason); 7] = [
     ("ssv-keys/multi-shares-invalid-struct.json", Reason::Form),
     ("ssv-keys/item-empty.json", Reason::Form),
     ("ssv-keys/item-with-wrong-operator-id.json", Reason::Form),

@@ -19,6 +19,7 @@ fn item(name: &str) -> Result<Item, serde_json::Error> {
 fn files_of_the_existing_tools_are_read_and_pass() {
     for (name, validators) in [
         ("ssv-keys/multi-shares.json", 1),
+        ("ssv-keys/old-shares.json", 1),
         ("ssv-dkg/ceremony-4/keyshares.json", 1),
         ("ssv-dkg/ceremony-13/keyshares.json", 1),
         ("ssv-dkg/ceremony-bulk-3/keyshares.json", 3),
@@ -46,10 +47,8 @@ fn what_is_written_has_the_form_of_the_existing_tools() {
 
 #[test]
 fn bad_examples_are_refused_for_their_reason() {
-    for name in ["ssv-keys/old-shares.json", "ssv-keys/multi-shares-invalid-struct.json"] {
-        let path = example(name);
-        assert!(matches!(Keyshares::read(&path), Err(FileError::Json { .. })), "{name}");
-    }
+    let path = example("ssv-keys/multi-shares-invalid-struct.json");
+    assert!(matches!(Keyshares::read(&path), Err(FileError::Json { .. })));
     for name in ["ssv-keys/item-empty.json", "ssv-keys/item-with-wrong-operator-id.json"] {
         let item = item(name);
         assert!(item.is_err(), "{name}");
