@@ -463,7 +463,11 @@ fn only_peers_that_may_announce_are_pinged_often() {
     let mut world = World::new();
     let (inside, outside) = (world.mesh()[0], world.peers(1, false, false)[0]);
     assert_eq!(pings(&mut world, &[inside, outside]), [vec![12, 24], vec![4, 8, 12, 16, 20, 24]]);
-    assert_eq!(world.router.pongs.dead(world.now + Duration::from_secs(3600)), []);
+    let dead = world.router.pongs.dead(world.now + Duration::from_secs(3600));
+    assert!(
+        dead.len() == 7 && !dead.contains(&inside) && !dead.contains(&outside),
+        "the others never answered"
+    );
 }
 
 #[test]
