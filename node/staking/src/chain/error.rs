@@ -108,6 +108,18 @@ pub enum ChainError {
         /// Its answer.
         source: Box<ChainError>,
     },
+    /// The same, and its nonce is not known to be free.
+    #[error(
+        "transaction {hash} was refused, but may have been taken before: look at the account's transaction with nonce {nonce}, or run the command again with --if-nonce {nonce}"
+    )]
+    MaybeTaken {
+        /// The transaction.
+        hash: B256,
+        /// Its nonce.
+        nonce: u64,
+        /// The client's answer.
+        source: Box<ChainError>,
+    },
     /// The registry refused the call in its block: something has changed since it was tried.
     #[error(
         "transaction {hash} is in a block and changed nothing, as the registry refuses the call: {reason}"
@@ -417,6 +429,7 @@ impl ChainError {
                 | Self::NoContract { .. }
                 | Self::OtherContract { .. }
                 | Self::MaybeRepeated(_)
+                | Self::MaybeTaken { .. }
                 | Self::NothingToReplace(_)
                 | Self::SeveralPending { .. }
                 | Self::Dropped { .. }

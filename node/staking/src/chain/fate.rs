@@ -182,6 +182,11 @@ pub(super) fn is_outbid(error: &ChainError) -> bool {
     is_known(error) || says(error, &["underpriced", "replace", "feetoolow", "fee too low"])
 }
 
+/// Whether a client refuses a transaction because one with its nonce is in a block.
+pub(super) fn is_spent(error: &ChainError) -> bool {
+    says(error, &["nonce too low", "oldnonce"])
+}
+
 fn says(error: &ChainError, phrases: &[&str]) -> bool {
     let ChainError::Refused { message, .. } = error else { return false };
     let message = message.to_lowercase();

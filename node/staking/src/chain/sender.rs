@@ -9,7 +9,7 @@ use tokio::time::{Instant, sleep};
 use super::error::ChainError;
 use super::eth::{Seen, event};
 pub use super::fate::Sent;
-use super::fate::{POLL, is_known, is_outbid};
+use super::fate::{POLL, is_known, is_outbid, is_spent};
 use super::funds::Asset;
 use super::gas::{GasCeilings, NEW_SLOTS_GAS, SETTLEMENT_GAS, limit_for, most_gas};
 use super::registry::Registry;
@@ -218,7 +218,15 @@ impl<'a> Sender<'a> {
                     if rpc.has_transaction(signed.hash).await.unwrap_or(false) {
                         break true;
                     }
-                    return Err(ChainError::NotTaken { hash: signed.hash, source: Box::new(source) });
+                    // The client may be indexing, or another one may have answered: only a free nonce shows that nothing was taken.
+                    let is_free = !is_spent(&source)
+                        && (replaces || rpc.next_nonce(from).await.is_ok_and(|next| next <= nonce));
+                    let (hash, source) = (signed.hash, Box::new(source));
+                    return Err(if is_free {
+                        ChainError::NotTaken { hash, source }
+                    } else {
+                        ChainError::MaybeTaken { hash, nonce, source }
+                    });
                 }
                 Err(_) => break false,
             }

@@ -68,6 +68,25 @@ async fn a_transaction_that_was_taken_is_not_called_refused() {
     assert!(matches!(registered, OperatorRegistered::Sent { operator_id: 1, .. }));
 }
 
+/// Whoever is told that it was not taken runs the command again, and pays twice.
+#[tokio::test(flavor = "multi_thread")]
+async fn a_refused_transaction_whose_nonce_may_be_used_needs_a_decision() {
+    for (words, is_count_old) in [("internal error", false), ("nonce too low", true)] {
+        let mut world = World::start(&[]).await;
+        let (url, faults) = proxy::before(world.anvil.rpc, move |method, _| match method {
+            "eth_getTransactionByHash" => Some(json!(null)),
+            "eth_getTransactionCount" if is_count_old => Some(json!("0x0")),
+            _ => None,
+        });
+        *faults.refuses_taken.lock().unwrap() = Some(test_support::rpc::RpcError::new(-32000, words));
+        world.url = url;
+        let registry = world.registry().await;
+        let mut sender = world.sender(&registry, 0, Duration::ZERO).await;
+        let error = sender.send(CONTRACT, operator::register("key", U256::ZERO, false)).await.unwrap_err();
+        assert!(error.needs_decision() && error.to_string().contains("--if-nonce 0"), "{words}: {error}");
+    }
+}
+
 /// Two accounts register the same key in one block: both estimates succeed, one transaction is reverted in the block.
 ///
 /// The steps are taken in a fixed order, since the client estimates on top of what waits in its pool: an estimate made after
