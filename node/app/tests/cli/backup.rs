@@ -110,7 +110,9 @@ fn a_backup_that_was_unpacked_and_packed_again_is_restored() {
     let place = Place::new();
     signed(&place.path("old"), 7, &[20]);
     bind_registry(&place.path("old"));
+    place.write("old/registry/.DS_Store", "litter that the manifest lists", 0o600);
     place.json(&["backup", "--data-dir", "old", "--out", "saved.tar"]);
+    place.json(&["restore", "saved.tar", "--data-dir", "untouched"]);
     let tar = |words: &str| {
         let mut tar = std::process::Command::new("tar");
         assert!(

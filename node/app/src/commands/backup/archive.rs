@@ -145,7 +145,8 @@ impl Archive {
         let manifest: Manifest = serde_json::from_slice(&manifest)?;
         ensure!(manifest.format == FORMAT, "it has format {}, which needs a newer Capstan", manifest.format);
         found.remove(&self.root.join(MANIFEST));
-        for (name, sum) in &manifest.sha256 {
+        // What lay in a database's folder was saved with it.
+        for (name, sum) in manifest.sha256.iter().filter(|(name, _)| !is_litter(name)) {
             let found = found.remove(&self.root.join(name));
             ensure!(found.is_some(), "it is damaged, {name:?} is missing: take another copy");
             ensure!(
