@@ -21,6 +21,8 @@ use crate::errors::usage;
 const MAX_DOCUMENT: u64 = 1 << 30;
 /// Up to this length a document is read whole, so that a fault can be explained from its text.
 const READ_WHOLE: u64 = 16 << 20;
+const NOT_DELETED: &str = "the client could not delete a key, which may still sign and whose history may be missing: delete all keys again, \
+    and import that answer";
 
 /// The document in a file, with one block and one vote an entry at most.
 ///
@@ -49,10 +51,19 @@ fn parse(text: &str) -> Result<Document, String> {
     /// What a client's key manager answers when keys are deleted.
     #[derive(Deserialize)]
     struct Deleted {
+        #[serde(default)]
+        data: Vec<Outcome>,
         slashing_protection: String,
     }
+    #[derive(Deserialize)]
+    struct Outcome {
+        status: String,
+    }
     serde_json::from_str(text).or_else(|error| match serde_json::from_str(text) {
-        Ok(Deleted { slashing_protection: text }) => {
+        Ok(Deleted { data, .. }) if data.iter().any(|key| key.status.eq_ignore_ascii_case("error")) => {
+            Err(NOT_DELETED.to_owned())
+        }
+        Ok(Deleted { slashing_protection: text, .. }) => {
             serde_json::from_str(&text).map_err(|error| parse_errors::json(&text, &error))
         }
         Err(_) => Err(parse_errors::json(text, &error)),
@@ -217,7 +228,9 @@ mod tests {
     #[test]
     fn nothing_that_may_be_a_mark_is_passed_over() {
         let with = |votes| document(&json!([]), &votes).to_string();
+        let statuses = json!([{ "status": "deleted" }, { "status": "error", "message": "locked" }]);
         for (text, told) in [
+            (json!({ "data": statuses, "slashing_protection": with(json!([])) }).to_string(), "still sign"),
             (with(json!([{ "target_epoch": "8" }])), "source_epoch"),
             (with(json!([{ "sourceEpoch": "4", "targetEpoch": "8" }])), "source_epoch"),
             (with(json!({ "source_epoch": "4", "target_epoch": "8" })), "a list"),
