@@ -126,10 +126,8 @@ fn flatten(path: String, value: Value, out: &mut Values) {
 fn read(key: &Key, value: &Value, base: &Path) -> Result<(String, ValueKind), Fault> {
     let items = || items(key.kind, value);
     match key.kind {
+        Kind::Urls(_) if are_unfilled(&items()?) => Err(Fault::Placeholder),
         Kind::Urls(schemes) => read_list(&items()?, |position, item| {
-            if item.contains("${") {
-                return Err(Fault::Placeholder);
-            }
             let address = urls::with_scheme(item);
             let shown = show_url(&address, schemes).ok_or(Fault::Url { position, schemes })?;
             Ok((shown, address))
@@ -184,8 +182,14 @@ fn read(key: &Key, value: &Value, base: &Path) -> Result<(String, ValueKind), Fa
     }
 }
 
+/// Whether each address has `${NAME}` in it. A spare that has does not stop the start: it shows as one that fails.
+fn are_unfilled(addresses: &[String]) -> bool {
+    let is_unfilled = |text: &String| text.split_once("${").is_some_and(|(_, rest)| rest.contains('}'));
+    !addresses.is_empty() && addresses.iter().all(is_unfilled)
+}
+
 /// A path with the home folder for its `~`, which only a shell knows.
-fn with_home(text: &str) -> PathBuf {
+pub(super) fn with_home(text: &str) -> PathBuf {
     let home = || std::env::home_dir().filter(|home| !home.as_os_str().is_empty());
     match text.strip_prefix('~') {
         Some(rest) if rest.is_empty() || rest.starts_with('/') => match home() {

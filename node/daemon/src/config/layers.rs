@@ -166,8 +166,7 @@ impl Given {
             let path = name.strip_prefix(PREFIX)?.to_lowercase().replace("__", ".");
             let value = match Key::find(&path) {
                 Some(key) if key.free_text => from_text(key, text, name),
-                // A path that is in use must not change: one with a comment is refused if it leads nowhere.
-                Some(key) => match unquoted(if key.kind == Kind::Path { text } else { uncommented(text) }) {
+                Some(key) => match unquoted(if may_hold_hash(key) { text } else { uncommented(text) }) {
                     "" => return None,
                     text => from_text(key, text, name),
                 },
@@ -184,7 +183,10 @@ impl Given {
             let origin = format!("--{}", key.flag.unwrap_or(key.path));
             let value = match flag.values.as_slice() {
                 [one] if !key.kind.is_list() => {
-                    Value::new(Some(&origin), ValueKind::String(unquoted(one).to_owned()))
+                    // Quotes or blanks may have become a part of a folder's name, and the signing history is in that folder.
+                    let is_in_use = key.kind == Kind::Path && effective::with_home(one).exists();
+                    let text = if is_in_use { one } else { unquoted(one) };
+                    Value::new(Some(&origin), ValueKind::String(text.to_owned()))
                 }
                 many => list(&origin, many.iter().map(|one| unquoted(one))),
             };
@@ -202,6 +204,11 @@ impl Source for Given {
     fn collect(&self) -> Result<Map<String, Value>, ConfigError> {
         Ok(self.0.iter().cloned().collect())
     }
+}
+
+/// Whether ` #` is a part of the value. A path that is in use must not change: one with a comment is refused if it leads nowhere.
+fn may_hold_hash(key: &Key) -> bool {
+    key.kind == Kind::Path || key.path == "standby.name"
 }
 
 fn from_text(key: &Key, text: &str, origin: &str) -> Value {

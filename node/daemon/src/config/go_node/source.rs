@@ -98,7 +98,9 @@ impl GoSettings {
             let quoted = |quote| Some(value.trim_start().strip_prefix(quote)?.split_once(quote)?.0);
             let literal = quoted('\'');
             let value = literal.or_else(|| quoted('"')).unwrap_or_else(|| uncommented(value));
-            let begins_name = |letter: char| letter.is_ascii_alphabetic() || "_{(".contains(letter);
+            // Docker hands a `$` on, so passwords and graffiti may hold one.
+            let begins_name =
+                |letter: char| "{(".contains(letter) || letter.is_ascii_uppercase() && name != "GRAFFITI";
             let has_variable = value.split('$').skip(1).any(|rest| rest.starts_with(begins_name));
             if has_variable && literal.is_none() && counterpart(name).is_some() {
                 return Err(usage(format!(

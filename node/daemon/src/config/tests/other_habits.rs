@@ -56,6 +56,9 @@ fn other_spellings_give_the_same_configuration() {
         }
     }
     assert_eq!(with("beacon.urls", "http://me:a;b@node").unwrap().beacon.urls, ["http://me:a;b@node"]);
+    for urls in ["http://me:a${b@node", "http://node:5052,https://spare/${KEY}"] {
+        with("beacon.urls", urls).unwrap();
+    }
 }
 
 #[test]
@@ -101,6 +104,21 @@ fn comments_and_quotes_that_docker_hands_on_are_no_part_of_a_value() {
 }
 
 #[test]
+fn a_folder_or_a_name_that_is_in_use_stays_as_it_was_typed() {
+    let folder = tempfile::tempdir().unwrap();
+    let (mut layers, typed) = (layers(folder.path(), FILE), folder.path().join("data "));
+    layers.flags = vec![Flag { key: "data_dir", values: vec![typed.display().to_string()] }];
+    assert_eq!(load(&layers).unwrap().config.data_dir, folder.path().join("data"));
+    fs::create_dir(&typed).unwrap();
+    layers.environment = vec![
+        variable("CAPSTAN__STANDBY__NAME", "rack #2"),
+        variable("CAPSTAN__STANDBY__ETCD_URLS", "http://a:2379"),
+    ];
+    let config = load(&layers).unwrap().config;
+    assert_eq!((config.data_dir, config.standby.name.as_deref()), (typed, Some("rack #2")));
+}
+
+#[test]
 fn the_go_nodes_files_and_names_lead_to_ours() {
     let folder = tempfile::tempdir().unwrap();
     for text in
@@ -137,7 +155,11 @@ fn a_go_setting_without_a_certain_value_is_named_by_its_line() {
     ] {
         assert!(parse(text).is_err_and(|error| error.contains(told)), "{text}");
     }
-    for text in ["GRAFFITI='$ETH'\nTZ\nDB_PATH=$HOME/db", "Graffiti: $ETH\nGraffiti: $ETH"] {
+    for text in [
+        "GRAFFITI='$ETH'\nTZ\nDB_PATH=$HOME/db",
+        "GRAFFITI=$ETH\nETH_1_ADDR=ws://me:pa$word@a",
+        "Graffiti: $ETH\nGraffiti: $ETH",
+    ] {
         assert_eq!(parse(text).unwrap().take(("Graffiti", "GRAFFITI")).unwrap().as_str(), "$ETH");
     }
 }
