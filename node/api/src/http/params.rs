@@ -44,6 +44,7 @@ pub(crate) struct NoParams {}
 
 impl Params for NoParams {
     const HINT: &'static str = "this route takes no query parameters";
+    const READS_BODY: bool = false;
 }
 
 /// Parameters are ignored: scrapers, probes and scripts add their own.

@@ -150,7 +150,9 @@ async fn filters_in_the_body_of_a_get_count_like_those_in_the_query() {
         assert_eq!(with_body("validators", body.to_owned()).await.0, 400, "{body}");
     }
     assert_eq!(with_body("validators?operators=1", r#"{"operators": [2]}"#.to_owned()).await.0, 400);
-    assert_eq!(with_body("status", "anything".to_owned()).await.0, 200);
+    for path in ["status", "node/identity", "node/peers"] {
+        assert_eq!(with_body(path, "anything".to_owned()).await.0, 200, "{path} has no filter to lose");
+    }
 }
 
 #[tokio::test]
