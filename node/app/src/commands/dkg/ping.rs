@@ -81,6 +81,7 @@ pub async fn run(args: &PingArgs, out: Output) -> anyhow::Result<()> {
         pongs.push(unready(entry.id, url, format!("cannot be asked: {why}")));
         false
     });
+    let exit = if pongs.is_empty() { Exit::Failed } else { Exit::Usage };
     let trust = Trust { ca_file: args.ca_file.as_deref(), insecure: args.insecure };
     let operators = Operators::new(&entries, trust)?;
     let ping = async |(member, url): (&::dkg::committee::Member, &url::Url)| {
@@ -109,7 +110,7 @@ pub async fn run(args: &PingArgs, out: Output) -> anyhow::Result<()> {
     let silent = pinged.operators.iter().filter(|pong| pong.problem.is_some()).count();
     if silent > 0 {
         return Err(reported(
-            Exit::Failed,
+            exit,
             format!("{silent} {} not ready for a ceremony", by_count(silent, "operator is", "operators are")),
         ));
     }

@@ -128,7 +128,9 @@ async fn an_entry_that_cannot_be_used_spoils_no_other() {
     listed[6]["public_key"] = json!("");
     listed.push(listed[0].clone());
     fs::write(&file, serde_json::to_string(&listed).unwrap()).unwrap();
-    assert_eq!(world.ping("").await.unwrap_err().to_string(), "3 operators are not ready for a ceremony");
+    let unready = world.ping("").await.unwrap_err();
+    assert_eq!(unready.to_string(), "3 operators are not ready for a ceremony");
+    assert!(Exit::of(&unready) == Exit::Usage);
     world.run(INIT, OWNER, "first").await.unwrap().unwrap();
     let error = world.run("init --operators 1,2,3,5 --first-nonce 0", OWNER, "none").await.unwrap_err();
     assert!(error.to_string().starts_with("operator 5: its \"ip\" is missing"), "{error}");
