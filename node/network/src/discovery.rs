@@ -24,6 +24,7 @@ mod bootnodes;
 mod pace;
 
 use bootnodes::Bootnodes;
+pub(crate) use pace::Need;
 use pace::Pace;
 
 /// Nodes told of a changed record, one after the other.
@@ -192,9 +193,9 @@ impl Discovery {
         enr.clone()
     }
 
-    /// How many peers there are, and whether our subnets lack some, so that queries follow each other faster.
-    pub(crate) fn set_peers(&mut self, lacks_peers: bool, peers: usize) {
-        if self.pace.set(lacks_peers, peers) {
+    /// How many peers there are, and what our subnets need, so that queries follow each other faster.
+    pub(crate) fn set_peers(&mut self, need: Need, peers: usize) {
+        if self.pace.set(need, peers) {
             self.bring_forward();
         }
     }

@@ -10,11 +10,14 @@ use libp2p::swarm::SwarmEvent;
 use tracing::{debug, info};
 
 use super::Service;
+use crate::discovery::Need;
 use crate::gossip::params::HEARTBEAT_MILLIS;
 use crate::peers::candidates::{Found, Room, Sighting};
+use crate::peers::relevance::SubnetCounts;
 use crate::peers::table::{Direction, DisconnectReason, Peer};
 use crate::peers::trim::{self, Crowding, Standing};
 use crate::record;
+use crate::subnets::SubnetBits;
 use crate::traffic::count;
 
 /// Ticks between two trims.
@@ -28,6 +31,8 @@ const PER_SUBNET: u32 = 3;
 const MAX_PEERS: u32 = 150;
 /// Peers a subnet should have before discovery slows down: the lower mesh bound.
 const ENOUGH_ON_SUBNET: u32 = 6;
+/// The other members of the smallest committee.
+const FEWEST_ON_SUBNET: u32 = 3;
 /// Dials under way at once.
 const MAX_DIALS: usize = 16;
 /// Connections of one peer: two that dial each other at once have two for a moment, and a peer that restarted must get in while its old
@@ -41,6 +46,17 @@ const DRAIN: Duration = Duration::from_secs(1);
 /// Peers to aim for with this many subnets.
 fn target(max_peers: u32, subnets: u32) -> u32 {
     max_peers.saturating_add(subnets.saturating_mul(PER_SUBNET)).min(MAX_PEERS).max(max_peers)
+}
+
+/// What discovery has to find for a node on these subnets with so many peers.
+fn need(ours: SubnetBits, counts: &SubnetCounts, peers: usize) -> Need {
+    if peers == 0 || counts.lacks(ours, FEWEST_ON_SUBNET) {
+        Need::Urgent
+    } else if counts.lacks(ours, ENOUGH_ON_SUBNET) {
+        Need::More
+    } else {
+        Need::Nobody
+    }
 }
 
 /// Connection limits around a target: a tenth more in all, half of it inbound where inbound is limited.
@@ -87,8 +103,7 @@ impl Service {
         self.keep_peers();
         self.save_peers(now);
         let settled = self.peers.settled().count();
-        let lacks_peers = settled == 0 || self.peers.subnet_counts().lacks(self.subnets(), ENOUGH_ON_SUBNET);
-        self.discovery.set_peers(lacks_peers, settled);
+        self.discovery.set_peers(need(self.subnets(), &self.peers.subnet_counts(), settled), settled);
         if self.upkeeps.is_multiple_of(MINUTE) {
             self.peers.renew_handshakes();
         }
@@ -220,6 +235,17 @@ impl Service {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::subnets::tests::bits;
+
+    #[test]
+    fn the_subnet_with_the_fewest_peers_says_what_is_needed() {
+        let with = |peers| {
+            let counts = SubnetCounts::of([vec![bits(&[1]); 20], vec![bits(&[2]); peers]].concat());
+            need(bits(&[1, 2]), &counts, 20 + peers)
+        };
+        assert_eq!([2, 3, 5, 6].map(with), [Need::Urgent, Need::More, Need::More, Need::Nobody]);
+        assert_eq!(need(bits(&[]), &SubnetCounts::of([]), 0), Need::Urgent);
+    }
 
     #[test]
     fn the_target_grows_with_subnets_up_to_a_hundred_and_fifty() {
