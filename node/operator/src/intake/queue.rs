@@ -1,6 +1,6 @@
 //! Whose message is next: peers take turns, and within a peer's messages the duties take turns.
 //!
-//! So a flood of one peer delays another peer's message by one message, and a flood about one committee, whoever relays it, delays the
+//! So a flood of one peer delays another peer's message by one message, and a flood about one own committee, whoever relays it, delays the
 //! messages about other committees by one message of each peer. What a message is about is read off its bytes before anything is
 //! checked: a peer that lies about it changes only its own turns, and which of its messages are dropped.
 //!
