@@ -127,7 +127,7 @@ impl Fetcher {
             let named = |data: &AttestationData| Named::Head(data.beacon_block_root);
             let question =
                 supervision.ask_verified(&node, Call::AttestationData, request, deadline, read, named);
-            hold.ask(&node, question).await
+            hold.ask(supervision, &node, question).await
         };
         let gathered = gather(self.nodes.clone(), self.wait, ask, |answers| choice.judge(answers)).await;
         let answers = match gathered {

@@ -92,6 +92,8 @@ pub(crate) async fn to_all(
     let request = Arc::new(request);
     let (tell, mut outcomes) = mpsc::channel(nodes.len().max(1));
     let is_any_there = nodes.iter().any(|node| !node.health().is_lost());
+    let at_work = nodes.iter().filter(|node| node.health().verified_head().is_some());
+    let at_work: Vec<_> = at_work.map(|node| node.name.clone()).collect();
     for node in nodes {
         // One attempt is enough for a node that is known to be down, unless all are.
         let is_spared = is_any_there && node.health().is_lost();
@@ -119,6 +121,10 @@ pub(crate) async fn to_all(
             Ok(()) => return Ok(Submission { node, refused: Vec::new() }),
             Err(error) => attempts.push((node, error)),
         }
+    }
+    if call == Call::RegisterValidators && attempts.iter().any(|(_, error)| error.takes_no_registrations()) {
+        // The failure of a node that is down or catches up says nothing about relays.
+        attempts.retain(|(node, error)| error.takes_no_registrations() || at_work.contains(node));
     }
     match refused_by_all(&attempts).filter(|_| has_items) {
         Some((node, refused)) => Ok(Submission { node, refused }),

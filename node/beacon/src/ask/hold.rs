@@ -3,10 +3,12 @@
 //! The question has an effect: Prysm up to 7.1.6 keeps its first answer of a slot for every caller, also when the block comes a moment later.
 //! So a node that lacks the block is asked only when it has told of it, or when the vote cannot do without it any longer.
 
+use crate::http::call::Call;
 use crate::http::event::NodeId;
 use crate::node::Node;
+use crate::node::supervise::Supervision;
 use tokio::sync::watch;
-use tokio::time::{Instant, sleep_until};
+use tokio::time::{Instant, sleep, sleep_until};
 use types::Slot;
 
 /// Holds back the nodes that lack the block of one slot.
@@ -26,11 +28,25 @@ impl Hold {
     }
 
     /// Awaits the question to a node when its turn has come. If the answer of `sole` does, the caller drops the others before they are sent.
-    pub async fn ask<T>(&self, node: &Node, question: impl Future<Output = T>) -> T {
+    pub async fn ask<T>(
+        &self,
+        supervision: &Supervision,
+        node: &Node,
+        question: impl Future<Output = T>,
+    ) -> T {
         let (mut told, mut is_over) = (node.told.subscribe(), self.is_over.subscribe());
-        let lacks_block = node.health().head_slot < Some(self.slot);
-        if lacks_block && Instant::now() < self.until {
+        let lacks_block = || node.health().head_slot < Some(self.slot);
+        // A node whose events do not come must not hold up every vote that needs its voice.
+        let reported = async {
+            while lacks_block() {
+                sleep(supervision.budgets.data.patience).await;
+                let deadline = Instant::now() + supervision.budgets.of(Call::Syncing).total;
+                let _failed = supervision.probe(node, deadline).await;
+            }
+        };
+        if lacks_block() && Instant::now() < self.until {
             tokio::select! {
+                () = reported, if self.sole.is_none() => {}
                 _ = told.wait_for(|head| *head >= Some(self.slot)) => {}
                 _ = is_over.wait_for(|is_over| *is_over) => {}
                 () = sleep_until(self.until) => {}

@@ -95,14 +95,17 @@ fn may_be_about_one(call: Call, error: &CallError) -> bool {
     is_about_the_body && listed(error).is_empty() && !error.says_no_relay()
 }
 
-/// The failures of parts as one answer to the whole batch of `count` items.
+/// The failures of parts as one answer to the whole batch of `count` items. It is final only if all of them are.
 fn summary(mut failed: Vec<(Range<usize>, CallError)>, count: usize) -> Result<(), CallError> {
     failed.sort_by_key(|(part, _)| part.start);
     let Some((_, first)) = failed.first() else { return Ok(()) };
     let unnamed = failed.iter().filter(|(_, error)| listed(error).is_empty());
+    let passing = unnamed.clone().map(|(_, error)| error).find(|error| !error.is_final());
     if unnamed.map(|(part, _)| part.len()).sum::<usize>() == count {
-        return Err(first.clone());
+        return Err(passing.unwrap_or(first).clone());
     }
+    let status =
+        passing.map_or(400, |error| if let CallError::Status { status, .. } = error { *status } else { 408 });
     let mut failures = Vec::new();
     for (part, error) in &failed {
         let named = listed(error);
@@ -113,5 +116,5 @@ fn summary(mut failed: Vec<(Range<usize>, CallError)>, count: usize) -> Result<(
             Some(ItemFailure { index: part.clone().nth(item.index)?, message: item.message.clone() })
         }));
     }
-    Err(CallError::Status { status: 400, message: "a part of the batch was not taken".into(), failures })
+    Err(CallError::Status { status, message: "a part of the batch was not taken".into(), failures })
 }

@@ -271,9 +271,9 @@ impl CallError {
         const NONE: &[&str] = &[
             "not configured",
             "not enabled",
-            "disabled",
-            "no builder",
-            "no relay",
+            "builder disabled",
+            "builder is disabled",
+            "builder globally disabled",
             "buildermissing",
             "missing builder",
         ];
@@ -411,6 +411,13 @@ impl BeaconError {
         })
     }
 
+    /// Whether one item of a batch may be the cause: some node refused it, or stumbled over it (500).
+    #[must_use]
+    pub fn may_be_about_one(&self) -> bool {
+        self.is_refused()
+            || self.failures().any(|error| matches!(error, CallError::Status { status: 500, .. }))
+    }
+
     /// Whether every node that was asked found fault with the request, so that it is of no use to make it again.
     #[must_use]
     pub fn is_final(&self) -> bool {
@@ -420,13 +427,9 @@ impl BeaconError {
     /// Whether registrations were not taken because no node that is at work has a relay.
     #[must_use]
     pub fn is_without_relay(&self) -> bool {
-        let is_away = |error: &CallError| {
-            error.is_transport()
-                || matches!(error, CallError::Timeout | CallError::Status { status: 503, .. })
-        };
         matches!(self, Self::AllFailed { call: Call::RegisterValidators, .. })
             && self.failures().any(CallError::takes_no_registrations)
-            && self.failures().all(|error| error.takes_no_registrations() || is_away(error))
+            && self.failures().all(|error| error.takes_no_registrations() || error.is_transport())
     }
 
     /// Whether some node that was asked said that there is no such thing (404), whatever the others did.
@@ -541,16 +544,16 @@ mod tests {
             (500, "Execution builder not enabled"),
             (405, ""),
         ] {
-            assert!(is_without(&[answer]) && is_without(&[answer, (503, "syncing")]), "{answer:?}");
+            assert!(is_without(&[answer]), "{answer:?}");
         }
         for answer in [
             (500, "builder not available"),
             (502, "no successful relay response"),
             (400, "invalid signature"),
+            (503, "service unavailable"),
         ] {
             assert!(!is_without(&[answer]) && !is_without(&[none, answer]), "{answer:?}");
         }
-        assert!(!is_without(&[(503, "syncing")]));
     }
 
     #[test]

@@ -50,10 +50,12 @@ impl SyncState {
     }
 
     /// Without the flag where it is about old blocks alone: Grandine sets it while it fetches those, and serves duties meanwhile. The distance
-    /// does not tell that, as a node that has no peer yet knows of none; so the head must be recent in the slot `now` too.
+    /// does not tell that, as a node that has no peer yet knows of none; so the head must be recent in the slot `now` too. One from
+    /// the future is not: our clock may be further behind than the node.
     #[must_use]
     pub fn at(self, now: Slot) -> Self {
-        let is_at_the_head = self.distance <= 2 && self.head_slot.saturating_add(FAR_BEHIND) >= now;
+        let is_recent = self.head_slot.saturating_add(FAR_BEHIND) >= now && self.head_slot <= now.next();
+        let is_at_the_head = self.distance <= 2 && is_recent;
         Self { syncing: self.syncing && !is_at_the_head, ..self }
     }
 }

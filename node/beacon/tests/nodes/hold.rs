@@ -84,3 +84,17 @@ async fn a_second_voice_that_never_tells_of_the_block_is_asked_all_the_same() {
     believed(&nodes).await;
     assert_eq!(second.seen(PATH_DATA).len(), 1);
 }
+
+#[tokio::test]
+async fn a_second_voice_without_events_is_asked_when_it_reports_the_block() {
+    let ([_, second], nodes, _events) = first_has_told(|settings| {
+        settings.agreement = 2;
+        settings.budgets.data.patience = Duration::from_millis(20);
+        settings.budgets.choice = Duration::from_secs(3_600);
+    })
+    .await;
+    second.then(PATH_SYNCING, [report(17, 1, &[]), report(SLOT.0, 0, &[])]);
+    let before = second.seen(PATH_SYNCING).len();
+    tokio::time::timeout(Duration::from_secs(20), believed(&nodes)).await.expect("no event will come");
+    assert!(second.seen(PATH_SYNCING).len() >= before + 2, "it was asked before it had the block");
+}

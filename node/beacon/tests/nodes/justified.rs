@@ -124,3 +124,14 @@ async fn after_a_start_a_spare_alone_tells_only_an_epoch_than_which_none_is_late
     spare.on(PATH_FINALITY, checkpoints(11, false));
     assert_eq!(justified(1, &[&silent, &spare]).await, Ok(11));
 }
+
+/// A node that has just started knows of no distance, and its old head is not recent because our clock is further behind.
+#[tokio::test]
+async fn a_node_that_syncs_gets_no_word_from_a_clock_that_is_behind() {
+    for (head, has_a_word) in [(100, true), (140, false)] {
+        let starting = node(head, 10, &[]).await;
+        starting.on(PATH_SYNCING, report(head, 0, &["is_syncing"]));
+        in_slot_100(&[&starting]);
+        assert_eq!(justified(1, &[&starting]).await.is_ok(), has_a_word, "{head}");
+    }
+}

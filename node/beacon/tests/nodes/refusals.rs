@@ -147,3 +147,48 @@ async fn a_node_that_is_known_to_be_down_gets_one_attempt_while_another_is_there
     nodes.subscribe_sync_committees(&seats()).await.unwrap_err();
     assert_eq!((there.seen(SEATS).len(), down.seen(SEATS).len()), (3, 1));
 }
+
+#[tokio::test]
+async fn a_node_without_a_relay_hides_no_failure_of_one_that_is_at_work() {
+    for (flags, is_without) in [(&[][..], false), (&["is_syncing"][..], true)] {
+        let (without, with) = (FakeNode::start().await, FakeNode::start().await);
+        without.on(REGISTER, refusal(500, "BuilderMissing"));
+        with.on(REGISTER, refusal(503, "service unavailable"));
+        with.on(PATH_SYNCING, report(1, 900, flags));
+        let error =
+            connect(&[&without, &with]).await.register_validators(&registrations(1)).await.unwrap_err();
+        assert_eq!(error.is_without_relay(), is_without, "{error}");
+    }
+}
+
+#[tokio::test]
+async fn relays_that_do_not_answer_are_not_taken_for_none() {
+    for words in ["no relay responded", "no builder took it", "relay: registrations are disabled"] {
+        let node = FakeNode::start().await;
+        node.on(REGISTER, refusal(500, words));
+        let error = connect(&[&node]).await.register_validators(&registrations(1)).await.unwrap_err();
+        assert!(!error.is_without_relay(), "{error}");
+    }
+}
+
+#[tokio::test]
+async fn a_part_that_met_a_passing_failure_is_told_again() {
+    for first in [Answer::ok(""), refusal(400, "unknown")] {
+        let node = FakeNode::start().await;
+        let answer = move |seen: &Seen| {
+            let items: Vec<serde_json::Value> = serde_json::from_slice(&seen.body).unwrap();
+            match items.as_slice() {
+                [one] if one["validator_index"] == "1" => first.clone(),
+                [_] => refusal(429, ""),
+                _ => refusal(413, ""),
+            }
+        };
+        node.on(SEATS, Answer::By(Arc::new(answer)));
+        let nodes = connect(&[&node]).await;
+        nodes.uninformed().wait_for(|count| *count == 1).await.unwrap();
+        let [one] = seats();
+        let both = [one.clone(), SyncSubscription { validator_index: ValidatorIndex(2), ..one }];
+        assert!(!nodes.subscribe_sync_committees(&both).await.is_err_and(|error| error.is_final()));
+        assert_eq!(*nodes.uninformed().borrow(), 2);
+    }
+}

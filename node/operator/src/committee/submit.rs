@@ -84,7 +84,7 @@ pub(crate) fn submit_together(beacon: &BeaconNodes, rules: &Arc<ChainRules>, bat
 async fn submit_group(beacon: BeaconNodes, rules: Arc<ChainRules>, group: Vec<VoteRequest>) {
     let all: Vec<_> = group.iter().flat_map(|(objects, _)| objects.iter().cloned()).collect();
     let result = send_votes(&beacon, &rules, &all).await;
-    if group.len() > 1 && result.as_ref().is_err_and(BeaconError::is_refused) {
+    if group.len() > 1 && result.as_ref().is_err_and(BeaconError::may_be_about_one) {
         // No node said which vote is at fault, so each committee gets an answer of its own.
         let (beacon, rules) = (&beacon, &rules);
         let alone = |(objects, asker): VoteRequest| async move {

@@ -255,6 +255,15 @@ async fn a_vote_that_the_beacon_node_refuses_fails_alone_whether_it_is_named_or_
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn a_vote_at_which_the_beacon_node_stumbles_fails_alone() {
+    let slate = Slate::begun(COUNT, None, None).await;
+    let answer = |seen: &Seen| Answer::Json(place_of_bad(seen).map_or(200, |_| 500), "{}".to_owned());
+    slate.node.on(PATH_ATTESTATIONS, Answer::By(Arc::new(answer)));
+    slate.decide(2, None).await;
+    assert_eq!(slate.not_submitted(COUNT).await, [(BAD, Outcome::Failed)]);
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn attestations_that_met_a_syncing_node_are_submitted_again() {
     let slate = Slate::begun(1, None, None).await;
     slate.node.then(PATH_ATTESTATIONS, [Answer::Json(503, "{}".to_owned()), Answer::ok("")]);
