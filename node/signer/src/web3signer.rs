@@ -8,6 +8,7 @@ pub(crate) mod lanes;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
+use std::time::{Duration, Instant};
 
 use crypto::keystore::{Kdf, Password, ValidatorKeystore};
 use crypto::rsa::OperatorPrivateKey;
@@ -78,8 +79,13 @@ impl Web3Signer {
     }
 
     /// A failure costs this request alone: only the check in [`RemoteSigner::maintain`] finds the signer down.
-    async fn sign_one(&self, Request { signer, message }: &Request) -> Result<SignatureBytes, SignerError> {
-        let _place = self.lanes.of(message).acquire().await;
+    async fn sign_one(
+        &self,
+        Request { signer, message }: &Request,
+        asked: Instant,
+    ) -> Result<SignatureBytes, SignerError> {
+        let slot = Duration::from_millis(self.chain.network.slot_millis());
+        let _place = self.lanes.place(message, asked + slot).await?;
         self.health.require_up()?;
         let body = body::body(message, &self.chain).map_err(|why| SignerError::Refused(why.to_owned()))?;
         match self.api.sign(signer.share, &body).await? {
@@ -116,9 +122,10 @@ impl Web3Signer {
     async fn sign_all(&self, requests: &[Request]) -> Vec<Result<SignatureBytes, Refused>> {
         let mut answers = vec![Err(Refused::SignerDown); requests.len()];
         let mut causes = BTreeMap::<String, usize>::new();
+        let asked = Instant::now();
         // Unordered, so that a slow answer holds one place and not all behind it.
         let mut calls = stream::iter(requests.iter().zip(&mut answers))
-            .map(|(request, answer)| async move { (answer, self.sign_one(request).await) })
+            .map(|(request, answer)| async move { (answer, self.sign_one(request, asked).await) })
             .buffer_unordered(lanes::URGENT);
         while let Some((answer, outcome)) = calls.next().await {
             *answer = outcome.map_err(|error| {

@@ -275,6 +275,23 @@ fn the_votes_of_3000_validators_pass_while_all_other_requests_hang() {
 }
 
 #[test]
+fn requests_do_not_pile_up_before_one_that_is_up_and_signs_nothing() {
+    let _already = rustls::crypto::aws_lc_rs::default_provider().install_default();
+    let (runtime, held, mut network) = (runtime(), Shared::default(), mainnet());
+    held.lock().unwrap().stalled = Some(0);
+    network.seconds_per_slot = 1;
+    let chain = Arc::new(chain_rules(network, GENESIS, Root::ZERO, &[1, 2, 3, 4, 5, 6], &[]));
+    let url = runtime.block_on(test_support::http::serve(routes().with_state(Arc::clone(&held))));
+    // A slot has room for ten turns of these requests.
+    let api = Web3Api::new(&url.parse().unwrap(), None, Duration::from_millis(100)).unwrap();
+    let signer = Web3Signer::new(api, Arc::clone(&KEY), chain, runtime.handle().clone());
+    let proofs = requests(vec![Message::Object(SLOT, Object::SlotSelection(SLOT)); 40 * lanes::IN_SLOT]);
+    assert!(signer.sign(&proofs)().iter().all(|answer| *answer == Err(Refused::SignerDown)));
+    let asked = held.lock().unwrap().stalled.unwrap();
+    assert!(asked <= 11 * lanes::IN_SLOT, "{asked} requests: most were sent when their slot was over");
+}
+
+#[test]
 fn a_share_is_imported_once_with_its_marks_again_when_lost_and_deleted_at_the_end() {
     let runtime = runtime();
     let (signer, held) = start(&runtime, routes(), chain());

@@ -1,7 +1,11 @@
 //! How many requests web3signer has at a time. Each kind of work has places of its own, so that none waits behind another.
 
-use tokio::sync::Semaphore;
+use std::time::Instant;
+
+use tokio::sync::{Semaphore, SemaphorePermit};
 use vault::{Message, Object};
+
+use crate::error::SignerError;
 
 /// For votes and blocks. With 3,000 validators a slot's 94 votes take three turns.
 pub(crate) const URGENT: usize = 32;
@@ -25,7 +29,20 @@ impl Lanes {
         }
     }
 
-    pub(super) const fn of(&self, message: &Message) -> &Semaphore {
+    /// Waits for a place. A slot's duty that gets one only when it is `stale` is given up, so that those of later slots do not queue without end.
+    pub(super) async fn place(
+        &self,
+        message: &Message,
+        stale: Instant,
+    ) -> Result<SemaphorePermit<'_>, SignerError> {
+        let lane = self.of(message);
+        let place = lane.acquire().await.ok();
+        place
+            .filter(|_| std::ptr::eq(lane, &raw const self.ahead) || Instant::now() < stale)
+            .ok_or(SignerError::Busy)
+    }
+
+    const fn of(&self, message: &Message) -> &Semaphore {
         let Message::Object(_, object) = message else { return &self.urgent };
         match object {
             Object::Randao(_) | Object::Envelope(_) => &self.urgent,
