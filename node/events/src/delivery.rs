@@ -80,9 +80,9 @@ enum Failure {
     /// The same, and the target has said for how long.
     #[error("{0}")]
     Postponed(String, Duration),
-    /// The target is broken, or this event breaks it.
+    /// The target is broken, or this event breaks it; with the pause that it has asked for, if any.
     #[error("{0}")]
-    Faulty(String),
+    Faulty(String, Duration),
     /// The target objects to this event.
     #[error("{0}")]
     Refused(String),

@@ -114,7 +114,7 @@ impl Webhook {
             Err(error) if error.is_connect() || error.is_timeout() => {
                 Err(Failure::Unavailable(http::cause(&error)))
             }
-            Err(error) => Err(Failure::Faulty(http::cause(&error))),
+            Err(error) => Err(Failure::Faulty(http::cause(&error), Duration::ZERO)),
         }
     }
 
@@ -123,17 +123,20 @@ impl Webhook {
         let wait = answer.headers().get(RETRY_AFTER).and_then(|value| retry_after(value.to_str().ok()?));
         let said = format!("it answered {status}{}", self.reason(answer).await);
         match (status.as_u16(), wait) {
-            (300..400, _) => Failure::Faulty(format!("it answered {status}, and redirects are not followed")),
+            (300..400, _) => Failure::Faulty(
+                format!("it answered {status}, and redirects are not followed"),
+                Duration::ZERO,
+            ),
             (400 | 406 | 409 | 413 | 415 | 422, _) => Failure::Refused(said),
             (410, _) => Failure::Postponed(
                 format!("{said}; it is asked once a day, and at a reload: correct its url, or remove it"),
                 GONE_WAIT,
             ),
-            (_, Some(wait)) => {
+            (408 | 429 | 502..=504, Some(wait)) => {
                 Failure::Postponed(format!("{said}; it asks for a pause of {} s", wait.as_secs()), wait)
             }
             (408 | 429 | 502..=504, None) => Failure::Unavailable(said),
-            (_, None) => Failure::Faulty(said),
+            (_, wait) => Failure::Faulty(said, wait.unwrap_or_default()),
         }
     }
 

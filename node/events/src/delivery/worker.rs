@@ -83,7 +83,7 @@ impl Worker<'_> {
                 self.connection = None;
                 let mut pause =
                     Backoff::new(self.subscriber.retry, LONGEST_PAUSE).after(self.failures).pause();
-                if let StepError::Target(Failure::Postponed(_, asked)) = error {
+                if let StepError::Target(Failure::Postponed(_, asked) | Failure::Faulty(_, asked)) = error {
                     pause = pause.max(asked);
                 }
                 self.failures = self.failures.saturating_add(1);
@@ -164,7 +164,7 @@ impl Worker<'_> {
     fn is_last(&mut self, failure: &Failure) -> bool {
         let patience = match failure {
             Failure::Unavailable(_) | Failure::Postponed(..) => return false,
-            Failure::Faulty(_) => self.subscriber.patience,
+            Failure::Faulty(..) => self.subscriber.patience,
             Failure::Refused(_) => Duration::ZERO,
         };
         self.refusals = self.refusals.saturating_add(1);
@@ -189,7 +189,7 @@ impl Worker<'_> {
                     self.progress = self.log.blocking(move |log| letter.remove(log, progress)).await?;
                     self.set_status(None);
                 }
-                Err(Failure::Refused(reason) | Failure::Faulty(reason)) => {
+                Err(Failure::Refused(reason) | Failure::Faulty(reason, _)) => {
                     self.give_up(letter.event, reason, self.progress).await?;
                 }
                 Err(failure) => return Err(failure.into()),

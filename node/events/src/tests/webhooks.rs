@@ -121,6 +121,17 @@ async fn a_broken_receiver_loses_nothing_and_an_event_that_it_objects_to_holds_u
 }
 
 #[tokio::test]
+async fn a_pause_that_comes_with_a_crash_keeps_no_event_for_ever() {
+    let (webhook, asked) = scripted(|_| (StatusCode::INTERNAL_SERVER_ERROR, [("retry-after", "0")])).await;
+    let journal = Journal::new();
+    journal.append(1);
+    let deliveries = journal.deliveries([("one", Target::Webhook(webhook()))]);
+    let is_over = |all: &[SubscriberStatus]| all[0].backlog == 0 || asked.lock().unwrap().len() > 2;
+    while_delivering(&deliveries, until(&deliveries, is_over)).await;
+    assert_eq!(deliveries.status().subscribers[0].dead_letters, 1);
+}
+
+#[tokio::test]
 async fn a_receiver_that_is_gone_or_asks_for_a_pause_is_left_alone_until_a_reload() {
     let down = Receiver::start(503).await;
     for (status, wait, said) in [(410, "", "once a day"), (429, "900", "900 s"), (500, "900", "900 s")] {
