@@ -309,7 +309,7 @@ impl FailureReason {
                 "Look at your beacon node: is it running, synced, reachable, and fast enough? A second one in beacon.urls takes over when the first fails."
             }
             Self::OwnValueRefused => {
-                "Look at your beacon node: it serves an old or wrong view of the chain, or is on another fork than before. If it is right, `capstan status` tells whether the signing history is ahead of the chain."
+                "A new or restored share signs no block until its slashing protection allows it: at most two epochs, with nothing to do. Otherwise look at your beacon node: it serves an old or wrong view of the chain, or is on another fork than before. If it is right, `capstan status` tells whether the signing history is ahead of the chain."
             }
             Self::NoProposal => {
                 "Look at who led the rounds and who was heard at all. If nobody was heard, this node is cut off: check its peers and its ports. Otherwise contact the operators that are missing."
