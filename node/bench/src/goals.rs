@@ -68,7 +68,7 @@ pub const RELAY_MISSED: Goal = goal("messages that a peer of the mesh never had"
 pub const RELAY_BEHIND: Goal = goal("latest copy behind its time", AtMost(1_000.0), " ms", 0);
 /// `wide relay`: the peak of the resident set in the slots that are measured.
 pub const RELAY_MEMORY: Goal = goal("memory while relaying", AtMost(500.0), " MiB", 0);
-/// `wide relay`: from the 34th loud slot on. Caches that still fill take many times as much.
+/// `wide relay`: from the 68th loud slot on. Caches that still fill take many times as much.
 pub const RELAY_GROWTH: Goal =
     goal("memory's growth a slot once the caches are full", AtMost(1.0), " MiB", 1);
 /// `wide relay`: in processor time.
