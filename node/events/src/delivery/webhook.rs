@@ -122,6 +122,7 @@ impl Webhook {
         let status = answer.status();
         let wait = answer.headers().get(RETRY_AFTER).and_then(|value| retry_after(value.to_str().ok()?));
         let said = format!("it answered {status}{}", self.reason(answer).await);
+        let pausing = |wait: Duration| format!("{said}; it asks for a pause of {} s", wait.as_secs());
         match (status.as_u16(), wait) {
             (300..400, _) => Failure::Faulty(
                 format!("it answered {status}, and redirects are not followed"),
@@ -132,11 +133,10 @@ impl Webhook {
                 format!("{said}; it is asked once a day, and at a reload: correct its url, or remove it"),
                 GONE_WAIT,
             ),
-            (408 | 429 | 502..=504, Some(wait)) => {
-                Failure::Postponed(format!("{said}; it asks for a pause of {} s", wait.as_secs()), wait)
-            }
+            (408 | 429 | 502..=504, Some(wait)) => Failure::Postponed(pausing(wait), wait),
             (408 | 429 | 502..=504, None) => Failure::Unavailable(said),
-            (_, wait) => Failure::Faulty(said, wait.unwrap_or_default()),
+            (_, Some(wait)) => Failure::Faulty(pausing(wait), wait),
+            (_, None) => Failure::Faulty(said, Duration::ZERO),
         }
     }
 
