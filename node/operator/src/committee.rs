@@ -9,6 +9,7 @@
 //! [`QUOTA`]; a message that finds no place is dropped and counted, answers and duties wait for one. Messages of duties that are not prepared yet (peers' clocks are a little ahead of ours)
 //! are held ([`Early`]); what finds no place there is dropped and counted. Finished duties leave at once, unfinished ones when they expire.
 
+pub(crate) mod broadcast;
 pub(crate) mod cast_votes;
 pub(crate) mod consensus_starts;
 pub(crate) mod context;
@@ -17,6 +18,7 @@ pub(crate) mod early;
 pub(crate) mod fetch;
 pub(crate) mod interpret;
 pub(crate) mod machine;
+pub(crate) mod outbox;
 pub(crate) mod outcomes;
 pub(crate) mod patience;
 pub(crate) mod portions;
@@ -43,9 +45,10 @@ use types::{CommitteeId, Round, RunnerRole, SignedSsvMessage, Slot};
 
 use crate::batching::cohort::Expected;
 use crate::clock::unix_micros;
+use crate::committee::broadcast::{Outgoing, Sent};
 use crate::committee::context::Context;
 use crate::committee::early::{Early, MOST_VALIDATORS};
-use crate::committee::interpret::{Interpreter, Outgoing};
+use crate::committee::interpret::Interpreter;
 use crate::committee::outcomes::FailedDuties;
 use crate::committee::patience::can_wait;
 use crate::committee::run::{Assignment, Run, RunId};
@@ -156,8 +159,6 @@ struct Committee {
     early: Early,
     exits: UnfinishedExits,
     unread: Unread,
-    /// Own messages that wait for the end of the batch of events: one for each event at most.
-    outgoing: Vec<Outgoing>,
     failed: FailedDuties,
 }
 
@@ -190,7 +191,6 @@ impl Committee {
             early,
             exits: UnfinishedExits::default(),
             unread,
-            outgoing: Vec::new(),
             failed: FailedDuties::default(),
         }
     }
@@ -198,7 +198,12 @@ impl Committee {
     async fn run(mut self, mut events: mpsc::Receiver<CommitteeEvent>) {
         let mut reason = FailureReason::NodeStopped;
         let mut batch = Vec::new();
-        while events.recv_many(&mut batch, BATCH).await > 0 {
+        loop {
+            tokio::select! {
+                biased;
+                Some(sent) = self.interpreter.outbox.sent() => self.hear_own(sent).await,
+                count = events.recv_many(&mut batch, BATCH) => if count == 0 { break },
+            }
             if batch.iter().any(|event| matches!(event, CommitteeEvent::Leave)) {
                 reason = FailureReason::CommitteeLeft;
             }
@@ -208,16 +213,19 @@ impl Committee {
         self.end_all(reason);
     }
 
-    /// Selection proofs and registrations are a message for each validator. Sent in one burst, they wake this node's threads and those of
-    /// its peers once, not once each.
+    /// What these events put into the outbox is sent in one burst.
     async fn handle_all(&mut self, events: impl IntoIterator<Item = CommitteeEvent>) {
         for event in events {
             self.handle(event).await;
         }
-        for (id, message) in self.interpreter.broadcast(std::mem::take(&mut self.outgoing), true).await {
+        self.interpreter.outbox.send();
+        self.failed.log(self.id);
+    }
+
+    async fn hear_own(&mut self, sent: Sent) {
+        for (id, message) in sent {
             self.feed(id, Input::Message(message)).await;
         }
-        self.failed.log(self.id);
     }
 
     async fn handle(&mut self, event: CommitteeEvent) {
@@ -232,7 +240,7 @@ impl Committee {
                 self.unread.quotas().give_back(&message);
                 self.message(id, message).await;
             }
-            CommitteeEvent::Timeout { id, round } => self.feed(id, Input::Timeout { round }).await,
+            CommitteeEvent::Timeout { id, round } => self.time_out(id, round).await,
             CommitteeEvent::Answer { id, input } => self.feed(id, input).await,
             CommitteeEvent::WholeVotes { id, input, place } => {
                 self.interpreter.submitting = Some(place);
@@ -240,7 +248,10 @@ impl Committee {
                 self.interpreter.submitting = None;
             }
             CommitteeEvent::Tick { slot } => self.tick(slot).await,
-            CommitteeEvent::Done(id) => self.leave(id),
+            CommitteeEvent::Done(id) => {
+                self.interpreter.outbox.drop_duties(|other| *other == id);
+                self.leave(id);
+            }
             CommitteeEvent::Leave => self.end_all(FailureReason::CommitteeLeft),
         }
     }
@@ -248,7 +259,7 @@ impl Committee {
     /// Ends everything where it stands. The machines are not asked: they would name what they were waiting for, and blame peers or
     /// beacon nodes for it.
     fn end_all(&mut self, reason: FailureReason) {
-        self.outgoing.clear();
+        self.interpreter.outbox.clear();
         let count = self.runs.len();
         if count > 0 {
             tracing::info!(committee = %self.id, count, %reason, "running duties are ended");
@@ -299,6 +310,14 @@ impl Committee {
         }
     }
 
+    /// A duty that has expired stays in its round until the tick ends it. Further rounds of contributions would fall among the next slot's votes.
+    async fn time_out(&mut self, id: RunId, round: Round) {
+        let clock = &self.context.clock;
+        if !deadlines::is_over(&clock.rules().network, id.role(), id.slot, clock.slot()) {
+            self.feed(id, Input::Timeout { round }).await;
+        }
+    }
+
     async fn tick(&mut self, slot: Slot) {
         let rules = Arc::clone(&self.context.clock.rules().network);
         // Ticks come a third into the slot, and may skip slots.
@@ -311,6 +330,7 @@ impl Committee {
         for id in self.runs.keys().filter(is_over).copied().collect::<Vec<_>>() {
             self.feed(id, Input::GiveUp).await;
         }
+        self.interpreter.outbox.drop_duties(|id| is_over(&id));
         // What was to be prepared up to this slot is prepared.
         let _nobodys = self.early.take(slot, |_| false);
         self.early.forget(slot.saturating_sub(rules.slots_per_epoch()));
@@ -326,7 +346,9 @@ impl Committee {
             && self.context.exits.claim_repetition()
         {
             self.exits.sent(id, message.clone());
-            self.outgoing.extend(self.runs.get(&id).map(|run| Outgoing::of(run, message)));
+            if let Some(run) = self.runs.get(&id) {
+                self.interpreter.outbox.push(Outgoing::of(run, message, true));
+            }
         }
     }
 
@@ -361,7 +383,7 @@ impl Committee {
                     self.exits.finished(&id);
                 }
                 if is_patient && let Effect::Broadcast(message) = effect {
-                    self.outgoing.push(Outgoing::of(run, message));
+                    self.interpreter.outbox.push(Outgoing::of(run, message, true));
                 } else {
                     inputs.extend(self.interpreter.carry_out(run, effect).await);
                 }

@@ -1,8 +1,8 @@
 //! Carries out the effects of a duty's machine, in the order in which the machine gave them.
 //!
-//! What is short and must keep its order (signing with the operator's key and publishing) is awaited in place. What takes time or
-//! waits for others runs as a task of its own and answers through the mailbox, so that a committee hears its messages while its
-//! beacon node is slow.
+//! The messages of votes and blocks are signed with the operator's key and published in place; those of other duties go through the
+//! [`Outbox`]. What takes time or waits for others runs as a task of its own and answers through the mailbox, so that a committee hears its
+//! messages while its beacon node is slow.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -12,42 +12,26 @@ use duty::{
     Effect, End, FailureReason, Input, OwnView, RecombineTask, SignRequest, Stage, Vote, Warning, Withheld,
 };
 use journal::RoundSpan;
-use network::{PublishError, Topic};
 use tokio::sync::mpsc::WeakSender;
 use tokio::time::timeout;
 use types::rules::RoundEnd;
-use types::{
-    BeaconRole, CommitteeId, OperatorId, PublicKeyBytes, Root, Round, RunnerRole, SignedSsvMessage, Slot,
-    Wire,
-};
+use types::{BeaconRole, CommitteeId, OperatorId, PublicKeyBytes, Root, Round, RunnerRole, Slot};
 
 use crate::batching::cohort::Expected;
 use crate::clock::{unix_micros, unix_millis};
 use crate::committee::CommitteeEvent;
+use crate::committee::broadcast::{Broadcaster, Outgoing};
 use crate::committee::cast_votes::CastVotes;
 use crate::committee::context::Context;
 use crate::committee::fetch::{fetch, observe};
+use crate::committee::outbox::Outbox;
 use crate::committee::patience::can_wait;
 use crate::committee::recombiner::{FEW_ROOTS, Parts, has_failure};
 use crate::committee::run::{Run, RunId, warn};
 use crate::committee::signer::{Answer, SignJob};
 use crate::committee::submit::{submit, submit_votes};
-use crate::ledger::scope::Scope;
 use crate::pool::Priority;
 use crate::safety::doppelganger::guarded;
-
-/// An own message that is not signed yet, and its duty.
-pub(crate) struct Outgoing {
-    id: RunId,
-    scope: Scope,
-    message: qbft::Unsigned,
-}
-
-impl Outgoing {
-    pub(crate) const fn of(run: &Run, message: qbft::Unsigned) -> Self {
-        Self { id: run.id, scope: run.scope, message }
-    }
-}
 
 /// Carries out the effects of one committee's machines.
 pub(crate) struct Interpreter {
@@ -55,6 +39,8 @@ pub(crate) struct Interpreter {
     context: Arc<Context>,
     mailbox: WeakSender<CommitteeEvent>,
     cast_votes: Arc<CastVotes>,
+    broadcaster: Broadcaster,
+    pub outbox: Outbox,
     /// Before this slot the committee's votes are recombined by themselves.
     apart_until: Slot,
     /// The place among those who submit, while the machine is told of whole signatures.
@@ -67,9 +53,12 @@ impl Interpreter {
         context: Arc<Context>,
         mailbox: WeakSender<CommitteeEvent>,
     ) -> Self {
+        let broadcaster = Broadcaster::new(committee, Arc::clone(&context));
         Self {
             committee,
             context,
+            outbox: Outbox::new(broadcaster.clone()),
+            broadcaster,
             mailbox,
             cast_votes: Arc::default(),
             apart_until: Slot(0),
@@ -91,7 +80,7 @@ impl Interpreter {
     }
 
     /// Carries out one effect; what it answers at once comes back.
-    pub(crate) async fn carry_out(&self, run: &mut Run, effect: Effect) -> Option<Input> {
+    pub(crate) async fn carry_out(&mut self, run: &mut Run, effect: Effect) -> Option<Input> {
         let id = run.id;
         match effect {
             Effect::BeginConsensus => {
@@ -108,14 +97,21 @@ impl Interpreter {
             Effect::FetchView => self.fetch_view(run),
             Effect::Fetch(question) => self.fetch(run, question),
             Effect::Observe => self.observe(run),
-            Effect::ArmTimer { round } => self.arm_timer(run, round),
+            Effect::ArmTimer { round } => {
+                self.outbox.drop_rounds_before(id, round);
+                self.arm_timer(run, round);
+            }
+            Effect::Broadcast(message) if Priority::of(id.role()) == Priority::Later => {
+                self.outbox.push(Outgoing::of(run, message, false));
+            }
             Effect::Broadcast(message) => {
-                let sent = self.broadcast(vec![Outgoing::of(run, message)], false).await.pop();
+                let message = vec![Outgoing::of(run, message, false)];
+                let sent = self.broadcaster.broadcast(message, Priority::First).await.pop();
                 return sent.map(|(_, message)| Input::Message(message));
             }
             Effect::PublishDecided(message) => {
                 // Peers have their own.
-                let _is_out = self.publish(vec![(id.slot, &message)], false).await;
+                let _is_out = self.broadcaster.publish(vec![(id.slot, &message)], false).await;
             }
             Effect::SignVotes(request) => {
                 self.cast_votes.note(&request);
@@ -245,81 +241,6 @@ impl Interpreter {
             let (directory, rules) = (self.context.directory.load(), self.context.clock.rules());
             self.context.guards.note_registration(rules, &directory, run.id.slot, (operator, theirs), ours);
         }
-    }
-
-    /// Signs with the operator's key and publishes. The messages come back for their machines: own messages count like all others.
-    /// The ledger notes only those as sent that were published. What `can_wait` shares its writes with other committees' messages.
-    pub(crate) async fn broadcast(
-        &self,
-        all: Vec<Outgoing>,
-        can_wait: bool,
-    ) -> Vec<(RunId, SignedSsvMessage)> {
-        if all.is_empty() {
-            return Vec::new();
-        }
-        let (identity, ledger) = (self.context.identity.clone(), &self.context.ledger);
-        let sign = move |one: Outgoing| (one.id, one.scope, identity.sign(one.message));
-        let sign_all = move || all.into_iter().map(sign).collect::<Vec<_>>();
-        let signed = self.context.identity.run(&self.context.pool, sign_all).await;
-        let signed = signed.inspect_err(|closed| tracing::debug!(%closed, "own messages not signed"));
-        let mut sent = Vec::new();
-        for (id, scope, message) in signed.unwrap_or_default() {
-            match message {
-                Ok(message) => sent.push((id, scope, message)),
-                Err(error) => {
-                    tracing::error!(slot = %id.slot, committee = %self.committee, %error, "own message not signed");
-                    ledger.note(scope, |record| warn(record, Warning::NotPublished));
-                }
-            }
-        }
-        let messages: Vec<_> = sent.iter().map(|(id, _, message)| (id.slot, message)).collect();
-        for ((id, scope, message), is_out) in sent.iter().zip(self.publish(messages, can_wait).await) {
-            if is_out {
-                let micros = self.context.clock.micros_into(id.slot, unix_micros());
-                ledger.hear(id.slot, self.committee, message, micros);
-            } else {
-                ledger.note(*scope, |record| warn(record, Warning::NotPublished));
-            }
-        }
-        sent.into_iter().map(|(id, _, message)| (id, message)).collect()
-    }
-
-    /// Publishes messages of these slots with one request; whether each is out.
-    async fn publish(&self, messages: Vec<(Slot, &SignedSsvMessage)>, can_wait: bool) -> Vec<bool> {
-        let (mut slots, mut encoded) = (Vec::new(), Vec::new());
-        for (slot, message) in messages {
-            let wire = self.encode(slot, message);
-            slots.push(wire.is_some().then_some(slot));
-            encoded.extend(wire.map(|(topic, bytes)| (topic, bytes.into())));
-        }
-        let mut outcomes = self.context.network.publish_all(encoded, can_wait).await.into_iter();
-        let committee = self.committee;
-        let mut is_out = |slot: Slot| match outcomes.next().unwrap_or(Err(PublishError::Stopped)) {
-            Ok(_) => true,
-            // A decided message is the same whoever makes it: a peer was faster.
-            Err(PublishError::Duplicate) => {
-                tracing::debug!(%slot, %committee, "published by a peer");
-                true
-            }
-            Err(error) => {
-                tracing::warn!(%slot, %committee, %error, "message not published");
-                false
-            }
-        };
-        slots.into_iter().map(|slot| slot.is_some_and(&mut is_out)).collect()
-    }
-
-    /// The topic and the bytes of an own message.
-    fn encode(&self, slot: Slot, message: &SignedSsvMessage) -> Option<(Topic, Vec<u8>)> {
-        let committee = self.committee;
-        let Some(topic) = self.context.topic(slot, committee) else {
-            tracing::warn!(%slot, %committee, "message not published: the committee has left the registry");
-            return None;
-        };
-        let bytes = message.to_wire(self.context.clock.rules().forks_at(slot).sizes());
-        let bytes = bytes
-            .inspect_err(|error| tracing::error!(%slot, %committee, %error, "own message not published"));
-        Some((topic, bytes.ok()?))
     }
 
     fn sign_vote(&self, run: &mut Run, request: SignRequest) {

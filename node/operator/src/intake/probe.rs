@@ -12,6 +12,7 @@ use types::{
 };
 
 use crate::committee::context::Context;
+use crate::pool::Priority;
 
 /// How the root of a question begins; the rest is random.
 const QUESTION: [u8; 8] = *b"whoelse?";
@@ -91,7 +92,9 @@ impl Probe {
             return false;
         };
         let (identity, sizes) = (context.identity.clone(), rules.forks_at(self.slot).sizes());
-        let Ok(Ok(signed)) = context.identity.run(&context.pool, move || identity.sign(message)).await else {
+        let Ok(Ok(signed)) =
+            context.identity.run(&context.pool, Priority::First, move || identity.sign(message)).await
+        else {
             return false;
         };
         let Ok(bytes) = signed.to_wire(sizes) else { return false };

@@ -6,7 +6,7 @@ use crypto::rsa::{OperatorPrivateKey, RsaError};
 use qbft::Unsigned;
 use types::{ByteList, OperatorId, RsaSignature, SignedSsvMessage, SsvMessage};
 
-use crate::pool::{CryptoPool, PoolClosed};
+use crate::pool::{CryptoPool, PoolClosed, Priority};
 use crate::safety::lease::{Lease, OwnSlots};
 use crate::safety::second_copy::Voice;
 
@@ -108,10 +108,11 @@ impl Identity {
     pub(crate) async fn run<T: Send + 'static>(
         &self,
         pool: &CryptoPool,
+        priority: Priority,
         work: impl FnOnce() -> T + Send + 'static,
     ) -> Result<T, PoolClosed> {
         match self.key {
-            OperatorKey::Local(_) => pool.run(work).await,
+            OperatorKey::Local(_) => pool.run_at(priority, work).await,
             OperatorKey::Remote(_) => tokio::task::spawn_blocking(work).await.map_err(|_| PoolClosed),
         }
     }

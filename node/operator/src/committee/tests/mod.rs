@@ -7,6 +7,7 @@ mod heard;
 mod leaving;
 mod observed;
 mod old_registry;
+mod overload;
 mod preferences;
 mod promise;
 mod redirected;
@@ -167,6 +168,15 @@ impl World {
         watch: Watch,
         lease: Option<Arc<dyn crate::Lease>>,
     ) -> Self {
+        Self::with_identity(rules, beacon, watch, |own, key| Identity::new(own, key).with_lease(lease)).await
+    }
+
+    async fn with_identity(
+        rules: Arc<ChainRules>,
+        beacon: &str,
+        watch: Watch,
+        identity: impl FnOnce(OperatorId, Arc<OperatorPrivateKey>) -> Identity,
+    ) -> Self {
         let _ = rustls::crypto::aws_lc_rs::default_provider().install_default();
         let clock = Arc::new(SlotClock::new(Arc::clone(&rules)));
         let slot = clock.slot();
@@ -205,7 +215,7 @@ impl World {
         let context = Arc::new(Context {
             votes: VoteBatches::start(patiences, Arc::clone(&clock), &signer, worker.clone(), beacon.clone()),
             clock: Arc::clone(&clock),
-            identity: Identity::new(own, Arc::clone(&rsa[place(own)])).with_lease(lease),
+            identity: identity(own, Arc::clone(&rsa[place(own)])),
             recombiner: Recombiner::start(worker.clone(), Duration::ZERO),
             pool,
             network,
@@ -484,5 +494,14 @@ impl Witness {
 impl Committee {
     async fn open(&mut self, event: CommitteeEvent) {
         self.handle_all([event]).await;
+        self.empty_outbox().await;
+    }
+
+    async fn empty_outbox(&mut self) {
+        self.handle_all([]).await;
+        while let Some(sent) = self.interpreter.outbox.sent().await {
+            self.hear_own(sent).await;
+            self.handle_all([]).await;
+        }
     }
 }

@@ -1,0 +1,138 @@
+//! Signs a committee's own messages with the operator's key, and publishes them.
+
+use std::sync::Arc;
+
+use duty::Warning;
+use network::{PublishError, Topic};
+use types::{CommitteeId, Decode, MsgType, QbftMessage, Round, SignedSsvMessage, Slot, Wire};
+
+use crate::clock::unix_micros;
+use crate::committee::context::Context;
+use crate::committee::run::{Run, RunId, warn};
+use crate::ledger::scope::Scope;
+use crate::pool::Priority;
+
+/// Messages that one job of the crypto pool signs: a vote that finds every thread busy waits some milliseconds.
+const JOB: usize = 8;
+
+/// An own message that is not signed yet, and its duty.
+pub(crate) struct Outgoing {
+    pub id: RunId,
+    scope: Scope,
+    message: qbft::Unsigned,
+    /// Whether it may share its writes with other committees' messages.
+    can_wait: bool,
+}
+
+impl Outgoing {
+    pub(crate) const fn of(run: &Run, message: qbft::Unsigned, can_wait: bool) -> Self {
+        Self { id: run.id, scope: run.scope, message, can_wait }
+    }
+
+    /// The round of a consensus message; `None` for partial signatures.
+    pub(crate) fn round(&self) -> Option<Round> {
+        let message = Some(&self.message.message).filter(|message| message.msg_type == MsgType::Consensus)?;
+        Some(QbftMessage::from_ssz_bytes(&message.data).ok()?.round)
+    }
+}
+
+/// Signed messages on their way back to their machines: own messages count like all others.
+pub(crate) type Sent = Vec<(RunId, SignedSsvMessage)>;
+
+/// Sends the messages of one committee.
+#[derive(Clone)]
+pub(crate) struct Broadcaster {
+    committee: CommitteeId,
+    context: Arc<Context>,
+}
+
+impl Broadcaster {
+    pub(crate) const fn new(committee: CommitteeId, context: Arc<Context>) -> Self {
+        Self { committee, context }
+    }
+
+    /// Signs, and publishes with one request. The ledger notes only those as sent that were published.
+    pub(crate) async fn broadcast(&self, all: Vec<Outgoing>, priority: Priority) -> Sent {
+        let (can_wait, ledger) = (all.iter().all(|one| one.can_wait), &self.context.ledger);
+        let (mut all, mut sent) = (all.into_iter().peekable(), Vec::new());
+        while all.peek().is_some() {
+            sent.extend(self.sign(all.by_ref().take(JOB).collect(), priority).await);
+        }
+        let messages: Vec<_> = sent.iter().map(|(id, _, message)| (id.slot, message)).collect();
+        for ((id, scope, message), is_out) in sent.iter().zip(self.publish(messages, can_wait).await) {
+            if is_out {
+                let micros = self.context.clock.micros_into(id.slot, unix_micros());
+                ledger.hear(id.slot, self.committee, message, micros);
+            } else {
+                ledger.note(*scope, |record| warn(record, Warning::NotPublished));
+            }
+        }
+        sent.into_iter().map(|(id, _, message)| (id, message)).collect()
+    }
+
+    /// Notes in the ledger that a message was given up before it was signed.
+    pub(crate) fn note_unsent(&self, message: &Outgoing) {
+        self.context.ledger.note(message.scope, |record| warn(record, Warning::NotPublished));
+    }
+
+    async fn sign(&self, all: Vec<Outgoing>, priority: Priority) -> Vec<(RunId, Scope, SignedSsvMessage)> {
+        let identity = self.context.identity.clone();
+        let sign = move |one: Outgoing| (one.id, one.scope, identity.sign(one.message));
+        let sign_all = move || all.into_iter().map(sign).collect::<Vec<_>>();
+        let answers = self.context.identity.run(&self.context.pool, priority, sign_all).await;
+        let answers = answers.inspect_err(|closed| tracing::debug!(%closed, "own messages not signed"));
+        let mut signed = Vec::new();
+        for (id, scope, message) in answers.unwrap_or_default() {
+            match message {
+                Ok(message) => signed.push((id, scope, message)),
+                Err(error) => {
+                    tracing::error!(slot = %id.slot, committee = %self.committee, %error, "own message not signed");
+                    self.context.ledger.note(scope, |record| warn(record, Warning::NotPublished));
+                }
+            }
+        }
+        signed
+    }
+
+    /// Publishes messages of these slots with one request; whether each is out.
+    pub(crate) async fn publish(
+        &self,
+        messages: Vec<(Slot, &SignedSsvMessage)>,
+        can_wait: bool,
+    ) -> Vec<bool> {
+        let (mut slots, mut encoded) = (Vec::new(), Vec::new());
+        for (slot, message) in messages {
+            let wire = self.encode(slot, message);
+            slots.push(wire.is_some().then_some(slot));
+            encoded.extend(wire.map(|(topic, bytes)| (topic, bytes.into())));
+        }
+        let mut outcomes = self.context.network.publish_all(encoded, can_wait).await.into_iter();
+        let committee = self.committee;
+        let mut is_out = |slot: Slot| match outcomes.next().unwrap_or(Err(PublishError::Stopped)) {
+            Ok(_) => true,
+            // A decided message is the same whoever makes it: a peer was faster.
+            Err(PublishError::Duplicate) => {
+                tracing::debug!(%slot, %committee, "published by a peer");
+                true
+            }
+            Err(error) => {
+                tracing::warn!(%slot, %committee, %error, "message not published");
+                false
+            }
+        };
+        slots.into_iter().map(|slot| slot.is_some_and(&mut is_out)).collect()
+    }
+
+    /// The topic and the bytes of an own message.
+    fn encode(&self, slot: Slot, message: &SignedSsvMessage) -> Option<(Topic, Vec<u8>)> {
+        let committee = self.committee;
+        let Some(topic) = self.context.topic(slot, committee) else {
+            tracing::warn!(%slot, %committee, "message not published: the committee has left the registry");
+            return None;
+        };
+        let bytes = message.to_wire(self.context.clock.rules().forks_at(slot).sizes());
+        let bytes = bytes
+            .inspect_err(|error| tracing::error!(%slot, %committee, %error, "own message not published"));
+        Some((topic, bytes.ok()?))
+    }
+}
