@@ -249,7 +249,7 @@ impl Committee {
             }
             CommitteeEvent::Tick { slot } => self.tick(slot).await,
             CommitteeEvent::Done(id) => {
-                self.interpreter.outbox.drop_duties(|other| *other == id);
+                self.interpreter.outbox.drop_duty(id);
                 self.leave(id);
             }
             CommitteeEvent::Leave => self.end_all(FailureReason::CommitteeLeft),
@@ -330,7 +330,6 @@ impl Committee {
         for id in self.runs.keys().filter(is_over).copied().collect::<Vec<_>>() {
             self.feed(id, Input::GiveUp).await;
         }
-        self.interpreter.outbox.drop_duties(|id| is_over(&id));
         // What was to be prepared up to this slot is prepared.
         let _nobodys = self.early.take(slot, |_| false);
         self.early.forget(slot.saturating_sub(rules.slots_per_epoch()));

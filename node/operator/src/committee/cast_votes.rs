@@ -6,11 +6,13 @@
 //! A vote that comes after the aggregates of its slot were made is in none of them, and in no block. Aggregates earn nothing and votes do, so
 //! aggregators wait a while for the votes of their own committee.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::time::Duration;
 
 use duty::{SignRequest, SigningObject};
 use tokio::sync::watch;
+use tokio::time::{Instant, timeout};
 use types::beacon::AttestationData;
 use types::{Root, Slot};
 
@@ -30,8 +32,8 @@ pub(crate) struct CastVote {
 #[derive(Debug, Default)]
 pub(crate) struct CastVotes {
     votes: Mutex<BTreeMap<Slot, CastVote>>,
-    /// Slots whose votes are on their way to the beacon nodes.
-    under_way: watch::Sender<BTreeSet<Slot>>,
+    /// Slots whose votes are on their way to the beacon nodes, and since when.
+    under_way: watch::Sender<BTreeMap<Slot, Instant>>,
 }
 
 impl CastVotes {
@@ -58,7 +60,7 @@ impl CastVotes {
     /// The duty of this slot's votes begins.
     pub(crate) fn begin(&self, slot: Slot) {
         self.under_way.send_modify(|slots| {
-            slots.insert(slot);
+            slots.insert(slot, Instant::now());
             while slots.len() > SLOTS {
                 slots.pop_first();
             }
@@ -67,13 +69,24 @@ impl CastVotes {
 
     /// The beacon nodes have the votes of this slot, or will not get any.
     pub(crate) fn end(&self, slot: Slot) {
-        self.under_way.send_if_modified(|slots| slots.remove(&slot));
+        self.under_way.send_if_modified(|slots| slots.remove(&slot).is_some());
     }
 
     /// Waits until no votes of this slot are under way.
     pub(crate) async fn ended(&self, slot: Slot) {
         // It fails when the sender is gone, which is here.
-        let _ = self.under_way.subscribe().wait_for(|slots| !slots.contains(&slot)).await;
+        let _ = self.under_way.subscribe().wait_for(|slots| !slots.contains_key(&slot)).await;
+    }
+
+    /// Waits while the newest votes are under way, until `longest` after they began.
+    pub(crate) async fn give_way(&self, longest: Duration) {
+        let newest = self.under_way.borrow().last_key_value().map(|(slot, began)| (*slot, began.elapsed()));
+        if let Some((slot, age)) = newest
+            && let Some(rest) = longest.checked_sub(age)
+        {
+            // Votes that take longer wait for something else than the processor.
+            let _ = timeout(rest, self.ended(slot)).await;
+        }
     }
 
     /// What was decided for this slot, if anything was.
@@ -102,5 +115,17 @@ mod tests {
         assert_eq!(waited, ());
         (1..100).for_each(|slot| votes.begin(Slot(slot)));
         assert_eq!(votes.under_way.borrow().len(), SLOTS);
+    }
+
+    #[tokio::test]
+    async fn other_duties_give_way_to_votes_until_they_end_and_for_a_bounded_time() {
+        let (votes, hour) = (CastVotes::default(), Duration::from_secs(3_600));
+        assert_eq!(votes.give_way(hour).now_or_never(), Some(()), "nobody votes");
+        votes.begin(Slot(1));
+        assert_eq!(votes.give_way(hour).now_or_never(), None);
+        votes.give_way(Duration::from_millis(1)).await;
+        assert_eq!(votes.give_way(Duration::ZERO).now_or_never(), Some(()), "a stuck vote holds up nobody");
+        votes.begin(Slot(2));
+        tokio::join!(votes.give_way(hour), async { votes.end(Slot(2)) });
     }
 }

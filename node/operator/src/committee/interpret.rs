@@ -53,14 +53,15 @@ impl Interpreter {
         context: Arc<Context>,
         mailbox: WeakSender<CommitteeEvent>,
     ) -> Self {
-        let broadcaster = Broadcaster::new(committee, Arc::clone(&context));
+        let cast_votes = Arc::default();
+        let broadcaster = Broadcaster::new(committee, Arc::clone(&context), Arc::clone(&cast_votes));
         Self {
             committee,
             context,
             outbox: Outbox::new(broadcaster.clone()),
             broadcaster,
             mailbox,
-            cast_votes: Arc::default(),
+            cast_votes,
             apart_until: Slot(0),
             submitting: None,
         }

@@ -45,9 +45,9 @@ impl Outbox {
         self.waiting.retain(|one| one.id != id || one.round().is_none_or(|own| own >= round));
     }
 
-    /// Drops all messages of the duties that are named.
-    pub(crate) fn drop_duties(&mut self, is_named: impl Fn(&RunId) -> bool) {
-        self.waiting.retain(|one| !is_named(&one.id));
+    /// Drops the messages of a duty that was cancelled.
+    pub(crate) fn drop_duty(&mut self, id: RunId) {
+        self.waiting.retain(|one| one.id != id);
     }
 
     /// Sends nothing more of what it has.

@@ -44,6 +44,10 @@ pub mod task {
         pub const fn abort_handle(&self) -> AbortHandle {
             AbortHandle(self.0)
         }
+
+        pub fn abort(&self) {
+            self.abort_handle().abort();
+        }
     }
 
     impl<T> Future for JoinHandle<T> {

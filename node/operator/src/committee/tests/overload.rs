@@ -134,12 +134,19 @@ async fn waiting_messages_of_a_round_that_is_over_are_not_signed() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn waiting_messages_of_a_duty_that_expired_or_was_cancelled_are_not_signed() {
-    let ends: [fn(&World) -> CommitteeEvent; 3] = [
-        |world| CommitteeEvent::Tick { slot: world.slot.saturating_add(100) },
-        |world| CommitteeEvent::Done(world.id()),
-        |_| CommitteeEvent::Leave,
-    ];
+async fn messages_of_a_duty_that_has_expired_are_not_signed() {
+    let mut world = World::new().await;
+    world.slot = world.slot.saturating_sub(2 * world.context.clock.rules().network.slots_per_epoch());
+    let prepare = world.assignment();
+    world.committee.open(prepare).await;
+    queue(&mut world, None);
+    assert_eq!(next_burst(&mut world).await, []);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn waiting_messages_of_a_duty_that_was_cancelled_are_not_signed() {
+    let ends: [fn(&World) -> CommitteeEvent; 2] =
+        [|world| CommitteeEvent::Done(world.id()), |_| CommitteeEvent::Leave];
     for end in ends {
         let mut world = prepared().await;
         queue(&mut world, None);
