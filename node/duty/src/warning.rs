@@ -132,7 +132,7 @@ impl Warning {
                 "The beacon node made a block whose fees go to another address than the one the owner has set."
             }
             Self::NotPublished => {
-                "This node had messages about the duty to publish, but no peer was connected, none accepted them, or its remote signer did not sign them."
+                "This node had messages about the duty to publish, but no peer was connected, none accepted them, or they were not signed in time."
             }
         }
     }
@@ -176,7 +176,7 @@ impl Warning {
                 "Look whether the beacon node takes the fee recipients that this node sends each epoch, or has one of its own in its settings."
             }
             Self::NotPublished => {
-                "Look at this node's peers in /v1/peers and whether its ports are reachable. If it has peers, its line or theirs is too slow for what is to be sent. With a remote signer, look at that first."
+                "Look at this node's peers in /v1/peers and whether its ports are reachable. If it has peers, its line or theirs is too slow for what is to be sent. Look at its processor too, and at its remote signer first if it has one."
             }
         }
     }

@@ -62,7 +62,7 @@ const RESERVED: usize = 128;
 /// What lies in it of one operator: a message for each validator, and as many bytes as one message can have.
 const QUOTA: Quota = Quota { messages: (MAILBOX - RESERVED) / 4, bytes: SignedSsvMessage::MAX_SSZ_LEN };
 
-/// Events that are taken from the mailbox at once. Their messages that can wait are signed and published together.
+/// Events that are taken from the mailbox at once. Their messages that can wait are sent in one burst.
 const BATCH: usize = 64;
 
 /// What comes into a committee's mailbox.
@@ -201,7 +201,7 @@ impl Committee {
         loop {
             tokio::select! {
                 biased;
-                Some(sent) = self.interpreter.outbox.sent() => self.hear_own(sent).await,
+                Some(sent) = self.interpreter.outbox.send() => self.hear_own(sent).await,
                 count = events.recv_many(&mut batch, BATCH) => if count == 0 { break },
             }
             if batch.iter().any(|event| matches!(event, CommitteeEvent::Leave)) {
@@ -213,12 +213,10 @@ impl Committee {
         self.end_all(reason);
     }
 
-    /// What these events put into the outbox is sent in one burst.
     async fn handle_all(&mut self, events: impl IntoIterator<Item = CommitteeEvent>) {
         for event in events {
             self.handle(event).await;
         }
-        self.interpreter.outbox.send();
         self.failed.log(self.id);
     }
 

@@ -1,25 +1,20 @@
 //! Signs a committee's own messages with the operator's key, and publishes them.
 
 use std::sync::Arc;
-use std::time::Duration;
 
 use duty::Warning;
 use network::{PublishError, Topic};
 use types::{CommitteeId, Decode, MsgType, QbftMessage, Round, SignedSsvMessage, Slot, Wire};
 
 use crate::clock::unix_micros;
-use crate::committee::cast_votes::CastVotes;
 use crate::committee::context::Context;
-use crate::committee::deadlines;
 use crate::committee::run::{Run, RunId, warn};
+use crate::ledger::Ledger;
 use crate::ledger::scope::Scope;
 use crate::pool::Priority;
 
 /// Messages that one job of the crypto pool signs: a vote that finds every thread busy waits some milliseconds.
-const JOB: usize = 8;
-
-/// The part of a slot for which other duties' messages give way to a vote that has begun: 1.5 s at 12 s, less than one of their rounds.
-const GIVING_WAY: u64 = 8;
+pub(crate) const JOB: usize = 8;
 
 /// An own message that is not signed yet, and its duty.
 pub(crate) struct Outgoing {
@@ -27,12 +22,17 @@ pub(crate) struct Outgoing {
     scope: Scope,
     message: qbft::Unsigned,
     /// Whether it may share its writes with other committees' messages.
-    can_wait: bool,
+    pub can_wait: bool,
 }
 
 impl Outgoing {
     pub(crate) const fn of(run: &Run, message: qbft::Unsigned, can_wait: bool) -> Self {
         Self { id: run.id, scope: run.scope, message, can_wait }
+    }
+
+    /// Says in the record of its duty that it was given up: the duty's reason alone would blame the other operators.
+    pub(crate) fn note_unsent(&self, ledger: &Ledger) {
+        ledger.note(self.scope, |record| warn(record, Warning::NotPublished));
     }
 
     /// The round of a consensus message; `None` for partial signatures.
@@ -50,27 +50,19 @@ pub(crate) type Sent = Vec<(RunId, SignedSsvMessage)>;
 pub(crate) struct Broadcaster {
     committee: CommitteeId,
     context: Arc<Context>,
-    cast_votes: Arc<CastVotes>,
 }
 
 impl Broadcaster {
-    pub(crate) const fn new(
-        committee: CommitteeId,
-        context: Arc<Context>,
-        cast_votes: Arc<CastVotes>,
-    ) -> Self {
-        Self { committee, context, cast_votes }
+    pub(crate) const fn new(committee: CommitteeId, context: Arc<Context>) -> Self {
+        Self { committee, context }
     }
 
     /// Signs, and publishes with one request. The ledger notes only those as sent that were published.
     pub(crate) async fn broadcast(&self, all: Vec<Outgoing>, priority: Priority) -> Sent {
         let (can_wait, ledger) = (all.iter().all(|one| one.can_wait), &self.context.ledger);
-        let sent = match priority {
-            Priority::First => self.sign(all, priority).await,
-            Priority::Later => self.sign_behind_votes(all).await,
-        };
-        if sent.is_empty() {
-            return Vec::new();
+        let (mut all, mut sent) = (all.into_iter().peekable(), Vec::new());
+        while all.peek().is_some() {
+            sent.extend(self.sign(all.by_ref().take(JOB).collect(), priority).await);
         }
         let messages: Vec<_> = sent.iter().map(|(id, _, message)| (id.slot, message)).collect();
         for ((id, scope, message), is_out) in sent.iter().zip(self.publish(messages, can_wait).await) {
@@ -82,25 +74,6 @@ impl Broadcaster {
             }
         }
         sent.into_iter().map(|(id, _, message)| (id, message)).collect()
-    }
-
-    /// Notes in the ledger that a message was given up before it was signed.
-    pub(crate) fn note_unsent(&self, message: &Outgoing) {
-        self.context.ledger.note(message.scope, |record| warn(record, Warning::NotPublished));
-    }
-
-    /// Each message is work for this node and for its peers, who vote at the same moment. So none is signed while the committee votes, nor for
-    /// a duty that has expired.
-    async fn sign_behind_votes(&self, all: Vec<Outgoing>) -> Vec<(RunId, Scope, SignedSsvMessage)> {
-        let (clock, rules) = (&self.context.clock, &self.context.clock.rules().network);
-        let is_of_use = |one: &Outgoing| !deadlines::is_over(rules, one.id.role(), one.id.slot, clock.slot());
-        let (mut all, mut signed) = (all.into_iter().peekable(), Vec::new());
-        while all.peek().is_some() {
-            self.cast_votes.give_way(Duration::from_millis(rules.slot_millis() / GIVING_WAY)).await;
-            let job = all.by_ref().filter(is_of_use).take(JOB).collect();
-            signed.extend(self.sign(job, Priority::Later).await);
-        }
-        signed
     }
 
     async fn sign(&self, all: Vec<Outgoing>, priority: Priority) -> Vec<(RunId, Scope, SignedSsvMessage)> {

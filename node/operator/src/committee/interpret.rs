@@ -54,11 +54,12 @@ impl Interpreter {
         mailbox: WeakSender<CommitteeEvent>,
     ) -> Self {
         let cast_votes = Arc::default();
-        let broadcaster = Broadcaster::new(committee, Arc::clone(&context), Arc::clone(&cast_votes));
+        let broadcaster = Broadcaster::new(committee, Arc::clone(&context));
+        let outbox = Outbox::new(Arc::clone(&context), broadcaster.clone(), Arc::clone(&cast_votes));
         Self {
             committee,
             context,
-            outbox: Outbox::new(broadcaster.clone()),
+            outbox,
             broadcaster,
             mailbox,
             cast_votes,

@@ -1,77 +1,124 @@
-//! Own messages of duties other than votes and blocks. They are signed and published beside the committee's task, in their order, so that a vote
-//! never waits for them. What has become useless while it waited is not signed: round changes would otherwise feed the overload that caused them.
+//! Own messages of duties other than votes and blocks. They are signed and published beside the committee's task, so that a vote never waits for
+//! them. What has become useless while it waited is not signed: round changes would otherwise feed the overload that caused them.
 //!
-//! **Bound**: [`WAITING`] messages wait, and [`BURST`] are being sent. Beyond that the oldest is dropped, which the record of its duty says.
+//! **Bound**: [`WAITING`] messages wait in each of two queues, and [`BURST`] are being sent. Beyond that the oldest is dropped, which the record
+//! of its duty says.
 
 use std::collections::VecDeque;
+use std::sync::Arc;
+use std::time::Duration;
 
 use tokio::task::JoinHandle;
 use types::Round;
 
-use crate::committee::broadcast::{Broadcaster, Outgoing, Sent};
+use crate::committee::broadcast::{Broadcaster, JOB, Outgoing, Sent};
+use crate::committee::cast_votes::CastVotes;
+use crate::committee::context::Context;
+use crate::committee::deadlines::is_over;
 use crate::committee::early::MOST_VALIDATORS;
 use crate::committee::run::RunId;
 use crate::pool::Priority;
 
-/// A registration and an exit of each validator of the largest committee, and room for its aggregators.
-pub(crate) const WAITING: usize = 3 * MOST_VALIDATORS;
-/// Messages that are published together. They wake this node's threads and those of its peers once, not once each.
+/// A registration or an exit of each validator of the largest committee, and room for its aggregators.
+pub(crate) const WAITING: usize = 2 * MOST_VALIDATORS;
+/// Selection proofs and registrations that are published together. They wake this node's threads and those of its peers once, not once each.
 const BURST: usize = 64;
+/// The part of a slot for which these messages give way to a vote that has begun: 1.5 s at 12 s, less than one of their rounds.
+const GIVING_WAY: u64 = 8;
 
 /// The waiting messages of one committee.
 pub(crate) struct Outbox {
+    context: Arc<Context>,
     broadcaster: Broadcaster,
-    waiting: VecDeque<Outgoing>,
+    cast_votes: Arc<CastVotes>,
+    /// Consensus and what follows it, exits and preferences.
+    prompt: VecDeque<Outgoing>,
+    /// What can wait, and does while any of those do: an overloaded node finishes aggregates before it begins new ones.
+    patient: VecDeque<Outgoing>,
     /// One burst at a time keeps the order.
     sending: Option<JoinHandle<Sent>>,
 }
 
 impl Outbox {
-    pub(crate) const fn new(broadcaster: Broadcaster) -> Self {
-        Self { broadcaster, waiting: VecDeque::new(), sending: None }
+    pub(crate) const fn new(
+        context: Arc<Context>,
+        broadcaster: Broadcaster,
+        cast_votes: Arc<CastVotes>,
+    ) -> Self {
+        Self {
+            context,
+            broadcaster,
+            cast_votes,
+            prompt: VecDeque::new(),
+            patient: VecDeque::new(),
+            sending: None,
+        }
     }
 
     pub(crate) fn push(&mut self, message: Outgoing) {
-        if self.waiting.len() >= WAITING
-            && let Some(oldest) = self.waiting.pop_front()
+        let queue = if message.can_wait { &mut self.patient } else { &mut self.prompt };
+        if queue.len() >= WAITING
+            && let Some(oldest) = queue.pop_front()
         {
-            self.broadcaster.note_unsent(&oldest);
+            oldest.note_unsent(&self.context.ledger);
         }
-        self.waiting.push_back(message);
+        queue.push_back(message);
     }
 
     /// A duty has entered `round`. These duties' rounds end by the slot's clock, so the other operators have left the earlier ones too.
     pub(crate) fn drop_rounds_before(&mut self, id: RunId, round: Round) {
-        self.waiting.retain(|one| one.id != id || one.round().is_none_or(|own| own >= round));
+        let is_stale = |one: &Outgoing| one.id == id && one.round().is_some_and(|own| own < round);
+        give_up(&mut self.prompt, &self.context, is_stale);
     }
 
     /// Drops the messages of a duty that was cancelled.
     pub(crate) fn drop_duty(&mut self, id: RunId) {
-        self.waiting.retain(|one| one.id != id);
+        self.prompt.retain(|one| one.id != id);
+        self.patient.retain(|one| one.id != id);
     }
 
     /// Sends nothing more of what it has.
     pub(crate) fn clear(&mut self) {
-        self.waiting.clear();
+        self.prompt.clear();
+        self.patient.clear();
         if let Some(sending) = self.sending.take() {
             sending.abort();
         }
     }
 
-    /// Begins the next burst, unless one is under way.
-    pub(crate) fn send(&mut self) {
-        if self.sending.is_none() && !self.waiting.is_empty() {
-            let burst = self.waiting.drain(..self.waiting.len().min(BURST)).collect();
-            let broadcaster = self.broadcaster.clone();
-            self.sending =
-                Some(tokio::spawn(async move { broadcaster.broadcast(burst, Priority::Later).await }));
+    /// Sends the next burst, or waits for the one that is under way; `None` if there is nothing to send. A call that is cancelled loses nothing.
+    pub(crate) async fn send(&mut self) -> Option<Sent> {
+        if self.sending.is_none() && !(self.prompt.is_empty() && self.patient.is_empty()) {
+            // Each message is work for the peers too, who vote at the same moment. Until then it stays where it can still be dropped.
+            let slot_millis = self.context.clock.rules().network.slot_millis();
+            self.cast_votes.give_way(Duration::from_millis(slot_millis / GIVING_WAY)).await;
+            let (burst, broadcaster) = (self.next_burst(), self.broadcaster.clone());
+            self.sending = (!burst.is_empty())
+                .then(|| tokio::spawn(async move { broadcaster.broadcast(burst, Priority::Later).await }));
         }
-    }
-
-    /// Waits for the burst that is under way; `None` at once if there is none. A wait that is cancelled loses nothing.
-    pub(crate) async fn sent(&mut self) -> Option<Sent> {
         let sent = self.sending.as_mut()?.await;
         self.sending = None;
         Some(sent.unwrap_or_default())
     }
+
+    /// Nothing is published before its whole burst is signed, so a burst of prompt messages is short.
+    fn next_burst(&mut self) -> Vec<Outgoing> {
+        let (rules, now) = (&self.context.clock.rules().network, self.context.clock.slot());
+        for queue in [&mut self.prompt, &mut self.patient] {
+            give_up(queue, &self.context, |one| is_over(rules, one.id.role(), one.id.slot, now));
+        }
+        let (queue, most) =
+            if self.prompt.is_empty() { (&mut self.patient, BURST) } else { (&mut self.prompt, JOB) };
+        queue.drain(..queue.len().min(most)).collect()
+    }
+}
+
+fn give_up(queue: &mut VecDeque<Outgoing>, context: &Context, is_stale: impl Fn(&Outgoing) -> bool) {
+    queue.retain(|one| {
+        let is_stale = is_stale(one);
+        if is_stale {
+            one.note_unsent(&context.ledger);
+        }
+        !is_stale
+    });
 }

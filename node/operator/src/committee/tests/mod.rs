@@ -498,10 +498,8 @@ impl Committee {
     }
 
     async fn empty_outbox(&mut self) {
-        self.handle_all([]).await;
-        while let Some(sent) = self.interpreter.outbox.sent().await {
+        while let Some(sent) = self.interpreter.outbox.send().await {
             self.hear_own(sent).await;
-            self.handle_all([]).await;
         }
     }
 }

@@ -1,6 +1,7 @@
 //! Under overload, votes and blocks do not wait for other duties, and no work goes into what is too late.
 
 use duty::Watermark;
+use futures::FutureExt;
 use test_support::until;
 use types::beacon::ValidatorRegistration;
 use types::{Address, Decode, RsaSignature};
@@ -88,6 +89,10 @@ async fn an_expired_duty_begins_no_further_round() {
 
 /// Puts a message into the outbox as one of the world's duty: a prepare of this round, or partial signatures.
 fn queue(world: &mut World, round: Option<u64>) {
+    queue_as(world, round, false);
+}
+
+fn queue_as(world: &mut World, round: Option<u64>, can_wait: bool) {
     let CommitteeEvent::Message { id, message } = world.prepare_of(world.own) else {
         panic!("it is a message")
     };
@@ -100,7 +105,11 @@ fn queue(world: &mut World, round: Option<u64>) {
         None => message.msg_type = MsgType::PartialSignature,
     }
     let message = qbft::Unsigned { message, full_data: ByteList::empty() };
-    world.committee.interpreter.outbox.push(Outgoing::of(&world.committee.runs[&id], message, false));
+    world.committee.interpreter.outbox.push(Outgoing::of(&world.committee.runs[&id], message, can_wait));
+}
+
+fn warnings(world: &World) -> Vec<String> {
+    world.context.ledger.of_slot(world.slot).unwrap().remove(0).warnings
 }
 
 /// A world whose duty is prepared.
@@ -113,8 +122,7 @@ async fn prepared() -> World {
 
 /// The rounds of the messages that the outbox sends next.
 async fn next_burst(world: &mut World) -> Vec<Option<u64>> {
-    world.committee.interpreter.outbox.send();
-    let sent = world.committee.interpreter.outbox.sent().await.unwrap_or_default();
+    let sent = world.committee.interpreter.outbox.send().await.unwrap_or_default();
     let round = |message: SsvMessage| {
         let is_consensus = message.msg_type == MsgType::Consensus;
         is_consensus.then(|| QbftMessage::from_ssz_bytes(&message.data).unwrap().round.get())
@@ -131,6 +139,7 @@ async fn waiting_messages_of_a_round_that_is_over_are_not_signed() {
     interpreter.outbox.drop_rounds_before(RunId { slot: id.slot.next(), ..id }, Round(9));
     interpreter.carry_out(runs.get_mut(&id).unwrap(), Effect::ArmTimer { round: Round(2) }).await;
     assert_eq!(next_burst(&mut world).await, [None, Some(2), Some(3)]);
+    assert_eq!(warnings(&world), [Warning::NotPublished.name()]);
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -141,6 +150,7 @@ async fn messages_of_a_duty_that_has_expired_are_not_signed() {
     world.committee.open(prepare).await;
     queue(&mut world, None);
     assert_eq!(next_burst(&mut world).await, []);
+    assert_eq!(warnings(&world), [Warning::NotPublished.name()]);
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -150,6 +160,8 @@ async fn waiting_messages_of_a_duty_that_was_cancelled_are_not_signed() {
     for end in ends {
         let mut world = prepared().await;
         queue(&mut world, None);
+        world.committee.interpreter.cast_votes().begin(world.slot);
+        assert!(world.committee.interpreter.outbox.send().now_or_never().is_none(), "it gives way");
         let end = end(&world);
         world.committee.handle(end).await;
         assert_eq!(next_burst(&mut world).await, []);
@@ -165,7 +177,6 @@ async fn a_full_outbox_drops_its_oldest_and_says_so() {
     };
     let message = SsvMessage { msg_type: MsgType::PartialSignature, ..message.ssv_message };
     let message = qbft::Unsigned { message, full_data: ByteList::empty() };
-    let warnings = |world: &World| world.context.ledger.of_slot(world.slot).unwrap().remove(0).warnings;
     let push = |world: &mut World| {
         let outgoing = Outgoing::of(&world.committee.runs[&id], message.clone(), false);
         world.committee.interpreter.outbox.push(outgoing);
@@ -175,4 +186,13 @@ async fn a_full_outbox_drops_its_oldest_and_says_so() {
     push(&mut world);
     assert_eq!(warnings(&world), [Warning::NotPublished.name()]);
     assert_eq!(next_burst(&mut world).await.first(), Some(&None));
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn consensus_does_not_wait_for_registrations() {
+    let mut world = prepared().await;
+    (0..20).for_each(|_| queue_as(&mut world, None, true));
+    queue(&mut world, Some(1));
+    assert_eq!(next_burst(&mut world).await, [Some(1)]);
+    assert_eq!(next_burst(&mut world).await, [None; 20]);
 }

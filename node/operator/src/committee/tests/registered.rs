@@ -129,9 +129,9 @@ async fn a_registration_is_published_at_the_end_of_its_batch_of_events() {
     let run = begin(&mut world, ValidatorRegistration { pubkey: public(50), ..OURS }).await;
     let signed = world.inbox.recv().await.unwrap();
     world.committee.handle(signed).await;
-    assert!(world.committee.interpreter.outbox.sent().await.is_none(), "nothing is under way yet");
 
-    world.committee.empty_outbox().await;
+    let burst = world.committee.interpreter.outbox.send().await;
+    assert_eq!(burst.unwrap().len(), 1);
     let published = peer.before_sentinels(&world).await;
     assert_eq!(published.iter().map(|one| one.ssv_message.msg_id).collect::<Vec<_>>(), [run.message_id]);
 }
