@@ -24,7 +24,9 @@ test("the yardstick measures at the first head event of each slot of its window,
   await once(server, "listening");
   const asked = once(server, "request", { signal: AbortSignal.timeout(WAIT.deadlineMillis) });
   const beaconUrl = `http://127.0.0.1:${server.address().port}`;
-  await yardstick.start({ layout: { dir, beaconUrl }, beacon: new BeaconApi(beaconUrl) }, { from: 7, to: 9 });
+  const network = { layout: { dir, beaconUrl }, beacon: new BeaconApi(beaconUrl) };
+  await yardstick.start(network);
+  yardstick.measureIn(network, { from: 7, to: 9 });
   const [, stream] = await asked;
   const questions = [];
   server.on("request", (request, response) => {

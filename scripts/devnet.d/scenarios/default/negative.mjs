@@ -1,4 +1,5 @@
 // The negative control, run first: without the operators there are no cluster votes and the chain does not justify.
+import { setTimeout as sleep } from "node:timers/promises";
 import { accountVotes } from "../../judge/inclusion.mjs";
 import { epochOf, firstSlotOf } from "../../lib/beacon-api.mjs";
 import { OPERATORS, SLOTS_PER_EPOCH } from "../../lib/layout.mjs";
@@ -19,14 +20,20 @@ const LAST_MOMENT = 0.85;
 export async function checkNegative(ctx) {
   const { report, beacon, evidence } = ctx;
   report.section("without the operators");
-  const first = epochOf(ctx.slot) + 1;
+  await ctx.yardstick.start(ctx);
+  // The last moment of the current slot may have passed.
+  const first = epochOf(ctx.slot + 1) + 1;
   const last = first + SILENT_EPOCHS - 1;
   const { from, to } = windowOf(first, last);
   // Not in the first slot: an operator may still be ending in it, and the refusals are tried there.
-  await ctx.yardstick.start(ctx, { from: from + 1, to });
-  await ctx.reach(from - 1, LAST_MOMENT);
-  await Promise.all(OPERATORS.map((operator) => ctx.stopOperator(operator)));
-  report.note(`operators stopped in slot ${ctx.slot}; epochs ${first} and ${last} are slots ${from} to ${to}`);
+  ctx.yardstick.measureIn(ctx, { from: from + 1, to });
+  // By the clock alone: `reach` waits for the beacon node, which may answer slots later.
+  const stop = async () => {
+    await sleep(ctx.genesisMillis + (from - 1 + LAST_MOMENT) * ctx.slotMillis - Date.now());
+    await Promise.all(OPERATORS.map((operator) => ctx.stopOperator(operator)));
+    report.note(`operators stopped in slot ${ctx.slot}; epochs ${first} and ${last} are slots ${from} to ${to}`);
+  };
+  await Promise.all([ctx.reach(from - 1, LAST_MOMENT), stop()]);
 
   await ctx.reach(from, 0);
   await checkRefusals(report, beacon);

@@ -29,10 +29,10 @@ export class Yardstick {
   #stopped = new AbortController();
 
   /**
+   * Starts the stand-ins, which can take several slots on a busy machine.
    * @param {Network} network
-   * @param {Window} window slots in which no operator runs
    */
-  async start(network, window) {
+  async start(network) {
     const server = net.createServer({ noDelay: true }).listen(0, "127.0.0.1").unref();
     await once(server, "listening");
     const { port } = /** @type {net.AddressInfo} */ (server.address());
@@ -46,6 +46,13 @@ export class Yardstick {
     server.close();
     // Code that runs for the first time is slow, which would flatter the operators.
     await this.#takeSteps();
+  }
+
+  /**
+   * @param {Network} network
+   * @param {Window} window slots in which no operator runs
+   */
+  measureIn(network, window) {
     /** @param {number} slot */
     const onHead = (slot) => {
       if (this.#isMeasuring || !inWindow(window, slot) || slot <= (this.samples.at(-1)?.slot ?? -1)) return;
