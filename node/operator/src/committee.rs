@@ -1,7 +1,7 @@
 //! One committee, one task, one bounded mailbox.
 //!
 //! Everything that happens to a committee comes through its mailbox, in order: the duties of its slots, the messages of its
-//! operators, timers, and the answers to what its machines asked for. So the machines need no lock, and what one committee
+//! operators, timers, and the answers to what its machines asked for. Only its own messages come back another way, most by the [`outbox`]. So the machines need no lock, and what one committee
 //! waits for delays no other, but for the bounded waits of [`vote_batches`]. Each duty has a name, which its messages carry ([`RunId`]): the committee's vote, its aggregation, and
 //! those of single validators run side by side.
 //!

@@ -21,7 +21,7 @@ pub(crate) struct Outgoing {
     pub id: RunId,
     scope: Scope,
     message: qbft::Unsigned,
-    /// Whether it may share its writes with other committees' messages.
+    /// Whether it goes last in the outbox, and shares its writes with other committees' messages.
     pub can_wait: bool,
 }
 
