@@ -175,6 +175,10 @@ impl Limits {
         self.learnt().headers = if has { Has::Yes } else { Has::No };
     }
 
+    pub(crate) fn forget_headers(&self) {
+        self.learnt().headers = Has::Unknown;
+    }
+
     /// Whether it gives the receipts of a block.
     pub fn receipts(&self) -> Has {
         self.learnt().receipts

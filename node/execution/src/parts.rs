@@ -84,17 +84,21 @@ impl Client {
 
     async fn batch_of_headers(
         &self,
-        numbers: impl Iterator<Item = u64>,
+        numbers: impl Iterator<Item = u64> + Clone,
     ) -> Result<Vec<Option<Header>>, CallError> {
-        if self.limits.headers() == Has::Yes {
-            self.batch(WITHOUT_TRANSACTIONS, numbers.map(|number| rpc_params![U64::from(number)]).collect())
-                .await
-        } else {
-            self.batch(
-                WITH_TRANSACTIONS,
-                numbers.map(|number| rpc_params![U64::from(number), false]).collect(),
-            )
-            .await
+        let blocks = numbers.clone().map(|number| rpc_params![U64::from(number), false]).collect();
+        if self.limits.headers() != Has::Yes {
+            return self.batch(WITH_TRANSACTIONS, blocks).await;
+        }
+        let headers = numbers.map(|number| rpc_params![U64::from(number)]).collect();
+        match self.batch(WITHOUT_TRANSACTIONS, headers).await {
+            // Another client may stand at this address by now, or a provider has changed its plan.
+            Err(error) if error.is_refusal() => {
+                let answer = self.batch(WITH_TRANSACTIONS, blocks).await?;
+                self.limits.forget_headers();
+                Ok(answer)
+            }
+            answer => answer,
         }
     }
 

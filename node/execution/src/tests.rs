@@ -175,6 +175,24 @@ async fn a_method_that_a_provider_forbids_under_any_status_is_done_without() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn a_method_that_is_taken_away_is_done_without() {
+    let (backend, server) = served(GETH, 30).await;
+    let all_headers = async |client: &Client| {
+        assert!(client.headers(1..=30).await.unwrap().iter().map(crate::Header::number).eq(1..=30));
+    };
+    let clients = [connect(server.http()).await.unwrap(), connect(server.http()).await.unwrap()];
+    for client in &clients {
+        all_headers(client).await;
+    }
+    backend.script().forbids = Some(("eth_getHeaderByNumber", 403));
+    all_headers(&clients[0]).await;
+    // Another client at the same address.
+    backend.script().forbids = None;
+    backend.script().bare_headers = false;
+    all_headers(&clients[1]).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn throttled_calls_do_not_spoil_their_batch() {
     let (backend, server) = served(GETH, 30).await;
     backend.script().budget = Some(12);
