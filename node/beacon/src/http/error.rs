@@ -259,6 +259,11 @@ impl CallError {
         matches!(self, Self::Status { status: 300..=499 | 501, .. }) && !self.is_hiccup()
     }
 
+    /// Whether the request was not looked at, for its address or login. A proxy answers so while its node restarts.
+    pub(crate) const fn is_turned_away(&self) -> bool {
+        self.is_final() && !matches!(self, Self::Status { status: 400 | 413 | 415 | 422, .. })
+    }
+
     /// Whether the node refused, with one of these words in its reason. Give them in lower case.
     pub(crate) fn mentions(&self, words: &[&str]) -> bool {
         let Self::Status { message, .. } = self else { return false };
@@ -405,7 +410,7 @@ impl BeaconError {
     pub fn is_refused(&self) -> bool {
         let Self::AllFailed { call, .. } = self else { return false };
         self.failures().any(|error| {
-            error.is_final()
+            error.is_final() && !(call.is_itemwise() && error.is_turned_away())
                 || matches!(error, CallError::Malformed(_))
                 || call.is_refused_with_any_status() && matches!(error, CallError::Status { status: 500, .. })
         })
@@ -524,7 +529,11 @@ mod tests {
         for status in [408, 425, 429, 500, 502, 503, 504, 521] {
             assert!(!of_votes(status).is_refused() && !of_votes(status).is_final(), "{status}");
         }
-        for status in [301, 400, 403, 404, 413, 501] {
+        for status in [301, 401, 403, 404, 501] {
+            assert!(!of_votes(status).is_refused() && of_votes(status).is_final(), "{status}");
+        }
+        assert!(!failed(Call::SubmitAttestations, &[(401, ""), (503, "")]).is_refused());
+        for status in [400, 413, 415, 422] {
             assert!(of_votes(status).is_refused() && of_votes(status).is_final(), "{status}");
         }
         assert!(failed(Call::PublishBlock, &[(500, "known")]).is_refused());
