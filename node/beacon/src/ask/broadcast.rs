@@ -110,6 +110,17 @@ pub(crate) async fn to_all(
             if call.is_for_every_node() && outcome.as_ref().is_err_and(|error| !error.is_final()) {
                 supervision.note_untold(&node);
             }
+            // Nobody else would tell, when another node takes it. From Gloas on nodes may not know the call for fee recipients.
+            if let Err(error) = &outcome
+                && call.is_for_every_node()
+                && error.is_turned_away()
+                && !error.is_unknown_call()
+            {
+                tracing::warn!(
+                    node = %node.name, %call, %error,
+                    "beacon node not prepared for duties: let this request pass every proxy, or its blocks may pay another fee recipient"
+                );
+            }
             // The caller is gone when another node was faster: nobody is left to tell.
             let _ = tell.try_send((node.name.clone(), outcome));
         });
