@@ -49,10 +49,11 @@ impl Dealing {
             return failure;
         }
         let (after, patience) = (self.passed_on.as_secs(), PATIENCE.as_secs());
+        let slow = self.answered.iter().filter(|(_, took)| **took >= PATIENCE / 2);
+        let slow = slow.map(|(id, took)| (*id, Fault::Slow(took.as_secs())));
         if self.passed_on >= PATIENCE {
             failure.faults.retain(|(_, fault)| !is_accusation(fault));
-            let slow = self.answered.iter().filter(|(_, took)| **took >= PATIENCE / 2);
-            failure.faults.extend(slow.map(|(id, took)| (*id, Fault::Slow(took.as_secs()))));
+            failure.faults.extend(slow);
             failure.other = Some(format!(
                 "{TOO_SLOW}: the deals were sent on after {after} s, and ssv-dkg waits {patience} s for them"
             ));
@@ -69,6 +70,10 @@ impl Dealing {
             by.retain(|by| !is_behind(by));
             !by.is_empty()
         });
+        // A dealer that uses up nearly all the time leaves the others none for reading.
+        if complaints.iter().any(|(id, _)| is_behind(id)) {
+            failure.faults.extend(slow);
+        }
         if failure.faults.iter().any(|(_, fault)| is_accusation(fault)) {
             failure.other = Some(format!(
                 "{TOO_SLOW}, or a bad deal: ssv-dkg says the same of one that it has not read within {patience} s"
@@ -150,7 +155,10 @@ mod tests {
             (1, Fault::Complaint(ids(&[2, 3]))),
         ];
         let behind = dealing([1, 0, 9, 4], 9).explain(failure(&of_two));
-        assert_eq!(behind.to_string(), "operator 1 was too slow to read the deals");
+        assert_eq!(
+            behind.to_string(),
+            "operator 1 was too slow to read the deals; operator 3 took 9 s to deal"
+        );
         let of_one = dealing([1, 0, 9, 4], 9).explain(complaint());
         assert!(
             of_one.faults == complaint().faults && of_one.to_string().contains("too slow, or a bad deal")
