@@ -3,10 +3,12 @@
 pub(crate) mod aggregation;
 pub(crate) mod block_contents;
 pub(crate) mod blocks;
+pub(crate) mod builders;
 pub(crate) mod data;
 pub(crate) mod duties;
 pub(crate) mod finality;
 pub(crate) mod liveness;
+pub(crate) mod offers;
 pub(crate) mod payload_votes;
 pub(crate) mod payloads;
 pub(crate) mod preferences;

@@ -51,6 +51,9 @@ const CONSENSUS_VERSION: HeaderName = HeaderName::from_static("eth-consensus-ver
 const PAYLOAD_BLINDED: HeaderName = HeaderName::from_static("eth-execution-payload-blinded");
 const PAYLOAD_INCLUDED: HeaderName = HeaderName::from_static("eth-execution-payload-included");
 const BLOBS_INCLUDED: HeaderName = HeaderName::from_static("eth-blob-data-included");
+const PAYLOAD_VALUE: HeaderName = HeaderName::from_static("eth-execution-payload-value");
+const CONSENSUS_VALUE: HeaderName = HeaderName::from_static("eth-consensus-block-value");
+const PAYLOAD_SOURCE: HeaderName = HeaderName::from_static("eth-execution-payload-source");
 const BUILDER_URL: HeaderName = HeaderName::from_static("eth-builder-url");
 
 /// How an answer is encoded, by its own content type.
@@ -78,6 +81,12 @@ pub struct Reply {
     pub payload_included: Option<bool>,
     /// The builder whose bid a produced block carries (`Eth-Builder-Url`), to be told again when that block is submitted.
     pub builder_url: Option<HeaderValue>,
+    /// What the payload of a produced block pays the proposer (`Eth-Execution-Payload-Value`), if it is said.
+    pub payload_wei: Option<u128>,
+    /// The beacon chain's reward for a produced block (`Eth-Consensus-Block-Value`), if it is said.
+    pub consensus_wei: Option<u128>,
+    /// Whether the payload of a produced block is said to be of the node's own execution client (Lodestar's `Eth-Execution-Payload-Source`).
+    pub is_local_payload: bool,
     /// Taken, but not acted on in full (202): a block that was sent out and not imported.
     pub merely_accepted: bool,
 }
@@ -239,6 +248,9 @@ impl Http {
             blinded: text(headers, &PAYLOAD_BLINDED).and_then(|text| text.parse().ok()),
             payload_included: text(headers, &PAYLOAD_INCLUDED).and_then(|text| text.parse().ok()),
             builder_url: headers.get(&BUILDER_URL).cloned(),
+            payload_wei: text(headers, &PAYLOAD_VALUE).and_then(|text| text.parse().ok()),
+            consensus_wei: text(headers, &CONSENSUS_VALUE).and_then(|text| text.parse().ok()),
+            is_local_payload: text(headers, &PAYLOAD_SOURCE) == Some("engine"),
             merely_accepted: response.status() == StatusCode::ACCEPTED,
             body: Bytes::new(),
         };

@@ -12,7 +12,7 @@
 //! * Submissions go to all nodes at once; the first that accepts everything wins, partial refusals are reported item by item
 //!   (`broadcast`), and a batch that is refused as a whole is offered in parts (`parts`).
 //! * Events of all nodes come through one bounded queue, each once, with the moment its first byte was read (`stream`, `sse`).
-//! * Blocks are raced for among the nodes in step, and published through all (`blocks`); from Gloas on their payloads follow (`payloads`).
+//! * Of the blocks of all nodes in step the best by a deadline is taken (`offers`), and published through all (`blocks`); from Gloas on their payloads follow (`payloads`).
 //! * Attestation data is fetched once per slot, from every node that has the slot's block (`data`, `hold`, `gather`); the best answer within a deadline is taken, and
 //!   only if as many nodes as must agree on its checkpoints (`choice`).
 //!
@@ -28,9 +28,11 @@ pub mod http;
 
 pub use api::aggregation::Aggregate;
 pub use api::block_contents::{BlockId, BlockVotes};
-pub use api::blocks::ProducedBlock;
+pub use api::blocks::{BlockRequest, ProducedBlock};
+pub use api::builders::{BuilderConfig, BuilderEntry};
 pub use api::duties::{AttesterDuties, AttesterDuty, ProposerDuties, ProposerDuty, SyncDuties, SyncDuty};
 pub use api::finality::Finality;
+pub use api::offers::{BlockOffer, PayloadFacts};
 pub use api::payload_votes::{PtcDuties, PtcDuty};
 pub use api::preferences::BuilderPreferences;
 pub use api::queues::{PendingConsolidation, PendingDeposit, PendingWithdrawal};

@@ -3,7 +3,8 @@
 use crate::ask::bids::Bids;
 use crate::ask::broadcast::{Outgoing, Submission, to_all};
 use crate::ask::cache::DataCache;
-use crate::ask::failover::{first_good, race};
+use crate::ask::failover::first_good;
+use crate::ask::gather::{Wait, all_if_possible, gather};
 use crate::ask::parts::Batch;
 use crate::http::Reply;
 use crate::http::call::{Budget, Budgets, Call};
@@ -279,16 +280,13 @@ impl BeaconNodes {
         self.budgets().of(call)
     }
 
-    /// Asks the usable nodes that are in step and have kept up for an epoch, all at once, and the others when these fail or are silent.
-    /// Where none has kept up, being in step is enough. The block that `named` finds in an answer must be verified.
-    pub(crate) async fn race<T>(
+    /// The usable nodes in the order in which they are asked for a block, and how many of them at once: those that are in step and have kept
+    /// up for an epoch. Where none has kept up, being in step is enough.
+    pub(crate) fn racers(
         &self,
         call: Call,
-        question: impl Into<Query>,
         head_source: Option<NodeId>,
-        read: impl Fn(&Reply) -> Result<T, CallError> + Copy,
-        named: impl Fn(&T) -> Named + Copy,
-    ) -> Result<(NodeName, T), BeaconError> {
+    ) -> Result<(Vec<Arc<Node>>, usize), BeaconError> {
         let (best_head, now, keep_up) =
             (self.best_head(), Instant::now(), self.inner.supervision.budgets.keep_up);
         let is_in_step =
@@ -301,12 +299,7 @@ impl BeaconNodes {
         let at_once = if nodes.is_empty() { second.len() } else { nodes.len() };
         nodes.extend(second);
         nodes.extend(laggards);
-        let (question, supervision) = (&question.into(), self.supervision());
-        let ask = |node: Arc<Node>, deadline| async move {
-            supervision.ask_verified(&node, call, question, deadline, read, named).await
-        };
-        let (node, value) = race(nodes, at_once, call, self.budget(call), ask).await?;
-        Ok((node.name.clone(), value))
+        Ok((nodes, at_once))
     }
 
     /// The chain, which a usable node has settled.
@@ -381,6 +374,27 @@ impl BeaconNodes {
         };
         let (_, value) = first_good(nodes, call, self.budget(call), ask).await?;
         Ok(value)
+    }
+
+    /// As [`Self::read_verified`], but all nodes are asked, and the answer with the most `signers` is taken. Slow nodes get the patience of the call.
+    pub(crate) async fn read_fullest<T>(
+        &self,
+        call: Call,
+        question: impl Into<Query>,
+        read: impl Fn(&Reply) -> Result<T, CallError> + Copy,
+        named: impl Fn(&T) -> Named + Copy,
+        signers: impl Fn(&T) -> usize,
+    ) -> Result<T, BeaconError> {
+        let nodes = self.usable(call)?;
+        let (question, supervision) = (&question.into(), self.supervision());
+        let ask = |node: Arc<Node>, deadline| async move {
+            supervision.ask_verified(&node, call, question, deadline, read, named).await
+        };
+        let wait = Wait { call, budget: self.budget(call), soft: self.budget(call).patience };
+        let answers =
+            gather(nodes, wait, ask, all_if_possible).await.map_err(|failed| failed.into_error(wait))?;
+        let fullest = answers.into_iter().map(|(_, answer)| answer).max_by_key(signers);
+        fullest.ok_or_else(|| self.no_usable_node(call))
     }
 
     /// The usable nodes, best first; `head_source` before all others if it is usable.

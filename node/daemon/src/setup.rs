@@ -94,6 +94,9 @@ impl Setup {
             builder: section.builder,
             builder_boost_factor: section.builder_boost_factor,
             delay_millis: section.delay_ms,
+            gloas_delay_millis: section.gloas_delay_ms,
+            min_bid: section.min_bid_gwei,
+            builders: section.builders.iter().map(|entry| entry.0.clone()).collect(),
         }
     }
 

@@ -137,8 +137,8 @@ pub enum Effect {
         /// For which validator.
         validator: ValidatorIndex,
     },
-    /// An operator signed something else before consensus than we did (code 41): for a registration its fee recipient, gas limit or
-    /// time differ. Told once for each operator of a duty.
+    /// An operator signed something else before consensus than we did (code 41): for a registration or preferences its fee
+    /// recipient, gas limit or time differ. Told once for each operator of a duty.
     Disagrees {
         /// Who.
         operator: OperatorId,

@@ -38,6 +38,7 @@ struct Node {
     submitted: Vec<SignedShareObject>,
     ends: Vec<End>,
     sent: usize,
+    disagreeing: Vec<OperatorId>,
 }
 
 struct World {
@@ -76,6 +77,7 @@ impl World {
             submitted: Vec::new(),
             ends: Vec::new(),
             sent: 0,
+            disagreeing: Vec::new(),
         };
         let nodes = operators.iter().zip(shares).map(node).collect();
         Self { nodes, keys: Arc::clone(&keys), wire: VecDeque::new(), beacon: Ok(()), rng }
@@ -134,6 +136,7 @@ impl World {
                 inputs.push_back(Input::Submitted { slots, result: self.beacon });
             }
             Effect::Ended(outcome) => node.ends.push(outcome.end),
+            Effect::Disagrees { operator, .. } => node.disagreeing.push(operator),
             other @ (Effect::BeginConsensus
             | Effect::FetchView
             | Effect::Observe
@@ -144,8 +147,7 @@ impl World {
             | Effect::ArmTimer { .. }
             | Effect::Submit(_)
             | Effect::Reached(_)
-            | Effect::BadPartialSignature { .. }
-            | Effect::Disagrees { .. }) => panic!("{other:?}"),
+            | Effect::BadPartialSignature { .. }) => panic!("{other:?}"),
         }
     }
 
@@ -261,6 +263,32 @@ fn preferences_begin_anew_when_the_chain_reorganises_and_repeat_nothing() {
         assert_eq!((node.sent, node.submitted.len(), node.ends.len()), (2, 2, 1));
         world.check_submitted(place);
     }
+}
+
+/// Peers reject a fifth, and lower the score of whoever sends it.
+#[test]
+fn no_more_than_four_preferences_are_signed_for_a_proposal() {
+    let mut world = World::new(BeaconRole::ProposerPreferences);
+    (1..=5).for_each(|dependent| assert!(world.begin(0, vec![preferences(dependent)])));
+    assert_eq!(world.nodes[0].sent, 4);
+    (1..4).for_each(|place| assert!(world.begin(place, vec![preferences(5)])));
+    world.deliver_all();
+    assert_eq!(world.nodes[0].ends, [End::Submitted], "what the others signed is still handed in");
+}
+
+#[test]
+fn who_never_signed_our_preferences_is_named_when_their_slot_is_over() {
+    let mut world = World::new(BeaconRole::ProposerPreferences);
+    (0..4).for_each(|place| assert!(world.begin(place, vec![preferences(1)])));
+    // The last two sign anew, each something else.
+    world.nodes[2].machine.set_gas_limit(45_000_000);
+    assert!(world.feed(2, Input::Begin));
+    assert!(world.begin(3, vec![preferences(9)]));
+    world.deliver_all();
+    assert!(world.nodes.iter().all(|node| node.disagreeing.is_empty()));
+    (0..4).for_each(|place| assert!(world.feed(place, Input::GiveUp)));
+    assert_eq!(world.nodes[0].disagreeing, [], "all have signed ours, whatever else");
+    assert_eq!(world.nodes[2].disagreeing, [world.nodes[3].id], "the first two are only behind");
 }
 
 #[test]

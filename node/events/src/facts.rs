@@ -1,6 +1,6 @@
 //! Every type of event, with its data. The comments here are the descriptions in the schemas.
 
-use journal::DutyRole;
+use journal::{DutyRole, Origin, Wei};
 use schemars::{JsonSchema, Schema, SchemaGenerator};
 use serde::Serialize;
 use serde_json::Value;
@@ -54,7 +54,7 @@ facts! {
     "cluster.runway_falling" ClusterRunwayFalling(FallingRunway) "A cluster will soon pay more: for a larger effective balance, or a declared fee."
     "duty.missed" DutyMissed(MissedDuty) "A duty failed at this node, or its result did not reach the chain."
     "duty.gap" DutyGap(Interruption) "This node does duties again after an interruption. Those that it missed in these slots may have no event."
-    "proposal.made" ProposalMade(Duty) "A beacon node accepted a validator's block."
+    "proposal.made" ProposalMade(Proposal) "A beacon node accepted a validator's block."
     #[expect(dead_code, reason = "it is made from the stored duty.missed")]
     "proposal.missed" ProposalMissed(MissedDuty) "A proposal failed at this node, or its block is not in the chain. It comes with its duty.missed."
     "operator.silent" OperatorSilent(Attendance) "An operator missed its committee's last votes: at least two, over 8 slots or more."
@@ -196,6 +196,18 @@ pub(crate) struct Duty {
     pub owner: Option<Account>,
     pub committee_id: CommitteeId,
     pub operators: Vec<OperatorId>,
+}
+
+#[derive(Serialize, JsonSchema)]
+pub(crate) struct Proposal {
+    #[serde(flatten)]
+    pub duty: Duty,
+    /// What the payload pays the proposer. Null where this node does not know it, though another operator of the committee may.
+    pub value_wei: Option<Wei>,
+    /// Who built the payload; null where this node does not know it.
+    pub origin: Option<Origin>,
+    /// The fee recipient that the block names: before Gloas a builder mostly names itself. Null at an observer.
+    pub fee_recipient: Option<Account>,
 }
 
 #[derive(Serialize, JsonSchema)]

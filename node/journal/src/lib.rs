@@ -8,11 +8,13 @@
 //! **Bound**: the log keeps [`DutyLog::KEEP_SLOTS`] slots, and [`DutyLog::KEEP_BYTES`] bytes of records; [`DutyLog::tidy`] removes
 //! the oldest, 32 slots at a time. Slots are counted back from the newest submitted duty, so a wrong clock removes none.
 
+mod block;
 pub mod figures;
 mod log;
 mod record;
 mod steps;
 
+pub use block::{BlockRecord, Offer, Origin, Wei};
 pub use figures::Figures;
 pub use log::{Committer, DutyLog, LogError};
 pub use record::{DutyRecord, DutyRole, Outcome};

@@ -9,6 +9,7 @@ use types::{
     ValidatorDuty, ValidatorIndex,
 };
 
+use crate::block::BlockRecord;
 use crate::steps::{Heard, Inclusion, Micros, RoundSpan, StartCause, quorum_time};
 
 /// The kinds of duty that are recorded.
@@ -228,6 +229,7 @@ impl DutyRecord {
             rounds: BTreeMap::new(),
             included: None,
             warnings: Vec::new(),
+            block: None,
         })
     }
 

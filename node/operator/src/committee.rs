@@ -9,13 +9,19 @@
 //! [`QUOTA`]; a message that finds no place is dropped and counted, answers and duties wait for one. Messages of duties that are not prepared yet (peers' clocks are a little ahead of ours)
 //! are held ([`Early`]); what finds no place there is dropped and counted. Finished duties leave at once, unfinished ones when they expire.
 
+pub(crate) mod block_record;
+pub(crate) mod block_times;
 pub(crate) mod broadcast;
 pub(crate) mod cast_votes;
 pub(crate) mod consensus_starts;
 pub(crate) mod context;
 pub(crate) mod deadlines;
+pub(crate) mod direct_builders;
 pub(crate) mod early;
 pub(crate) mod fetch;
+pub(crate) mod gas_following;
+pub(crate) mod gas_poll;
+pub(crate) mod gas_search;
 pub(crate) mod interpret;
 pub(crate) mod machine;
 pub(crate) mod outbox;
@@ -48,6 +54,7 @@ use crate::clock::unix_micros;
 use crate::committee::broadcast::{Outgoing, Sent};
 use crate::committee::context::Context;
 use crate::committee::early::{Early, MOST_VALIDATORS};
+use crate::committee::gas_following::{GasFollowing, GasNews};
 use crate::committee::interpret::Interpreter;
 use crate::committee::outcomes::FailedDuties;
 use crate::committee::patience::can_wait;
@@ -79,6 +86,8 @@ pub(crate) enum CommitteeEvent {
     Answer { id: RunId, input: Input },
     /// The same with whole signatures of a vote, whose submission other committees wait for.
     WholeVotes { id: RunId, input: Input, place: Expected },
+    /// For a duty that follows the committee's gas limit.
+    GasLimit { id: RunId, news: GasNews },
     /// A new slot: expired duties end.
     Tick { slot: Slot },
     /// The chain has what this duty was for, or it was cancelled: it ends, and its record has its outcome.
@@ -160,6 +169,7 @@ struct Committee {
     exits: UnfinishedExits,
     unread: Unread,
     failed: FailedDuties,
+    gas: GasFollowing,
 }
 
 /// Starts the task of a committee.
@@ -192,6 +202,7 @@ impl Committee {
             exits: UnfinishedExits::default(),
             unread,
             failed: FailedDuties::default(),
+            gas: GasFollowing::new(mailbox.events.downgrade()),
         }
     }
 
@@ -245,6 +256,7 @@ impl Committee {
                 self.feed(id, input).await;
                 self.interpreter.submitting = None;
             }
+            CommitteeEvent::GasLimit { id, news } => self.hear_gas_news(id, news).await,
             CommitteeEvent::Tick { slot } => self.tick(slot).await,
             CommitteeEvent::Done(id) => {
                 self.interpreter.outbox.drop_duty(id);
@@ -293,7 +305,7 @@ impl Committee {
                 ledger.note(run.scope, |record| run::warn(record, Warning::ClockOff));
             }
         }
-        self.feed(id, Input::Begin).await;
+        self.begin_or_wait(id).await;
     }
 
     async fn message(&mut self, id: RunId, message: SignedSsvMessage) {
@@ -301,7 +313,8 @@ impl Committee {
         self.context.ledger.hear(id.slot, self.id, &message, micros);
         self.exits.heard(&id);
         if self.runs.contains_key(&id) {
-            return self.feed(id, Input::Message(message)).await;
+            self.feed(id, Input::Message(message)).await;
+            return self.read_gas_poll(id).await;
         }
         if !self.early.keep(id, message, self.context.clock.slot()) {
             self.context.drops.count(DropReason::TooManyEarly, 1);

@@ -18,6 +18,7 @@ use crate::batching::single_flight::SingleFlight;
 use crate::clock::{SlotClock, unix_millis};
 use crate::committee::consensus_starts::ConsensusStarts;
 use crate::committee::context::{Context, sign_together, together};
+use crate::committee::direct_builders::Authorisations;
 use crate::committee::patience::patience;
 use crate::committee::proposals::Proposals;
 use crate::committee::recombiner::{Recombiner, Worker};
@@ -207,6 +208,7 @@ impl Conductor {
             votes,
             drops: Drops::default(),
             registrations: Registrations::default(),
+            authorisations: Authorisations::default(),
             aggregates,
             contributions,
             registering,

@@ -31,7 +31,7 @@ mod state;
 mod tasks;
 
 pub use clock::{SlotClock, unix_micros, unix_millis};
-pub use committee::proposals::Proposals;
+pub use committee::proposals::{AuthData, DEFAULT_GAS_LIMIT, DirectBuilder, Proposals};
 pub use conductor::{Conductor, Parts, Safety, StartError};
 pub use intake::verdicts::GossipCounts;
 pub use intake::{Gate, MessageHandler, ReachedBound, SignerKeys, validate_signed};

@@ -325,7 +325,8 @@ impl Schedule {
             // What a quorum must agree on, for whoever compares operators.
             tracing::info!(
                 proposal = %duty.slot, validator = %duty.validator_index, gas_limit = preferences.target_gas_limit,
-                fee_recipient = %preferences.fee_recipient, "builders will be told these preferences"
+                fee_recipient = %preferences.fee_recipient, follows_committee = self.context.proposals.gas_limit.is_none(),
+                "builders will be told these preferences"
             );
             self.preferences.begun(duty.slot, duty.validator_index, preferences.dependent_root);
         }

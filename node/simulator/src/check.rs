@@ -1,5 +1,6 @@
 //! The bounded set for CI: the tests of the simulator itself, the fixtures, and the first seeds.
 
+mod builders;
 mod exemptions;
 
 use std::cell::RefCell;
@@ -82,8 +83,9 @@ const NEEDS: [(&str, &[&str]); 31] = [
     ("second-registration-signs", &["IgnoredRegistration"]),
 ];
 
-pub fn all(search: Search, fixtures: &Path) -> Result<()> {
-    let tests: [(&str, &dyn Fn() -> Result<()>); 12] = [
+/// Runs the tests whose name has the text `only`.
+pub fn all(search: Search, fixtures: &Path, only: &str) -> Result<()> {
+    let tests: [(&str, &dyn Fn() -> Result<()>); 18] = [
         ("the same seed gives the same trace", &same_trace),
         ("ready tasks run in every order", &task_orders),
         ("seeds give valid scenarios, and mistakes in a file are refused", &|| validation(fixtures)),
@@ -94,11 +96,19 @@ pub fn all(search: Search, fixtures: &Path) -> Result<()> {
         ("an operator that lost its record counts as one of the f", &exemptions::transcripts),
         ("a defect is found beside a lost record", &|| exemptions::defect_beside_a_lost_record(fixtures)),
         ("too many exempt histories fail", &|| exemptions::ceiling_fails(fixtures)),
+        ("builders are told one gas limit, which no minority chooses", &builders::gas_limits),
+        ("direct builders are asked where a quorum has them", &builders::direct_builders),
+        ("f + 1 operators that skip a dead leader gain, and fewer lose nothing", &leaders::gains),
+        ("a leader that is wrongly skipped costs no duty", &leaders::wrong_suspicion),
+        ("a leader that is back leads again", &leaders::leads_again),
+        ("the leader after a dead one waits for its own head", &leaders::waits_for_its_head),
         ("every injected defect is found", &|| defects(search)),
         ("the first seeds pass, with every kind of duty and few exemptions", &|| first_seeds(search)),
     ];
+    let tests: Vec<_> = tests.into_iter().filter(|(name, _)| name.contains(only)).collect();
+    ensure!(!tests.is_empty(), "no test has the text of --only in its name");
     let mut failed = 0;
-    for (name, test) in tests {
+    for (name, test) in &tests {
         match test() {
             Ok(()) => println!("ok: {name}"),
             Err(error) => {

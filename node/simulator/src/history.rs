@@ -26,6 +26,8 @@ thread_local! {
 pub struct History {
     pub violation: Option<Violation>,
     pub totals: Totals,
+    pub builders: world::builders::Heard,
+    pub on_chain: world::OnChain,
 }
 
 /// Makes a panic within a history a violation, also one that the product catches.
@@ -75,8 +77,10 @@ pub fn run(scenario: &Scenario, injection: Injection) -> History {
     for host in 0..hosts {
         executor::kill(host, world::with(|world| world.machines[host].process.take()));
     }
+    let builders = world::with(|world| std::mem::take(&mut world.builders));
+    let on_chain = world::with(|world| std::mem::take(&mut world.on_chain));
     WORLD.set(None);
-    History { violation: VIOLATION.take(), totals }
+    History { violation: VIOLATION.take(), totals, builders, on_chain }
 }
 
 fn run_until(ms: u64, hosts: usize, events: &mut u64) {

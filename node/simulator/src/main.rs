@@ -62,6 +62,9 @@ struct Arguments {
     /// Run the bounded set of CI
     #[arg(long, group = "mode")]
     check: bool,
+    /// Run only those of its tests that have this text in their name
+    #[arg(long, value_name = "TEXT", conflicts_with_all = ["seeds", "replay", "scenario", "defects"])]
+    only: Option<String>,
     /// Run the seeds or the file with this defect; may be repeated
     #[arg(long, value_name = "DEFECT", conflicts_with_all = ["scenario", "defects", "check"])]
     #[arg(value_parser = PossibleValuesParser::new(DEFECTS.iter().map(|defect| defect.name)))]
@@ -119,7 +122,7 @@ fn run(arguments: Arguments) -> Result<()> {
         }
         (_, Some(file)) => replay(&file, search.injection),
         _ if arguments.defects => check::defects(search),
-        _ => check::all(search, &arguments.fixtures),
+        _ => check::all(search, &arguments.fixtures, arguments.only.as_deref().unwrap_or_default()),
     }
 }
 

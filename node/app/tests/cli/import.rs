@@ -65,6 +65,7 @@ fn the_go_nodes_files_become_a_configuration_or_nothing_is_written() {
         (config.p2p.tcp_port, config.api.port, config.proposals.delay_ms, config.safety.doppelganger),
         (13002, 16000, 300, true)
     );
+    assert_eq!(config.proposals.gloas_delay_ms, Some(0), "the Go node's delay ends at Gloas");
     assert_eq!([mode(&config.p2p.key_file), mode(&config.operator.password_file.unwrap())], [0o600; 2]);
 
     let variables = "BEACON_NODE_ADDR=http://127.0.0.1:1 # own\nexport ETH_1_ADDR=ws://127.0.0.1:3\nGRAFFITI=\"a #1\"\n\

@@ -1,6 +1,6 @@
-//! Aggregates and sync committee contributions: had from the best node that has any, submitted to all.
+//! Aggregates and sync committee contributions: the fullest of all nodes, submitted to all.
 //!
-//! A node that has collected nothing says 404, and the next one is asked at once; when all say so the duty cannot be completed, and
+//! A node that has collected nothing says 404; when all say so the duty cannot be completed, and
 //! nobody is at fault ([`BeaconError::is_not_found`]). Some nodes say it with a whole answer that no validator takes part in: that counts as the
 //! same. Answers are held against the question: an aggregate of other data or of another
 //! committee would be signed in vain.
@@ -51,7 +51,7 @@ impl BeaconNodes {
             if voters(&aggregate) == 0 { Err(nothing_collected()) } else { Ok(aggregate) }
         };
         let named = |aggregate: &Aggregate| Named::Asked(voted_for(aggregate));
-        self.read_verified(Call::Aggregate, Request::get(path).prefer_ssz(), read, named)
+        self.read_fullest(Call::Aggregate, Request::get(path).prefer_ssz(), read, named, voters)
             .await
             .map_err(as_not_found)
     }
@@ -76,23 +76,19 @@ impl BeaconNodes {
                 PresetName::Mainnet => ByPreset::Mainnet(read_object(reply)?),
                 PresetName::Minimal => ByPreset::Minimal(read_object(reply)?),
             };
-            let (found, signers) = match &contribution {
-                ByPreset::Mainnet(contribution) => {
-                    (about(contribution), contribution.aggregation_bits.num_set_bits())
-                }
-                ByPreset::Minimal(contribution) => {
-                    (about(contribution), contribution.aggregation_bits.num_set_bits())
-                }
+            let found = match &contribution {
+                ByPreset::Mainnet(contribution) => about(contribution),
+                ByPreset::Minimal(contribution) => about(contribution),
             };
             if found != (slot, subcommittee, block_root) {
                 return Err(CallError::Malformed(
                     "the contribution of another slot, subcommittee or head".into(),
                 ));
             }
-            if signers == 0 { Err(nothing_collected()) } else { Ok(contribution) }
+            if signers(&contribution) == 0 { Err(nothing_collected()) } else { Ok(contribution) }
         };
         let named = |_: &AnyContribution| Named::Asked(block_root);
-        self.read_verified(Call::Contribution, Request::get(path).prefer_ssz(), read, named)
+        self.read_fullest(Call::Contribution, Request::get(path).prefer_ssz(), read, named, signers)
             .await
             .map_err(as_not_found)
     }
@@ -176,6 +172,13 @@ fn voters(aggregate: &Aggregate) -> usize {
         Aggregate::Phase0(aggregate) => aggregate.aggregation_bits.num_set_bits(),
         Aggregate::Electra(ByPreset::Mainnet(aggregate)) => aggregate.aggregation_bits.num_set_bits(),
         Aggregate::Electra(ByPreset::Minimal(aggregate)) => aggregate.aggregation_bits.num_set_bits(),
+    }
+}
+
+fn signers(contribution: &AnyContribution) -> usize {
+    match contribution {
+        ByPreset::Mainnet(contribution) => contribution.aggregation_bits.num_set_bits(),
+        ByPreset::Minimal(contribution) => contribution.aggregation_bits.num_set_bits(),
     }
 }
 

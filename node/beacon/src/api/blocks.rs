@@ -1,24 +1,83 @@
-//! Blocks: built by the fastest node in step, published through all.
+//! Blocks: the best that the nodes in step build by a deadline, published through all.
 //!
-//! Every node that is synced on the best known head is asked at once and the first block wins; a node that lags would build on an old
-//! parent, and one that was cut off a moment ago would build without the votes of that time: these are asked only when the others fail or are silent (the race is that of ssv `beacon/goclient`; the order is this node's). What is
+//! Every node that is synced on the best known head is asked at once, and once: it falls back to its own payload when its relay is silent, and
+//! would build a second block beside the first. Only a node that fails is asked again, without builders. A node that lags would build on an old
+//! parent, and one that was cut off a moment ago would build without the votes of that time: these are asked only when the others fail or are silent. What is
 //! asked for is SSZ, and JSON is read too; what is sent is SSZ, and JSON to a node that does not take it. The bodies are bounded
 //! before they are read ([`crate::http::MAX_BODY`]). From Gloas on blocks are asked for otherwise: see `payloads`.
 
+use crate::api::builders::BuilderConfig;
+use crate::api::offers::{Appraisal, BlockOffer, PayloadFacts, Ranking};
+use crate::api::payloads;
 use crate::ask::broadcast::Outgoing;
+use crate::ask::failover::race;
 use crate::http::call::Call;
 use crate::http::error::{BeaconError, CallError, NodeName};
 use crate::http::event::NodeId;
 use crate::http::{Encoding, Reply, Request};
+use crate::node::Node;
 use crate::node::optimism::Named;
+use crate::node::supervise::Query;
 use crate::nodes::BeaconNodes;
+use reqwest::header::HeaderValue;
 use serde::Deserialize;
 use serde_json::value::RawValue;
 use std::sync::Arc;
+use std::time::Duration;
 use types::beacon::gloas::proposal::OwnPayload;
-use types::beacon::{AnyProposedBlock, AnySignedProposal, ProposedBlock};
-use types::preset::{ByPreset, Preset};
-use types::{BeaconFork, PresetName, Root, SignatureBytes, Slot};
+use types::beacon::{AnyProposedBlock, AnySignedProposal};
+use types::{Address, BeaconFork, PresetName, Root, SignatureBytes, Slot};
+
+/// The block that a proposer wants.
+#[derive(Debug, Clone)]
+pub struct BlockRequest {
+    /// Its slot.
+    pub slot: Slot,
+    /// Its randomness.
+    pub randao: SignatureBytes,
+    /// Its graffiti.
+    pub graffiti: [u8; 32],
+    /// The weight of builders against the local execution client: 0 local, 100 whichever pays more, 2^64-1 builders.
+    pub boost: u64,
+    /// What is wanted of builders from Gloas on.
+    pub builders: BuilderConfig,
+    /// Who is to be paid, if that is known: a block for anybody else is the last choice.
+    pub fee_recipient: Option<Address>,
+    /// How long after the request a better block is waited for, once there is one.
+    pub wait: Duration,
+    /// The node that told of the newest head: it is among the first asked, unless it is optimistic.
+    pub head_source: Option<NodeId>,
+}
+
+impl BlockRequest {
+    /// For the first block that comes, a builder's if its node finds that it pays more.
+    #[must_use]
+    pub fn new(slot: Slot, randao: SignatureBytes) -> Self {
+        Self {
+            slot,
+            randao,
+            graffiti: [0; 32],
+            boost: 100,
+            builders: BuilderConfig::default(),
+            fee_recipient: None,
+            wait: Duration::ZERO,
+            head_source: None,
+        }
+    }
+
+    fn question(&self, fork: BeaconFork) -> Result<Query, BeaconError> {
+        if fork.is_gloas() {
+            return payloads::question(self);
+        }
+        let Self { slot, randao, graffiti, boost, .. } = self;
+        let path = format!(
+            "/eth/v3/validator/blocks/{}?randao_reveal={randao}&graffiti={}&builder_boost_factor={boost}",
+            slot.0,
+            Root::from(*graffiti)
+        );
+        Ok(Request::get(path).prefer_ssz().into())
+    }
+}
 
 /// A block to propose, and who built it.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -29,40 +88,85 @@ pub struct ProducedBlock {
     pub payload: Option<Box<OwnPayload>>,
     /// The node that gave it.
     pub node: NodeName,
+    /// All blocks that came in time, this one first.
+    pub offers: Vec<BlockOffer>,
+}
+
+/// One node's answer.
+struct Built {
+    proposal: AnyProposedBlock,
+    payload: Option<OwnPayload>,
+    builder_url: Option<HeaderValue>,
+    said: Appraisal,
 }
 
 impl BeaconNodes {
-    /// A block for `slot` with this randomness. `boost` weighs builders against the local execution client: 0 local, 100 whichever
-    /// pays more, 2^64-1 builders. `head_source` is among the first asked, unless it is optimistic: it told of the newest head.
+    /// The best block that the nodes build for this request.
     ///
     /// # Errors
     /// See [`BeaconError`].
-    pub async fn produce_block(
-        &self,
-        slot: Slot,
-        randao: SignatureBytes,
-        graffiti: [u8; 32],
-        boost: u64,
-        head_source: Option<NodeId>,
-    ) -> Result<ProducedBlock, BeaconError> {
+    pub async fn produce_block(&self, request: &BlockRequest) -> Result<ProducedBlock, BeaconError> {
         let call = Call::ProduceBlock;
-        if self.fork_of(call, slot)?.is_gloas() {
-            return self.produce_gloas_block(slot, randao, graffiti, boost, head_source).await;
-        }
-        let preset = self.preset(call)?;
-        let path = format!(
-            "/eth/v3/validator/blocks/{}?randao_reveal={randao}&graffiti={}&builder_boost_factor={boost}",
-            slot.0,
-            Root::from(graffiti)
-        );
+        let (fork, preset) = (self.fork_of(call, request.slot)?, self.preset(call)?);
         let read = |reply: &Reply| {
-            let block = read_block(reply, preset)?;
-            answers(&block, slot, randao)?;
-            Ok(block)
+            let (proposal, payload) = if fork.is_gloas() {
+                payloads::read(reply, preset)?
+            } else {
+                (read_block(reply, preset)?, None)
+            };
+            answers(&proposal, request.slot, request.randao)?;
+            Ok(Built {
+                proposal,
+                payload,
+                builder_url: reply.builder_url.clone(),
+                said: Appraisal::of(reply),
+            })
         };
-        let (node, proposal) =
-            self.race(call, Request::get(path).prefer_ssz(), head_source, read, parent).await?;
-        Ok(ProducedBlock { proposal, payload: None, node })
+        let parent = |built: &Built| Named::Head(PayloadFacts::of(&built.proposal).parent);
+        let local = BlockRequest { boost: 0, builders: BuilderConfig::default(), ..request.clone() };
+        let (wanted, local) = (&request.question(fork)?, &local.question(fork)?);
+        let ask = |node: Arc<Node>, deadline| async move {
+            let ask =
+                |question| self.supervision().ask_verified(&node, call, question, deadline, read, parent);
+            match ask(wanted).await {
+                Err(error @ (CallError::Status { .. } | CallError::Malformed(_))) if request.boost > 0 => {
+                    tracing::debug!(node = %node.name, %error, "no block with builders: asking for a local one");
+                    ask(local).await
+                }
+                answer => answer,
+            }
+        };
+        let (nodes, at_once) = self.racers(call, request.head_source)?;
+        let (first, later) = race(nodes, (at_once, request.wait), call, self.budget(call), ask).await?;
+        self.best_of(request, std::iter::once(first).chain(later)).ok_or_else(|| self.no_usable_node(call))
+    }
+
+    fn best_of(
+        &self,
+        request: &BlockRequest,
+        all: impl Iterator<Item = (Arc<Node>, Built)>,
+    ) -> Option<ProducedBlock> {
+        let offer =
+            |node: &Node, built: &Built| BlockOffer::new(node.name.clone(), &built.proposal, built.said);
+        let mut all: Vec<_> = all.map(|(node, built)| (offer(&node, &built), built)).collect();
+        let BlockRequest { boost, fee_recipient, .. } = *request;
+        Ranking { boost, fee_recipient, slot_of: |parent| self.slot_of(parent) }.sort(&mut all);
+        let (offers, built): (Vec<_>, Vec<_>) = all.into_iter().unzip();
+        // Of the block that is taken the caller tells.
+        for offer in offers.iter().skip(1).filter(|offer| offer.pays_another(fee_recipient)) {
+            tracing::warn!(node = %offer.node, paid = %offer.facts.fee_recipient, "block with a wrong fee recipient passed over: check the beacon node's settings");
+            self.tell_again();
+        }
+        let Built { proposal, payload, builder_url, .. } = built.into_iter().next()?;
+        if let Some(builder) = builder_url.filter(|_| proposal.fork().is_gloas()) {
+            self.bids().note(proposal.block_root(), builder);
+        }
+        Some(ProducedBlock {
+            proposal,
+            payload: payload.map(Box::new),
+            node: offers.first()?.node.clone(),
+            offers,
+        })
     }
 
     /// Publishes a signed block through every node: a full one with its blobs, a blinded one for the node or its relay to complete.
@@ -73,7 +177,10 @@ impl BeaconNodes {
     pub async fn publish_block(&self, proposal: &AnySignedProposal) -> Result<(), BeaconError> {
         let path =
             if proposal.is_blinded() { "/eth/v2/beacon/blinded_blocks" } else { "/eth/v2/beacon/blocks" };
-        let (fork, builder) = (proposal.fork().name(), self.bids().builder_of(proposal.block_root()));
+        // Before Gloas there are no bids, and the root would cost the hashing of all transactions.
+        let builder =
+            proposal.fork().is_gloas().then(|| self.bids().builder_of(proposal.block_root())).flatten();
+        let fork = proposal.fork().name();
         let request = Request::post_ssz(path.into(), proposal.as_ssz_bytes().into());
         let request = request.version(fork).builder_url(builder.clone());
         let proposal = Arc::new(proposal.clone());
@@ -85,28 +192,7 @@ impl BeaconNodes {
     }
 }
 
-/// The head that a block is built on.
-pub(crate) fn parent(block: &AnyProposedBlock) -> Named {
-    // The block's header has it too, at the price of hashing the body.
-    fn of<P: Preset>(block: &ProposedBlock<P>) -> Root {
-        match block {
-            ProposedBlock::BlindedCapella(block) => block.parent_root,
-            ProposedBlock::BlindedDeneb(block) => block.parent_root,
-            ProposedBlock::BlindedElectra(block) | ProposedBlock::BlindedFulu(block) => block.parent_root,
-            ProposedBlock::Capella(block) => block.parent_root,
-            ProposedBlock::Deneb(contents) => contents.block.parent_root,
-            ProposedBlock::Electra(contents) => contents.block.parent_root,
-            ProposedBlock::Fulu(contents) => contents.block.parent_root,
-            ProposedBlock::Gloas(data) => data.block.parent_root,
-        }
-    }
-    Named::Head(match block {
-        ByPreset::Mainnet(block) => of(block),
-        ByPreset::Minimal(block) => of(block),
-    })
-}
-
-/// The envelope of a produced block. Its other fields, the values in wei, do not matter here.
+/// The envelope of a produced block.
 #[derive(Deserialize)]
 struct BlockJson<'a> {
     version: BeaconFork,
@@ -145,7 +231,7 @@ fn before_gloas(fork: BeaconFork) -> Result<BeaconFork, CallError> {
 }
 
 /// Holds a block against the question: one for another slot or with other randomness would be refused by the chain.
-pub(crate) fn answers(block: &AnyProposedBlock, slot: Slot, randao: SignatureBytes) -> Result<(), CallError> {
+fn answers(block: &AnyProposedBlock, slot: Slot, randao: SignatureBytes) -> Result<(), CallError> {
     if block.slot() != slot {
         return Err(CallError::Malformed(format!(
             "a block for slot {} where slot {slot} was asked for",

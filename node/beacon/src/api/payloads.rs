@@ -3,17 +3,15 @@
 //! Where the beacon node has built the payload itself, its answer has it beside the block, with the blobs: the payload is then the proposer's to
 //! publish, and any node takes it. The call has had two forms (beacon-APIs#630): a node that does not know the newer one is asked in the older one.
 
-use crate::api::blocks::{ProducedBlock, answers, parent};
+use crate::api::blocks::BlockRequest;
 use crate::ask::broadcast::Outgoing;
 use crate::http::call::Call;
 use crate::http::error::{BeaconError, CallError};
-use crate::http::event::NodeId;
 use crate::http::json::{encode, read_ssz};
-use crate::http::quoted::Quoted;
 use crate::http::{Encoding, Reply, Request};
 use crate::node::supervise::Query;
 use crate::nodes::BeaconNodes;
-use serde::{Deserialize, Serialize};
+use serde::Deserialize;
 use serde_json::value::RawValue;
 use std::sync::Arc;
 use types::beacon::block::contents::BeaconBlock;
@@ -22,25 +20,12 @@ use types::beacon::gloas::proposal::{
 };
 use types::beacon::{AnyProposedBlock, ProposedBlock};
 use types::preset::{ByPreset, Preset};
-use types::{BeaconFork, Decode, Encode, Mainnet, Minimal, PresetName, Root, SignatureBytes, Slot};
-
-/// What the proposer wants of builders (beacon-APIs `BuilderConfig`).
-#[derive(Serialize)]
-struct BuilderConfig {
-    min_bid: Quoted,
-    builder_boost_factor: Quoted,
-    /// Those that are asked directly: none.
-    builders: [(); 0],
-}
+use types::{BeaconFork, Decode, Encode, Mainnet, Minimal, PresetName, Root};
 
 /// The question in both forms.
-fn question(
-    slot: Slot,
-    randao: SignatureBytes,
-    graffiti: [u8; 32],
-    boost: u64,
-) -> Result<Query, BeaconError> {
-    let config = BuilderConfig { min_bid: Quoted(0), builder_boost_factor: Quoted(boost), builders: [] };
+pub(crate) fn question(wanted: &BlockRequest) -> Result<Query, BeaconError> {
+    let BlockRequest { slot, randao, graffiti, boost, .. } = *wanted;
+    let config = wanted.builders.body(boost);
     let path = format!(
         "/eth/v4/validator/blocks/{}?randao_reveal={randao}&graffiti={}&include_payload=true",
         slot.0,
@@ -52,7 +37,7 @@ fn question(
     Ok(Query::with_fallback(request.prefer_ssz().version(version), before.prefer_ssz()))
 }
 
-/// The answer in JSON. Its other fields, the values in wei, do not matter here.
+/// The answer in JSON.
 #[derive(Deserialize)]
 struct BlockJson<'a> {
     version: BeaconFork,
@@ -62,7 +47,10 @@ struct BlockJson<'a> {
 }
 
 /// The block, and its payload where the node has built that itself.
-fn read(reply: &Reply, preset: PresetName) -> Result<(AnyProposedBlock, Option<OwnPayload>), CallError> {
+pub(crate) fn read(
+    reply: &Reply,
+    preset: PresetName,
+) -> Result<(AnyProposedBlock, Option<OwnPayload>), CallError> {
     match preset {
         PresetName::Mainnet => {
             read_as::<Mainnet>(reply).map(|(block, payload)| (ByPreset::Mainnet(block), payload))
@@ -113,31 +101,6 @@ fn decode<T: Decode + for<'a> Deserialize<'a>>(reply: &Reply, json: Option<&str>
 }
 
 impl BeaconNodes {
-    /// A block for a slot of Gloas; as [`Self::produce_block`].
-    pub(crate) async fn produce_gloas_block(
-        &self,
-        slot: Slot,
-        randao: SignatureBytes,
-        graffiti: [u8; 32],
-        boost: u64,
-        head_source: Option<NodeId>,
-    ) -> Result<ProducedBlock, BeaconError> {
-        let call = Call::ProduceBlock;
-        let preset = self.preset(call)?;
-        let read = |reply: &Reply| {
-            let (proposal, payload) = read(reply, preset)?;
-            answers(&proposal, slot, randao)?;
-            Ok((proposal, payload, reply.builder_url.clone()))
-        };
-        let question = question(slot, randao, graffiti, boost)?;
-        let (node, (proposal, payload, builder)) =
-            self.race(call, question, head_source, read, |(proposal, _, _)| parent(proposal)).await?;
-        if let Some(builder) = builder {
-            self.bids().note(proposal.block_root(), builder);
-        }
-        Ok(ProducedBlock { proposal, payload: payload.map(Box::new), node })
-    }
-
     /// Whether some node has the payload of this block.
     pub async fn has_payload(&self, block: Root) -> bool {
         let path = format!("/eth/v1/beacon/execution_payload_envelopes/{block}");

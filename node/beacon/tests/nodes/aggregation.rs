@@ -100,6 +100,30 @@ async fn a_contribution_comes_in_ssz_or_json() {
     assert_eq!(node.seen(PATH_CONTRIBUTION)[0].query, query);
 }
 
+/// A recorded answer with other signers.
+fn signed_by(recorded: &str, bits: &str) -> Answer {
+    let mut body: serde_json::Value = serde_json::from_str(recorded).unwrap();
+    body["data"]["aggregation_bits"] = bits.into();
+    Answer::ok(&body.to_string())
+}
+
+#[tokio::test]
+async fn the_fullest_aggregate_and_contribution_of_all_nodes_are_taken() {
+    let (a, b) = (FakeNode::start().await, FakeNode::start().await);
+    let nodes = connect(&[&a, &b]).await;
+    for (poor, full) in [(&a, &b), (&b, &a)] {
+        poor.on(PATH_AGGREGATE, signed_by(AGGREGATE_JSON, "0x81"));
+        full.on(PATH_AGGREGATE, signed_by(AGGREGATE_JSON, "0xbf"));
+        poor.on(PATH_CONTRIBUTION, signed_by(CONTRIBUTION_JSON, "0x01"));
+        full.on(PATH_CONTRIBUTION, signed_by(CONTRIBUTION_JSON, "0x7f"));
+        let Aggregate::Electra(AnyAttestation::Minimal(votes)) = aggregate(&nodes).await.unwrap() else {
+            panic!()
+        };
+        let ByPreset::Minimal(messages) = contribution(&nodes).await.unwrap() else { panic!() };
+        assert_eq!((votes.aggregation_bits.num_set_bits(), messages.aggregation_bits.num_set_bits()), (6, 7));
+    }
+}
+
 #[tokio::test]
 async fn a_node_without_votes_hands_over_and_nothing_anywhere_is_nobodys_fault() {
     let (empty, good) = (FakeNode::start().await, FakeNode::start().await);

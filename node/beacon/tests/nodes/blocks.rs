@@ -1,15 +1,21 @@
 //! Blocks: who builds them, what is believed, and how they go out.
 
 use crate::support::*;
-use beacon::{BeaconError, BeaconNodes, CallError, NodeId};
+use beacon::{BeaconError, BeaconNodes, BlockRequest, CallError, NodeId};
+use std::sync::Arc;
+use std::time::Duration;
 use types::beacon::block::bytes::{Blob, KzgProof};
 use types::beacon::{AnyProposedBlock, AnySignedProposal, ProposedBlock};
 use types::preset::ByPreset;
 use types::{BeaconFork, List, PresetName, SignatureBytes, Slot, ValidatorIndex};
 
 const PATH: &str = "/eth/v3/validator/blocks/21";
-const FULU: &[(&str, &str)] =
-    &[("eth-consensus-version", "fulu"), ("eth-execution-payload-blinded", "false")];
+const FULU: &[(&str, &str)] = &[
+    ("eth-consensus-version", "fulu"),
+    ("eth-execution-payload-blinded", "false"),
+    ("eth-execution-payload-value", "12"),
+    ("eth-consensus-block-value", "34"),
+];
 const ELECTRA_BLINDED: &[(&str, &str)] =
     &[("eth-consensus-version", "electra"), ("eth-execution-payload-blinded", "true")];
 const RANDAO: SignatureBytes = SignatureBytes([3; 96]);
@@ -19,15 +25,18 @@ async fn connect(nodes: &[&FakeNode]) -> BeaconNodes {
 }
 
 async fn produce(nodes: &BeaconNodes) -> Result<beacon::ProducedBlock, BeaconError> {
-    nodes
-        .produce_block(
-            Slot(21),
-            RANDAO,
-            *b"capstan\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0",
-            100,
-            None,
-        )
-        .await
+    let graffiti = *b"capstan\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0";
+    nodes.produce_block(&BlockRequest { graffiti, ..BlockRequest::new(Slot(21), RANDAO) }).await
+}
+
+/// For the first block, when the first node has told of the newest head.
+fn after_its_head() -> BlockRequest {
+    BlockRequest { head_source: Some(NodeId(0)), ..BlockRequest::new(Slot(21), RANDAO) }
+}
+
+/// For the best block, however long the nodes take.
+fn patiently() -> BlockRequest {
+    BlockRequest { wait: Duration::from_secs(50), ..BlockRequest::new(Slot(21), RANDAO) }
 }
 
 fn full() -> Answer {
@@ -123,7 +132,7 @@ async fn a_block_that_answers_another_question_is_not_believed() {
 }
 
 #[tokio::test]
-async fn all_nodes_in_step_are_asked_at_once_and_the_first_block_wins() {
+async fn all_nodes_in_step_are_asked_at_once_and_without_a_wait_the_first_block_wins() {
     let (silent, good) = (FakeNode::start().await, FakeNode::start().await);
     silent.on(PATH, Answer::Never);
     good.on(PATH, full());
@@ -131,6 +140,76 @@ async fn all_nodes_in_step_are_asked_at_once_and_the_first_block_wins() {
     let nodes = connect(&[&silent, &good]).await;
     assert_eq!(produce(&nodes).await.unwrap().node.as_str(), good.url);
     silent.wait_for(PATH, 1).await;
+}
+
+/// The recorded blinded block, with these fields beside it.
+fn builders(fields: serde_json::Value) -> Answer {
+    let mut body: serde_json::Value = serde_json::from_str(BLINDED_JSON).unwrap();
+    body["execution_payload_source"] = "builder".into();
+    body["consensus_block_value"] = "34".into();
+    body.as_object_mut().unwrap().extend(fields.as_object().unwrap().clone());
+    Answer::ok(&body.to_string())
+}
+
+#[tokio::test]
+async fn the_block_that_pays_most_is_taken_and_each_node_builds_one() {
+    let (plain, relayed) = (FakeNode::start().await, FakeNode::start().await);
+    plain.on(PATH, full());
+    let nodes = connect(&[&plain, &relayed]).await;
+    for (round, (value, winner)) in
+        [("13", &relayed), ("11", &plain), ("a lot", &relayed)].into_iter().enumerate()
+    {
+        relayed.on(PATH, builders(serde_json::json!({ "execution_payload_value": value })));
+        let best = nodes.produce_block(&patiently()).await.unwrap();
+        assert_eq!(
+            (best.node.as_str(), best.proposal.is_blinded()),
+            (winner.url.as_str(), winner.url == relayed.url)
+        );
+        let mut offers: Vec<_> =
+            best.offers.iter().map(|it| (it.is_builders, it.payload_wei, it.consensus_wei)).collect();
+        offers.sort_unstable();
+        assert_eq!(offers, [(false, Some(12), Some(34)), (true, value.parse().ok(), Some(34))]);
+        assert_eq!([plain.seen(PATH).len(), relayed.seen(PATH).len()], [round + 1; 2]);
+    }
+    relayed.on(PATH, builders(serde_json::json!({ "execution_payload_source": "engine" })));
+    let offers = nodes.produce_block(&patiently()).await.unwrap().offers;
+    assert!(offers.iter().all(|offer| !offer.is_builders), "it has blinded its own payload");
+}
+
+#[tokio::test]
+async fn a_block_for_another_recipient_is_passed_over_and_all_nodes_are_told_again() {
+    let (plain, relayed) = (FakeNode::start().await, FakeNode::start().await);
+    plain.on(PATH, full());
+    relayed.on(PATH, builders(serde_json::json!({ "execution_payload_value": "1" })));
+    let nodes = connect(&[&plain, &relayed]).await;
+    let uninformed = nodes.uninformed();
+    let before = *uninformed.borrow();
+    let request = BlockRequest { fee_recipient: Some(types::Address::repeat_byte(0xee)), ..patiently() };
+    assert_eq!(nodes.produce_block(&request).await.unwrap().node.as_str(), relayed.url);
+    assert_ne!(*uninformed.borrow(), before);
+}
+
+#[tokio::test]
+async fn a_node_that_hangs_on_its_relay_costs_the_wait_and_is_not_asked_again() {
+    let (relayed, plain) = (FakeNode::start().await, FakeNode::start().await);
+    relayed.on(PATH, Answer::Never);
+    plain.on(PATH, full());
+    let nodes = connect(&[&relayed, &plain]).await;
+    let request = BlockRequest { wait: Duration::from_millis(100), ..patiently() };
+    assert_eq!(nodes.produce_block(&request).await.unwrap().node.as_str(), plain.url);
+    assert_eq!(relayed.wait_for(PATH, 1).await.len(), 1);
+}
+
+#[tokio::test]
+async fn a_node_that_fails_with_builders_is_asked_for_a_local_block_while_another_is_silent() {
+    let (silent, failing) = (FakeNode::start().await, FakeNode::start().await);
+    silent.on(PATH, Answer::Never);
+    let answer =
+        |seen: &Seen| if seen.query.ends_with("factor=0") { full() } else { Answer::Json(500, "{}".into()) };
+    failing.on(PATH, Answer::By(Arc::new(answer)));
+    let nodes = connect(&[&silent, &failing]).await;
+    assert_eq!(produce(&nodes).await.unwrap().node.as_str(), failing.url);
+    assert_eq!(failing.seen(PATH).len(), 2);
 }
 
 #[tokio::test]
@@ -144,7 +223,7 @@ async fn a_node_that_lags_is_asked_only_when_the_others_fail() {
     let nodes = connect(&[&behind, &ahead]).await;
     assert_eq!(produce(&nodes).await.unwrap().node.as_str(), ahead.url);
     assert!(behind.seen(PATH).is_empty());
-    let teller = nodes.produce_block(Slot(21), RANDAO, [0; 32], 0, Some(NodeId(0))).await.unwrap();
+    let teller = nodes.produce_block(&after_its_head()).await.unwrap();
     assert!([&behind.url, &ahead.url].iter().any(|url| *url == teller.node.as_str()));
     behind.wait_for(PATH, 1).await;
     ahead.on(PATH, Answer::Json(500, "{}".into()));
@@ -160,13 +239,13 @@ async fn a_node_that_was_cut_off_is_not_among_the_first_before_it_has_kept_up() 
         node.on(PATH, full());
     }
     let mut settings = settings(&[&back, &steady]);
-    settings.budgets.probe = std::time::Duration::from_millis(10);
+    settings.budgets.probe = Duration::from_millis(10);
     let (nodes, _) = BeaconNodes::connect(&settings, ANYTHING).await.unwrap();
     back.on(PATH_SYNCING, syncing(20));
     // The next probe but one comes after the answer to the next was read.
     back.wait_for(PATH_SYNCING, back.seen(PATH_SYNCING).len() + 3).await;
     assert_eq!(produce(&nodes).await.unwrap().node.as_str(), steady.url);
-    let of_teller = nodes.produce_block(Slot(21), RANDAO, [0; 32], 0, Some(NodeId(0))).await.unwrap();
+    let of_teller = nodes.produce_block(&after_its_head()).await.unwrap();
     assert_eq!(
         of_teller.node.as_str(),
         steady.url,

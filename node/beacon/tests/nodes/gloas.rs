@@ -2,7 +2,7 @@
 //! that other nodes have.
 
 use crate::support::*;
-use beacon::{BeaconError, BeaconNodes, BuilderPreferences, ProducedBlock};
+use beacon::{BeaconError, BeaconNodes, BlockRequest, BuilderPreferences, ProducedBlock};
 use types::beacon::gloas::payload_attestation::{PayloadAttestationData, PayloadAttestationMessage};
 use types::beacon::gloas::preferences::{BuilderRequestAuth, ProposerPreferences};
 use types::beacon::{AnyProposedBlock, AttestationData, ProposedBlock};
@@ -49,7 +49,7 @@ async fn connect(nodes: &[&FakeNode]) -> BeaconNodes {
 }
 
 async fn produce(nodes: &BeaconNodes) -> Result<ProducedBlock, BeaconError> {
-    nodes.produce_block(Slot(17), randao(), [7; 32], 100, None).await
+    nodes.produce_block(&BlockRequest { graffiti: [7; 32], ..BlockRequest::new(Slot(17), randao()) }).await
 }
 
 fn ok() -> Answer {
@@ -65,7 +65,9 @@ async fn a_self_built_block_comes_with_its_payload_in_ssz_or_json() {
     );
     let nodes = connect(&[&node]).await;
     let ssz = produce(&nodes).await.unwrap();
-    assert_eq!(ssz, produce(&nodes).await.unwrap());
+    let json = produce(&nodes).await.unwrap();
+    assert_eq!((&ssz.proposal, &ssz.payload), (&json.proposal, &json.payload));
+    assert_eq!((json.offers[0].is_builders, json.offers[0].facts.bid_wei), (false, None));
     let ByPreset::Minimal(ProposedBlock::Gloas(data)) = &ssz.proposal else { panic!("{ssz:?}") };
     let payload = ssz.payload.unwrap();
     assert_eq!(data.payload_root, payload.envelope.payload.tree_hash_root());
@@ -106,7 +108,12 @@ async fn a_node_with_the_older_draft_is_asked_in_its_form() {
 async fn a_slot_before_the_fork_is_asked_for_as_ever() {
     let node = FakeNode::start().await;
     let nodes = connect(&[&node]).await;
-    assert!(nodes.produce_block(Slot(7), randao(), [0; 32], 0, None).await.is_err());
+    assert!(
+        nodes
+            .produce_block(&BlockRequest { boost: 0, ..BlockRequest::new(Slot(7), randao()) })
+            .await
+            .is_err()
+    );
     assert_eq!(node.seen("/eth/v3/validator/blocks/7").len(), 1);
     assert!(node.seen("/eth/v4/validator/blocks/7").is_empty());
 }
@@ -145,6 +152,11 @@ async fn the_builder_of_a_bid_is_named_again_with_its_block_and_with_no_other() 
     let nodes = connect(&[&node]).await;
     let produced = produce(&nodes).await.unwrap();
     assert_eq!(produced.payload, None);
+    assert_eq!(
+        (produced.offers[0].is_builders, produced.offers[0].payload_wei),
+        (true, Some(0)),
+        "by its bid"
+    );
     let signed = |proposal: AnyProposedBlock| proposal.sign(SignatureBytes([9; 96]));
     let ours = signed(produced.proposal);
     nodes.publish_block(&ours).await.unwrap();

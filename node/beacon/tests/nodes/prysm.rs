@@ -207,12 +207,19 @@ async fn its_block_goes_back_to_it_as_it_took_it() {
     let produce = async |nodes: &BeaconNodes, it: Exchange| {
         let slot = Slot(it.path_and_query().0.rsplit('/').next().unwrap().parse().unwrap());
         let graffiti = it.parameter::<Root>("graffiti").0;
-        nodes.produce_block(slot, it.parameter("randao_reveal"), graffiti, 100, None).await
+        nodes
+            .produce_block(&beacon::BlockRequest {
+                graffiti,
+                ..beacon::BlockRequest::new(slot, it.parameter("randao_reveal"))
+            })
+            .await
     };
     assert!(
         replay("produce-block-optimistic", produce).await.unwrap_err().to_string().contains("optimistic")
     );
-    let full = replay("produce-block", produce).await.unwrap().proposal;
+    let beacon::ProducedBlock { proposal: full, offers, .. } =
+        replay("produce-block", produce).await.unwrap();
+    assert_eq!((offers[0].payload_wei, offers[0].consensus_wei), (Some(0), Some(184_783_000_000_000)));
     // A signed blinded block: the offset of its message, the signature, the message.
     let signed = file("publish-blinded-block-no-relay.request.ssz");
     let signature = types::SignatureBytes(signed[4..100].try_into().unwrap());

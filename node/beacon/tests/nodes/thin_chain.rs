@@ -15,7 +15,7 @@ async fn nodes_stay_ready_and_serve_through_long_gaps() {
         }
         let nodes = probed(&[&a, &b], 2).await;
         nodes.attestation_data(Slot(18), CommitteeIndex(0), None).await.unwrap();
-        nodes.produce_block(Slot(21), SignatureBytes([3; 96]), [0; 32], 0, None).await.unwrap();
+        nodes.produce_block(&beacon::BlockRequest::new(Slot(21), SignatureBytes([3; 96]))).await.unwrap();
         assert_eq!(nodes.justified().await, Ok(Epoch(0)));
         let status = nodes.status();
         assert!(status.is_ready() && status.notes().is_empty(), "{status:?}");

@@ -145,6 +145,7 @@ fn read(key: &Key, value: &Value, base: &Path) -> Result<(String, ValueKind), Fa
             Ok(()) => Ok((item.to_owned(), item.to_owned())),
             Err(why) => Err(Fault::Entry { text: item.to_owned(), why }),
         }),
+        Kind::Builders => super::builders::read(value),
         Kind::Hosts => read_list(&items()?, |position, item| {
             let name = item.trim().trim_end_matches('.');
             let fits = |letter: char| letter.is_ascii_alphanumeric() || "-._".contains(letter);
@@ -204,9 +205,13 @@ fn read_one(key: &Key, value: &Value, base: &Path) -> Result<String, Fault> {
     let text = value.clone().into_string().map_err(|_| Fault::NotSingle)?;
     match key.kind {
         Kind::Text if key.path == "log.level" => Ok(spelling::log_level(&text).to_owned()),
-        Kind::Text | Kind::Urls(_) | Kind::Sources | Kind::Records | Kind::Hosts | Kind::Observed(_) => {
-            Ok(text)
-        }
+        Kind::Text
+        | Kind::Urls(_)
+        | Kind::Sources
+        | Kind::Records
+        | Kind::Hosts
+        | Kind::Observed(_)
+        | Kind::Builders => Ok(text),
         Kind::Word(words) => {
             // A word of the key itself comes before another's name for one.
             let spellings = [text.trim().to_lowercase(), spelling::word(&text)];
@@ -256,7 +261,13 @@ fn items(kind: Kind, value: &Value) -> Result<Vec<String>, Fault> {
             }
             Kind::Observed(Observed::Clusters) => &[';'],
             Kind::Records | Kind::Hosts | Kind::Observed(_) => &[';', ','],
-            Kind::Sources | Kind::Text | Kind::Word(_) | Kind::Path | Kind::Number(..) | Kind::Ip => &[],
+            Kind::Sources
+            | Kind::Text
+            | Kind::Word(_)
+            | Kind::Path
+            | Kind::Number(..)
+            | Kind::Ip
+            | Kind::Builders => &[],
         };
         text.split(separators).filter(|item| !item.trim().is_empty()).map(str::to_owned).collect::<Vec<_>>()
     };

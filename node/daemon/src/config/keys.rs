@@ -25,6 +25,8 @@ pub enum Kind {
     Hosts,
     /// A list of what an observer follows; in variables separated by commas.
     Observed(Observed),
+    /// A list of builders, each an address or a table; in variables addresses separated by commas.
+    Builders,
 }
 
 impl Kind {
@@ -32,7 +34,12 @@ impl Kind {
     #[must_use]
     pub const fn is_list(self) -> bool {
         match self {
-            Self::Urls(_) | Self::Sources | Self::Records | Self::Hosts | Self::Observed(_) => true,
+            Self::Urls(_)
+            | Self::Sources
+            | Self::Records
+            | Self::Hosts
+            | Self::Observed(_)
+            | Self::Builders => true,
             Self::Text | Self::Word(_) | Self::Path | Self::Number(..) | Self::Ip => false,
         }
     }
@@ -135,6 +142,10 @@ pub const KEYS: &[Key] = &[
     Key::new("proposals.builder", YES_NO).or("true"),
     Key::new("proposals.builder_boost_factor", Kind::Number(0, u64::MAX)).or("100"),
     Key::new("proposals.delay_ms", Kind::Number(0, MAX_DELAY_MS)).or("0"),
+    Key::new("proposals.gloas_delay_ms", Kind::Number(0, MAX_DELAY_MS / 2)),
+    Key::new("proposals.min_bid_gwei", Kind::Number(0, u64::MAX)).or("0"),
+    Key::new("proposals.builders", Kind::Builders).or(""),
+    Key::new("consensus.skip_silent_leaders", YES_NO).or("true"),
     Key::new("safety.doppelganger", YES_NO).or("false"),
     Key::new("safety.second_copy", YES_NO).or("true"),
     Key::new("safety.registry_max_age_s", Kind::Number(1, MAX_REGISTRY_AGE_S)),

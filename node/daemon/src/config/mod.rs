@@ -5,6 +5,7 @@
 //! (and in the defaults) start at the file's folder, those in variables and flags at the working folder. Each value is held
 //! against its kind and all against each other once, here; every problem is told at once.
 
+mod builders;
 mod checkpoint;
 mod effective;
 pub mod go_node;
@@ -22,6 +23,7 @@ use std::path::PathBuf;
 
 use serde::Deserialize;
 
+pub use self::builders::BuilderSection;
 pub use self::checkpoint::CheckpointSection;
 pub use self::signer::SignerSection;
 pub use self::standby::StandbySection;
@@ -125,7 +127,7 @@ pub struct OperatorSection {
 pub struct ProposalsSection {
     /// Text that own blocks carry, up to 32 bytes.
     pub graffiti: String,
-    /// Gas limit of builder registrations; the network's when absent. The same over a committee.
+    /// Gas limit of builder registrations and proposer preferences; the committee's when absent.
     pub gas_limit: Option<u64>,
     /// Whether builders are registered with and asked.
     pub builder: bool,
@@ -133,6 +135,20 @@ pub struct ProposalsSection {
     pub builder_boost_factor: u64,
     /// How long after the start of a slot a block is asked for, in milliseconds.
     pub delay_ms: u64,
+    /// The same from Gloas on; `delay_ms`, up to 1,000, when absent.
+    pub gloas_delay_ms: Option<u64>,
+    /// The least that a bid must pay from Gloas on.
+    pub min_bid_gwei: u64,
+    /// The builders that the beacon nodes ask directly from Gloas on.
+    pub builders: Vec<BuilderSection>,
+}
+
+/// `[consensus]`
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct ConsensusSection {
+    /// Whether a round is left at once if its leader has long been silent.
+    pub skip_silent_leaders: bool,
 }
 
 /// `[safety]`

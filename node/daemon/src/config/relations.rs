@@ -127,6 +127,9 @@ pub(super) fn check(config: &NodeConfig, rows: &[Row]) -> Result<(), Vec<Problem
     problems.extend(config.checkpoint.checked().err().map(|(key, fault)| value(key, fault)));
     problems.extend(config.standby.unmet().map(|(key, needs)| value(key, Fault::Needs(needs))));
     problems.extend(super::signer::faults(config).into_iter().map(|(key, fault)| value(key, fault)));
+    if !config.proposals.builder && !config.proposals.builders.is_empty() {
+        problems.push(value("proposals.builders", Fault::Needs("proposals.builder = true")));
+    }
     let graffiti = config.proposals.graffiti.len();
     if graffiti > MAX_GRAFFITI {
         problems.push(value("proposals.graffiti", Fault::TooLong { given: graffiti, limit: MAX_GRAFFITI }));

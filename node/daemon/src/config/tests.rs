@@ -3,6 +3,7 @@ use std::path::Path;
 
 use super::*;
 
+mod builders;
 mod other_habits;
 
 const FILE: &str = r#"

@@ -46,6 +46,7 @@ mod decided;
 mod expected;
 mod object;
 mod outcome;
+mod own_block;
 mod post;
 mod pre;
 mod pre_tasks;
@@ -61,8 +62,8 @@ mod value;
 use std::collections::{BTreeMap, BTreeSet};
 
 use qbft::Controller;
+use types::beacon::AnyContribution;
 use types::beacon::gloas::proposal::OwnPayload;
-use types::beacon::{AnyContribution, AnyProposedBlock};
 use types::{BeaconRole, CommitteeIndex, MessageId, OperatorId, RefusalCode, SignatureBytes, ValidatorIndex};
 
 use crate::collector::{Collector, SignatureSlot};
@@ -83,6 +84,7 @@ pub use setup::{Facts, Past, Plan, ProposalForm, RunnerSetup};
 use decided::Decision;
 use expected::Expected;
 use outcome::Open;
+use own_block::OwnBlock;
 use stage::StageState;
 use value::Selected;
 
@@ -114,7 +116,7 @@ pub struct Runner {
     asked: bool,
     /// Operators of which a round change came before the own start.
     ahead: BTreeSet<OperatorId>,
-    own_block: Option<AnyProposedBlock>,
+    own_block: Option<OwnBlock>,
     /// The payload of the own block, from Gloas on.
     own_payload: Option<OwnPayload>,
     own_value: Option<Vec<u8>>,
@@ -179,6 +181,13 @@ impl Runner {
     #[must_use]
     pub const fn plan(&self) -> &Plan {
         &self.plan
+    }
+
+    /// Gives a registration that has not begun another gas limit.
+    pub const fn set_gas_limit(&mut self, gas_limit: u64) {
+        if let (Plan::Registration(_, registration), false) = (&mut self.plan, self.begun) {
+            registration.gas_limit = gas_limit;
+        }
     }
 
     /// Whether the reference would call the duty finished.

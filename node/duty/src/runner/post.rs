@@ -10,8 +10,8 @@ use types::{
 use super::decided::Decision;
 use super::expected::Expected;
 use super::object::ShareObject;
+use super::own_block::OwnBlock;
 use super::request::{ShareRequest, ShareTask, SignedShareObject, Submission};
-use super::setup::ProposalForm;
 use super::{Runner, entry_key};
 use crate::bundle;
 use crate::collector::SignatureSlot;
@@ -34,20 +34,9 @@ impl Runner {
     }
 
     /// The leader of the deciding round has the full block of a blinded one that was decided; it alone can be sure to publish it.
-    pub(super) fn lead_with_full_block(
-        &mut self,
-        mut decision: Decision,
-        round: Round,
-        out: &mut Vec<Effect>,
-    ) {
-        if let (Some(block), Some(own)) = (&decision.block, &self.own_block)
-            && self.setup.proposal_form == ProposalForm::Blinded
-            && self.setup.leader.leader(self.plan.slot(), round) == self.setup.committee.own()
-            && block.is_blinded()
-            && own.to_blinded().as_ssz_bytes() == block.as_ssz_bytes()
-        {
-            decision.block = Some(own.clone());
-        }
+    pub(super) fn lead_with_full_block(&mut self, decision: Decision, round: Round, out: &mut Vec<Effect>) {
+        let leads = self.setup.leader.leader(self.plan.slot(), round) == self.setup.committee.own();
+        self.own_block.take_if(|own| !leads || decision.block.as_ref() != Some(own.proposed()));
         self.sign_decided(decision, out);
     }
 
@@ -188,8 +177,13 @@ impl Runner {
                 continue;
             }
             if let Some(block) = &decision.block {
-                let proposal = Box::new(block.clone().sign(*signature));
-                out.push(Effect::Submit(Submission::Block { slot: *slot, proposal }));
+                let own = self.own_block.as_ref().filter(|own| own.proposed() == block);
+                let proposal = Box::new(own.map_or(block, OwnBlock::full).clone().sign(*signature));
+                out.push(Effect::Submit(Submission::Block {
+                    slot: *slot,
+                    proposal,
+                    decided: Box::new(block.clone()),
+                }));
                 continue;
             }
             let object =

@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use types::{OperatorId, PartialSignatureMessages, RefusalCode, ValidatorDuty};
 
 use super::object::ShareObject;
+use super::own_block::OwnBlock;
 use super::request::{Fetch, Fetched, SignedShareObject, Submission};
 use super::selection::{Claim, Subject, attestation_modulo, subcommittee_of, sync_modulo};
 use super::setup::Plan;
@@ -243,14 +244,14 @@ impl Runner {
         }
         let value = match (&self.plan, fetched) {
             (Plan::Proposal(duty), Some(Fetched::Block(block))) => {
-                let value = value::of_block(duty, &self.setup, &block);
-                (self.own_block, self.own_payload) = (Some(*block), None);
-                value
+                let own = OwnBlock::new(*block, self.setup.proposal_form);
+                self.own_payload = None;
+                value::of_block(duty, self.own_block.insert(own).proposed())
             }
             (Plan::Proposal(duty), Some(Fetched::SelfBuilt(block, payload))) => {
-                let value = value::of_block(duty, &self.setup, &block);
-                (self.own_block, self.own_payload) = (Some(*block), Some(*payload));
-                value
+                let own = OwnBlock::new(*block, self.setup.proposal_form);
+                self.own_payload = Some(*payload);
+                value::of_block(duty, self.own_block.insert(own).proposed())
             }
             (plan, Some(Fetched::Aggregates { aggregates, contributions })) => {
                 self.aggregates.splice(..0, aggregates);

@@ -92,6 +92,8 @@ pub enum Submission {
         slot: SignatureSlot,
         /// The block.
         proposal: Box<AnySignedProposal>,
+        /// The same as it was decided: as a rule blinded, so that its root costs no hashing of transactions.
+        decided: Box<AnyProposedBlock>,
     },
     /// The envelope of an own payload with its blobs, after its block: a beacon node that does not know the block refuses it.
     Envelope {

@@ -15,7 +15,7 @@ use types::{
 };
 
 use super::request::Aggregate;
-use super::setup::{Plan, ProposalForm, RunnerSetup};
+use super::setup::{Plan, RunnerSetup};
 
 /// A validator that was selected, with its proof.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -51,16 +51,8 @@ impl Selected {
 }
 
 /// The value of a proposal.
-pub(super) fn of_block(
-    duty: &ValidatorDuty,
-    setup: &RunnerSetup,
-    block: &AnyProposedBlock,
-) -> Option<Vec<u8>> {
-    let data = match setup.proposal_form {
-        ProposalForm::Blinded => block.to_blinded().as_ssz_bytes(),
-        ProposalForm::AsFetched => block.as_ssz_bytes(),
-    };
-    duty_value(duty, block.fork().data_version(), data)
+pub(super) fn of_block(duty: &ValidatorDuty, block: &AnyProposedBlock) -> Option<Vec<u8>> {
+    duty_value(duty, block.fork().data_version(), block.as_ssz_bytes())
 }
 
 fn duty_value(duty: &ValidatorDuty, version: DataVersion, data: Vec<u8>) -> Option<Vec<u8>> {

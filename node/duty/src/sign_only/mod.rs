@@ -11,7 +11,8 @@
 //! * Partial signatures are held by what they sign, whether the duty has begun here or not, and whether the own object is that one or not.
 //!   Nobody sends twice, so what came early counts later.
 //! * Preferences can begin anew: a reorganisation changes the block that they depend on. What was signed before is not signed
-//!   again, because peers count a repetition as an offence.
+//!   again, and no more than four are signed: peers count either as an offence.
+//! * Who has signed other preferences is told when their slot is over, since until then everybody may sign anew.
 //! * A vote on a payload begins once: one slot, one observation.
 //!
 //! **Bound**: of each operator as many signatures as gossip lets through for a slot.
@@ -20,10 +21,11 @@
 
 mod step;
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use qbft::Committee;
+use types::beacon::gloas::preferences::ProposerPreferences;
 use types::{
     BeaconRole, DomainType, MessageId, OperatorId, PartialSignatureType, RefusalCode, RunnerRole, Slot,
     SsvFork, ValidatorDuty,
@@ -35,6 +37,11 @@ use crate::recombine::CommitteeKeys;
 use crate::refusal::Refusal;
 use crate::runner::{Domains, ShareObject};
 use crate::signature_exchange::{SignatureExchange, quorum_of};
+
+/// Different preferences that gossip takes of one operator for a proposal.
+pub const MOST_PREFERENCES: usize = 4;
+/// The same for authorisations to ask builders.
+pub const MOST_AUTHORISATIONS: usize = 8;
 
 /// The fixed parameters of the duty.
 #[derive(Debug, Clone)]
@@ -74,12 +81,12 @@ pub struct SignOnly {
     /// What is to be signed now, in order.
     asked: Vec<Asked>,
     /// What the own share signed, or is signing.
-    signed: BTreeSet<SignatureSlot>,
+    signed: BTreeMap<SignatureSlot, PartialSignatureType>,
     /// What was handed to the beacon nodes.
     submitted: BTreeSet<SignatureSlot>,
     parts: SignatureExchange,
-    /// The operators that signed something before the duty ended, to tell who disagrees.
-    seen: BTreeSet<OperatorId>,
+    /// The vote or the preferences that each operator signed last, to tell who disagrees.
+    seen: BTreeMap<OperatorId, SignatureSlot>,
     withheld: Option<Withheld>,
     bad_parts: bool,
     ended: bool,
@@ -93,10 +100,11 @@ impl SignOnly {
     /// # Errors
     /// Another role than the two that are only signed (51), or a validator whose keys are not in the setup (25).
     pub fn new(setup: Setup, duty: ValidatorDuty, objects: Vec<ShareObject>) -> Result<Self, Refusal> {
-        // As many roots as gossip takes of one operator for a slot: four preferences and eight authorisations.
         let (role, per_signer) = match duty.role {
             BeaconRole::PayloadAttester => (RunnerRole::PayloadAttester, 1),
-            BeaconRole::ProposerPreferences => (RunnerRole::ProposerPreferences, 12),
+            BeaconRole::ProposerPreferences => {
+                (RunnerRole::ProposerPreferences, const { MOST_PREFERENCES + MOST_AUTHORISATIONS })
+            }
             BeaconRole::Attester
             | BeaconRole::Aggregator
             | BeaconRole::Proposer
@@ -118,10 +126,10 @@ impl SignOnly {
             observing: false,
             begun: false,
             asked: Vec::new(),
-            signed: BTreeSet::new(),
+            signed: BTreeMap::new(),
             submitted: BTreeSet::new(),
             parts: SignatureExchange::new(quorum, per_signer),
-            seen: BTreeSet::new(),
+            seen: BTreeMap::new(),
             withheld: None,
             bad_parts: false,
             ended: false,
@@ -152,6 +160,23 @@ impl SignOnly {
     pub fn renew(&mut self, newer: &Self) {
         if !newer.objects.is_empty() {
             self.objects.clone_from(&newer.objects);
+        }
+    }
+
+    /// The preferences that are signed when the duty begins, if that is the duty.
+    #[must_use]
+    pub fn preferences(&self) -> Option<&ProposerPreferences> {
+        self.objects
+            .iter()
+            .find_map(|object| if let ShareObject::Preferences(it) = object { Some(it) } else { None })
+    }
+
+    /// Gives the preferences another gas limit. They are signed when the duty begins, or begins anew.
+    pub fn set_gas_limit(&mut self, gas_limit: u64) {
+        for object in &mut self.objects {
+            if let ShareObject::Preferences(preferences) = object {
+                preferences.target_gas_limit = gas_limit;
+            }
         }
     }
 

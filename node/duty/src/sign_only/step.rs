@@ -2,7 +2,7 @@
 
 use types::{BeaconRole, MsgType, PartialSignatureType, RefusalCode, SignatureBytes, SignedSsvMessage};
 
-use super::{Asked, SignOnly};
+use super::{Asked, MOST_PREFERENCES, SignOnly};
 use crate::answer::{SubmitError, Withheld};
 use crate::bundle;
 use crate::collector::SignatureSlot;
@@ -49,7 +49,9 @@ impl SignOnly {
                 Ok(())
             }
             Input::GiveUp => {
-                self.is_over = true;
+                if !std::mem::replace(&mut self.is_over, true) {
+                    self.name_disagreeing(out);
+                }
                 self.give_up(out);
                 Ok(())
             }
@@ -77,10 +79,15 @@ impl SignOnly {
         });
         self.asked = asked.collect::<Result<_, Refusal>>()?;
         self.begun = true;
-        let fresh: Vec<_> = self.asked.iter().filter(|asked| !self.signed.contains(&asked.slot)).collect();
+        let is_preferences = |kind: &PartialSignatureType| *kind == PartialSignatureType::ProposerPreferences;
+        let is_spent = self.signed.values().filter(|kind| is_preferences(kind)).count() >= MOST_PREFERENCES;
+        let is_left_out = |asked: &Asked| {
+            self.signed.contains_key(&asked.slot) || (is_spent && is_preferences(&asked.kind))
+        };
+        let fresh: Vec<_> = self.asked.iter().filter(|asked| !is_left_out(asked)).collect();
         let task = |asked: &&Asked| ShareTask::of(&self.duty, asked.object.clone());
         let tasks: Vec<_> = fresh.iter().map(task).collect();
-        let slots: Vec<_> = fresh.iter().map(|asked| asked.slot).collect();
+        let slots: Vec<_> = fresh.iter().map(|asked| (asked.slot, asked.kind)).collect();
         self.signed.extend(slots);
         if !tasks.is_empty() {
             out.push(Effect::Sign(ShareRequest { stage: Stage::Pre, slot: self.duty.slot, tasks }));
@@ -159,7 +166,7 @@ impl SignOnly {
             return Err(RefusalCode::UnknownValidatorIndex.into());
         }
         if bundle.msg_type != PartialSignatureType::BuilderRequestAuth {
-            self.seen.insert(signer);
+            self.seen.extend(bundle.messages.last().map(|entry| (signer, bundle::slot_of(entry))));
         }
         let quorate = self.parts.count(signer, &bundle.messages, &self.setup.keys, out);
         self.recombine(quorate, out);
@@ -231,6 +238,18 @@ impl SignOnly {
         if !std::mem::replace(&mut self.ended, true) {
             let (validator, role) = (self.duty.validator_index, self.duty.role);
             out.push(Effect::Ended(Outcome { validator, role, end }));
+        }
+    }
+
+    /// Names who has signed preferences, but never ours. One that stayed with what we signed earlier is only behind.
+    fn name_disagreeing(&self, out: &mut Vec<Effect>) {
+        let ours = self.asked.iter().find(|asked| asked.kind == PartialSignatureType::ProposerPreferences);
+        let Some(ours) = ours else { return };
+        for (&operator, &slot) in &self.seen {
+            let agrees = slot == ours.slot || self.parts.collector().signature(ours.slot, operator).is_some();
+            if !agrees && !self.signed.contains_key(&slot) {
+                out.push(Effect::Disagrees { operator, slot });
+            }
         }
     }
 

@@ -121,7 +121,8 @@ fn sign(request: &ShareRequest, own: Own, rng: &mut Rng) -> Done {
 
 fn submit(submission: &Submission, rng: &mut Rng) -> Done {
     let slots = match submission {
-        Submission::Block { slot, proposal } => {
+        Submission::Block { slot, proposal, decided } => {
+            assert_eq!(decided.block_root(), proposal.block_root());
             let signature = &proposal.as_ssz_bytes()[4..100];
             assert!(signature == whole(slot.validator, slot.root).0, "submitted what is not signed");
             vec![*slot]

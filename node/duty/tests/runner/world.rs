@@ -363,7 +363,7 @@ impl World {
     pub fn check_submitted(&self, place: usize) {
         for submission in &self.nodes[place].objects {
             match submission {
-                Submission::Block { slot, proposal } => {
+                Submission::Block { slot, proposal, .. } => {
                     self.check(slot.validator, slot.root, &signature_of(proposal));
                 }
                 Submission::Envelope { slot, contents } => {

@@ -9,7 +9,7 @@ use tokio::sync::watch;
 
 use super::OpenProposal;
 use crate::event::{FinalAt, Stored};
-use crate::facts::{Duty, Fact, MissedDuty};
+use crate::facts::{Duty, Fact, MissedDuty, Proposal};
 use crate::log::Transaction;
 use crate::{EventLog, EventsError};
 
@@ -59,7 +59,13 @@ impl DutyEvents {
             }
         };
         if (role, record.outcome) == (DutyRole::Proposer, Outcome::Submitted) {
-            let made = Fact::ProposalMade(self.duty(record));
+            let block = record.block.as_deref();
+            let made = Fact::ProposalMade(Proposal {
+                duty: self.duty(record),
+                value_wei: block.and_then(|block| block.value_wei),
+                origin: block.and_then(|block| block.origin),
+                fee_recipient: block.and_then(|block| block.fee_recipient).map(Into::into),
+            });
             let id = self.log.id(format_args!("{}:{slot}:{committee_id}:{validator_index}", made.kind()));
             let event = Stored::new(id.clone(), &made)?;
             let (time, key) = (event.time, OpenProposal::key(&id));

@@ -63,6 +63,33 @@ fn the_finalized_chain_decides_about_a_proposal_after_a_restart() {
 }
 
 #[test]
+fn a_proposal_tells_its_value_and_recipient_where_they_are_known() {
+    let journal = Journal::new();
+    let block = journal::BlockRecord {
+        fee_recipient: Some(types::Address::repeat_byte(0xab)),
+        origin: Some(journal::Origin::Builder),
+        value_wei: Some(journal::Wei(10_u128.pow(20))),
+        ..Default::default()
+    };
+    let known = DutyRecord { block: Some(Box::new(block)), ..record(5, "proposer", "submitted") };
+    duty_log(&journal).write(&[known, record(6, "proposer", "submitted")]).unwrap();
+    let told = |event| {
+        let event = serde_json::to_value(event).unwrap();
+        serde_json::json!(
+            ["value_wei", "origin", "fee_recipient"].map(|name| event["data"].get(name).unwrap())
+        )
+    };
+    let recipient = format!("0x{}", "ab".repeat(20));
+    assert_eq!(
+        journal.all().into_iter().map(told).collect::<Vec<_>>(),
+        [
+            serde_json::json!(["100000000000000000000", "builder", recipient]),
+            serde_json::json!([null, null, null])
+        ]
+    );
+}
+
+#[test]
 fn a_duty_and_its_event_are_one_commit() {
     let journal = Journal::new();
     let duties = duty_log(&journal);

@@ -16,6 +16,7 @@ use crate::batching::single_flight::SingleFlight;
 use crate::batching::submissions::{SubmissionBatch, with_retries};
 use crate::clock::SlotClock;
 use crate::committee::consensus_starts::ConsensusStarts;
+use crate::committee::direct_builders::Authorisations;
 use crate::committee::proposals::Proposals;
 use crate::committee::recombiner::Recombiner;
 use crate::committee::signer::{Answer, SignJob, Signer};
@@ -54,6 +55,7 @@ pub(crate) struct Context {
     pub drops: Drops,
     pub starts: ConsensusStarts,
     pub registrations: Registrations,
+    pub authorisations: Authorisations,
     pub aggregates: SubmissionBatch<SignedAggregate>,
     pub contributions: SubmissionBatch<SignedContribution>,
     pub registering: SubmissionBatch<SignedValidatorRegistration>,

@@ -194,7 +194,9 @@ impl Interpreter {
             .find_map(|signer| self.context.directory.load().own(&signer.validator).cloned());
         self.answer_later(id, async move {
             let note = |said: &str| context.ledger.note(scope, |record| record.note_answer(said));
-            let fetched = fetch(&context, id.role(), question, &cast_votes, &note).await;
+            let fee_recipient = own.as_ref().map(|own| own.fee_recipient);
+            let fetched =
+                fetch(&context, id.role(), (scope, fee_recipient), question, &cast_votes, &note).await;
             if let (Some(Fetched::Block(block) | Fetched::SelfBuilt(block, _)), Some(own)) = (&fetched, own)
                 && context.guards.note_block(&own, block)
             {
@@ -237,11 +239,14 @@ impl Interpreter {
         run.set_timer(timer.abort_handle());
     }
 
-    /// What differs can be told of registrations alone.
+    /// What differs can be told of registrations and preferences alone.
     fn name_difference(&self, run: &Run, operator: OperatorId, theirs: Root) {
+        let (directory, rules) = (self.context.directory.load(), self.context.clock.rules());
         if let Some(ours) = run.registration() {
-            let (directory, rules) = (self.context.directory.load(), self.context.clock.rules());
             self.context.guards.note_registration(rules, &directory, run.id.slot, (operator, theirs), ours);
+        } else if let Some(ours) = run.preferences() {
+            let validator = run.id.message_id.validator_key();
+            self.context.guards.note_preferences(rules, &directory, validator, (operator, theirs), ours);
         }
     }
 

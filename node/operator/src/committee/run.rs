@@ -8,12 +8,14 @@ use duty::{CommitteeKeys, Effect, End, FailureReason, Input, Milestone, Stage, S
 use journal::{DutyRecord, StartCause};
 use tokio::task::AbortHandle;
 use types::beacon::ValidatorRegistration;
+use types::beacon::gloas::preferences::ProposerPreferences;
 use types::{
     BeaconRole, CommitteeId, MessageId, OperatorId, PublicKeyBytes, RunnerRole, Slot, ValidatorIndex,
 };
 
 use crate::clock::{SlotClock, unix_micros};
 use crate::committee::consensus_starts::Speaker;
+use crate::committee::gas_poll::GasPoll;
 use crate::committee::machine::Machine;
 use crate::committee::vote_batches::Places;
 use crate::ledger::Ledger;
@@ -42,6 +44,8 @@ pub(crate) struct Assignment {
     pub signers: Arc<HashMap<ValidatorIndex, vault::Signer>>,
     /// The signing history has recorded, for this very assignment, that the node speaks in its consensus.
     pub is_start_recorded: bool,
+    /// Where its gas limit is the committee's.
+    pub gas_poll: Option<Box<GasPoll>>,
 }
 
 impl Assignment {
@@ -50,7 +54,7 @@ impl Assignment {
         keys: Arc<CommitteeKeys>,
         signers: Arc<HashMap<ValidatorIndex, vault::Signer>>,
     ) -> Self {
-        Self { machine, keys, signers, is_start_recorded: false }
+        Self { machine, keys, signers, is_start_recorded: false, gas_poll: None }
     }
 
     /// The name of the duty.
@@ -71,6 +75,8 @@ pub(crate) struct Run {
     pub head_source: Option<NodeId>,
     /// As in its [`Assignment`].
     pub is_start_recorded: bool,
+    /// As in its [`Assignment`].
+    pub gas_poll: Option<Box<GasPoll>>,
     /// Where the votes of other committees wait for this one.
     pub places: Places,
     /// The own partial signatures of a vote are being made. They are published even if the other operators have completed it by then.
@@ -84,7 +90,7 @@ pub(crate) struct Run {
 impl Run {
     pub(crate) fn new(committee: CommitteeId, assignment: Assignment) -> Self {
         let id = assignment.id();
-        let Assignment { machine, keys, signers, is_start_recorded } = assignment;
+        let Assignment { machine, keys, signers, is_start_recorded, gas_poll } = assignment;
         let role = id.role();
         let one = machine.entries().first().filter(|_| !role.is_committee_role());
         let validator = one.map(|duty| duty.validator_index);
@@ -96,6 +102,7 @@ impl Run {
             signers,
             head_source: None,
             is_start_recorded,
+            gas_poll,
             places: Places::default(),
             is_signing: false,
             machine,
@@ -124,6 +131,20 @@ impl Run {
         self.machine.registration()
     }
 
+    /// What builders are told of a proposal, if that is the duty.
+    pub(crate) fn preferences(&self) -> Option<&ProposerPreferences> {
+        if let Machine::SignOnly(machine) = &self.machine { machine.preferences() } else { None }
+    }
+
+    /// Gives its registration or its preferences another gas limit.
+    pub(crate) fn set_gas_limit(&mut self, gas_limit: u64) {
+        match &mut self.machine {
+            Machine::Runner(machine) => machine.set_gas_limit(gas_limit),
+            Machine::SignOnly(machine) => machine.set_gas_limit(gas_limit),
+            Machine::Vote(_) => {}
+        }
+    }
+
     /// Whether its validator only signs.
     pub(crate) const fn is_sign_only(&self) -> bool {
         matches!(self.machine, Machine::SignOnly(_))
@@ -132,6 +153,9 @@ impl Run {
     /// Takes over what a newer assignment of the same duty knows better.
     pub(crate) fn renew(&mut self, newer: &Self) {
         self.machine.renew(&newer.machine);
+        if let (true, Some(poll), Some(newer)) = (self.is_sign_only(), &mut self.gas_poll, &newer.gas_poll) {
+            poll.renew(newer);
+        }
     }
 
     /// Whether every entry has its outcome, and nothing more is to come.
@@ -162,6 +186,9 @@ impl Run {
         // Without the own signatures this vote needs more of the others', so nobody waits for it.
         if matches!(&input, Input::VotesSigned(all) if all.iter().all(|one| one.signature.is_err())) {
             self.places = Places::default();
+        }
+        if let (Some(poll), Input::Message(message)) = (&mut self.gas_poll, &input) {
+            poll.hear(message);
         }
         self.machine.step(input)
     }

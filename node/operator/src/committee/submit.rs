@@ -6,7 +6,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU32, Ordering};
 use std::time::Duration;
 
-use beacon::{Attestations, BeaconError, BeaconNodes, Call};
+use beacon::{Attestations, BeaconError, BeaconNodes, Call, PayloadFacts};
 use duty::collector::SignatureSlot;
 use duty::runner::{AggregateObject, ShareObject, SignedShareObject};
 use duty::{SignedObject, SigningObject, SubmitError};
@@ -17,11 +17,12 @@ use types::beacon::gloas::proposal::SignedEnvelopeContents;
 use types::beacon::{
     AnySignedProposal, Attestation, SignedVoluntaryExit, SingleAttestation, SyncCommitteeMessage,
 };
-use types::{BeaconRole, ChainRules, RunnerRole, Slot, ValidatorIndex};
+use types::{BeaconRole, ChainRules, Root, RunnerRole, Slot, ValidatorIndex};
 
 use crate::batching::cohort::{Asked, Cohort, Expected};
 use crate::batching::submissions::{self, Refused};
 use crate::clock::{SlotClock, unix_millis};
+use crate::committee::block_record::note_signed;
 use crate::committee::context::Context;
 use crate::committee::deadlines;
 use crate::ledger::scope::Scope;
@@ -149,8 +150,10 @@ pub(crate) async fn submit(
         context.ledger.note(one, |record| record.note_answer(said));
     };
     match submission {
-        duty::runner::Submission::Block { slot, proposal } => {
-            answers(vec![slot], block(context, scope.slot, &proposal).await, note)
+        duty::runner::Submission::Block { slot, proposal, decided } => {
+            let (root, facts) = (decided.block_root(), PayloadFacts::of(&decided));
+            context.ledger.note(scope, |record| note_signed(record, root, facts));
+            answers(vec![slot], block(context, scope.slot, root, &proposal).await, note)
         }
         duty::runner::Submission::Envelope { slot, contents } => {
             answers(vec![slot], payload(context, scope.slot, &contents).await, note)
@@ -172,12 +175,16 @@ pub(crate) async fn submit(
 /// Publishes a block. All operators do, and a node may refuse it: because it has it from another operator already, or because it was made by
 /// another operator's node, which alone has what a blinded block leaves out. So what counts is whether the chain has it by the end of
 /// its slot.
-async fn block(context: &Context, slot: Slot, proposal: &AnySignedProposal) -> Result<Refused, BeaconError> {
-    let (root, blinded) = (proposal.block_root(), proposal.is_blinded());
+async fn block(
+    context: &Context,
+    slot: Slot,
+    root: Root,
+    proposal: &AnySignedProposal,
+) -> Result<Refused, BeaconError> {
     let knows = || async { context.beacon.block_votes(root).await.is_ok() };
     let wait = || pause_within(&context.clock, slot);
     published(context.beacon.publish_block(proposal), knows, wait).await?;
-    tracing::info!(%root, blinded, "block published");
+    tracing::info!(%root, blinded = proposal.is_blinded(), "block published");
     Ok(Refused::new())
 }
 
@@ -257,14 +264,14 @@ async fn objects_of_one_kind(
                 votes.push(PayloadAttestationMessage { validator_index: validator, data, signature });
             }
             ShareObject::Preferences(message) => preferences.push(message.sign(signature)),
+            ShareObject::RequestAuth(message) => context.authorise(validator, &message.sign(signature)),
             ShareObject::Exit(message) => submit_exit(context, slot, &message.sign(signature)).await?,
             // Nobody submits these: they are for the way to a block or an aggregate.
             ShareObject::Randao(_)
             | ShareObject::Block(_)
             | ShareObject::SlotSelection(_)
             | ShareObject::SyncSelection(_)
-            | ShareObject::Envelope(_)
-            | ShareObject::RequestAuth(_) => {}
+            | ShareObject::Envelope(_) => {}
         }
     }
     if !aggregates.iter().all(|aggregate| aggregate.fits(fork)) {

@@ -10,6 +10,7 @@ use std::time::Duration;
 use arc_swap::ArcSwap;
 use beacon::BeaconNodes;
 use types::beacon::AnyProposedBlock;
+use types::beacon::gloas::preferences::ProposerPreferences;
 use types::rules::ChainRules;
 use types::{BeaconDomainType, CommitteeId, OperatorId, PublicKeyBytes, Root, Slot};
 
@@ -72,14 +73,8 @@ impl Guards {
         (operator, theirs): (OperatorId, Root),
         ours: &types::beacon::ValidatorRegistration,
     ) {
-        let owner = directory.own(&ours.pubkey).map(|own| own.owner);
-        let former = owner.map(|owner| self.recipients.of(owner)).unwrap_or_default();
-        let network = &rules.network;
-        let guess = Guess {
-            recipients: former.into_iter().chain(owner).chain([types::Address::ZERO]).collect(),
-            epoch_seconds: network.slots_per_epoch().saturating_mul(network.seconds_per_slot),
-            domain: rules.beacon.domain(BeaconDomainType::ApplicationBuilder, network.epoch_of(slot)),
-        };
+        let guess =
+            self.guess(rules, directory.own(&ours.pubkey), BeaconDomainType::ApplicationBuilder, slot);
         let difference = guess.difference(ours, theirs);
         self.disagreements.note(operator, slot, ours.pubkey, difference);
         tracing::warn!(
@@ -87,6 +82,43 @@ impl Guards {
             our_gas_limit = ours.gas_limit, our_timestamp = ours.timestamp,
             "an operator registers this validator with builders in another way than we do"
         );
+    }
+
+    /// The same for a proposer's preferences.
+    pub(crate) fn note_preferences(
+        &self,
+        rules: &ChainRules,
+        directory: &Directory,
+        validator: PublicKeyBytes,
+        (operator, theirs): (OperatorId, Root),
+        ours: &ProposerPreferences,
+    ) {
+        let slot = ours.proposal_slot;
+        let guess = self.guess(rules, directory.own(&validator), BeaconDomainType::ProposerPreferences, slot);
+        let difference = guess.difference_of_preferences(ours, theirs);
+        self.disagreements.note(operator, slot, validator, difference);
+        tracing::warn!(
+            %slot, %operator, %validator, theirs = %difference, our_fee_recipient = %ours.fee_recipient,
+            our_gas_limit = ours.target_gas_limit,
+            "an operator signs other proposer preferences than we do: agree on proposals.gas_limit, or wait until it has read the contract"
+        );
+    }
+
+    fn guess(
+        &self,
+        rules: &ChainRules,
+        own: Option<&Arc<OwnValidator>>,
+        domain: BeaconDomainType,
+        slot: Slot,
+    ) -> Guess {
+        let owner = own.map(|own| own.owner);
+        let former = owner.map(|owner| self.recipients.of(owner)).unwrap_or_default();
+        let network = &rules.network;
+        Guess {
+            recipients: former.into_iter().chain(owner).chain([types::Address::ZERO]).collect(),
+            epoch_seconds: network.slots_per_epoch().saturating_mul(network.seconds_per_slot),
+            domain: rules.beacon.domain(domain, network.epoch_of(slot)),
+        }
     }
 
     /// A block that the own beacon node made: its fees should go where the owner says. A builder's block pays the builder, who pays the

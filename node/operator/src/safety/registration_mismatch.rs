@@ -1,10 +1,10 @@
-//! Operators that sign other builder registrations than we do: who, and what differs.
+//! Operators that sign other builder registrations or proposer preferences than we do: who, and what differs.
 //!
 //! A registration says where a validator's fees go and which gas limit it wishes. It needs a quorum over one and the same message, so
 //! operators that read the contract differently, or are configured differently, leave the validator without one, and nobody is told why.
 //! All that a peer shows is the root it signed. What a peer may have put in the place of ours is little, though: another of the usual
 //! gas limits, the owner's address instead of the recipient (or the other way round), another epoch's time. Each is tried, one change
-//! first and two then, until the root is met.
+//! first and two then, and at last other round gas limits, until the root is met.
 //!
 //! **Bound**: [`KEPT`] entries of an operator and what differs; with more of them the oldest leaves. The search tries some hundred
 //! messages, once for each operator of a duty.
@@ -14,14 +14,17 @@ use std::fmt;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use types::beacon::ValidatorRegistration;
+use types::beacon::gloas::preferences::ProposerPreferences;
 use types::signing::signing_root;
 use types::{Address, BeaconDomain, OperatorId, PublicKeyBytes, Root, Slot, TreeHash};
 
 use crate::state::directory::Directory;
 
 /// Gas limits that nodes register with, or have registered with.
-const GAS_LIMITS: [u64; 7] =
+pub(crate) const GAS_LIMITS: [u64; 7] =
     [30_000_000, 36_000_000, 45_000_000, 60_000_000, 100_000_000, 150_000_000, 200_000_000];
+/// Where nothing else differs, the multiples of half a million up to 200 million are tried too.
+const ROUND: (u64, u64) = (500_000, 400);
 /// Epochs before and after ours whose time is tried.
 const EPOCHS: u64 = 3;
 /// Entries that are held.
@@ -81,28 +84,47 @@ pub(crate) struct Guess {
     pub recipients: Vec<Address>,
     /// How long an epoch is, in seconds.
     pub epoch_seconds: u64,
-    /// The domain of registrations.
+    /// The domain of what is signed.
     pub domain: BeaconDomain,
 }
 
 impl Guess {
     /// What differs between our registration and the one with the signing root `theirs`.
     pub(crate) fn difference(&self, ours: &ValidatorRegistration, theirs: Root) -> Difference {
+        let times: Vec<_> = alternatives(self.times(ours.timestamp), ours.timestamp).collect();
+        self.search((ours.gas_limit, ours.fee_recipient), &times, |difference| {
+            self.root(&instead(ours, difference)) == theirs
+        })
+    }
+
+    /// The same for preferences. Those that depend on another block differ in something unknown.
+    pub(crate) fn difference_of_preferences(&self, ours: &ProposerPreferences, theirs: Root) -> Difference {
+        self.search((ours.target_gas_limit, ours.fee_recipient), &[None], |difference| {
+            let other = ProposerPreferences {
+                target_gas_limit: difference.gas_limit.unwrap_or(ours.target_gas_limit),
+                fee_recipient: difference.fee_recipient.unwrap_or(ours.fee_recipient),
+                ..*ours
+            };
+            signing_root(other.tree_hash_root(), self.domain) == theirs
+        })
+    }
+
+    fn search(
+        &self,
+        ours: (u64, Address),
+        times: &[Option<u64>],
+        meets: impl Fn(&Difference) -> bool,
+    ) -> Difference {
         let mut all: Vec<Difference> = Vec::new();
-        for gas_limit in alternatives(GAS_LIMITS, ours.gas_limit) {
-            for fee_recipient in alternatives(self.recipients.iter().copied(), ours.fee_recipient) {
-                all.extend(
-                    alternatives(self.times(ours.timestamp), ours.timestamp).map(|timestamp| Difference {
-                        gas_limit,
-                        fee_recipient,
-                        timestamp,
-                    }),
-                );
+        for gas_limit in alternatives(GAS_LIMITS, ours.0) {
+            for fee_recipient in alternatives(self.recipients.iter().copied(), ours.1) {
+                all.extend(times.iter().map(|&timestamp| Difference { gas_limit, fee_recipient, timestamp }));
             }
         }
         all.sort_by_key(Difference::parts);
-        let meets = |difference: &Difference| self.root(&instead(ours, difference)) == theirs;
-        all.into_iter().find(meets).unwrap_or(Difference::UNKNOWN)
+        let round =
+            (1..=ROUND.1).map(|steps| Difference { gas_limit: Some(steps * ROUND.0), ..Difference::UNKNOWN });
+        all.into_iter().chain(round).find(meets).unwrap_or(Difference::UNKNOWN)
     }
 
     fn root(&self, registration: &ValidatorRegistration) -> Root {
@@ -252,6 +274,7 @@ mod tests {
         let difference = found(|theirs| theirs.gas_limit = 30_000_000);
         assert_eq!(difference, Difference { gas_limit: Some(30_000_000), ..Difference::UNKNOWN });
         assert_eq!((difference.name(), difference.to_string().as_str()), ("gas_limit", "gas limit 30000000"));
+        assert_eq!(found(|theirs| theirs.gas_limit = 42_500_000).gas_limit, Some(42_500_000));
         let difference = found(|theirs| theirs.fee_recipient = Address::repeat_byte(2));
         assert_eq!(difference.fee_recipient, Some(Address::repeat_byte(2)));
         assert!(difference.to_string().contains("0x0202"), "{difference}");

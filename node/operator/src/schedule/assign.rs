@@ -9,7 +9,7 @@ use duty::runner::{
 use duty::sign_only::{self, SignOnly};
 use duty::{AttestationIndex, CommitteeKeys, CommitteeRunner, Refusal, Runner, Setup};
 use qbft::RoundRobin;
-use types::beacon::gloas::preferences::ProposerPreferences;
+use types::beacon::gloas::preferences::{BuilderRequestAuth, ProposerPreferences};
 use types::rules::ChainRules;
 use types::{
     AggregatorCommitteeDuty, BeaconDomainType, BeaconFork, BeaconRole, CommitteeDuty, Epoch, PublicKeyBytes,
@@ -17,6 +17,7 @@ use types::{
 };
 
 use crate::committee::deadlines;
+use crate::committee::gas_poll::{Draft, GasPoll};
 use crate::committee::machine::Machine;
 use crate::committee::run::Assignment;
 use crate::schedule::plan::Plan;
@@ -87,7 +88,21 @@ impl RunnerFactory<'_> {
         for (duty, exit) in plan.exits.iter().cloned() {
             self.runner(plan, RunnerPlan::Exit(duty, exit), &mut assigned);
         }
+        if plan.follows_gas_limit {
+            assigned.at_once.iter_mut().for_each(|duty| duty.gas_poll = self.gas_poll(&duty.machine));
+        }
         assigned
+    }
+
+    /// For a duty that names a gas limit.
+    fn gas_poll(&self, machine: &Machine) -> Option<Box<GasPoll>> {
+        let domain = |kind| self.rules.beacon.domain(kind, self.rules.network.epoch_of(machine.slot()));
+        let draft = if let Machine::SignOnly(machine) = machine {
+            Draft::Preferences(*machine.preferences()?, domain(BeaconDomainType::ProposerPreferences))
+        } else {
+            Draft::Registration(*machine.registration()?, domain(BeaconDomainType::ApplicationBuilder))
+        };
+        Some(Box::new(GasPoll::new(draft, self.own, &self.committee.members)))
     }
 
     fn vote(&self, plan: &Plan) -> Result<Assignment, Refusal> {
@@ -131,7 +146,9 @@ impl RunnerFactory<'_> {
             keys: Arc::clone(&keys),
             domains: domains(self.rules, network.epoch_of(duty.slot)),
         };
-        let objects = preferences.map(ShareObject::Preferences).into_iter().collect();
+        let auth = |data| ShareObject::RequestAuth(BuilderRequestAuth { data, slot: duty.slot });
+        let auths = plan.auth_data.iter().filter(|_| preferences.is_some()).cloned().map(auth);
+        let objects = preferences.map(ShareObject::Preferences).into_iter().chain(auths).collect();
         match SignOnly::new(setup, duty.clone(), objects) {
             Ok(machine) => {
                 let machine = Machine::SignOnly(Box::new(machine));

@@ -17,7 +17,7 @@ use types::{
 };
 use vault::PendingExit;
 
-use crate::committee::proposals::Proposals;
+use crate::committee::proposals::{AuthData, Proposals};
 use crate::state::directory::{Directory, OwnValidator};
 use crate::state::duty_cache::DutyCache;
 use crate::state::validator_statuses::Statuses;
@@ -54,6 +54,10 @@ pub(crate) struct Plan {
     pub payload_votes: Vec<ValidatorDuty>,
     /// Preferences for blocks of later slots, from Gloas on.
     pub preferences: Vec<(ValidatorDuty, ProposerPreferences)>,
+    /// What each of those proposers authorises beside: requests to direct builders.
+    pub auth_data: Vec<AuthData>,
+    /// Whether the gas limit of its registrations and preferences gives way to the committee's.
+    pub follows_gas_limit: bool,
     /// The validators of all of these.
     pub own: HashMap<ValidatorIndex, Arc<OwnValidator>>,
 }
@@ -68,6 +72,8 @@ impl Plan {
         self.exits.extend(other.exits);
         self.payload_votes.extend(other.payload_votes);
         self.preferences.extend(other.preferences);
+        self.auth_data.extend(other.auth_data);
+        self.follows_gas_limit |= other.follows_gas_limit;
         self.own.extend(other.own);
     }
 
@@ -118,10 +124,13 @@ pub(crate) fn plan_preferences(
             proposal_slot: duty.slot,
             validator_index: duty.validator_index,
             fee_recipient: own.fee_recipient,
-            target_gas_limit: known.proposals.preferred_gas_limit_at(known.rules, epoch),
+            target_gas_limit: known.proposals.gas_limit_at(&known.rules.network, epoch),
         };
         let entry = bare(BeaconRole::ProposerPreferences, own, duty.validator_index, duty.slot);
-        plans.of(own, duty.validator_index).preferences.push((entry, preferences));
+        let plan = plans.of(own, duty.validator_index);
+        plan.preferences.push((entry, preferences));
+        plan.auth_data = known.proposals.auth_data();
+        plan.follows_gas_limit = known.proposals.gas_limit.is_none();
     }
     plans.0
 }
@@ -308,7 +317,9 @@ impl Known<'_> {
             pubkey: own.public_key,
         };
         let duty = bare(BeaconRole::ValidatorRegistration, own, index, slot);
-        plans.of(own, index).registrations.push((duty, registration));
+        let plan = plans.of(own, index);
+        plan.registrations.push((duty, registration));
+        plan.follows_gas_limit = self.proposals.gas_limit.is_none();
     }
 }
 

@@ -9,9 +9,7 @@ use types::beacon::{
     AnyContribution, AnyProposedBlock, AnySignedProposal, AttestationData, SignedAggregate,
     SignedContribution, SignedValidatorRegistration, SignedVoluntaryExit, SyncCommitteeMessage,
 };
-use types::{
-    Address, BeaconFork, CommitteeIndex, Epoch, PublicKeyBytes, Root, SignatureBytes, Slot, ValidatorIndex,
-};
+use types::{Address, BeaconFork, CommitteeIndex, Epoch, PublicKeyBytes, Root, Slot, ValidatorIndex};
 
 use super::tokio::time::Instant;
 use crate::executor::{self, draw, now, sleep_until};
@@ -75,6 +73,7 @@ pub struct ProducedBlock {
     pub proposal: AnyProposedBlock,
     pub payload: Option<Box<OwnPayload>>,
     pub node: &'static str,
+    pub offers: Vec<BlockOffer>,
 }
 
 pub struct Submission {
@@ -106,6 +105,12 @@ async fn ask_verified<T>(question: impl FnOnce(&mut World) -> T) -> Answer<T> {
 async fn submit(objects: &[impl Submitted]) -> Answer<Submission> {
     ask(|world| objects.iter().for_each(|object| world.submit(object))).await?;
     Ok(Submission { refused: Vec::new() })
+}
+
+fn hear_gas_limit(object: &impl Submitted, gas_limit: u64) {
+    if let Some((ValidatorIndex(validator), ..)) = object.claim() {
+        world::with(|world| world.builders.gas_limits.entry(validator).or_default().insert(gas_limit));
+    }
 }
 
 #[derive(Clone)]
@@ -221,16 +226,11 @@ impl BeaconNodes {
         ask_verified(|_| blocks::contribution(slot, subcommittee, head)).await
     }
 
-    pub async fn produce_block(
-        &self,
-        slot: Slot,
-        randao: SignatureBytes,
-        _graffiti: [u8; 32],
-        _boost: u64,
-        _: Option<NodeId>,
-    ) -> Answer<ProducedBlock> {
+    pub async fn produce_block(&self, request: &BlockRequest) -> Answer<ProducedBlock> {
+        world::with(|world| world.ask_builders(request));
         ask_verified(|world| ProducedBlock {
-            proposal: world.block(slot, randao),
+            proposal: world.block(request.slot, request.randao),
+            offers: Vec::new(),
             payload: None,
             node: "simulated",
         })
@@ -261,11 +261,20 @@ impl BeaconNodes {
     }
 
     pub async fn submit_proposer_preferences(&self, all: &[SignedProposerPreferences]) -> Answer<Submission> {
-        submit(all).await
+        let done = submit(all).await?;
+        all.iter().for_each(|one| hear_gas_limit(one, one.message.target_gas_limit));
+        Ok(done)
+    }
+
+    pub async fn submit_builder_preferences(&self, all: &[BuilderPreferences]) -> Answer<Submission> {
+        ask(|world| all.iter().for_each(|told| world.tell_builder(told))).await?;
+        Ok(Submission { refused: Vec::new() })
     }
 
     pub async fn register_validators(&self, all: &[SignedValidatorRegistration]) -> Answer<Vec<ItemFailure>> {
-        submit(all).await.map(|done| done.refused)
+        let done = submit(all).await?;
+        all.iter().for_each(|one| hear_gas_limit(one, one.message.gas_limit));
+        Ok(done.refused)
     }
 
     pub async fn publish_block(&self, block: &AnySignedProposal) -> Answer<()> {

@@ -74,6 +74,7 @@ impl Scenario {
             traitors: traitors.map(|operator| Traitor { operator, conduct: dice.pick(&CONDUCTS) }).collect(),
             incidents: Vec::new(),
             registry: Vec::new(),
+            settings: Vec::new(),
         };
         scenario.add_duties(dice);
         if has_bad_days {

@@ -54,6 +54,21 @@ pub struct Scenario {
     pub incidents: Vec<Incident>,
     /// In the order of their slots.
     pub registry: Vec<Change>,
+    /// Of the operators that do not have the defaults. No seed draws any.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub settings: Vec<Settings>,
+}
+
+/// What some operators have in `[proposals]` and `[consensus]`.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default, deny_unknown_fields)]
+pub struct Settings {
+    pub operators: Vec<u64>,
+    pub gas_limit: Option<u64>,
+    /// Each name is the builder's address and its `auth_data`.
+    pub builders: Vec<String>,
+    /// Every round is waited for, as in the other clients.
+    pub waits_for_leaders: bool,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]

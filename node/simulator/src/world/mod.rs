@@ -3,6 +3,7 @@
 //! A thread has one world. No task of the product runs while it is borrowed.
 
 pub mod blocks;
+pub mod builders;
 pub mod chain;
 pub mod contract;
 pub mod disk;
@@ -15,7 +16,7 @@ pub mod submissions;
 pub mod traitors;
 
 use std::cell::RefCell;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::hash::DefaultHasher;
 use std::rc::Rc;
 use std::sync::Arc;
@@ -28,7 +29,7 @@ use crate::executor::{draw, host, now};
 use crate::invariants::exemption::Exemption;
 use crate::invariants::{consensus, readiness, repetition, second_copy, slashing};
 use crate::product::sightings::Sightings;
-use crate::scenario::{Choice, Conduct, EQUIPPED, Fault, Incident, Kind, SLOT_MS, SPARE, Scenario};
+use crate::scenario::{Choice, Conduct, EQUIPPED, Fault, Incident, Kind, SLOT_MS, SPARE, Scenario, Settings};
 
 /// Clocks without an incident are so far apart at most, in microseconds.
 const CLOCK_SPREAD: u64 = 30_000;
@@ -48,8 +49,8 @@ pub struct World {
     pub gossip: gossip::Gossip,
     pub etcd: group::Etcd,
     pub signer: Option<signer::Signer>,
-    /// The kind, validator and slot of each object that an honest operator submitted.
-    pub on_chain: BTreeSet<(Kind, u64, Slot)>,
+    pub on_chain: OnChain,
+    pub builders: builders::Heard,
     pub consensus: consensus::Transcript,
     pub signatures: slashing::Signatures,
     /// What was excused because a node had lost its record of a future slot.
@@ -114,7 +115,8 @@ impl World {
             gossip: gossip::Gossip::default(),
             etcd: group::Etcd::default(),
             signer: scenario.has(Choice::RemoteSigner).then(|| signer::Signer::new(scenario)),
-            on_chain: BTreeSet::new(),
+            on_chain: OnChain::new(),
+            builders: builders::Heard::default(),
             consensus: consensus::Transcript::default(),
             signatures: slashing::Signatures::default(),
             exemptions: BTreeSet::new(),
@@ -129,6 +131,11 @@ impl World {
 
     pub fn operator(&self) -> u64 {
         self.machines[host()].operator
+    }
+
+    /// Those of the current host, if it does not have the defaults.
+    pub fn settings(&self) -> Option<&Settings> {
+        self.scenario.settings.iter().find(|settings| settings.operators.contains(&self.operator()))
     }
 
     /// Whether the current host is a machine of the operator that may have this equipment, and has it.

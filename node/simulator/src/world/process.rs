@@ -19,8 +19,8 @@ use crate::doubles::store::HistoryDb;
 use crate::executor::{self, host};
 use crate::invariants::{Invariant, violate};
 use crate::product::operator::{
-    Armory, ChainWitness, Conductor, CryptoPool, Identity, Justified, Ledger, OperatorKey, Parts, Proposals,
-    Safety, SecondCopy, SlotClock,
+    Armory, ChainWitness, Conductor, CryptoPool, Identity, Justified, Ledger, OperatorKey, Parts, Safety,
+    SecondCopy, SlotClock,
 };
 use crate::product::vault::{HistoryBackup, Vault};
 use crate::scenario::{Choice, Conduct, Fault, Incident};

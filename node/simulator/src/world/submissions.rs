@@ -11,7 +11,7 @@ use types::beacon::{
 use types::preset::ByPreset;
 use types::{BeaconDomainType as Domain, Root, SignatureBytes, Slot, TreeHash, ValidatorIndex};
 
-use super::World;
+use super::{World, now_ms};
 use crate::invariants::{Invariant, require, violate};
 use crate::keys::Key;
 use crate::scenario::Kind;

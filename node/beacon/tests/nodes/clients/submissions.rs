@@ -162,7 +162,8 @@ pub async fn a_block_is_built_and_published(client: &str) {
     let headers = &[("eth-consensus-version", "fulu"), ("eth-execution-payload-blinded", "false")];
     let ssz = Answer::SszWith(BLOCK_SSZ.to_vec(), headers);
     node.on("/eth/v3/validator/blocks/21", Answer::either(ssz, BLOCK_JSON));
-    let built = nodes.produce_block(Slot(SLOT), SignatureBytes([3; 96]), [0; 32], 100, None).await.unwrap();
+    let built =
+        nodes.produce_block(&beacon::BlockRequest::new(Slot(SLOT), SignatureBytes([3; 96]))).await.unwrap();
     let signed = built.proposal.sign(GOOD);
     nodes.publish_block(&signed).await.unwrap();
     assert_eq!(node.seen(PATH_PUBLISH)[0].body, signed.as_ssz_bytes());

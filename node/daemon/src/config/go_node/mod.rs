@@ -1,5 +1,6 @@
 //! The Go node's settings: for `capstan import ssv`, and to recognise them where somebody gives them to Capstan.
 
+mod builders;
 mod source;
 mod translate;
 

@@ -27,7 +27,8 @@ pub struct GoSettings {
 enum Level {
     /// With the key whose value comes next.
     Mapping(Option<String>),
-    List,
+    /// With the number of mappings in it so far, which is a part of the names within each.
+    List(usize),
 }
 
 /// Web pages put no-break spaces into indentation and around colons, where YAML takes them for letters. Those inside values stay.
@@ -71,7 +72,12 @@ impl GoSettings {
 
     /// Takes a setting out.
     pub fn take(&mut self, (path, variable): Name) -> Option<Zeroizing<String>> {
-        self.values.remove(path).or_else(|| self.values.remove(variable))
+        self.take_path(path).or_else(|| self.values.remove(variable))
+    }
+
+    /// The same for one that only YAML can have, such as `Builders.Entries.1.URL`.
+    pub(super) fn take_path(&mut self, path: &str) -> Option<Zeroizing<String>> {
+        self.values.remove(path)
     }
 
     /// Those that are left.
@@ -127,8 +133,13 @@ impl GoSettings {
                 Event::Alias(_) => {
                     return Err(usage(format!("line {} has a YAML alias: write its value out", at.line())));
                 }
-                Event::MappingStart(..) => levels.push(Level::Mapping(None)),
-                Event::SequenceStart(..) => levels.push(Level::List),
+                Event::MappingStart(..) => {
+                    if let Some(Level::List(count)) = levels.last_mut() {
+                        *count += 1;
+                    }
+                    levels.push(Level::Mapping(None));
+                }
+                Event::SequenceStart(..) => levels.push(Level::List(0)),
                 Event::MappingEnd | Event::SequenceEnd => drop(levels.pop()),
                 Event::Scalar(value, style, ..) => {
                     if let Some(Level::Mapping(key @ None)) = levels.last_mut() {
@@ -137,12 +148,13 @@ impl GoSettings {
                     }
                     let value = Zeroizing::new(value);
                     if style != TScalarStyle::Plain || !matches!(value.as_str(), "~" | "null") {
-                        let keys = levels.iter().filter_map(|level| {
-                            if let Level::Mapping(key) = level { key.as_deref() } else { None }
+                        let keys = levels.iter().filter_map(|level| match level {
+                            Level::Mapping(key) => key.clone(),
+                            Level::List(count) => (*count > 0).then(|| count.to_string()),
                         });
                         let name = keys.collect::<Vec<_>>().join(".");
                         match levels.last() {
-                            Some(Level::List) => settings.add(name, &value),
+                            Some(Level::List(_)) => settings.add(name, &value),
                             Some(Level::Mapping(_)) | None => settings.replace(&name, &value, at.line()),
                         }
                     }

@@ -10,7 +10,9 @@ use crate::errors::usage;
 /// `None` for a value that the Go node would not take either.
 type Convert = fn(&str) -> Option<Value>;
 
-pub(super) const SETTINGS: [(Name, &str, Convert); 16] = [
+const GLOAS_DELAY: &str = "proposals.gloas_delay_ms";
+
+pub(super) const SETTINGS: [(Name, &str, Convert); 17] = [
     (BEACON, "beacon.urls", addresses),
     (("eth1.ETH1Addr", "ETH_1_ADDR"), "execution.urls", addresses),
     (("global.LogLevel", "LOG_LEVEL"), "log.level", log_level),
@@ -25,6 +27,7 @@ pub(super) const SETTINGS: [(Name, &str, Convert); 16] = [
     (("ssv.CustomNetwork.Bootnodes", ""), "p2p.bootnodes", list),
     (("Graffiti", "GRAFFITI"), "proposals.graffiti", text),
     (("ProposerDelay", "PROPOSER_DELAY"), "proposals.delay_ms", millis),
+    (("ProposerDelayEPBS", "PROPOSER_DELAY_EPBS"), GLOAS_DELAY, millis),
     (("ssv.ValidatorOptions.ExperimentalGasLimit", "EXPERIMENTAL_GAS_LIMIT"), "proposals.gas_limit", number),
     (("EnableDoppelgangerProtection", "ENABLE_DOPPELGANGER_PROTECTION"), "safety.doppelganger", switch),
     (("MetricsAPIPort", "METRICS_API_PORT"), "metrics.port", number),
@@ -56,8 +59,13 @@ pub fn settings(go: &mut GoSettings) -> anyhow::Result<Table> {
         // The Go node takes 0 for "not set".
         if value != Value::Integer(0) {
             set(&mut config, key, value);
+            if key == "proposals.delay_ms" {
+                // The Go node's delay ends at Gloas, unless the next row has one.
+                set(&mut config, GLOAS_DELAY, 0);
+            }
         }
     }
+    super::builders::take(go, &mut config);
     Ok(config)
 }
 

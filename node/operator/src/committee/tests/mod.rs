@@ -3,6 +3,7 @@
 
 mod aggregated;
 mod bounds;
+mod gas_limit;
 mod heard;
 mod leaving;
 mod observed;
@@ -49,6 +50,7 @@ use crate::batching::single_flight::SingleFlight;
 use crate::clock::{SlotClock, unix_millis};
 use crate::committee::consensus_starts::ConsensusStarts;
 use crate::committee::context::{sign_together, together};
+use crate::committee::direct_builders::Authorisations;
 use crate::committee::machine::Machine;
 use crate::committee::proposals::Proposals;
 use crate::committee::recombiner::{Recombiner, Worker};
@@ -229,6 +231,7 @@ impl World {
             directory,
             drops: Drops::default(),
             registrations: Registrations::default(),
+            authorisations: Authorisations::default(),
             aggregates,
             contributions,
             registering,
@@ -418,6 +421,8 @@ impl World {
                 | CommitteeEvent::Begin(..)
                 | CommitteeEvent::Message { .. }
                 | CommitteeEvent::Timeout { .. }
+                | CommitteeEvent::MaySkip { .. }
+                | CommitteeEvent::GasLimit { .. }
                 | CommitteeEvent::Tick { .. }
                 | CommitteeEvent::Done(_)
                 | CommitteeEvent::Leave => None,

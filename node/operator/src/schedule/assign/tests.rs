@@ -321,7 +321,9 @@ async fn a_block_is_proposed_by_all_and_in_full_by_its_leader() {
     let root = signing::signing_root(header.tree_hash_root(), domain);
     let leader = types::leader(SsvFork::Alan, &MEMBERS, SLOT, types::Round(1)).unwrap();
     for operator in &world.operators {
-        let [Submission::Block { proposal, slot }] = operator.submitted.as_slice() else { panic!("a block") };
+        let [Submission::Block { proposal, slot, .. }] = operator.submitted.as_slice() else {
+            panic!("a block")
+        };
         assert_eq!(proposal.is_blinded(), operator.identity.id != leader);
         assert_eq!((proposal.block_root(), slot.root), (header.tree_hash_root(), root));
         world.assert_signed(slot.validator, root, &signature_of(proposal));

@@ -231,7 +231,8 @@ fn at_gloas_payloads_are_voted_on_and_builders_are_told_ahead() {
     assert_eq!((preferences.dependent_root, preferences.proposal_slot), (dependent_root, next));
     assert_eq!(
         (preferences.fee_recipient, preferences.target_gas_limit),
-        (Address::repeat_byte(7), 60_000_000)
+        (Address::repeat_byte(7), 30_000_000),
+        "that of registrations, as the other clients sign, whatever the chain recommends"
     );
 }
 

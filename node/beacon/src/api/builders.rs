@@ -1,0 +1,107 @@
+//! What a proposer wants of builders, from Gloas on.
+
+use crate::http::quoted::Quoted;
+use serde::Serialize;
+use std::fmt;
+use types::PublicKeyBytes;
+use types::beacon::gloas::preferences::SignedBuilderRequestAuth;
+
+/// The builders that a beacon node asks for a block, and the least that their bids must pay.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct BuilderConfig {
+    /// For bids from the gossip network, in gwei.
+    pub min_bid: u64,
+    /// Those that the node asks directly.
+    pub builders: Vec<BuilderEntry>,
+}
+
+/// One builder that a beacon node asks directly.
+#[derive(Clone, PartialEq, Eq)]
+pub struct BuilderEntry {
+    /// Where it is reached.
+    pub url: String,
+    /// The proposer's authorisation to ask it in this slot.
+    pub auth: SignedBuilderRequestAuth,
+    /// The keys that its bids must be signed with; any if there are none.
+    pub public_keys: Vec<PublicKeyBytes>,
+    /// The most that counts of what it promises to pay in the payload, in gwei.
+    pub max_execution_payment: u64,
+    /// The least that its bid must pay, in gwei.
+    pub min_bid: u64,
+    /// The weight of its bid against the local payload, in percent.
+    pub boost: u64,
+}
+
+/// Address and authorisation may hold access tokens.
+impl fmt::Debug for BuilderEntry {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("BuilderEntry").finish_non_exhaustive()
+    }
+}
+
+/// The body of the request for a block (beacon-APIs `BuilderConfig`).
+#[derive(Serialize)]
+pub(crate) struct Body<'a> {
+    min_bid: Quoted,
+    builder_boost_factor: Quoted,
+    builders: Vec<EntryBody<'a>>,
+}
+
+#[derive(Serialize)]
+struct EntryBody<'a> {
+    url: &'a str,
+    auth: &'a SignedBuilderRequestAuth,
+    builder_pubkeys: &'a [PublicKeyBytes],
+    max_execution_payment: Quoted,
+    min_bid: Quoted,
+    builder_boost_factor: Quoted,
+}
+
+impl BuilderConfig {
+    /// As it is sent, with `boost` as the weight of bids from the gossip network.
+    pub(crate) fn body(&self, boost: u64) -> Body<'_> {
+        let builders = self.builders.iter().map(|entry| EntryBody {
+            url: &entry.url,
+            auth: &entry.auth,
+            builder_pubkeys: &entry.public_keys,
+            max_execution_payment: Quoted(entry.max_execution_payment),
+            min_bid: Quoted(entry.min_bid),
+            builder_boost_factor: Quoted(entry.boost),
+        });
+        Body {
+            min_bid: Quoted(self.min_bid),
+            builder_boost_factor: Quoted(boost),
+            builders: builders.collect(),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use serde_json::json;
+    use types::beacon::gloas::preferences::BuilderRequestAuth;
+    use types::{ByteList, SignatureBytes, Slot};
+
+    #[test]
+    fn a_builder_is_sent_with_the_fields_of_the_api_and_never_printed() {
+        let auth = BuilderRequestAuth { data: ByteList::new(b"ab".to_vec()).unwrap(), slot: Slot(30) };
+        let entry = BuilderEntry {
+            url: "https://secret@builder.example".into(),
+            auth: auth.sign(SignatureBytes([9; 96])),
+            public_keys: vec![PublicKeyBytes([5; 48])],
+            max_execution_payment: 1,
+            min_bid: 2,
+            boost: u64::MAX,
+        };
+        let config = BuilderConfig { min_bid: 4, builders: vec![entry] };
+        let expected = json!({ "min_bid": "4", "builder_boost_factor": "90", "builders": [{
+            "url": "https://secret@builder.example",
+            "auth": { "message": { "data": "0x6162", "slot": "30" }, "signature": format!("0x{}", "09".repeat(96)) },
+            "builder_pubkeys": [format!("0x{}", "05".repeat(48))],
+            "max_execution_payment": "1", "min_bid": "2", "builder_boost_factor": "18446744073709551615",
+        }] });
+        assert_eq!(serde_json::to_value(config.body(90)).unwrap(), expected);
+        assert!(!format!("{config:?}").contains("secret"));
+    }
+}

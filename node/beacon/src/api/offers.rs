@@ -1,0 +1,254 @@
+//! Which of several beacon nodes' blocks is proposed (`decisions/0134-the-best-block.md`).
+
+use crate::http::Reply;
+use crate::http::error::NodeName;
+use std::cmp::Reverse;
+use types::beacon::{AnyProposedBlock, ProposedBlock};
+use types::preset::{ByPreset, Preset};
+use types::{Address, Root, Slot};
+
+/// The boost factor at which a builder's block counts for what it pays.
+const PAR: u128 = 100;
+const WEI_PER_GWEI: u128 = 1_000_000_000;
+
+/// What a block says of its execution payload. Reading it hashes nothing.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct PayloadFacts {
+    /// The beacon block that it builds on.
+    pub parent: Root,
+    /// The hash of the execution block.
+    pub hash: Root,
+    /// The fee recipient that the block names.
+    pub fee_recipient: Address,
+    /// Whether a builder made it; known from Gloas on.
+    pub is_builders: Option<bool>,
+    /// What a builder's bid pays, from Gloas on.
+    pub bid_wei: Option<u128>,
+}
+
+impl PayloadFacts {
+    /// Those of a block, blinded or not.
+    #[must_use]
+    pub fn of(block: &AnyProposedBlock) -> Self {
+        match block {
+            ByPreset::Mainnet(block) => Self::read(block),
+            ByPreset::Minimal(block) => Self::read(block),
+        }
+    }
+
+    fn read<P: Preset>(block: &ProposedBlock<P>) -> Self {
+        let fee_recipient = block.fee_recipient();
+        let facts = |parent, hash| Self { parent, hash, fee_recipient, is_builders: None, bid_wei: None };
+        match block {
+            ProposedBlock::BlindedCapella(it) => {
+                facts(it.parent_root, it.body.execution_payload_header.block_hash)
+            }
+            ProposedBlock::BlindedDeneb(it) => {
+                facts(it.parent_root, it.body.execution_payload_header.block_hash)
+            }
+            ProposedBlock::BlindedElectra(it) | ProposedBlock::BlindedFulu(it) => {
+                facts(it.parent_root, it.body.execution_payload_header.block_hash)
+            }
+            ProposedBlock::Capella(it) => facts(it.parent_root, it.body.execution_payload.block_hash),
+            ProposedBlock::Deneb(it) => {
+                facts(it.block.parent_root, it.block.body.execution_payload.block_hash)
+            }
+            ProposedBlock::Electra(it) => {
+                facts(it.block.parent_root, it.block.body.execution_payload.block_hash)
+            }
+            ProposedBlock::Fulu(it) => {
+                facts(it.block.parent_root, it.block.body.execution_payload.block_hash)
+            }
+            ProposedBlock::Gloas(it) => {
+                let bid = &it.block.body.signed_execution_payload_bid.message;
+                let gwei = u128::from(bid.value).saturating_add(bid.execution_payment.into());
+                let is_builders = !bid.is_self_built();
+                Self {
+                    is_builders: Some(is_builders),
+                    bid_wei: is_builders.then(|| gwei.saturating_mul(WEI_PER_GWEI)),
+                    ..facts(it.block.parent_root, bid.block_hash)
+                }
+            }
+        }
+    }
+}
+
+/// What a beacon node says of the block that it has built.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub(crate) struct Appraisal {
+    payload_wei: Option<u128>,
+    consensus_wei: Option<u128>,
+    /// Lodestar can blind a payload of its own, and says so.
+    is_local: bool,
+}
+
+/// The same in an answer in JSON. A value that cannot be read is unknown, and costs no block.
+#[derive(Default, serde::Deserialize)]
+#[serde(default)]
+struct AppraisalJson {
+    execution_payload_value: Option<String>,
+    consensus_block_value: Option<String>,
+    execution_payload_source: Option<String>,
+}
+
+impl Appraisal {
+    /// From the headers, and from the body of an answer in JSON where they are missing.
+    pub fn of(reply: &Reply) -> Self {
+        let json = reply.payload_wei.is_none() && reply.encoding == crate::http::Encoding::Json;
+        let json: Option<AppraisalJson> = json.then(|| serde_json::from_slice(&reply.body).ok()).flatten();
+        let json = json.unwrap_or_default();
+        let wei = |text: Option<String>| text?.parse().ok();
+        Self {
+            payload_wei: reply.payload_wei.or_else(|| wei(json.execution_payload_value)),
+            consensus_wei: reply.consensus_wei.or_else(|| wei(json.consensus_block_value)),
+            is_local: reply.is_local_payload || json.execution_payload_source.as_deref() == Some("engine"),
+        }
+    }
+}
+
+/// A block that a beacon node has built, without its contents.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct BlockOffer {
+    /// The node.
+    pub node: NodeName,
+    /// What the block says of its payload.
+    pub facts: PayloadFacts,
+    /// Whether a builder made the payload.
+    pub is_builders: bool,
+    /// What the payload pays the proposer, if that is known.
+    pub payload_wei: Option<u128>,
+    /// The beacon chain's reward for the block, if the node said so.
+    pub consensus_wei: Option<u128>,
+}
+
+impl BlockOffer {
+    pub(crate) fn new(node: NodeName, block: &AnyProposedBlock, said: Appraisal) -> Self {
+        let facts = PayloadFacts::of(block);
+        Self {
+            node,
+            facts,
+            is_builders: facts.is_builders.unwrap_or(block.is_blinded() && !said.is_local),
+            payload_wei: said.payload_wei.or(facts.bid_wei),
+            consensus_wei: said.consensus_wei,
+        }
+    }
+
+    /// Whether it names another fee recipient than `wanted`. Before Gloas a builder names itself, and pays in a transaction.
+    pub(crate) fn pays_another(&self, wanted: Option<Address>) -> bool {
+        let names_proposer = !self.is_builders || self.facts.is_builders.is_some();
+        names_proposer && wanted.is_some_and(|wanted| wanted != self.facts.fee_recipient)
+    }
+}
+
+/// What blocks are compared by.
+pub(crate) struct Ranking<F> {
+    /// The weight of builders' payloads, in percent.
+    pub boost: u64,
+    /// Who is to be paid.
+    pub fee_recipient: Option<Address>,
+    /// The slot of a parent, if it is known.
+    pub slot_of: F,
+}
+
+impl<F: Fn(Root) -> Option<Slot>> Ranking<F> {
+    /// Puts the best first; of equals the one that came first.
+    pub fn sort<T>(&self, offers: &mut [(BlockOffer, T)]) {
+        let all = || offers.iter().map(|(offer, _)| offer);
+        let newest = all().filter_map(|offer| (self.slot_of)(offer.facts.parent)).max();
+        // A node gives a builder's block only if that beats its own, which is all that is known of one without a value.
+        let by_origin = self.boost == u64::MAX || all().any(|offer| offer.payload_wei.is_none());
+        let counts_consensus = all().all(|offer| offer.consensus_wei.is_some());
+        offers.sort_by_cached_key(|(offer, _)| {
+            // It has the fees and attestations of two slots, and would outbid every block that the chain will keep.
+            let is_stale = (self.slot_of)(offer.facts.parent).is_some_and(|slot| Some(slot) < newest);
+            let weight = if offer.is_builders && !by_origin { self.boost.into() } else { PAR };
+            let consensus = offer.consensus_wei.filter(|_| counts_consensus).unwrap_or_default();
+            let payload = offer.payload_wei.unwrap_or_default().saturating_mul(weight);
+            let value = payload.saturating_add(consensus.saturating_mul(PAR));
+            let is_preferred =
+                if self.boost == 0 { !offer.is_builders } else { by_origin && offer.is_builders };
+            (is_stale, offer.pays_another(self.fee_recipient), !is_preferred, Reverse(value))
+        });
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const OWNER: Address = Address::repeat_byte(7);
+
+    fn offer(is_builders: bool, payload_wei: Option<u128>) -> BlockOffer {
+        let fee_recipient = if is_builders { Address::repeat_byte(9) } else { OWNER };
+        let parent = Root::repeat_byte(20);
+        BlockOffer {
+            node: NodeName::of(&"http://127.0.0.1:1".parse().unwrap()),
+            facts: PayloadFacts { parent, hash: Root::ZERO, fee_recipient, is_builders: None, bid_wei: None },
+            is_builders,
+            payload_wei,
+            consensus_wei: Some(10),
+        }
+    }
+
+    fn local(wei: u128) -> BlockOffer {
+        offer(false, Some(wei))
+    }
+
+    fn builders(wei: u128) -> BlockOffer {
+        offer(true, Some(wei))
+    }
+
+    /// The place of the best. A parent's slot is its first byte, and 0 is unknown.
+    fn best<const N: usize>(boost: u64, offers: [BlockOffer; N]) -> usize {
+        let slot_of = |root: Root| (root[0] > 0).then(|| Slot(root[0].into()));
+        let mut offers: Vec<_> = offers.into_iter().zip(0..).collect();
+        Ranking { boost, fee_recipient: Some(OWNER), slot_of }.sort(&mut offers);
+        offers[0].1
+    }
+
+    #[test]
+    fn the_block_that_pays_most_wins_and_of_equals_the_first() {
+        assert_eq!(best(100, [local(50), builders(51), builders(49)]), 1);
+        assert_eq!(best(100, [builders(49), local(50)]), 1);
+        assert_eq!(best(100, [local(50), builders(50)]), 0);
+        assert_eq!(best(100, [local(u128::MAX), builders(u128::MAX)]), 0);
+    }
+
+    #[test]
+    fn the_boost_weighs_builders_payloads_alone() {
+        assert_eq!(best(90, [builders(110), local(100)]), 1);
+        assert_eq!(best(90, [local(100), builders(112)]), 1);
+        assert_eq!(best(0, [builders(1_000), local(0)]), 1);
+        assert_eq!(best(u64::MAX, [local(1_000), builders(0)]), 1);
+        assert_eq!(best(u64::MAX, [builders(1 << 70), builders(1 << 71)]), 1);
+    }
+
+    #[test]
+    fn the_reward_of_the_beacon_chain_counts_where_all_nodes_tell_it() {
+        let full = BlockOffer { consensus_wei: Some(30), ..local(40) };
+        assert_eq!(best(100, [local(50), full.clone()]), 1);
+        assert_eq!(best(100, [full, BlockOffer { consensus_wei: None, ..local(50) }]), 1);
+    }
+
+    #[test]
+    fn without_a_value_a_builders_block_is_preferred() {
+        assert_eq!(best(100, [local(50), offer(true, None)]), 1);
+        assert_eq!(best(100, [offer(false, None), builders(1)]), 1);
+    }
+
+    #[test]
+    fn no_value_makes_up_for_an_old_parent_or_another_recipient() {
+        let changed = |mut offer: BlockOffer, change: fn(&mut PayloadFacts)| {
+            change(&mut offer.facts);
+            offer
+        };
+        let stale = changed(builders(1_000), |facts| facts.parent = Root::repeat_byte(19));
+        assert_eq!(best(100, [stale, local(1)]), 1);
+        let unknown = changed(builders(1_000), |facts| facts.parent = Root::ZERO);
+        assert_eq!(best(100, [local(1), unknown]), 1, "its parent may be newer than any event");
+        let elsewhere = changed(local(1_000), |facts| facts.fee_recipient = Address::ZERO);
+        assert_eq!(best(100, [elsewhere, local(1)]), 1);
+        let bid = changed(builders(1_000), |facts| facts.is_builders = Some(true));
+        assert_eq!(best(100, [bid, local(1)]), 1, "a bid names the proposer's recipient");
+    }
+}

@@ -1,0 +1,104 @@
+//! `proposals.builders`: each entry is an address, or a table with an address and terms.
+
+use config::{Map, Value, ValueKind};
+use operator::{AuthData, DirectBuilder};
+use serde::Deserialize;
+use url::Url;
+
+use super::problem::Fault;
+use super::spelling;
+
+/// The beacon API's bounds.
+const MAX_URL: usize = 2_048;
+const MAX_KEYS: usize = 64;
+
+/// One entry, checked.
+#[derive(Debug, Clone, PartialEq, Eq, Deserialize)]
+#[serde(try_from = "Value")]
+pub struct BuilderSection(pub DirectBuilder);
+
+/// An error repeats no value: address and `auth_data` may be secrets.
+impl TryFrom<Value> for BuilderSection {
+    type Error = &'static str;
+
+    fn try_from(entry: Value) -> Result<Self, Self::Error> {
+        let mut fields =
+            entry.clone().into_table().unwrap_or_else(|_| Map::from([("url".to_owned(), entry)]));
+        let mut text = |name| {
+            fields
+                .remove(name)
+                .map(Value::into_string)
+                .transpose()
+                .map_err(|_| "only public_keys takes a list")
+        };
+        let url = text("url")?.ok_or("it needs a url")?.trim().to_owned();
+        let parsed = Url::parse(&url)
+            .ok()
+            .filter(|parsed| ["http", "https"].contains(&parsed.scheme()) && url.len() <= MAX_URL);
+        let parsed =
+            parsed.ok_or("its url must begin with http:// or https://, and have at most 2048 bytes")?;
+        let auth_data = auth_data(text("auth_data")?, &url, &parsed)?;
+        let mut number = |name| {
+            let number = |text: String| {
+                spelling::number(name, &text).ok_or("amounts and factors must be whole numbers")
+            };
+            text(name)?.map(number).transpose()
+        };
+        let builder = DirectBuilder {
+            max_execution_payment: number("max_execution_payment_gwei")?.unwrap_or(0),
+            min_bid: number("min_bid_gwei")?,
+            boost_factor: number("builder_boost_factor")?,
+            public_keys: fields.remove("public_keys").map(public_keys).transpose()?.unwrap_or_default(),
+            name: common::SafeUrl::from(parsed).to_string(),
+            url,
+            auth_data,
+        };
+        if fields.is_empty() {
+            Ok(Self(builder))
+        } else {
+            Err(
+                "it can have url, auth_data, public_keys, max_execution_payment_gwei, min_bid_gwei and builder_boost_factor, and nothing else",
+            )
+        }
+    }
+}
+
+/// Without any that is given it is the host in lower case, as builders and the other clients take it (builder-specs).
+fn auth_data(given: Option<String>, text: &str, url: &Url) -> Result<AuthData, &'static str> {
+    let bytes = match given {
+        Some(given) => hex::decode(given.trim().trim_start_matches("0x")).ok(),
+        None if text.is_ascii() => url.host_str().map(|host| host.as_bytes().to_vec()),
+        None => {
+            return Err("its url is not in ASCII: write it so, or give the auth_data that the builder names");
+        }
+    };
+    let data = bytes.filter(|bytes| !bytes.is_empty()).and_then(|bytes| AuthData::new(bytes).ok());
+    data.ok_or("its auth_data must be 1 to 4096 bytes in hex")
+}
+
+fn public_keys(given: Value) -> Result<Vec<types::PublicKeyBytes>, &'static str> {
+    let given = given.clone().into_array().unwrap_or_else(|_| vec![given]);
+    let keys: Option<Vec<_>> =
+        given.into_iter().map(|key| key.into_string().ok()?.trim().parse().ok()).collect();
+    keys.filter(|keys| keys.len() <= MAX_KEYS)
+        .ok_or("its public_keys must be at most 64, each 0x and 96 digits")
+}
+
+/// The list as it is shown, and as it is read.
+pub(super) fn read(value: &Value) -> Result<(String, ValueKind), Fault> {
+    let entries = value.clone().into_array().unwrap_or_else(|_| vec![value.clone()]);
+    if entries.len() > DirectBuilder::MOST {
+        return Err(Fault::TooMany { given: entries.len(), limit: DirectBuilder::MOST });
+    }
+    let mut builders: Vec<DirectBuilder> = Vec::new();
+    for (position, entry) in entries.iter().enumerate() {
+        let BuilderSection(builder) =
+            entry.clone().try_into().map_err(|why| Fault::Source { position, why })?;
+        if builders.iter().any(|other| (&other.url, &other.auth_data) == (&builder.url, &builder.auth_data)) {
+            return Err(Fault::Source { position, why: "an earlier one has the same url and auth_data" });
+        }
+        builders.push(builder);
+    }
+    let names: Vec<_> = builders.into_iter().map(|builder| builder.name).collect();
+    Ok((names.join(", "), ValueKind::Array(entries)))
+}

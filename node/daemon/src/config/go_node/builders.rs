@@ -1,0 +1,42 @@
+//! The Go node's block `Builders`, which only its YAML has. Values are checked when the new configuration is loaded.
+
+use toml::{Table, Value};
+
+use super::source::GoSettings;
+use super::translate::set;
+
+/// What the block has, and each of its entries. Unlike elsewhere, 0 is a value.
+const TERMS: [(&str, &str); 2] = [("MinBid", "min_bid_gwei"), ("BuilderBoostFactor", "builder_boost_factor")];
+
+/// Takes the block into `[proposals]`.
+pub(super) fn take(go: &mut GoSettings, config: &mut Table) {
+    for (theirs, ours) in TERMS {
+        if let Some(text) = go.take_path(&format!("Builders.{theirs}")) {
+            set(config, &format!("proposals.{ours}"), number(&text));
+        }
+    }
+    let entries = (1..).map(|place| entry(go, place)).take_while(|entry| !entry.is_empty());
+    let entries: Vec<_> = entries.collect();
+    if !entries.is_empty() {
+        set(config, "proposals.builders", entries);
+    }
+}
+
+fn entry(go: &mut GoSettings, place: usize) -> Table {
+    let mut entry = Table::new();
+    let mut take = |theirs: &str, ours: &str, convert: fn(&str) -> Value| {
+        let text = go.take_path(&format!("Builders.Entries.{place}.{theirs}"));
+        entry.extend(text.map(|text| (ours.to_owned(), convert(&text))));
+    };
+    take("URL", "url", |text| text.into());
+    take("AuthData", "auth_data", |text| text.into());
+    take("BuilderPubKeys", "public_keys", |text| text.split(';').collect::<Vec<_>>().into());
+    take("MaxExecutionPayment", "max_execution_payment_gwei", number);
+    TERMS.into_iter().for_each(|(theirs, ours)| take(theirs, ours, number));
+    entry
+}
+
+/// TOML's numbers end at 2^63; a larger one stays text.
+fn number(text: &str) -> Value {
+    text.parse().map_or_else(|_| text.into(), Value::Integer)
+}

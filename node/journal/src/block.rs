@@ -1,0 +1,124 @@
+//! What a proposal was worth: the blocks that the own beacon nodes offered, and the one that the committee signed.
+
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+use types::{Address, Root};
+
+/// An amount of wei, as a decimal number in a string.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema)]
+#[serde(into = "String", try_from = "String")]
+pub struct Wei(#[schemars(with = "String")] pub u128);
+
+impl From<Wei> for String {
+    fn from(wei: Wei) -> Self {
+        wei.0.to_string()
+    }
+}
+
+impl TryFrom<String> for Wei {
+    type Error = std::num::ParseIntError;
+
+    fn try_from(text: String) -> Result<Self, Self::Error> {
+        text.parse().map(Self)
+    }
+}
+
+/// Who built the execution payload of a block.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "snake_case")]
+pub enum Origin {
+    /// A builder.
+    Builder,
+    /// The execution client of an operator.
+    Local,
+}
+
+impl Origin {
+    /// The name used in records and metrics.
+    #[must_use]
+    pub const fn name(self) -> &'static str {
+        match self {
+            Self::Builder => "builder",
+            Self::Local => "local",
+        }
+    }
+}
+
+/// A block that one of this node's beacon nodes built in time.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct Offer {
+    /// The beacon node.
+    pub beacon_node: String,
+    /// The hash of its execution block.
+    #[schemars(with = "String")]
+    pub payload_hash: Root,
+    /// Who built the payload.
+    pub origin: Origin,
+    /// What the payload pays the proposer, if the beacon node said so.
+    pub value_wei: Option<Wei>,
+    /// The beacon chain's reward for the block, if the beacon node said so.
+    pub consensus_value_wei: Option<Wei>,
+}
+
+/// The block of a proposal. All but `offers` is about the one that the committee signed, and null until then.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(default)]
+pub struct BlockRecord {
+    /// The block's root.
+    #[schemars(with = "Option<String>")]
+    pub root: Option<Root>,
+    /// The fee recipient that the block names. Before Gloas a builder mostly names itself, and pays the proposer in a transaction.
+    #[schemars(with = "Option<String>")]
+    pub fee_recipient: Option<Address>,
+    /// Who built the payload; null before Gloas if it was none of `offers`.
+    pub origin: Option<Origin>,
+    /// What the payload pays the proposer; null if it was none of `offers` and the block has no builder's bid.
+    pub value_wei: Option<Wei>,
+    /// What this node's beacon nodes built, the best first; at most one of each.
+    pub offers: Vec<Offer>,
+}
+
+impl BlockRecord {
+    /// Completes origin and value from an offer with this payload. Operators that share a relay get the same one, so it need not have been proposed here.
+    pub fn value_from_offers(&mut self, payload_hash: Root) {
+        if let Some(offer) = self.offers.iter().find(|offer| offer.payload_hash == payload_hash) {
+            self.origin = self.origin.or(Some(offer.origin));
+            self.value_wei = self.value_wei.or(offer.value_wei);
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn offered() -> BlockRecord {
+        let offer = |hash, origin, wei| Offer {
+            beacon_node: "http://node".to_owned(),
+            payload_hash: Root::repeat_byte(hash),
+            origin,
+            value_wei: Some(Wei(wei)),
+            consensus_value_wei: None,
+        };
+        let offers = vec![offer(1, Origin::Builder, 600 * 10_u128.pow(18)), offer(2, Origin::Local, 7)];
+        BlockRecord { offers, ..BlockRecord::default() }
+    }
+
+    #[test]
+    fn the_value_is_that_of_the_signed_payload_and_unknown_for_another_operators() {
+        let signed = |hash| {
+            let mut block = offered();
+            block.value_from_offers(Root::repeat_byte(hash));
+            (block.origin, block.value_wei)
+        };
+        assert_eq!(signed(2), (Some(Origin::Local), Some(Wei(7))));
+        assert_eq!(signed(3), (None, None));
+    }
+
+    #[test]
+    fn amounts_beyond_a_json_number_stay_exact() {
+        let json = serde_json::to_value(offered()).unwrap();
+        assert_eq!(json["offers"][0]["value_wei"], "600000000000000000000");
+        assert_eq!(serde_json::from_value::<BlockRecord>(json).unwrap(), offered());
+    }
+}

@@ -1,0 +1,31 @@
+//! What the ledger keeps of a proposal's block.
+
+use beacon::{BlockOffer, PayloadFacts};
+use journal::{DutyRecord, Offer, Origin, Wei};
+use types::Root;
+
+const fn origin(is_builders: bool) -> Origin {
+    if is_builders { Origin::Builder } else { Origin::Local }
+}
+
+/// The own beacon nodes have built these blocks.
+pub(crate) fn note_offers(record: &mut DutyRecord, offers: &[BlockOffer]) {
+    let kept = |offer: &BlockOffer| Offer {
+        beacon_node: offer.node.to_string(),
+        payload_hash: offer.facts.hash,
+        origin: origin(offer.is_builders),
+        value_wei: offer.payload_wei.map(Wei),
+        consensus_value_wei: offer.consensus_wei.map(Wei),
+    };
+    record.block.get_or_insert_default().offers = offers.iter().map(kept).collect();
+}
+
+/// The committee has signed this block.
+pub(crate) fn note_signed(record: &mut DutyRecord, root: Root, facts: PayloadFacts) {
+    let block = record.block.get_or_insert_default();
+    block.root = Some(root);
+    block.fee_recipient = Some(facts.fee_recipient);
+    block.origin = facts.is_builders.map(origin);
+    block.value_wei = facts.bid_wei.map(Wei);
+    block.value_from_offers(facts.hash);
+}

@@ -1,0 +1,78 @@
+//! When a block is asked for, and how long a better one is waited for (`decisions/0134-the-best-block.md`).
+//!
+//! | With 12 s slots | Before Gloas | From Gloas on |
+//! |---|---|---|
+//! | longest delay | 2 s | 1 s |
+//! | the wait ends at the latest | 2.5 s | 1.5 s |
+//! | attestations are due | 4 s | 3 s |
+
+use types::BeaconFork;
+use types::rules::NetworkRules;
+
+use crate::committee::proposals::{LOCAL, Proposals};
+
+/// The part of a slot that consensus, the signatures and the block's way to the attesters need: 1.5 s of 12 s.
+const SPREADING: u64 = 8;
+/// The part of a slot in which a beacon node builds a block without a builder: 0.5 s of 12 s.
+const BUILDING: u64 = 24;
+/// The part of a proposer's round that is kept for consensus: 0.25 s of 1.5 s.
+const CONSENSUS: u64 = 6;
+
+/// The times of a proposal, in milliseconds.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) struct BlockTimes {
+    /// From the start of the slot until the block is asked for.
+    pub delay: u64,
+    /// From the start of the slot until the best block so far is taken.
+    deadline: u64,
+    /// The same from the request.
+    patience: u64,
+}
+
+impl BlockTimes {
+    /// Those of a slot of `fork`.
+    pub(crate) fn of(rules: &NetworkRules, fork: BeaconFork, settings: &Proposals) -> Self {
+        let deadline = rules.votes_due_millis(fork).saturating_sub(rules.slot_millis() / SPREADING);
+        let building = rules.slot_millis() / BUILDING;
+        let delay = settings.gloas_delay_millis.filter(|_| fork.is_gloas()).unwrap_or(settings.delay_millis);
+        // An operator without a relay begins its round as soon as it has a block, and gives the leader up when that round ends.
+        let round = rules.timeouts.proposer_ms;
+        let patience =
+            if settings.boost() == LOCAL { building / 2 } else { round.saturating_sub(round / CONSENSUS) };
+        Self { delay: delay.min(deadline.saturating_sub(building)), deadline, patience }
+    }
+
+    /// How long better blocks are waited for, when they are asked for so long after the start of the slot.
+    pub(crate) fn wait(self, asked: u64) -> u64 {
+        self.patience.min(self.deadline.saturating_sub(asked))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn times(fork: BeaconFork, settings: &Proposals) -> BlockTimes {
+        BlockTimes::of(&NetworkRules::builtin("mainnet").unwrap(), fork, settings)
+    }
+
+    #[test]
+    fn the_delay_is_cut_to_what_the_fork_allows() {
+        let delays =
+            |settings| [BeaconFork::Fulu, BeaconFork::Gloas].map(|fork| times(fork, &settings).delay);
+        let longest = Proposals { delay_millis: 2_000, ..Proposals::default() };
+        assert_eq!(delays(longest.clone()), [2_000, 1_000]);
+        assert_eq!(delays(Proposals { gloas_delay_millis: Some(0), ..longest }), [2_000, 0]);
+        assert_eq!(delays(Proposals { delay_millis: 300, ..Proposals::default() }), [300, 300]);
+    }
+
+    #[test]
+    fn the_wait_ends_within_the_round_and_before_the_forks_deadline() {
+        let waits =
+            |fork| [100, 1_000, 2_000, 3_000].map(|asked| times(fork, &Proposals::default()).wait(asked));
+        assert_eq!(waits(BeaconFork::Fulu), [1_250, 1_250, 500, 0]);
+        assert_eq!(waits(BeaconFork::Gloas), [1_250, 500, 0, 0]);
+        let local = Proposals { builder: false, ..Proposals::default() };
+        assert_eq!(times(BeaconFork::Fulu, &local).wait(100), 250);
+    }
+}

@@ -1,0 +1,148 @@
+//! The builders that the beacon nodes ask directly, from Gloas on (`decisions/0137-direct-builders.md`). Each needs an authorisation, which the
+//! committee signs beside the proposer's preferences. A block takes those that are there, and waits for none.
+//!
+//! **Bound**: one authorisation for each configured builder and proposal to come; those of past slots leave when the next is kept.
+
+use std::collections::BTreeMap;
+use std::sync::{Mutex, MutexGuard, PoisonError};
+
+use beacon::{BuilderConfig, BuilderEntry, BuilderPreferences};
+use types::beacon::gloas::preferences::SignedBuilderRequestAuth;
+use types::{Slot, ValidatorIndex};
+
+use crate::committee::context::Context;
+use crate::committee::proposals::Proposals;
+use crate::ledger::scope::Scope;
+
+/// By proposal. A reorganisation can give its slot to another validator.
+type Held = BTreeMap<(Slot, ValidatorIndex), Vec<SignedBuilderRequestAuth>>;
+
+/// The authorisations that have their quorum.
+#[derive(Default)]
+pub(crate) struct Authorisations(Mutex<Held>);
+
+impl Authorisations {
+    fn keep(&self, now: Slot, validator: ValidatorIndex, auth: &SignedBuilderRequestAuth) {
+        let mut held = self.lock();
+        held.retain(|(slot, _), _| *slot >= now);
+        let of_proposal = held.entry((auth.message.slot, validator)).or_default();
+        if !of_proposal.iter().any(|known| known.message == auth.message) {
+            of_proposal.push(auth.clone());
+        }
+    }
+
+    /// What the request for this validator's block says of builders.
+    fn config(&self, settings: &Proposals, slot: Slot, validator: ValidatorIndex) -> BuilderConfig {
+        let held = self.lock().get(&(slot, validator)).cloned().unwrap_or_default();
+        let mut builders = Vec::new();
+        for builder in &settings.builders {
+            let Some(auth) = held.iter().find(|auth| auth.message.data == builder.auth_data) else {
+                tracing::warn!(
+                    %slot, %validator, builder = %builder.name,
+                    "builder not asked, as it has no authorisation: unless this node has just started, compare proposals.builders with the other operators"
+                );
+                continue;
+            };
+            builders.push(BuilderEntry {
+                url: builder.url.clone(),
+                auth: auth.clone(),
+                public_keys: builder.public_keys.clone(),
+                max_execution_payment: builder.max_execution_payment,
+                min_bid: builder.min_bid.unwrap_or(settings.min_bid),
+                boost: builder.boost_factor.unwrap_or(settings.builder_boost_factor),
+            });
+        }
+        BuilderConfig { min_bid: settings.min_bid, builders }
+    }
+
+    fn lock(&self) -> MutexGuard<'_, Held> {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+impl Context {
+    /// The builders to ask for the block of this duty.
+    pub(crate) fn builders_for(&self, Scope { slot, validator, .. }: Scope) -> BuilderConfig {
+        let proposer = validator.filter(|_| self.clock.rules().forks_at(slot).beacon.is_gloas());
+        proposer
+            .map(|proposer| self.authorisations.config(&self.proposals, slot, proposer))
+            .unwrap_or_default()
+    }
+
+    /// Keeps an authorisation for its block, and tells its builders ahead what they may pay in the payload. They are asked whether that works or not.
+    pub(crate) fn authorise(&self, validator: ValidatorIndex, auth: &SignedBuilderRequestAuth) {
+        self.authorisations.keep(self.clock.slot(), validator, auth);
+        let (directory, slot) = (self.directory.load_full(), auth.message.slot);
+        let is_proposer = |key: &_| self.statuses.get(key).is_some_and(|known| known.index == validator);
+        let Some(proposer_pubkey) = directory.own_validators().map(|own| own.public_key).find(is_proposer)
+        else {
+            return;
+        };
+        for builder in self.proposals.builders.iter().filter(|builder| builder.auth_data == auth.message.data)
+        {
+            let told = [BuilderPreferences {
+                proposer_pubkey,
+                url: builder.url.clone(),
+                auth: auth.clone(),
+                max_execution_payment: builder.max_execution_payment,
+            }];
+            let (beacon, name) = (self.beacon.clone(), builder.name.clone());
+            // A builder that does not answer holds up no other.
+            tokio::spawn(async move {
+                let failure = match beacon.submit_builder_preferences(&told).await {
+                    Ok(done) => done.refused.first().map(|refused| refused.message.clone()),
+                    Err(error) => Some(error.to_string()),
+                };
+                // A beacon node may repeat the address, with its credentials.
+                if let (Some(error), [told]) = (failure, &told) {
+                    let error = error.replace(&told.url, &name);
+                    tracing::warn!(%slot, %validator, builder = %name, %error, "builder preferences not taken: check that the beacon nodes reach this builder");
+                }
+            });
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use types::beacon::gloas::preferences::BuilderRequestAuth;
+    use types::{ByteList, SignatureBytes};
+
+    use super::*;
+    use crate::committee::proposals::DirectBuilder;
+
+    fn builder(url: &str, data: u8) -> DirectBuilder {
+        DirectBuilder {
+            url: url.into(),
+            auth_data: ByteList::new(vec![data]).unwrap(),
+            ..DirectBuilder::default()
+        }
+    }
+
+    fn auth(data: u8, slot: u64) -> SignedBuilderRequestAuth {
+        BuilderRequestAuth { data: ByteList::new(vec![data]).unwrap(), slot: Slot(slot) }
+            .sign(SignatureBytes([1; 96]))
+    }
+
+    #[test]
+    fn a_block_names_the_builders_that_its_proposer_has_authorised_for_its_slot() {
+        let own_terms = DirectBuilder { min_bid: Some(0), boost_factor: Some(120), ..builder("c", 1) };
+        let builders = vec![builder("a", 1), builder("b", 2), own_terms];
+        let settings = Proposals { min_bid: 5, builder_boost_factor: 90, builders, ..Proposals::default() };
+        assert_eq!(settings.auth_data().len(), 2, "peers count a repeated root as an offence");
+        let (held, proposer) = (Authorisations::default(), ValidatorIndex(7));
+        held.keep(Slot(3), proposer, &auth(1, 9));
+        held.keep(Slot(3), proposer, &auth(2, 10));
+        held.keep(Slot(3), ValidatorIndex(8), &auth(2, 9));
+        let config = held.config(&settings, Slot(9), proposer);
+        let terms: Vec<_> =
+            config.builders.iter().map(|one| (one.url.as_str(), one.min_bid, one.boost)).collect();
+        assert_eq!((config.min_bid, terms), (5, vec![("a", 5, 90), ("c", 0, 120)]));
+        held.keep(Slot(10), proposer, &auth(2, 10));
+        assert_eq!(
+            held.lock().values().flatten().count(),
+            1,
+            "past slots have left, and nothing is kept twice"
+        );
+    }
+}

@@ -1,0 +1,259 @@
+//! What the other operators sign in one registration or one proposer's preferences, for a node whose gas limit is not set
+//! (`decisions/0135-the-gas-limit-agrees-by-itself.md`).
+//!
+//! A gas limit is followed when f + 1 others have signed it *in this duty*. The first honest operator among them has followed nobody, so the
+//! value is that operator's own. Nothing that was signed in another duty counts.
+//!
+//! **Bound**: [`MOST_PREFERENCES`] roots of each member; further ones are not counted.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use duty::sign_only::MOST_PREFERENCES;
+use types::beacon::ValidatorRegistration;
+use types::beacon::gloas::preferences::ProposerPreferences;
+use types::signing::signing_root;
+use types::{
+    BeaconDomain, Decode, MsgType, OperatorId, PartialSignatureMessages, PartialSignatureType, Root,
+    SignedSsvMessage, Thresholds, TreeHash,
+};
+
+/// What this node signs if it follows nobody, with its domain.
+#[derive(Debug, Clone, Copy)]
+pub(crate) enum Draft {
+    Registration(ValidatorRegistration, BeaconDomain),
+    Preferences(ProposerPreferences, BeaconDomain),
+}
+
+impl Draft {
+    /// Its signing root with this gas limit.
+    pub(crate) fn root_with(&self, gas_limit: u64) -> Root {
+        match *self {
+            Self::Registration(ours, domain) => {
+                signing_root(ValidatorRegistration { gas_limit, ..ours }.tree_hash_root(), domain)
+            }
+            Self::Preferences(ours, domain) => signing_root(
+                ProposerPreferences { target_gas_limit: gas_limit, ..ours }.tree_hash_root(),
+                domain,
+            ),
+        }
+    }
+
+    fn root(&self) -> Root {
+        self.root_with(match self {
+            Self::Registration(ours, _) => ours.gas_limit,
+            Self::Preferences(ours, _) => ours.target_gas_limit,
+        })
+    }
+
+    const fn kind(&self) -> PartialSignatureType {
+        match self {
+            Self::Registration(..) => PartialSignatureType::ValidatorRegistration,
+            Self::Preferences(..) => PartialSignatureType::ProposerPreferences,
+        }
+    }
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Stage {
+    Prepared,
+    Waiting,
+    /// With the default.
+    Signed,
+    /// Enough others were found to sign another gas limit. There is no way back to the default: those who signed that come round too.
+    Closed,
+}
+
+/// What to do next.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Next {
+    /// Enough others sign the default.
+    SignDefault,
+    /// Enough others sign this root: find its gas limit.
+    Search(Root),
+}
+
+/// The roots of one duty, by who signed them.
+#[derive(Debug)]
+pub(crate) struct GasPoll {
+    draft: Draft,
+    stage: Stage,
+    thresholds: Thresholds,
+    /// Has an entry for each other member.
+    roots: BTreeMap<OperatorId, BTreeSet<Root>>,
+    searched: BTreeSet<Root>,
+}
+
+impl GasPoll {
+    pub(crate) fn new(draft: Draft, own: OperatorId, members: &[OperatorId]) -> Self {
+        let others = members.iter().filter(|member| **member != own);
+        Self {
+            draft,
+            stage: Stage::Prepared,
+            thresholds: Thresholds::of_size(members.len()),
+            roots: others.map(|member| (*member, BTreeSet::new())).collect(),
+            searched: BTreeSet::new(),
+        }
+    }
+
+    pub(crate) const fn draft(&self) -> Draft {
+        self.draft
+    }
+
+    /// The preferences depend on another block now. What the others signed stays: they may have seen that block first.
+    pub(crate) fn renew(&mut self, newer: &Self) {
+        (self.draft, self.stage) = (newer.draft, Stage::Prepared);
+        self.searched.clear();
+    }
+
+    /// Counts a message of this duty. The operator's signature is enough: it says what its operator wants.
+    pub(crate) fn hear(&mut self, message: &SignedSsvMessage) {
+        if let [signer] = message.operator_ids.as_slice()
+            && message.ssv_message.msg_type == MsgType::PartialSignature
+            && let Ok(bundle) = PartialSignatureMessages::from_ssz_bytes(&message.ssv_message.data)
+            && bundle.msg_type == self.draft.kind()
+            && let [entry] = bundle.messages.as_slice()
+        {
+            self.count(*signer, entry.signing_root);
+        }
+    }
+
+    fn count(&mut self, signer: OperatorId, root: Root) {
+        if let Some(roots) = self.roots.get_mut(&signer).filter(|roots| roots.len() < MOST_PREFERENCES) {
+            roots.insert(root);
+        }
+    }
+
+    /// The duty may begin; false if it has.
+    pub(crate) fn begin(&mut self) -> bool {
+        self.advance(Stage::Prepared, Stage::Waiting)
+    }
+
+    /// Nobody is waited for any longer; true if the default is to be signed now.
+    pub(crate) fn stop_waiting(&mut self) -> bool {
+        self.advance(Stage::Waiting, Stage::Signed)
+    }
+
+    fn advance(&mut self, from: Stage, to: Stage) -> bool {
+        let is_there = self.stage == from;
+        if is_there {
+            self.stage = to;
+        }
+        is_there
+    }
+
+    /// What follows from the roots so far, each thing once.
+    pub(crate) fn next(&mut self) -> Option<Next> {
+        if !matches!(self.stage, Stage::Waiting | Stage::Signed) {
+            return None;
+        }
+        let signers = |root: &Root| self.roots.values().filter(|roots| roots.contains(root)).count();
+        let is_backed = |root: &Root| self.thresholds.has_partial_quorum(signers(root));
+        let ours = self.draft.root();
+        let mut all = self.roots.values().flatten().copied();
+        if let Some(root) = all.find(|root| *root != ours && is_backed(root) && !self.searched.contains(root))
+        {
+            self.searched.insert(root);
+            return Some(Next::Search(root));
+        }
+        (is_backed(&ours) && self.stop_waiting()).then_some(Next::SignDefault)
+    }
+
+    /// The answer to [`Next::Search`]; true if this gas limit is to be signed now. Peers take one registration of an operator, but several preferences.
+    pub(crate) fn follow(&mut self, gas_limit: u64) -> bool {
+        // The preferences may have begun anew during the search.
+        if !self.searched.contains(&self.draft.root_with(gas_limit)) {
+            return false;
+        }
+        self.advance(Stage::Waiting, Stage::Closed)
+            || (self.advance(Stage::Signed, Stage::Closed) && matches!(self.draft, Draft::Preferences(..)))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use types::{Address, PublicKeyBytes, Slot, ValidatorIndex};
+
+    use super::*;
+
+    const DEFAULT: u64 = 36_000_000;
+    const OTHER: u64 = 60_000_000;
+
+    fn registration() -> Draft {
+        let (fee_recipient, pubkey) = (Address::ZERO, PublicKeyBytes([7; 48]));
+        let ours = ValidatorRegistration { fee_recipient, gas_limit: DEFAULT, timestamp: 1, pubkey };
+        Draft::Registration(ours, BeaconDomain([1; 32]))
+    }
+
+    fn preferences(dependent: u8) -> Draft {
+        let ours = ProposerPreferences {
+            dependent_root: Root::repeat_byte(dependent),
+            proposal_slot: Slot(9),
+            validator_index: ValidatorIndex(7),
+            fee_recipient: Address::ZERO,
+            target_gas_limit: DEFAULT,
+        };
+        Draft::Preferences(ours, BeaconDomain([1; 32]))
+    }
+
+    /// Of operator 1, begun.
+    fn begun(draft: Draft, size: u64) -> GasPoll {
+        let mut poll = GasPoll::new(draft, OperatorId(1), &(1..=size).map(OperatorId).collect::<Vec<_>>());
+        assert!(poll.begin() && !poll.begin());
+        poll
+    }
+
+    fn sign(poll: &mut GasPoll, signers: impl IntoIterator<Item = u64>, root: Root) -> Option<Next> {
+        signers.into_iter().for_each(|signer| poll.count(OperatorId(signer), root));
+        poll.next()
+    }
+
+    #[test]
+    fn it_takes_one_more_than_may_lie_and_neither_we_nor_strangers_count() {
+        for (size, faulty) in [(4, 1), (7, 2), (10, 3), (13, 4)] {
+            let (mut poll, root) = (begun(registration(), size), registration().root_with(OTHER));
+            assert_eq!(sign(&mut poll, (1..=1 + faulty).chain([2, 99]), root), None);
+            assert!(!poll.follow(OTHER));
+            assert_eq!(sign(&mut poll, [size], root), Some(Next::Search(root)));
+            assert_eq!(poll.next(), None);
+            assert!(poll.follow(OTHER) && !poll.stop_waiting());
+        }
+    }
+
+    #[test]
+    fn the_default_is_signed_as_soon_as_enough_others_sign_it() {
+        let mut poll = begun(registration(), 4);
+        assert_eq!(sign(&mut poll, [2], registration().root()), None);
+        assert_eq!(sign(&mut poll, [3], registration().root()), Some(Next::SignDefault));
+        assert!(poll.next().is_none() && !poll.stop_waiting());
+    }
+
+    #[test]
+    fn after_the_default_only_preferences_are_signed_anew_and_only_once() {
+        for (draft, is_signed_anew) in [(registration(), false), (preferences(1), true)] {
+            let mut poll = begun(draft, 7);
+            assert!(poll.stop_waiting());
+            let root = draft.root_with(OTHER);
+            assert_eq!(sign(&mut poll, 2..=4, root), Some(Next::Search(root)));
+            assert_eq!(poll.follow(OTHER), is_signed_anew);
+            assert_eq!(sign(&mut poll, 5..=7, draft.root_with(45_000_000)), None);
+        }
+    }
+
+    #[test]
+    fn what_was_signed_for_another_block_counts_when_we_see_that_block() {
+        let (mut poll, root) = (begun(preferences(1), 4), preferences(2).root_with(OTHER));
+        assert_eq!(sign(&mut poll, [2, 3], root), Some(Next::Search(root)));
+        assert!(!poll.follow(OTHER));
+        poll.renew(&begun(preferences(2), 4));
+        assert!(poll.next().is_none() && poll.begin());
+        assert_eq!(poll.next(), Some(Next::Search(root)));
+        assert!(poll.follow(OTHER));
+    }
+
+    #[test]
+    fn one_operator_cannot_fill_it() {
+        let mut poll = begun(preferences(1), 4);
+        (0..50).for_each(|byte| poll.count(OperatorId(2), Root::repeat_byte(byte)));
+        assert_eq!(poll.roots[&OperatorId(2)].len(), MOST_PREFERENCES);
+    }
+}

@@ -1,0 +1,67 @@
+//! Finds the gas limit behind a signing root, which is all that other operators send.
+//!
+//! **Bound**: a committee has one search at a time, of some 110,000 roots in small jobs that give way to votes. One that finds nothing, as when
+//! the fee recipient differs, is followed by an epoch in which only the likely values are tried.
+
+use std::sync::Arc;
+
+use tokio::sync::Mutex;
+use types::{Root, Slot};
+
+use crate::committee::context::Context;
+use crate::committee::gas_poll::Draft;
+use crate::pool::Priority;
+use crate::safety::registration_mismatch::GAS_LIMITS;
+
+/// The highest gas limit that is tried.
+const HIGHEST: u64 = 1_000_000_000;
+/// Its multiples are tried, the roundest first.
+const STEPS: [u64; 3] = [1_000_000, 100_000, 10_000];
+/// Values in one job: some milliseconds.
+const JOB: u64 = 1_000;
+
+/// The searches of one committee.
+#[derive(Clone, Default)]
+pub(crate) struct GasSearch(Arc<Mutex<Past>>);
+
+#[derive(Default)]
+struct Past {
+    found: Option<u64>,
+    /// When the last long search was in vain.
+    failed: Option<Slot>,
+}
+
+impl GasSearch {
+    /// The gas limit with which `draft` has this root.
+    pub(crate) async fn find(&self, context: &Context, draft: Draft, root: Root) -> Option<u64> {
+        let mut past = self.0.lock().await;
+        let (rules, now) = (context.clock.rules(), context.clock.slot());
+        let fits = move |gas_limit: &u64| draft.root_with(*gas_limit) == root;
+        let recommended = rules.beacon.gas_limits.at(rules.network.epoch_of(now));
+        let powers = (24..30).map(|bits| 1 << bits);
+        let mut found = past.found.into_iter().chain(recommended).chain(GAS_LIMITS).chain(powers).find(fits);
+        let rests =
+            past.failed.is_some_and(|slot| now.get().abs_diff(slot.get()) < rules.network.slots_per_epoch());
+        if found.is_none() && !rests {
+            found = among_round_numbers(context, fits).await;
+            past.failed = found.is_none().then_some(now);
+        }
+        past.found = found.or(past.found);
+        found
+    }
+}
+
+async fn among_round_numbers(
+    context: &Context,
+    fits: impl Fn(&u64) -> bool + Copy + Send + 'static,
+) -> Option<u64> {
+    for step in STEPS {
+        for job in 0..HIGHEST / step / JOB {
+            let work = move || (1..=JOB).map(|place| (job * JOB + place) * step).find(fits);
+            if let Some(found) = context.pool.run_at(Priority::Later, work).await.ok()? {
+                return Some(found);
+            }
+        }
+    }
+    None
+}

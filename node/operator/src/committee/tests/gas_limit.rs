@@ -1,0 +1,116 @@
+//! A node without a gas limit of its own, among operators that have one.
+
+use types::beacon::ValidatorRegistration;
+use types::beacon::gloas::preferences::ProposerPreferences;
+use types::{
+    Address, PartialSignatureMessage, PartialSignatureMessages, PartialSignatureType, SignatureBytes,
+};
+
+use super::registered::begin_signing;
+use super::*;
+use crate::DEFAULT_GAS_LIMIT;
+use crate::schedule::plan::Plan;
+
+/// The registration of so many slots ago, begun.
+async fn register(world: &mut World, slots_ago: u64) -> RunId {
+    let ours = ValidatorRegistration {
+        fee_recipient: Address::repeat_byte(1),
+        gas_limit: DEFAULT_GAS_LIMIT,
+        timestamp: slots_ago,
+        pubkey: public(50),
+    };
+    let plan = |duty| Plan { registrations: vec![(duty, ours)], follows_gas_limit: true, ..Plan::default() };
+    let slot = world.slot.saturating_sub(slots_ago);
+    begin_signing(world, BeaconRole::ValidatorRegistration, slot, plan).await
+}
+
+fn others(world: &World) -> Vec<OperatorId> {
+    members().into_iter().filter(|member| *member != world.own).collect()
+}
+
+/// These operators sign what we would, but with this gas limit.
+async fn hear(world: &mut World, run: RunId, signers: &[OperatorId], gas_limit: u64) {
+    let signing_root = world.committee.runs[&run].gas_poll.as_ref().unwrap().draft().root_with(gas_limit);
+    let msg_type = if run.role() == RunnerRole::ValidatorRegistration {
+        PartialSignatureType::ValidatorRegistration
+    } else {
+        PartialSignatureType::ProposerPreferences
+    };
+    for &signer in signers {
+        let partial_signature = SignatureBytes([1; 96]);
+        let entry =
+            PartialSignatureMessage { partial_signature, signing_root, signer, validator_index: VALIDATOR };
+        let bundle =
+            PartialSignatureMessages { msg_type, slot: run.slot, messages: List::new(vec![entry]).unwrap() };
+        let event = world.signed(run, MsgType::PartialSignature, bundle.as_ssz_bytes(), [signer], Vec::new());
+        world.committee.open(event).await;
+    }
+}
+
+/// The gas limit that this duty has when our share signs next.
+async fn signed(world: &mut World, run: RunId) -> u64 {
+    let signing = async {
+        while !matches!(world.open_answer().await, Input::Signed { .. } | Input::ObjectsSigned(_)) {}
+    };
+    tokio::time::timeout(Duration::from_secs(120), signing).await.unwrap();
+    let run = &world.committee.runs[&run];
+    run.registration()
+        .map(|ours| ours.gas_limit)
+        .or(run.preferences().map(|ours| ours.target_gas_limit))
+        .unwrap()
+}
+
+/// Otherwise a liar and the nodes that once followed would keep a value alive that no honest operator has any more.
+#[tokio::test(flavor = "multi_thread")]
+async fn what_was_followed_in_one_duty_does_not_help_a_liar_in_the_next() {
+    let mut world = World::new().await;
+    let others = others(&world);
+    let run = register(&mut world, 0).await;
+    hear(&mut world, run, &others[..2], 60_000_000).await;
+    assert_eq!(signed(&mut world, run).await, 60_000_000);
+
+    // Half of its epoch is over, so it does not wait long.
+    let half = world.context.clock.rules().network.slots_per_epoch() / 2;
+    let run = register(&mut world, half).await;
+    hear(&mut world, run, &others[..1], 60_000_000).await;
+    assert_eq!(signed(&mut world, run).await, DEFAULT_GAS_LIMIT);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn an_unusual_gas_limit_is_found_and_a_search_in_vain_is_not_repeated_at_once() {
+    let mut world = World::new().await;
+    let run = register(&mut world, 0).await;
+    let draft = world.committee.runs[&run].gas_poll.as_ref().unwrap().draft();
+    let search = crate::committee::gas_search::GasSearch::default();
+    let find = |gas_limit| search.find(&world.context, draft, draft.root_with(gas_limit));
+    for gas_limit in [1 << 25, 1_000_000_000, 42_500_000, 12_340_000] {
+        assert_eq!(find(gas_limit).await, Some(gas_limit));
+    }
+    assert_eq!(find(12_345_678).await, None);
+    assert_eq!(find(43_000_000).await, None);
+    assert_eq!([find(12_340_000).await, find(45_000_000).await], [Some(12_340_000), Some(45_000_000)]);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn preferences_are_signed_anew_for_late_operators_and_who_differs_is_named() {
+    let mut world = World::in_gloas().await;
+    let (others, proposal_slot) = (others(&world), world.slot.saturating_add(6));
+    let ours = ProposerPreferences {
+        dependent_root: Root::repeat_byte(1),
+        proposal_slot,
+        validator_index: VALIDATOR,
+        fee_recipient: Address::repeat_byte(1),
+        target_gas_limit: DEFAULT_GAS_LIMIT,
+    };
+    let plan = |duty| Plan { preferences: vec![(duty, ours)], follows_gas_limit: true, ..Plan::default() };
+    let run = begin_signing(&mut world, BeaconRole::ProposerPreferences, proposal_slot, plan).await;
+    hear(&mut world, run, &others[2..], 77_000_000).await;
+    assert_eq!(signed(&mut world, run).await, DEFAULT_GAS_LIMIT);
+    hear(&mut world, run, &others[..2], 60_000_000).await;
+    assert_eq!(signed(&mut world, run).await, 60_000_000);
+
+    world.committee.open(CommitteeEvent::Tick { slot: proposal_slot.next() }).await;
+    let [named] = world.context.guards.disagreements.all().try_into().unwrap();
+    assert_eq!((named.operator, named.difference.gas_limit), (others[2], Some(77_000_000)));
+    assert_eq!(world.context.ledger.of_slot(proposal_slot).unwrap()[0].disagreeing, [others[2]]);
+}
