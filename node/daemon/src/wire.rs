@@ -274,6 +274,7 @@ async fn start_tasks(
         log,
         safety,
         proposals,
+        skips_silent_leaders: setup.config.consensus.skip_silent_leaders,
     };
     tasks.open("conductor", STOP_TIMEOUT, |stop| run_operator(parts, overview, stop));
     // Stopped first, while the conductor can still finish its slot.

@@ -190,6 +190,9 @@ pub struct DutyRecord {
     /// What is to be said of it beside its outcome: names of `duty::Warning`.
     #[serde(default)]
     pub warnings: Vec<String>,
+    /// Of a proposal: its block, and what that was worth. Left out until there is one, and at an observer.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub block: Option<Box<BlockRecord>>,
 }
 
 impl DutyRecord {

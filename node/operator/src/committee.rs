@@ -33,6 +33,7 @@ pub(crate) mod recombiner;
 pub(crate) mod routes;
 pub(crate) mod run;
 pub(crate) mod signer;
+pub(crate) mod silent_leaders;
 pub(crate) mod submit;
 pub(crate) mod unfinished_exits;
 pub(crate) mod views;
@@ -82,6 +83,8 @@ pub(crate) enum CommitteeEvent {
     Message { id: RunId, message: SignedSsvMessage },
     /// A round timer ran out.
     Timeout { id: RunId, round: Round },
+    /// The round of a silent leader may be left now, if it is still silent.
+    MaySkip { id: RunId, round: Round },
     /// The answer to an effect.
     Answer { id: RunId, input: Input },
     /// The same with whole signatures of a vote, whose submission other committees wait for.
@@ -250,6 +253,13 @@ impl Committee {
                 self.message(id, message).await;
             }
             CommitteeEvent::Timeout { id, round } => self.time_out(id, round).await,
+            CommitteeEvent::MaySkip { id, round } => {
+                let run = self.runs.get(&id);
+                if run.and_then(|run| self.interpreter.skippable(run)).is_some_and(|skip| skip.round == round)
+                {
+                    self.time_out(id, round).await;
+                }
+            }
             CommitteeEvent::Answer { id, input } => self.feed(id, input).await,
             CommitteeEvent::WholeVotes { id, input, place } => {
                 self.interpreter.submitting = Some(place);
@@ -366,7 +376,7 @@ impl Committee {
     async fn feed(&mut self, id: RunId, input: Input) {
         let Some(run) = self.runs.get_mut(&id) else { return };
         let (mut inputs, mut has_news) = (VecDeque::from([input]), false);
-        while let Some(input) = inputs.pop_front() {
+        while let Some(input) = inputs.pop_front().or_else(|| self.interpreter.skip_round(run)) {
             let is_patient = matches!(input, Input::Signed { stage, .. } if can_wait(id.role(), stage));
             self.interpreter.note_failures(id.slot, &input);
             let step = run.step(input);

@@ -85,6 +85,8 @@ pub struct Parts {
     pub safety: Safety,
     /// How blocks are built.
     pub proposals: Proposals,
+    /// Whether a round is left at once if its leader has long been silent.
+    pub skips_silent_leaders: bool,
     /// The exits that owners ask for.
     pub exits: broadcast::Receiver<ExitRequest>,
     /// Changes of fee recipients.
@@ -140,6 +142,7 @@ impl Conductor {
             log,
             safety,
             proposals,
+            skips_silent_leaders,
             exits: requests,
             recipient_changes,
         } = parts;
@@ -218,6 +221,7 @@ impl Conductor {
             exits: Arc::clone(&exits),
             statuses: statuses.clone(),
             proposals,
+            skips_silent_leaders,
             guards: Arc::clone(&guards),
             freshness: freshness.clone(),
             runtime: tokio::runtime::Handle::current(),

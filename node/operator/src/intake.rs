@@ -144,7 +144,9 @@ impl Intake {
             tracing::debug!(%slot, %committee, "no committee of ours takes the message");
             return;
         };
-        self.context.guards.quorums.hear(committee, &candidate.message.operator_ids, slot);
+        // Preferences are about slots to come, and no sign of life in these.
+        let spoken = slot.min(self.context.clock.slot().next());
+        self.context.guards.quorums.hear(committee, &candidate.message.operator_ids, spoken);
         let id = RunId { slot, message_id: candidate.message.ssv_message.msg_id };
         if let Some(own) = self.context.identity.own_slots() {
             if id.role() == RunnerRole::Committee {

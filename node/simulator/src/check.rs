@@ -2,6 +2,7 @@
 
 mod builders;
 mod exemptions;
+mod leaders;
 
 use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};

@@ -90,7 +90,7 @@ impl Totals {
             sizes: [(scenario.size, 1)].into(),
             ..Self::default()
         };
-        add_all(&mut totals.submitted, world.on_chain.iter().map(|(kind, ..)| (*kind, 1)));
+        add_all(&mut totals.submitted, world.on_chain.keys().map(|(kind, ..)| (*kind, 1)));
         if scenario.incidents.is_empty() && !scenario.has(Choice::EveryEpoch) {
             totals.note_first_attestation(world);
         }

@@ -30,7 +30,8 @@ where
 }
 
 /// As [`first_good`], but the first `at_once` nodes are asked at the same moment. Those after them are asked, one by one, when all
-/// before have failed or were silent for the patience of the call. The losers are given up when there is a winner.
+/// before have failed or were silent for the patience of the call. After the first answer no further node is asked, and the answers
+/// of those under way are taken too until `wait` after the start. A node that failed its last call is not waited for.
 pub(crate) async fn race<T, F>(
     nodes: Vec<Arc<Node>>,
     (at_once, wait): (usize, Duration),
@@ -96,7 +97,7 @@ mod tests {
 
     const BUDGET: Budget = Budget { total: Duration::from_secs(4), patience: Duration::from_secs(1) };
 
-    /// What a node does: answers or fails after so many milliseconds, or is silent until the deadline.
+    /// What a node does: answers or fails after so many milliseconds, or is silent until the deadline, perhaps after a failure.
     #[derive(Clone, Copy)]
     enum Does {
         Answer(u64),

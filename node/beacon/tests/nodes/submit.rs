@@ -242,7 +242,9 @@ async fn silence_everywhere_ends_with_the_budget() {
     silent(nodes.attestation_data(Slot(9), CommitteeIndex(0), None).await.map(|_| ()));
     silent(nodes.submit_sync_messages(&[sync_message()]).await.map(|_| ()));
     silent(nodes.finality().await.map(|_| ()));
-    silent(nodes.produce_block(Slot(9), SignatureBytes([3; 96]), [0; 32], 0, None).await.map(|_| ()));
+    silent(
+        nodes.produce_block(&beacon::BlockRequest::new(Slot(9), SignatureBytes([3; 96]))).await.map(|_| ()),
+    );
     silent(nodes.liveness(Epoch(1), &[ValidatorIndex(1)]).await.map(|_| ()));
     silent(nodes.proposer_duties(Epoch(1)).await.map(|_| ()));
 }

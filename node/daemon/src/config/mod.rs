@@ -56,6 +56,8 @@ pub struct NodeConfig {
     pub observer: ObserverSection,
     /// What own blocks are like.
     pub proposals: ProposalsSection,
+    /// How the operators of a committee come to agree.
+    pub consensus: ConsensusSection,
     /// What protects the validators beside the signing history.
     pub safety: SafetySection,
     /// The other machines of this operator.

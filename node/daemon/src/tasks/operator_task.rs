@@ -40,6 +40,7 @@ pub(crate) struct OperatorParts {
     pub log: DutyLog,
     pub safety: Safety,
     pub proposals: Proposals,
+    pub skips_silent_leaders: bool,
 }
 
 /// Starts the conductor when this operator is registered, and tells it of every change of the registry until the node stops. While
@@ -112,6 +113,7 @@ async fn follow_registry(
         log: parts.log,
         safety: parts.safety,
         proposals: parts.proposals,
+        skips_silent_leaders: parts.skips_silent_leaders,
         exits,
         recipient_changes,
     };

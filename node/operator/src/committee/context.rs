@@ -67,6 +67,7 @@ pub(crate) struct Context {
     pub exits: Arc<Exits>,
     pub statuses: ValidatorStatuses,
     pub proposals: Proposals,
+    pub skips_silent_leaders: bool,
     pub guards: Arc<Guards>,
     pub freshness: Freshness,
     /// Where tasks run: messages come in from threads of the crypto pool.

@@ -9,7 +9,8 @@ use std::time::Duration;
 
 use duty::runner::{Fetch, Fetched, ShareRequest};
 use duty::{
-    Effect, End, FailureReason, Input, OwnView, RecombineTask, SignRequest, Stage, Vote, Warning, Withheld,
+    Effect, End, FailureReason, Input, Milestone, OwnView, RecombineTask, SignRequest, Stage, Vote, Warning,
+    Withheld,
 };
 use journal::RoundSpan;
 use tokio::sync::mpsc::WeakSender;
@@ -29,6 +30,7 @@ use crate::committee::patience::can_wait;
 use crate::committee::recombiner::{FEW_ROOTS, Parts, has_failure};
 use crate::committee::run::{Run, RunId, warn};
 use crate::committee::signer::{Answer, SignJob};
+use crate::committee::silent_leaders::{Leaders, Skip};
 use crate::committee::submit::{submit, submit_votes};
 use crate::pool::Priority;
 use crate::safety::doppelganger::guarded;
@@ -130,8 +132,35 @@ impl Interpreter {
                 self.submit(run, submission);
             }
             Effect::Disagrees { operator, slot } => self.name_difference(run, operator, slot.root),
+            Effect::Reached(Milestone::Decided { .. }) if id.role() == RunnerRole::Committee => {
+                self.context.guards.quorums.has_decided(self.committee, id.slot);
+            }
             Effect::Reached(_) | Effect::BadPartialSignature { .. } | Effect::Ended(_) => {}
         }
+        None
+    }
+
+    /// The round of this duty, if its leader is silent.
+    pub(crate) fn skippable(&self, run: &Run) -> Option<Skip> {
+        let instance = run.awaiting_proposal()?;
+        let leaders = Leaders::with_silent(&self.context, self.committee, run.id.slot)?;
+        leaders.skip(self.context.clock.rules(), run.id.role(), instance)
+    }
+
+    /// What ends the round of a silent leader, if that may be done at once. If it may be done later, the mailbox is told then.
+    pub(crate) fn skip_round(&self, run: &mut Run) -> Option<Input> {
+        let Skip { round, leader, from } = self.skippable(run).filter(|skip| skip.round > run.skipped)?;
+        run.skipped = round;
+        let id = run.id;
+        tracing::debug!(slot = %id.slot, role = ?id.role(), committee = %self.committee, %round, %leader, "skipping a silent leader");
+        let Some(millis) = from else { return Some(Input::Timeout { round }) };
+        let (clock, mailbox) = (self.context.clock.clone(), self.mailbox.clone());
+        tokio::spawn(async move {
+            clock.sleep_until(clock.start_of(id.slot).saturating_add(millis)).await;
+            if let Some(mailbox) = mailbox.upgrade() {
+                let _ = mailbox.send(CommitteeEvent::MaySkip { id, round }).await;
+            }
+        });
         None
     }
 
@@ -162,11 +191,17 @@ impl Interpreter {
         let (context, id, head_source, shares) =
             (Arc::clone(&self.context), run.id, run.head_source, run.attesting_shares());
         let (mailbox, scope) = (self.mailbox.clone(), run.scope);
+        // Whoever stands in for a silent leader would propose an earlier head at once, where there is time to wait for the right one.
+        let leaders = Leaders::with_silent(&context, self.committee, id.slot);
+        let turn = leaders.and_then(|leaders| leaders.own_turn(context.clock.rules(), id.role()));
+        let until_turn = turn.map_or(0, |millis| {
+            context.clock.start_of(id.slot).saturating_add(millis).saturating_sub(unix_millis()).min(millis)
+        });
         tokio::spawn(async move {
             let note = |said: &str| context.ledger.note(scope, |record| record.note_answer(said));
             let mut asking = std::pin::pin!(context.views.vote(id.slot, head_source, &note));
             let patience = context.clock.rules().network.slot_millis() / VIEW_PATIENCE;
-            let answered = timeout(Duration::from_millis(patience), &mut asking).await;
+            let answered = timeout(Duration::from_millis(patience.max(until_turn)), &mut asking).await;
             if answered.is_err()
                 && let Some(vote) = context.views.foresee(id.slot)
             {
@@ -218,10 +253,19 @@ impl Interpreter {
     fn arm_timer(&self, run: &mut Run, round: Round) {
         let id = run.id;
         let Some(end) = self.context.clock.rules().round_end(id.slot, id.role(), round) else { return };
+        let end = match end {
+            // What is left of a round that was cut short goes to the next, or this operator would leave that when the others enter it.
+            RoundEnd::SinceRoundEntry(millis) if self.context.skips_silent_leaders => {
+                let left = run.round_ends.saturating_sub(unix_millis()).min(millis);
+                RoundEnd::SinceRoundEntry(millis.saturating_add(left))
+            }
+            RoundEnd::SinceRoundEntry(_) | RoundEnd::SinceSlotStart(_) => end,
+        };
         let at = match end {
             RoundEnd::SinceSlotStart(millis) => self.context.clock.start_of(id.slot).saturating_add(millis),
             RoundEnd::SinceRoundEntry(millis) => unix_millis().saturating_add(millis),
         };
+        run.round_ends = at;
         let micros = |unix_micros| self.context.clock.micros_into(id.slot, unix_micros);
         let span = RoundSpan::new(micros(unix_micros()), micros(at.saturating_mul(1_000)));
         self.context.ledger.enter_round(id.slot, &id.message_id, round, span);

@@ -10,7 +10,7 @@ use tokio::task::AbortHandle;
 use types::beacon::ValidatorRegistration;
 use types::beacon::gloas::preferences::ProposerPreferences;
 use types::{
-    BeaconRole, CommitteeId, MessageId, OperatorId, PublicKeyBytes, RunnerRole, Slot, ValidatorIndex,
+    BeaconRole, CommitteeId, MessageId, OperatorId, PublicKeyBytes, Round, RunnerRole, Slot, ValidatorIndex,
 };
 
 use crate::clock::{SlotClock, unix_micros};
@@ -81,6 +81,10 @@ pub(crate) struct Run {
     pub places: Places,
     /// The own partial signatures of a vote are being made. They are published even if the other operators have completed it by then.
     pub is_signing: bool,
+    /// The last round that was skipped, or is about to be.
+    pub skipped: Round,
+    /// When the round timer runs out, in Unix milliseconds.
+    pub round_ends: u64,
     machine: Machine,
     timer: Option<AbortHandle>,
     /// What was told of this vote so far: that something was submitted, that something failed or was late.
@@ -105,6 +109,8 @@ impl Run {
             gas_poll,
             places: Places::default(),
             is_signing: false,
+            skipped: Round::NONE,
+            round_ends: 0,
             machine,
             timer: None,
             told: (false, false),
@@ -114,6 +120,11 @@ impl Run {
     /// Who speaks in the consensus of this duty.
     pub(crate) fn speaker(&self) -> Speaker {
         Speaker::of(self.id.slot, self.scope.committee, &self.id.message_id)
+    }
+
+    /// Its consensus, while that waits for the proposal of a round.
+    pub(crate) fn awaiting_proposal(&self) -> Option<&qbft::Instance> {
+        self.machine.awaiting_proposal()
     }
 
     /// The shares of the attesters of this duty.

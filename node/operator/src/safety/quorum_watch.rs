@@ -5,6 +5,8 @@
 //! duties, nor when its last one is long ago: its validators may not be active yet, or not any more.
 //! One whose clusters are all liquidated has nothing to do, and needs no quorum.
 //!
+//! Whose rounds are skipped is measured by the votes that were decided instead: a node that is cut off hears nobody, and has learnt nothing.
+//!
 //! **Bound**: one entry for each committee of ours, with one for each of its operators.
 
 use std::collections::{BTreeMap, HashMap, HashSet, VecDeque};
@@ -13,7 +15,7 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use types::{CommitteeId, OperatorId, Slot, Thresholds};
 
-use crate::state::directory::Directory;
+use crate::state::directory::{Committee, Directory};
 
 /// Duties about which an operator has to be silent: one may be missed by bad luck.
 const DUTIES: usize = 2;
@@ -53,29 +55,48 @@ impl fmt::Display for Shortage {
     }
 }
 
+/// The last few slots in which something happened, ascending.
+#[derive(Debug, Default)]
+struct LastSlots(VecDeque<Slot>);
+
+impl LastSlots {
+    fn add(&mut self, slot: Slot) {
+        // The clock may have been set back.
+        self.0.retain(|known| *known < slot);
+        self.0.push_back(slot);
+        let surplus = self.0.len().saturating_sub(REMEMBERED);
+        self.0.drain(..surplus);
+    }
+
+    /// The slot from which on a living operator was heard.
+    fn since(&self, now: Slot) -> Option<Slot> {
+        let over = self.0.iter().rev().filter(|slot| slot.saturating_add(OVER) <= now);
+        over.copied().nth(DUTIES.saturating_sub(1))
+    }
+}
+
 #[derive(Debug)]
 struct Heard {
     /// The first duty since this committee is watched.
     first: Slot,
-    /// Slots with a duty, ascending.
-    duties: VecDeque<Slot>,
+    duties: LastSlots,
+    decisions: LastSlots,
     /// The newest slot that each operator spoke about.
     operators: BTreeMap<OperatorId, Slot>,
 }
 
 impl Heard {
-    const fn new(first: Slot) -> Self {
-        Self { first, duties: VecDeque::new(), operators: BTreeMap::new() }
+    fn new(first: Slot) -> Self {
+        Self {
+            first,
+            duties: LastSlots::default(),
+            decisions: LastSlots::default(),
+            operators: BTreeMap::new(),
+        }
     }
 
     fn is_recent(&self, now: Slot) -> bool {
-        self.duties.back().is_some_and(|last| last.saturating_add(JUDGED) >= now)
-    }
-
-    /// The slot from which on a living operator was heard.
-    fn since(&self, now: Slot) -> Option<Slot> {
-        let over = self.duties.iter().rev().filter(|slot| slot.saturating_add(OVER) <= now);
-        over.copied().nth(DUTIES.saturating_sub(1))
+        self.duties.0.back().is_some_and(|last| last.saturating_add(JUDGED) >= now)
     }
 
     fn is_silent(&self, operator: OperatorId, since: Slot, now: Slot) -> bool {
@@ -96,11 +117,22 @@ impl QuorumWatch {
         let heard = all.entry(committee).or_insert_with(|| Heard::new(slot));
         // The clock may have been set back.
         heard.first = heard.first.min(slot);
-        let duties = &mut heard.duties;
-        duties.retain(|known| *known < slot);
-        duties.push_back(slot);
-        let surplus = duties.len().saturating_sub(REMEMBERED);
-        duties.drain(..surplus);
+        heard.duties.add(slot);
+    }
+
+    /// This node has seen the committee decide its vote of this slot.
+    pub(crate) fn has_decided(&self, committee: CommitteeId, slot: Slot) {
+        if let Some(heard) = self.lock().get_mut(&committee) {
+            heard.decisions.add(slot);
+        }
+    }
+
+    /// The operators that were silent while the others decided votes.
+    pub(crate) fn left_out(&self, committee: &Committee, now: Slot) -> Vec<OperatorId> {
+        let all = self.lock();
+        let Some(heard) = all.get(&committee.id) else { return Vec::new() };
+        let Some(since) = heard.decisions.since(now) else { return Vec::new() };
+        committee.members.iter().copied().filter(|member| heard.is_silent(*member, since, now)).collect()
     }
 
     /// These operators of a committee of ours spoke about this slot; their signatures hold.
@@ -125,7 +157,7 @@ impl QuorumWatch {
                 && directory.committee(*id).is_some_and(|committee| committee.ours)
         });
         let judge = |(id, heard): (&CommitteeId, &Heard)| {
-            let (committee, since) = (directory.committee(*id)?, heard.since(now)?);
+            let (committee, since) = (directory.committee(*id)?, heard.duties.since(now)?);
             let is_silent = |member: &&OperatorId| {
                 Some(**member) != directory.operator && heard.is_silent(**member, since, now)
             };
@@ -157,7 +189,7 @@ mod tests {
     use std::sync::Arc;
 
     use super::*;
-    use crate::state::directory::{Committee, OwnValidator};
+    use crate::state::directory::OwnValidator;
 
     const OWN: OperatorId = OperatorId(1);
 

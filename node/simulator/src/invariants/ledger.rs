@@ -49,7 +49,7 @@ pub fn check_records(world: &World, operator: u64, ledger: &Ledger) {
             && record.outcome == Outcome::Submitted
         {
             require!(
-                world.on_chain.contains(&(kind, record.validator_index.0, slot)),
+                world.on_chain.contains_key(&(kind, record.validator_index.0, slot)),
                 Invariant::Ledger,
                 "operator {operator} books {role:?} of slot {slot} as submitted, and the chain does not have it"
             );

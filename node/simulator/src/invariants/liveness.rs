@@ -41,7 +41,7 @@ pub fn check(world: &World) {
 /// Whether an honest operator handed it to the chain.
 pub fn is_completed(world: &World, duty: &Duty) -> bool {
     let slot = if duty.kind == Kind::Exit { NO_SLOT } else { world.scenario.slot(duty.slot) };
-    world.on_chain.contains(&(duty.kind, duty.validator, slot))
+    world.on_chain.contains_key(&(duty.kind, duty.validator, slot))
 }
 
 fn leader(world: &World, duty: &Duty, round: u64) -> u64 {

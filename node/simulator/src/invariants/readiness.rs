@@ -193,7 +193,7 @@ impl World {
         let is_heard =
             duty.slot >= scenario.links.lossless_from() && !scenario.any_incident(Fault::is_of_links);
         let is_completed =
-            self.on_chain.contains(&(Kind::Attestation, duty.validator, scenario.slot(duty.slot)));
+            self.on_chain.contains_key(&(Kind::Attestation, duty.validator, scenario.slot(duty.slot)));
         let has_voted =
             self.here().readiness.voted.contains(&(duty.validator, scenario.epoch_of(duty.slot).0));
         !has_voted && (is_refused || (is_heard && is_completed))

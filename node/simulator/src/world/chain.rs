@@ -73,7 +73,7 @@ fn root(number: u64, branch: u64) -> Root {
 impl World {
     pub fn validators(&self, keys: &[PublicKeyBytes]) -> Vec<Validator> {
         let status = |key: &Key| {
-            let exits = self.on_chain.iter().any(|(kind, of, _)| (*kind, *of) == (Kind::Exit, key.validator));
+            let exits = self.on_chain.keys().any(|(kind, of, _)| (*kind, *of) == (Kind::Exit, key.validator));
             Validator {
                 public_key: key.bytes(),
                 index: ValidatorIndex(key.validator),

@@ -42,6 +42,9 @@ pub fn with<T>(work: impl FnOnce(&mut World) -> T) -> T {
     WORLD.with_borrow_mut(|world| work(world.as_mut().expect("a history is running")))
 }
 
+/// The kind, validator and slot of each object that an honest operator submitted, and the millisecond in which the first did.
+pub type OnChain = BTreeMap<(Kind, u64, Slot), u64>;
+
 pub struct World {
     pub scenario: Rc<Scenario>,
     pub rules: Arc<ChainRules>,

@@ -155,7 +155,8 @@ fn wire() -> Option<Process> {
         registry: follower.status.subscribe(),
         log,
         safety: Safety { doppelganger: false, second_copy, registry_max_age: None },
-        proposals: Proposals::default(),
+        proposals: with(|world| world.proposals()),
+        skips_silent_leaders: with(|world| world.settings().is_none_or(|its| !its.waits_for_leaders)),
         exits: follower.exits.subscribe(),
         recipient_changes: broadcast::channel(1).1,
     })

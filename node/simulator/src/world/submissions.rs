@@ -125,6 +125,6 @@ impl World {
         );
         tracing::info!(?kind, validator, %slot, "on the chain");
         (kind as u8, validator, slot).hash(&mut self.trace);
-        self.on_chain.insert((kind, validator, slot));
+        self.on_chain.entry((kind, validator, slot)).or_insert_with(now_ms);
     }
 }

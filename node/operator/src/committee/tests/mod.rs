@@ -241,6 +241,7 @@ impl World {
             exits: Arc::new(Exits::open(Arc::clone(&vault), Arc::clone(&clock)).unwrap()),
             statuses: ValidatorStatuses::default(),
             proposals: Proposals::default(),
+            skips_silent_leaders: true,
             guards: Arc::new(Guards::new(watch)),
             freshness,
             runtime: tokio::runtime::Handle::current(),

@@ -1,0 +1,103 @@
+//! Leaves a round whose leader has long been silent, without waiting for its end (`decisions/0138-silent-leaders.md`).
+//!
+//! To consensus that is a timer that runs out early, so it has no bearing on safety. No round ends later for it, and the next one does not end sooner.
+
+use std::sync::Arc;
+
+use qbft::Instance;
+use types::rules::{ChainRules, RoundEnd};
+use types::{CommitteeId, OperatorId, Round, RunnerRole, Slot, SsvFork, Thresholds};
+
+use crate::committee::context::Context;
+use crate::committee::deadlines::cut_off;
+use crate::state::directory::Committee;
+
+/// The part of a quick round by which a peer's clock may be behind, and still accept a round after the second: 0.5 s of 2 s.
+const CLOCK_MARGIN: u64 = 4;
+
+/// In a committee of this size, those who draw the others into a round leave one operator to be drawn.
+const SMALLEST: usize = 4;
+
+/// A round that need not be waited for.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) struct Skip {
+    pub round: Round,
+    pub leader: OperatorId,
+    /// Milliseconds after the start of the slot before which it must not be left; `None` for at once.
+    pub from: Option<u64>,
+}
+
+/// The leaders of one slot in a committee that has silent operators.
+pub(crate) struct Leaders {
+    committee: Arc<Committee>,
+    fork: SsvFork,
+    slot: Slot,
+    own: OperatorId,
+    silent: Vec<OperatorId>,
+}
+
+impl Leaders {
+    /// `None` if every round is waited for.
+    pub(crate) fn with_silent(context: &Context, committee: CommitteeId, slot: Slot) -> Option<Self> {
+        if !context.skips_silent_leaders {
+            return None;
+        }
+        let committee = Arc::clone(context.directory.load().committee(committee)?);
+        let own = context.identity.id;
+        let mut silent = context.guards.quorums.left_out(&committee, context.clock.slot());
+        silent.retain(|operator| *operator != own);
+        let fork = context.clock.rules().network.fork_at(slot);
+        (!silent.is_empty()).then_some(Self { committee, fork, slot, own, silent })
+    }
+
+    fn of(&self, round: Round) -> OperatorId {
+        types::leader(self.fork, &self.committee.members, self.slot, round).unwrap_or_default()
+    }
+
+    /// The round of this instance, unless its end has to be waited for.
+    pub(crate) fn skip(&self, rules: &ChainRules, role: RunnerRole, instance: &Instance) -> Option<Skip> {
+        let round = instance.state().round;
+        let leader = self.of(round);
+        if !self.silent.contains(&leader) || round.next() >= cut_off(rules, role, self.slot) {
+            return None;
+        }
+        if round == Round::FIRST {
+            let is_ready = role != RunnerRole::Proposer || self.has_block_ready(instance);
+            return is_ready.then_some(Skip { round, leader, from: None });
+        }
+        // Peers ignore a round that is more than one ahead of their clock, and nothing is sent twice.
+        let begins = self.end_of(rules, role, Round(round.get().saturating_sub(1)))?;
+        let from = begins.saturating_add(rules.network.timeouts.quick_ms / CLOCK_MARGIN);
+        Some(Skip { round, leader, from: Some(from) })
+    }
+
+    /// If this operator leads the first round that is not skipped: when that would have begun, in milliseconds after the start of the slot.
+    pub(crate) fn own_turn(&self, rules: &ChainRules, role: RunnerRole) -> Option<u64> {
+        let rounds = (1..).map(Round).take(self.silent.len());
+        let last = rounds.take_while(|round| self.silent.contains(&self.of(*round))).last()?;
+        self.end_of(rules, role, last).filter(|_| self.of(last.next()) == self.own)
+    }
+
+    /// The second round of a block is its last, and the other clients time it from their entry. So they are drawn there only when its leader
+    /// has its block, which it shows by asking first, and only if two of them that begin far apart are not both needed.
+    fn has_block_ready(&self, instance: &Instance) -> bool {
+        let (second, size) = (Round::FIRST.next(), self.committee.members.len());
+        let has_spare =
+            Thresholds::of_size(size).has_quorum(size.saturating_sub(self.silent.len()).saturating_sub(1));
+        if size > SMALLEST && !has_spare {
+            return false;
+        }
+        let leader = self.of(second);
+        if leader == self.own {
+            return instance.start_value().is_some();
+        }
+        instance.state().round_changes.of_round(second).iter().any(|asked| asked.signers() == [leader])
+    }
+
+    fn end_of(&self, rules: &ChainRules, role: RunnerRole, round: Round) -> Option<u64> {
+        match rules.round_end(self.slot, role, round)? {
+            RoundEnd::SinceSlotStart(millis) => Some(millis),
+            RoundEnd::SinceRoundEntry(_) => None,
+        }
+    }
+}

@@ -1,0 +1,168 @@
+//! What skipping silent leaders gains, and what it must not cost. The yardstick is the same history with operators that wait for every round,
+//! as the other clients do.
+
+use std::collections::BTreeMap;
+use std::ops::Range;
+
+use anyhow::{Result, bail, ensure};
+
+use crate::history;
+use crate::injection::Injection;
+use crate::scenario::{
+    Activation, Chain, Choice, Conduct, Duty, Fault, Incident, Kind, Links, SIZES, SLOT_MS, Scenario,
+    Settings, Spread, Traitor,
+};
+
+const HOP_MS: u64 = 100;
+/// What the clocks, disks and beacon nodes of two histories differ by at most.
+const JITTER_MS: u64 = 90;
+/// By this slot an operator that never spoke counts as silent.
+const JUDGED: u64 = 13;
+const KINDS: [Kind; 3] = [Kind::SyncMessage, Kind::Block, Kind::Contribution];
+
+/// How long after the start of its slot each kind of duty was on the chain.
+type Times = BTreeMap<Kind, u64>;
+
+/// A vote in every slot, and a block in the judged one.
+fn scenario(size: u64, gloas: Activation) -> Scenario {
+    Scenario {
+        noise: 0,
+        size,
+        epoch: 99,
+        boole: Activation::Never,
+        gloas,
+        links: Links { latency_ms: HOP_MS, spread: Spread::Constant, loss_percent: 0, lossy_until: 0 },
+        chain: Chain::default(),
+        head_ms: 2_000,
+        options: vec![Choice::SyncCommittee],
+        duties: vec![Duty { slot: JUDGED, validator: 1, kind: Kind::Block }],
+        traitors: Vec::new(),
+        incidents: Vec::new(),
+        registry: Vec::new(),
+        settings: Vec::new(),
+    }
+}
+
+/// Who leads these rounds of the judged slot.
+fn leaders(scenario: &Scenario, rounds: Range<u64>) -> Vec<u64> {
+    rounds.map(|round| (scenario.slot(JUDGED).get() + round - 1) % scenario.size + 1).collect()
+}
+
+fn with_dead(size: u64, gloas: Activation, dead: u64) -> Scenario {
+    let scenario = scenario(size, gloas);
+    let silent = |operator| Traitor { operator, conduct: Conduct::Silent };
+    Scenario { traitors: leaders(&scenario, 1..dead + 1).into_iter().map(silent).collect(), ..scenario }
+}
+
+fn times(scenario: &Scenario, skipping: &[u64]) -> Result<Times> {
+    let operators = (1..=scenario.size).filter(|operator| !skipping.contains(operator)).collect();
+    let settings = vec![Settings { operators, waits_for_leaders: true, ..Settings::default() }];
+    let scenario = Scenario { settings, ..scenario.clone() };
+    scenario.validate()?;
+    let history = history::run(&scenario, Injection::NONE);
+    if let Some(violation) = history.violation {
+        bail!("{violation} in {}", serde_json::to_string(&scenario)?);
+    }
+    let of_slot = history.on_chain.into_iter().filter(|((.., slot), _)| *slot == scenario.slot(JUDGED));
+    let judged = of_slot.filter(|((kind, ..), _)| KINDS.contains(kind));
+    Ok(judged.map(|((kind, ..), ms)| (kind, ms.saturating_sub(JUDGED * SLOT_MS))).collect())
+}
+
+/// With one dead leader: f + 1 operators that skip gain, for a block if the next leader is among them. Fewer change nothing.
+pub fn gains() -> Result<()> {
+    for (size, gloas) in SIZES.into_iter().zip([Activation::Never, Activation::Before].into_iter().cycle()) {
+        let (dead, enough) = (with_dead(size, gloas, 1), size / 3 + 1);
+        let (healthy, waited) = (times(&scenario(size, gloas), &[])?, times(&dead, &[])?);
+        ensure!(waited.len() == KINDS.len(), "{size} operators that wait complete only {waited:?}");
+        let cases = [
+            (2..size + 1, &KINDS[..]),
+            (2..2 + enough, &KINDS[..]),
+            (3..3 + enough, &[Kind::SyncMessage, Kind::Contribution][..]),
+            (2..1 + enough, &[][..]),
+        ];
+        for (rounds, gaining) in cases {
+            let skipped = times(&dead, &leaders(&dead, rounds.clone()))?;
+            for kind in KINDS {
+                // The next leader asks, the others who skip follow it, and the rest follow them.
+                let expected = if gaining.contains(&kind) {
+                    0..healthy[&kind] + 3 * HOP_MS + JITTER_MS
+                } else {
+                    waited[&kind] - HOP_MS - JITTER_MS..waited[&kind] + JITTER_MS
+                };
+                ensure!(
+                    skipped.get(&kind).is_some_and(|ms| expected.contains(ms)),
+                    "{size} operators, the leaders of rounds {rounds:?} skip: {kind:?} not within {expected:?} ms: {skipped:?}"
+                );
+            }
+        }
+    }
+    for gloas in [Activation::Never, Activation::Before] {
+        let two = with_dead(7, gloas, 2);
+        let (waited, skipped) = (times(&two, &[])?, times(&two, &leaders(&two, 1..8))?);
+        ensure!(
+            skipped.get(&Kind::SyncMessage).is_some_and(|ms| ms + 1_000 < waited[&Kind::SyncMessage]),
+            "two dead leaders in a row: {skipped:?} against {waited:?}"
+        );
+    }
+    Ok(())
+}
+
+/// A leader is heard again at any moment around its slot, by all or by some, beside a liar or not.
+pub fn wrong_suspicion() -> Result<()> {
+    let sound = scenario(4, Activation::Never);
+    let all = leaders(&sound, 1..5);
+    let liars = [Conduct::Silent, Conduct::WrongJustification, Conduct::TwoVotes];
+    let back = |ms: u64, fault| Incident { fault, operators: vec![all[0]], ms: 1..JUDGED * SLOT_MS + ms };
+    for ms in [0, 150, 300, 450, 900, 2_000, 2_150, 2_300, 5_000] {
+        for (place, skipping) in [&all[..], &all[1..2], &all[1..3], &all[2..]].into_iter().enumerate() {
+            let mut incidents = vec![back(ms, Fault::Stall)];
+            // The liar shows itself no sooner than the leader is back, or nobody would have been suspected.
+            let conduct = liars[(place + ms as usize / 150) % liars.len()];
+            let liar = Traitor { operator: all[2 + place % 2], conduct };
+            let traitors = if conduct == Conduct::Silent {
+                let ms = JUDGED * SLOT_MS - 1..(JUDGED + 2) * SLOT_MS;
+                incidents.push(Incident { fault: Fault::Mute, operators: vec![liar.operator], ms });
+                Vec::new()
+            } else {
+                vec![liar]
+            };
+            let scenario = Scenario { incidents, traitors, ..sound.clone() };
+            let (waited, skipped) = (times(&scenario, &[])?, times(&scenario, skipping)?);
+            ensure!(
+                waited.keys().all(|kind| skipped.contains_key(kind)),
+                "back after {ms} ms, {skipping:?} skip, {liar:?}: {skipped:?} against {waited:?}"
+            );
+        }
+    }
+    Ok(())
+}
+
+/// One slot of messages is enough, and a node that was cut off itself suspects nobody.
+pub fn leads_again() -> Result<()> {
+    let sound = scenario(4, Activation::Never);
+    let (all, healthy) = (leaders(&sound, 1..5), times(&sound, &[])?);
+    let until = |slot| 1..slot * SLOT_MS - 1_000;
+    let cases = [
+        Incident { fault: Fault::Mute, operators: vec![all[0]], ms: until(JUDGED - 1) },
+        Incident { fault: Fault::Partition, operators: all[1..3].into(), ms: until(JUDGED) },
+    ];
+    for incident in cases {
+        let now = times(&Scenario { incidents: vec![incident.clone()], ..sound.clone() }, &all)?;
+        let is_as_ever = |kind| now.get(kind).is_some_and(|ms| *ms < healthy[kind] + JITTER_MS);
+        ensure!(KINDS.iter().all(is_as_ever), "after {incident:?}: {now:?} against {healthy:?}");
+    }
+    Ok(())
+}
+
+/// The next leader's beacon node is late: it must not propose the head of the slot before.
+pub fn waits_for_its_head() -> Result<()> {
+    let dead = with_dead(4, Activation::Never, 1);
+    let ms = JUDGED * SLOT_MS + 1_500..JUDGED * SLOT_MS + 4_500;
+    let failing = Incident { fault: Fault::BeaconFailing, operators: leaders(&dead, 2..3), ms };
+    let skipped = times(&Scenario { incidents: vec![failing], ..dead.clone() }, &leaders(&dead, 1..5))?;
+    ensure!(
+        skipped.get(&Kind::SyncMessage).is_some_and(|ms| (4_500..7_000).contains(ms)),
+        "voted before the beacon node answered, or not at all: {skipped:?}"
+    );
+    Ok(())
+}
