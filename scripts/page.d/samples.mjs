@@ -1,7 +1,7 @@
 // Answers of nodes that do not exist, one for each state that the page must be readable in.
-/** @import { Cluster, Committee, Duty, Peer, Reason, Slot, Status, Validator } from "../../node/api/page/types.d.ts" */
+/** @import { Cluster, Committee, Duty, Peer, Reason, Rewards, Slot, Status, Validator } from "../../node/api/page/types.d.ts" */
 
-/** A node as the page sees it. @typedef {{ status: Status, slots: Slot[], committees: Committee[], clusters?: Cluster[], peers: Peer[], validators: Validator[], duties: Duty[] }} Sample */
+/** A node as the page sees it. @typedef {{ status: Status, slots: Slot[], committees: Committee[], clusters?: Cluster[], rewards?: Rewards, peers: Peer[], validators: Validator[], duties: Duty[] }} Sample */
 
 const SLOT = 9_123_463;
 const EPOCH = 32;
@@ -172,6 +172,10 @@ function trouble() {
       forks: [{ detail: "the fork heka begins on 2027-01-15 08:00 UTC (epoch 300000), and this version of Capstan does not know it: upgrade Capstan before, it signs nothing from then on", is_urgent: false }],
     }),
     slots: failed,
+    rewards: {
+      total: { unknown: 0, gwei: { earned: 9_000_000, ideal: 12_000_000, lost_by_cause: { wrong_head: 500_000, not_decided: 2_500_000 } } },
+      epochs: [{ sums: null }, { sums: { unknown: 0, gwei: null } }],
+    },
     clusters: [cluster(1), cluster(2, { runway_days: 12 }), cluster(3, { liquidated: true, balance: "0", runway_days: null })],
     committees,
     peers: [...times(45, (id) => peer(id)), ...bad],

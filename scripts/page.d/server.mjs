@@ -43,6 +43,8 @@ export function answerFrom(sample, { pathname, searchParams }) {
       return json({ from_slot: sample.status.slot - 63, to_slot: sample.status.slot, committees: sample.committees });
     case "/v1/clusters":
       return json({ clusters: sample.clusters ?? [] });
+    case "/v1/rewards":
+      return json(sample.rewards ?? { total: { unknown: 0, gwei: null }, epochs: [] });
     case "/v1/peers":
       return json({ peers: sample.peers });
     case "/v1/reasons":

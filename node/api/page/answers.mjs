@@ -1,5 +1,5 @@
 // Asking the node.
-/** @import { Cluster, Committee, Duty, Peer, Reason, Slot, Status, ValidatorsPage } from "./types.d.ts" */
+/** @import { Answers } from "./types.d.ts" */
 
 /** Longer than the node needs for its slowest answer, and shorter than a slot. */
 const PATIENCE_MS = 10_000;
@@ -8,9 +8,10 @@ const PATIENCE_MS = 10_000;
 export class Refusal extends Error {}
 
 /**
- * @param {string} path relative, so that the page also works behind a proxy that puts it into a folder
+ * @template {keyof Answers} P
+ * @param {P} path relative, so that the page also works behind a proxy that puts it into a folder
  * @param {Record<string, string | number | null>} [query] what is null or empty is left out
- * @returns {Promise<unknown>}
+ * @returns {Promise<Answers[P]>}
  */
 async function ask(path, query = {}) {
   const given = Object.entries(query).flatMap(([name, value]) => (value === null || value === "" ? [] : [[name, String(value)]]));
@@ -20,17 +21,18 @@ async function ask(path, query = {}) {
   throw new Refusal(said?.error ?? `the node answered with code ${response.status}`);
 }
 
-export const askStatus = () => /** @type {Promise<Status>} */ (ask("status"));
-export const askPeers = () => /** @type {Promise<{ peers: Peer[] }>} */ (ask("peers"));
-export const askCommittees = () => /** @type {Promise<{ committees: Committee[] }>} */ (ask("committees"));
-export const askClusters = () => /** @type {Promise<{ clusters: Cluster[] }>} */ (ask("clusters"));
-export const askReasons = () => /** @type {Promise<{ reasons: Record<string, Reason> }>} */ (ask("reasons"));
+export const askStatus = () => ask("status");
+export const askPeers = () => ask("peers");
+export const askCommittees = () => ask("committees");
+export const askClusters = () => ask("clusters");
+export const askRewards = () => ask("rewards");
+export const askReasons = () => ask("reasons");
 
 /** @param {number} from @param {number} to both belong to the question; at most 64 slots */
-export const askSlots = (from, to) => /** @type {Promise<{ slots: Slot[] }>} */ (ask("slots", { from_slot: from, to_slot: to }));
+export const askSlots = (from, to) => ask("slots", { from_slot: from, to_slot: to });
 
 /** @param {number} slot */
-export const askDuties = (slot) => /** @type {Promise<{ duties: Duty[] }>} */ (ask("duties", { from_slot: slot, to_slot: slot }));
+export const askDuties = (slot) => ask("duties", { from_slot: slot, to_slot: slot });
 
 /** @param {{ state: string, validator: string, after: string | null }} question */
-export const askValidators = (question) => /** @type {Promise<ValidatorsPage>} */ (ask("validators", { ...question, limit: 100 }));
+export const askValidators = (question) => ask("validators", { ...question, limit: 100 });

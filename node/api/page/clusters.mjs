@@ -1,7 +1,7 @@
-// The clusters and their funds.
-import { askClusters } from "./answers.mjs";
-import { WORST, byId, fill, make, say, showMore } from "./elements.mjs";
-import { operators, plural, short } from "./words.mjs";
+// The clusters and their money.
+import { askClusters, askRewards } from "./answers.mjs";
+import { WORST, advice, aside, byId, fill, heading, item, para, say, showMore } from "./elements.mjs";
+import { operators, plain, plural, short } from "./words.mjs";
 /** @import { Cluster } from "./types.d.ts" */
 
 const LOW_DAYS = 30;
@@ -29,9 +29,9 @@ function block(one) {
   const { liquidated, runway_days: runway, balance, asset } = one;
   const title = liquidated ? "Liquidated" : runway !== null ? `${plural(runway, "day")} of runway` : balance ? "Pays no fees" : "Funds not read yet";
   const funds = balance ? `, ${Number((Number(balance) / 1e18).toPrecision(4))} ${asset}` : "";
-  const advice = days(one) < LOW_DAYS ? `Its owner must ${liquidated ? "reactivate it" : "deposit"}.` : "";
+  const remedy = days(one) < LOW_DAYS ? `Its owner must ${liquidated ? "reactivate it" : "deposit"}.` : "";
   const about = `${short(one.owner)} with ${operators(one.operators)}: ${plural(one.validators, "validator")}${funds}`;
-  return make("li", { "data-level": levelOf(one) }, make("h3", {}, title), make("p", { class: "advice" }, advice), make("p", {}, remarks(one)), make("p", { class: "aside" }, about));
+  return item(levelOf(one), heading(title), advice(remedy), para(remarks(one)), aside(about));
 }
 
 function show() {
@@ -44,6 +44,17 @@ function show() {
 export async function lookAtClusters() {
   clusters = (await askClusters()).clusters.sort((a, b) => days(a) - days(b));
   show();
+}
+
+/** @param {number} gwei */
+const eth = (gwei) => `${(gwei / 1e9).toFixed(6)} ETH`;
+
+export async function lookAtRewards() {
+  const { total: { gwei }, epochs } = await askRewards();
+  const unknown = epochs.filter(({ sums }) => sums?.unknown !== 0).length;
+  const losses = Object.entries(gwei?.lost_by_cause ?? {}).sort((a, b) => b[1] - a[1]).slice(0, WORST);
+  const lost = losses.map(([cause, sum]) => ` ${eth(sum)} lost: ${plain(cause)}.`).join("");
+  say("rewards-summary", `Last ${plural(epochs.length, "epoch")}, ${unknown} unknown${gwei ? `: ${eth(gwei.earned)} of ${eth(gwei.ideal)} earned` : ""}.${lost}`);
 }
 
 export function clusterFindings() {

@@ -1,6 +1,6 @@
 // What the record of a failed duty says in words: who led, who was missing, who was late. The rules are those of `capstan duty SLOT`.
 import { list, operators, plain, plural, seconds } from "./words.mjs";
-/** @import { Duty, Part, Reason, Times } from "./types.d.ts" */
+/** @import { Duty, Part, Reason, Story, Times } from "./types.d.ts" */
 
 /** How far behind the others is late, in microseconds: what a message needs around the world and back is less. */
 const LATE = 150_000;
@@ -111,8 +111,6 @@ function wrong(duty) {
   if (duty.disagreeing?.length) lines.push(`${operators(duty.disagreeing)}: signed something else than this node`);
   return lines;
 }
-
-/** @typedef {{ title: string, meaning: string, rows: [string, string[]][] }} Story */
 
 /** @param {Duty[]} alike @param {Record<string, Reason>} reasons @returns {Story} */
 function tell(alike, reasons) {

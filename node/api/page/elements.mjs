@@ -24,6 +24,15 @@ export function make(tag, attributes, ...children) {
   return element;
 }
 
+/** @param {string} tag @returns {(text: string) => Node} */
+const shape = (tag, attributes = {}) => (text) => make(tag, attributes, text);
+export const heading = shape("h3");
+export const para = shape("p");
+export const aside = shape("p", { class: "aside" });
+export const advice = shape("p", { class: "advice" });
+/** @param {string} level @param {(Node | string)[]} parts */
+export const item = (level, ...parts) => make("li", { "data-level": level }, ...parts);
+
 /** Makes `old` like `fresh` and touches only what differs, so that focus and selected text survive. @param {ChildNode} old @param {Node} fresh */
 function settle(old, fresh) {
   if (old.isEqualNode(fresh)) return;

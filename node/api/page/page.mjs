@@ -1,11 +1,10 @@
 // The operator's page: asks the node every slot and shows what it says. What texts mean is in words.mjs and duty.mjs.
 import { Refusal, askCommittees, askDuties, askPeers, askReasons, askSlots, askStatus, askValidators } from "./answers.mjs";
-import { clusterFindings, lookAtClusters } from "./clusters.mjs";
+import { clusterFindings, lookAtClusters, lookAtRewards } from "./clusters.mjs";
 import { stories } from "./duty.mjs";
-import { SHOWN, WORST, byId, fill, make, row, say, showMore } from "./elements.mjs";
+import { SHOWN, WORST, advice, aside, byId, fill, heading, item, make, para, row, say, showMore } from "./elements.mjs";
 import * as words from "./words.mjs";
-/** @import { Duty, Peer, Reason, Slot, Status, Validator } from "./types.d.ts" */
-/** @import { Fact, Judged } from "./words.mjs" */
+/** @import { Duty, Fact, Judged, Peer, Reason, Slot, Status, Validator } from "./types.d.ts" */
 
 /** Epochs of the grid; with the longest epochs they take two questions. */
 const EPOCHS = 4;
@@ -62,7 +61,7 @@ function showState() {
   document.title = `${headline}${operator} – Capstan`;
 }
 
-/** @param {Status | null} status @param {string | null} silence @param {boolean} isWell @returns {{ level: string, headline: string, reasons: string[] }} */
+/** @param {Status | null} status @param {string | null} silence @param {boolean} isWell */
 function judgeState(status, silence, isWell) {
   if (silence !== null) {
     const old = status ? [`What stands below is what it said at ${timeOf(seen.answeredAt)}.`] : [];
@@ -119,11 +118,11 @@ function showFailures(all, failures) {
   const parts = [`${words.count(submitted)} submitted`, ...(failed ? [`${words.count(failed)} failed`] : []), ...(running ? [`${words.count(running)} running`] : [])];
   say("duties-summary", submitted + failed + running === 0 ? "None in the last epochs." : `Last ${EPOCHS} epochs: ${parts.join(", ")}.`);
   const blocks = failures.map(({ reason, count, slots }) => {
-    const { meaning = "", advice = "" } = seen.reasons[reason] ?? {};
+    const { meaning = "", advice: remedy = "" } = seen.reasons[reason] ?? {};
     const more = slots.length > BUTTONS ? [`and ${slots.length - BUTTONS} more`] : [];
     const buttons = slots.slice(0, BUTTONS).flatMap((slot) => [slotButton(slot), " "]);
-    const title = make("h3", {}, `${words.count(count)} × ${words.plain(reason)}`);
-    return make("li", { "data-level": "watch" }, title, make("p", {}, meaning), make("p", { class: "advice" }, advice), make("p", { class: "slots" }, slots.length === 1 ? "Slot " : "Slots ", ...buttons, ...more));
+    const title = heading(`${words.count(count)} × ${words.plain(reason)}`);
+    return item("watch", title, para(meaning), advice(remedy), make("p", { class: "slots" }, slots.length === 1 ? "Slot " : "Slots ", ...buttons, ...more));
   });
   fill(byId("failures"), ...blocks);
 }
@@ -203,7 +202,7 @@ async function showSlot() {
   say("slot-title", `Slot ${slot}, about ${time}: ${problem || words.slotWords(seen.slots.get(slot))}`);
   const told = stories(duties, seen.reasons);
   const blocks = told.slice(0, SHOWN).map(({ title, meaning, rows }) =>
-    make("li", { "data-level": "watch" }, make("h4", {}, words.sentence(title)), make("p", {}, meaning), make("dl", {}, ...rows.map(([name, lines]) => row(name, lines)))),
+    item("watch", make("h4", {}, words.sentence(title)), para(meaning), make("dl", {}, ...rows.map(([name, lines]) => row(name, lines)))),
   );
   fill(byId("stories"), ...blocks);
 }
@@ -222,12 +221,12 @@ async function choose(slot) {
 function committeeBlock({ committee, level, words: said, absent }) {
   const members = committee.operators.map((one) => {
     const { level: of, words: how } = words.memberWords(one);
-    return make("li", { "data-level": of }, make("b", {}, `Operator ${one.operator}${one.own ? " (this node)" : ""}:`), ` ${how}`, make("meter", { value: one.took_part, max: one.duties || 1, "aria-hidden": "true" }));
+    return item(of, make("b", {}, `Operator ${one.operator}${one.own ? " (this node)" : ""}:`), ` ${how}`, make("meter", { value: one.took_part, max: one.duties || 1, "aria-hidden": "true" }));
   });
-  const who = absent.length > 0 && level !== "good" ? [make("p", { class: "advice" }, `Contact ${words.operators(absent)}.`)] : [];
-  const title = make("h3", {}, words.sentence(said));
-  const of = make("p", { class: "aside" }, `${words.plural(committee.validators, "validator")}, committee ${words.short(committee.committee_id)}`);
-  return make("li", { "data-level": level }, title, ...who, of, make("ul", { class: "members" }, ...members));
+  const who = absent.length > 0 && level !== "good" ? [advice(`Contact ${words.operators(absent)}.`)] : [];
+  const title = heading(words.sentence(said));
+  const of = aside(`${words.plural(committee.validators, "validator")}, committee ${words.short(committee.committee_id)}`);
+  return item(level, title, ...who, of, make("ul", { class: "members" }, ...members));
 }
 
 async function lookAtCommittees() {
@@ -256,9 +255,9 @@ let peers = [];
 function peerBlock(peer) {
   const fault = words.peerFault(peer);
   const name = [peer.agent, peer.node_version].filter(Boolean).join(", ") || "unnamed";
-  const title = make("h3", {}, fault ? words.sentence(fault) : words.plain(peer.state));
+  const title = heading(fault ? words.sentence(fault) : words.plain(peer.state));
   const where = [peer.direction, peer.address, peer.id].filter(Boolean).join(" · ");
-  return make("li", { "data-level": fault ? "watch" : "none" }, title, make("p", {}, name), make("p", { class: "aside" }, where));
+  return item(fault ? "watch" : "none", title, para(name), aside(where));
 }
 
 async function lookAtPeers() {
@@ -279,7 +278,7 @@ function showPeers() {
 function validatorBlock({ public_key, index, state, because }) {
   const line = make("p", { class: "validator" }, make("b", {}, index === null ? "no number yet" : String(index)), " ", make("code", {}, public_key), " ", make("span", {}, words.plain(state)));
   // that a validator is well needs no cause
-  return make("li", { "data-level": words.BAD_STATES.includes(state) ? "watch" : "none" }, line, ...(state === "ready" ? [] : [make("p", { class: "aside" }, because)]));
+  return item(words.BAD_STATES.includes(state) ? "watch" : "none", line, ...(state === "ready" ? [] : [aside(because)]));
 }
 
 /** @param {Status} status */
@@ -374,6 +373,7 @@ async function look() {
     part("duties", () => (status.slot > 0 ? lookAtSlots(status.slot) : say("duties-summary", "None yet."))),
     part("committees", lookAtCommittees),
     part("clusters", lookAtClusters),
+    part("rewards", lookAtRewards),
     part("peers", lookAtPeers),
     part("validators", () => lookAtValidators(status)),
   ]);

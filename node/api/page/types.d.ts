@@ -80,6 +80,16 @@ export interface Committee {
   operators: Member[];
 }
 
+export interface Sums {
+  unknown: number;
+  gwei: { earned: number; ideal: number; lost_by_cause: Record<string, number> } | null;
+}
+
+export interface Rewards {
+  total: Sums;
+  epochs: { sums: Sums | null }[];
+}
+
 export interface Cluster {
   owner: string;
   operators: number[];
@@ -150,3 +160,27 @@ export interface Duty {
   disagreeing?: number[];
   beacon_answer?: string | null;
 }
+
+/** By the route below /v1/. */
+export interface Answers {
+  status: Status;
+  peers: { peers: Peer[] };
+  committees: { committees: Committee[] };
+  clusters: { clusters: Cluster[] };
+  rewards: Rewards;
+  reasons: { reasons: Record<string, Reason> };
+  slots: { slots: Slot[] };
+  duties: { duties: Duty[] };
+  validators: ValidatorsPage;
+}
+
+// What the page makes of them.
+
+/** `bad` costs duties now, `watch` may soon, `none` says neither good nor bad. */
+export type Level = "bad" | "watch" | "good" | "none";
+export type Judged = { committee: Committee, level: Level, words: string, absent: number[] };
+/** `isDetail`: only for who looks closer. */
+export type Fact = { name: string, text: string, level: Level, isDetail?: boolean };
+/** `place` is the section that has more. */
+export type Finding = { text: string, place?: string };
+export type Story = { title: string, meaning: string, rows: [string, string[]][] };

@@ -1,7 +1,5 @@
 // What the answers mean, in words: numbers as people read them, and the judgement of what needs a look. Everything here is pure.
-/** @import { Committee, Member, Peer, Slot, Status } from "./types.d.ts" */
-
-/** `bad` costs duties now, `watch` may soon, `none` says neither good nor bad. @typedef {"bad" | "watch" | "good" | "none"} Level */
+/** @import { Committee, Fact, Finding, Judged, Level, Member, Peer, Slot, Status } from "./types.d.ts" */
 
 const format = new Intl.NumberFormat("en");
 
@@ -93,8 +91,6 @@ function absent({ operators: all, taking_part }) {
   return byPresence.slice(0, Math.max(0, all.length - taking_part)).map((one) => one.operator);
 }
 
-/** @typedef {{ committee: Committee, level: Level, words: string, absent: number[] }} Judged */
-
 /** @param {Committee} committee @returns {Judged} */
 export function judge(committee) {
   const { operators: all, quorum, taking_part: present } = committee;
@@ -172,8 +168,6 @@ export function statesInUse(byState) {
 }
 
 // --- The chain, the clock and the guards
-
-/** `isDetail`: only for who looks closer. @typedef {{ name: string, text: string, level: Level, isDetail?: boolean }} Fact */
 
 /** @param {Status} status @returns {Fact} */
 function registryFact({ registry = {}, safety }) {
@@ -288,8 +282,6 @@ export function facts(status) {
 }
 
 // --- The answer at a glance
-
-/** `place` is the section that has more. @typedef {{ text: string, place?: string }} Finding */
 
 /**
  * What deserves a look although the node may be ready.

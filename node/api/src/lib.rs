@@ -25,6 +25,7 @@ mod peers;
 mod probes;
 mod proposals;
 mod reasons;
+mod rewards;
 mod routes;
 mod safety;
 mod series;
@@ -52,6 +53,11 @@ pub use go_node::{Identity, Problems};
 pub use go_validators::{OnChain, RegisteredValidator};
 pub use peers::{Peer, Peers};
 pub use reasons::{Reason, Reasons};
+pub use rewards::sums::{
+    Amounts, BlockRewards, ClusterRewards, EpochRewards, Rewards, Sums, ValidatorRewards,
+};
+pub use rewards::table::{RewardTable, ether};
+pub use rewards::{REWARDS_DELAY, RewardsQuery};
 pub use server::{Opener, Server, ServerError, connections};
 pub use slots::{SlotSummary, Slots};
 pub use validators::{MAX_VALIDATORS, VALIDATOR_STATES};

@@ -13,8 +13,8 @@ use crate::http::node::Node;
 use crate::series::{by, count, gauge, gauges};
 use crate::view::NodeView;
 use crate::{
-    beacon_nodes, clusters, committees, counters, events, figures, forks, go_metrics, health, safety, signer,
-    standby, validators,
+    beacon_nodes, clusters, committees, counters, events, figures, forks, go_metrics, health, rewards,
+    safety, signer, standby, validators,
 };
 
 const CONTENT_TYPE: &str = "application/openmetrics-text; version=1.0.0; charset=utf-8";
@@ -50,6 +50,7 @@ pub(crate) async fn answer<V: NodeView>(node: Node<V>) -> Result<Metrics, Refusa
         recent.proposals.register(registry, &status, &counted);
         validators::register(registry, &view.validators());
         clusters::register(registry, &view.clusters());
+        rewards::register(registry, view.newest_rewards());
         events::register(registry, view.events());
         committees::register(registry, &recent.committees);
         let mut text = String::new();

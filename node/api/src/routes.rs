@@ -7,7 +7,8 @@ use crate::http::params::{IgnoredParams, NoParams};
 use crate::http::table::RouteTable;
 use crate::view::NodeView;
 use crate::{
-    checkpoints, clusters, decideds, duties, go_node, metrics, operators, probes, slots, stakes, validators,
+    checkpoints, clusters, decideds, duties, go_node, metrics, operators, probes, rewards, slots, stakes,
+    validators,
 };
 
 /// What monitoring systems and service managers ask.
@@ -37,6 +38,11 @@ pub(crate) fn all<V: NodeView>() -> RouteTable<V> {
         })
         .get("/v1/duties", "The duties of up to 64 slots", duties::answer)
         .get("/v1/slots", "How many duties of up to 64 slots ended how", slots::answer)
+        .get(
+            "/v1/rewards",
+            "What validators earned against the ideal, and what was lost why",
+            rewards::answer,
+        )
         .get("/v1/reasons", "Why duties fail, and what to do", async |node: Node<V>, NoParams {}| {
             Ok(Json(node.view.reasons()))
         })

@@ -7,7 +7,7 @@ use api_client::Stake;
 use api_client::Status;
 use api_client::Validator;
 use journal::{DutyRecord, Figures};
-use types::{PublicKeyBytes, Slot};
+use types::{Epoch, PublicKeyBytes, Slot};
 
 use crate::checkpoints::Checkpoints;
 use crate::clusters::Cluster;
@@ -17,6 +17,8 @@ use crate::go_node::{Identity, Problems};
 use crate::go_validators::RegisteredValidator;
 use crate::peers::Peers;
 use crate::reasons::Reasons;
+use crate::rewards::RewardsQuery;
+use crate::rewards::sums::{Rewards, Sums};
 
 /// What the node tells. Asked on every request; answers come from memory, or from the journal for older duties.
 pub trait NodeView: Send + Sync + 'static {
@@ -83,6 +85,16 @@ pub trait NodeView: Send + Sync + 'static {
     /// Why it cannot yet.
     fn checkpoints(&self) -> Result<Option<Arc<dyn Checkpoints>>, String> {
         Ok(None)
+    }
+
+    /// The rewards of one epoch. Reads the disk.
+    fn rewards(&self, epoch: Epoch, _: &RewardsQuery) -> Rewards {
+        Rewards::unknown(epoch, 0, "this node keeps no accounts".to_owned())
+    }
+
+    /// The newest epoch whose rewards were asked for since the start.
+    fn newest_rewards(&self) -> Option<(Epoch, Sums)> {
+        None
     }
 
     /// The event log.

@@ -27,6 +27,7 @@ use crate::commands::operator_register::{self, OperatorRegisterArgs};
 use crate::commands::operator_show::{self, OperatorShowArgs};
 use crate::commands::operators::{self, OperatorsArgs};
 use crate::commands::registry::{self, RegistryCommand};
+use crate::commands::rewards::{self, RewardsArgs};
 use crate::commands::run::{self, RunArgs};
 use crate::commands::signer::{self, SignerArgs};
 use crate::commands::staking_help;
@@ -116,6 +117,8 @@ pub enum Command {
     Duty(Box<DutyArgs>),
     /// How the duties of many slots went
     Duties(Box<DutiesArgs>),
+    /// What validators earned against the ideal, and what each failure cost
+    Rewards(Box<RewardsArgs>),
     /// The event log: read or follow it, look after webhooks and NATS
     Events(Box<EventsArgs>),
     /// The signing history: account, export and import (EIP-3076)
@@ -244,6 +247,7 @@ impl Cli {
             Command::Validators(args) => block_on(validators::run(&args, out)),
             Command::Duty(args) => block_on(duty::run_slot(&args, out)),
             Command::Duties(args) => block_on(duty::run_range(&args, out)),
+            Command::Rewards(args) => block_on(rewards::run(&args, out)),
             Command::Events(args) => block_on(events::run(&args, out)),
             Command::History(command) => block_on(history::run(command, out)),
             Command::Checkpoint(command) => block_on(checkpoint::run(command, out)),

@@ -14,5 +14,6 @@ pub(crate) mod payloads;
 pub(crate) mod preferences;
 pub(crate) mod queues;
 pub(crate) mod registrations;
+pub(crate) mod rewards;
 pub(crate) mod submissions;
 pub(crate) mod validators;

@@ -124,8 +124,9 @@ impl Node {
     /// Remembers a failure, if it is the node's fault, and wakes its supervisor.
     pub fn note_failure(&self, call: Call, error: &CallError) {
         let is_answer = matches!(error, CallError::Status { .. });
-        // No duty needs the stakes, and the queues are slow on healthy nodes too.
-        if call != Call::Stakes && error.blames_node() && !(is_answer && call.is_refused_with_any_status()) {
+        // No duty needs stakes or earnings, and they are slow on healthy nodes too.
+        let is_needed = !matches!(call, Call::Stakes | Call::Earnings);
+        if is_needed && error.blames_node() && !(is_answer && call.is_refused_with_any_status()) {
             self.health().note_failure(format!("{call}: {error}"));
             self.trouble.notify_one();
         }

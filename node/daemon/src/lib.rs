@@ -16,6 +16,7 @@ mod lock_wait;
 pub mod logging;
 mod ports;
 mod readiness;
+pub mod rewards;
 pub mod setup;
 pub mod tasks;
 pub mod view;

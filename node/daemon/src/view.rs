@@ -83,6 +83,8 @@ pub struct Known {
     pub signer: Option<Arc<dyn signer::RemoteSigner>>,
     /// Funds and fees.
     pub accounting: Accounting,
+    /// What its validators earned.
+    pub rewards: crate::rewards::Books,
     /// Those that it takes and serves.
     pub checkpoints: Checkpoints,
     /// The text of own blocks.
@@ -339,6 +341,18 @@ impl NodeView for View {
     fn checkpoints(&self) -> Result<Option<Arc<dyn api::Checkpoints>>, String> {
         let known = self.known.load_full().ok_or("the node is starting: ask again")?;
         Ok(known.checkpoints.served(&known.registry, &known.peer_id))
+    }
+
+    fn rewards(&self, epoch: types::Epoch, query: &api::RewardsQuery) -> api::Rewards {
+        let Some(known) = self.known.load_full() else {
+            return api::Rewards::unknown(epoch, 0, "the node is starting".to_owned());
+        };
+        let began = known.clock.start_of(known.clock.rules().network.first_slot(epoch));
+        known.rewards.read(epoch, began / 1_000, query)
+    }
+
+    fn newest_rewards(&self) -> Option<(types::Epoch, api::Sums)> {
+        self.known.load_full()?.rewards.newest()
     }
 
     fn events(&self) -> Option<&api::Events> {

@@ -35,6 +35,7 @@ use crate::keys::network_key::KeyLock;
 use crate::lifecycle::Tasks;
 use crate::lock_wait::when_free;
 use crate::ports::Ports;
+use crate::rewards;
 use crate::setup::{Setup, key_text};
 use crate::tasks::accounting::Accounting;
 use crate::tasks::ceremonies;
@@ -204,6 +205,7 @@ async fn start_tasks(
         selection: selection.clone(),
         signer,
         accounting: accounting.clone(),
+        rewards: rewards::Books::new(&setup.config.data_dir, setup.config.beacon.read_rewards),
         checkpoints,
         graffiti: setup.config.proposals.graffiti.clone(),
     })));
@@ -211,6 +213,7 @@ async fn start_tasks(
     tasks.open("registry", STOP_TIMEOUT, |stop| async move {
         Box::pin(stop.run_until_cancelled(follower.run())).await.unwrap_or(Ok(())).map_err(Into::into)
     });
+    tasks.open("rewards", STOP_TIMEOUT, |stop| rewards::run(Arc::clone(&view), stop));
     tasks.open("accounting", STOP_TIMEOUT, |stop| {
         let rules = || Arc::clone(&setup.rules);
         let stakes = accounting.clone().follow_stakes(

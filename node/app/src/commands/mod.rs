@@ -25,6 +25,7 @@ pub mod operator_register;
 pub mod operator_show;
 pub mod operators;
 pub mod registry;
+pub mod rewards;
 pub mod run;
 pub mod signer;
 pub(crate) mod staking_help;

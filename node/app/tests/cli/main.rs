@@ -15,6 +15,7 @@ mod migration;
 mod node;
 mod registry;
 mod released;
+mod rewards;
 mod run;
 mod staking;
 mod standby;

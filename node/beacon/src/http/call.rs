@@ -83,11 +83,13 @@ pub enum Call {
     Stakes,
     /// `POST /eth/v1/beacon/rewards/attestations/{epoch}`
     Rewards,
+    /// All of `/eth/v1/beacon/rewards`, with the headers and proposers of past epochs, for the accounts of what validators earned
+    Earnings,
 }
 
 impl Call {
     /// Every kind, in the order of the enum: for tables and metrics.
-    pub const ALL: [Self; 37] = [
+    pub const ALL: [Self; 38] = [
         Self::Genesis,
         Self::Spec,
         Self::Version,
@@ -125,6 +127,7 @@ impl Call {
         Self::Events,
         Self::Stakes,
         Self::Rewards,
+        Self::Earnings,
     ];
 
     /// The label used in logs, errors and metrics.
@@ -168,6 +171,7 @@ impl Call {
             Self::Events => "events",
             Self::Stakes => "stakes",
             Self::Rewards => "rewards",
+            Self::Earnings => "earnings",
         }
     }
 
@@ -248,6 +252,7 @@ impl Call {
             | Self::BlockVotes
             | Self::Events
             | Self::Stakes
+            | Self::Earnings
             | Self::Rewards => false,
         }
     }
@@ -357,6 +362,7 @@ impl Budgets {
             Call::RegisterValidators | Call::PrepareProposers | Call::SubmitExit => self.common,
             Call::AttesterDuties | Call::SyncDuties | Call::ProposerDuties | Call::PtcDuties => self.duties,
             Call::Validators | Call::Committees | Call::Liveness | Call::Stakes | Call::Rewards => self.bulk,
+            Call::Earnings => self.bulk,
             Call::AttestationData | Call::Header | Call::Aggregate | Call::Contribution => self.data,
             Call::PayloadAttestationData | Call::Payload => self.data,
             Call::ProduceBlock => self.block,

@@ -18,6 +18,7 @@ mod prysm;
 mod reads;
 mod refusals;
 mod registrations;
+mod rewards;
 mod submit;
 mod support;
 mod thin_chain;

@@ -131,6 +131,7 @@ pub const KEYS: &[Key] = &[
     Key::new("beacon.urls", Kind::Urls(&["http", "https"])).required().flag("beacon-url"),
     Key::new("beacon.agreement", Kind::Number(1, 16)).or("1"),
     Key::new("beacon.read_queues", YES_NO).or("true"),
+    Key::new("beacon.read_rewards", YES_NO).or("true"),
     Key::new("operator.key_file", Kind::Path).required().flag("operator-key-file"),
     Key::new("operator.password_file", Kind::Path).flag("operator-password-file"),
     Key::new("operator.public_key", Kind::Text),

@@ -109,6 +109,8 @@ pub struct BeaconSection {
     pub agreement: u8,
     /// Whether the queues of deposits, consolidations and withdrawals are read for the runway.
     pub read_queues: bool,
+    /// Whether they are asked what the validators earned.
+    pub read_rewards: bool,
 }
 
 /// `[operator]`

@@ -1,0 +1,126 @@
+//! `capstan rewards` and `/metrics` against the API of a node in epoch 602.
+
+use std::sync::Arc;
+
+use api::{
+    Amounts, ClusterRewards, EpochRewards, NodeView, Rewards, RewardsQuery, Server, Status, Sums, Validator,
+    ViewError,
+};
+use journal::DutyRecord;
+use tokio::runtime::Runtime;
+use types::{Address, Epoch, Slot};
+
+use crate::support::Place;
+
+/// Every epoch loses 13 gwei, but 599 is unknown for a stranger's reason.
+struct Node {
+    newest: Sums,
+}
+
+fn sums() -> Sums {
+    let (lost_by_cause, lost_by_operator) = ([("not_decided".to_owned(), 13)].into(), [(4, 9)].into());
+    Sums::of_one(Some(Amounts {
+        earned: -3,
+        attestations: -3,
+        ideal: 10,
+        lost_by_cause,
+        lost_by_operator,
+        ..Amounts::default()
+    }))
+}
+
+impl NodeView for Node {
+    async fn status(&self) -> Status {
+        Status { slot: 602 * 8, slots_per_epoch: 8, ..Status::default() }
+    }
+
+    fn validators(&self) -> Vec<Validator> {
+        Vec::new()
+    }
+
+    fn duties(&self, _: Slot) -> Result<Vec<DutyRecord>, ViewError> {
+        Ok(Vec::new())
+    }
+
+    fn rewards(&self, epoch: Epoch, query: &RewardsQuery) -> Rewards {
+        if epoch == Epoch(599) || !query.admits_cluster(Address::ZERO, &[1, 4]) {
+            return Rewards::unknown(epoch, 0, "=cmd|\"a\";=1\n\u{1b}[2J".to_owned());
+        }
+        Rewards {
+            total: sums(),
+            epochs: vec![EpochRewards {
+                epoch: epoch.get(),
+                is_final: true,
+                sums: Some(sums()),
+                ..EpochRewards::default()
+            }],
+            clusters: vec![ClusterRewards { owner: "0xab".to_owned(), operators: vec![1, 4], sums: sums() }],
+            ..Rewards::default()
+        }
+    }
+
+    fn newest_rewards(&self) -> Option<(Epoch, Sums)> {
+        Some((Epoch(600), self.newest.clone()))
+    }
+}
+
+fn start(newest: Sums) -> (Runtime, String) {
+    let _ = rustls::crypto::aws_lc_rs::default_provider().install_default();
+    let runtime = tokio::runtime::Builder::new_multi_thread().worker_threads(1).enable_all().build().unwrap();
+    let server = runtime.block_on(Server::bind("127.0.0.1:0".parse().unwrap())).unwrap();
+    let url = format!("http://{}", server.address());
+    runtime.spawn(server.serve(Arc::new(Node { newest }), std::future::pending()));
+    (runtime, url)
+}
+
+fn run(url: &str, words: &str) -> (i32, String) {
+    let ended =
+        Place::new().run(&format!("rewards --api-url {url} {words}").split_whitespace().collect::<Vec<_>>());
+    (ended.code, ended.stdout)
+}
+
+#[test]
+fn a_long_time_is_asked_for_in_parts_and_unknown_epochs_are_in_no_sum() {
+    let (_runtime, url) = start(sums());
+    let all: Rewards = serde_json::from_str(&run(&url, "--from-epoch 0 --json").1).unwrap();
+    assert!(all.epochs.iter().map(|one| one.epoch).eq(0..=600));
+    assert_eq!((all.total.known, all.clusters[0].sums.gwei.as_ref().unwrap().earned), (600, -1_800));
+    let (_, text) = run(&url, "--epochs 3");
+    assert!(
+        text.starts_with("epochs 598 to 600: earned -0.000000006 of 0.000000020 ETH, lost 0.000000026\n"),
+        "{text}"
+    );
+    assert!(text.contains("1 of 3 epochs") && text.contains("not_decided  0.000000026"), "{text}");
+    assert!(run(&url, "--operator 7").1.contains("no rewards are known"));
+    assert!(run(&url, "--from-epoch 601").1.contains("can be known yet"));
+    assert_eq!([run(&url, "--owner 0x12").0, run(&url, "--csv --json").0], [1, 2]);
+}
+
+#[test]
+fn a_spreadsheet_gets_numbers_empty_cells_and_no_formula() {
+    let (_runtime, url) = start(sums());
+    let (_, text) = run(&url, "--epochs 2 --csv");
+    let rows: Vec<_> = text.lines().map(|row| row.splitn(3, ',').last().unwrap()).collect();
+    let known = "-0.000000003,0.000000010,0.000000013,-0.000000003,0.000000000,0.000000000,0,\"final\"";
+    assert_eq!(rows[1..], [",,,,,,,\"'=cmd|\"\"a\"\",=1  [2J\"", known]);
+    let (_, text) = run(&url, "--epochs 2 --csv --by operator");
+    assert!(
+        text.ends_with(
+            "\n1,0.000000000,0.000000013,0.000000010,1\n4,0.000000009,0.000000013,0.000000010,1\n"
+        ),
+        "{text}"
+    );
+}
+
+#[test]
+fn metrics_have_no_amounts_for_an_unknown_epoch() {
+    let series = |newest| {
+        let (runtime, url) = start(newest);
+        let text =
+            runtime.block_on(async { reqwest::get(format!("{url}/metrics")).await?.text().await }).unwrap();
+        text.lines().filter_map(|line| line.strip_prefix("capstan_rewards_")).collect::<Vec<_>>().join(", ")
+    };
+    assert_eq!(series(Sums::of_one(None)), "epoch 600, known 0");
+    let amounts = "earned_gwei -3, ideal_gwei 10, lost_gwei{cause=\"not_decided\"} 13, lost_by_operator_gwei{operator=\"4\"} 9";
+    assert_eq!(series(sums()), format!("epoch 600, known 1, {amounts}"));
+}

@@ -1,0 +1,265 @@
+//! What validators earned: `/eth/v1/beacon/rewards`, and the headers that say on which branch.
+//!
+//! The answers about one epoch fit together only if they are of one branch, and a node that is behind takes the votes that it has not seen for
+//! missed. So there is no failover between questions: a [`RewardSource`] is one node.
+
+mod rounding;
+
+use crate::http::call::Call;
+use crate::http::error::{BeaconError, CallError, NodeName};
+use crate::http::json::{encode, read_json};
+use crate::http::quoted::Quoted;
+use crate::http::{Reply, Request};
+use crate::node::Node;
+use crate::nodes::BeaconNodes;
+use serde::de::{DeserializeOwned, Error};
+use serde::{Deserialize, Deserializer};
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use tokio::time::Instant;
+use types::{Epoch, Root, Slot, ValidatorIndex};
+
+const CALL: Call = Call::Earnings;
+/// More than one duty can earn or cost: 4,398 ETH. Below it, no sum over all validators of an epoch overflows.
+const MAX_GWEI: u64 = 1 << 42;
+
+/// The rewards for one attestation in gwei; a penalty is negative.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Deserialize)]
+pub struct VoteRewards {
+    /// For the source.
+    #[serde(deserialize_with = "gwei")]
+    pub source: i64,
+    /// For the target.
+    #[serde(deserialize_with = "gwei")]
+    pub target: i64,
+    /// For the head.
+    #[serde(deserialize_with = "gwei")]
+    pub head: i64,
+    /// The inactivity penalty.
+    #[serde(deserialize_with = "gwei")]
+    pub inactivity: i64,
+}
+
+impl VoteRewards {
+    /// All four together.
+    #[must_use]
+    pub const fn total(self) -> i64 {
+        self.source.saturating_add(self.target).saturating_add(self.head).saturating_add(self.inactivity)
+    }
+}
+
+/// The attestation rewards of one epoch.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct AttestationRewards {
+    /// What a perfect attestation earned, by effective balance in gwei. Prysm leaves out those above 32 ETH.
+    pub ideal: BTreeMap<u64, VoteRewards>,
+    /// What the validators earned.
+    pub earned: BTreeMap<ValidatorIndex, VoteRewards>,
+}
+
+/// A block's place in the chain.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct BlockHeader {
+    /// Its root.
+    pub root: Root,
+    /// Its slot.
+    pub slot: Slot,
+    /// The block before it.
+    pub parent: Root,
+    /// Who proposed it.
+    pub proposer: ValidatorIndex,
+}
+
+/// One beacon node, to be asked for rewards. No failure here counts against the node: duties do not need these answers.
+#[derive(Debug, Clone)]
+pub struct RewardSource {
+    nodes: BeaconNodes,
+    node: Arc<Node>,
+}
+
+impl BeaconNodes {
+    /// The usable nodes, the one that duties prefer last: a question for rewards can keep a node busy for seconds.
+    ///
+    /// # Errors
+    /// No node is usable.
+    pub fn reward_sources(&self) -> Result<Vec<RewardSource>, BeaconError> {
+        let source = |node| RewardSource { nodes: self.clone(), node };
+        Ok(self.usable(CALL)?.into_iter().rev().map(source).collect())
+    }
+}
+
+impl RewardSource {
+    /// The node's name, without secrets.
+    #[must_use]
+    pub fn name(&self) -> &NodeName {
+        &self.node.name
+    }
+
+    /// The header of `head`, of a slot on the node's branch, or of a root; `None` if the node has no such block.
+    ///
+    /// # Errors
+    /// See [`CallError`].
+    pub async fn header(&self, block: String) -> Result<Option<BlockHeader>, CallError> {
+        match self.ask::<HeaderJson>(Request::get(format!("/eth/v1/beacon/headers/{block}"))).await {
+            Ok(HeaderJson { root, header: SignedJson { message } }) => Ok(Some(BlockHeader {
+                root,
+                slot: Slot(message.slot.0),
+                parent: message.parent_root,
+                proposer: ValidatorIndex(message.proposer_index.0),
+            })),
+            Err(error) if error.is_not_found() => Ok(None),
+            Err(error) => Err(error),
+        }
+    }
+
+    /// What these validators' attestations of an epoch earned; known when the epoch after it has ended. No validators, no call.
+    ///
+    /// # Errors
+    /// See [`CallError`].
+    pub async fn attestation_rewards(
+        &self,
+        epoch: Epoch,
+        validators: &[ValidatorIndex],
+    ) -> Result<AttestationRewards, CallError> {
+        // An empty list would ask for every validator of the chain.
+        if validators.is_empty() {
+            return Ok(AttestationRewards::default());
+        }
+        let answer: AttestationsJson =
+            self.ask(post(format!("/eth/v1/beacon/rewards/attestations/{epoch}"), validators)?).await?;
+        let ideal = answer.ideal_rewards.into_iter().map(|one| (one.effective_balance.0, one.rewards));
+        let earned =
+            answer.total_rewards.into_iter().map(|one| (ValidatorIndex(one.validator_index.0), one.rewards));
+        let mut rewards = AttestationRewards { ideal: ideal.collect(), earned: earned.collect() };
+        rounding::round_down(&mut rewards);
+        Ok(rewards)
+    }
+
+    /// What a block paid to each member of the sync committee, or took from it, in gwei.
+    ///
+    /// # Errors
+    /// See [`CallError`].
+    pub async fn sync_rewards(&self, block: Root) -> Result<BTreeMap<ValidatorIndex, i64>, CallError> {
+        let members: Vec<MemberJson> =
+            self.ask(post(format!("/eth/v1/beacon/rewards/sync_committee/{block}"), &[])?).await?;
+        if members.is_empty() {
+            return Err(CallError::malformed("a sync committee without members"));
+        }
+        Ok(members.into_iter().map(|one| (ValidatorIndex(one.validator_index.0), one.reward)).collect())
+    }
+
+    /// What the beacon chain paid for a block, in gwei.
+    ///
+    /// # Errors
+    /// See [`CallError`].
+    pub async fn block_reward(&self, block: &BlockHeader) -> Result<i64, CallError> {
+        let path = format!("/eth/v1/beacon/rewards/blocks/{}", block.root);
+        let answer: BlockJson = self.ask(Request::get(path)).await?;
+        if answer.proposer_index.0 != block.proposer.0 || answer.total < 0 {
+            return Err(CallError::Malformed(format!("not the reward for block {}", block.root)));
+        }
+        Ok(answer.total)
+    }
+
+    /// Who was to propose in each slot of an epoch. Not every client tells that of the past.
+    ///
+    /// # Errors
+    /// See [`CallError`].
+    pub async fn proposers(&self, epoch: Epoch) -> Result<BTreeMap<Slot, ValidatorIndex>, CallError> {
+        let duties: Vec<ProposerJson> =
+            self.ask(Request::get(format!("/eth/v1/validator/duties/proposer/{epoch}"))).await?;
+        Ok(duties.into_iter().map(|one| (Slot(one.slot.0), ValidatorIndex(one.validator_index.0))).collect())
+    }
+
+    async fn ask<T: DeserializeOwned>(&self, request: Request) -> Result<T, CallError> {
+        let deadline = Instant::now() + self.nodes.budget(CALL).total;
+        let read = |reply: &Reply| match read_json::<AnswerJson<T>>(reply)? {
+            AnswerJson { execution_optimistic: Some(true), .. } => Err(CallError::Optimistic),
+            AnswerJson { data, .. } => Ok(data),
+        };
+        self.nodes.supervision().ask(&self.node, CALL, &request, deadline, read).await
+    }
+}
+
+fn post(path: String, validators: &[ValidatorIndex]) -> Result<Request, CallError> {
+    let indices: Vec<Quoted> = validators.iter().map(|index| Quoted(index.0)).collect();
+    Ok(Request::post(path, encode(CALL, &indices).map_err(CallError::malformed)?))
+}
+
+fn gwei<'de, D: Deserializer<'de>>(deserializer: D) -> Result<i64, D::Error> {
+    #[derive(Deserialize)]
+    #[serde(untagged)]
+    enum Signed {
+        Text(String),
+        Number(i64),
+    }
+    let amount = match Signed::deserialize(deserializer)? {
+        Signed::Text(text) => text.parse().ok(),
+        Signed::Number(number) => Some(number),
+    };
+    amount.filter(|gwei: &i64| gwei.unsigned_abs() < MAX_GWEI).ok_or_else(|| D::Error::custom("not a reward"))
+}
+
+#[derive(Deserialize)]
+struct AnswerJson<T> {
+    execution_optimistic: Option<bool>,
+    data: T,
+}
+
+#[derive(Deserialize)]
+struct HeaderJson {
+    root: Root,
+    header: SignedJson,
+}
+
+#[derive(Deserialize)]
+struct SignedJson {
+    message: MessageJson,
+}
+
+#[derive(Deserialize)]
+struct MessageJson {
+    slot: Quoted,
+    proposer_index: Quoted,
+    parent_root: Root,
+}
+
+#[derive(Deserialize)]
+struct AttestationsJson {
+    ideal_rewards: Vec<IdealJson>,
+    total_rewards: Vec<EarnedJson>,
+}
+
+#[derive(Deserialize)]
+struct IdealJson {
+    effective_balance: Quoted,
+    #[serde(flatten)]
+    rewards: VoteRewards,
+}
+
+#[derive(Deserialize)]
+struct EarnedJson {
+    validator_index: Quoted,
+    #[serde(flatten)]
+    rewards: VoteRewards,
+}
+
+#[derive(Deserialize)]
+struct MemberJson {
+    validator_index: Quoted,
+    #[serde(deserialize_with = "gwei")]
+    reward: i64,
+}
+
+#[derive(Deserialize)]
+struct BlockJson {
+    proposer_index: Quoted,
+    #[serde(deserialize_with = "gwei")]
+    total: i64,
+}
+
+#[derive(Deserialize)]
+struct ProposerJson {
+    validator_index: Quoted,
+    slot: Quoted,
+}

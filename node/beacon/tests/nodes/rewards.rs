@@ -1,0 +1,81 @@
+//! Rewards, each question of one node.
+
+use crate::support::*;
+use beacon::{BeaconNodes, BlockHeader, CallError, RewardSource};
+use serde_json::{Value, json};
+use types::{Epoch, Root, Slot, ValidatorIndex};
+
+const ATTESTATIONS: &str = "/eth/v1/beacon/rewards/attestations/5";
+const SEVEN: ValidatorIndex = ValidatorIndex(7);
+
+async fn source(node: &FakeNode) -> (BeaconNodes, RewardSource) {
+    let (nodes, _) = BeaconNodes::connect(&settings(&[node]), ANYTHING).await.unwrap();
+    let source = nodes.reward_sources().unwrap().remove(0);
+    (nodes, source)
+}
+
+fn answer(data: &Value) -> Answer {
+    Answer::ok(&json!({ "execution_optimistic": false, "data": data }).to_string())
+}
+
+/// Validator 7 has 32 ETH and a wrong head; `reward` is that of each part for so many ETH.
+fn attestations(reward: impl Fn(u64) -> u64) -> Answer {
+    let row = |ether: u64| {
+        let gwei = reward(ether).to_string();
+        json!({ "effective_balance": (ether * 1_000_000_000).to_string(), "source": gwei, "target": gwei, "head": gwei, "inactivity": "0" })
+    };
+    let gwei = reward(32).to_string();
+    let earned =
+        json!({ "validator_index": "7", "source": gwei, "target": gwei, "head": "0", "inactivity": "-3" });
+    answer(&json!({ "ideal_rewards": (0..=2048).map(row).collect::<Vec<_>>(), "total_rewards": [earned] }))
+}
+
+#[tokio::test]
+async fn rewards_are_rounded_down_as_on_the_chain_however_the_node_rounds() {
+    let node = FakeNode::start().await;
+    let (_nodes, source) = source(&node).await;
+    for rate in [74_013_u64, 74_020, 74_031, 74_500, 137_999, 75_000] {
+        for half in [0, 500] {
+            node.on(ATTESTATIONS, attestations(|ether| (ether * rate + half) / 1_000));
+            let rewards = source.attestation_rewards(Epoch(5), &[SEVEN]).await.unwrap();
+            let on_chain = i64::try_from(32 * rate / 1_000).unwrap();
+            assert_eq!(rewards.earned[&SEVEN].total(), 2 * on_chain - 3, "{rate} {half}");
+            assert_eq!(rewards.ideal[&32_000_000_000].total(), 3 * on_chain, "{rate} {half}");
+        }
+    }
+}
+
+#[tokio::test]
+async fn what_cannot_be_trusted_is_an_error_and_costs_the_node_nothing() {
+    let node = FakeNode::start().await;
+    let (nodes, source) = source(&node).await;
+    let earned = |head: &str| {
+        let row =
+            json!({ "validator_index": "7", "source": "1", "target": "1", "head": head, "inactivity": "0" });
+        json!({ "ideal_rewards": [], "total_rewards": [row] })
+    };
+    let optimistic = json!({ "execution_optimistic": true, "data": earned("1") }).to_string();
+    let before = nodes.status().nodes[0].score;
+    for wrong in [
+        answer(&earned("-9223372036854775808")),
+        answer(&earned("1.5")),
+        Answer::ok(&optimistic),
+        Answer::Json(500, "{}".into()),
+    ] {
+        node.on(ATTESTATIONS, wrong);
+        source.attestation_rewards(Epoch(5), &[SEVEN]).await.unwrap_err();
+    }
+    assert_eq!(nodes.status().nodes[0].score, before);
+    source.attestation_rewards(Epoch(5), &[]).await.unwrap();
+    assert_eq!(node.seen(ATTESTATIONS).len(), 4, "nobody is not everybody");
+
+    let block =
+        BlockHeader { root: Root::repeat_byte(1), slot: Slot(9), parent: Root::ZERO, proposer: SEVEN };
+    let path = format!("/eth/v1/beacon/rewards/blocks/{}", block.root);
+    node.on(&path, answer(&json!({ "proposer_index": "7", "total": "41" })));
+    assert_eq!(source.block_reward(&block).await, Ok(41));
+    node.on(&path, answer(&json!({ "proposer_index": "8", "total": "41" })));
+    assert!(matches!(source.block_reward(&block).await, Err(CallError::Malformed(_))));
+    node.on(&format!("/eth/v1/beacon/rewards/sync_committee/{}", block.root), answer(&json!([])));
+    source.sync_rewards(block.root).await.unwrap_err();
+}
