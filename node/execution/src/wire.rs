@@ -43,6 +43,7 @@ pub struct Header {
     #[serde(default = "full_filter", deserialize_with = "filter")]
     logs_bloom: Bloom,
     gas_used: Option<U64>,
+    gas_limit: Option<U64>,
     transactions: Option<Vec<IgnoredAny>>,
 }
 
@@ -70,6 +71,11 @@ impl Header {
     /// Unix seconds.
     pub fn timestamp(&self) -> u64 {
         self.timestamp.to()
+    }
+
+    /// Its gas limit, if the client tells it.
+    pub fn gas_limit(&self) -> Option<u64> {
+        self.gas_limit.map(|gas| gas.to())
     }
 
     /// The bloom filter of its logs; every bit is set if it has none.

@@ -20,6 +20,7 @@ fn problems_are_graded_and_come_with_advice() {
         ("beacon events", "warning"),
         ("beacon liveness", "warning"),
         ("forks", "warning"),
+        ("gas limit", "skipped"),
         ("registration", "skipped"),
         ("lag", "skipped"),
         ("reachable", "skipped"),
@@ -52,5 +53,24 @@ fn a_pruned_client_fails_unless_another_one_has_the_history() {
         assert_eq!(finding(&report, "execution history")["grade"], "ok");
         assert_eq!(finding(&report, "history client")["grade"], grade);
         assert!(!report.to_string().contains("secret"), "{report}");
+    }
+}
+
+#[test]
+fn the_gas_limit_is_held_against_the_chains() {
+    let place = place_with(&node::start(), &node::start_chain(0, 300));
+    place.write("network.toml", include_str!("../../../types/samples/local.toml"), 0o644);
+    let config = std::fs::read_to_string(place.path("capstan.toml")).unwrap();
+    for (setting, grade, ours) in [("", "warning", "36000000"), ("gas_limit = 55000000", "ok", "55000000")] {
+        place.write("capstan.toml", &format!("{config}\n[proposals]\n{setting}"), 0o600);
+        let report: Value =
+            serde_json::from_str(&place.run(&["doctor", "--config", "capstan.toml", "--json"]).stdout)
+                .unwrap();
+        let found = finding(&report, "gas limit");
+        let detail = found["detail"].as_str().unwrap();
+        assert!(
+            found["grade"] == grade && detail.starts_with(ours) && detail.ends_with("60000000"),
+            "{found}"
+        );
     }
 }

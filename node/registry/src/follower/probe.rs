@@ -34,6 +34,8 @@ pub struct Probe {
     pub head: u64,
     /// When that was made, in Unix seconds.
     pub head_time: u64,
+    /// Its gas limit, if the client tells it.
+    pub gas_limit: Option<u64>,
     /// How long the request for it took.
     pub latency: Duration,
 }
@@ -63,7 +65,8 @@ impl Probe {
         {
             return Err(ProbeError::Unfit(RegistryError::NoContract { url: name, contract: rules.contract }));
         }
-        Ok(Self { client, name, syncing, lags, head: head.number(), head_time: head.timestamp(), latency })
+        let (head_time, gas_limit) = (head.timestamp(), head.gas_limit());
+        Ok(Self { client, name, syncing, lags, head: head.number(), head_time, gas_limit, latency })
     }
 
     /// Tests a history client, which is not asked for its head; returns its address without credentials.

@@ -159,6 +159,7 @@ impl Chain {
         let mut header = json!({
             "number": U64::from(number), "hash": block.hash, "parentHash": block.parent, "timestamp": U64::from(block.timestamp),
             "gasUsed": U64::from(transactions * 50_000), "transactions": vec![Root::ZERO; transactions],
+            "gasLimit": U64::from(60_000_000),
         });
         header["logsBloom"] = match if self.blind_blooms { Filters::Zero } else { block.filter } {
             Filters::True => json!(block.bloom),

@@ -2,6 +2,7 @@
 
 mod beacon_node;
 mod execution;
+mod gas_limit;
 mod machine;
 mod node;
 mod peers;
@@ -117,6 +118,7 @@ pub async fn run(args: &DoctorArgs, out: Output) -> anyhow::Result<()> {
 
     let status = node.status().await.ok().filter(is_ours);
     if let Some(key) = &key {
+        checks.push(gas_limit::check(config.proposals.gas_limit, &urls, &rules).await);
         checks.extend(standby::check(&config.standby, &rules, key, status.as_ref()).await);
         checks.extend(signer::check(&config, &rules, status.as_ref()).await);
         let running_as = status.as_ref().and_then(|status| status.operator.id);

@@ -1,0 +1,48 @@
+//! The gas limit that builders are told, against the chain's.
+
+use operator::DEFAULT_GAS_LIMIT;
+use registry::Probe;
+use types::NetworkRules;
+use url::Url;
+
+use super::report::{Finding, Grade};
+use crate::commands::CLIENT_TIMEOUT;
+
+/// Asks the first execution client that is at the head. `set` is `proposals.gas_limit`.
+pub(super) async fn check(set: Option<u64>, urls: &[Url], rules: &NetworkRules) -> Finding {
+    for url in urls {
+        if let Ok(Probe { gas_limit: Some(chain), lags: false, .. }) =
+            Probe::connect(url, rules, CLIENT_TIMEOUT).await
+        {
+            return compare(set, chain);
+        }
+    }
+    Grade::Skipped.of(
+        "gas limit",
+        "no execution client tells the chain's",
+        "get one to answer, and let it sync",
+    )
+}
+
+/// Far is more than a quarter of the chain's, either way.
+fn compare(set: Option<u64>, chain: u64) -> Finding {
+    let (ours, source) =
+        set.map_or((DEFAULT_GAS_LIMIT, "unless the committee signs another"), |set| (set, "as set"));
+    Grade::Warning.when(ours.abs_diff(chain) > chain / 4).of(
+        "gas limit",
+        format!("{ours} {source}; the chain's is {chain}"),
+        "your blocks move the chain's limit towards yours: agree on proposals.gas_limit with the operators of your committees",
+    )
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_limit_far_from_the_chains_warns_either_way() {
+        let grades = [None, Some(45_000_000), Some(75_000_000), Some(75_000_001)]
+            .map(|set| compare(set, 60_000_000).grade);
+        assert_eq!(grades, [Grade::Warning, Grade::Ok, Grade::Ok, Grade::Warning]);
+    }
+}
