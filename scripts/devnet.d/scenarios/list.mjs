@@ -31,6 +31,7 @@ import { runPool } from "./pool/run.mjs";
 import { PRYSM } from "./prysm/plan.mjs";
 import { needsPrysm, runPrysm, startPrysm } from "./prysm/run.mjs";
 import { beforeRelay, runRelay } from "./relay/run.mjs";
+import { REWARDS, lostSlots as slotsLostForRewards, runRewards } from "./rewards/run.mjs";
 import { SIGNER, runSigner } from "./signer/run.mjs";
 import { runSlow } from "./slow/run.mjs";
 import { SSV_DKG, needsSsvDkg, runSsvDkg } from "./ssv-dkg/run.mjs";
@@ -122,6 +123,7 @@ export const SCENARIOS = {
   pool: { plan: POOL, run: runPool, secondsPerSlot: 2, isOnRequest: true },
   large: { plan: LARGE, needs: needsGeth, run: runLarge, secondsPerSlot: 2, isOnRequest: true },
   moves: { plan: MOVES, run: runMoves, isOnRequest: true },
+  rewards: { plan: REWARDS, beaconOptions: () => ({ lostSlots: slotsLostForRewards() }), run: runRewards, isOnRequest: true },
   prysm: { plan: PRYSM, needs: needsPrysm, start: startPrysm, run: runPrysm, secondsPerSlot: 12, isIsolated: true, isOnRequest: true, isOpenEnded: true },
   "go-node": {
     get plan() {
