@@ -112,6 +112,7 @@
  * @property {string | null} [reason] why it failed
  * @property {string | null} [room] where it failed
  * @property {number | null} [round]
+ * @property {number | null} [leader] who proposed in that round
  * @property {Record<string, number | null>} [micros] by station
  * @property {string | null} [start_cause]
  * @property {number | null} [head_event_unix_micros]

@@ -9,6 +9,7 @@ import { runCeremony } from "./ceremony/run.mjs";
 import { runChain } from "./chain/run.mjs";
 import { CLIENTS, runClients } from "./clients/run.mjs";
 import { runCopies } from "./copies/run.mjs";
+import { DEAD_LEADER, runDeadLeader } from "./dead-leader/run.mjs";
 import { EMPTY_SLOTS, emptyPlaces } from "./empty-slots/plan.mjs";
 import { runEmptySlots } from "./empty-slots/run.mjs";
 import { natsServer } from "./events/nats.mjs";
@@ -124,6 +125,7 @@ export const SCENARIOS = {
   large: { plan: LARGE, needs: needsGeth, run: runLarge, secondsPerSlot: 2, isOnRequest: true },
   moves: { plan: MOVES, run: runMoves, isOnRequest: true },
   rewards: { plan: REWARDS, beaconOptions: () => ({ lostSlots: slotsLostForRewards() }), run: runRewards, isOnRequest: true },
+  "dead-leader": { plan: DEAD_LEADER, run: runDeadLeader, isOnRequest: true },
   prysm: { plan: PRYSM, needs: needsPrysm, start: startPrysm, run: runPrysm, secondsPerSlot: 12, isIsolated: true, isOnRequest: true, isOpenEnded: true },
   "go-node": {
     get plan() {

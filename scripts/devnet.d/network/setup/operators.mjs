@@ -1,6 +1,6 @@
 // Operators: an empty folder with keys each, a registration on chain, a configuration of folders and addresses only.
 import { randomBytes } from "node:crypto";
-import { mkdirSync, writeFileSync } from "node:fs";
+import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import path from "node:path";
 import { blockDelayMillis, sideOf } from "../../lib/plans.mjs";
 import { CERTIFICATE, hasCeremonies } from "./ceremony.mjs";
@@ -109,6 +109,16 @@ graffiti = "${sideOf(layout.plan, operator)?.name ?? "capstan"}"
 ${layout.plan.doppelganger?.includes(operator) ? "\n[safety]\ndoppelganger = true\n" : ""}${takesPart ? ceremonySection(dkg) : ""}`,
     );
   }
+}
+
+/**
+ * @param {Layout} layout
+ * @param {number} operator
+ * @param {(text: string) => string} change
+ */
+export function changeConfiguration(layout, operator, change) {
+  const file = layout.configFile(operator);
+  writeFileSync(file, change(readFileSync(file, "utf8")));
 }
 
 /** @param {number} operator */
