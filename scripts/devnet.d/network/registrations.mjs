@@ -10,7 +10,7 @@ import { bytesOf } from "../lib/hex.mjs";
 const NO_ROOT = new Uint8Array(32);
 const List = ArrayOf(ssz.bellatrix.SignedValidatorRegistrationV1);
 
-/** @typedef {{ pubkey: string, fee_recipient: string }} ToldRegistration */
+/** @typedef {{ pubkey: string, fee_recipient: string, gas_limit: string }} ToldRegistration */
 /** @typedef {bellatrix.SignedValidatorRegistrationV1} SignedRegistration */
 
 /**

@@ -2,8 +2,10 @@
 import { ALL_DUTIES, CEREMONY, MOVED, POOL, PUBLIC_TIMEOUTS, STATUSES } from "../lib/plans.mjs";
 import { faketimeLibrary } from "../network/faketime.mjs";
 import { needsGeth } from "../network/geth/client.mjs";
+import { startRelay } from "../network/relay-process.mjs";
 import { needsBadDays, runBadDays } from "./bad-days/run.mjs";
 import { lostSlots, planOf, readSchedule } from "./bad-days/schedule.mjs";
+import { BEST_BLOCK, SPARE, runBestBlock } from "./best-block/run.mjs";
 import { runBlinded } from "./blinded/run.mjs";
 import { runCeremony } from "./ceremony/run.mjs";
 import { runChain } from "./chain/run.mjs";
@@ -31,7 +33,7 @@ import { runMoves } from "./moves/run.mjs";
 import { runPool } from "./pool/run.mjs";
 import { PRYSM } from "./prysm/plan.mjs";
 import { needsPrysm, runPrysm, startPrysm } from "./prysm/run.mjs";
-import { beforeRelay, runRelay } from "./relay/run.mjs";
+import { runRelay } from "./relay/run.mjs";
 import { REWARDS, lostSlots as slotsLostForRewards, runRewards } from "./rewards/run.mjs";
 import { SIGNER, runSigner } from "./signer/run.mjs";
 import { runSlow } from "./slow/run.mjs";
@@ -85,7 +87,7 @@ export const SCENARIOS = {
   // need 1.5 s for them, and they must be done within the last third of the slot.
   chain: { plan: ALL_DUTIES, run: runChain, tools: ["listener"], minSecondsPerSlot: 5 },
   blinded: { plan: settled("blinded", { fulu: 3, boole: 1 }), run: runBlinded, beaconOptions: () => ({ isBlinded: true }) },
-  relay: { plan: { ...settled("relay", { fulu: 0, boole: 1 }), asksBuilder: true }, run: runRelay, before: beforeRelay, beaconOptions: (layout) => ({ builder: layout.relayUrl }) },
+  relay: { plan: { ...settled("relay", { fulu: 0, boole: 1 }), asksBuilder: true }, run: runRelay, before: startRelay, beaconOptions: (layout) => ({ builder: layout.relayUrl }) },
   faults: { plan: settled("faults", { fulu: 0, boole: 1 }), needs: faketimeLibrary, run: runFaults, tools: ["traitor"] },
   // From Gloas on the first half of a slot has the deadlines of two thirds: with shorter slots two processors are too few for all these programs.
   gloas: { plan: settled("gloas", GLOAS_FORKS), run: runGloas, secondsPerSlot: 6 },
@@ -126,6 +128,8 @@ export const SCENARIOS = {
   moves: { plan: MOVES, run: runMoves, isOnRequest: true },
   rewards: { plan: REWARDS, beaconOptions: () => ({ lostSlots: slotsLostForRewards() }), run: runRewards, isOnRequest: true },
   "dead-leader": { plan: DEAD_LEADER, run: runDeadLeader, isOnRequest: true },
+  // With shorter slots a proposer's round is no longer the part of a slot that it is on the public networks, or no longer than a block takes to build.
+  "best-block": { plan: BEST_BLOCK, before: startRelay, beaconOptions: (layout) => ({ builder: layout.relayUrl, withoutBuilder: [SPARE] }), run: runBestBlock, minSecondsPerSlot: 6, isOnRequest: true },
   prysm: { plan: PRYSM, needs: needsPrysm, start: startPrysm, run: runPrysm, secondsPerSlot: 12, isIsolated: true, isOnRequest: true, isOpenEnded: true },
   "go-node": {
     get plan() {

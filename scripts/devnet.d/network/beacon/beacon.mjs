@@ -19,7 +19,7 @@ import { mockExecution, realExecution } from "./execution.mjs";
 import { createGenesis } from "./genesis.mjs";
 import { ssz, sszTypesFor } from "@lodestar/types";
 import { checkBlobsOfBlocks } from "./blobs.mjs";
-import { builderOf } from "./builder.mjs";
+import { addHangRoute, builderOf } from "./builder.mjs";
 import { Coalescer } from "./coalesce.mjs";
 import { loseBlocks } from "./empty-slots.mjs";
 import { adaptApi, adaptTypes, addBlockRoute, addRefusalRoute } from "./gloas.mjs";
@@ -189,6 +189,7 @@ gossip.listen(rest.routes, { chain, api });
 addBlockRoute(rest.routes);
 addRefusalRoute(rest.routes);
 addRequestRoutes(rest.routes);
+if (args.builder) addHangRoute(rest.routes, { api, config });
 await rest.registerRoutes(VERSION);
 await rest.listen();
 

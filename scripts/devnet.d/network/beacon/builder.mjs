@@ -1,9 +1,11 @@
 // The beacon node's client of an external builder: Lodestar's own, with its time for a bid scaled to the slot.
 import { SLOTS_PER_EPOCH } from "@lodestar/params";
+import { sleep } from "../../lib/wait.mjs";
 import { initializeExecutionBuilder } from "../../node_modules/@lodestar/beacon-node/lib/execution/index.js";
+/** @import { BeaconApiMethods } from "@lodestar/api/beacon/server" */
 /** @import { BeaconConfig } from "@lodestar/config" */
 /** @import { Logger } from "@lodestar/utils" */
-
+/** @import { FastifyInstance } from "fastify" */
 
 /** What the beacon node waits for a bid in a slot of twelve seconds. */
 const BID_MILLIS = 1_250;
@@ -31,4 +33,25 @@ export function builderOf({ url, config, logger }) {
     return Promise.race([getHeader(...request), timeUp]).finally(() => clearTimeout(timer));
   };
   return builder;
+}
+
+/**
+ * After `POST /devnet/builder` with {"hangs":true} the node acts as one without a time limit whose relay is dead: a block for which builders count
+ * comes a slot later.
+ * @param {FastifyInstance} server
+ * @param {{ api: BeaconApiMethods, config: BeaconConfig }} node
+ */
+export function addHangRoute(server, { api, config }) {
+  let hangs = false;
+  server.post("/devnet/builder", async ({ body }) => {
+    hangs = /** @type {{ hangs?: unknown }} */ (body).hangs === true;
+    return {};
+  });
+  const { produceBlockV3 } = api.validator;
+  api.validator.produceBlockV3 = async (request, ...rest) => {
+    const waitMillis = hangs && request.builderBoostFactor !== 0n ? config.SLOT_DURATION_MS : 0;
+    const block = await produceBlockV3(request, ...rest);
+    if (waitMillis > 0) await sleep(waitMillis);
+    return block;
+  };
 }

@@ -7,6 +7,7 @@ import { randomBlobs } from "../../network/geth/blobs.mjs";
 import { nonceOf, signTransaction } from "../../network/geth/transactions.mjs";
 import { parseExecutionPayload, serializePayloadAttributes } from "../../node_modules/@lodestar/beacon-node/lib/execution/engine/types.js";
 /** @import { electra } from "@lodestar/types" */
+/** @import { Built } from "../../network/bids.mjs" */
 
 /** Far more than the tips of a local payload. */
 export const BID_WEI = 10n ** 18n;
@@ -29,5 +30,5 @@ export async function buildPayload(url, { parentBlockHash, payloadAttributes }, 
   const attributes = serializePayloadAttributes({ ...payloadAttributes, suggestedFeeRecipient: addressOf(builder) });
   const { executionPayload, blobsBundle, executionRequests } = parseExecutionPayload(ForkName.fulu, await rpc(url, "testing_buildBlockV1", [prefixedHex(parentBlockHash), attributes, transactions, null]));
   if (!blobsBundle || !executionRequests) throw new Error("geth built a payload without blobs or requests");
-  return { executionPayload, blobsBundle, executionRequests };
+  return /** @type {Built} */ ({ executionPayload, blobsBundle, executionRequests });
 }

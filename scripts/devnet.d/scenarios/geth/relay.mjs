@@ -4,32 +4,28 @@
 // Registrations and bids go to FILE, a line of JSON each.
 import http from "node:http";
 import { parseArgs } from "node:util";
-import { WireFormat, routes } from "@lodestar/api";
-import { ForkName, ForkSeq } from "@lodestar/params";
-import { executionPayloadToPayloadHeader } from "@lodestar/state-transition";
-import { ssz } from "@lodestar/types";
+import { routes } from "@lodestar/api";
+import { ForkName } from "@lodestar/params";
 import { messageOf } from "../../lib/errors.mjs";
 import { exitOnSignal } from "../../lib/exit.mjs";
 import { given } from "../../lib/given.mjs";
 import { prefixedHex } from "../../lib/hex.mjs";
 import { bodyOf } from "../../lib/http.mjs";
-import { valueOrNew } from "../../lib/maps.mjs";
 import { waitFor } from "../../lib/wait.mjs";
+import { Bids } from "../../network/bids.mjs";
 import { connect, valueOf } from "../../network/helper/client.mjs";
 import { Journal } from "../../network/proxy/journal.mjs";
 import { readRegistrations } from "../../network/registrations.mjs";
 import { BID_WEI, buildPayload } from "./builder.mjs";
 /** @import { IncomingMessage } from "node:http" */
 /** @import { electra } from "@lodestar/types" */
+/** @import { Answer, Built } from "../../network/bids.mjs" */
 
 const { values: args } = parseArgs({ options: { beacon: { type: "string" }, execution: { type: "string" }, port: { type: "string" }, out: { type: "string" } } });
 const journal = new Journal(given(args.out, "out"));
 exitOnSignal(() => journal.close());
 // It is started before the set-up, and ended with the network.
 const { api, config } = await waitFor("beacon node", () => connect(given(args.beacon, "beacon")), { deadlineMillis: Number.POSITIVE_INFINITY });
-
-/** @typedef {Awaited<ReturnType<typeof buildPayload>>} Built */
-/** @typedef {{ status: number, body?: unknown }} Answer */
 
 /**
  * Fee recipients by public key.
@@ -41,13 +37,7 @@ const recipients = new Map();
  * @type {Map<string, Promise<Built | null>>}
  */
 const building = new Map();
-/**
- * What was offered, and its publication, which every operator asks for: by the payload's hash.
- * @type {Map<string, Built>}
- */
-const offered = new Map();
-/** @type {Map<string, Promise<unknown>>} */
-const publishing = new Map();
+const bids = new Bids();
 
 /** @param {electra.SSEPayloadAttributes} event */
 async function buildFor(event) {
@@ -76,31 +66,8 @@ function prepare({ type, message }) {
 async function bid(slot, parent) {
   const built = await building.get(`${slot}/${parent}`);
   if (!built) return { status: 204 };
-  const { executionPayload, blobsBundle, executionRequests } = built;
-  const hash = prefixedHex(executionPayload.blockHash);
-  offered.set(hash, built);
-  journal.write({ type: "bid", slot: Number(slot), hash, wei: String(BID_WEI) });
-  // Not signed: the beacon node leaves that check to mev-boost.
-  const { message: unsigned, signature } = ssz.electra.SignedBuilderBid.defaultValue();
-  const header = /** @type {electra.ExecutionPayloadHeader} */ (executionPayloadToPayloadHeader(ForkSeq.fulu, executionPayload));
-  const message = { ...unsigned, header, blobKzgCommitments: blobsBundle.commitments, executionRequests, value: BID_WEI };
-  return { status: 200, body: { version: ForkName.fulu, data: ssz.electra.SignedBuilderBid.toJson({ message, signature }) } };
-}
-
-/**
- * @param {Buffer} body
- * @returns {Promise<Answer>}
- */
-async function publish(body) {
-  const { message, signature } = ssz.electra.SignedBlindedBeaconBlock.fromJson(JSON.parse(body.toString("utf8")));
-  const hash = prefixedHex(message.body.executionPayloadHeader.blockHash);
-  const built = offered.get(hash);
-  if (!built) return { status: 400, body: { code: 400, message: "no such payload was offered" } };
-  const { executionPayload, blobsBundle } = built;
-  const signedBlock = { message: { ...message, body: { ...message.body, executionPayload } }, signature };
-  const signedBlockContents = { signedBlock, kzgProofs: blobsBundle.proofs, blobs: blobsBundle.blobs };
-  await valueOrNew(publishing, hash, () => api.beacon.publishBlockV2({ signedBlockContents }, { requestWireFormat: WireFormat.ssz }).then(valueOf));
-  return { status: 202 };
+  journal.write({ type: "bid", slot: Number(slot), hash: prefixedHex(built.executionPayload.blockHash), wei: String(BID_WEI) });
+  return bids.offer(built, BID_WEI);
 }
 
 /**
@@ -124,7 +91,7 @@ async function serve(request) {
   const body = await bodyOf(request);
   const header = /^\/eth\/v1\/builder\/header\/(\d+)\/(0x[0-9a-f]+)\//.exec(path);
   if (header) return bid(header[1], header[2]);
-  if (path === "/eth/v2/builder/blinded_blocks") return publish(body);
+  if (path === "/eth/v2/builder/blinded_blocks") return bids.publish(body, api);
   if (path === "/eth/v1/builder/validators") return register(body, request.headers["content-type"]);
   return { status: path === "/eth/v1/builder/status" ? 200 : 404 };
 }

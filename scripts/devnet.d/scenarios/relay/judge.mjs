@@ -1,16 +1,10 @@
 // What a relay's log says of registrations, and the beacon nodes' head events of blocks: pure judgements.
 import { slotsOf } from "../../lib/window.mjs";
 /** @import { Blocks, Window } from "../../lib/types.mjs" */
-/** @import { ToldRegistration } from "../../network/registrations.mjs" */
+/** @import { RelayLine } from "../../network/relay-process.mjs" */
 
 /** The latest part of its slot at which a block is of use to that slot's aggregates. */
 const TIMELY = 2 / 3;
-
-/**
- * A line of the relay's log (`network/relay.mjs`).
- * @typedef {{ type: "registrations", good: ToldRegistration[], bad: ToldRegistration[] }
- *   | { type: "header", slot: number, mode: string } | { type: "unknown" | "error" }} RelayLine
- */
 
 /**
  * @param {object} input

@@ -3,43 +3,22 @@ import { claimBlocks, claimVotes, recipientsOf } from "../../judge/claims.mjs";
 import { earliest } from "../../judge/latency.mjs";
 import { noteLedgers } from "../../judge/ledger-claims.mjs";
 import { epochOf } from "../../lib/beacon-api.mjs";
-import { post, request } from "../../lib/http.mjs";
 import { SLOTS_PER_EPOCH } from "../../lib/layout.mjs";
 import { clusterValidators } from "../../lib/plans.mjs";
-import { Tail } from "../../lib/tail.mjs";
-import { waitFor } from "../../lib/wait.mjs";
 import { inWindow, windowOf } from "../../lib/window.mjs";
-import { startScript } from "../../network/setup/consensus.mjs";
+import { readRelayLog, setRelayMode } from "../../network/relay-process.mjs";
 import { publicKeyHex } from "../../network/setup/validators.mjs";
 import { inTime, judgeRegistrations } from "./judge.mjs";
-/** @import { Layout } from "../../lib/layout.mjs" */
 /** @import { Window } from "../../lib/types.mjs" */
 /** @import { Network } from "../../network/network.mjs" */
-/** @import { RelayLine } from "./judge.mjs" */
+/** @import { RelayLine } from "../../network/relay-process.mjs" */
 
-const PHASES = [
+const PHASES = /** @type {const} */ ([
   { mode: "none", epochs: [2, 3], claim: "the relay has nothing (204)" },
   { mode: "late", epochs: [4, 5], claim: "the relay is late beyond its budget" },
   { mode: "garbage", epochs: [6, 7], claim: "the relay answers garbage" },
-];
+]);
 const SETTLING_EPOCHS = 1;
-
-/** @param {Layout} layout */
-const relayLog = (layout) => `${layout.logDir}/relay.jsonl`;
-
-/**
- * Starts the relay, before the beacon nodes that are given its URL.
- * @param {Network} net
- * @param {number} secondsPerSlot
- */
-export async function beforeRelay({ layout, processes }, secondsPerSlot) {
-  const lateMillis = secondsPerSlot * 500; // half a slot: later than any beacon node waits for a bid
-  startScript(processes, "relay", [
-    ...["network/relay.mjs", "--beacon", layout.beaconUrl, "--port", String(layout.relayPort)],
-    ...["--out", relayLog(layout), "--late-millis", String(lateMillis)],
-  ]);
-  await waitFor("relay", () => request(`${layout.relayUrl}/eth/v1/builder/status`).then(() => true), { deadlineMillis: 20_000 });
-}
 
 /** @param {Network} net */
 export async function runRelay(net) {
@@ -49,7 +28,7 @@ export async function runRelay(net) {
   for (const { mode, epochs, claim } of PHASES) {
     const window = windowOf(epochs[0], epochs[1]);
     await net.reach(window.from - 1, 0.95);
-    await post(`${layout.relayUrl}/mode`, { mode });
+    await setRelayMode(layout, { mode });
     windows.push({ mode, claim, window });
     await net.reach(window.to);
   }
@@ -57,9 +36,7 @@ export async function runRelay(net) {
   const all = { from: windows[0].window.from, to: windows[windows.length - 1].window.to };
   await net.readLedgers(all);
 
-  /** @type {Tail<RelayLine>} */
-  const log = new Tail(relayLog(layout));
-  const lines = log.read();
+  const lines = readRelayLog(layout);
   claimRegistrations(net, lines);
   for (const { mode, claim, window } of windows) {
     const asked = claimAsked(net, { lines, mode, claim, window });
