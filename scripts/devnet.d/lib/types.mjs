@@ -51,6 +51,7 @@
  * @property {{ ipColocation: number, inboundRate: number }} [limits]
  * @property {string} [logLevel]
  * @property {boolean} [asksBuilder]
+ * @property {Record<number, number>} [gasLimits] of the operators that set one
  * @property {Record<number, Record<string, string>>} [habits] by operator and name of a node, the client that the node acts as
  * @property {"geth"} [execution] the execution client, where it is not anvil
  * @property {"mainnet"} [preset] where it is not the minimal one

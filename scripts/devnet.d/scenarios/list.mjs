@@ -18,6 +18,7 @@ import { natsServer } from "./events/nats.mjs";
 import { EVENTS, runEvents } from "./events/run.mjs";
 import { runFaults } from "./faults/run.mjs";
 import { runFinality } from "./finality/run.mjs";
+import { TWO_GAS_LIMITS, runGasLimit } from "./gas-limit/run.mjs";
 import { GETH, beforeGeth, runGeth } from "./geth/run.mjs";
 import { FORKS as GLOAS_FORKS, runGloas } from "./gloas/run.mjs";
 import { planOf as mixedPlanOf, readSettings } from "./go-node/plan.mjs";
@@ -130,6 +131,7 @@ export const SCENARIOS = {
   "dead-leader": { plan: DEAD_LEADER, run: runDeadLeader, isOnRequest: true },
   // With shorter slots a proposer's round is no longer the part of a slot that it is on the public networks, or no longer than a block takes to build.
   "best-block": { plan: BEST_BLOCK, before: startRelay, beaconOptions: (layout) => ({ builder: layout.relayUrl, withoutBuilder: [SPARE] }), run: runBestBlock, minSecondsPerSlot: 6, isOnRequest: true },
+  "gas-limit": { plan: TWO_GAS_LIMITS, before: startRelay, beaconOptions: (layout) => ({ builder: layout.relayUrl }), run: runGasLimit, isOnRequest: true },
   prysm: { plan: PRYSM, needs: needsPrysm, start: startPrysm, run: runPrysm, secondsPerSlot: 12, isIsolated: true, isOnRequest: true, isOpenEnded: true },
   "go-node": {
     get plan() {

@@ -5,8 +5,8 @@ import { voteOf } from "./votes.mjs";
 /** @import { Vote } from "./votes.mjs" */
 
 /**
- * Of blocks alone. `identity` is equal exactly when the signed headers are.
- * @typedef {{ isBlinded?: boolean, identity?: string }} Detail
+ * Of blocks, and the gas limit of preferences. `identity` is equal exactly when the signed headers are.
+ * @typedef {{ isBlinded?: boolean, identity?: string, gasLimit?: number }} Detail
  */
 
 /**
@@ -62,9 +62,9 @@ const READERS = {
     return items.map(({ data, validator_index }) => object("payload_attester", data.slot, validator_index));
   },
   "validator/proposer_preferences": (body) => {
-    /** @type {{ message: { proposal_slot: string, validator_index: string } }[]} */
+    /** @type {{ message: { proposal_slot: string, validator_index: string, target_gas_limit: string } }[]} */
     const items = JSON.parse(body);
-    return items.map(({ message }) => object("proposer_preferences", message.proposal_slot, message.validator_index));
+    return items.map(({ message }) => object("proposer_preferences", message.proposal_slot, message.validator_index, { gasLimit: Number(message.target_gas_limit) }));
   },
   "beacon/pool/voluntary_exits": (body) => {
     /** @type {{ message: { epoch: string, validator_index: string } }} */

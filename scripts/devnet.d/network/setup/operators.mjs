@@ -69,6 +69,7 @@ export async function writeConfigurations(layout, capstan) {
     const { tcp, udp, api, dkg } = layout.ports(operator);
     const addresses = layout.addresses(operator);
     const bootnodes = operator === bootstrap ? [] : [enr];
+    const gasLimit = layout.plan.gasLimits?.[operator];
     writeFileSync(
       layout.configFile(operator),
       `data_dir = "data"
@@ -105,7 +106,7 @@ format = "text"
 [proposals]
 builder = ${layout.plan.asksBuilder === true}
 delay_ms = ${blockDelayMillis(layout.plan)}
-graffiti = "${sideOf(layout.plan, operator)?.name ?? "capstan"}"
+${gasLimit === undefined ? "" : `gas_limit = ${gasLimit}\n`}graffiti = "${sideOf(layout.plan, operator)?.name ?? "capstan"}"
 ${layout.plan.doppelganger?.includes(operator) ? "\n[safety]\ndoppelganger = true\n" : ""}${takesPart ? ceremonySection(dkg) : ""}`,
     );
   }
