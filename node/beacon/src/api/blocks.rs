@@ -1,12 +1,13 @@
 //! Blocks: the best that the nodes in step build by a deadline, published through all.
 //!
 //! Every node that is synced on the best known head is asked at once, and once: it falls back to its own payload when its relay is silent, and
-//! would build a second block beside the first. Only a node that fails is asked again, without builders. A node that lags would build on an old
+//! would build a second block beside the first. It is asked again, without builders, only if it fails, or at the last moment
+//! at which that can save the slot. A node that lags would build on an old
 //! parent, and one that was cut off a moment ago would build without the votes of that time: these are asked only when the others fail or are silent. What is
 //! asked for is SSZ, and JSON is read too; what is sent is SSZ, and JSON to a node that does not take it. The bodies are bounded
 //! before they are read ([`crate::http::MAX_BODY`]). From Gloas on blocks are asked for otherwise: see `payloads`.
 
-use crate::api::builders::BuilderConfig;
+use crate::api::builders::{BuilderConfig, BuilderEntry};
 use crate::api::offers::{Appraisal, BlockOffer, PayloadFacts, Ranking};
 use crate::api::payloads;
 use crate::ask::broadcast::Outgoing;
@@ -19,11 +20,13 @@ use crate::node::Node;
 use crate::node::optimism::Named;
 use crate::node::supervise::Query;
 use crate::nodes::BeaconNodes;
+use futures::future::select_ok;
 use reqwest::header::HeaderValue;
 use serde::Deserialize;
 use serde_json::value::RawValue;
 use std::sync::Arc;
 use std::time::Duration;
+use tokio::time::timeout;
 use types::beacon::gloas::proposal::OwnPayload;
 use types::beacon::{AnyProposedBlock, AnySignedProposal};
 use types::{Address, BeaconFork, PresetName, Root, SignatureBytes, Slot};
@@ -45,6 +48,8 @@ pub struct BlockRequest {
     pub fee_recipient: Option<Address>,
     /// How long after the request a better block is waited for, once there is one.
     pub wait: Duration,
+    /// How long after the request a node that has not answered is asked for a local block too; longer than `wait`.
+    pub last_resort: Duration,
     /// The node that told of the newest head: it is among the first asked, unless it is optimistic.
     pub head_source: Option<NodeId>,
 }
@@ -61,6 +66,7 @@ impl BlockRequest {
             builders: BuilderConfig::default(),
             fee_recipient: None,
             wait: Duration::ZERO,
+            last_resort: Duration::MAX,
             head_source: None,
         }
     }
@@ -125,15 +131,24 @@ impl BeaconNodes {
         let parent = |built: &Built| Named::Head(PayloadFacts::of(&built.proposal).parent);
         let local = BlockRequest { boost: 0, builders: BuilderConfig::default(), ..request.clone() };
         let (wanted, local) = (&request.question(fork)?, &local.question(fork)?);
+        let asks_builders = request.boost > 0 || !request.builders.builders.is_empty();
         let ask = |node: Arc<Node>, deadline| async move {
             let ask =
                 |question| self.supervision().ask_verified(&node, call, question, deadline, read, parent);
-            match ask(wanted).await {
-                Err(error @ (CallError::Status { .. } | CallError::Malformed(_))) if request.boost > 0 => {
+            let mut first = Box::pin(ask(wanted));
+            if !asks_builders {
+                return first.await;
+            }
+            match timeout(request.last_resort, &mut first).await {
+                Ok(Err(error @ (CallError::Status { .. } | CallError::Malformed(_)))) => {
                     tracing::debug!(node = %node.name, %error, "no block with builders: asking for a local one");
                     ask(local).await
                 }
-                answer => answer,
+                Ok(answer) => answer,
+                Err(_) => {
+                    tracing::warn!(node = %node.name, "no block in time, asking for a local one: check the beacon node's builder timeout and its load");
+                    select_ok([first, Box::pin(ask(local))]).await.map(|(built, _)| built)
+                }
             }
         };
         let (nodes, at_once) = self.racers(call, request.head_source)?;
@@ -146,15 +161,23 @@ impl BeaconNodes {
         request: &BlockRequest,
         all: impl Iterator<Item = (Arc<Node>, Built)>,
     ) -> Option<ProducedBlock> {
-        let offer =
-            |node: &Node, built: &Built| BlockOffer::new(node.name.clone(), &built.proposal, built.said);
-        let mut all: Vec<_> = all.map(|(node, built)| (offer(&node, &built), built)).collect();
-        let BlockRequest { boost, fee_recipient, .. } = *request;
-        Ranking { boost, fee_recipient, slot_of: |parent| self.slot_of(parent) }.sort(&mut all);
+        let offer = |node: &Node, built: &Built| {
+            let is_its =
+                |entry: &&BuilderEntry| built.builder_url.as_ref().is_some_and(|url| *url == entry.url);
+            let entry = request.builders.builders.iter().find(is_its);
+            let terms = entry.map_or((request.boost, 0), |entry| (entry.boost, entry.max_execution_payment));
+            BlockOffer::new(node.name.clone(), (&built.proposal, built.payload.as_ref()), built.said, terms)
+        };
+        let mut all: Vec<_> = all.collect();
+        all.sort_by_key(|(node, _)| node.id.0);
+        let mut all: Vec<_> = all.into_iter().map(|(node, built)| (offer(&node, &built), built)).collect();
+        let fee_recipient = request.fee_recipient;
+        Ranking { fee_recipient, slot_of: |parent| self.slot_of(parent) }.sort(&mut all);
         let (offers, built): (Vec<_>, Vec<_>) = all.into_iter().unzip();
         // Of the block that is taken the caller tells.
         for offer in offers.iter().skip(1).filter(|offer| offer.pays_another(fee_recipient)) {
-            tracing::warn!(node = %offer.node, paid = %offer.facts.fee_recipient, "block with a wrong fee recipient passed over: check the beacon node's settings");
+            let paid = offer.facts.fee_recipient.unwrap_or_default();
+            tracing::warn!(node = %offer.node, %paid, "block with a wrong fee recipient passed over: check the beacon node's settings");
             self.tell_again();
         }
         let Built { proposal, payload, builder_url, .. } = built.into_iter().next()?;

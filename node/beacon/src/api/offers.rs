@@ -3,6 +3,7 @@
 use crate::http::Reply;
 use crate::http::error::NodeName;
 use std::cmp::Reverse;
+use types::beacon::gloas::proposal::OwnPayload;
 use types::beacon::{AnyProposedBlock, ProposedBlock};
 use types::preset::{ByPreset, Preset};
 use types::{Address, Root, Slot};
@@ -18,12 +19,16 @@ pub struct PayloadFacts {
     pub parent: Root,
     /// The hash of the execution block.
     pub hash: Root,
-    /// The fee recipient that the block names.
-    pub fee_recipient: Address,
+    /// The execution block that it builds on; known from Gloas on, where a parent's payload can be left out.
+    pub parent_hash: Option<Root>,
+    /// The fee recipient that the block names. A self-built bid pays nothing, and need not name one.
+    pub fee_recipient: Option<Address>,
     /// Whether a builder made it; known from Gloas on.
     pub is_builders: Option<bool>,
-    /// What a builder's bid pays, from Gloas on.
+    /// What a builder's bid offers, from Gloas on.
     pub bid_wei: Option<u128>,
+    /// The part of that which is only promised.
+    pub promised_wei: u128,
 }
 
 impl PayloadFacts {
@@ -36,9 +41,25 @@ impl PayloadFacts {
         }
     }
 
+    /// Those of a block that may have come with its payload, which then says who is paid.
+    #[must_use]
+    pub fn with_payload(block: &AnyProposedBlock, payload: Option<&OwnPayload>) -> Self {
+        let facts = Self::of(block);
+        let paid = payload.map(|own| own.envelope.payload.fee_recipient);
+        Self { fee_recipient: paid.or(facts.fee_recipient), ..facts }
+    }
+
     fn read<P: Preset>(block: &ProposedBlock<P>) -> Self {
-        let fee_recipient = block.fee_recipient();
-        let facts = |parent, hash| Self { parent, hash, fee_recipient, is_builders: None, bid_wei: None };
+        let fee_recipient = Some(block.fee_recipient());
+        let facts = |parent, hash| Self {
+            parent,
+            hash,
+            parent_hash: None,
+            fee_recipient,
+            is_builders: None,
+            bid_wei: None,
+            promised_wei: 0,
+        };
         match block {
             ProposedBlock::BlindedCapella(it) => {
                 facts(it.parent_root, it.body.execution_payload_header.block_hash)
@@ -64,8 +85,11 @@ impl PayloadFacts {
                 let gwei = u128::from(bid.value).saturating_add(bid.execution_payment.into());
                 let is_builders = !bid.is_self_built();
                 Self {
+                    parent_hash: Some(bid.parent_block_hash),
+                    fee_recipient: fee_recipient.filter(|named| is_builders || *named != Address::ZERO),
                     is_builders: Some(is_builders),
                     bid_wei: is_builders.then(|| gwei.saturating_mul(WEI_PER_GWEI)),
+                    promised_wei: u128::from(bid.execution_payment).saturating_mul(WEI_PER_GWEI),
                     ..facts(it.block.parent_root, bid.block_hash)
                 }
             }
@@ -119,16 +143,26 @@ pub struct BlockOffer {
     pub payload_wei: Option<u128>,
     /// The beacon chain's reward for the block, if the node said so.
     pub consensus_wei: Option<u128>,
+    /// The weight of its payload if that is a builder's, in percent.
+    pub boost: u64,
 }
 
 impl BlockOffer {
-    pub(crate) fn new(node: NodeName, block: &AnyProposedBlock, said: Appraisal) -> Self {
-        let facts = PayloadFacts::of(block);
+    pub(crate) fn new(
+        node: NodeName,
+        (block, payload): (&AnyProposedBlock, Option<&OwnPayload>),
+        said: Appraisal,
+        (boost, max_execution_payment): (u64, u64),
+    ) -> Self {
+        let facts = PayloadFacts::with_payload(block, payload);
+        let untrusted =
+            facts.promised_wei.saturating_sub(u128::from(max_execution_payment).saturating_mul(WEI_PER_GWEI));
         Self {
             node,
             facts,
+            boost,
             is_builders: facts.is_builders.unwrap_or(block.is_blinded() && !said.is_local),
-            payload_wei: said.payload_wei.or(facts.bid_wei),
+            payload_wei: said.payload_wei.or(facts.bid_wei.map(|wei| wei.saturating_sub(untrusted))),
             consensus_wei: said.consensus_wei,
         }
     }
@@ -136,14 +170,12 @@ impl BlockOffer {
     /// Whether it names another fee recipient than `wanted`. Before Gloas a builder names itself, and pays in a transaction.
     pub(crate) fn pays_another(&self, wanted: Option<Address>) -> bool {
         let names_proposer = !self.is_builders || self.facts.is_builders.is_some();
-        names_proposer && wanted.is_some_and(|wanted| wanted != self.facts.fee_recipient)
+        names_proposer && wanted.is_some() && wanted != self.facts.fee_recipient
     }
 }
 
 /// What blocks are compared by.
 pub(crate) struct Ranking<F> {
-    /// The weight of builders' payloads, in percent.
-    pub boost: u64,
     /// Who is to be paid.
     pub fee_recipient: Option<Address>,
     /// The slot of a parent, if it is known.
@@ -151,25 +183,43 @@ pub(crate) struct Ranking<F> {
 }
 
 impl<F: Fn(Root) -> Option<Slot>> Ranking<F> {
-    /// Puts the best first; of equals the one that came first.
+    /// Puts the best first. Of equals that is the one that is first already.
     pub fn sort<T>(&self, offers: &mut [(BlockOffer, T)]) {
         let all = || offers.iter().map(|(offer, _)| offer);
         let newest = all().filter_map(|offer| (self.slot_of)(offer.facts.parent)).max();
+        // It has the fees and attestations of two slots, and would outbid every block that the chain will keep.
+        let is_stale =
+            |offer: &BlockOffer| (self.slot_of)(offer.facts.parent).is_some_and(|slot| Some(slot) < newest);
+        // So would one that leaves out its parent's payload. No block says whether it does, so the first one is believed.
+        let first = all().find(|offer| !is_stale(offer)).map(|offer| offer.facts);
+        let is_apart = |facts: PayloadFacts| {
+            first.is_some_and(|first| first.parent == facts.parent && first.parent_hash != facts.parent_hash)
+        };
         // A node gives a builder's block only if that beats its own, which is all that is known of one without a value.
-        let by_origin = self.boost == u64::MAX || all().any(|offer| offer.payload_wei.is_none());
+        let by_origin = all().any(|offer| offer.payload_wei.is_none());
         let counts_consensus = all().all(|offer| offer.consensus_wei.is_some());
         offers.sort_by_cached_key(|(offer, _)| {
-            // It has the fees and attestations of two slots, and would outbid every block that the chain will keep.
-            let is_stale = (self.slot_of)(offer.facts.parent).is_some_and(|slot| Some(slot) < newest);
-            let weight = if offer.is_builders && !by_origin { self.boost.into() } else { PAR };
+            let (choice, weight) = match offer.boost {
+                _ if !offer.is_builders => (Choice::ByValue, PAR),
+                0 => (Choice::Last, PAR),
+                boost if by_origin || boost == u64::MAX => (Choice::First, PAR),
+                boost => (Choice::ByValue, boost.into()),
+            };
             let consensus = offer.consensus_wei.filter(|_| counts_consensus).unwrap_or_default();
             let payload = offer.payload_wei.unwrap_or_default().saturating_mul(weight);
             let value = payload.saturating_add(consensus.saturating_mul(PAR));
-            let is_preferred =
-                if self.boost == 0 { !offer.is_builders } else { by_origin && offer.is_builders };
-            (is_stale, offer.pays_another(self.fee_recipient), !is_preferred, Reverse(value))
+            let is_unsound = (is_stale(offer), is_apart(offer.facts), offer.pays_another(self.fee_recipient));
+            (is_unsound, choice, Reverse(value))
         });
     }
+}
+
+/// What a block's origin decides before values are compared.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+enum Choice {
+    First,
+    ByValue,
+    Last,
 }
 
 #[cfg(test)]
@@ -179,11 +229,20 @@ mod tests {
     const OWNER: Address = Address::repeat_byte(7);
 
     fn offer(is_builders: bool, payload_wei: Option<u128>) -> BlockOffer {
-        let fee_recipient = if is_builders { Address::repeat_byte(9) } else { OWNER };
-        let parent = Root::repeat_byte(20);
+        let fee_recipient = Some(if is_builders { Address::repeat_byte(9) } else { OWNER });
+        let (parent, hash) = (Root::repeat_byte(20), Root::ZERO);
         BlockOffer {
             node: NodeName::of(&"http://127.0.0.1:1".parse().unwrap()),
-            facts: PayloadFacts { parent, hash: Root::ZERO, fee_recipient, is_builders: None, bid_wei: None },
+            facts: PayloadFacts {
+                parent,
+                hash,
+                parent_hash: None,
+                fee_recipient,
+                is_builders: None,
+                bid_wei: None,
+                promised_wei: 0,
+            },
+            boost: 100,
             is_builders,
             payload_wei,
             consensus_wei: Some(10),
@@ -198,11 +257,15 @@ mod tests {
         offer(true, Some(wei))
     }
 
-    /// The place of the best. A parent's slot is its first byte, and 0 is unknown.
     fn best<const N: usize>(boost: u64, offers: [BlockOffer; N]) -> usize {
+        place_of_best(offers.map(|offer| BlockOffer { boost, ..offer }))
+    }
+
+    /// A parent's slot is its first byte, and 0 is unknown.
+    fn place_of_best<const N: usize>(offers: [BlockOffer; N]) -> usize {
         let slot_of = |root: Root| (root[0] > 0).then(|| Slot(root[0].into()));
         let mut offers: Vec<_> = offers.into_iter().zip(0..).collect();
-        Ranking { boost, fee_recipient: Some(OWNER), slot_of }.sort(&mut offers);
+        Ranking { fee_recipient: Some(OWNER), slot_of }.sort(&mut offers);
         offers[0].1
     }
 
@@ -221,6 +284,22 @@ mod tests {
         assert_eq!(best(0, [builders(1_000), local(0)]), 1);
         assert_eq!(best(u64::MAX, [local(1_000), builders(0)]), 1);
         assert_eq!(best(u64::MAX, [builders(1 << 70), builders(1 << 71)]), 1);
+    }
+
+    #[test]
+    fn each_builder_counts_with_its_own_boost() {
+        let boosted = |boost, wei| BlockOffer { boost, ..builders(wei) };
+        assert_eq!(place_of_best([builders(110), boosted(120, 100)]), 1);
+        assert_eq!(place_of_best([boosted(0, 1_000), builders(1)]), 1);
+    }
+
+    #[test]
+    fn a_block_on_another_payload_of_the_same_parent_does_not_outbid_the_first() {
+        let on = |payload, mut offer: BlockOffer| {
+            offer.facts.parent_hash = Some(Root::repeat_byte(payload));
+            offer
+        };
+        assert_eq!(best(100, [on(1, local(50)), on(2, local(100)), on(1, local(51))]), 2);
     }
 
     #[test]
@@ -246,7 +325,7 @@ mod tests {
         assert_eq!(best(100, [stale, local(1)]), 1);
         let unknown = changed(builders(1_000), |facts| facts.parent = Root::ZERO);
         assert_eq!(best(100, [local(1), unknown]), 1, "its parent may be newer than any event");
-        let elsewhere = changed(local(1_000), |facts| facts.fee_recipient = Address::ZERO);
+        let elsewhere = changed(local(1_000), |facts| facts.fee_recipient = Some(Address::ZERO));
         assert_eq!(best(100, [elsewhere, local(1)]), 1);
         let bid = changed(builders(1_000), |facts| facts.is_builders = Some(true));
         assert_eq!(best(100, [bid, local(1)]), 1, "a bid names the proposer's recipient");

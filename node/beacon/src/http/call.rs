@@ -197,7 +197,7 @@ impl Call {
     }
 
     /// Whether an error answered to this call is about what was submitted and not about the node's health: nodes answer 500 to a block they know
-    /// already, to a blinded one whose payload they do not have, and to a registration when they have no builder. Duties can be done
+    /// already, to a blinded one whose payload they do not have, and to what is meant for a builder that they do not reach. Duties can be done
     /// without headers, and without liveness and rewards, which some clients serve only with a flag.
     #[must_use]
     pub(crate) const fn is_refused_with_any_status(self) -> bool {
@@ -206,6 +206,7 @@ impl Call {
             Self::PublishBlock
                 | Self::PublishPayload
                 | Self::RegisterValidators
+                | Self::SubmitBuilderPreferences
                 | Self::SubmitExit
                 | Self::Header
                 | Self::Liveness

@@ -201,6 +201,16 @@ async fn a_node_that_hangs_on_its_relay_costs_the_wait_and_is_not_asked_again() 
 }
 
 #[tokio::test]
+async fn the_only_node_that_hangs_on_its_relay_is_asked_for_a_local_block_as_the_last_resort() {
+    let node = FakeNode::start().await;
+    let answer = |seen: &Seen| if seen.query.ends_with("factor=0") { full() } else { Answer::Never };
+    node.on(PATH, Answer::By(Arc::new(answer)));
+    let request =
+        BlockRequest { last_resort: Duration::from_millis(50), ..BlockRequest::new(Slot(21), RANDAO) };
+    assert!(!connect(&[&node]).await.produce_block(&request).await.unwrap().proposal.is_blinded());
+}
+
+#[tokio::test]
 async fn a_node_that_fails_with_builders_is_asked_for_a_local_block_while_another_is_silent() {
     let (silent, failing) = (FakeNode::start().await, FakeNode::start().await);
     silent.on(PATH, Answer::Never);

@@ -89,6 +89,23 @@ async fn a_self_built_block_comes_with_its_payload_in_ssz_or_json() {
 }
 
 #[tokio::test]
+async fn the_payload_says_whom_a_self_built_block_pays_whatever_its_bid_names() {
+    let mut body: serde_json::Value = serde_json::from_str(BLOCK_JSON).unwrap();
+    let paid = body["data"]["execution_payload_envelope"]["payload"]["fee_recipient"].clone();
+    body["data"]["block"]["body"]["signed_execution_payload_bid"]["message"]["fee_recipient"] =
+        serde_json::json!(Address::ZERO);
+    let node = FakeNode::start().await;
+    node.on(PATH_BLOCK, Answer::Json(200, body.to_string()));
+    let produced = produce(&connect(&[&node]).await).await.unwrap();
+    assert_eq!(produced.offers[0].facts.fee_recipient, Some(serde_json::from_value(paid).unwrap()));
+    assert_eq!(
+        beacon::PayloadFacts::of(&produced.proposal).fee_recipient,
+        None,
+        "the block alone does not say"
+    );
+}
+
+#[tokio::test]
 async fn a_node_with_the_older_draft_is_asked_in_its_form() {
     for status in [400, 404, 405, 501] {
         let node = FakeNode::start().await;

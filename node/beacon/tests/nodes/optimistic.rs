@@ -242,7 +242,9 @@ async fn no_other_duty_names_an_unverified_block() {
         announce(&optimistic, &mut events, slot, root, UNVERIFIED).await;
     }
     for (result, block) in other_duties(&nodes).await.into_iter().zip(named) {
-        assert_eq!(refusal(result), CallError::Unverified { block });
+        // Where both nodes are asked at once, either may fail first.
+        let Err(BeaconError::AllFailed { attempts, .. }) = result else { panic!("nobody refused") };
+        assert!(attempts.iter().any(|(_, one)| *one == CallError::Unverified { block }), "{attempts:?}");
     }
 }
 

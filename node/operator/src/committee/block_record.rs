@@ -24,7 +24,7 @@ pub(crate) fn note_offers(record: &mut DutyRecord, offers: &[BlockOffer]) {
 pub(crate) fn note_signed(record: &mut DutyRecord, root: Root, facts: PayloadFacts) {
     let block = record.block.get_or_insert_default();
     block.root = Some(root);
-    block.fee_recipient = Some(facts.fee_recipient);
+    block.fee_recipient = facts.fee_recipient;
     block.origin = facts.is_builders.map(origin);
     block.value_wei = facts.bid_wei.map(Wei);
     block.value_from_offers(facts.hash);

@@ -4,6 +4,7 @@
 //! |---|---|---|
 //! | longest delay | 2 s | 1 s |
 //! | the wait ends at the latest | 2.5 s | 1.5 s |
+//! | a node that has not answered is asked for a local block | 3 s | 2 s |
 //! | attestations are due | 4 s | 3 s |
 
 use types::BeaconFork;
@@ -27,6 +28,10 @@ pub(crate) struct BlockTimes {
     deadline: u64,
     /// The same from the request.
     patience: u64,
+    /// From the start of the slot until only a local block can still be in time.
+    last_resort: u64,
+    /// The least that a beacon node is given before that.
+    round: u64,
 }
 
 impl BlockTimes {
@@ -39,12 +44,18 @@ impl BlockTimes {
         let round = rules.timeouts.proposer_ms;
         let patience =
             if settings.boost() == LOCAL { building / 2 } else { round.saturating_sub(round / CONSENSUS) };
-        Self { delay: delay.min(deadline.saturating_sub(building)), deadline, patience }
+        let last_resort = deadline.saturating_add(building);
+        Self { delay: delay.min(deadline.saturating_sub(building)), deadline, patience, last_resort, round }
     }
 
     /// How long better blocks are waited for, when they are asked for so long after the start of the slot.
     pub(crate) fn wait(self, asked: u64) -> u64 {
         self.patience.min(self.deadline.saturating_sub(asked))
+    }
+
+    /// How long a beacon node is given for its block, likewise.
+    pub(crate) fn last_resort(self, asked: u64) -> u64 {
+        self.round.max(self.last_resort.saturating_sub(asked))
     }
 }
 
@@ -64,6 +75,14 @@ mod tests {
         assert_eq!(delays(longest.clone()), [2_000, 1_000]);
         assert_eq!(delays(Proposals { gloas_delay_millis: Some(0), ..longest }), [2_000, 0]);
         assert_eq!(delays(Proposals { delay_millis: 300, ..Proposals::default() }), [300, 300]);
+    }
+
+    #[test]
+    fn a_node_is_asked_again_only_a_second_before_the_attestations_and_never_within_a_round() {
+        let given =
+            |fork| [100, 1_000, 2_000].map(|asked| times(fork, &Proposals::default()).last_resort(asked));
+        assert_eq!(given(BeaconFork::Fulu), [2_900, 2_000, 1_500]);
+        assert_eq!(given(BeaconFork::Gloas), [1_900, 1_500, 1_500]);
     }
 
     #[test]

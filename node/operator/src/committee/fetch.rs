@@ -74,12 +74,14 @@ async fn block(
     let times = BlockTimes::of(&rules.network, rules.forks_at(slot).beacon, settings);
     clock.sleep_until(start.saturating_add(times.delay)).await;
     while unix_millis() < start.saturating_add(rules.network.slot_millis() / 2) {
+        let asked = unix_millis().saturating_sub(start);
         let request = BlockRequest {
             graffiti: settings.graffiti,
             boost: settings.boost(),
             builders: context.builders_for(scope),
             fee_recipient,
-            wait: Duration::from_millis(times.wait(unix_millis().saturating_sub(start))),
+            wait: Duration::from_millis(times.wait(asked)),
+            last_resort: Duration::from_millis(times.last_resort(asked)),
             ..BlockRequest::new(slot, randao)
         };
         match context.beacon.produce_block(&request).await {

@@ -8,9 +8,10 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 use arc_swap::ArcSwap;
-use beacon::BeaconNodes;
+use beacon::{BeaconNodes, PayloadFacts};
 use types::beacon::AnyProposedBlock;
 use types::beacon::gloas::preferences::ProposerPreferences;
+use types::beacon::gloas::proposal::OwnPayload;
 use types::rules::ChainRules;
 use types::{BeaconDomainType, CommitteeId, OperatorId, PublicKeyBytes, Root, Slot};
 
@@ -123,8 +124,14 @@ impl Guards {
 
     /// A block that the own beacon node made: its fees should go where the owner says. A builder's block pays the builder, who pays the
     /// proposer in it, so only local blocks are looked at. True if they do not.
-    pub(crate) fn note_block(&self, own: &OwnValidator, block: &AnyProposedBlock) -> bool {
-        let (wanted, paid) = (own.fee_recipient, block.fee_recipient());
+    pub(crate) fn note_block(
+        &self,
+        own: &OwnValidator,
+        block: &AnyProposedBlock,
+        payload: Option<&OwnPayload>,
+    ) -> bool {
+        let paid = PayloadFacts::with_payload(block, payload).fee_recipient.unwrap_or_default();
+        let wanted = own.fee_recipient;
         if block.is_blinded() || wanted == paid {
             return false;
         }

@@ -34,10 +34,10 @@ fn block(blinded: bool) -> AnyProposedBlock {
 #[test]
 fn a_local_block_pays_the_owners_recipient_and_a_builders_the_builder() {
     let guards = Guards::default();
-    assert!(!guards.note_block(&own(block(false).fee_recipient()), &block(false)));
-    assert!(!guards.note_block(&own(Address::repeat_byte(9)), &block(true)));
+    assert!(!guards.note_block(&own(block(false).fee_recipient()), &block(false), None));
+    assert!(!guards.note_block(&own(Address::repeat_byte(9)), &block(true), None));
     assert_eq!(guards.strange_blocks(), 0);
-    assert!(guards.note_block(&own(Address::repeat_byte(9)), &block(false)));
+    assert!(guards.note_block(&own(Address::repeat_byte(9)), &block(false), None));
     assert_eq!(guards.strange_blocks(), 1);
 }
 
