@@ -334,7 +334,9 @@ impl Committee {
     /// A duty that has expired stays in its round until the tick ends it. Further rounds of contributions would fall among the next slot's votes.
     async fn time_out(&mut self, id: RunId, round: Round) {
         let clock = &self.context.clock;
-        if !deadlines::is_over(&clock.rules().network, id.role(), id.slot, clock.slot()) {
+        if !deadlines::is_over(&clock.rules().network, id.role(), id.slot, clock.slot())
+            && !self.interpreter.prolongs(id, round)
+        {
             self.feed(id, Input::Timeout { round }).await;
         }
     }

@@ -184,9 +184,12 @@ impl MessageHandler for Intake {
         let accepted = self.verdicts.give(&context.network, &context.clock, message, is_own, validate);
         if let Some((candidate, from)) = accepted
             && !self.is_second_copy(&candidate, &from)
-            && Probe::of(&candidate.message.ssv_message).is_none()
         {
-            self.deliver(candidate);
+            if Probe::of(&candidate.message.ssv_message).is_some() {
+                context.guards.quorums.hear_probe(candidate.committee, candidate.slot());
+            } else {
+                self.deliver(candidate);
+            }
         }
     }
 

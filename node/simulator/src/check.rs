@@ -86,7 +86,7 @@ const NEEDS: [(&str, &[&str]); 31] = [
 
 /// Runs the tests whose name has the text `only`.
 pub fn all(search: Search, fixtures: &Path, only: &str) -> Result<()> {
-    let tests: [(&str, &dyn Fn() -> Result<()>); 18] = [
+    let tests: [(&str, &dyn Fn() -> Result<()>); 20] = [
         ("the same seed gives the same trace", &same_trace),
         ("ready tasks run in every order", &task_orders),
         ("seeds give valid scenarios, and mistakes in a file are refused", &|| validation(fixtures)),
@@ -101,6 +101,8 @@ pub fn all(search: Search, fixtures: &Path, only: &str) -> Result<()> {
         ("direct builders are asked where a quorum has them", &builders::direct_builders),
         ("f + 1 operators that skip a dead leader gain, and fewer lose nothing", &leaders::gains),
         ("a leader that is wrongly skipped costs no duty", &leaders::wrong_suspicion),
+        ("skipping a leader loses no block to a late peer", &leaders::late_peer),
+        ("a slow leader keeps its round if the next one is dead", &leaders::slow_leader),
         ("a leader that is back leads again", &leaders::leads_again),
         ("the leader after a dead one waits for its own head", &leaders::waits_for_its_head),
         ("every injected defect is found", &|| defects(search)),

@@ -30,7 +30,7 @@ use crate::committee::patience::can_wait;
 use crate::committee::recombiner::{FEW_ROOTS, Parts, has_failure};
 use crate::committee::run::{Run, RunId, warn};
 use crate::committee::signer::{Answer, SignJob};
-use crate::committee::silent_leaders::{Leaders, Skip};
+use crate::committee::silent_leaders::{Leaders, Skip, is_before_timeout};
 use crate::committee::submit::{submit, submit_votes};
 use crate::pool::Priority;
 use crate::safety::doppelganger::guarded;
@@ -132,12 +132,48 @@ impl Interpreter {
                 self.submit(run, submission);
             }
             Effect::Disagrees { operator, slot } => self.name_difference(run, operator, slot.root),
-            Effect::Reached(Milestone::Decided { .. }) if id.role() == RunnerRole::Committee => {
-                self.context.guards.quorums.has_decided(self.committee, id.slot);
+            Effect::Reached(Milestone::Decided { round }) if id.role() == RunnerRole::Committee => {
+                self.note_decision(run, round);
             }
             Effect::Reached(_) | Effect::BadPartialSignature { .. } | Effect::Ended(_) => {}
         }
         None
+    }
+
+    /// A decided vote tells who is silent, and whether the others skip them too.
+    fn note_decision(&self, run: &Run, round: Round) {
+        let (clock, quorums, slot) = (&self.context.clock, &self.context.guards.quorums, run.id.slot);
+        quorums.has_decided(self.committee, slot);
+        if run.skipped >= Round::FIRST {
+            let millis = unix_millis().saturating_sub(clock.start_of(slot));
+            let together = round > Round::FIRST && is_before_timeout(clock.rules(), slot, millis);
+            quorums.has_skipped(self.committee, slot, together);
+        }
+    }
+
+    /// Whether a block's first round goes on after its time, because the second has a silent leader. Its timer then runs out again soon.
+    pub(crate) fn prolongs(&self, id: RunId, round: Round) -> bool {
+        let (clock, now) = (&self.context.clock, unix_millis());
+        let slot_millis = clock.rules().network.slot_millis();
+        let goes_on = (id.role(), round) == (RunnerRole::Proposer, Round::FIRST)
+            && now < clock.start_of(id.slot).saturating_add(slot_millis / 2)
+            && Leaders::with_silent(&self.context, self.committee, id.slot)
+                .is_some_and(|all| all.has_no_second());
+        if goes_on {
+            let again = now.saturating_add(slot_millis / PROLONGATION);
+            self.tell_at(again, CommitteeEvent::Timeout { id, round });
+        }
+        goes_on
+    }
+
+    fn tell_at(&self, unix_millis: u64, event: CommitteeEvent) {
+        let (clock, mailbox) = (self.context.clock.clone(), self.mailbox.clone());
+        tokio::spawn(async move {
+            clock.sleep_until(unix_millis).await;
+            if let Some(mailbox) = mailbox.upgrade() {
+                let _ = mailbox.send(event).await;
+            }
+        });
     }
 
     /// The round of this duty, if its leader is silent.
@@ -154,13 +190,10 @@ impl Interpreter {
         let id = run.id;
         tracing::debug!(slot = %id.slot, role = ?id.role(), committee = %self.committee, %round, %leader, "skipping a silent leader");
         let Some(millis) = from else { return Some(Input::Timeout { round }) };
-        let (clock, mailbox) = (self.context.clock.clone(), self.mailbox.clone());
-        tokio::spawn(async move {
-            clock.sleep_until(clock.start_of(id.slot).saturating_add(millis)).await;
-            if let Some(mailbox) = mailbox.upgrade() {
-                let _ = mailbox.send(CommitteeEvent::MaySkip { id, round }).await;
-            }
-        });
+        self.tell_at(
+            self.context.clock.start_of(id.slot).saturating_add(millis),
+            CommitteeEvent::MaySkip { id, round },
+        );
         None
     }
 
@@ -232,9 +265,14 @@ impl Interpreter {
             let fee_recipient = own.as_ref().map(|own| own.fee_recipient);
             let fetched =
                 fetch(&context, id.role(), (scope, fee_recipient), question, &cast_votes, &note).await;
-            if let (Some(Fetched::Block(block) | Fetched::SelfBuilt(block, _)), Some(own)) = (&fetched, own)
-                && context.guards.note_block(&own, block)
-            {
+            let pays_another = own.is_some_and(|own| match &fetched {
+                Some(Fetched::Block(block)) => context.guards.note_block(&own, block, None),
+                Some(Fetched::SelfBuilt(block, payload)) => {
+                    context.guards.note_block(&own, block, Some(payload))
+                }
+                Some(Fetched::Aggregates { .. }) | None => false,
+            });
+            if pays_another {
                 context.ledger.note(scope, |record| warn(record, Warning::OtherFeeRecipient));
                 context.beacon.tell_again();
             }
@@ -447,6 +485,8 @@ async fn answer(mailbox: &WeakSender<CommitteeEvent>, id: RunId, input: Input) {
 
 /// The part of a slot for which the own view is waited for before consensus begins without it; what a healthy node takes is a tenth of it.
 const VIEW_PATIENCE: u64 = 48;
+/// The part of a slot after which a prolonged round is looked at again: 0.25 s of 12 s.
+const PROLONGATION: u64 = 48;
 
 /// Epochs for which a committee is recombined by itself after a signature that did not verify. Each validator votes once in each.
 const APART_EPOCHS: u64 = 64;

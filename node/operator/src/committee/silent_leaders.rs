@@ -1,22 +1,28 @@
 //! Leaves a round whose leader has long been silent, without waiting for its end (`decisions/0138-silent-leaders.md`).
 //!
-//! To consensus that is a timer that runs out early, so it has no bearing on safety. No round ends later for it, and the next one does not end sooner.
+//! To consensus that is a timer that runs out early, so it has no bearing on safety. The next round does not end sooner for it.
 
 use std::sync::Arc;
 
 use qbft::Instance;
 use types::rules::{ChainRules, RoundEnd};
-use types::{CommitteeId, OperatorId, Round, RunnerRole, Slot, SsvFork, Thresholds};
+use types::{CommitteeId, OperatorId, Round, RunnerRole, Slot, SsvFork};
 
 use crate::committee::context::Context;
 use crate::committee::deadlines::cut_off;
 use crate::state::directory::Committee;
 
-/// The part of a quick round by which a peer's clock may be behind, and still accept a round after the second: 0.5 s of 2 s.
-const CLOCK_MARGIN: u64 = 4;
+/// The part of a quick round by which two operators' clocks may differ: 1 s of 2 s.
+const CLOCK_MARGIN: u64 = 2;
 
 /// In a committee of this size, those who draw the others into a round leave one operator to be drawn.
 const SMALLEST: usize = 4;
+
+/// Whether a vote that was decided so long after the start of its slot cannot have waited for the end of its first round.
+pub(crate) fn is_before_timeout(rules: &ChainRules, slot: Slot, millis: u64) -> bool {
+    let latest = millis.saturating_add(rules.network.timeouts.quick_ms / CLOCK_MARGIN);
+    matches!(rules.round_end(slot, RunnerRole::Committee, Round::FIRST), Some(RoundEnd::SinceSlotStart(end)) if latest < end)
+}
 
 /// A round that need not be waited for.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -34,6 +40,8 @@ pub(crate) struct Leaders {
     slot: Slot,
     own: OperatorId,
     silent: Vec<OperatorId>,
+    /// Whether f + 1 operators were seen to skip.
+    others_skip: bool,
 }
 
 impl Leaders {
@@ -47,7 +55,8 @@ impl Leaders {
         let mut silent = context.guards.quorums.left_out(&committee, context.clock.slot());
         silent.retain(|operator| *operator != own);
         let fork = context.clock.rules().network.fork_at(slot);
-        (!silent.is_empty()).then_some(Self { committee, fork, slot, own, silent })
+        let others_skip = context.guards.quorums.others_skip(committee.id, *silent.first()?);
+        Some(Self { committee, fork, slot, own, silent, others_skip })
     }
 
     fn of(&self, round: Round) -> OperatorId {
@@ -78,15 +87,18 @@ impl Leaders {
         self.end_of(rules, role, last).filter(|_| self.of(last.next()) == self.own)
     }
 
-    /// The second round of a block is its last, and the other clients time it from their entry. So they are drawn there only when its leader
-    /// has its block, which it shows by asking first, and only if two of them that begin far apart are not both needed.
+    /// Whether a block's first round is its only chance.
+    pub(crate) fn has_no_second(&self) -> bool {
+        self.silent.contains(&self.of(Round::FIRST.next()))
+    }
+
+    /// The second round of a block is its last, and the other clients time it from their entry: two of them that begin far apart would miss
+    /// each other. So it is asked for only where at most one must be drawn there, and when its leader has its block, which that shows by asking first.
     fn has_block_ready(&self, instance: &Instance) -> bool {
-        let (second, size) = (Round::FIRST.next(), self.committee.members.len());
-        let has_spare =
-            Thresholds::of_size(size).has_quorum(size.saturating_sub(self.silent.len()).saturating_sub(1));
-        if size > SMALLEST && !has_spare {
+        if self.committee.members.len() > SMALLEST || !self.others_skip {
             return false;
         }
+        let second = Round::FIRST.next();
         let leader = self.of(second);
         if leader == self.own {
             return instance.start_value().is_some();

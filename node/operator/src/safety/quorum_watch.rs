@@ -81,6 +81,10 @@ struct Heard {
     first: Slot,
     duties: LastSlots,
     decisions: LastSlots,
+    /// The last slot in which this node skipped a vote's leader, if the others came along.
+    skipped_together: Option<Slot>,
+    /// The last slot in which somebody asked for copies of itself.
+    probed: Option<Slot>,
     /// The newest slot that each operator spoke about.
     operators: BTreeMap<OperatorId, Slot>,
 }
@@ -91,6 +95,8 @@ impl Heard {
             first,
             duties: LastSlots::default(),
             decisions: LastSlots::default(),
+            skipped_together: None,
+            probed: None,
             operators: BTreeMap::new(),
         }
     }
@@ -125,6 +131,26 @@ impl QuorumWatch {
         if let Some(heard) = self.lock().get_mut(&committee) {
             heard.decisions.add(slot);
         }
+    }
+
+    /// This node has skipped the leader of this slot's vote, alone or with enough others.
+    pub(crate) fn has_skipped(&self, committee: CommitteeId, slot: Slot, together: bool) {
+        if let Some(heard) = self.lock().get_mut(&committee) {
+            heard.skipped_together = together.then_some(slot);
+        }
+    }
+
+    /// An operator has asked for copies of itself. That is no work on a duty, but the other clients count it as a round change.
+    pub(crate) fn hear_probe(&self, committee: CommitteeId, slot: Slot) {
+        if let Some(heard) = self.lock().get_mut(&committee) {
+            heard.probed = heard.probed.max(Some(slot));
+        }
+    }
+
+    /// Whether enough others have skipped a leader too, and needed no word of this one for it.
+    pub(crate) fn others_skip(&self, committee: CommitteeId, silent: OperatorId) -> bool {
+        let spoke = |heard: &Heard| heard.operators.get(&silent).copied().max(heard.probed);
+        self.lock().get(&committee).is_some_and(|heard| heard.skipped_together > spoke(heard))
     }
 
     /// The operators that were silent while the others decided votes.
@@ -241,6 +267,39 @@ mod tests {
     }
 
     #[test]
+    fn an_operator_is_left_out_while_the_others_decide_without_it_and_no_longer_once_it_is_heard() {
+        let ((directory, id), watch) = (directory(), QuorumWatch::default());
+        let left_out = |now| watch.left_out(directory.committee(id).unwrap(), Slot(now));
+        (1..=20).for_each(|slot| watch.has_duty(id, Slot(slot)));
+        assert_eq!(left_out(20), [], "nothing was decided: this node may be cut off");
+        for slot in 21..=24 {
+            watch.has_duty(id, Slot(slot));
+            watch.hear(id, &[OWN, OperatorId(2), OperatorId(3)], Slot(slot));
+            watch.has_decided(id, Slot(slot));
+        }
+        assert_eq!(left_out(25), [OperatorId(4)]);
+        watch.hear(id, &[OperatorId(4)], Slot(25));
+        assert_eq!(left_out(25), []);
+    }
+
+    #[test]
+    fn a_skip_that_the_silent_operator_had_a_part_in_shows_nothing_of_the_others() {
+        let ((_, id), watch, silent) = (directory(), QuorumWatch::default(), OperatorId(4));
+        watch.has_duty(id, Slot(10));
+        assert!(!watch.others_skip(id, silent));
+        watch.has_skipped(id, Slot(10), true);
+        assert!(watch.others_skip(id, silent));
+        watch.hear(id, &[silent], Slot(10));
+        assert!(!watch.others_skip(id, silent));
+        watch.hear_probe(id, Slot(18));
+        watch.has_skipped(id, Slot(18), true);
+        assert!(!watch.others_skip(id, silent), "nor does one beside a probe");
+        watch.has_skipped(id, Slot(22), true);
+        watch.has_skipped(id, Slot(26), false);
+        assert!(!watch.others_skip(id, silent), "the last time counts");
+    }
+
+    #[test]
     fn a_node_that_starts_has_time_to_find_its_peers() {
         let ((directory, id), watch) = (directory(), QuorumWatch::default());
         for slot in 100..108 {
@@ -278,7 +337,7 @@ mod tests {
         watch.hear(id, &[OWN], Slot(9));
         assert!(watch.lock().is_empty());
         (1..99).for_each(|slot| watch.has_duty(id, Slot(slot)));
-        assert_eq!(watch.lock()[&id].duties.len(), REMEMBERED);
+        assert_eq!(watch.lock()[&id].duties.0.len(), REMEMBERED);
         directory.committees.clear();
         assert_eq!(watch.shortages(&directory, Slot(100)), []);
         assert!(watch.lock().is_empty());

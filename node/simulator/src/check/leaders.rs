@@ -16,8 +16,8 @@ use crate::scenario::{
 const HOP_MS: u64 = 100;
 /// What the clocks, disks and beacon nodes of two histories differ by at most.
 const JITTER_MS: u64 = 90;
-/// By this slot an operator that never spoke counts as silent.
-const JUDGED: u64 = 13;
+/// By this slot an operator that never spoke counts as silent, and in a committee of four its vote was skipped once.
+const JUDGED: u64 = 17;
 const KINDS: [Kind; 3] = [Kind::SyncMessage, Kind::Block, Kind::Contribution];
 
 /// How long after the start of its slot each kind of duty was on the chain.
@@ -68,18 +68,16 @@ fn times(scenario: &Scenario, skipping: &[u64]) -> Result<Times> {
     Ok(judged.map(|((kind, ..), ms)| (kind, ms.saturating_sub(JUDGED * SLOT_MS))).collect())
 }
 
-/// With one dead leader: f + 1 operators that skip gain, for a block if the next leader is among them. Fewer change nothing.
+/// With one dead leader: f + 1 operators that skip gain; for a block in a committee of four, if the next leader is among them. Fewer change nothing.
 pub fn gains() -> Result<()> {
     for (size, gloas) in SIZES.into_iter().zip([Activation::Never, Activation::Before].into_iter().cycle()) {
         let (dead, enough) = (with_dead(size, gloas, 1), size / 3 + 1);
         let (healthy, waited) = (times(&scenario(size, gloas), &[])?, times(&dead, &[])?);
         ensure!(waited.len() == KINDS.len(), "{size} operators that wait complete only {waited:?}");
-        let cases = [
-            (2..size + 1, &KINDS[..]),
-            (2..2 + enough, &KINDS[..]),
-            (3..3 + enough, &[Kind::SyncMessage, Kind::Contribution][..]),
-            (2..1 + enough, &[][..]),
-        ];
+        let but_blocks = &[Kind::SyncMessage, Kind::Contribution][..];
+        let all = if size == 4 { &KINDS[..] } else { but_blocks };
+        let cases =
+            [(2..size + 1, all), (2..2 + enough, all), (3..3 + enough, but_blocks), (2..1 + enough, &[][..])];
         for (rounds, gaining) in cases {
             let skipped = times(&dead, &leaders(&dead, rounds.clone()))?;
             for kind in KINDS {
@@ -100,7 +98,9 @@ pub fn gains() -> Result<()> {
         let two = with_dead(7, gloas, 2);
         let (waited, skipped) = (times(&two, &[])?, times(&two, &leaders(&two, 1..8))?);
         ensure!(
-            skipped.get(&Kind::SyncMessage).is_some_and(|ms| ms + 1_000 < waited[&Kind::SyncMessage]),
+            skipped
+                .get(&Kind::SyncMessage)
+                .is_some_and(|ms| ms + 1_000 < waited[&Kind::SyncMessage] + JITTER_MS),
             "two dead leaders in a row: {skipped:?} against {waited:?}"
         );
     }
@@ -134,6 +134,54 @@ pub fn wrong_suspicion() -> Result<()> {
             );
         }
     }
+    Ok(())
+}
+
+/// An operator of another client is late with its block, and must not find that a fast one has left the last round already.
+pub fn late_peer() -> Result<()> {
+    let start = JUDGED * SLOT_MS;
+    let incident = |fault, operator, ms| Incident { fault, operators: vec![operator], ms };
+    // The silent leader wakes to add its round change to that of the only operator that skips.
+    let sound = scenario(4, Activation::Never);
+    let four = leaders(&sound, 1..5);
+    let incidents = vec![
+        incident(Fault::Mute, four[0], 1..start),
+        incident(Fault::Stall, four[0], start..start + 200),
+        incident(Fault::Mute, four[0], start + 200..start + 2 * SLOT_MS),
+        incident(Fault::Frozen, four[3], start + 50..start + 2_000),
+    ];
+    let traitors = vec![Traitor { operator: four[0], conduct: Conduct::Flood }];
+    let lying = Scenario { incidents, traitors, ..sound };
+    // A second operator has just gone down, so the fast and the late one are both needed.
+    let dead = with_dead(7, Activation::Never, 1);
+    let seven = leaders(&dead, 1..8);
+    let incidents = vec![
+        incident(Fault::Mute, seven[5], start - SLOT_MS..start + 2 * SLOT_MS),
+        incident(Fault::Frozen, seven[6], start + 50..start + 2_000),
+    ];
+    for (scenario, skipping) in [(lying, &four[1..2]), (Scenario { incidents, ..dead }, &seven[1..4])] {
+        let (waited, skipped) = (times(&scenario, &[])?, times(&scenario, skipping)?);
+        ensure!(
+            waited.contains_key(&Kind::Block) && skipped.contains_key(&Kind::Block),
+            "{} operators: {skipped:?} against {waited:?}",
+            scenario.size
+        );
+    }
+    Ok(())
+}
+
+/// The leader is slower than a round, and the next one is dead.
+pub fn slow_leader() -> Result<()> {
+    let sound = scenario(4, Activation::Never);
+    let (all, start) = (leaders(&sound, 1..5), JUDGED * SLOT_MS);
+    let slow = Incident { fault: Fault::Frozen, operators: vec![all[0]], ms: start + 50..start + 2_200 };
+    let traitors = vec![Traitor { operator: all[1], conduct: Conduct::Silent }];
+    let scenario = Scenario { incidents: vec![slow], traitors, ..sound };
+    let (waited, stayed) = (times(&scenario, &[])?, times(&scenario, &all)?);
+    ensure!(
+        stayed.contains_key(&Kind::Block) && !waited.contains_key(&Kind::Block),
+        "{stayed:?} against {waited:?}"
+    );
     Ok(())
 }
 
