@@ -20,6 +20,8 @@ use crate::keys::operator_key;
 
 /// The peers that are kept for the next start, in the data folder.
 const PEERS_FILE: &str = "peers.txt";
+/// The part of a slot by which a block can be delayed and still be in time after a second round: 700 ms of 12 s.
+const SAFE_DELAY: (u64, u64) = (7, 120);
 
 /// Everything `crate::wire` needs.
 pub struct Setup {
@@ -54,6 +56,12 @@ impl Setup {
         let network_key = open_network_key(&config.p2p.key_file, out)?;
         if let Some(warning) = check_registry_max_age(config.safety.registry_max_age_s, &rules)? {
             tracing::warn!("{warning}");
+        }
+        if config.proposals.delay_ms > rules.slot_millis().saturating_mul(SAFE_DELAY.0) / SAFE_DELAY.1 {
+            tracing::warn!(
+                delay_ms = config.proposals.delay_ms,
+                "proposals.delay_ms leaves no time for a second round: lower it, unless late blocks are worth their risk (MEV.md#timing)"
+            );
         }
         rules.warning().inspect(|warning| tracing::warn!("{warning}"));
         Ok(Self { config, rules, public_key, operator_key, network_key, stop })
