@@ -62,7 +62,10 @@ async fn check_one(url: &str, config: &NodeConfig, rules: &NetworkRules) -> anyh
     );
     let liveness = nodes.liveness(rules.epoch_of(head), &[ValidatorIndex(0)]).await;
     let validators = nodes.validators(&[ANY_KEY.parse::<PublicKeyBytes>()?]).await;
-    let relay = (config.proposals.builder && nodes.lacks_relay().await).then(|| {
+    // From Gloas on a beacon node needs no relay to have bids.
+    let needs_relay =
+        config.proposals.builder && !nodes.chain().await?.fork_at(rules.epoch_of(head)).is_gloas();
+    let relay = (needs_relay && nodes.lacks_relay().await).then(|| {
         let advice = "for builders' blocks give it mev-boost; leave proposals.builder on either way";
         Grade::Warning.of("beacon relay", format!("{name}: has none, and builds its blocks itself"), advice)
     });
