@@ -3,6 +3,7 @@
 //! The answers about one epoch fit together only if they are of one branch, and a node that is behind takes the votes that it has not seen for
 //! missed. So there is no failover between questions: a [`RewardSource`] is one node.
 
+pub(crate) mod payment;
 mod rounding;
 
 use crate::http::call::Call;
@@ -16,6 +17,7 @@ use serde::de::{DeserializeOwned, Error};
 use serde::{Deserialize, Deserializer};
 use std::collections::BTreeMap;
 use std::sync::Arc;
+use std::time::Duration;
 use tokio::time::Instant;
 use types::{Epoch, Root, Slot, ValidatorIndex};
 
@@ -75,20 +77,38 @@ pub struct BlockHeader {
 pub struct RewardSource {
     nodes: BeaconNodes,
     node: Arc<Node>,
+    is_spare: bool,
 }
 
 impl BeaconNodes {
-    /// The usable nodes, the one that duties prefer last: a question for rewards can keep a node busy for seconds.
+    /// The nodes that are synced and not optimistic, the one that duties prefer last: a question for rewards can keep a node busy for seconds.
     ///
     /// # Errors
-    /// No node is usable.
+    /// There is none.
     pub fn reward_sources(&self) -> Result<Vec<RewardSource>, BeaconError> {
-        let source = |node| RewardSource { nodes: self.clone(), node };
-        Ok(self.usable(CALL)?.into_iter().rev().map(source).collect())
+        let (mut nodes, needed) = (self.usable(CALL)?, self.agreement());
+        nodes.retain(|node| node.health().verified_head().is_some());
+        if nodes.is_empty() {
+            return Err(self.no_usable_node(CALL));
+        }
+        let source = |(place, node)| RewardSource { nodes: self.clone(), node, is_spare: place >= needed };
+        Ok(nodes.into_iter().enumerate().rev().map(source).collect())
     }
 }
 
 impl RewardSource {
+    /// Whether duties had enough better nodes when it was chosen.
+    #[must_use]
+    pub const fn is_spare(&self) -> bool {
+        self.is_spare
+    }
+
+    /// Nodes that must be on one branch for it to count (`beacon.agreement`).
+    #[must_use]
+    pub fn agreement(&self) -> usize {
+        self.nodes.agreement()
+    }
+
     /// The node's name, without secrets.
     #[must_use]
     pub fn name(&self) -> &NodeName {
@@ -100,7 +120,7 @@ impl RewardSource {
     /// # Errors
     /// See [`CallError`].
     pub async fn header(&self, block: String) -> Result<Option<BlockHeader>, CallError> {
-        match self.ask::<HeaderJson>(Request::get(format!("/eth/v1/beacon/headers/{block}"))).await {
+        match self.ask_briefly::<HeaderJson>(Request::get(format!("/eth/v1/beacon/headers/{block}"))).await {
             Ok(HeaderJson { root, header: SignedJson { message } }) => Ok(Some(BlockHeader {
                 root,
                 slot: Slot(message.slot.0),
@@ -171,8 +191,37 @@ impl RewardSource {
         Ok(duties.into_iter().map(|one| (Slot(one.slot.0), ValidatorIndex(one.validator_index.0))).collect())
     }
 
-    async fn ask<T: DeserializeOwned>(&self, request: Request) -> Result<T, CallError> {
+    /// The effective balances at the node's head, in gwei.
+    ///
+    /// # Errors
+    /// See [`CallError`].
+    pub async fn effective_balances(
+        &self,
+        validators: &[ValidatorIndex],
+    ) -> Result<BTreeMap<ValidatorIndex, u64>, CallError> {
         let deadline = Instant::now() + self.nodes.budget(CALL).total;
+        let all: Vec<StakeJson> = self.nodes.look_up(&self.node, CALL, validators, deadline).await?;
+        Ok(all
+            .into_iter()
+            .map(|one| (ValidatorIndex(one.index.0), one.validator.effective_balance.0))
+            .collect())
+    }
+
+    async fn ask<T: DeserializeOwned>(&self, request: Request) -> Result<T, CallError> {
+        self.ask_within(self.nodes.budget(CALL).total, request).await
+    }
+
+    /// For what needs no state.
+    async fn ask_briefly<T: DeserializeOwned>(&self, request: Request) -> Result<T, CallError> {
+        self.ask_within(self.nodes.budgets().common.total, request).await
+    }
+
+    async fn ask_within<T: DeserializeOwned>(
+        &self,
+        time: Duration,
+        request: Request,
+    ) -> Result<T, CallError> {
+        let deadline = Instant::now() + time;
         let read = |reply: &Reply| match read_json::<AnswerJson<T>>(reply)? {
             AnswerJson { execution_optimistic: Some(true), .. } => Err(CallError::Optimistic),
             AnswerJson { data, .. } => Ok(data),
@@ -256,6 +305,17 @@ struct BlockJson {
     proposer_index: Quoted,
     #[serde(deserialize_with = "gwei")]
     total: i64,
+}
+
+#[derive(Deserialize)]
+struct StakeJson {
+    index: Quoted,
+    validator: EffectiveJson,
+}
+
+#[derive(Deserialize)]
+struct EffectiveJson {
+    effective_balance: Quoted,
 }
 
 #[derive(Deserialize)]

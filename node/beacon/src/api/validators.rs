@@ -172,7 +172,7 @@ impl BeaconNodes {
     }
 
     /// Asks one node, in whichever form it takes.
-    async fn look_up<T: DeserializeOwned>(
+    pub(super) async fn look_up<T: DeserializeOwned>(
         &self,
         node: &Node,
         call: Call,

@@ -1,9 +1,9 @@
 //! Rewards, each question of one node.
 
 use crate::support::*;
-use beacon::{BeaconNodes, BlockHeader, CallError, RewardSource};
+use beacon::{BeaconNodes, BlockHeader, Builder, CallError, RewardSource};
 use serde_json::{Value, json};
-use types::{Epoch, Root, Slot, ValidatorIndex};
+use types::{Address, Epoch, Root, Slot, ValidatorIndex};
 
 const ATTESTATIONS: &str = "/eth/v1/beacon/rewards/attestations/5";
 const SEVEN: ValidatorIndex = ValidatorIndex(7);
@@ -78,4 +78,40 @@ async fn what_cannot_be_trusted_is_an_error_and_costs_the_node_nothing() {
     assert!(matches!(source.block_reward(&block).await, Err(CallError::Malformed(_))));
     node.on(&format!("/eth/v1/beacon/rewards/sync_committee/{}", block.root), answer(&json!([])));
     source.sync_rewards(block.root).await.unwrap_err();
+}
+
+#[tokio::test]
+async fn a_node_that_is_optimistic_or_syncing_is_no_source() {
+    for flag in ["is_optimistic", "is_syncing"] {
+        let (good, bad) = (FakeNode::start().await, FakeNode::start().await);
+        let mut report: Value = serde_json::from_str(SYNCING).unwrap();
+        report["data"][flag] = true.into();
+        bad.on(PATH_SYNCING, Answer::ok(&report.to_string()));
+        let (nodes, _) = BeaconNodes::connect(&settings(&[&bad, &good]), ANYTHING).await.unwrap();
+        let sources = nodes.reward_sources().unwrap();
+        let sources: Vec<_> = sources.iter().map(|one| (one.name().to_string(), one.is_spare())).collect();
+        assert_eq!(sources, [(good.url.clone(), false)], "{flag}");
+    }
+}
+
+#[tokio::test]
+async fn a_recorded_block_tells_its_recipient_and_from_gloas_on_its_builder() {
+    let node = FakeNode::start().await;
+    let (_nodes, source) = source(&node).await;
+    for (recorded, recipient, builder) in [
+        (include_str!("../answers/signed_blinded_block.json"), 0x05, Builder::Untold),
+        (include_str!("../answers/signed_block_gloas.json"), 0xab, Builder::Own),
+    ] {
+        node.on("/eth/v1/beacon/blinded_blocks/", Answer::ok(recorded));
+        let json: Value = serde_json::from_str(recorded).unwrap();
+        let field = |name: &str| json["data"]["message"][name].as_str().unwrap();
+        let (slot, parent) = (Slot(field("slot").parse().unwrap()), field("parent_root").parse().unwrap());
+        let block = BlockHeader { root: Root::ZERO, slot, parent, proposer: SEVEN };
+        let payment = source.payment(&block).await.unwrap();
+        assert_eq!(
+            (payment.fee_recipient, payment.builder),
+            (Some(Address::repeat_byte(recipient)), builder)
+        );
+        source.payment(&BlockHeader { slot: slot.next(), ..block }).await.unwrap_err();
+    }
 }

@@ -1,0 +1,98 @@
+//! What a block of the chain says of its payload's price. Read from JSON, in which the few fields are the same in every fork.
+
+use super::{BlockHeader, CALL, RewardSource};
+use crate::http::Request;
+use crate::http::error::CallError;
+use crate::http::quoted::Quoted;
+use serde::Deserialize;
+use types::beacon::gloas::SELF_BUILT;
+use types::{Address, Root, Slot};
+
+/// Whom a block's payload pays, and what the block tells of how much.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Payment {
+    /// The fee recipient that the block names. A self-built bid pays nothing, and need not name one.
+    pub fee_recipient: Option<Address>,
+    /// Who built the payload.
+    pub builder: Builder,
+}
+
+/// Who built a payload, as far as its block tells.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Builder {
+    /// Before Gloas a block does not tell.
+    Untold,
+    /// The proposer's side. The fees are not in the block.
+    Own,
+    /// A builder, by its bid.
+    Bidder {
+        /// What the protocol takes from the builder's stake, in gwei.
+        value: u64,
+        /// What the builder only promises beyond that, in gwei.
+        promised: u64,
+    },
+}
+
+impl RewardSource {
+    /// Whether the block of this slot has a bid in place of a payload.
+    #[must_use]
+    pub fn has_bid(&self, slot: Slot) -> bool {
+        self.nodes.fork_of(CALL, slot).is_ok_and(types::BeaconFork::is_gloas)
+    }
+
+    /// What a block says of its payload's price. Needs no state.
+    ///
+    /// # Errors
+    /// See [`CallError`].
+    pub async fn payment(&self, block: &BlockHeader) -> Result<Payment, CallError> {
+        let form = if self.has_bid(block.slot) { "v2/beacon/blocks" } else { "v1/beacon/blinded_blocks" };
+        let request = Request::get(format!("/eth/{form}/{}", block.root));
+        let Signed::<BlockJson> { message } = self.ask_briefly(request).await?;
+        if (Slot(message.slot.0), message.parent_root) != (block.slot, block.parent) {
+            return Err(CallError::Malformed(format!("another block than {}", block.root)));
+        }
+        match (message.body.signed_execution_payload_bid, message.body.execution_payload_header) {
+            (Some(Signed { message: bid }), _) => {
+                let bidder = Builder::Bidder { value: bid.value.0, promised: bid.execution_payment.0 };
+                let builder = if bid.builder_index.0 == SELF_BUILT { Builder::Own } else { bidder };
+                let is_named = builder != Builder::Own || bid.fee_recipient != Address::ZERO;
+                Ok(Payment { fee_recipient: is_named.then_some(bid.fee_recipient), builder })
+            }
+            (None, Some(PayloadJson { fee_recipient })) => {
+                Ok(Payment { fee_recipient: Some(fee_recipient), builder: Builder::Untold })
+            }
+            (None, None) => Err(CallError::malformed("a block without payload or bid")),
+        }
+    }
+}
+
+#[derive(Deserialize)]
+struct Signed<T> {
+    message: T,
+}
+
+#[derive(Deserialize)]
+struct BlockJson {
+    slot: Quoted,
+    parent_root: Root,
+    body: BodyJson,
+}
+
+#[derive(Deserialize)]
+struct BodyJson {
+    execution_payload_header: Option<PayloadJson>,
+    signed_execution_payload_bid: Option<Signed<BidJson>>,
+}
+
+#[derive(Deserialize)]
+struct PayloadJson {
+    fee_recipient: Address,
+}
+
+#[derive(Deserialize)]
+struct BidJson {
+    fee_recipient: Address,
+    builder_index: Quoted,
+    value: Quoted,
+    execution_payment: Quoted,
+}
