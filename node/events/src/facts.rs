@@ -202,7 +202,8 @@ pub(crate) struct Duty {
 pub(crate) struct Proposal {
     #[serde(flatten)]
     pub duty: Duty,
-    /// What the payload pays the proposer. Null where this node does not know it, though another operator of the committee may.
+    /// What the payload is to pay the proposer; from Gloas on with what a builder only promises, which `/v1/rewards` has apart. Null where this
+    /// node does not know it, though another operator of the committee may.
     pub value_wei: Option<Wei>,
     /// Who built the payload; null where this node does not know it.
     pub origin: Option<Origin>,
