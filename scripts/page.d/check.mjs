@@ -126,7 +126,7 @@ const EXPECTED = {
   trouble: async (page) => {
     await demandText(page, "h1", /^Not ready$/);
     await demandText(page, "#committees-worst", /no quorum/i);
-    await demandText(page, "#rewards", /2 epochs, 1 unknown: 0\.009000 ETH of 0\.012000 ETH earned\. 0\.002500 ETH lost: not decided.*wrong head/s);
+    await demandText(page, "#rewards", /2 epochs, 1 unknown: 0\.009000 ETH of 0\.012000 ETH earned\. 0\.002500 ETH lost: not decided.*wrong head\. Missed payloads: 0\.040000 ETH/s);
     await demandText(page, "#clusters-worst", /Liquidated.*12 days of runway.*1\.5 ETH/s);
     await page.locator("#validators-more summary").click();
     await demandText(page, "#validators-list", /encrypted for another key/);

@@ -173,7 +173,7 @@ function trouble() {
     }),
     slots: failed,
     rewards: {
-      total: { unknown: 0, gwei: { earned: 9_000_000, ideal: 12_000_000, lost_by_cause: { wrong_head: 500_000, not_decided: 2_500_000 } } },
+      total: { unknown: 0, gwei: { earned: 9_000_000, ideal: 12_000_000, lost_by_cause: { wrong_head: 500_000, not_decided: 2_500_000 }, missed_payloads_by_cause: { not_decided: { gwei: 40_000_000, unknown: 0 } } } },
       epochs: [{ sums: null }, { sums: { unknown: 0, gwei: null } }],
     },
     clusters: [cluster(1), cluster(2, { runway_days: 12 }), cluster(3, { liquidated: true, balance: "0", runway_days: null })],

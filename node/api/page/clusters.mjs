@@ -54,7 +54,9 @@ export async function lookAtRewards() {
   const unknown = epochs.filter(({ sums }) => sums?.unknown !== 0).length;
   const losses = Object.entries(gwei?.lost_by_cause ?? {}).sort((a, b) => b[1] - a[1]).slice(0, WORST);
   const lost = losses.map(([cause, sum]) => ` ${eth(sum)} lost: ${plain(cause)}.`).join("");
-  say("rewards-summary", `Last ${plural(epochs.length, "epoch")}, ${unknown} unknown${gwei ? `: ${eth(gwei.earned)} of ${eth(gwei.ideal)} earned` : ""}.${lost}`);
+  const missed = Object.values(gwei?.missed_payloads_by_cause ?? {});
+  const fees = missed.length ? ` Missed payloads: ${missed.some((one) => one.unknown) ? "unknown" : eth(missed.reduce((sum, one) => sum + Number(one.gwei), 0))}.` : "";
+  say("rewards-summary", `Last ${plural(epochs.length, "epoch")}, ${unknown} unknown${gwei ? `: ${eth(gwei.earned)} of ${eth(gwei.ideal)} earned` : ""}.${lost}${fees}`);
 }
 
 export function clusterFindings() {

@@ -82,7 +82,7 @@ export interface Committee {
 
 export interface Sums {
   unknown: number;
-  gwei: { earned: number; ideal: number; lost_by_cause: Record<string, number> } | null;
+  gwei: { earned: number; ideal: number; lost_by_cause: Record<string, number>; missed_payloads_by_cause: Record<string, { gwei: number | null; unknown: number }> } | null;
 }
 
 export interface Rewards {

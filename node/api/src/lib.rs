@@ -54,7 +54,7 @@ pub use go_validators::{OnChain, RegisteredValidator};
 pub use peers::{Peer, Peers};
 pub use reasons::{Reason, Reasons};
 pub use rewards::sums::{
-    Amounts, BlockRewards, ClusterRewards, EpochRewards, Rewards, Sums, ValidatorRewards,
+    Amounts, BlockRewards, ClusterRewards, EpochRewards, Payloads, Rewards, Sums, ValidatorRewards,
 };
 pub use rewards::table::{RewardTable, ether};
 pub use rewards::{REWARDS_DELAY, RewardsQuery};

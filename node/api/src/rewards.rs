@@ -120,6 +120,9 @@ pub(crate) fn register(registry: &mut Registry, newest: Option<(Epoch, Sums)>) {
     signed_gauge(registry, "rewards_ideal_gwei", "What they would have earned without a fault", gwei.ideal);
     let causes = std::mem::take(&mut gwei.lost_by_cause);
     signed_gauges(registry, "rewards_lost_gwei", "The difference, by cause", by("cause", causes));
+    let payloads = gwei.missed_payloads_by_cause.iter().filter_map(|(cause, one)| Some((cause, one.gwei?)));
+    let help = "Beside that: what the payloads of missed blocks would have paid, where that is known";
+    signed_gauges(registry, "rewards_missed_payloads_gwei", help, by("cause", payloads));
     let mut operators: Vec<_> = gwei.lost_by_operator.into_iter().collect();
     operators.sort_by_key(|(_, lost)| Reverse(*lost));
     operators.truncate(NAMED);

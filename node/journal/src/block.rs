@@ -54,7 +54,7 @@ pub struct Offer {
     pub payload_hash: Root,
     /// Who built the payload.
     pub origin: Origin,
-    /// What the payload pays the proposer, if the beacon node said so.
+    /// What the payload is to pay the proposer, if the beacon node said so. From Gloas on, with what a builder only promises.
     pub value_wei: Option<Wei>,
     /// The beacon chain's reward for the block, if the beacon node said so.
     pub consensus_value_wei: Option<Wei>,
@@ -72,7 +72,8 @@ pub struct BlockRecord {
     pub fee_recipient: Option<Address>,
     /// Who built the payload; null before Gloas if it was none of `offers`.
     pub origin: Option<Origin>,
-    /// What the payload pays the proposer; null if it was none of `offers` and the block has no builder's bid.
+    /// What the payload is to pay the proposer; null if it was none of `offers` and the block has no builder's bid. Of a bid it is the sum of
+    /// what the protocol pays and what the builder only promises; `/v1/rewards` has them apart.
     pub value_wei: Option<Wei>,
     /// What this node's beacon nodes built, the best first; at most one of each.
     pub offers: Vec<Offer>,

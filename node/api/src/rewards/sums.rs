@@ -33,7 +33,7 @@ pub struct Sums {
     pub gwei: Option<Amounts>,
 }
 
-/// Amounts on the beacon chain, in gwei. What payloads pay to fee recipients is not among them.
+/// Amounts in gwei. All but the missed payloads are of the beacon chain, and have nothing of what payloads pay to fee recipients.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Amounts {
     /// Rewards less penalties: the sum of the next three.
@@ -50,6 +50,39 @@ pub struct Amounts {
     pub lost_by_cause: BTreeMap<String, i64>,
     /// The part of it that is put down to operators.
     pub lost_by_operator: BTreeMap<u64, i64>,
+    /// Beside that loss: what the payloads of missed blocks would have paid, by cause.
+    pub missed_payloads_by_cause: BTreeMap<String, Payloads>,
+    /// The part of that which is put down to operators.
+    pub missed_payloads_by_operator: BTreeMap<u64, Payloads>,
+}
+
+/// What the payloads of missed blocks would have paid, by what this node's beacon nodes offered.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct Payloads {
+    /// Of those whose value is known; null if there is none.
+    pub gwei: Option<i64>,
+    /// Missed blocks whose value is not known.
+    pub unknown: u64,
+}
+
+impl Payloads {
+    /// That of one block.
+    #[must_use]
+    pub fn of_one(gwei: Option<i64>) -> Self {
+        Self { gwei, unknown: gwei.is_none().into() }
+    }
+
+    /// Adds others.
+    pub fn add(&mut self, more: Self) {
+        self.gwei = [self.gwei, more.gwei].into_iter().flatten().reduce(i64::saturating_add);
+        self.unknown = self.unknown.saturating_add(more.unknown);
+    }
+
+    /// The sum; 0 where no block was missed, and `None` where none that was has a known value.
+    #[must_use]
+    pub fn amount(self) -> Option<i64> {
+        self.gwei.or((self.unknown == 0).then_some(0))
+    }
 }
 
 /// One epoch.
@@ -98,9 +131,12 @@ pub struct BlockRewards {
     pub missed_because: Option<String>,
     /// The beacon chain's reward in gwei; of a missed block an estimate, or null.
     pub reward_gwei: Option<i64>,
-    /// What its payload paid, or would have; null where this node cannot know that, as at an observer.
+    /// What its payload paid; null where this node cannot know that. Of a builder's bid, what the protocol pays. Of a missed block, what was
+    /// offered, promises included.
     pub value_wei: Option<Wei>,
-    /// Who built the payload; null likewise.
+    /// What a builder's bid promised beyond that: nobody has checked that it was paid. Null for a missed block, and where the bid is not known.
+    pub promised_wei: Option<Wei>,
+    /// Who built the payload; null where this node cannot know that.
     pub origin: Option<Origin>,
     /// The fee recipient that the block names, 0x-hex; null likewise.
     pub fee_recipient: Option<String>,
@@ -120,6 +156,14 @@ impl Amounts {
         self.ideal.saturating_sub(self.earned)
     }
 
+    /// The missed payloads of all causes.
+    #[must_use]
+    pub fn missed_payloads(&self) -> Payloads {
+        let mut all = Payloads::default();
+        self.missed_payloads_by_cause.values().for_each(|one| all.add(*one));
+        all
+    }
+
     /// Adds others.
     pub fn add(&mut self, more: &Self) {
         self.earned = self.earned.saturating_add(more.earned);
@@ -129,6 +173,12 @@ impl Amounts {
         self.ideal = self.ideal.saturating_add(more.ideal);
         add_to(&mut self.lost_by_cause, &more.lost_by_cause);
         add_to(&mut self.lost_by_operator, &more.lost_by_operator);
+        for (cause, payloads) in &more.missed_payloads_by_cause {
+            self.missed_payloads_by_cause.entry(cause.clone()).or_default().add(*payloads);
+        }
+        for (operator, payloads) in &more.missed_payloads_by_operator {
+            self.missed_payloads_by_operator.entry(*operator).or_default().add(*payloads);
+        }
     }
 }
 

@@ -5,21 +5,26 @@ use std::collections::BTreeMap;
 use std::fmt;
 
 use common::time::iso8601;
+use journal::Wei;
 use types::text::printable;
 
-use crate::rewards::sums::{Amounts, Rewards, Sums};
+use crate::rewards::sums::{Amounts, Payloads, Rewards, Sums};
 
 /// Characters of a text that are shown.
 const MAX_TEXT: usize = 400;
-const SUMS: [&str; 7] = [
+const UNKNOWN: &str = "unknown";
+const SUMS: [&str; 9] = [
     "earned_eth",
     "ideal_eth",
     "lost_eth",
     "attestations_eth",
     "sync_committee_eth",
     "blocks_eth",
+    "missed_payloads_eth",
+    "unknown_payloads",
     "unknown_validators",
 ];
+const PAYLOADS: [&str; 2] = ["missed_payloads_eth", "unknown_payloads"];
 
 #[derive(Debug, Clone)]
 enum Cell {
@@ -53,13 +58,29 @@ fn amount(gwei: Option<i64>) -> Cell {
     gwei.map_or(Cell::Unknown, |gwei| Cell::Number(ether(gwei)))
 }
 
+fn wei(wei: Option<Wei>) -> Cell {
+    wei.map_or(Cell::Unknown, |wei| Cell::Number(decimal(false, wei.0, 18)))
+}
+
+/// The cells of [`PAYLOADS`].
+fn payloads(missed: Option<Payloads>) -> Vec<Cell> {
+    vec![amount(missed.and_then(Payloads::amount)), missed.map_or(Cell::Unknown, |it| number(it.unknown))]
+}
+
 /// The cells of [`SUMS`].
 fn sums(sums: Option<&Sums>) -> Vec<Cell> {
-    let gwei = sums.and_then(|sums| sums.gwei.as_ref());
+    let nothing = Amounts::default();
+    // An epoch without validators is known to have paid nothing.
+    let gwei = sums.and_then(|sums| sums.gwei.as_ref().or((sums.unknown == 0).then_some(&nothing)));
     let parts =
         gwei.map(|it| [it.earned, it.ideal, it.lost(), it.attestations, it.sync_committee, it.blocks]);
     let cells = parts.map_or([None; 6], |parts| parts.map(Some)).map(amount);
-    cells.into_iter().chain([sums.map_or(Cell::Unknown, |sums| number(sums.unknown))]).collect()
+    let unknown = sums.map_or(Cell::Unknown, |sums| number(sums.unknown));
+    [cells.to_vec(), payloads(gwei.map(Amounts::missed_payloads)), vec![unknown]].concat()
+}
+
+fn unknown_epochs(all: &Rewards) -> u64 {
+    all.epochs.iter().map(|one| u64::from(one.sums.is_none())).sum()
 }
 
 /// One view of [`Rewards`]. It is displayed in columns.
@@ -76,7 +97,11 @@ impl RewardTable {
         let rows = all.epochs.iter().map(|one| {
             let time = iso8601(one.time.min(u32::MAX.into()) * 1_000);
             let state = if one.is_final { "final" } else { "not final yet" };
-            let state = text(one.unknown_because.as_deref().unwrap_or(state));
+            let state = if one.sums.as_ref().is_some_and(|sums| sums.unknown > 0) {
+                text(&format!("{state}, but the beacon node did not tell all about every validator"))
+            } else {
+                text(one.unknown_because.as_deref().unwrap_or(state))
+            };
             [vec![number(one.epoch), text(&time)], sums(one.sums.as_ref()), vec![state]].concat()
         });
         Self { head: [&["epoch", "time"][..], &SUMS, &["state"]].concat(), rows: rows.collect() }
@@ -103,10 +128,17 @@ impl RewardTable {
     /// A row for each cause of a loss, the costliest first.
     #[must_use]
     pub fn by_cause(all: &Rewards) -> Self {
-        let mut causes: Vec<_> = all.total.gwei.iter().flat_map(|gwei| &gwei.lost_by_cause).collect();
-        causes.sort_by_key(|(_, lost)| Reverse(**lost));
-        let rows = causes.into_iter().map(|(cause, lost)| vec![text(cause), amount(Some(*lost))]);
-        Self { head: vec!["cause", "lost_eth"], rows: rows.collect() }.of_known_epochs(all)
+        let gwei = all.total.gwei.clone().unwrap_or_default();
+        let mut causes = gwei.lost_by_cause;
+        gwei.missed_payloads_by_cause.keys().for_each(|cause| _ = causes.entry(cause.clone()).or_default());
+        let mut causes: Vec<_> = causes.into_iter().collect();
+        causes.sort_by_key(|(_, lost)| Reverse(*lost));
+        let rows = causes.iter().map(|(cause, lost)| {
+            let missed = gwei.missed_payloads_by_cause.get(cause).copied().unwrap_or_default();
+            [vec![text(cause), amount(Some(*lost))], payloads(Some(missed))].concat()
+        });
+        Self { head: [&["cause", "lost_eth"][..], &PAYLOADS].concat(), rows: rows.collect() }
+            .of_known_validators(all)
     }
 
     /// A row for each operator: what is put down to it, beside the ideal and the whole loss of its clusters.
@@ -116,12 +148,15 @@ impl RewardTable {
         for cluster in &all.clusters {
             cluster.operators.iter().for_each(|id| operators.entry(*id).or_default().add(&cluster.sums));
         }
-        let rows = operators.iter().map(|(id, Sums { gwei, .. })| {
+        let rows = operators.iter().map(|(id, Sums { gwei, unknown, .. })| {
             let gwei = gwei.as_ref();
             let own = gwei.map(|gwei| gwei.lost_by_operator.get(id).copied().unwrap_or(0));
-            vec![number(id), amount(own), amount(gwei.map(Amounts::lost)), amount(gwei.map(|it| it.ideal))]
+            let missed = gwei.map(|it| it.missed_payloads_by_operator.get(id).copied().unwrap_or_default());
+            let amounts = [own, gwei.map(Amounts::lost), gwei.map(|it| it.ideal)].map(amount);
+            [vec![number(id)], amounts.to_vec(), payloads(missed), vec![number(unknown)]].concat()
         });
-        let head = vec!["operator", "lost_eth", "clusters_lost_eth", "clusters_ideal_eth"];
+        let head = ["operator", "lost_eth", "clusters_lost_eth", "clusters_ideal_eth"];
+        let head = [&head[..], &PAYLOADS, &["unknown_validators"]].concat();
         Self { head, rows: rows.collect() }.of_known_epochs(all)
     }
 
@@ -133,7 +168,8 @@ impl RewardTable {
                 number(one.slot),
                 number(one.validator_index),
                 amount(one.reward_gwei),
-                one.value_wei.map_or(Cell::Unknown, |wei| Cell::Number(decimal(false, wei.0, 18))),
+                wei(one.value_wei),
+                wei(one.promised_wei),
                 one.origin.map_or(Cell::Unknown, |origin| text(origin.name())),
                 one.fee_recipient.as_deref().map_or(Cell::Unknown, text),
                 text(
@@ -143,24 +179,36 @@ impl RewardTable {
                 ),
             ]
         });
-        let head = vec!["slot", "validator", "reward_eth", "payload_eth", "origin", "fee_recipient", "state"];
-        Self { head, rows: rows.collect() }
+        let head = ["slot", "validator", "reward_eth", "payload_eth", "promised_eth"];
+        let head = [&head[..], &["origin", "fee_recipient", "state"]].concat();
+        Self { head, rows: rows.collect() }.of_known_epochs(all)
+    }
+
+    fn of_known_validators(self, all: &Rewards) -> Self {
+        self.counting("unknown_validators", all.total.unknown, all).of_known_epochs(all)
     }
 
     /// A sum must not pass for that of all epochs, also in a file that has nothing but the rows.
-    fn of_known_epochs(mut self, all: &Rewards) -> Self {
-        let unknown = all.epochs.iter().filter(|one| one.sums.is_none()).count();
-        self.head.push("unknown_epochs");
+    fn of_known_epochs(self, all: &Rewards) -> Self {
+        self.counting("unknown_epochs", unknown_epochs(all), all)
+    }
+
+    /// Adds a column with this count. A table without rows would say that there was nothing, so it gets one where that is not known.
+    fn counting(mut self, name: &'static str, unknown: u64, all: &Rewards) -> Self {
+        if self.rows.is_empty() && (unknown > 0 || unknown_epochs(all) > 0) {
+            self.rows.push(vec![Cell::Unknown; self.head.len()]);
+        }
+        self.head.push(name);
         self.rows.iter_mut().for_each(|row| row.push(number(unknown)));
         self
     }
 
-    /// As RFC 4180 has it. What is not known is empty, and no text can be taken for a formula or a number.
+    /// As RFC 4180 has it. What is not known says so, since an empty cell counts as 0. No text can be taken for a formula or a number.
     #[must_use]
     pub fn csv(&self) -> String {
         let field = |cell: &Cell| match cell {
             Cell::Number(digits) => digits.clone(),
-            Cell::Unknown => String::new(),
+            Cell::Unknown => UNKNOWN.to_owned(),
             Cell::Text(text) => {
                 let guard =
                     if text.starts_with(|first: char| first.is_ascii_alphanumeric()) { "" } else { "'" };
@@ -179,7 +227,7 @@ impl fmt::Display for RewardTable {
             self.head.iter().map(|name| text(&name.replace("_eth", "").replace('_', " "))).collect();
         let shown = |cell: &Cell| match cell {
             Cell::Number(shown) | Cell::Text(shown) => shown.clone(),
-            Cell::Unknown => "unknown".to_owned(),
+            Cell::Unknown => UNKNOWN.to_owned(),
         };
         let rows: Vec<Vec<_>> =
             std::iter::once(&head).chain(&self.rows).map(|row| row.iter().map(shown).collect()).collect();

@@ -129,6 +129,13 @@ fn headline(all: &Rewards) -> String {
         }
         None => "no rewards are known".to_owned(),
     };
+    let missed = all.total.gwei.as_ref().map(api::Amounts::missed_payloads).unwrap_or_default();
+    if let Some(gwei) = missed.gwei {
+        text += &format!("\nbeside that, the payloads of missed blocks would have paid {} ETH", ether(gwei));
+    }
+    if missed.unknown > 0 {
+        text += &format!("\nmissed blocks whose payload's value is unknown: {}", missed.unknown);
+    }
     let unknown =
         all.epochs.iter().filter(|one| one.sums.as_ref().is_none_or(|sums| sums.unknown > 0)).count();
     if unknown > 0 {

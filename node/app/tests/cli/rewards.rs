@@ -3,8 +3,8 @@
 use std::sync::Arc;
 
 use api::{
-    Amounts, ClusterRewards, EpochRewards, NodeView, Rewards, RewardsQuery, Server, Status, Sums, Validator,
-    ViewError,
+    Amounts, ClusterRewards, EpochRewards, NodeView, Payloads, Rewards, RewardsQuery, Server, Status, Sums,
+    Validator, ViewError,
 };
 use journal::DutyRecord;
 use tokio::runtime::Runtime;
@@ -12,7 +12,7 @@ use types::{Address, Epoch, Slot};
 
 use crate::support::Place;
 
-/// Every epoch loses 13 gwei, but 599 is unknown for a stranger's reason.
+/// Every epoch loses 13 gwei and two payloads, one of them of 70 gwei; but 599 is unknown for a stranger's reason.
 struct Node {
     newest: Sums,
 }
@@ -25,6 +25,9 @@ fn sums() -> Sums {
         ideal: 10,
         lost_by_cause,
         lost_by_operator,
+        missed_payloads_by_cause: [("not_decided".to_owned(), Payloads { gwei: Some(70), unknown: 1 })]
+            .into(),
+        missed_payloads_by_operator: [(4, Payloads::of_one(None))].into(),
         ..Amounts::default()
     }))
 }
@@ -91,25 +94,43 @@ fn a_long_time_is_asked_for_in_parts_and_unknown_epochs_are_in_no_sum() {
         "{text}"
     );
     assert!(text.contains("1 of 3 epochs") && text.contains("not_decided  0.000000026"), "{text}");
+    assert!(
+        text.contains("would have paid 0.000000140 ETH") && text.contains("value is unknown: 2"),
+        "{text}"
+    );
     assert!(run(&url, "--operator 7").1.contains("no rewards are known"));
     assert!(run(&url, "--from-epoch 601").1.contains("can be known yet"));
     assert_eq!([run(&url, "--owner 0x12").0, run(&url, "--csv --json").0], [1, 2]);
 }
 
 #[test]
-fn a_spreadsheet_gets_numbers_empty_cells_and_no_formula() {
+fn a_spreadsheet_gets_numbers_named_unknowns_and_no_formula() {
     let (_runtime, url) = start(sums());
     let (_, text) = run(&url, "--epochs 2 --csv");
     let rows: Vec<_> = text.lines().map(|row| row.splitn(3, ',').last().unwrap()).collect();
-    let known = "-0.000000003,0.000000010,0.000000013,-0.000000003,0.000000000,0.000000000,0,\"final\"";
-    assert_eq!(rows[1..], [",,,,,,,\"'=cmd|\"\"a\"\",=1  [2J\"", known]);
+    let known =
+        "-0.000000003,0.000000010,0.000000013,-0.000000003,0.000000000,0.000000000,0.000000070,1,0,\"final\"";
+    assert_eq!(rows[1..], [&format!("{}\"'=cmd|\"\"a\"\",=1  [2J\"", "unknown,".repeat(9)), known]);
     let (_, text) = run(&url, "--epochs 2 --csv --by operator");
-    assert!(
-        text.ends_with(
-            "\n1,0.000000000,0.000000013,0.000000010,1\n4,0.000000009,0.000000013,0.000000010,1\n"
-        ),
-        "{text}"
+    assert_eq!(
+        text.lines().collect::<Vec<_>>(),
+        [
+            "operator,lost_eth,clusters_lost_eth,clusters_ideal_eth,missed_payloads_eth,unknown_payloads,unknown_validators,unknown_epochs",
+            "1,0.000000000,0.000000013,0.000000010,0.000000000,0,0,1",
+            "4,0.000000009,0.000000013,0.000000010,unknown,1,0,1",
+        ]
     );
+}
+
+#[test]
+fn no_file_of_an_unknown_epoch_is_empty() {
+    let (_runtime, url) = start(sums());
+    for by in ["cluster", "validator", "cause", "operator", "block"] {
+        let (_, text) = run(&url, &format!("--from-epoch 599 --to-epoch 599 --csv --by {by}"));
+        let [head, row] = text.lines().collect::<Vec<_>>()[..] else { panic!("{by}: {text}") };
+        assert!(head.ends_with(",unknown_epochs") && row.starts_with("unknown,unknown,"), "{text}");
+        assert!(row.ends_with(",1") && row.split(',').count() == head.split(',').count(), "{text}");
+    }
 }
 
 #[test]
@@ -121,6 +142,6 @@ fn metrics_have_no_amounts_for_an_unknown_epoch() {
         text.lines().filter_map(|line| line.strip_prefix("capstan_rewards_")).collect::<Vec<_>>().join(", ")
     };
     assert_eq!(series(Sums::of_one(None)), "epoch 600, known 0");
-    let amounts = "earned_gwei -3, ideal_gwei 10, lost_gwei{cause=\"not_decided\"} 13, lost_by_operator_gwei{operator=\"4\"} 9";
+    let amounts = "earned_gwei -3, ideal_gwei 10, lost_gwei{cause=\"not_decided\"} 13, missed_payloads_gwei{cause=\"not_decided\"} 70, lost_by_operator_gwei{operator=\"4\"} 9";
     assert_eq!(series(sums()), format!("epoch 600, known 1, {amounts}"));
 }

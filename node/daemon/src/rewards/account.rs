@@ -3,14 +3,15 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use api::{Amounts, BlockRewards, Sums};
-use journal::{BlockRecord, DutyRecord, DutyRole};
+use api::{Amounts, BlockRewards, Payloads, Sums};
+use beacon::Builder;
+use journal::{BlockRecord, DutyRecord, DutyRole, Origin, Wei};
 use registry::ValidatorRow;
 use serde::{Deserialize, Serialize};
-use types::{Address, Root, Slot, ValidatorIndex};
+use types::{Address, OperatorId, Root, Slot, SsvFork, ValidatorIndex};
 
 use crate::rewards::causes::Cause;
-use crate::rewards::inquiry::Findings;
+use crate::rewards::inquiry::{Findings, Proposed};
 use crate::tasks::accounting::operator_ids;
 
 const WEI_PER_GWEI: u128 = 1_000_000_000;
@@ -32,26 +33,26 @@ pub(super) struct Ledger {
 
 impl Ledger {
     /// Takes the records of a slot. Of the one before the epoch only sync messages count: the epoch's first block pays for them.
-    pub(super) fn take(&mut self, records: &[DutyRecord], is_of_epoch: bool) {
+    pub(super) fn take(&mut self, records: &[DutyRecord], is_of_epoch: bool, fork: SsvFork) {
         for record in records {
             let (index, slot) = (record.validator_index, record.slot);
             if record.role == DutyRole::SyncCommittee {
-                self.sync.insert((index, slot.next()), Cause::of(record));
+                self.sync.insert((index, slot.next()), Cause::of(record, fork));
             } else if is_of_epoch && record.role == DutyRole::Proposer {
                 let block = record.block.as_deref().cloned().unwrap_or_default();
-                self.proposals.insert((slot, index), (Cause::of(record), block));
+                self.proposals.insert((slot, index), (Cause::of(record, fork), block));
             // After a reorganisation a validator may have two; the one that a block holds counts.
             } else if is_of_epoch
                 && record.role == DutyRole::Attester
                 && (record.included.is_some() || !self.votes.contains_key(&index))
             {
-                self.votes.insert(index, Cause::of(record));
+                self.votes.insert(index, Cause::of(record, fork));
             }
         }
     }
 
-    pub(super) fn proposers(&self) -> BTreeMap<Slot, ValidatorIndex> {
-        self.proposals.keys().copied().collect()
+    pub(super) fn proposers(&self) -> impl Iterator<Item = (Slot, Option<ValidatorIndex>)> {
+        self.proposals.keys().map(|(slot, index)| (*slot, Some(*index)))
     }
 }
 
@@ -73,13 +74,28 @@ pub(super) struct Cluster {
 
 /// A validator's index and amounts, without the names of fields: there may be 130,000 of these in each epoch.
 #[derive(Debug, Serialize, Deserialize)]
-pub(super) struct Row(pub u64, Option<Packed>);
+pub(super) struct Row(
+    pub u64,
+    Option<Packed>,
+    #[serde(default, skip_serializing_if = "Option::is_none")] Option<Box<MissedPayloads>>,
+);
 
 /// Attestations, sync committee, blocks, ideal; and the losses.
 type Packed = ([i64; 4], BTreeMap<String, i64>, BTreeMap<u64, i64>);
+/// By cause and by operator.
+type MissedPayloads = (BTreeMap<String, Payloads>, BTreeMap<u64, Payloads>);
 
 impl Row {
+    fn of(index: ValidatorIndex, gwei: Option<Amounts>) -> Self {
+        let Some(it) = gwei else { return Self(index.get(), None, None) };
+        let amounts = [it.attestations, it.sync_committee, it.blocks, it.ideal];
+        let missed = (it.missed_payloads_by_cause, it.missed_payloads_by_operator);
+        let missed = (!missed.0.is_empty()).then(|| Box::new(missed));
+        Self(index.get(), Some((amounts, it.lost_by_cause, it.lost_by_operator)), missed)
+    }
+
     pub(super) fn sums(self) -> Sums {
+        let (missed_payloads_by_cause, missed_payloads_by_operator) = *self.2.unwrap_or_default();
         Sums::of_one(self.1.map(
             |([attestations, sync_committee, blocks, ideal], lost_by_cause, lost_by_operator)| {
                 let earned = attestations.saturating_add(sync_committee).saturating_add(blocks);
@@ -91,6 +107,8 @@ impl Row {
                     ideal,
                     lost_by_cause,
                     lost_by_operator,
+                    missed_payloads_by_cause,
+                    missed_payloads_by_operator,
                 }
             },
         ))
@@ -120,14 +138,7 @@ impl Account {
                 clusters.entry((subject.row.owner, operator_ids(&subject.row))).or_default();
             sums.add(&Sums::of_one(gwei.clone()));
             all_blocks.extend(blocks);
-            let pack = |it: Amounts| {
-                (
-                    [it.attestations, it.sync_committee, it.blocks, it.ideal],
-                    it.lost_by_cause,
-                    it.lost_by_operator,
-                )
-            };
-            rows.push(Row(index.get(), gwei.map(pack)));
+            rows.push(Row::of(*index, gwei));
         }
         let split =
             |((owner, operators), (sums, blocks, rows))| (Cluster { owner, operators, sums, blocks }, rows);
@@ -143,15 +154,28 @@ fn blocks_of(index: ValidatorIndex, findings: &Findings, ledger: &Ledger) -> Vec
         ..BlockRewards::default()
     };
     let recipient = |block: &BlockRecord| block.fee_recipient.map(alloy_primitives::hex::encode_prefixed);
-    let proposed = findings.blocks.proposed.iter().filter(|(header, _)| header.proposer == index).map(
-        |(header, reward)| {
+    let proposed = findings.blocks.proposed.iter().filter(|one| one.header.proposer == index).map(
+        |Proposed { header, reward, has_bid, payment }| {
             let block = ledger.proposals.get(&(header.slot, index)).map(|(_, block)| block);
             let block = block.filter(|block| block.root == Some(header.root));
+            let (value, origin) = block.map_or((None, None), |block| (block.value_wei, block.origin));
+            let wei = |gwei: u64| Some(Wei(u128::from(gwei) * WEI_PER_GWEI));
+            let (value_wei, promised_wei, origin) = match payment.map(|payment| payment.builder) {
+                Some(Builder::Bidder { value, promised }) => {
+                    (wei(value), wei(promised), Some(Origin::Builder))
+                }
+                Some(Builder::Own) => (value, wei(0), Some(Origin::Local)),
+                // The ledger has a bid's value and promise in one sum.
+                None if *has_bid && origin != Some(Origin::Local) => (None, None, origin),
+                Some(Builder::Untold) | None => (value, wei(0), origin),
+            };
+            let named = payment.and_then(|it| it.fee_recipient).map(alloy_primitives::hex::encode_prefixed);
             BlockRewards {
                 reward_gwei: Some(*reward),
-                value_wei: block.and_then(|block| block.value_wei),
-                origin: block.and_then(|block| block.origin),
-                fee_recipient: block.and_then(recipient),
+                value_wei,
+                promised_wei,
+                origin,
+                fee_recipient: named.or(block.and_then(recipient)),
                 ..plain(header.slot)
             }
         },
@@ -204,30 +228,47 @@ fn amounts(
         let ideal = block.reward_gwei?;
         let earned = if block.missed_because.is_none() { ideal } else { 0 };
         gwei.blocks += earned;
-        note(
-            &mut gwei,
-            earned,
-            ideal,
-            ledger.proposals.get(&(Slot(block.slot), index)).map(|(cause, _)| cause),
-        );
+        let cause = ledger.proposals.get(&(Slot(block.slot), index)).map(|(cause, _)| cause);
+        note(&mut gwei, earned, ideal, cause);
+        if block.missed_because.is_some() {
+            note_payload(&mut gwei, block.value_wei, cause);
+        }
     }
     Some(gwei)
 }
 
-/// Adds one duty. Its operators share the loss evenly, to the last gwei.
+/// Adds one duty.
 fn note(gwei: &mut Amounts, earned: i64, ideal: i64, cause: Option<&Cause>) {
     gwei.earned += earned;
     gwei.ideal += ideal;
-    let mut lost = ideal - earned;
+    let lost = ideal - earned;
     if lost == 0 {
         return;
     }
     let Cause { name, operators } = cause.cloned().unwrap_or_else(Cause::without_record);
     *gwei.lost_by_cause.entry(name).or_default() += lost;
-    let sharing = (1..).zip(operators).collect::<Vec<(i64, _)>>();
-    for (left, operator) in sharing.into_iter().rev() {
-        let share = lost / left;
-        *gwei.lost_by_operator.entry(operator.get()).or_default() += share;
-        lost -= share;
+    for (operator, share) in shares(lost, operators) {
+        *gwei.lost_by_operator.entry(operator).or_default() += share;
     }
+}
+
+/// Adds the payload of a missed block.
+fn note_payload(gwei: &mut Amounts, value: Option<Wei>, cause: Option<&Cause>) {
+    let lost = value.and_then(|wei| i64::try_from(wei.0 / WEI_PER_GWEI).ok());
+    let Cause { name, operators } = cause.cloned().unwrap_or_else(Cause::without_record);
+    gwei.missed_payloads_by_cause.entry(name).or_default().add(Payloads::of_one(lost));
+    for (operator, share) in shares(lost.unwrap_or(0), operators) {
+        let share = Payloads::of_one(lost.and(Some(share)));
+        gwei.missed_payloads_by_operator.entry(operator).or_default().add(share);
+    }
+}
+
+/// Operators share a loss evenly, to the last gwei.
+fn shares(mut lost: i64, operators: Vec<OperatorId>) -> impl Iterator<Item = (u64, i64)> {
+    let sharing = (1..).zip(operators).collect::<Vec<(i64, _)>>();
+    sharing.into_iter().rev().map(move |(left, operator)| {
+        let share = lost / left;
+        lost -= share;
+        (operator.get(), share)
+    })
 }

@@ -1,13 +1,44 @@
-//! The blocks of an epoch on one beacon node's branch.
+//! Which branch counts, and the blocks of an epoch on it.
 //!
 //! A node answers 404 for an empty slot, and also for a block from before its checkpoint. So slots are empty only where a block's parent is older.
 
 use anyhow::{Context, ensure};
-use beacon::{BlockHeader, RewardSource};
-use types::Slot;
+use beacon::{BeaconNodes, BlockHeader, RewardSource};
+use futures::future::join_all;
+use types::{Root, Slot};
 
 /// Empty slots in a row that are searched for the next block.
 const SEARCHED_SLOTS: u64 = 128;
+
+/// The branch that duties follow, up to some slot.
+pub(super) struct Branch {
+    /// Its last block before that slot.
+    pub last: Root,
+    /// The nodes that have it, in the order in which they are asked for rewards.
+    pub sources: Vec<RewardSource>,
+}
+
+/// The branch of the best node that as many agree with as must. A spare node is no judge while a better one fails to tell.
+pub(super) async fn trusted(beacon: &BeaconNodes, slot: Slot) -> anyhow::Result<Branch> {
+    let all = beacon.reward_sources()?;
+    let told = join_all(all.iter().map(|source| last_before(source, slot))).await;
+    let roots: Vec<_> = told.iter().map(|block| block.as_ref().ok().map(|block| block.root)).collect();
+    for (judge, block) in all.iter().zip(told).rev() {
+        let last = block.with_context(|| judge.name().to_string())?.root;
+        let with_it = all.iter().zip(&roots).filter(|(_, root)| **root == Some(last));
+        let sources: Vec<_> = with_it.map(|(source, _)| source.clone()).collect();
+        if sources.len() >= judge.agreement() {
+            return Ok(Branch { last, sources });
+        }
+    }
+    anyhow::bail!("fewer beacon nodes than beacon.agreement have the same block before slot {slot}")
+}
+
+/// Whether this block is on the node's branch.
+pub(super) async fn has(source: &RewardSource, root: Root) -> bool {
+    let Ok(Some(block)) = source.header(root.to_string()).await else { return false };
+    source.header(block.slot.to_string()).await.is_ok_and(|at_slot| at_slot == Some(block))
+}
 
 /// The last block before `slot`, as a later block names it.
 pub(super) async fn last_before(source: &RewardSource, slot: Slot) -> anyhow::Result<BlockHeader> {

@@ -1,8 +1,8 @@
 //! What the ledger says about a reward that was not earned: why, and whom the committee waited for.
 
 use duty::{FailureReason, Warning};
-use journal::{DutyRecord, Outcome};
-use types::{OperatorId, Round};
+use journal::{DutyRecord, DutyRole, Outcome};
+use types::{OperatorId, Round, SsvFork};
 
 /// This node has no record of the duty: it was down, or the validator was not with it.
 const NO_RECORD: &str = "no_record";
@@ -33,13 +33,13 @@ impl Cause {
         Self { name: NO_RECORD.to_owned(), operators: Vec::new() }
     }
 
-    pub(super) fn of(record: &DutyRecord) -> Self {
+    pub(super) fn of(record: &DutyRecord, fork: SsvFork) -> Self {
         // What the others got into a block was not lost by this node's failure.
         if let (Outcome::Failed, Some(reason), None) = (record.outcome, &record.reason, record.included) {
             let has_listened = reason != FailureReason::NodeStopped.name();
             return Self {
                 name: reason.clone(),
-                operators: if has_listened { absent(record) } else { Vec::new() },
+                operators: if has_listened { at_fault(record, fork) } else { Vec::new() },
             };
         }
         let warning = WARNINGS.into_iter().find(|one| record.warnings.iter().any(|name| name == one.name()));
@@ -48,16 +48,19 @@ impl Cause {
         let warning = warning.or(waited.then_some(Warning::NoNextBlock));
         let may_be_late =
             matches!(warning, Some(Warning::NotCanonical | Warning::NotIncluded | Warning::IncludedLate));
-        let was_held_up = may_be_late && record.round > Some(Round(1));
+        // A round that was skipped has cost no time.
+        let first_ends = record.rounds.get(&Round(1)).map(|first| first.end);
+        let was_quick = record.micros.decided.zip(first_ends).is_some_and(|(decided, end)| decided < end);
+        let was_held_up = may_be_late && record.round > Some(Round(1)) && !was_quick;
         Self {
             name: warning.map_or(UNEXPLAINED, Warning::name).to_owned(),
-            operators: if was_held_up { absent(record) } else { Vec::new() },
+            operators: if was_held_up { at_fault(record, fork) } else { Vec::new() },
         }
     }
 }
 
-/// Those whose part was missing or bad. A node that heard no other cannot tell their absence from its own.
-fn absent(record: &DutyRecord) -> Vec<OperatorId> {
+/// Those whose part was missing or bad, be it a leader's proposal. A node that heard no other cannot tell their absence from its own.
+fn at_fault(record: &DutyRecord, fork: SsvFork) -> Vec<OperatorId> {
     let heard = &record.heard;
     if !record.operators.iter().any(|one| Some(*one) != record.own_operator && heard.any_of(*one)) {
         return Vec::new();
@@ -68,5 +71,29 @@ fn absent(record: &DutyRecord) -> Vec<OperatorId> {
             if lacks_signatures { heard.post_signatures.contains_key(one) } else { heard.any_of(*one) };
         !took_part || record.bad_partial_signatures.contains(one)
     };
-    record.operators.iter().copied().filter(is_absent).collect()
+    // Without a quorum no proposal would have helped.
+    let present = record.operators.iter().filter(|one| heard.any_of(**one)).count();
+    let rounds =
+        record.quorum().filter(|quorum| present >= *quorum).map(|quorum| idle_rounds(record, quorum));
+    let leader = |round| types::leader(fork, &record.operators, record.slot, round);
+    let leaders: Vec<_> = rounds.into_iter().flatten().flatten().filter_map(leader).collect();
+    record.operators.iter().copied().filter(|one| is_absent(one) || leaders.contains(one)).collect()
+}
+
+/// The rounds whose leader could have brought a proposal through and did not. The record has the messages of one round alone.
+fn idle_rounds(record: &DutyRecord, quorum: usize) -> [Option<Round>; 2] {
+    let (heard, is_block) = (&record.heard, record.role == DutyRole::Proposer);
+    let is_about_consensus = record.reason.as_deref().is_none_or(|reason| {
+        let reasons = [FailureReason::NoOwnValue, FailureReason::NoProposal, FailureReason::NotDecided];
+        reasons.iter().any(|one| one.name() == reason)
+    });
+    if !is_about_consensus || (is_block && heard.pre_signatures.len() < quorum) {
+        return [None; 2];
+    }
+    let none_proposed = record.micros.proposal.is_none()
+        && [&heard.proposals, &heard.prepares, &heard.commits].iter().all(|times| times.is_empty());
+    let later = heard.round.filter(|round| *round > Round(1));
+    // Only a block's RANDAO shows that a quorum was there in the first round already.
+    let first = (none_proposed || (is_block && later.is_some())).then_some(Round(1));
+    [first, later.filter(|_| none_proposed && heard.round_changes.len() >= quorum)]
 }

@@ -3,15 +3,18 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use anyhow::{Context, ensure};
-use beacon::{AttestationRewards, BeaconNodes, BlockHeader, RewardSource, VoteRewards};
+use beacon::{AttestationRewards, BlockHeader, Payment, RewardSource, VoteRewards};
 use types::{Epoch, Root, Slot, ValidatorIndex};
 
 use crate::rewards::branch;
+use crate::rewards::pace::{Pace, Question};
 
 /// Validators of one question. Each question has the node go over its whole state.
 const BATCH: usize = 8_192;
 /// Effective balances that are asked for in one turn.
 const BALANCES: usize = 512;
+/// Of validators with the same rewards, so many are asked for: the balance of one may have changed since.
+const SAMPLES: usize = 3;
 
 /// What a duty earned and could have, in gwei.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -37,114 +40,137 @@ pub(super) struct Blocks {
     last: Root,
     /// By the slot of the block that paid.
     pub sync: BTreeMap<ValidatorIndex, BTreeMap<Slot, i64>>,
-    /// Our blocks, with their rewards.
-    pub proposed: Vec<(BlockHeader, i64)>,
+    /// Our blocks.
+    pub proposed: Vec<Proposed>,
     /// Our empty slots, with the reward for a block near each.
     pub missed: Vec<(Slot, ValidatorIndex, Option<i64>)>,
 }
 
+/// A block of ours in the chain.
+#[derive(Debug, Clone, Copy)]
+pub(super) struct Proposed {
+    pub header: BlockHeader,
+    pub reward: i64,
+    /// Whether it has a bid in place of a payload.
+    pub has_bid: bool,
+    /// `None` if the node did not give the block.
+    pub payment: Option<Payment>,
+}
+
 /// The questions about one epoch.
-pub(super) struct Inquiry<'a, T> {
-    pub beacon: &'a BeaconNodes,
+pub(super) struct Inquiry<'a> {
     pub epoch: Epoch,
     pub slots_per_epoch: u64,
     /// Those that were to attest, in order.
     pub voters: &'a [ValidatorIndex],
     /// Those, and ours that have exited.
     pub own: &'a BTreeSet<ValidatorIndex>,
-    /// Who was to propose when, as far as the ledger knows.
-    pub proposers: &'a BTreeMap<Slot, ValidatorIndex>,
-    /// Ends when the beacon node may be asked.
-    pub turn: T,
+    /// Who of ours was to propose, in the slots of which this node knows that by itself.
+    pub proposers: &'a BTreeMap<Slot, Option<ValidatorIndex>>,
+    pub pace: &'a Pace<'a>,
 }
 
 /// The first slot of the epoch that is so many later.
-fn first_slot(epoch: Epoch, later: u64, slots_per_epoch: u64) -> Slot {
+pub(super) fn first_slot(epoch: Epoch, later: u64, slots_per_epoch: u64) -> Slot {
     Slot(epoch.get().saturating_add(later).saturating_mul(slots_per_epoch))
 }
 
-/// The last block that can hold an attestation of the epoch.
-pub(super) async fn closing(
-    source: &RewardSource,
-    epoch: Epoch,
-    slots_per_epoch: u64,
-) -> anyhow::Result<Root> {
-    Ok(branch::last_before(source, first_slot(epoch, api::REWARDS_DELAY, slots_per_epoch)).await?.root)
-}
-
-impl<T: Fn() -> F, F: Future<Output = ()>> Inquiry<'_, T> {
-    /// Everything. What was learnt `earlier` of the blocks is used if they are still the chain's.
+impl Inquiry<'_> {
+    /// Everything, if the node's last block that can hold an attestation of the epoch is `closing` before and after. What was learnt `earlier` of
+    /// the blocks is used if they are still the chain's.
     pub(super) async fn ask(
         &self,
         source: &RewardSource,
+        closing: Root,
         earlier: Option<&Blocks>,
     ) -> anyhow::Result<Findings> {
-        let before = closing(source, self.epoch, self.slots_per_epoch).await?;
-        let votes = self.votes(source).await.context("attestation rewards")?;
+        let closing = self.still(source, api::REWARDS_DELAY, closing).await?;
         let last = branch::last_before(source, first_slot(self.epoch, 1, self.slots_per_epoch)).await?;
-        let blocks = match earlier.filter(|blocks| blocks.last == last.root) {
+        // First, as a node that has dropped their states would be asked for all the rest in vain.
+        let mut blocks = match earlier.filter(|blocks| blocks.last == last.root) {
             Some(blocks) => blocks.clone(),
-            None => self.blocks(source).await?,
+            None => self.blocks(source, last.root).await?,
         };
-        ensure!(
-            closing(source, self.epoch, self.slots_per_epoch).await? == before,
-            "its chain changed meanwhile"
-        );
-        Ok(Findings { closing: before, votes, blocks })
+        let votes = self.votes(source).await.context("attestation rewards")?;
+        for (.., reward) in blocks.missed.iter_mut().filter(|(.., reward)| reward.is_none()) {
+            *reward = self.block_reward(source, &closing).await.ok();
+        }
+        self.still(source, api::REWARDS_DELAY, closing.root).await?;
+        Ok(Findings { closing: closing.root, votes, blocks })
     }
 
-    /// What is known an epoch before the rest. By then the first blocks are final, and a node may have dropped their states.
-    pub(super) async fn blocks(&self, source: &RewardSource) -> anyhow::Result<Blocks> {
+    /// What is known an epoch before the rest, up to the epoch's `last` block. By then the first are final, and a node may have dropped their states.
+    pub(super) async fn blocks(&self, source: &RewardSource, last: Root) -> anyhow::Result<Blocks> {
         let [first, end] = [0, 1].map(|later| first_slot(self.epoch, later, self.slots_per_epoch));
-        let last = branch::last_before(source, end).await?;
-        let mut found =
-            Blocks { last: last.root, sync: BTreeMap::new(), proposed: Vec::new(), missed: Vec::new() };
+        let mut found = Blocks { last, sync: BTreeMap::new(), proposed: Vec::new(), missed: Vec::new() };
         if self.own.is_empty() {
             return Ok(found);
         }
-        let blocks = branch::since(source, first, last).await?;
+        let blocks = branch::since(source, first, self.still(source, 1, last).await?).await?;
         found.sync = self.sync(source, &blocks).await.context("sync committee rewards")?;
         for block in blocks.iter().filter(|block| self.own.contains(&block.proposer)) {
-            (self.turn)().await;
-            found.proposed.push((*block, source.block_reward(block).await.context("block rewards")?));
+            let reward = self.block_reward(source, block).await.context("block rewards")?;
+            self.pace.turn().await;
+            let (has_bid, payment) = (source.has_bid(block.slot), source.payment(block).await.ok());
+            found.proposed.push(Proposed { header: *block, reward, has_bid, payment });
         }
-        found.missed = self.missed(source, &blocks, first.get().max(1)..end.get()).await;
+        found.missed = self.missed(source, &blocks, first.get().max(1)..end.get()).await?;
+        self.still(source, 1, last).await?;
         Ok(found)
+    }
+
+    /// The node's last block before the epoch that is so many later, if it is this one.
+    async fn still(&self, source: &RewardSource, later: u64, root: Root) -> anyhow::Result<BlockHeader> {
+        self.pace.turn().await;
+        let last = branch::last_before(source, first_slot(self.epoch, later, self.slots_per_epoch)).await?;
+        ensure!(last.root == root, "its chain changed meanwhile");
+        Ok(last)
+    }
+
+    async fn block_reward(&self, source: &RewardSource, block: &BlockHeader) -> anyhow::Result<i64> {
+        self.pace.ask(source, Question::Block, source.block_reward(block)).await
     }
 
     async fn votes(&self, source: &RewardSource) -> anyhow::Result<BTreeMap<ValidatorIndex, Paid>> {
         let mut all = AttestationRewards::default();
         for batch in self.voters.chunks(BATCH) {
-            (self.turn)().await;
-            let mut answer = source.attestation_rewards(self.epoch, batch).await?;
+            let question = source.attestation_rewards(self.epoch, batch);
+            let mut answer = self.pace.ask(source, Question::Attestations, question).await?;
             all.ideal.append(&mut answer.ideal);
             all.earned.extend(batch.iter().filter_map(|index| answer.earned.remove_entry(index)));
         }
         let mut ideal = Ideal::new(all.ideal);
-        let mut open: Vec<_> = all
-            .earned
-            .iter()
-            .filter(|(_, earned)| ideal.shown_by(earned).is_none())
-            .map(|(index, _)| *index)
-            .collect();
+        // The same rewards mean the same effective balance, so an outage of all validators takes no more questions than one of a few.
+        let alike = |earned: &VoteRewards| (earned.source, earned.target);
+        let mut samples = BTreeMap::<_, Vec<_>>::new();
+        for (index, earned) in all.earned.iter().filter(|(_, earned)| ideal.shown_by(earned).is_none()) {
+            let sample = samples.entry(alike(earned)).or_default();
+            sample.extend((sample.len() < SAMPLES).then_some(*index));
+        }
+        let mut open: Vec<_> = samples.values().flatten().copied().collect();
         // The richest perfect attestation stands in for what the table leaves out.
         let perfect = all.earned.iter().filter(|(_, earned)| is_perfect(earned));
         let yardstick = perfect.max_by_key(|(_, earned)| earned.total()).filter(|_| !open.is_empty());
         open.extend(yardstick.map(|(index, _)| *index));
         let mut balances = BTreeMap::new();
         for batch in open.chunks(BALANCES) {
-            (self.turn)().await;
-            balances.extend(
-                self.beacon.balances(batch).await?.iter().map(|one| (one.validator.index, one.effective)),
-            );
+            balances
+                .extend(self.pace.ask(source, Question::Balances, source.effective_balances(batch)).await?);
         }
         if let Some((balance, earned)) =
             yardstick.and_then(|(index, earned)| Some((balances.get(index)?, earned)))
         {
             ideal.by_balance.entry(*balance).or_insert(*earned);
         }
+        let balance = |earned: &VoteRewards| {
+            let sample = samples.get(&alike(earned))?.iter().filter_map(|index| balances.get(index).copied());
+            // One that is withdrawn by now says nothing of that time.
+            let mut sample: Vec<u64> = sample.filter(|balance| *balance > 0).collect();
+            sample.sort_unstable();
+            sample.get(sample.len().checked_sub(1)? / 2).copied()
+        };
         let paid = |(index, earned): (&ValidatorIndex, &VoteRewards)| {
-            let best = ideal.shown_by(earned).or_else(|| ideal.of_balance(*balances.get(index)?, earned))?;
+            let best = ideal.shown_by(earned).or_else(|| ideal.of_balance(balance(earned)?, earned))?;
             Some((*index, Paid { earned: earned.total(), ideal: best }))
         };
         Ok(all.earned.iter().filter_map(paid).collect())
@@ -157,8 +183,8 @@ impl<T: Fn() -> F, F: Future<Output = ()>> Inquiry<'_, T> {
     ) -> anyhow::Result<BTreeMap<ValidatorIndex, BTreeMap<Slot, i64>>> {
         let mut members = BTreeMap::<_, BTreeMap<_, _>>::new();
         for (earlier, block) in blocks.iter().enumerate() {
-            (self.turn)().await;
-            let paid = source.sync_rewards(block.root).await?;
+            let paid =
+                self.pace.ask(source, Question::SyncCommittee, source.sync_rewards(block.root)).await?;
             for (index, gwei) in paid.into_iter().filter(|(index, _)| self.own.contains(index)) {
                 members.entry(index).or_default().insert(block.slot, gwei);
             }
@@ -176,29 +202,30 @@ impl<T: Fn() -> F, F: Future<Output = ()>> Inquiry<'_, T> {
         source: &RewardSource,
         blocks: &[BlockHeader],
         slots: std::ops::Range<u64>,
-    ) -> Vec<(Slot, ValidatorIndex, Option<i64>)> {
+    ) -> anyhow::Result<Vec<(Slot, ValidatorIndex, Option<i64>)>> {
         let empty: Vec<_> =
             slots.map(Slot).filter(|slot| blocks.iter().all(|block| block.slot != *slot)).collect();
-        let mut proposers = self.proposers.clone();
-        // The ledger lacks the slots in which this node was down.
-        if !empty.is_empty() {
-            (self.turn)().await;
-            proposers.extend(source.proposers(self.epoch).await.unwrap_or_default());
+        if empty.is_empty() {
+            return Ok(Vec::new());
         }
+        // The chain's word counts before this node's, which may be of another branch, and lacks the slots in which it was down.
+        let told = self.pace.ask(source, Question::Proposers, source.proposers(self.epoch)).await;
         let mut missed = Vec::new();
         for slot in empty {
-            let Some(proposer) = proposers.get(&slot).filter(|index| self.own.contains(index)) else {
-                continue;
+            let of_chain = told.as_ref().ok().and_then(|told| told.get(&slot)).map(|index| Some(*index));
+            let Some(proposer) = of_chain.or(self.proposers.get(&slot).copied()) else {
+                let why = told.err().unwrap_or_else(|| anyhow::anyhow!("it is not among the duties"));
+                return Err(why.context(format!("the proposer of the empty slot {slot}")));
             };
+            let Some(proposer) = proposer.filter(|index| self.own.contains(index)) else { continue };
             // Rather the block before: the one after a gap is paid for the gap's attestations too.
-            let mut reward = None;
-            if let Some(near) = blocks.iter().rfind(|block| block.slot < slot).or(blocks.last()) {
-                (self.turn)().await;
-                reward = source.block_reward(near).await.ok();
-            }
-            missed.push((slot, *proposer, reward));
+            let reward = match blocks.iter().rfind(|block| block.slot < slot).or(blocks.last()) {
+                Some(near) => self.block_reward(source, near).await.ok(),
+                None => None,
+            };
+            missed.push((slot, proposer, reward));
         }
-        missed
+        Ok(missed)
     }
 }
 

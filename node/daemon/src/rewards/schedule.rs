@@ -1,8 +1,7 @@
 //! When the accounts are made and looked over.
 //!
-//! One question at a time, and only in the part of a slot in which no duty is due.
-//!
 //! **Bound**: an epoch is tried [`ATTEMPTS`] times, and not after [`LOOK_BACK`] epochs: old states cost a beacon node minutes, if it has them.
+//! One that duties need is not asked after [`NEEDED_LOOK_BACK`].
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -10,24 +9,25 @@ use std::time::Duration;
 
 use anyhow::{Context, anyhow};
 use api::REWARDS_DELAY;
-use beacon::{BeaconNodes, ValidatorStatus};
+use beacon::{BeaconNodes, RewardSource, ValidatorStatus};
 use operator::Overview;
 use tokio::task::spawn_blocking;
 use tokio::time::sleep;
 use tokio_util::sync::CancellationToken;
 use types::text::printable;
-use types::{Epoch, Slot, ValidatorIndex};
+use types::{Epoch, Root, Slot, ValidatorIndex};
 
 use crate::rewards::Books;
 use crate::rewards::account::{Account, Ledger, Subject};
-use crate::rewards::inquiry::{self, Blocks, Inquiry};
+use crate::rewards::branch::{self, Branch};
+use crate::rewards::inquiry::{Blocks, Findings, Inquiry, first_slot};
+use crate::rewards::pace::{Calendar, Pace};
 use crate::view::{Known, View};
 
 const LOOK_BACK: u64 = 8;
+const NEEDED_LOOK_BACK: u64 = 1;
 /// The pauses between them are 2, 4, 8 and so on slots.
 const ATTEMPTS: u32 = 6;
-/// Questions begin in these hundredths of a slot: after the last duties of every fork, and before the next block.
-const QUIET: std::ops::Range<u64> = 78..94;
 /// Open epochs that are compared with the chain at one time.
 const REVIEWED: usize = 32;
 /// Characters that are kept of why an epoch is not known.
@@ -48,18 +48,21 @@ async fn keep(view: &View, known: &Arc<Known>) {
     if let Err(error) = blocking(books, Books::list).await {
         tracing::warn!(%error, "the folder of rewards cannot be read: look at `rewards` in the data folder");
     }
+    let (calendar, has_duties) = (Duties { view, known }, !known.selection.is_observer());
+    let pace = Pace::new(&calendar, network.slot_millis(), network.slots_per_epoch(), has_duties);
+    // A slot later, so that the block which closes an epoch has a successor.
+    let epoch_now = || network.epoch_of(clock.slot().saturating_sub(1)).get();
     let mut work = BTreeMap::<Epoch, Work>::new();
     let (mut first, mut seen, mut has_failed) = (books.first(), None, false);
     loop {
         sleep(Duration::from_millis(network.slot_millis() / 2)).await;
-        turn(view, known).await;
-        // A slot later, so that the block which closes an epoch has a successor.
-        let now = network.epoch_of(clock.slot().saturating_sub(1)).get();
+        pace.turn().await;
+        let now = epoch_now();
         let Some((overview, newest)) = view.overview.load_full().zip(now.checked_sub(REWARDS_DELAY)) else {
             continue;
         };
         if seen.replace(newest) != Some(newest)
-            && let Err(error) = review(&view.beacon, books, network.slots_per_epoch()).await
+            && let Err(error) = review(&view.beacon, books, &pace, network.slots_per_epoch()).await
         {
             tracing::debug!(%error, "the accounts of rewards are not compared with the chain");
         }
@@ -68,11 +71,15 @@ async fn keep(view: &View, known: &Arc<Known>) {
         work.retain(|epoch, _| *epoch >= oldest);
         // The newest first, whose states the nodes are sure to have; of the previous epoch only the blocks can be asked for.
         for epoch in (oldest.get()..now).rev().map(Epoch).filter(|epoch| !books.has(*epoch)) {
+            // What is left over must not hold up the next epoch.
+            if epoch.get() < newest && epoch_now() != now {
+                break;
+            }
             let (open, is_whole) = (work.entry(epoch).or_default(), epoch.get() <= newest);
             if !open.is_due(is_whole, clock.slot()) {
                 continue;
             }
-            let attempt = reckon(view, known, Arc::clone(&overview), epoch, is_whole, open).await;
+            let attempt = reckon(&calendar, &pace, Arc::clone(&overview), epoch, newest, open).await;
             let attempts = &mut open.attempts[usize::from(is_whole)];
             *attempts = (attempts.0 + 1, clock.slot().saturating_add(2 << attempts.0));
             match attempt {
@@ -101,6 +108,8 @@ struct Work {
     attempts: [(u32, Slot); 2],
     /// Who was with this node when it was first asked for.
     subjects: Option<Arc<Subjects>>,
+    /// The slots that were known to be of other proposers then.
+    foreign: BTreeSet<Slot>,
     blocks: Option<Blocks>,
 }
 
@@ -113,71 +122,95 @@ impl Work {
     }
 }
 
-/// Waits for the quiet part of a slot, and for the next one where an own block is due in between.
-async fn turn(view: &View, known: &Known) {
-    let clock = &known.clock;
-    let slot_millis = clock.rules().network.slot_millis();
-    let proposes =
-        |slot: Slot| view.overview.load().as_ref().is_some_and(|it| it.proposes(slot) == Some(true));
-    loop {
-        let slot = clock.slot();
-        let into = operator::unix_millis().saturating_sub(clock.start_of(slot));
-        let (from, to) = (slot_millis * QUIET.start / 100, slot_millis * QUIET.end / 100);
-        // A node that proposes all the time still gets every second slot.
-        let yields = || !known.selection.is_observer() && proposes(slot.next()) && !proposes(slot);
-        if (from..to).contains(&into) && !yields() {
-            return;
-        }
-        let wait = if into < from { from - into } else { slot_millis.saturating_sub(into) + from };
-        sleep(Duration::from_millis(wait)).await;
+/// The node whose duties are not to be delayed.
+struct Duties<'a> {
+    view: &'a View,
+    known: &'a Arc<Known>,
+}
+
+impl Calendar for Duties<'_> {
+    fn now(&self) -> u64 {
+        operator::unix_millis().saturating_sub(self.known.clock.start_of(Slot(0)))
+    }
+
+    fn may_propose(&self, slot: Slot) -> bool {
+        self.view.overview.load().as_ref().is_some_and(|it| it.proposes(slot) != Some(false))
     }
 }
 
-/// Asks one beacon node after the other: for all of the epoch, which is then written, or only for its blocks.
+/// Writes the account of an epoch; of one after the `newest` that can be known, only learns about its blocks.
 async fn reckon(
-    view: &View,
-    known: &Arc<Known>,
+    Duties { view, known }: &Duties<'_>,
+    pace: &Pace<'_>,
     overview: Arc<Overview>,
     epoch: Epoch,
-    is_whole: bool,
+    newest: u64,
     work: &mut Work,
 ) -> anyhow::Result<()> {
+    let slots_per_epoch = known.clock.rules().network.slots_per_epoch();
+    // Reading the ledger takes its lock.
+    pace.turn().await;
     let (node, earlier) = (Arc::clone(known), work.subjects.clone());
     let gather = move || {
         let subjects = earlier.map_or_else(|| subjects(&node, &overview, epoch).map(Arc::new), Ok)?;
-        anyhow::Ok((subjects, ledger(&node, &overview, epoch)))
+        let slots = (0..slots_per_epoch).map(|n| first_slot(epoch, 0, slots_per_epoch).saturating_add(n));
+        let foreign: Vec<_> = slots.filter(|slot| overview.proposes(*slot) == Some(false)).collect();
+        anyhow::Ok((subjects, foreign, ledger(&node, &overview, epoch)))
     };
-    let (subjects, ledger) = spawn_blocking(gather).await??;
+    let (subjects, foreign, ledger) = spawn_blocking(gather).await??;
     work.subjects = Some(Arc::clone(&subjects));
+    work.foreign.extend(foreign);
     let voters: Vec<_> = subjects.iter().filter(|(_, one)| one.votes).map(|(index, _)| *index).collect();
     let own: BTreeSet<_> = subjects.keys().copied().collect();
-    let inquiry = Inquiry {
-        beacon: &view.beacon,
-        epoch,
-        slots_per_epoch: known.clock.rules().network.slots_per_epoch(),
-        voters: &voters,
-        own: &own,
-        proposers: &ledger.proposers(),
-        turn: || turn(view, known),
-    };
-    let mut failures = Vec::new();
-    for source in view.beacon.reward_sources()? {
-        let error = if is_whole {
-            match inquiry.ask(&source, work.blocks.as_ref()).await {
-                Ok(findings) => {
-                    let books = known.rewards.clone();
-                    let write = move || books.write(epoch, &Account::of(&subjects, &findings, &ledger));
-                    return spawn_blocking(write).await?.context("its file cannot be written");
-                }
-                Err(error) => error,
-            }
-        } else {
-            let Err(error) = inquiry.blocks(&source).await.map(|blocks| work.blocks = Some(blocks)) else {
-                return Ok(());
-            };
-            error
+    let proposers = work.foreign.iter().map(|slot| (*slot, None)).chain(ledger.proposers()).collect();
+    let inquiry = Inquiry { epoch, slots_per_epoch, voters: &voters, own: &own, proposers: &proposers, pace };
+    let Some(age) = newest.checked_sub(epoch.get()) else {
+        let ask = |source, last| {
+            let inquiry = &inquiry;
+            async move { inquiry.blocks(&source, last).await }
         };
-        failures.push(format!("{}: {error:#}", source.name()));
+        work.blocks = Some(of_any(&view.beacon, &inquiry, 1, 0, ask).await?);
+        return Ok(());
+    };
+    let findings = findings(&view.beacon, &inquiry, age, work.blocks.as_ref()).await?;
+    let books = known.rewards.clone();
+    let write = move || books.write(epoch, &Account::of(&subjects, &findings, &ledger));
+    spawn_blocking(write).await?.context("its file cannot be written")
+}
+
+/// All about an epoch that is `age` epochs older than the newest that can be known.
+pub(super) async fn findings(
+    beacon: &BeaconNodes,
+    inquiry: &Inquiry<'_>,
+    age: u64,
+    earlier: Option<&Blocks>,
+) -> anyhow::Result<Findings> {
+    let ask = |source, closing| async move { inquiry.ask(&source, closing, earlier).await };
+    of_any(beacon, inquiry, REWARDS_DELAY, age, ask).await
+}
+
+/// Asks one node after the other, of those that are on the trusted branch up to the epoch that is so many `later`.
+async fn of_any<T, F: Future<Output = anyhow::Result<T>>>(
+    beacon: &BeaconNodes,
+    inquiry: &Inquiry<'_>,
+    later: u64,
+    age: u64,
+    ask: impl Fn(RewardSource, Root) -> F,
+) -> anyhow::Result<T> {
+    inquiry.pace.turn().await;
+    let end = first_slot(inquiry.epoch, later, inquiry.slots_per_epoch);
+    let Branch { last, sources } = branch::trusted(beacon, end).await?;
+    let mut failures = Vec::new();
+    for source in sources {
+        let name = source.name().clone();
+        if age > NEEDED_LOOK_BACK && inquiry.pace.is_needed(&source) {
+            failures.push(format!("{name}: duties need it, so it is not asked for states this old"));
+            continue;
+        }
+        match ask(source, last).await {
+            Ok(found) => return Ok(found),
+            Err(error) => failures.push(format!("{name}: {error:#}")),
+        }
     }
     Err(anyhow!("no beacon node can tell: {}", failures.join("; ")))
 }
@@ -210,33 +243,39 @@ fn ledger(known: &Known, overview: &Overview, epoch: Epoch) -> Ledger {
         (first.get().saturating_sub(1)..first.get().saturating_add(network.slots_per_epoch())).map(Slot)
     {
         // What was earned is worth knowing without its causes.
-        ledger.take(&overview.duties(slot).unwrap_or_default(), slot >= first);
+        ledger.take(&overview.duties(slot).unwrap_or_default(), slot >= first, network.fork_at(slot));
     }
     ledger
 }
 
 /// Drops the accounts of a branch that has lost, so that they are made again, and marks those that are final.
-pub(super) async fn review(beacon: &BeaconNodes, books: &Books, slots_per_epoch: u64) -> anyhow::Result<()> {
+pub(super) async fn review(
+    beacon: &BeaconNodes,
+    books: &Books,
+    pace: &Pace<'_>,
+    slots_per_epoch: u64,
+) -> anyhow::Result<()> {
     if books.open_epochs().is_empty() {
         return Ok(());
     }
-    let finalized = beacon.finality().await?.finalized.epoch;
-    // The node that duties trust most says which branch counts.
-    let source = beacon.reward_sources()?.pop().context("no beacon node")?;
-    let is_final = |epoch: &Epoch| epoch.get().saturating_add(REWARDS_DELAY) <= finalized.get();
-    let (settled, open): (Vec<_>, Vec<_>) = books.open_epochs().into_iter().rev().partition(is_final);
-    for (epochs, is_final) in [(open, false), (settled, true)] {
-        for epoch in epochs.into_iter().take(REVIEWED) {
-            let Ok(closing) = inquiry::closing(&source, epoch, slots_per_epoch).await else { continue };
-            if blocking(books, move |books| books.closing(epoch)).await.ok() != Some(closing) {
-                blocking(books, move |books| books.remove(epoch)).await?;
-                books.lacks(epoch, "the chain was reorganised since it was asked for".to_owned());
-            } else if is_final {
-                blocking(books, move |books| books.make_final(epoch)).await?;
-            } else {
-                // Older ones depend on its ancestors, and are compared when they become final.
-                break;
-            }
+    // A reorganisation is noticed also while nobody tells what is final.
+    let finalized = beacon.finality().await.ok().map(|finality| finality.finalized);
+    let settling = |epoch: Epoch| finalized.filter(|it| epoch.saturating_add(REWARDS_DELAY) <= it.epoch);
+    let (settled, open): (Vec<_>, Vec<_>) =
+        books.open_epochs().into_iter().rev().partition(|epoch| settling(*epoch).is_some());
+    // Each by itself: a newer account may have been made after the reorganisation.
+    for epoch in open.into_iter().take(REVIEWED).chain(settled.into_iter().take(REVIEWED)) {
+        pace.turn().await;
+        let end = first_slot(epoch, REWARDS_DELAY, slots_per_epoch);
+        let Ok(Branch { last, sources }) = branch::trusted(beacon, end).await else { continue };
+        if blocking(books, move |books| books.closing(epoch)).await.ok() != Some(last) {
+            blocking(books, move |books| books.remove(epoch)).await?;
+            books.lacks(epoch, "the chain was reorganised since it was asked for".to_owned());
+        // The checkpoint may be another node's, on another branch.
+        } else if let Some((checkpoint, source)) = settling(epoch).zip(sources.last())
+            && branch::has(source, checkpoint.root).await
+        {
+            blocking(books, move |books| books.make_final(epoch)).await?;
         }
     }
     Ok(())

@@ -2,30 +2,55 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
-use api::{Amounts, Rewards, RewardsQuery};
+use api::{Amounts, Payloads, Rewards, RewardsQuery};
 use beacon::{BeaconNodes, Budgets, Expectations, Settings};
 use journal::{BlockRecord, DutyRecord, Inclusion, Offer, Origin, Outcome, Wei};
 use registry::{Member, ValidatorRow};
 use serde_json::{Value, json};
-use test_support::beacon_node::{Answer, FakeNode, PATH_FINALITY, PATH_VALIDATORS};
+use test_support::beacon_node::{
+    Answer, FakeNode, PATH_FINALITY, PATH_SYNCING, PATH_VALIDATORS, SYNCING, changed,
+};
 use types::{
-    Address, BeaconRole, CommitteeId, Epoch, OperatorId, PublicKeyBytes, Root, Round, Slot, ValidatorDuty,
-    ValidatorIndex,
+    Address, BeaconRole, CommitteeId, Epoch, OperatorId, PublicKeyBytes, Root, Round, Slot, SsvFork,
+    ValidatorDuty, ValidatorIndex,
 };
 
 use super::Books;
 use super::account::{Account, Ledger, Subject};
 use super::causes::Cause;
 use super::inquiry::{Blocks, Inquiry};
-use super::schedule::review;
+use super::pace::{Calendar, Pace};
+use super::schedule::{findings, review};
 
 const EPOCH: Epoch = Epoch(2);
 const ATTESTATIONS: &str = "/eth/v1/beacon/rewards/attestations/2";
+const PROPOSERS: &str = "/eth/v1/validator/duties/proposer/2";
+const SLOT_MILLIS: u64 = 12_000;
 const ETHER: u64 = 1_000_000_000;
 /// Validator 2 misses its block in slot 20.
 const SLOTS: [u8; 7] = [15, 16, 19, 21, 24, 31, 33];
+
+/// Stands in the quiet part of slot 33 until it is set.
+struct Clock(AtomicU64);
+
+impl Clock {
+    fn set(&self, slot: u64, hundredths: u64) {
+        self.0.store(slot * SLOT_MILLIS + hundredths * SLOT_MILLIS / 100, Ordering::Relaxed);
+    }
+}
+
+impl Calendar for Clock {
+    fn now(&self) -> u64 {
+        self.0.load(Ordering::Relaxed)
+    }
+
+    fn may_propose(&self, slot: Slot) -> bool {
+        matches!(slot.get(), 43 | 44 | 100..200)
+    }
+}
 
 struct World {
     node: FakeNode,
@@ -33,6 +58,20 @@ struct World {
     books: Books,
     folder: tempfile::TempDir,
     records: Vec<DutyRecord>,
+    clock: Arc<Clock>,
+}
+
+async fn connect(nodes: &[&FakeNode], agreement: usize) -> BeaconNodes {
+    let budgets = Budgets::for_slot(Duration::from_secs(120));
+    let urls = nodes.iter().map(|node| node.url.clone()).collect();
+    let settings = Settings { urls, budgets, agreement, spare_connections: 1 };
+    let anything =
+        Expectations { preset: None, seconds_per_slot: None, chain_id: None, genesis_validators_root: None };
+    BeaconNodes::connect(&settings, anything).await.unwrap().0
+}
+
+fn not_found() -> Answer {
+    Answer::Json(404, "{}".into())
 }
 
 fn data(data: impl Into<Value>) -> Answer {
@@ -67,20 +106,12 @@ impl World {
     async fn new() -> Self {
         let _ = rustls::crypto::aws_lc_rs::default_provider().install_default();
         let (node, folder) = (FakeNode::start().await, tempfile::tempdir().unwrap());
-        let budgets = Budgets::for_slot(Duration::from_secs(120));
-        let settings = Settings { urls: vec![node.url.clone()], budgets, agreement: 1, spare_connections: 1 };
-        let anything = Expectations {
-            preset: None,
-            seconds_per_slot: None,
-            chain_id: None,
-            genesis_validators_root: None,
-        };
-        let (beacon, _) = BeaconNodes::connect(&settings, anything).await.unwrap();
+        let beacon = connect(&[&node], 1).await;
         let offer = Offer {
             beacon_node: "a".to_owned(),
             payload_hash: Root::ZERO,
             origin: Origin::Builder,
-            value_wei: Some(Wei(77)),
+            value_wei: Some(Wei(77_000_000_000)),
             consensus_value_wei: None,
         };
         let signed = BlockRecord { root: Some(root(19)), value_wei: Some(Wei(55)), ..BlockRecord::default() };
@@ -98,7 +129,11 @@ impl World {
                 ..record(BeaconRole::Proposer, 2, 20, Some("not_decided"))
             },
         ];
-        let world = Self { node, beacon, books: Books::new(folder.path(), true), folder, records };
+        let clock = Arc::new(Clock(AtomicU64::default()));
+        clock.set(33, 79);
+        let world = Self { node, beacon, books: Books::new(folder.path(), true), folder, records, clock };
+        let duty = |slot| json!({ "slot": slot, "validator_index": if slot == 20 { 2 } else { 9 } });
+        world.node.on(PROPOSERS, data((16..24).map(duty).collect::<Vec<_>>()));
         world.chain(&SLOTS);
         world.votes(&[[14, 26, 14, 0]], &[[14, 26, 14, 0], [-15, -28, 0, 0], [29, 53, 0, 0]]);
         for (slot, gwei) in [(16, -5), (19, 5), (21, -5)] {
@@ -138,7 +173,22 @@ impl World {
         self.node.on(ATTESTATIONS, data(json!({ "ideal_rewards": ideal, "total_rewards": earned })));
     }
 
+    fn pace(&self) -> Pace<'_> {
+        Pace::new(&*self.clock, SLOT_MILLIS, 8, true)
+    }
+
     async fn account(&self, earlier: Option<&Blocks>) -> anyhow::Result<(Account, Blocks)> {
+        self.account_at(&self.pace(), 0, &[], earlier).await
+    }
+
+    /// This node knows that the `foreign` slots were not its validators'.
+    async fn account_at(
+        &self,
+        pace: &Pace<'_>,
+        age: u64,
+        foreign: &[u64],
+        earlier: Option<&Blocks>,
+    ) -> anyhow::Result<(Account, Blocks)> {
         let subject = |index: u8| {
             let committee =
                 [1, 2, 3, 4].map(|id| Member { operator: OperatorId(id), share: PublicKeyBytes([0; 48]) });
@@ -152,24 +202,42 @@ impl World {
             (ValidatorIndex(index.into()), Subject { row: Arc::new(row), votes: true })
         };
         let (subjects, mut ledger) = (BTreeMap::from([1, 2, 3].map(subject)), Ledger::default());
-        self.records.chunks(1).for_each(|one| ledger.take(one, one[0].slot >= Slot(16)));
+        self.records.chunks(1).for_each(|one| ledger.take(one, one[0].slot >= Slot(16), SsvFork::Alan));
         let (voters, own): (Vec<_>, BTreeSet<_>) = subjects.keys().map(|index| (*index, *index)).unzip();
         let inquiry = Inquiry {
-            beacon: &self.beacon,
             epoch: EPOCH,
             slots_per_epoch: 8,
             voters: &voters,
             own: &own,
-            proposers: &ledger.proposers(),
-            turn: || async {},
+            proposers: &foreign.iter().map(|slot| (Slot(*slot), None)).chain(ledger.proposers()).collect(),
+            pace,
         };
-        let findings = inquiry.ask(&self.beacon.reward_sources()?[0], earlier).await?;
+        let findings = findings(&self.beacon, &inquiry, age, earlier).await?;
         Ok((Account::of(&subjects, &findings, &ledger), findings.blocks))
     }
 
     async fn rewards(&self) -> Rewards {
         self.books.write(EPOCH, &self.account(None).await.unwrap().0).unwrap();
         self.read(json!({ "each_validator": true }))
+    }
+
+    /// Whether the account is still there, and final, when the node calls this epoch and block finalized.
+    async fn reviewed(&self, finalized: u64, block: u8) -> (bool, bool) {
+        let checkpoint = json!({ "epoch": finalized.to_string(), "root": root(block) });
+        let all = json!({ "previous_justified": checkpoint, "current_justified": checkpoint, "finalized": checkpoint });
+        self.node.on(PATH_FINALITY, data(all));
+        review(&self.beacon, &self.books, &self.pace(), 8).await.unwrap();
+        let epoch = self.read(json!({})).epochs.remove(0);
+        (epoch.sums.is_some(), epoch.is_final)
+    }
+
+    /// Adds a node that duties need less, and returns its world.
+    async fn with_spare(&mut self, agreement: usize) -> Self {
+        let spare = Self::new().await;
+        // Behind, so that no latency changes the order.
+        spare.node.on(PATH_SYNCING, changed(SYNCING, "head_slot", "1"));
+        self.beacon = connect(&[&self.node, &spare.node], agreement).await;
+        spare
     }
 
     fn read(&self, query: Value) -> Rewards {
@@ -195,11 +263,15 @@ async fn every_gwei_below_the_ideal_has_a_cause_and_the_absent_share_it() {
         ideal: 2_233,
         lost_by_cause: causes.map(|(cause, gwei)| (cause.to_owned(), gwei)).into(),
         lost_by_operator: [(3, 554), (4, 553)].into(),
+        missed_payloads_by_cause: [("not_decided".to_owned(), Payloads::of_one(Some(77)))].into(),
+        missed_payloads_by_operator: [(3, 39), (4, 38)]
+            .map(|(id, gwei)| (id, Payloads::of_one(Some(gwei))))
+            .into(),
     };
     assert_eq!(all.total.gwei, Some(expected));
     let blocks: Vec<_> =
         all.blocks.iter().map(|one| (one.slot, one.missed_because.as_deref(), one.value_wei)).collect();
-    assert_eq!(blocks, [(19, None, Some(Wei(55))), (20, Some("not_decided"), Some(Wei(77)))]);
+    assert_eq!(blocks, [(19, None, Some(Wei(55))), (20, Some("not_decided"), Some(Wei(77_000_000_000)))]);
 
     assert_eq!(world.read(json!({})), Rewards { validators: Vec::new(), ..all.clone() });
     let third = world.read(json!({ "owners": "01".repeat(20) }));
@@ -243,21 +315,162 @@ async fn a_node_that_lacks_states_or_blocks_or_is_behind_gives_no_account() {
 #[tokio::test]
 async fn an_account_is_dropped_with_its_branch_and_final_with_its_last_block() {
     let world = World::new().await;
-    let reviewed = async |finalized: u64| {
-        let checkpoint = json!({ "epoch": finalized.to_string(), "root": Root::ZERO });
-        let all = json!({ "previous_justified": checkpoint, "current_justified": checkpoint, "finalized": checkpoint });
-        world.node.on(PATH_FINALITY, data(all));
-        review(&world.beacon, &world.books, 8).await.unwrap();
-        let epoch = world.read(json!({})).epochs.remove(0);
-        (epoch.sums.is_some(), epoch.is_final)
-    };
     world.rewards().await;
-    assert_eq!(reviewed(3).await, (true, false));
+    assert_eq!(world.reviewed(3, 24).await, (true, false));
     world.chain(&[15, 16, 19, 21, 24, 30, 33]);
-    assert_eq!(reviewed(3).await, (false, false));
+    assert_eq!(world.reviewed(3, 24).await, (false, false));
     assert_eq!(world.books.newest().unwrap().1.gwei, None);
     world.rewards().await;
-    assert_eq!(reviewed(4).await, (true, true));
+    assert_eq!(world.reviewed(4, 31).await, (true, false), "what is final is of another branch");
+    assert_eq!(world.reviewed(4, 30).await, (true, true));
+}
+
+#[tokio::test]
+async fn an_account_of_a_lost_branch_does_not_hide_behind_a_newer_one() {
+    let world = World::new().await;
+    let (mut account, _) = world.account(None).await.unwrap();
+    world.books.write(EPOCH, &account).unwrap();
+    world.chain(&[15, 16, 19, 21, 24, 30, 33, 40]);
+    account.summary.closing = root(33);
+    world.books.write(Epoch(3), &account).unwrap();
+    world.reviewed(1, 15).await;
+    assert_eq!(world.books.open_epochs(), [Epoch(3)]);
+}
+
+#[tokio::test]
+async fn a_spare_node_is_asked_first_but_only_on_the_branch_of_duties() {
+    let mut world = World::new().await;
+    let spare = world.with_spare(1).await;
+    world.account(None).await.unwrap();
+    for path in ["/eth/v1/beacon/rewards/", PATH_VALIDATORS] {
+        assert!(world.node.seen(path).is_empty() && !spare.node.seen(path).is_empty(), "{path}");
+    }
+    spare.chain(&[15, 16, 19, 21, 24, 30, 33]);
+    assert_eq!(world.account(None).await.unwrap().0.summary.closing, root(31));
+    assert_eq!(spare.node.seen(ATTESTATIONS).len(), 1);
+    world.node.on("/eth/v1/beacon/headers/head", not_found());
+    assert!(world.account(None).await.is_err(), "the spare is no judge");
+
+    world.chain(&SLOTS);
+    let second = world.with_spare(2).await;
+    world.account(None).await.unwrap();
+    second.chain(&[15, 16, 19, 21, 24, 30, 33]);
+    assert!(world.account(None).await.err().unwrap().to_string().contains("beacon.agreement"));
+}
+
+#[tokio::test]
+async fn an_empty_slot_whose_proposer_nobody_knows_is_not_free() {
+    let mut world = World::new().await;
+    world.records.retain(|record| record.slot != Slot(20));
+    let missed = world.rewards().await.total.gwei.unwrap().missed_payloads_by_cause;
+    assert_eq!(missed, [("no_record".to_owned(), Payloads { gwei: None, unknown: 1 })].into());
+    for answer in [not_found(), data(json!([]))] {
+        world.node.on(PROPOSERS, answer);
+        let refusal = world.account_at(&world.pace(), 0, &[17, 18, 22, 23], None).await.err().unwrap();
+        assert!(refusal.to_string().contains("the proposer of the empty slot 20"), "{refusal}");
+    }
+    world.account_at(&world.pace(), 0, &[17, 18, 20, 22, 23], None).await.unwrap();
+}
+
+#[tokio::test]
+async fn a_missed_block_without_a_reward_to_compare_with_is_unknown() {
+    let world = World::new().await;
+    let path = |slot| format!("/eth/v1/beacon/rewards/blocks/{}", root(slot));
+    let own_then_none = || [data(json!({ "proposer_index": 1, "total": 1_000 })), not_found()];
+    world.node.then(&path(19), own_then_none());
+    assert_eq!(earned_and_ideal(&world.rewards().await)[1], None);
+    world.node.then(&path(19), own_then_none());
+    world.node.on(&path(31), data(json!({ "proposer_index": 9, "total": 2_000 })));
+    assert_eq!(earned_and_ideal(&world.rewards().await)[1], Some((-48, 2_069)));
+}
+
+#[tokio::test]
+async fn the_chain_tells_an_observer_of_a_block_and_keeps_a_promise_apart() {
+    let mut world = World::new().await;
+    let recipient = Address::repeat_byte(7);
+    let bid = |builder: u64| {
+        let bid = json!({ "fee_recipient": recipient, "builder_index": builder, "value": "3", "execution_payment": "4" });
+        json!({ "signed_execution_payload_bid": { "message": bid } })
+    };
+    let told = async |world: &World, body: Value| {
+        let block = json!({ "message": { "slot": "19", "parent_root": root(16), "body": body } });
+        world.node.on("/eth/v1/beacon/blinded_blocks/", data(block));
+        let block = world.rewards().await.blocks.remove(0);
+        assert_eq!(block.fee_recipient, Some(format!("0x{}", "07".repeat(20))));
+        (block.origin, block.value_wei.map(|wei| wei.0), block.promised_wei.map(|wei| wei.0))
+    };
+    let bought = (Some(Origin::Builder), Some(3_000_000_000), Some(4_000_000_000));
+    assert_eq!(told(&world, bid(5)).await, bought);
+    assert_eq!(told(&world, bid(u64::MAX)).await, (Some(Origin::Local), Some(55), Some(0)));
+    world.records.iter_mut().for_each(|record| record.block = None);
+    assert_eq!(told(&world, bid(5)).await, bought);
+    assert_eq!(told(&world, bid(u64::MAX)).await, (Some(Origin::Local), None, Some(0)));
+    let payload = json!({ "execution_payload_header": { "fee_recipient": recipient } });
+    assert_eq!(told(&world, payload).await, (None, None, Some(0)));
+}
+
+#[tokio::test]
+async fn an_outage_of_many_validators_takes_the_balances_of_few() {
+    let world = World::new().await;
+    world.votes(&[[14, 26, 14, 0]], &[[-15, -28, 0, 0]; 2_000]);
+    let voters: Vec<_> = (1..=2_000).map(ValidatorIndex).collect();
+    let (own, proposers, pace) = (&BTreeSet::new(), &BTreeMap::new(), &world.pace());
+    let inquiry = Inquiry { epoch: EPOCH, slots_per_epoch: 8, voters: &voters, own, proposers, pace };
+    let votes = findings(&world.beacon, &inquiry, 0, None).await.unwrap().votes;
+    assert!(
+        votes.len() == 2_000 && votes.values().all(|paid| paid.ideal == 54),
+        "also that of 3, which has grown"
+    );
+    assert_eq!(world.node.seen(PATH_VALIDATORS).len(), 1);
+}
+
+#[test]
+fn a_question_begins_only_where_its_answer_is_in_no_duty_s_way() {
+    let clock = Clock(AtomicU64::default());
+    let pace = Pace::new(&clock, SLOT_MILLIS, 8, true);
+    let begins = |slot, hundredths, expected| {
+        clock.set(slot, hundredths);
+        let mut yielded = 0;
+        while let Some(millis) = pace.wait(expected, &mut yielded) {
+            clock.0.fetch_add(millis, Ordering::Relaxed);
+        }
+        (clock.now() / SLOT_MILLIS, clock.now() % SLOT_MILLIS * 100 / SLOT_MILLIS)
+    };
+    assert_eq!([10, 93, 94].map(|at| begins(33, at, Some(10))), [(33, 78), (33, 93), (34, 78)]);
+    assert_eq!([Some(800), Some(1_000), None].map(|takes| begins(33, 85, takes).0), [33, 34, 34]);
+    assert_eq!(begins(39, 0, Some(10)), (40, 78), "an epoch ends");
+    assert_eq!(begins(42, 0, Some(10)), (44, 78), "two own blocks in a row");
+    assert_eq!(begins(100, 0, Some(10)), (109, 78), "nothing but own blocks");
+}
+
+#[tokio::test]
+async fn a_node_that_duties_need_rests_ever_longer_after_slow_answers_and_is_not_asked_for_old_states() {
+    let mut world = World::new().await;
+    let slowly = |clock: &Arc<Clock>| {
+        let clock = Arc::clone(clock);
+        Answer::By(Arc::new(move |_| {
+            clock.0.fetch_add(SLOT_MILLIS, Ordering::Relaxed);
+            data(json!({ "ideal_rewards": [], "total_rewards": [] }))
+        }))
+    };
+    world.node.on(ATTESTATIONS, slowly(&world.clock));
+    let clock = Arc::clone(&world.clock);
+    let pace = Pace::new(&*clock, SLOT_MILLIS, 8, true);
+    let asks = async |world: &World, slot, age| {
+        clock.set(slot, 79);
+        let before = world.node.seen("/eth/v1/beacon/rewards/").len();
+        let is_known = world.account_at(&pace, age, &[], None).await.is_ok();
+        (is_known, world.node.seen("/eth/v1/beacon/rewards/").len() > before)
+    };
+    assert_eq!(asks(&world, 48, 2).await, (false, false));
+    for (slot, is_asked) in [(48, true), (56, false), (57, true), (73, false), (74, true)] {
+        assert_eq!(asks(&world, slot, 0).await, (is_asked, is_asked), "{slot}");
+    }
+    let spare = world.with_spare(1).await;
+    spare.node.on(ATTESTATIONS, slowly(&clock));
+    for slot in [80, 82] {
+        assert_eq!(asks(&world, slot, 8).await, (true, false), "a spare may take its time");
+    }
 }
 
 #[tokio::test]
@@ -274,12 +487,37 @@ async fn the_oldest_files_go_also_after_a_restart_and_a_damaged_one_is_unknown()
     assert_eq!([1, 2, 3, 4].map(is_known), [false, true, false, true]);
 }
 
+fn cause(record: &DutyRecord) -> String {
+    let Cause { name, operators } = Cause::of(record, SsvFork::Alan);
+    format!("{name} {:?}", operators.iter().map(|id| id.get()).collect::<Vec<_>>())
+}
+
+#[test]
+fn a_leader_that_is_heard_and_does_not_propose_is_charged() {
+    let times = |ids: &[u64]| ids.iter().map(|id| (OperatorId(*id), 5)).collect::<journal::Times>();
+    // Operators 2 and 3 lead the rounds of slot 17.
+    let mut block = record(BeaconRole::Proposer, 1, 17, Some("no_proposal"));
+    block.heard = journal::Heard { pre_signatures: times(&[1, 2, 3, 4]), ..Default::default() };
+    assert_eq!(cause(&block), "no_proposal [2]");
+    (block.heard.round, block.heard.round_changes) = (Some(Round(2)), times(&[1, 4]));
+    assert_eq!(cause(&block), "no_proposal [2]", "too few asked for the second round");
+    block.heard.round_changes = times(&[1, 2, 4]);
+    assert_eq!(cause(&block), "no_proposal [2, 3]");
+    let vote = DutyRecord { role: journal::DutyRole::Attester, ..block.clone() };
+    assert_eq!(cause(&vote), "no_proposal [2, 3]");
+
+    let mut late =
+        DutyRecord { outcome: Outcome::Submitted, reason: None, round: Some(Round(2)), ..block.clone() };
+    (late.heard.proposals, late.warnings) = (times(&[3]), vec!["not_canonical".to_owned()]);
+    assert_eq!(cause(&late), "not_canonical [2]");
+
+    block.heard = journal::Heard { pre_signatures: times(&[1, 2]), ..Default::default() };
+    block.reason = Some("pre_signatures_missing".to_owned());
+    assert_eq!(cause(&block), "pre_signatures_missing [3, 4]", "the leader had nothing to propose");
+}
+
 #[test]
 fn only_what_the_record_shows_is_put_down_to_operators() {
-    let cause = |record: &DutyRecord| {
-        let Cause { name, operators } = Cause::of(record);
-        format!("{name} {:?}", operators.iter().map(|id| id.get()).collect::<Vec<_>>())
-    };
     let mut one = record(BeaconRole::Attester, 1, 16, Some("partial_signatures_invalid"));
     one.micros.decided = Some(1);
     one.heard.post_signatures = [1, 3, 4].map(|id| (OperatorId(id), 9)).into();
@@ -296,6 +534,9 @@ fn only_what_the_record_shows_is_put_down_to_operators() {
     assert_eq!(cause(&late), "included_late []");
     late.round = Some(Round(2));
     assert_eq!(cause(&late), "included_late [3, 4]");
+    late.rounds.insert(Round(1), journal::RoundSpan::new(2_000_000, 6_000_000));
+    late.micros.decided = Some(2_400_000);
+    assert_eq!(cause(&late), "included_late []", "the first round was skipped");
     let mut alone = record(BeaconRole::Attester, 1, 16, Some("no_proposal"));
     alone.heard.prepares.remove(&OperatorId(2));
     assert_eq!(cause(&alone), "no_proposal []", "this node may be the one that is cut off");
