@@ -1,0 +1,122 @@
+{{- define "capstan.name" -}}
+{{ .Values.name | default .Release.Name }}
+{{- end }}
+
+{{/* Without the form: a node becomes a group on the same volume. */}}
+{{- define "capstan.selector" -}}
+app.kubernetes.io/name: capstan
+app.kubernetes.io/instance: {{ include "capstan.name" . | quote }}
+{{- end }}
+
+{{- define "capstan.labels" -}}
+{{ include "capstan.selector" . }}
+app.kubernetes.io/component: {{ .Values.form }}
+app.kubernetes.io/managed-by: {{ .Release.Service }}
+{{- end }}
+
+{{/* The metadata of an object. Takes the root, what follows the name, and optionally further labels. */}}
+{{- define "capstan.metadata" -}}
+{{- $root := first . -}}
+name: {{ print (include "capstan.name" $root) (index . 1) | quote }}
+namespace: {{ $root.Release.Namespace | quote }}
+labels:
+  {{- $own := include "capstan.labels" $root | fromYaml }}
+  {{- merge $own (slice . 2 | first | default dict) | toYaml | nindent 2 }}
+{{- end }}
+
+{{- define "capstan.pods" -}}
+{{ eq .Values.form "standby" | ternary .Values.standby.pods 1 | int }}
+{{- end }}
+
+{{/* What is equal for two pods of one operator, as far as the chart can know. Empty for an observer and a signer. */}}
+{{- define "capstan.operator" -}}
+{{- if has .Values.form (list "node" "standby") }}
+{{- .Values.secrets.operatorKey | default (dig "operator" "public_key" "" .Values.config) | trim | sha256sum | trunc 32 }}
+{{- end }}
+{{- end }}
+
+{{/* The node's configuration: `config` over the chart's defaults, and the paths of what is mounted. */}}
+{{- define "capstan.config" -}}
+{{- $isNodePort := eq .Values.p2p.expose "NodePort" }}
+{{- $config := dict
+  "p2p" (dict "tcp_port" ($isNodePort | ternary 30013 13001) "udp_port" ($isNodePort | ternary 30012 12001))
+  "api" (dict "port" 16000)
+  "metrics" (dict "listen" "0.0.0.0" "port" 15000) }}
+{{- if .Values.api.from }}
+{{- $_ := set $config.api "listen" "0.0.0.0" }}
+{{- else }}
+{{- $_ := set $config.api "allowed_hosts" (list "localhost") }}
+{{- end }}
+{{- $secrets := .Values.secrets }}
+{{- if $secrets.operatorKey }}
+{{- $_ := set $config "operator" (dict "key_file" "operator.json" "password_file" "operator.pass") }}
+{{- end }}
+{{- if $secrets.signerTls }}
+{{- $_ := set $config "signer" (dict "ca_file" "signer/ca.crt" "cert_file" "signer/tls.crt" "key_file" "signer/tls.key") }}
+{{- end }}
+{{- if $secrets.etcdTls }}
+{{- $_ := set $config "standby" (dict "ca_file" "etcd/ca.crt" "cert_file" "etcd/tls.crt" "key_file" "etcd/tls.key") }}
+{{- end }}
+{{- if $secrets.dkgTls }}
+{{- $_ := set $config "dkg" (dict "port" ($isNodePort | ternary 30030 3030) "tls_cert_file" "dkg/tls.crt" "tls_key_file" "dkg/tls.key" "results_dir" "/var/lib/capstan/ceremonies") }}
+{{- end }}
+{{- range $section, $settings := .Values.config }}
+{{- $merged := get $config $section | default dict }}
+{{- range $key, $value := $settings }}
+{{- if not (kindIs "invalid" $value) }}
+{{- $_ := set $merged $key $value }}
+{{- end }}
+{{- end }}
+{{- $_ := set $config $section $merged }}
+{{- end }}
+{{- toJson $config }}
+{{- end }}
+
+{{/* One value. Helm's toToml would write whole numbers with a fraction. */}}
+{{- define "capstan.toml" -}}
+{{- $parts := list }}
+{{- if kindIs "map" . }}
+{{- range $key, $value := . }}
+{{- $parts = append $parts (printf "%s = %s" $key (include "capstan.toml" $value)) }}
+{{- end }}
+{{- printf "{ %s }" (join ", " $parts) }}
+{{- else if kindIs "slice" . }}
+{{- range . }}
+{{- $parts = append $parts (include "capstan.toml" .) }}
+{{- end }}
+{{- printf "[%s]" (join ", " $parts) }}
+{{- else if and (kindIs "float64" .) (ge (float64 .) 9007199254740992.0) }}
+{{- fail (printf "config has a number of about %.0f, which Helm has rounded: put it in quotes" .) }}
+{{- else }}
+{{- toRawJson . }}
+{{- end }}
+{{- end }}
+
+{{/* The content of the ConfigMap. The external address is left to a variable, which can differ between pods. */}}
+{{- define "capstan.files" -}}
+{{- $files := deepCopy .Values.files }}
+{{- if ne .Values.form "signer" }}
+{{- $config := include "capstan.config" . | fromJson }}
+{{- $_ := unset $config.p2p "external_address" }}
+{{- $lines := list }}
+{{- range $section, $settings := $config }}
+{{- $lines = append $lines (printf "[%s]" $section) }}
+{{- range $key, $value := $settings }}
+{{- $lines = append $lines (printf "%s = %s" $key (include "capstan.toml" $value)) }}
+{{- end }}
+{{- $lines = append $lines "" }}
+{{- end }}
+{{- $_ := set $files "capstan.toml" (join "\n" $lines) }}
+{{- end }}
+{{- toYaml $files }}
+{{- end }}
+
+{{/* The ports that strangers use. */}}
+{{- define "capstan.publicPorts" -}}
+{{- $config := include "capstan.config" . | fromJson -}}
+- { name: p2p-tcp, protocol: TCP, port: {{ int $config.p2p.tcp_port }} }
+- { name: p2p-udp, protocol: UDP, port: {{ int $config.p2p.udp_port }} }
+{{- if .Values.secrets.dkgTls }}
+- { name: dkg, protocol: TCP, port: {{ int $config.dkg.port }} }
+{{- end }}
+{{- end }}

@@ -1,0 +1,212 @@
+{{- include "capstan.refusals" . }}
+{{- $form := .Values.form }}
+{{- $config := include "capstan.config" . | fromJson }}
+{{- $secrets := .Values.secrets }}
+{{- $operator := include "capstan.operator" . }}
+{{- $isSigner := eq $form "signer" }}
+{{- $isHostNetwork := and (not $isSigner) (eq .Values.p2p.expose "hostNetwork") }}
+{{- $drains := and (ne $operator "") (not .Values.maintenance) }}
+
+{{- /* All machines have one operating system, so the scheduler places no second pod anywhere, not even after `kubectl scale`. */}}
+{{- $same := $operator | empty | ternary (include "capstan.selector" . | fromYaml) (dict "capstan/operator" $operator) }}
+{{- $apart := list (dict "topologyKey" "kubernetes.io/os" "labelSelector" (dict "matchLabels" $same)) }}
+{{- if eq $form "standby" }}
+{{- $outside := list (dict "key" "app.kubernetes.io/component" "operator" "NotIn" "values" (list "standby")) }}
+{{- $apart = list
+  (dict "topologyKey" "kubernetes.io/os" "labelSelector" (dict "matchLabels" $same "matchExpressions" $outside))
+  (dict "topologyKey" "kubernetes.io/hostname" "labelSelector" (dict "matchLabels" $same)) }}
+{{- end }}
+{{- $affinity := deepCopy .Values.affinity }}
+{{- $anti := $affinity.podAntiAffinity | default dict }}
+{{- $_ := set $anti "requiredDuringSchedulingIgnoredDuringExecution" (concat $apart ($anti.requiredDuringSchedulingIgnoredDuringExecution | default list)) }}
+{{- $_ := set $affinity "podAntiAffinity" $anti -}}
+apiVersion: apps/v1
+kind: StatefulSet
+metadata:
+  {{- include "capstan.metadata" (list . "") | nindent 2 }}
+spec:
+  replicas: {{ include "capstan.pods" . }}
+  serviceName: {{ include "capstan.name" . }}-pods
+  # In order, a pod that is not ready could not be given a corrected configuration. Upgrades still take one pod at a time.
+  podManagementPolicy: Parallel
+  # The volume has the signing history.
+  persistentVolumeClaimRetentionPolicy: { whenDeleted: Retain, whenScaled: Retain }
+  selector:
+    matchLabels:
+      {{- include "capstan.selector" . | nindent 6 }}
+  template:
+    metadata:
+      labels:
+        {{- $labels := include "capstan.labels" . | fromYaml }}
+        {{- merge $labels $same .Values.podLabels | toYaml | nindent 8 }}
+      annotations:
+        {{- merge (dict "capstan/files" (include "capstan.files" . | sha256sum)) .Values.podAnnotations | toYaml | nindent 8 }}
+    spec:
+      automountServiceAccountToken: false
+      enableServiceLinks: false
+      {{- if .Values.maintenance }}
+      terminationGracePeriodSeconds: 1
+      {{- else }}
+      terminationGracePeriodSeconds: {{ add 40 ($drains | ternary .Values.drain.timeoutSeconds 0) }}
+      {{- end }}
+      {{- if $isHostNetwork }}
+      hostNetwork: true
+      dnsPolicy: ClusterFirstWithHostNet
+      {{- end }}
+      securityContext:
+        {{- toYaml .Values.podSecurityContext | nindent 8 }}
+      affinity:
+        {{- toYaml $affinity | nindent 8 }}
+      nodeSelector:
+        {{- merge (dict "kubernetes.io/os" "linux") .Values.nodeSelector | toYaml | nindent 8 }}
+      {{- range $key, $value := pick .Values "priorityClassName" "tolerations" "topologySpreadConstraints" }}
+      {{- if $value }}
+      {{ $key }}: {{ toJson $value }}
+      {{- end }}
+      {{- end }}
+      {{- with .Values.image.pullSecrets }}
+      imagePullSecrets:
+        {{- range . }}
+        - name: {{ quote . }}
+        {{- end }}
+      {{- end }}
+      containers:
+        - name: capstan
+          {{- with .Values.image }}
+          image: "{{ .repository }}{{ with .tag }}:{{ . }}{{ end }}{{ with .digest }}@{{ . }}{{ end }}"
+          imagePullPolicy: {{ .pullPolicy }}
+          {{- end }}
+          {{- if .Values.maintenance }}
+          # The image has no `sleep`. This waits for an input that never comes, and opens nothing else.
+          args: [operator, key, show, --key, /dev/stdin]
+          stdin: true
+          {{- else if $isSigner }}
+          args:
+            - signer
+            - {{ printf "--network=%s" (dig "network" "file" "" $config | default (dig "network" "name" "" $config)) | quote }}
+            - --data-dir=/var/lib/capstan
+            - --key=operator.json
+            - --password-file=operator.pass
+            - --listen=0.0.0.0:16100
+            - --tls-ca=signer/ca.crt
+            - --tls-cert=signer/tls.crt
+            - --tls-key=signer/tls.key
+            {{- range $key, $value := $config.log }}
+            - {{ printf "--log-%s=%s" $key $value | quote }}
+            {{- end }}
+            {{- if .Values.signer.refuseExits }}
+            - --refuse-exits
+            {{- end }}
+            {{- if .Values.signer.plainBlst }}
+            - --plain-blst
+            {{- end }}
+          {{- else }}
+          args: [run, --config, capstan.toml]
+          {{- end }}
+          # `kubectl describe` then says why it ended.
+          terminationMessagePolicy: FallbackToLogsOnError
+          {{- with $secrets.settings }}
+          envFrom:
+            - secretRef: { name: {{ quote . }} }
+          {{- end }}
+          env:
+            - { name: POD_NAME, valueFrom: { fieldRef: { fieldPath: metadata.name } } }
+            - { name: POD_INDEX, valueFrom: { fieldRef: { fieldPath: "metadata.labels['apps.kubernetes.io/pod-index']" } } }
+            - { name: HOST_IP, valueFrom: { fieldRef: { fieldPath: status.hostIP } } }
+            {{- range .Values.env }}
+            - {{ toJson . }}
+            {{- end }}
+            # Also in the image. Here they win over the Secret of settings.
+            - { name: CAPSTAN__DATA_DIR, value: /var/lib/capstan }
+            - { name: CAPSTAN__P2P__KEY_FILE, value: /var/lib/capstan/network.key }
+            {{- with $config.p2p.external_address }}
+            - { name: CAPSTAN__P2P__EXTERNAL_ADDRESS, value: {{ join "," . | quote }} }
+            {{- end }}
+            {{- if eq $form "standby" }}
+            - { name: CAPSTAN__STANDBY__NAME, value: $(POD_NAME) }
+            {{- end }}
+          ports:
+            {{- if $isSigner }}
+            - { name: signer, containerPort: 16100 }
+            {{- else }}
+            {{- range include "capstan.publicPorts" . | fromYamlArray }}
+            - { name: {{ .name }}, protocol: {{ .protocol }}, containerPort: {{ .port }}{{ if eq $.Values.p2p.expose "hostPort" }}, hostPort: {{ .port }}{{ end }} }
+            {{- end }}
+            - { name: metrics, containerPort: {{ $config.metrics.port }} }
+            {{- if .Values.api.from }}
+            - { name: api, containerPort: {{ $config.api.port }} }
+            {{- end }}
+            {{- end }}
+          {{- if .Values.maintenance }}
+          {{- else if $isSigner }}
+          # No later probes: it logs each as a refused connection, and its nodes watch it.
+          startupProbe: { tcpSocket: { port: signer }, periodSeconds: 1, failureThreshold: 600 }
+          {{- else }}
+          # /livez answers from the first second, whatever the databases and the clients do. /readyz restarts nothing.
+          startupProbe: { httpGet: { path: /livez, port: metrics }, periodSeconds: 2, timeoutSeconds: 2, failureThreshold: 300 }
+          livenessProbe: { httpGet: { path: /livez, port: metrics }, periodSeconds: 10, timeoutSeconds: 10, failureThreshold: 6, terminationGracePeriodSeconds: 40 }
+          readinessProbe: { httpGet: { path: /readyz, port: metrics }, periodSeconds: 5, timeoutSeconds: 5, failureThreshold: 3 }
+          {{- end }}
+          {{- if $drains }}
+          lifecycle:
+            preStop:
+              exec:
+                # Without the configuration: an upgrade may have replaced it already.
+                command: [/usr/bin/capstan, drain, --data-dir=/var/lib/capstan, --slots={{ int .Values.drain.slots }}, --timeout={{ int .Values.drain.timeoutSeconds }}]
+          {{- end }}
+          securityContext:
+            readOnlyRootFilesystem: true
+            allowPrivilegeEscalation: false
+            capabilities: { drop: [ALL] }
+          resources:
+            {{- toYaml .Values.resources | nindent 12 }}
+          volumeMounts:
+            - { name: data, mountPath: /var/lib/capstan }
+            - { name: config, mountPath: /etc/capstan, readOnly: true }
+            {{- if $secrets.files }}
+            - { name: secrets, mountPath: /run/secrets/capstan, readOnly: true }
+            {{- end }}
+            - { name: tmp, mountPath: /tmp }
+      volumes:
+        - name: config
+          projected:
+            # 0440: the files are root's, and the node reads them through fsGroup.
+            defaultMode: 288
+            sources:
+              - configMap: { name: {{ include "capstan.name" . | quote }} }
+              {{- with $secrets.operatorKey }}
+              - secret:
+                  name: {{ quote . }}
+                  items: [{ key: operator.json, path: operator.json }, { key: operator.pass, path: operator.pass }]
+              {{- end }}
+              {{- range $folder := list "signer" "etcd" "dkg" }}
+              {{- with get $secrets (print $folder "Tls") }}
+              - secret:
+                  name: {{ quote . }}
+                  items:
+                    {{- range without (list "ca.crt" "tls.crt" "tls.key") (eq $folder "dkg" | ternary "ca.crt" "") }}
+                    - { key: {{ . }}, path: {{ $folder }}/{{ . }} }
+                    {{- end }}
+              {{- end }}
+              {{- end }}
+        {{- with $secrets.files }}
+        - name: secrets
+          projected:
+            defaultMode: 288
+            sources:
+              - secret: { name: {{ quote . }} }
+        {{- end }}
+        - name: tmp
+          emptyDir: {}
+  volumeClaimTemplates:
+    - apiVersion: v1
+      kind: PersistentVolumeClaim
+      metadata:
+        name: data
+      spec:
+        accessModes: [{{ .Values.storage.accessMode }}]
+        {{- with .Values.storage.className }}
+        storageClassName: {{ quote . }}
+        {{- end }}
+        resources:
+          requests: { storage: {{ quote .Values.storage.size }} }
