@@ -5,7 +5,7 @@ import { capture } from "../lib/command.mjs";
 import { givenCount, givenProgram } from "../lib/given.mjs";
 import { packageDir, repository } from "../lib/layout.mjs";
 import { clusterValidators, range } from "../lib/plans.mjs";
-import { judgePeer, readMetrics, verdictsIn } from "../scenarios/go-node/judge.mjs";
+import { judgePeer, judgeScoreSince, readMetrics, verdictsIn } from "../scenarios/go-node/judge.mjs";
 import { planOf, readSettings } from "../scenarios/go-node/plan.mjs";
 import { badDuties, countRequests } from "../scenarios/prysm/judge.mjs";
 import { epochsOf } from "../scenarios/prysm/plan.mjs";
@@ -74,4 +74,12 @@ test("a peer is good only if the Go node has looked at it, and never found fault
   assert.ok(!isGood() && !isGood(look({ peer_id: "other" })) && !isGood(look({ M: "other" })));
   for (const fault of [{ peer_score: "-0.1" }, { p4_invalid_message_deliveries: 1 }, { p7_behavior_penalty: 0.5 }, { p7_behavior_penalty: undefined }]) assert.ok(!isGood(look(fault), look()));
   for (const end of [{ peer_score: "0" }, { connected: undefined }]) assert.ok(!isGood(look(), look(end)));
+});
+
+test("a peer has kept its score only if it was looked at before and since, and no look since is lower", () => {
+  const looks = (...scores) => scores.map((score) => ({ M: "peer scores", peer_id: "us", peer_score: String(score), connected: true, p4_invalid_message_deliveries: 0, p7_behavior_penalty: 0 }));
+  const isKept = (before, since) => judgeScoreSince(before, since, "us").isKept;
+  assert.ok(isKept(looks(9, 2), looks(2, 3)));
+  assert.ok(!isKept(looks(2), looks(1.9, 3)) && !isKept(looks(2), []) && !isKept([], looks(3)));
+  assert.ok(!isKept(looks(2), [{ ...looks(3)[0], p4_invalid_message_deliveries: 1 }]));
 });

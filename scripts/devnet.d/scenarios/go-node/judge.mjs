@@ -51,3 +51,14 @@ export function judgePeer(lines, peer) {
   const [least, last, isConnected] = [Math.min(...scores), scores.at(-1) ?? Number.NaN, looks.at(-1)?.connected === true];
   return { looks: looks.length, least, last, penalized, isConnected, isGood: isConnected && last > 0 && least >= 0 && penalized === 0 };
 }
+
+/**
+ * A peer has lost nothing if it is good, was looked at since, and has no lower score than before.
+ * @param {GoLine[]} before
+ * @param {GoLine[]} since
+ * @param {string} peer its id
+ */
+export function judgeScoreSince(before, since, peer) {
+  const [earlier, later] = [judgePeer(before, peer), judgePeer(since, peer)];
+  return { ...later, earlier: earlier.last, isKept: later.isGood && later.least >= earlier.last };
+}

@@ -50,12 +50,12 @@ export async function identitiesOf({ layout, capstan, plan }) {
 }
 
 /**
- * Only the network, addresses and files differ from the Go node's defaults.
+ * Only the network, addresses, files and the gas limit differ from the Go node's defaults.
  * @param {Network} net
  * @param {number} operator
  * @param {Identities} identities
  */
-export function writeConfiguration({ layout, state: { contract } }, operator, identities) {
+export function writeConfiguration({ layout, plan, state: { contract } }, operator, identities) {
   const files = filesOf(layout, operator);
   const { tcp, udp, api } = layout.ports(operator);
   const others = [...identities].filter(([other]) => other !== operator);
@@ -75,6 +75,7 @@ export function writeConfiguration({ layout, state: { contract } }, operator, id
         TotalEthereumValidators: 1_000_000,
         Forks: { Alan: 0, GasLimit36: 0 },
       },
+      ValidatorOptions: { ExperimentalGasLimit: plan.gasLimits?.[operator] },
     },
     eth2: { BeaconNodeAddr: layout.beaconUrlsOf(operator)[0] },
     eth1: { ETH1Addr: `ws://${HOST}:${layout.executionPort}` },

@@ -1,5 +1,6 @@
 // The network of the scenario `go-node`.
 import { givenCount, givenProgram } from "../../lib/given.mjs";
+import { GAS_LIMIT } from "../../lib/layout.mjs";
 import { PUBLIC_FOLLOW_DISTANCE, PUBLIC_LIMITS, PUBLIC_TIMEOUTS } from "../../lib/plans.mjs";
 /** @import { Plan } from "../../lib/types.mjs" */
 
@@ -51,5 +52,6 @@ export function planOf({ validators, syncMembers }) {
     shardCommitteePeriod: 64,
     isTimed: true,
     asksBuilder: true,
+    gasLimits: Object.fromEntries(GO_NODES.map((operator) => [operator, GAS_LIMIT])),
   };
 }

@@ -1,20 +1,26 @@
 // Two Capstans and two Go nodes in one committee. Every quorum has both kinds, so what is in the chain is their common work.
+// The Go nodes set a gas limit, which the Capstans follow. At the end one of them dies, and the Capstans draw the other past its rounds.
 import { claimBlocks, claimSync, claimVotes, noteRefusals } from "../../judge/claims.mjs";
+import { claimRegistrations } from "../../judge/gas-limit.mjs";
 import { ratio } from "../../judge/inclusion.mjs";
+import { earliest } from "../../judge/latency.mjs";
+import { SILENT_SLOTS, leaderOf, noteTimesWithout } from "../../judge/leaders.mjs";
 import { noteLedgers } from "../../judge/ledger-claims.mjs";
 import { claimNoSlashableVotes } from "../../judge/safety.mjs";
 import { firstSlotOf } from "../../lib/beacon-api.mjs";
 import { request } from "../../lib/http.mjs";
 import { needsIsolation } from "../../lib/isolation.mjs";
+import { GAS_LIMIT } from "../../lib/layout.mjs";
 import { valueAt } from "../../lib/maps.mjs";
-import { clusterValidators } from "../../lib/plans.mjs";
+import { PUBLIC_TIMEOUTS, clusterValidators } from "../../lib/plans.mjs";
 import { examples, inPercent, span } from "../../lib/report.mjs";
 import { waitFor } from "../../lib/wait.mjs";
 import { inWindow, slotsOf } from "../../lib/window.mjs";
+import { startRelay } from "../../network/relay-process.mjs";
 import { startChain } from "../../network/setup/chain.mjs";
-import { startProxies, startScript } from "../../network/setup/consensus.mjs";
+import { startProxies } from "../../network/setup/consensus.mjs";
 import { operatorName } from "../../network/setup/operators.mjs";
-import { judgePeer, totalOf, verdictsIn } from "./judge.mjs";
+import { judgePeer, judgeScoreSince, totalOf, verdictsIn } from "./judge.mjs";
 import { identitiesOf, logOf, metricsOf, startGoNode, writeConfiguration } from "./nodes.mjs";
 import { CAPSTANS, GO_NODES, goProgram, readSettings } from "./plan.mjs";
 /** @import { Peer, Window } from "../../lib/types.mjs" */
@@ -29,6 +35,13 @@ const SETTLING_SLOTS = 2;
 const OWN_SHARE = 0.9;
 /** Records that a Go node's discovery may look at in a slot. In so small a network it sometimes spins, which would flatter Capstan. */
 const CALM_DISCOVERY = 200;
+/** A Capstan leads the round after that of the second, so blocks leave its round early too. */
+const [SURVIVOR, DEAD] = GO_NODES;
+const LIVING = [...CAPSTANS, SURVIVOR];
+/** Judged at least, once it counts as silent. */
+const SILENT_AT_LEAST = 16;
+/** The Go node logs its scores every five minutes. */
+const SCORE_SLOTS = 25;
 
 /** @param {number} operator */
 const nameOf = (operator) => `${GO_NODES.includes(operator) ? "Go node" : "Capstan"} ${operator}`;
@@ -59,7 +72,7 @@ async function startTwice(net, operator) {
  */
 export async function startMixed(net, { secondsPerSlot, step }) {
   const { layout, processes, program } = net;
-  startScript(processes, "relay", ["network/relay.mjs", "--beacon", layout.beaconUrl, "--port", String(layout.relayPort), "--out", layout.path("logs", "relay.jsonl")]);
+  await startRelay(net, secondsPerSlot);
   await startChain({ layout, processes, program, secondsPerSlot, genesisDelaySeconds: 0, step, beaconOptions: { builder: layout.relayUrl } });
   await startProxies(layout, processes);
   await net.open();
@@ -93,8 +106,9 @@ async function measure(net, window) {
 /**
  * @param {Network} net
  * @param {Window} window
+ * @param {number[]} operators
  */
-function claimChain(net, window) {
+function claimChain(net, window, operators) {
   const { evidence, plan, report } = net;
   const ours = new Set(clusterValidators(plan));
   /** @param {number | undefined} proposer */
@@ -104,7 +118,7 @@ function claimChain(net, window) {
   else report.note("proposals are not judged: the committee had none");
   if (readSettings().syncMembers > 0) claimSync(net, window);
   const due = evidence.duties.filter(({ slot, validator }) => inWindow(window, slot) && ours.has(validator)).length;
-  for (const operator of plan.operators) {
+  for (const operator of operators) {
     const traffic = valueAt(evidence.traffic, operator);
     const [votes, aggregates] = ["attester", "aggregator"].map((role) => traffic.accepted(role, window).size);
     report.check(`${nameOf(operator)} hands in ${inPercent(OWN_SHARE)} of the attestations itself`, ratio(votes, due) >= OWN_SHARE, `${votes} of ${due}; ${aggregates} aggregates taken`);
@@ -114,14 +128,24 @@ function claimChain(net, window) {
 
 /**
  * @param {Network} net
+ * @param {number} operator
+ * @param {Sample[]} metrics
+ */
+function claimNoneRejected({ report }, operator, metrics) {
+  const { accepted, ignored, rejected } = verdictsIn(metrics);
+  report.check(`${nameOf(operator)} has rejected no message`, accepted > 0 && rejected.length === 0, `${accepted} accepted${examples(rejected)}`);
+  if (ignored.length > 0) report.note(`it has ignored ${ignored.join(" ")}`);
+}
+
+/**
+ * @param {Network} net
  * @param {Identities} identities
  * @param {Map<number, Sample[]>} metrics
  */
-function claimGoOpinions({ layout, report }, identities, metrics) {
+function claimGoOpinions(net, identities, metrics) {
+  const { layout, report } = net;
   for (const operator of GO_NODES) {
-    const { accepted, ignored, rejected } = verdictsIn(valueAt(metrics, operator));
-    report.check(`${nameOf(operator)} has rejected no message`, accepted > 0 && rejected.length === 0, `${accepted} accepted${examples(rejected)}`);
-    if (ignored.length > 0) report.note(`it has ignored ${ignored.join(" ")}`);
+    claimNoneRejected(net, operator, valueAt(metrics, operator));
     const lines = logOf(layout, operator).read();
     for (const other of CAPSTANS) {
       const { looks, least, last, penalized, isConnected, isGood } = judgePeer(lines, valueAt(identities, other).peer_id);
@@ -164,6 +188,61 @@ function noteProcessor({ plan, processes, report }, window, { before, after, mil
   if (isCalm) report.note(`processor time, Capstan to Go: ${(perSlot(CAPSTANS) / perSlot(GO_NODES)).toFixed(3)}`);
 }
 
+/**
+ * Without this the Go node would have had nothing to object to.
+ * @param {Network} net
+ * @param {Window} window
+ */
+function claimEarly(net, window) {
+  const ours = new Set(clusterValidators(net.plan));
+  // Few validators leave a slot without an attester now and then.
+  const led = [...slotsOf(window)].filter((slot) => leaderOf(net.plan, slot) === DEAD && net.evidence.dutiesOfSlot(slot).some(({ validator }) => ours.has(validator)));
+  const votes = earliest(valueAt(net.evidence.traffic, SURVIVOR).items("attester", window));
+  const roundEndMicros = (net.slotMillis / 3 + PUBLIC_TIMEOUTS.quick) * 1000;
+  const late = led.filter((slot) => (votes.get(slot) ?? Number.POSITIVE_INFINITY) >= net.slotStartMicros(slot) + roundEndMicros);
+  net.report.check(`in the dead one's slots ${nameOf(SURVIVOR)} hands in its votes before round 1 would end`, led.length > 0 && late.length === 0, `${led.length - late.length} of ${led.length}${examples(late)}`);
+}
+
+/**
+ * One Go node is killed, until the other has logged its scores after enough early round changes.
+ * @param {Network} net
+ * @param {Identities} identities
+ */
+async function withOneDead(net, identities) {
+  const { layout, report } = net;
+  report.section(`${nameOf(DEAD)} is dead from slot ${net.slot + 1} on`);
+  await net.stopOperator(DEAD, "SIGKILL");
+  const unnoticed = { from: net.slot + 1, to: net.slot + SILENT_SLOTS };
+  const log = logOf(layout, SURVIVOR);
+  const scores = () => log.read().filter((line) => line.M === "peer scores");
+  const before = scores();
+  const silent = { from: unnoticed.to + 1, to: unnoticed.to + SILENT_AT_LEAST };
+  await net.reach(silent.to);
+  const since = scores();
+  const [known, last] = [since.length, silent.to + SCORE_SLOTS + 1];
+  while (since.length === known && silent.to < last) {
+    silent.to += 1;
+    await net.reach(silent.to);
+    since.push(...scores());
+  }
+  const hasLooked = since.length > known;
+  await net.reach(silent.to + SETTLING_SLOTS);
+  since.push(...scores());
+
+  const window = { from: unnoticed.from, to: silent.to };
+  claimChain(net, window, LIVING);
+  claimEarly(net, silent);
+  claimNoneRejected(net, SURVIVOR, await metricsOf(layout, SURVIVOR));
+  for (const other of CAPSTANS) {
+    const { earlier, least, looks, penalized, isKept } = judgeScoreSince(before, since, valueAt(identities, other).peer_id);
+    report.check(`${nameOf(other)} has lost no score at ${nameOf(SURVIVOR)}`, hasLooked && isKept, `${earlier.toFixed(2)} before, at least ${least.toFixed(2)} since; a penalty in ${penalized} of ${looks} looks`);
+  }
+  noteTimesWithout(net, unnoticed, DEAD, `before it counts as silent (${span(unnoticed)})`);
+  noteTimesWithout(net, silent, DEAD, `afterwards (${span(silent)})`);
+  await net.readLedgers(window, CAPSTANS);
+  noteLedgers(net, window, CAPSTANS);
+}
+
 /** @param {Network} net */
 export async function runGoNode(net) {
   const { report } = net;
@@ -174,12 +253,14 @@ export async function runGoNode(net) {
   report.section(`two Capstans and two Go nodes with ${validators} validators, ${span(window)}`);
   const measured = await measure(net, window);
   await net.reach(window.to + SETTLING_SLOTS);
-  claimChain(net, window);
+  claimChain(net, window, net.plan.operators);
   claimGoOpinions(net, identities, measured.after);
   await claimOwnOpinions(net, identities);
   await net.readLedgers(window, CAPSTANS);
+  claimRegistrations(net, window, { gasLimit: GAS_LIMIT, followers: CAPSTANS });
   noteLedgers(net, window, CAPSTANS);
   noteRefusals(net);
   report.section("processor time");
   noteProcessor(net, window, measured);
+  await withOneDead(net, identities);
 }
