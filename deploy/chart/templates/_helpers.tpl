@@ -92,12 +92,12 @@ labels:
 {{- end }}
 {{- end }}
 
-{{/* The content of the ConfigMap. The external address is left to a variable, which can differ between pods. */}}
+{{/* The content of the ConfigMap. External addresses are left to variables, which can differ between pods. */}}
 {{- define "capstan.files" -}}
 {{- $files := deepCopy .Values.files }}
 {{- if ne .Values.form "signer" }}
 {{- $config := include "capstan.config" . | fromJson }}
-{{- $_ := unset $config.p2p "external_address" }}
+{{- $_ := set $config "p2p" (omit $config.p2p "external_address" "external_address_ipv6") }}
 {{- $lines := list }}
 {{- range $section, $settings := $config }}
 {{- $lines = append $lines (printf "[%s]" $section) }}

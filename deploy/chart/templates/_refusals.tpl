@@ -109,9 +109,10 @@
 {{- $faults = append $faults (printf "the port %d is no NodePort, and peers are told the port that the node listens on: choose one from 30000 to 32767, or another p2p.expose" (int .port)) }}
 {{- end }}
 {{- end }}
-{{- $address := dig "p2p" "external_address" "" $config | toString }}
-{{- if and $address (gt (include "capstan.pods" . | int) 1) (not (contains "$(" $address)) }}
-{{- $faults = append $faults "config.p2p.external_address would be the same for all pods: use $(HOST_IP), $(POD_NAME) or $(POD_INDEX) in it, or leave it out" }}
+{{- range $key, $address := pick ($config.p2p | default dict) "external_address" "external_address_ipv6" }}
+{{- if and $address (gt (include "capstan.pods" $ | int) 1) (not (contains "$(" (toString $address))) }}
+{{- $faults = append $faults (printf "config.p2p.%s would be the same for all pods: use $(HOST_IP), $(POD_NAME) or $(POD_INDEX) in it, or leave it out" $key) }}
+{{- end }}
 {{- end }}
 {{- if and (eq $expose "hostNetwork") .Values.api.from }}
 {{- $faults = append $faults "no NetworkPolicy guards the host's network, so the API would be open to all: remove api.from, or choose another p2p.expose" }}

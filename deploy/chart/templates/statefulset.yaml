@@ -119,8 +119,8 @@ spec:
             # Also in the image. Here they win over the Secret of settings.
             - { name: CAPSTAN__DATA_DIR, value: /var/lib/capstan }
             - { name: CAPSTAN__P2P__KEY_FILE, value: /var/lib/capstan/network.key }
-            {{- with $config.p2p.external_address }}
-            - { name: CAPSTAN__P2P__EXTERNAL_ADDRESS, value: {{ join "," . | quote }} }
+            {{- range $key, $address := pick $config.p2p "external_address" "external_address_ipv6" }}
+            - { name: CAPSTAN__P2P__{{ upper $key }}, value: {{ quote $address }} }
             {{- end }}
             {{- if eq $form "standby" }}
             - { name: CAPSTAN__STANDBY__NAME, value: $(POD_NAME) }
