@@ -1,0 +1,109 @@
+// The part `templates`: what helm alone can tell.
+import { readFileSync } from "node:fs";
+import path from "node:path";
+import { outputOf } from "../devnet.d/lib/command.mjs";
+import { messageOf } from "../devnet.d/lib/errors.mjs";
+import { repository } from "../devnet.d/lib/layout.mjs";
+import { examples } from "../devnet.d/lib/report.mjs";
+import { CHART, FORMS } from "./helm.mjs";
+/** @import { Report } from "../devnet.d/lib/report.mjs" */
+/** @import { Helm } from "./helm.mjs" */
+
+const ANYONE = [{ podSelector: {} }];
+
+/**
+ * A form, a mistake in its values, and what the refusal must say.
+ * @type {[keyof typeof FORMS, object, string][]}
+ */
+const MISTAKES = [
+  ["node", { replicas: 2 }, "use form: standby"],
+  ["node", { replicaCount: 2 }, "use form: standby"],
+  ["node", { name: "7" }, "set name"],
+  ["node", { image: { tag: "" } }, "image.tag"],
+  ["node", { form: "nodes" }, "form"],
+  ["node", { monitor: true }, "monitor"],
+  ["node", { storage: { accessMode: "ReadWriteMany" } }, "accessMode"],
+  ["node", { secrets: { operatorKey: "" } }, "no operator key"],
+  ["node", { secrets: { operatorKey: '{"cipher": 1}' } }, "operatorKey"],
+  ["node", { config: { network: { name: "" } } }, "config.network.name"],
+  ["node", { config: { network: { file: "local.toml" } } }, "not among files"],
+  ["node", { config: { beacon: { urls: [] } } }, "config.beacon.urls"],
+  ["node", { config: { beacon: { urls: ["https://ann:secret@beacon.example"] } } }, "CAPSTAN__BEACON__URLS"],
+  ["node", { config: { beacon: { urls: ["ann:secret@beacon.example:5052"] } } }, "CAPSTAN__BEACON__URLS"],
+  ["node", { config: { execution: { history_urls: ["https://provider.example/?key=secret"] } } }, "CAPSTAN__EXECUTION__HISTORY_URLS"],
+  ["node", { files: { "operator.pass": "secret" } }, "no place for secrets"],
+  ["node", { files: { "key.pem": "-----BEGIN RSA PRIVATE KEY-----" } }, "no place for secrets"],
+  ["node", { files: { "capstan.toml": "" } }, "Settings go under config"],
+  ["node", { config: { data_dir: "/tmp" } }, "data_dir"],
+  ["node", { config: { operator: { key_file: "key.json" } } }, "secrets.operatorKey takes its place"],
+  ["node", { config: { proposals: { builder_boost_factor: 2 ** 64 } } }, "put it in quotes"],
+  ["node", { config: { p2p: { udp_port: 12001 } } }, "12001 is no NodePort"],
+  ["node", { config: { api: { listen: "0.0.0.0" } } }, "say in api.from"],
+  ["node", { api: { from: ANYONE }, p2p: { expose: "hostNetwork" } }, "open to all"],
+  ["node", { config: { dkg: { enabled: true } } }, "secrets.dkgTls"],
+  ["node", { config: { observer: { operators: [7] } } }, "form: observer"],
+  ["node", { signer: { refuseExits: true } }, "in the signer's release"],
+  ["standby", { form: "node" }, "form: standby"],
+  ["standby", { config: { standby: { etcd_urls: [] } } }, "copies of one operator"],
+  ["standby", { standby: { pods: 2 }, config: { p2p: { external_address: "203.0.113.7" } } }, "the same for all pods"],
+  ["observer", { secrets: { operatorKey: "operator" } }, "signs nothing"],
+  ["observer", { config: { observer: { operators: [] } } }, "follows nobody"],
+  ["remote", { secrets: { operatorKey: "operator" } }, "must not hold the operator key"],
+  ["remote", { secrets: { signerTls: "" } }, "needs secrets.signerTls"],
+  ["signer", { secrets: { signerTls: "" } }, "secrets.signerTls"],
+  ["signer", { signer: { from: [] } }, "signer.from"],
+  ["signer", { config: { beacon: { urls: ["http://beacon.example"] } } }, "a signer has no beacon"],
+  ["signer", { monitoring: { podMonitor: true } }, "no metrics"],
+];
+
+/**
+ * @param {Helm} helm
+ * @param {Report} report
+ */
+export async function checkTemplates(helm, report) {
+  report.section(`templates, with helm ${(await helm.run(["version", "--short"])).trim()}`);
+  for (const [form, values] of Object.entries(FORMS)) {
+    const linted = await helm.run(["lint", "--strict", CHART], values).catch(messageOf);
+    // Lint passes values that the templates refuse.
+    const kinds = [...(await helm.template(values)).matchAll(/^kind: (.*)/gm)].map(([, kind]) => kind);
+    report.check(`${form} passes helm lint --strict`, linted.includes(" 0 chart(s) failed") && kinds.includes("StatefulSet"), `${linted.trim().split("\n").at(-1)}; ${kinds.join(" ")}`);
+  }
+
+  const missed = [];
+  for (const [form, mistake, words] of MISTAKES) {
+    const said = await helm.template([...FORMS[form], mistake]).then(() => "", (error) => messageOf(error).split("Error: ").at(-1) ?? "");
+    if (!said.includes(words)) missed.push(JSON.stringify(mistake));
+  }
+  report.check("mistakes are refused with cause or remedy", missed.length === 0, `${MISTAKES.length - missed.length} of ${MISTAKES.length}${examples(missed)}`);
+  await checkRules(helm, report);
+}
+
+/**
+ * @param {Helm} helm
+ * @param {Report} report
+ */
+async function checkRules(helm, report) {
+  const rendered = await helm.template([...FORMS.standby, "monitoring.yaml", { standby: { pods: 2 } }], "--namespace", "ssv");
+  const documents = rendered.split(/^---$/m).filter((text) => text.includes("kind: PrometheusRule"));
+  const [pods, all] = documents.map((text) => helm.write(text.split(/^spec:\n/m)[1]));
+  const promtool = (/** @type {string} */ file) => outputOf(path.join(repository, "scripts/promtool"), ["test", "rules", file]).catch(messageOf);
+
+  const tests = readFileSync(path.join(repository, "deploy/tests/alerts.yml"), "utf8");
+  const said = await promtool(helm.write(tests.replace("../alerts.yml", all)));
+  report.check("the rendered rules pass the tests of alerts.yml", tests.includes("../alerts.yml") && !said.includes("ended with"), `${readFileSync(all, "utf8").match(/alert: /g)?.length} rules, ${said.trim().split(/\s+/).at(-1)}`);
+
+  const job = /targetLabel: job, replacement: "(.*?)"/.exec(rendered)?.[1];
+  const up = (/** @type {number} */ pod, /** @type {string} */ values) => ({ series: `up{job="${job}",instance="${pod}"}`, values });
+  const firing = (/** @type {string} */ time, /** @type {string[]} */ alerts) => ({
+    expr: 'count by (alertname) (ALERTS{alertstate="firing"})',
+    eval_time: time,
+    exp_samples: alerts.map((name) => ({ labels: `{alertname="${name}"}`, value: 1 })),
+  });
+  const test = {
+    interval: "1m",
+    input_series: [up(0, "1+0x19 0+0x9 stale"), up(1, "1+0x9 stale")],
+    promql_expr_test: [firing("9m", []), firing("15m", ["CapstanPodMissing"]), firing("25m", ["CapstanDown", "CapstanPodMissing"]), firing("40m", ["CapstanPodMissing"])],
+  };
+  const missing = await promtool(helm.write({ rule_files: [pods, all], tests: [test] }));
+  report.check("under the monitor's job, a pod that is down or missing raises an alert", !missing.includes("ended with"), `job ${job}, ${missing.trim()}`.replace(/\s+/g, " "));
+}
