@@ -19,6 +19,7 @@ mod gossip;
 mod handle;
 mod handshake;
 mod key;
+mod meter;
 mod peers;
 mod record;
 mod rules;
@@ -44,6 +45,7 @@ pub use handle::{
     COMMAND_QUEUE, CommandError, EVENT_QUEUE, MAX_KNOWN, NetworkHandle, PUBLISH_QUEUE, PublishError,
 };
 pub use key::{KeyError, NetworkKey};
+pub use meter::Transferred;
 pub use peers::table::{Direction, DisconnectReason, PeerRecord, PeerState};
 pub use record::{RecordContent, RecordDomains, RecordError};
 pub use start::Network;

@@ -16,6 +16,8 @@ use libp2p::{PeerId, noise, tcp, yamux};
 use socket2::SockRef;
 use tracing::debug;
 
+use crate::meter::Metered;
+
 /// How long what was sent may wait for its acknowledgement.
 const UNACKNOWLEDGED: Duration = Duration::from_secs(20);
 /// Streams a peer may have open at once: one per protocol, and some to spare.
@@ -25,7 +27,7 @@ pub(crate) fn build(key: &Keypair) -> Result<Boxed<(PeerId, StreamMuxerBox)>, no
     let mut muxer = yamux::Config::default();
     muxer.set_max_num_streams(MAX_STREAMS);
     Ok(tcp::tokio::Transport::new(tcp::Config::new().nodelay(true))
-        .map(|stream, _| with_ack_timeout(stream))
+        .map(|stream, _| Metered(with_ack_timeout(stream)))
         .upgrade(Version::V1Lazy)
         .authenticate(noise::Config::new(key)?)
         .multiplex(muxer)
