@@ -31,6 +31,13 @@ use types::beacon::gloas::proposal::OwnPayload;
 use types::beacon::{AnyProposedBlock, AnySignedProposal};
 use types::{Address, BeaconFork, PresetName, Root, SignatureBytes, Slot};
 
+/// The point at infinity, which stands for the randomness of a block that nobody signs.
+const NO_RANDAO: SignatureBytes = {
+    let mut bytes = [0; 96];
+    bytes[0] = 0xc0;
+    SignatureBytes(bytes)
+};
+
 /// The block that a proposer wants.
 #[derive(Debug, Clone)]
 pub struct BlockRequest {
@@ -71,13 +78,25 @@ impl BlockRequest {
         }
     }
 
+    /// For a local block that nobody will sign, without a proposer's key.
+    #[must_use]
+    pub fn unsigned(slot: Slot) -> Self {
+        Self { boost: 0, ..Self::new(slot, NO_RANDAO) }
+    }
+
+    /// The randomness as the query has it.
+    pub(crate) fn reveal(&self) -> String {
+        let skip = if self.randao == NO_RANDAO { "&skip_randao_verification" } else { "" };
+        format!("randao_reveal={}{skip}", self.randao)
+    }
+
     fn question(&self, fork: BeaconFork) -> Result<Query, BeaconError> {
         if fork.is_gloas() {
             return payloads::question(self);
         }
-        let Self { slot, randao, graffiti, boost, .. } = self;
+        let (Self { slot, graffiti, boost, .. }, reveal) = (self, self.reveal());
         let path = format!(
-            "/eth/v3/validator/blocks/{}?randao_reveal={randao}&graffiti={}&builder_boost_factor={boost}",
+            "/eth/v3/validator/blocks/{}?{reveal}&graffiti={}&builder_boost_factor={boost}",
             slot.0,
             Root::from(*graffiti)
         );

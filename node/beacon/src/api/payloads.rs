@@ -24,10 +24,11 @@ use types::{BeaconFork, Decode, Encode, Mainnet, Minimal, PresetName, Root};
 
 /// The question in both forms.
 pub(crate) fn question(wanted: &BlockRequest) -> Result<Query, BeaconError> {
-    let BlockRequest { slot, randao, graffiti, boost, .. } = *wanted;
+    let BlockRequest { slot, graffiti, boost, .. } = *wanted;
+    let reveal = wanted.reveal();
     let config = wanted.builders.body(boost);
     let path = format!(
-        "/eth/v4/validator/blocks/{}?randao_reveal={randao}&graffiti={}&include_payload=true",
+        "/eth/v4/validator/blocks/{}?{reveal}&graffiti={}&include_payload=true",
         slot.0,
         Root::from(graffiti)
     );
