@@ -33,6 +33,7 @@ use crate::commands::signer::{self, SignerArgs};
 use crate::commands::staking_help;
 use crate::commands::standby::{self, StandbyCommand};
 use crate::commands::status::{self, StatusArgs};
+use crate::commands::trial::{self, TrialArgs};
 use crate::commands::validator_move::{self, ValidatorMoveArgs};
 use crate::commands::validator_ready::{self, ValidatorReadyArgs};
 use crate::commands::validator_register::{self, ValidatorRegisterArgs};
@@ -77,6 +78,8 @@ pub enum Command {
     Run(Box<RunArgs>),
     /// Test the machine, the clients, the registration and the peers
     Doctor(DoctorArgs),
+    /// Try Capstan beside a working node, without its keys
+    Trial(Box<TrialArgs>),
     /// Have a running node take over changed clients, log level and webhooks
     Reload(ReloadArgs),
     /// Stop a running node at a moment without a proposal
@@ -205,6 +208,7 @@ impl Cli {
         match self.command {
             Command::Run(args) => run::run(&args, out),
             Command::Doctor(args) => block_on(Box::pin(doctor::run(&args, out))),
+            Command::Trial(args) => trial::run(&args, out),
             Command::Reload(args) => control::reload(&args, out),
             Command::Drain(args) => control::drain(&args, out),
             Command::Backup(args) => save::run(&args, out),

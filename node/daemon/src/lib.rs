@@ -19,5 +19,6 @@ mod readiness;
 pub mod rewards;
 pub mod setup;
 pub mod tasks;
+pub mod trial;
 pub mod view;
 pub mod wire;

@@ -17,6 +17,7 @@ use crate::config::{MAX_GRAFFITI, NodeConfig, SafetySection};
 use crate::errors::usage;
 use crate::keys::network_key;
 use crate::keys::operator_key;
+use crate::trial::Trial;
 
 /// The peers that are kept for the next start, in the data folder.
 const PEERS_FILE: &str = "peers.txt";
@@ -37,6 +38,8 @@ pub struct Setup {
     pub network_key: NetworkKey,
     /// Cancelled when the node is to stop. Whatever is waited for at the start is waited for until then only.
     pub stop: CancellationToken,
+    /// What makes an observer a trial.
+    pub(crate) trial: Option<Arc<Trial>>,
 }
 
 impl Setup {
@@ -64,7 +67,7 @@ impl Setup {
             );
         }
         rules.warning().inspect(|warning| tracing::warn!("{warning}"));
-        Ok(Self { config, rules, public_key, operator_key, network_key, stop })
+        Ok(Self { config, rules, public_key, operator_key, network_key, stop, trial: None })
     }
 
     /// How to reach the beacon nodes.

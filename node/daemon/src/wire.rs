@@ -127,6 +127,7 @@ async fn start_tasks(
         stop: stop.clone(),
     });
     ports.open(&view);
+    setup.trial.iter().for_each(|trial| trial.show(&view));
     tasks.open("events", STOP_TIMEOUT, |stop| events::run(Arc::clone(&view), stop));
     let mut execution_urls = reloader.execution_urls();
     let control = Arc::new(Controlled {
@@ -245,7 +246,8 @@ async fn start_tasks(
         }
     });
     let Some((key, vault, armory)) = signing else {
-        let observing = Observing { chain, selection, beacon, network, events, registry, log };
+        let dry_run = setup.trial.as_ref().map(|trial| Arc::clone(&trial.dry_run));
+        let observing = Observing { chain, selection, beacon, network, events, registry, log, dry_run };
         tasks.open("observer", STOP_TIMEOUT, |stop| observing.run(overview, stop));
         return Ok(());
     };

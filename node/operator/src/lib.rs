@@ -36,7 +36,7 @@ pub use conductor::{Conductor, Parts, Safety, StartError};
 pub use intake::verdicts::GossipCounts;
 pub use intake::{Gate, MessageHandler, ReachedBound, SignerKeys, validate_signed};
 pub use ledger::{Balance, Ledger};
-pub use observer::{Observer, ObserverParts};
+pub use observer::{Observer, ObserverParts, dry_run};
 pub use overview::{Overview, Status};
 pub use pool::{CryptoPool, PoolClosed, PoolError};
 pub use safety::arming::{Armory, Justified};

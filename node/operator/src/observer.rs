@@ -1,6 +1,7 @@
 //! A node without an operator key. It validates and relays the gossip of the committees that it observes, and keeps a ledger of their
 //! attestations, sync committee messages and blocks. It has no vault, and publishes nothing of its own.
 
+pub mod dry_run;
 mod gossip;
 mod outcome;
 mod pending;
@@ -18,6 +19,7 @@ use types::ChainRules;
 use types::rules::ForkLifecycle;
 use validation::SeenState;
 
+use self::dry_run::{DryRun, Judge};
 use self::gossip::Listener;
 use self::pending::Pending;
 use crate::clock::SlotClock;
@@ -59,6 +61,8 @@ pub struct ObserverParts {
     pub registry: watch::Receiver<RegistryStatus>,
     /// The journal of duties.
     pub log: DutyLog,
+    /// In a trial: whose duties it checks as if it had to sign.
+    pub dry_run: Option<Arc<DryRun>>,
 }
 
 /// A running observer. Its tasks end when it is dropped.
@@ -73,7 +77,8 @@ impl Observer {
     /// # Errors
     /// [`StartError::Log`].
     pub fn start(parts: ObserverParts) -> Result<Self, StartError> {
-        let ObserverParts { rules, pool, beacon, network, events, directories, registry, log } = parts;
+        let ObserverParts { rules, pool, beacon, network, events, directories, registry, log, dry_run } =
+            parts;
         log.close_open(|record| settle(record, Err(duty::FailureReason::NodeStopped)))?;
         let seen = Mutex::new(SeenState::new(rules.network.slots_per_epoch()));
         let clock = Arc::new(SlotClock::new(rules));
@@ -120,6 +125,7 @@ impl Observer {
             registry_view: Arc::clone(&duties.registry_view),
             seen,
             pending: Arc::clone(&pending),
+            dry_run: dry_run.clone(),
         };
         let tracker = InclusionTracker::new(ledger, Arc::clone(&clock), node.drops.clone(), beacon.clone());
         let monitors = Monitors {
@@ -141,6 +147,10 @@ impl Observer {
             lag::measure(Arc::clone(&node.guards), pool.clone(), node.journal.clone(), slot_millis),
         );
         tasks.start("gossip intake", handle_all(listener, pool, network, events));
+        if let Some(dry_run) = dry_run {
+            let judge = Judge::new(dry_run, Arc::clone(&node), beacon.clone(), seen_heads.clone());
+            tasks.start("dry run", judge.run());
+        }
         tasks.start("schedule", pending.run(beacon));
         tasks.start("inclusion tracker", tracker.run(seen_heads, node.journal.clone()));
         tasks.start("monitors", monitors.run());

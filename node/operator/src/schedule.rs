@@ -105,7 +105,7 @@ fn turn(next: Slot, now: Option<Slot>, kept: u64) -> Turn {
 }
 
 /// The head of this slot or of a later one. Waits for ever when nobody tells of heads any more: then the clock starts duties.
-async fn head_from(heads: &mut watch::Receiver<Option<SeenHead>>, slot: Slot) -> SeenHead {
+pub(crate) async fn head_from(heads: &mut watch::Receiver<Option<SeenHead>>, slot: Slot) -> SeenHead {
     if let Ok(head) = heads.wait_for(|head| head.is_some_and(|head| head.slot >= slot)).await
         && let Some(head) = *head
     {

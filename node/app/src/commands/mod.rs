@@ -31,6 +31,7 @@ pub mod signer;
 pub(crate) mod staking_help;
 pub mod standby;
 pub mod status;
+pub mod trial;
 pub mod validator_move;
 pub mod validator_ready;
 pub mod validator_register;

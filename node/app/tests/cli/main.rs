@@ -21,3 +21,4 @@ mod staking;
 mod standby;
 mod start;
 mod support;
+mod trial;

@@ -11,7 +11,7 @@ use crate::node;
 use crate::support::{Ended, Place, nowhere};
 
 /// The chain of the recorded beacon node.
-const NETWORK: &str = r#"
+pub const NETWORK: &str = r#"
 name = "local"
 preset = "minimal"
 chain_id = 5

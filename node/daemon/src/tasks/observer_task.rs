@@ -6,6 +6,7 @@ use arc_swap::ArcSwapOption;
 use beacon::BeaconNodes;
 use journal::DutyLog;
 use network::{NetworkEvent, NetworkHandle};
+use operator::dry_run::DryRun;
 use operator::{CryptoPool, Observer, ObserverParts, Overview, Selection, Surveyor};
 use registry::Registry;
 use tokio::sync::{mpsc, watch};
@@ -25,6 +26,7 @@ pub(crate) struct Observing {
     pub events: mpsc::Receiver<NetworkEvent>,
     pub registry: Registry,
     pub log: DutyLog,
+    pub dry_run: Option<Arc<DryRun>>,
 }
 
 impl Observing {
@@ -49,7 +51,7 @@ impl Observing {
         place: &ArcSwapOption<Overview>,
         running: &mut Option<Observer>,
     ) -> anyhow::Result<()> {
-        let Self { chain, selection, beacon, network, events, registry, log } = self;
+        let Self { chain, selection, beacon, network, events, registry, log, dry_run } = self;
         let (mut sets, mut registry) = (registry.sets(), registry.statuses());
         if !is_read(&mut registry).await {
             return Ok(());
@@ -68,6 +70,7 @@ impl Observing {
             directories,
             registry,
             log,
+            dry_run,
         };
         let observer = running.insert(spawn_blocking(|| Observer::start(parts)).await??);
         place.store(Some(observer.overview()));

@@ -25,7 +25,8 @@ impl From<GloasBeaconVote> for Vote {
 
 impl Vote {
     /// Reads the one layout that the slot has; the other is refused by its length.
-    pub(super) fn decode(bytes: &[u8], is_gloas: bool) -> Option<Self> {
+    #[must_use]
+    pub fn decode(bytes: &[u8], is_gloas: bool) -> Option<Self> {
         if is_gloas {
             GloasBeaconVote::from_ssz_bytes(bytes).ok().map(Self::from)
         } else {

@@ -10,9 +10,12 @@ use types::{
 };
 
 use super::check::{AggregationCheck, DutyCheck};
+use super::decided;
 use super::object::Domains;
+use super::request::ShareTask;
 use super::selection::Selection;
 use crate::recombine::CommitteeKeys;
+use crate::refusal::Refusal;
 
 /// What the duty is.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -196,6 +199,14 @@ impl RunnerSetup {
                 facts: self.facts,
             }),
         }
+    }
+
+    /// What is signed of a decided value, each with the kind of duty that it fulfils.
+    ///
+    /// # Errors
+    /// The value is not of the plan's role.
+    pub fn tasks_of(&self, plan: &Plan, value: &[u8]) -> Result<Vec<(ShareTask, BeaconRole)>, Refusal> {
+        Ok(decided::read(plan, self, value)?.items)
     }
 
     pub(super) fn epoch_of(&self, slot: Slot) -> Epoch {

@@ -20,8 +20,8 @@ use crate::safety::freshness::Freshness;
 use crate::safety::waits::Waits;
 
 /// How often in a slot, and how many times, a vote looks whether its head is verified by now: for a third of a slot.
-const LOOKS_A_SLOT: u64 = 120;
-const LOOKS: u64 = LOOKS_A_SLOT / 3;
+pub(crate) const LOOKS_A_SLOT: u64 = 120;
+pub(crate) const LOOKS: u64 = LOOKS_A_SLOT / 3;
 
 /// The part of a slot beyond which the history or the signer is slow: 1 s at 12 s. A vote waits for them twice.
 const SLOW: u64 = 12;

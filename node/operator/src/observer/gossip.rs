@@ -7,6 +7,7 @@ use network::{InboundMessage, NetworkHandle, Verdict};
 use types::{MessageId, RunnerRole};
 use validation::SeenState;
 
+use super::dry_run::DryRun;
 use super::pending::Pending;
 use crate::clock::unix_micros;
 use crate::intake::probe::Probe;
@@ -21,6 +22,7 @@ pub(super) struct Listener {
     pub registry_view: Arc<ArcSwap<DirectoryView>>,
     pub seen: Mutex<SeenState>,
     pub pending: Arc<Pending>,
+    pub dry_run: Option<Arc<DryRun>>,
 }
 
 impl MessageHandler for Listener {
@@ -49,8 +51,12 @@ impl MessageHandler for Listener {
             return;
         }
         guards.quorums.hear(candidate.committee, &message.operator_ids, slot);
+        let micros = clock.micros_into(slot, unix_micros());
+        if let Some(dry_run) = &self.dry_run {
+            dry_run.hear(&candidate, &directory.load(), micros);
+        }
         if matches!(id.role(), RunnerRole::Committee | RunnerRole::Proposer) {
-            ledger.hear(slot, candidate.committee, message, clock.micros_into(slot, unix_micros()));
+            ledger.hear(slot, candidate.committee, message, micros);
             self.pending.hear(&candidate);
         }
     }

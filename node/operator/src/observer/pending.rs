@@ -8,7 +8,8 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use beacon::BeaconNodes;
 use journal::{DutyRole, StartCause};
 use types::{
-    BeaconRole, CommitteeId, Epoch, OperatorId, PartialSignatureType, RunnerRole, Slot, ValidatorIndex,
+    BeaconRole, ChainRules, CommitteeId, Epoch, OperatorId, PartialSignatureType, PublicKeyBytes, RunnerRole,
+    Slot, ValidatorIndex,
 };
 use validation::{Candidate, Content};
 
@@ -16,12 +17,24 @@ use super::outcome;
 use crate::committee::proposals::Proposals;
 use crate::overview::Overview;
 use crate::schedule::plan::{self, Known};
+use crate::state::directory::Directory;
 
 /// A validator that was registered or reactivated in epoch N owes votes and blocks from N + 2 on.
 const WAITING_EPOCHS: u64 = 2;
 
 /// Slots in which the blocks of an outage are looked at, before any duty is called missed.
 const CATCHING_UP: u64 = 2;
+
+/// Whether a validator's waiting period is over in an epoch.
+pub(super) fn has_waited(
+    directory: &Directory,
+    rules: &ChainRules,
+    key: &PublicKeyBytes,
+    epoch: Epoch,
+) -> bool {
+    let joined = directory.own(key).and_then(|own| rules.epoch_at(own.joined?));
+    joined.is_none_or(|joined| joined.saturating_add(WAITING_EPOCHS) <= epoch)
+}
 
 struct Duty {
     committee: CommitteeId,
@@ -83,10 +96,7 @@ impl Pending {
         let node = &self.node;
         let (rules, directory) = (node.clock.rules(), node.directory.load_full());
         let epoch = rules.network.epoch_of(slot);
-        let has_waited = |key, epoch: Epoch| {
-            let joined = directory.own(&key).and_then(|own| rules.epoch_at(own.joined?));
-            joined.is_none_or(|joined| joined.saturating_add(WAITING_EPOCHS) <= epoch)
-        };
+        let has_waited = |key, epoch| has_waited(&directory, rules, &key, epoch);
         let known = Known {
             rules,
             directory: &directory,

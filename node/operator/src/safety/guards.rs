@@ -105,7 +105,8 @@ impl Guards {
         );
     }
 
-    fn guess(
+    /// What another operator may have signed in the place of our registration or preferences.
+    pub(crate) fn guess(
         &self,
         rules: &ChainRules,
         own: Option<&Arc<OwnValidator>>,

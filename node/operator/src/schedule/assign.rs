@@ -198,7 +198,7 @@ impl RunnerFactory<'_> {
     }
 
     /// `slot` is the duty's: that of an exit may be long past.
-    fn runner_setup(
+    pub(crate) fn runner_setup(
         &self,
         role: RunnerRole,
         slot: Slot,

@@ -23,7 +23,7 @@ const ANY_KEY: &str =
 const REACH_IT: &str =
     "check that it runs on this network, is synced, and that beacon.urls has its HTTP port";
 
-pub(super) async fn check(config: &NodeConfig, rules: &NetworkRules) -> Vec<Finding> {
+pub(crate) async fn check(config: &NodeConfig, rules: &NetworkRules) -> Vec<Finding> {
     let each = join_all(config.beacon.urls.iter().map(|url| check_one(url, config, rules)));
     let (each, together) = tokio::join!(each, check_together(config, rules));
     each.into_iter()

@@ -17,7 +17,7 @@ pub(super) fn empty_slots(status: &api::Status) -> u64 {
 
 /// A client is not failed for `empty_slots`, in which the chain had no block. They still warn: a beacon node that is cut off stalls its client too.
 /// `if_pruned` is the grade of one that lacks the contract's first block.
-pub(super) async fn check(
+pub(crate) async fn check(
     url: &Url,
     rules: &NetworkRules,
     empty_slots: u64,
@@ -80,7 +80,7 @@ async fn history(client: &Probe, rules: &NetworkRules, if_pruned: Grade) -> Find
 }
 
 /// One of `execution.history_urls`.
-pub(super) async fn check_history(url: Url, rules: &NetworkRules) -> Finding {
+pub(crate) async fn check_history(url: Url, rules: &NetworkRules) -> Finding {
     let name = Probe::history(&url, rules, CLIENT_TIMEOUT).await;
     let detail = name.map(|name| format!("{name}: has the contract's first block, {}", rules.deploy_block));
     Grade::Failed.on_error(

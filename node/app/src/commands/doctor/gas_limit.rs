@@ -9,7 +9,7 @@ use super::report::{Finding, Grade};
 use crate::commands::CLIENT_TIMEOUT;
 
 /// Asks the first execution client that is at the head. `set` is `proposals.gas_limit`.
-pub(super) async fn check(set: Option<u64>, urls: &[Url], rules: &NetworkRules) -> Finding {
+pub(crate) async fn check(set: Option<u64>, urls: &[Url], rules: &NetworkRules) -> Finding {
     for url in urls {
         if let Ok(Probe { gas_limit: Some(chain), lags: false, .. }) =
             Probe::connect(url, rules, CLIENT_TIMEOUT).await

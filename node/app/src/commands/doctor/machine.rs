@@ -15,7 +15,7 @@ const MIB: u64 = 1024 * 1024;
 const WRITES: u64 = 15;
 
 /// `node` is the running node's process.
-pub(super) fn check(data_dir: &Path, node: Option<Process>) -> Vec<Finding> {
+pub(crate) fn check(data_dir: &Path, node: Option<Process>) -> Vec<Finding> {
     let disk = check::nearest_folder(data_dir);
     let untested = |what, error: io::Error| Grade::Skipped.of(what, error, "run this as the node's user");
     let read = |path: &str| fs::read_to_string(path).unwrap_or_default();

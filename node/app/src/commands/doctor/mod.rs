@@ -1,13 +1,13 @@
 //! `capstan doctor`: tests the machine and everything outside that duties depend on.
 
-mod beacon_node;
-mod execution;
-mod gas_limit;
-mod machine;
+pub(super) mod beacon_node;
+pub(super) mod execution;
+pub(super) mod gas_limit;
+pub(super) mod machine;
 mod node;
-mod peers;
+pub(super) mod peers;
 mod processor;
-mod report;
+pub(super) mod report;
 mod signer;
 mod standby;
 

@@ -40,7 +40,7 @@ fn excuse_idle(findings: &mut [Finding]) {
     }
 }
 
-fn versions<'a>(peers: impl Iterator<Item = &'a Peer>) -> String {
+pub(crate) fn versions<'a>(peers: impl Iterator<Item = &'a Peer>) -> String {
     let mut counts = BTreeMap::<&str, usize>::new();
     for peer in peers {
         *counts
@@ -87,7 +87,7 @@ fn participation(committees: &[Committee]) -> Finding {
 }
 
 /// A peer that dialled in proves the TCP port. One with a private address proves it only for a node that announces a private address itself.
-fn reachable(peers: &[Peer], external: Option<IpAddr>) -> Finding {
+pub(crate) fn reachable(peers: &[Peer], external: Option<IpAddr>) -> Finding {
     let inbound: Vec<_> = peers.iter().filter(|peer| peer.direction.as_deref() == Some("inbound")).collect();
     let address = |peer: &&Peer| peer.address.as_ref()?.split('/').nth(2)?.parse().ok();
     let public = inbound.iter().filter_map(address).filter(|address| !is_private(*address)).count();

@@ -9,7 +9,7 @@ use types::text::printable;
 /// From best to worst.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize)]
 #[serde(rename_all = "snake_case")]
-pub(super) enum Grade {
+pub(crate) enum Grade {
     Ok,
     /// It cannot be tested as things are.
     Skipped,
@@ -19,22 +19,22 @@ pub(super) enum Grade {
 
 impl Grade {
     /// For a figure that should be low.
-    pub(super) fn at_most<T: PartialOrd + Copy>(value: T, good: T, bearable: T) -> Self {
+    pub(crate) fn at_most<T: PartialOrd + Copy>(value: T, good: T, bearable: T) -> Self {
         Self::Warning.when(value > good).max(Self::Failed.when(value > bearable))
     }
 
     /// For a figure that should be high.
-    pub(super) fn at_least<T: PartialOrd + Copy>(value: T, good: T, bearable: T) -> Self {
+    pub(crate) fn at_least<T: PartialOrd + Copy>(value: T, good: T, bearable: T) -> Self {
         Self::Warning.when(value < good).max(Self::Failed.when(value < bearable))
     }
 
     /// This grade if something is wrong, else [`Self::Ok`].
-    pub(super) const fn when(self, is_wrong: bool) -> Self {
+    pub(crate) const fn when(self, is_wrong: bool) -> Self {
         if is_wrong { self } else { Self::Ok }
     }
 
     /// A finding of this grade. A good one needs no advice.
-    pub(super) fn of(self, what: &'static str, detail: impl Display, advice: &'static str) -> Finding {
+    pub(crate) fn of(self, what: &'static str, detail: impl Display, advice: &'static str) -> Finding {
         Finding {
             grade: self,
             what,
@@ -44,7 +44,7 @@ impl Grade {
     }
 
     /// A finding of this grade for an error, else a good one.
-    pub(super) fn on_error(
+    pub(crate) fn on_error(
         self,
         what: &'static str,
         result: Result<impl Display, impl Display>,
@@ -58,7 +58,7 @@ impl Grade {
 }
 
 #[derive(Debug, Serialize)]
-pub(super) struct Finding {
+pub(crate) struct Finding {
     pub grade: Grade,
     pub what: &'static str,
     pub detail: String,
@@ -66,13 +66,13 @@ pub(super) struct Finding {
 }
 
 #[derive(Serialize)]
-pub(super) struct Report {
+pub(crate) struct Report {
     /// The worst of all.
     pub grade: Grade,
     pub checks: Vec<Finding>,
 }
 
-pub(super) fn millis(time: Duration) -> String {
+pub(crate) fn millis(time: Duration) -> String {
     format!("{:.1} ms", time.as_secs_f64() * 1_000.0)
 }
 

@@ -1,0 +1,33 @@
+//! Before a trial: the doctor's checks of the machine and the clients.
+
+use daemon::config::NodeConfig;
+use daemon::setup::execution_urls;
+use futures::future::join_all;
+use types::NetworkRules;
+
+use crate::commands::doctor::report::{Finding, Grade};
+use crate::commands::doctor::{beacon_node, execution, gas_limit, machine};
+
+/// The findings, and whether there is an execution client and a beacon node to begin with.
+pub(super) async fn check(config: &NodeConfig, rules: &NetworkRules) -> anyhow::Result<(Vec<Finding>, bool)> {
+    let mut findings = machine::check(&config.data_dir, None);
+    // What the system does not tell of its load, the trial measures.
+    findings.retain(|finding| finding.grade != Grade::Skipped);
+
+    let (urls, history) = (execution_urls(config)?, &config.execution.history_urls);
+    let if_pruned = Grade::Failed.when(history.is_empty() && config.checkpoint.sources.is_empty());
+    let mut quiet = config.clone();
+    // The test for a relay is an empty registration.
+    quiet.proposals.builder = false;
+    let (clients, archives, beacon_nodes, gas_limit) = tokio::join!(
+        join_all(urls.iter().map(|url| execution::check(url, rules, 0, if_pruned))),
+        join_all(history.iter().filter_map(|url| Some(execution::check_history(url.parse().ok()?, rules)))),
+        beacon_node::check(&quiet, rules),
+        gas_limit::check(config.proposals.gas_limit, &urls, rules),
+    );
+    let has_client = clients.iter().any(|one| one.iter().all(|finding| finding.grade != Grade::Failed));
+    let has_beacon_node =
+        beacon_nodes.iter().any(|finding| finding.what == "beacon node" && finding.grade == Grade::Ok);
+    findings.extend(clients.into_iter().flatten().chain(archives).chain(beacon_nodes).chain([gas_limit]));
+    Ok((findings, has_client && has_beacon_node))
+}

@@ -1,0 +1,284 @@
+//! Grades what a trial has seen. What it could not see is [`Grade::Skipped`], and keeps the verdict from being good.
+
+use common::words::plural;
+use daemon::config::NodeConfig;
+use daemon::trial::{Order, Seen, Trip};
+use journal::DutyRole;
+use operator::dry_run::{Answers, Outcome, Question, Tally};
+use types::NetworkRules;
+
+use crate::commands::doctor::peers::{reachable, versions};
+use crate::commands::doctor::report::{Finding, Grade, millis};
+
+/// One in so many duties, slots or messages may go wrong with a warning: the chain has late blocks and reorganisations, and the network bad peers.
+const BEARABLE: u64 = 50;
+
+const REPORT_IT: &str = "if the clients and the machine are well, please report this with report.json";
+const OPEN_PORTS: &str = "open and forward the trial's TCP and UDP port, and check --p2p-external-address";
+
+pub(super) fn of(seen: &Seen, order: &Order, config: &NodeConfig, rules: &NetworkRules) -> Vec<Finding> {
+    let failure = seen.failure.iter().map(|failure| Grade::Failed.of("trial", failure, "mend what it names"));
+    let mut findings: Vec<_> = failure.collect();
+    findings.push(validators(seen));
+    // Without validators the node is on no subnet, and nobody seeks it.
+    findings.extend((seen.status.validators.mine > 0).then(|| port(seen, config)));
+    if seen.first_slot.is_none() {
+        findings.push(Grade::Skipped.of(
+            "duties",
+            "none were judged",
+            "mend what is named above, and try again",
+        ));
+        return findings;
+    }
+    let tally = &seen.tally;
+    findings.extend([length(tally, order.epochs, rules), running_node(tally)]);
+    findings.extend(duties(tally));
+    findings.extend(tally.questions.iter().map(|(question, answers)| answers_to(*question, answers, rules)));
+    if order.asks_block && !tally.questions.contains_key(&Question::Block) {
+        let detail = "none was asked for: every slot was near the proposal of an SSV validator";
+        findings.push(Grade::Skipped.of("block", detail, "try for longer, or do without by --no-block"));
+    }
+    findings.extend(guards(&seen.trips, tally.slots));
+    findings.extend([messages(seen), peers(seen), resources(seen)]);
+    let sent = seen.counters.messages.sent;
+    findings.push(Grade::Failed.when(sent > 0).of("sent", format!("{sent} messages of its own"), REPORT_IT));
+    findings
+}
+
+/// Good without any, a warning for a few, and failed for more.
+fn share(wrong: u64, all: u64) -> Grade {
+    Grade::at_most(wrong, 0, all / BEARABLE)
+}
+
+fn validators(seen: &Seen) -> Finding {
+    let what = "validators";
+    match &seen.validators {
+        None => Grade::Skipped.of(what, "the contract was not read", "mend what is named above"),
+        Some(_) if seen.status.validators.mine == 0 && !matches!(&seen.validators, Some(Ok(both)) if both.there > 0) => {
+            Grade::Skipped.of(what, "the contract gives this operator none", "check --operator and the network")
+        }
+        Some(Err(why)) => Grade::Skipped.of(
+            what,
+            format!("{} here; the running node's are not known: {why}", seen.status.validators.mine),
+            "turn its API on (SSVAPIPort; Anchor's --http), or name it with --node-api-url",
+        ),
+        Some(Ok(both)) if both.is_equal() && both.here == 0 => {
+            Grade::Skipped.of(what, "none could be compared", "try again when one is active")
+        }
+        Some(Ok(both)) => Grade::Failed.when(!both.is_equal()).of(
+            what,
+            format!("{} here, {} at the running node, {} the same", both.here, both.there, both.equal),
+            "one of the two has misread the contract, or the running node cannot open a share: see `capstan registry verify`",
+        ),
+    }
+}
+
+/// Each validator votes once in an epoch.
+fn length(tally: &Tally, epochs: u64, rules: &NetworkRules) -> Finding {
+    let wanted = epochs.saturating_mul(rules.slots_per_epoch());
+    let grade = if tally.slots < rules.slots_per_epoch() {
+        Grade::Skipped
+    } else {
+        Grade::Warning.when(tally.slots < wanted)
+    };
+    grade.of(
+        "length",
+        format!("{} of {wanted} slots", tally.slots),
+        "let it run to its end, and for an epoch at least",
+    )
+}
+
+fn running_node(tally: &Tally) -> Finding {
+    let (signed, due) = (tally.voters_signed, tally.voters);
+    let grade = if signed == 0 { Grade::Skipped } else { Grade::Warning.when(signed < due - due / 10) };
+    grade.of(
+        "running node",
+        format!("it was heard to sign {signed} of {due} votes"),
+        "check that it works as this operator, and that the trial has peers",
+    )
+}
+
+fn duties(tally: &Tally) -> Vec<Finding> {
+    let mut findings = Vec::new();
+    for role in DutyRole::ALL {
+        let counts @ [done, late, refused, missed, excused] =
+            Outcome::ALL.map(|outcome| tally.count(role, outcome));
+        let wrong = late + refused + missed;
+        let is_vote = role == DutyRole::Attester;
+        if done + wrong + excused == 0 && !is_vote {
+            continue;
+        }
+        let grade = if role == DutyRole::Proposer {
+            Grade::Failed.when(wrong > 0)
+        } else {
+            share(wrong, done + wrong)
+        };
+        // Without votes, or with most of them undecided, nothing was tried.
+        let is_untried = is_vote && done + wrong <= excused && grade != Grade::Failed;
+        let grade = if is_untried { Grade::Skipped } else { grade };
+        let named = Outcome::ALL
+            .iter()
+            .zip(counts)
+            .filter(|(outcome, count)| *count > 0 || **outcome == Outcome::Done);
+        let named: Vec<_> = named.map(|(outcome, count)| format!("{count} {}", outcome.name())).collect();
+        let advice = if grade == Grade::Skipped {
+            "too few were decided: try again when the committees have active validators and a quorum"
+        } else {
+            "the reasons are listed below"
+        };
+        findings.push(grade.of("duties", format!("{}: {}", role.name(), named.join(", ")), advice));
+    }
+    if tally.dropped > 0 {
+        findings.push(Grade::Skipped.of(
+            "duties",
+            format!("{} values were not looked at", tally.dropped),
+            REPORT_IT,
+        ));
+    }
+    findings
+}
+
+/// What a lack of attestation data costs is graded with the duties, and aggregates earn nothing.
+fn answers_to(question: Question, answers: &Answers, rules: &NetworkRules) -> Finding {
+    let Answers { asked, failed, slowest, last_failure } = answers;
+    let mut detail = format!("{} of {asked} given", asked - failed);
+    if failed < asked {
+        detail += &format!(", the slowest in {}", millis(*slowest));
+    }
+    detail.extend(last_failure.iter().map(|failure| format!("; the last failure: {failure}")));
+    let is_slow = slowest.as_millis() > u128::from(rules.slot_millis() / 6);
+    if question == Question::Block && failed == asked {
+        let advice =
+            "some beacon nodes build none for a stranger or without a signature: then use --no-block";
+        return Grade::Skipped.of(question.name(), detail, advice);
+    }
+    let grade =
+        Grade::Warning.when(is_slow || *failed > 0).max(Grade::Failed.when(failed == asked && *asked > 2));
+    grade.of(
+        question.name(),
+        detail,
+        "as a leader, Capstan would have lost its round: see the beacon node's log",
+    )
+}
+
+fn guards(trips: &[Trip], slots: u64) -> Vec<Finding> {
+    let finding = |trip: &Trip| {
+        let detail =
+            format!("in {} from slot {}: {}", plural(trip.slots, "slot"), trip.first_slot, trip.message);
+        if trip.is_obstacle {
+            let grade = Grade::at_most(trip.slots, 0, (slots / BEARABLE).max(1));
+            grade.of("guard", detail, "the node would not have been ready: see GUARDS.md")
+        } else {
+            Grade::Warning.of("note", detail, "this would not have kept the node from being ready")
+        }
+    };
+    let none = trips
+        .iter()
+        .all(|trip| !trip.is_obstacle)
+        .then(|| Grade::Ok.of("guard", "none would have tripped", ""));
+    none.into_iter().chain(trips.iter().map(finding)).collect()
+}
+
+fn messages(seen: &Seen) -> Finding {
+    let counters = &seen.counters;
+    let (accepted, rejected) =
+        (counters.accepted.values().sum::<u64>(), counters.rejected.values().sum::<u64>());
+    let detail = format!(
+        "{accepted} accepted, {} ignored, {rejected} rejected",
+        counters.ignored.values().sum::<u64>()
+    );
+    if accepted + rejected == 0 {
+        return Grade::Skipped.of("messages", detail, OPEN_PORTS);
+    }
+    share(rejected, accepted + rejected).of(
+        "messages",
+        detail,
+        "the rules are listed below; please report them",
+    )
+}
+
+fn peers(seen: &Seen) -> Finding {
+    let meshed = || seen.peers.iter().filter(|peer| peer.state == "connected" && !peer.mesh.is_empty());
+    Grade::at_least(meshed().count(), 3, 1).of("committee peers", versions(meshed()), OPEN_PORTS)
+}
+
+/// Only a peer that dials in proves a port open. It counts as closed if this machine cannot reach it at the announced address either.
+fn port(seen: &Seen, config: &NodeConfig) -> Finding {
+    let found = reachable(&seen.peers, seen.port.as_ref().map(|(address, _)| *address));
+    let (detail, port) = (&found.detail, config.p2p.tcp_port);
+    let (grade, detail) = match &seen.port {
+        _ if found.grade == Grade::Ok => return found,
+        Some((_, Ok(()))) => (Grade::Warning, format!("{detail}; TCP port {port} answers this machine")),
+        Some((_, Err(why))) => {
+            (Grade::Failed, format!("TCP port {port} is closed at the announced address ({why}); {detail}"))
+        }
+        None => (Grade::Skipped, format!("TCP port {port} may be closed: {detail}")),
+    };
+    grade.of(found.what, detail, OPEN_PORTS)
+}
+
+fn resources(seen: &Seen) -> Finding {
+    let told = seen.usage.and_then(|usage| {
+        Some((usage, usage.processor_millicores?, usage.memory_mib?, usage.peak_memory_mib?))
+    });
+    let Some((usage, millicores, memory, peak)) = told else {
+        return Grade::Skipped.of("resources", "this system does not tell", "run it on Linux, with /proc");
+    };
+    let detail = format!(
+        "{}.{} % of a core, {memory} MiB (at most {peak}), {} kbit/s down and {} up",
+        millicores / 10,
+        millicores % 10,
+        usage.download_kbit_per_s,
+        usage.upload_kbit_per_s
+    );
+    Grade::Ok.of("resources", detail, "")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn graded(counts: &[(DutyRole, Outcome, u64)]) -> Grade {
+        let counts = counts.iter().map(|(role, outcome, count)| ((*role, *outcome), *count)).collect();
+        duties(&Tally { duties: counts, ..Tally::default() })
+            .iter()
+            .map(|finding| finding.grade)
+            .max()
+            .unwrap()
+    }
+
+    #[test]
+    fn a_few_votes_warn_any_block_fails_and_no_decision_is_not_good() {
+        let (vote, block) = (DutyRole::Attester, DutyRole::Proposer);
+        let done = (vote, Outcome::Done, 99);
+        assert_eq!(graded(&[done, (vote, Outcome::Excused, 9), (block, Outcome::Excused, 1)]), Grade::Ok);
+        assert_eq!(graded(&[done, (vote, Outcome::Late, 2)]), Grade::Warning);
+        assert_eq!(graded(&[done, (vote, Outcome::Refused, 2), (vote, Outcome::Missed, 1)]), Grade::Failed);
+        assert_eq!(graded(&[done, (block, Outcome::Done, 99), (block, Outcome::Refused, 1)]), Grade::Failed);
+        assert_eq!([graded(&[]), graded(&[done, (vote, Outcome::Excused, 100)])], [Grade::Skipped; 2]);
+        assert_eq!(graded(&[done, (vote, Outcome::Late, 1), (vote, Outcome::Excused, 100)]), Grade::Skipped);
+    }
+
+    #[test]
+    fn a_guard_that_lasts_fails() {
+        let with = |is_obstacle, slots| {
+            let trip = Trip { message: String::new(), is_obstacle, first_slot: 0, slots };
+            guards(&[trip], 32).last().unwrap().grade
+        };
+        assert_eq!(
+            [with(true, 1), with(true, 2), with(false, 32)],
+            [Grade::Warning, Grade::Failed, Grade::Warning]
+        );
+    }
+
+    #[test]
+    fn what_was_not_seen_is_skipped() {
+        let (seen, rules) = (Seen::default(), NetworkRules::builtin("mainnet").unwrap());
+        let short = length(&Tally { slots: 31, ..Tally::default() }, 1, &rules);
+        for finding in
+            [validators(&seen), messages(&seen), resources(&seen), running_node(&seen.tally), short]
+        {
+            assert_eq!(finding.grade, Grade::Skipped, "{finding:?}");
+        }
+    }
+}

@@ -1,0 +1,200 @@
+//! The report of a trial, for people and as JSON. Every text that a server had a part in passes [`Secrets`].
+
+use std::collections::BTreeMap;
+use std::fmt;
+
+use daemon::trial::{Comparison, Order, Seen, Trip, Usage};
+use serde::Serialize;
+use types::NetworkRules;
+
+use super::secrets::Secrets;
+use crate::commands::doctor::report::{self as doctor, Finding, Grade};
+
+/// What no trial can see.
+const NEEDS_A_KEY: &str = "opening shares, signing, submitting, exits, builders' blocks";
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
+#[serde(rename_all = "snake_case")]
+pub(super) enum Verdict {
+    /// Everything was seen, and nothing failed.
+    Good,
+    /// Nothing failed, but something could not be seen.
+    Unknown,
+    Bad,
+}
+
+impl Verdict {
+    fn of(checks: &[Finding]) -> Self {
+        let has = |grade| checks.iter().any(|finding| finding.grade == grade);
+        if has(Grade::Failed) {
+            Self::Bad
+        } else if has(Grade::Skipped) {
+            Self::Unknown
+        } else {
+            Self::Good
+        }
+    }
+}
+
+#[derive(Serialize)]
+pub(super) struct Report {
+    pub verdict: Verdict,
+    version: &'static str,
+    network: String,
+    operator: u64,
+    /// The running node's program.
+    beside: &'static str,
+    first_slot: Option<u64>,
+    slots: u64,
+    #[serde(flatten)]
+    findings: doctor::Report,
+    validators: Option<Comparison>,
+    /// By role and outcome.
+    duties: BTreeMap<&'static str, BTreeMap<&'static str, u64>>,
+    reasons: Vec<Reason>,
+    guards: Vec<Trip>,
+    messages: Messages,
+    /// By the name of the call.
+    beacon_requests: BTreeMap<&'static str, u64>,
+    resources: Option<Usage>,
+    not_tried: Vec<&'static str>,
+}
+
+/// Duties that were not done for one reason, and the first of them.
+#[derive(Serialize)]
+struct Reason {
+    role: &'static str,
+    outcome: &'static str,
+    reason: &'static str,
+    count: u64,
+    slot: u64,
+    validator: Option<u64>,
+    detail: String,
+}
+
+#[derive(Serialize)]
+struct Messages {
+    /// Own ones. What is accepted is passed on, as by every peer.
+    sent: u64,
+    accepted: u64,
+    /// By rule.
+    ignored: api::Counts,
+    rejected: api::Counts,
+}
+
+impl Report {
+    pub(super) fn new(
+        order: &Order,
+        rules: &NetworkRules,
+        seen: Seen,
+        mut checks: Vec<Finding>,
+        secrets: &Secrets,
+    ) -> Self {
+        let Seen { tally, mut trips, counters, validators, usage, first_slot, .. } = seen;
+        checks.iter_mut().for_each(|finding| finding.detail = secrets.hide(&finding.detail));
+        trips.iter_mut().for_each(|trip| trip.message = secrets.hide(&trip.message));
+        let mut duties = BTreeMap::<_, BTreeMap<_, _>>::new();
+        for ((role, outcome), count) in &tally.duties {
+            duties.entry(role.name()).or_default().insert(outcome.name(), *count);
+        }
+        let reasons = tally.causes.iter().map(|(&(role, outcome, reason), cause)| Reason {
+            role: role.name(),
+            outcome: outcome.name(),
+            reason,
+            count: cause.count,
+            slot: cause.slot.get(),
+            validator: cause.validator.map(types::ValidatorIndex::get),
+            detail: secrets.hide(&cause.detail),
+        });
+        let mut beacon_requests = BTreeMap::new();
+        for requests in &counters.beacon_requests {
+            *beacon_requests.entry(requests.call).or_default() += requests.took.count();
+        }
+        let mut not_tried = vec![NEEDS_A_KEY];
+        not_tried.extend((!order.asks_block).then_some("asking for a block (--no-block)"));
+        let has_block =
+            duties.get("proposer").is_some_and(|outcomes| outcomes.keys().any(|name| *name != "excused"));
+        not_tried.extend((!has_block).then_some("checking a decided block: none came"));
+        Self {
+            verdict: Verdict::of(&checks),
+            version: concat!(env!("CARGO_PKG_VERSION"), " (", env!("CAPSTAN_SOURCE"), ")"),
+            network: rules.name.clone(),
+            operator: order.operator.get(),
+            beside: order.node.client.name(),
+            first_slot,
+            slots: tally.slots,
+            findings: doctor::Report {
+                grade: checks.iter().map(|finding| finding.grade).max().unwrap_or(Grade::Ok),
+                checks,
+            },
+            validators: validators.and_then(Result::ok),
+            duties,
+            reasons: reasons.collect(),
+            guards: trips,
+            messages: Messages {
+                sent: counters.messages.sent,
+                accepted: counters.accepted.values().sum(),
+                ignored: counters.ignored,
+                rejected: counters.rejected,
+            },
+            beacon_requests,
+            resources: usage,
+            not_tried,
+        }
+    }
+
+    /// The names of the checks with this grade, each once.
+    fn named(&self, grade: Grade) -> String {
+        let mut names = Vec::new();
+        for finding in self.findings.checks.iter().filter(|finding| finding.grade == grade) {
+            if !names.contains(&finding.what) {
+                names.push(finding.what);
+            }
+        }
+        names.join(", ")
+    }
+}
+
+impl fmt::Display for Report {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let Self { version, beside, operator, network, .. } = self;
+        writeln!(
+            f,
+            "capstan {version} beside {beside}, operator {operator} on {network}\n\n{}",
+            self.findings
+        )?;
+        if let Some(both) = &self.validators {
+            both.only_here.iter().try_for_each(|one| writeln!(f, "only here: {one}"))?;
+            both.only_there.iter().try_for_each(|one| writeln!(f, "only at the running node: {one}"))?;
+        }
+        for Reason { role, outcome, reason, count, slot, validator, detail } in &self.reasons {
+            let whose = validator.map(|validator| format!(", validator {validator}")).unwrap_or_default();
+            writeln!(f, "{outcome}: {count} x {role}, {reason} (first in slot {slot}{whose}: {detail})")?;
+        }
+        for (verdict, rules) in [("rejected", &self.messages.rejected), ("ignored", &self.messages.ignored)] {
+            rules.iter().try_for_each(|(rule, count)| writeln!(f, "messages {verdict}: {count} x {rule}"))?;
+        }
+        writeln!(f, "not tried: {}\n", self.not_tried.join("; "))?;
+        match self.verdict {
+            Verdict::Good if self.findings.grade == Grade::Ok => write!(f, "verdict: good"),
+            Verdict::Good => write!(f, "verdict: good (warnings: {})", self.named(Grade::Warning)),
+            Verdict::Unknown => write!(f, "verdict: unknown (not seen: {})", self.named(Grade::Skipped)),
+            Verdict::Bad => write!(f, "verdict: bad (failed: {})", self.named(Grade::Failed)),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn what_is_not_known_is_never_good() {
+        let of = |grades: &[Grade]| {
+            Verdict::of(&grades.iter().map(|grade| grade.of("", "", "")).collect::<Vec<_>>())
+        };
+        assert_eq!(of(&[Grade::Ok, Grade::Warning]), Verdict::Good);
+        assert_eq!(of(&[Grade::Warning, Grade::Skipped]), Verdict::Unknown);
+        assert_eq!(of(&[Grade::Skipped, Grade::Failed]), Verdict::Bad);
+    }
+}

@@ -1,0 +1,89 @@
+//! A trial: an observer in the place of an operator whose own node goes on working (`decisions/0141-trial.md`).
+//!
+//! [`RunningNode`] reads that node's configuration, [`folder`] keeps the trial's files apart from its, and [`run`] starts the observer and watches
+//! it for some epochs.
+
+mod anchor;
+pub mod folder;
+mod running;
+mod usage;
+mod validators;
+mod watch;
+
+use std::sync::{Arc, OnceLock};
+
+use anyhow::Context;
+use common::Reporter;
+use operator::dry_run::DryRun;
+use tokio::signal::unix::{SignalKind, signal};
+use tokio_util::sync::CancellationToken;
+use types::OperatorId;
+
+pub use self::running::{Client, RunningNode};
+pub use self::usage::Usage;
+pub use self::validators::Comparison;
+pub use self::watch::{Seen, Trip};
+use crate::config::{Layers, Loaded};
+use crate::control::reload::Reloader;
+use crate::lifecycle::stop_on_signals;
+use crate::setup::Setup;
+use crate::view::View;
+use crate::{logging, wire};
+
+/// What is tried.
+#[derive(Debug, Clone)]
+pub struct Order {
+    /// Whose node runs.
+    pub operator: OperatorId,
+    /// That node.
+    pub node: RunningNode,
+    /// For how many epochs duties are judged.
+    pub epochs: u64,
+    /// Whether the beacon nodes are asked for a block.
+    pub asks_block: bool,
+}
+
+/// What the wiring of a node has to know of a trial.
+pub(crate) struct Trial {
+    pub dry_run: Arc<DryRun>,
+    view: OnceLock<Arc<View>>,
+}
+
+impl Trial {
+    /// Lets the trial see the node.
+    pub(crate) fn show(&self, view: &Arc<View>) {
+        self.view.get_or_init(|| Arc::clone(view));
+    }
+}
+
+/// Runs the observer of this configuration until the epochs are over, it fails, or a signal comes.
+///
+/// # Errors
+/// It cannot even begin. A later failure is in [`Seen::failure`].
+pub async fn run(
+    order: &Order,
+    layers: Layers,
+    loaded: Loaded,
+    out: impl Reporter + Copy,
+) -> anyhow::Result<Seen> {
+    let filter = logging::start(&loaded.config.log)?;
+    // A signal ends the watch first, which has last questions for the node.
+    let (interrupt, stop) = (stop_on_signals()?, CancellationToken::new());
+    let hangups = signal(SignalKind::hangup()).context("signals cannot be caught")?;
+    let starting = wire::begin(&loaded.config, stop.clone()).await;
+    let mut setup = Setup::open(loaded.config.clone(), stop.clone(), out)?;
+    let dry_run = Arc::new(DryRun::new(order.operator, setup.proposals(), order.asks_block));
+    let trial = Arc::new(Trial { dry_run, view: OnceLock::new() });
+    setup.trial = Some(Arc::clone(&trial));
+    let p2p = loaded.config.p2p.clone();
+    let reloader = Reloader::new(layers, loaded, Arc::clone(&setup.rules), filter)?;
+    let watch = async {
+        let seen = watch::watch(&trial, order, &p2p, [&interrupt, &stop], &out).await;
+        stop.cancel();
+        seen
+    };
+    let node = wire::run(starting, setup, reloader, hangups, |_| 1);
+    let (ended, mut seen) = tokio::join!(Box::pin(node), Box::pin(watch));
+    seen.failure = ended.err().map(|error| format!("{error:#}")).or(seen.failure);
+    Ok(seen)
+}

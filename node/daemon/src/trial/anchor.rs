@@ -1,0 +1,83 @@
+//! Anchor has no configuration file. Its flags are read from any text that holds its command line: a unit, a script, a compose file, or
+//! `/proc/PID/cmdline`.
+
+use std::path::{Path, PathBuf};
+
+use common::files;
+use toml::Table;
+
+use super::running::set_network;
+use crate::config::go_node::set;
+use crate::errors::usage;
+
+/// Its flags, our keys, and its defaults.
+const SETTINGS: [(&str, &str, Option<&str>); 7] = [
+    ("--beacon-nodes", "beacon.urls", Some("http://localhost:5052")),
+    ("--execution-rpc", "execution.urls", Some("http://localhost:8545")),
+    ("--enr-address", "p2p.external_address", None),
+    ("--port", "p2p.tcp_port", None),
+    ("--discovery-port", "p2p.udp_port", None),
+    ("--metrics-port", "metrics.port", None),
+    ("--gas-limit", "proposals.gas_limit", None),
+];
+const API_PORT: &str = "5062";
+
+/// Without comments, quotes, and the marks of lists and continued lines.
+fn words(text: &str) -> Vec<&str> {
+    let lines = text.lines().filter(|line| !line.trim_start().starts_with('#'));
+    let words = lines.flat_map(|line| line.split(|letter: char| letter.is_whitespace() || letter == '\0'));
+    let words = words.map(|word| word.trim_matches(['"', '\'', '[', ']', ',', '\\']));
+    let apart = words.flat_map(|word| match word.split_once('=').filter(|_| word.starts_with("--")) {
+        Some((flag, value)) => [flag, value.trim_matches(['"', '\''])],
+        None => [word, ""],
+    });
+    apart.filter(|word| !matches!(*word, "" | "-")).collect()
+}
+
+pub(super) fn is_its_command(text: &str) -> bool {
+    let words = words(text);
+    let starts = |pair: &[&str]| matches!(pair, [program, "node"] if program.ends_with("anchor"));
+    words.contains(&"--execution-rpc") || words.contains(&"--beacon-nodes") || words.windows(2).any(starts)
+}
+
+/// Its settings in our words, and its folders.
+///
+/// # Errors
+/// A flag has two values: the text holds other programs too.
+pub(super) fn settings(text: &str) -> anyhow::Result<(Table, Vec<PathBuf>)> {
+    let words = words(text);
+    let value = |flag: &str| {
+        let mut values = words.iter().zip(words.iter().skip(1)).filter(|(word, _)| **word == flag);
+        let first = values.next().map(|(_, value)| *value);
+        if values.any(|(_, value)| Some(*value) != first) {
+            return Err(usage(format!(
+                "{flag} has two values: give a file with Anchor's command line alone"
+            )));
+        }
+        Ok(first)
+    };
+    let mut settings = Table::new();
+    for (flag, key, default) in SETTINGS {
+        match value(flag)?.or(default) {
+            Some(urls) if key.ends_with(".urls") => set(&mut settings, key, common::urls::split(urls)),
+            Some(value) => set(&mut settings, key, value),
+            None => {}
+        }
+    }
+    set_network(&mut settings, value("--network")?.unwrap_or("mainnet"));
+    if let Some(nodes) = value("--boot-nodes")? {
+        let records: Vec<_> = nodes.split(',').filter(|node| node.starts_with("enr:")).collect();
+        set(&mut settings, "p2p.bootnodes", records);
+    }
+    if words.contains(&"--http") {
+        set(&mut settings, "api.port", value("--http-port")?.unwrap_or(API_PORT));
+    }
+    let mut folders = Vec::from_iter(std::env::home_dir().map(|home| home.join(".anchor")));
+    for flag in ["--data-dir", "--datadir"] {
+        folders.extend(value(flag)?.map(PathBuf::from));
+    }
+    for flag in ["--key-file", "--password-file"] {
+        folders.extend(value(flag)?.map(|file| files::folder_of(Path::new(file))));
+    }
+    Ok((settings, folders))
+}

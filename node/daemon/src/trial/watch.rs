@@ -1,0 +1,256 @@
+//! The course of a trial: the contract is read, peers are found, and then the node is looked at in every slot.
+//!
+//! **Bound**: [`MAX_TRIPS`] different messages of guards are kept; further ones count with the last.
+
+use std::net::IpAddr;
+use std::time::{Duration, Instant};
+
+use api::{Counters, NodeView, Peer, Status};
+use common::Reporter;
+use futures::future::select_all;
+use operator::dry_run::{DryRun, Tally};
+use serde::Serialize;
+use tokio::net::{TcpStream, lookup_host};
+use tokio::time::{sleep, timeout};
+use tokio_util::sync::CancellationToken;
+use types::Slot;
+
+use super::usage::{Reading, Usage};
+use super::validators::{self, Comparison};
+use super::{Order, Trial};
+use crate::config::P2pSection;
+use crate::view::{Known, View};
+
+const MAX_TRIPS: usize = 32;
+const POLL: Duration = Duration::from_millis(500);
+/// How long the reading of the contract may stand still.
+const STANDSTILL: Duration = Duration::from_secs(600);
+/// How often its progress is told.
+const TELLING: Duration = Duration::from_secs(60);
+/// How long peers are sought before duties are judged without them.
+const MEETING_EPOCHS: u64 = 2;
+/// How often the validators are compared while they differ: one of the two nodes may be a block ahead.
+const COMPARISONS: usize = 3;
+const DIALLING: Duration = Duration::from_secs(5);
+
+/// Something that the node's status said while duties were judged.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+pub struct Trip {
+    /// What it said at first.
+    pub message: String,
+    /// Whether the node was not ready for it; otherwise it is a note.
+    pub is_obstacle: bool,
+    /// When it was first said.
+    pub first_slot: u64,
+    /// In how many slots.
+    pub slots: u64,
+}
+
+/// All that a trial has seen.
+#[derive(Debug, Default)]
+pub struct Seen {
+    /// Why the node ended, or never came to its duties.
+    pub failure: Option<String>,
+    /// The first slot that was judged.
+    pub first_slot: Option<u64>,
+    /// The duties.
+    pub tally: Tally,
+    /// The guards.
+    pub trips: Vec<Trip>,
+    /// The status at the end.
+    pub status: Status,
+    /// The counters at the end.
+    pub counters: Counters,
+    /// The peers at the end.
+    pub peers: Vec<Peer>,
+    /// The announced address, and whether its TCP port takes a connection from this machine.
+    pub port: Option<(IpAddr, Result<(), String>)>,
+    /// The validators, or why the running node's are not known; none if the contract was not read.
+    pub validators: Option<Result<Comparison, String>>,
+    /// What the process took.
+    pub usage: Option<Usage>,
+}
+
+/// Watches until the epochs are over, or one of `ends` is cancelled.
+pub(super) async fn watch(
+    trial: &Trial,
+    order: &Order,
+    p2p: &P2pSection,
+    ends: [&CancellationToken; 2],
+    out: &dyn Reporter,
+) -> Seen {
+    let mut watch = Watch { trial, out, seen: Seen::default(), reading: None };
+    tokio::select! {
+        () = watch.follow(order.epochs) => {}
+        _ = select_all(ends.map(|end| Box::pin(end.cancelled()))) => {}
+    }
+    let Watch { mut seen, reading, .. } = watch;
+    (seen.tally, seen.usage) = (trial.dry_run.tally(), reading.map(|reading| reading.usage_since()));
+    let Some(view) = trial.view.get() else { return seen };
+    (seen.status, seen.counters, seen.peers) =
+        (view.status().await, view.counters().await, view.peers().await.peers);
+    let Some(known) = view.known.load_full().filter(|_| view.overview.load().is_some()) else { return seen };
+    if let Some(host) = &p2p.external_address {
+        seen.port = dial(host.to_string(), p2p.tcp_port).await;
+    }
+    for left in (0..COMPARISONS).rev() {
+        let comparison = validators::compare(&order.node, order.operator, &view.validators()).await;
+        let differs = comparison.as_ref().is_ok_and(|comparison| !comparison.is_equal());
+        seen.validators = Some(comparison);
+        if !differs || left == 0 {
+            break;
+        }
+        sleep(Duration::from_millis(known.clock.rules().network.slot_millis())).await;
+    }
+    seen
+}
+
+async fn dial(host: String, port: u16) -> Option<(IpAddr, Result<(), String>)> {
+    let address = timeout(DIALLING, lookup_host((host, port))).await.ok()?.ok()?.next()?;
+    let answer = match timeout(DIALLING, TcpStream::connect(address)).await {
+        Ok(connection) => connection.map(drop).map_err(|error| error.kind().to_string()),
+        Err(_) => Err("no answer".to_owned()),
+    };
+    Some((address.ip(), answer))
+}
+
+struct Watch<'a> {
+    trial: &'a Trial,
+    out: &'a dyn Reporter,
+    seen: Seen,
+    reading: Option<Reading>,
+}
+
+impl Watch<'_> {
+    async fn follow(&mut self, epochs: u64) {
+        let trial = self.trial;
+        let view = loop {
+            match trial.view.get() {
+                Some(view) => break view,
+                None => sleep(POLL).await,
+            }
+        };
+        if let Err(why) = self.read_contract(view).await {
+            self.seen.failure = Some(why);
+            return;
+        }
+        let Some(known) = view.known.load_full() else { return };
+        if view.status().await.validators.mine == 0 {
+            return;
+        }
+        self.out.note(format_args!("the contract is read; looking for peers"));
+        meet_peers(view, &known).await;
+        self.judge(view, &known, epochs).await;
+    }
+
+    async fn read_contract(&self, view: &View) -> Result<(), String> {
+        let (mut progress, mut moved, mut told) = (None, Instant::now(), Instant::now());
+        while view.overview.load().is_none() {
+            let Status { registry, not_ready_because, .. } = view.status().await;
+            let now = Some((registry.block, registry.completeness.proven_block));
+            if now != progress {
+                (progress, moved) = (now, Instant::now());
+            }
+            let why = not_ready_because.join("; ");
+            if moved.elapsed() > STANDSTILL {
+                return Err(format!(
+                    "no block of the contract was read for {} minutes: {why}",
+                    STANDSTILL.as_secs() / 60
+                ));
+            }
+            if told.elapsed() > TELLING {
+                told = Instant::now();
+                self.out.note(format_args!("{} blocks are left to read: {why}", registry.blocks_behind));
+            }
+            sleep(POLL).await;
+        }
+        Ok(())
+    }
+
+    async fn judge(&mut self, view: &View, known: &Known, epochs: u64) {
+        let (clock, dry_run) = (&known.clock, &self.trial.dry_run);
+        let per_epoch = clock.rules().network.slots_per_epoch();
+        let (first, slots) = (clock.slot().saturating_add(2), epochs.saturating_mul(per_epoch));
+        let end = first.saturating_add(slots);
+        dry_run.judge(first..end);
+        self.out.note(format_args!("judging the duties of {slots} slots, from slot {first} on"));
+        clock.sleep_until(clock.start_of(first)).await;
+        (self.seen.first_slot, self.reading) = (Some(first.get()), Some(Reading::now()));
+        let mut slot = first;
+        while slot < end {
+            middle_of(known, slot).await;
+            note_trips(&mut self.seen.trips, slot, &view.status().await);
+            slot = slot.max(clock.slot()).next();
+            let done = slot.get().saturating_sub(first.get());
+            if done.is_multiple_of(per_epoch) && slot < end {
+                self.out.note(format_args!("{done} of {slots} slots are over"));
+            }
+        }
+        while dry_run.tally().slots < slots && clock.slot() <= end.saturating_add(DryRun::PATIENCE_SLOTS) {
+            sleep(POLL).await;
+        }
+    }
+}
+
+async fn middle_of(Known { clock, .. }: &Known, slot: Slot) {
+    clock.sleep_until(clock.start_of(slot).saturating_add(clock.rules().network.slot_millis() / 2)).await;
+}
+
+/// Waits until the node is ready and has a mesh on each of its subnets: what any node misses in its first moments says nothing.
+async fn meet_peers(view: &View, known: &Known) {
+    for _ in 0..MEETING_EPOCHS.saturating_mul(known.clock.rules().network.slots_per_epoch()) {
+        middle_of(known, known.clock.slot().next()).await;
+        let peers = known.network.peers().await.unwrap_or_default();
+        let subnets = known.network.subnets();
+        let has_meshes = subnets.iter().all(|subnet| peers.iter().any(|peer| peer.meshed.contains(subnet)));
+        if has_meshes && !subnets.is_empty() && view.status().await.ready {
+            return;
+        }
+    }
+}
+
+/// Messages that differ in their numbers alone are one.
+fn note_trips(trips: &mut Vec<Trip>, slot: Slot, status: &Status) {
+    let words = |message: &str| message.replace(|letter: char| letter.is_ascii_digit(), "");
+    let obstacles = status.not_ready_because.iter().map(|message| (message, true));
+    for (message, is_obstacle) in obstacles.chain(status.notes.iter().map(|message| (message, false))) {
+        let is_same = |trip: &Trip| trip.is_obstacle == is_obstacle && words(&trip.message) == words(message);
+        match trips.iter().position(is_same).or((trips.len() >= MAX_TRIPS).then_some(MAX_TRIPS - 1)) {
+            Some(place) => {
+                if let Some(trip) = trips.get_mut(place) {
+                    (trip.slots, trip.is_obstacle) =
+                        (trip.slots.saturating_add(1), trip.is_obstacle || is_obstacle);
+                }
+            }
+            None => {
+                trips.push(Trip { message: message.clone(), is_obstacle, first_slot: slot.get(), slots: 1 });
+            }
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_guard_is_one_whatever_its_figures_and_none_is_lost_at_the_bound() {
+        let mut trips = Vec::new();
+        for slot in [5, 6, 7] {
+            let status = Status { not_ready_because: vec![format!("{slot}00 ms late")], ..Status::default() };
+            note_trips(&mut trips, Slot(slot), &status);
+        }
+        assert_eq!(
+            trips,
+            [Trip { message: "500 ms late".into(), is_obstacle: true, first_slot: 5, slots: 3 }]
+        );
+        let notes = (1..100).map(|length| "a".repeat(length)).collect();
+        note_trips(&mut trips, Slot(8), &Status { notes, ..Status::default() });
+        note_trips(
+            &mut trips,
+            Slot(9),
+            &Status { not_ready_because: vec!["new".into()], ..Status::default() },
+        );
+        assert!(trips.len() == MAX_TRIPS && trips[MAX_TRIPS - 1].is_obstacle);
+    }
+}

@@ -1,0 +1,254 @@
+//! An observer in an operator's place: it plans that operator's duties, asks the beacon nodes what they need, and checks each decided value as if
+//! it had to sign (`decisions/0141-trial.md`). It has no key, and tells the beacon nodes nothing.
+//!
+//! **Bound**: the slot to come, the present one and [`DryRun::PATIENCE_SLOTS`] before it, each with `AT_ONCE` decisions in work.
+
+mod checks;
+mod hearing;
+mod questions;
+mod tally;
+
+use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
+use std::ops::Range;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+
+use beacon::BeaconNodes;
+use duty::FailureReason;
+use futures::StreamExt;
+use futures::stream::FuturesUnordered;
+use journal::DutyRole;
+use tokio::sync::{OnceCell, mpsc, watch};
+use types::{CommitteeId, Epoch, OperatorId, PublicKeyBytes, RunnerRole, Slot, Thresholds, ValidatorIndex};
+use validation::Candidate;
+
+use self::checks::Marks;
+use self::hearing::{Decision, Hearing};
+use self::questions::{Asked, OwnVote};
+pub use self::tally::{Answers, Cause, Outcome, Question, Tally};
+use self::tally::{Ending, Why};
+use crate::committee::proposals::Proposals;
+use crate::committee::views::Views;
+use crate::overview::Overview;
+use crate::schedule::plan::{self, Known, Plan};
+use crate::state::directory::Directory;
+use crate::state::heads::SeenHead;
+
+/// Decisions of one slot that are checked at once. The others wait in their queue.
+const AT_ONCE: usize = 256;
+
+/// What a dry run is told, and what it has found.
+pub struct DryRun {
+    operator: OperatorId,
+    proposals: Proposals,
+    asks_block: bool,
+    slots: Mutex<Range<Slot>>,
+    hearing: Mutex<Hearing>,
+    tally: Mutex<Tally>,
+}
+
+impl DryRun {
+    /// Slots from the start of a duty's slot until it counts as not decided. By then a block that holds it has been looked at.
+    pub const PATIENCE_SLOTS: u64 = 3;
+
+    /// In the place of this operator. With `asks_block` the beacon nodes are asked for one block, in a slot that is no SSV validator's.
+    #[must_use]
+    pub fn new(operator: OperatorId, proposals: Proposals, asks_block: bool) -> Self {
+        Self {
+            operator,
+            proposals,
+            asks_block,
+            slots: Mutex::new(Slot(0)..Slot(0)),
+            hearing: Mutex::new(Hearing::new(operator)),
+            tally: Mutex::default(),
+        }
+    }
+
+    /// Has the duties of these slots judged. The first must be two slots away at least.
+    pub fn judge(&self, slots: Range<Slot>) {
+        *lock(&self.slots) = slots;
+    }
+
+    /// What was found so far.
+    #[must_use]
+    pub fn tally(&self) -> Tally {
+        Tally { dropped: lock(&self.hearing).dropped(), ..lock(&self.tally).clone() }
+    }
+
+    /// Takes an accepted message of one of the operator's committees, `micros` into its slot.
+    pub(super) fn hear(&self, candidate: &Candidate, directory: &Directory, micros: u64) {
+        if let Some(committee) = directory.committee(candidate.committee) {
+            let quorum = Thresholds::of_size(committee.members.len()).quorum_len();
+            let Candidate { message, content, committee, .. } = candidate;
+            lock(&self.hearing).hear((message, content), (*committee, quorum), micros / 1_000);
+        }
+    }
+}
+
+/// The task.
+pub(super) struct Judge {
+    run: Arc<DryRun>,
+    node: Arc<Overview>,
+    beacon: BeaconNodes,
+    views: Views,
+    heads: watch::Receiver<Option<SeenHead>>,
+    /// What would be in the signing history by now. Validators that have left are taken out in every slot.
+    marks: Mutex<HashMap<PublicKeyBytes, Marks>>,
+}
+
+/// One slot in work.
+struct Sheet {
+    slot: Slot,
+    directory: Arc<Directory>,
+    plans: BTreeMap<CommitteeId, Plan>,
+    own_vote: OnceCell<OwnVote>,
+    /// Aggregates and contributions that were asked for.
+    asked: Mutex<BTreeSet<Asked>>,
+}
+
+impl Judge {
+    pub(super) fn new(
+        run: Arc<DryRun>,
+        node: Arc<Overview>,
+        beacon: BeaconNodes,
+        heads: watch::Receiver<Option<SeenHead>>,
+    ) -> Self {
+        let views = Views::new(beacon.clone(), Arc::clone(&node.clock));
+        Self { run, node, beacon, views, heads, marks: Mutex::default() }
+    }
+
+    /// Runs for ever, slot by slot. None is judged twice, whatever the clock does.
+    pub(super) async fn run(self) {
+        let (clock, mut running, mut last) = (&self.node.clock, FuturesUnordered::new(), None);
+        loop {
+            let next = clock.next_slot();
+            let is_wanted = Some(next) > last && lock(&self.run.slots).contains(&next);
+            // A slot ahead, since the others' clocks may be.
+            let decisions = is_wanted.then(|| lock(&self.run.hearing).open(next));
+            let mut begins = std::pin::pin!(clock.reach(clock.start_of(next)));
+            loop {
+                tokio::select! {
+                    _ = &mut begins => break,
+                    Some(()) = running.next() => {}
+                }
+            }
+            let Some(decisions) = decisions else { continue };
+            if clock.now() == Some(next) {
+                running.push(Box::pin(self.slot(next, decisions)));
+                last = Some(next);
+            } else {
+                lock(&self.run.hearing).close(next);
+            }
+        }
+    }
+
+    async fn slot(&self, slot: Slot, decisions: mpsc::Receiver<Decision>) {
+        let sheet = self.sheet(slot);
+        let own_vote = async {
+            if sheet.plans.values().any(|plan| !plan.votes.is_empty()) {
+                self.own_vote(&sheet).await;
+            }
+        };
+        let (decided, ..) = tokio::join!(
+            self.check_decisions(&sheet, decisions),
+            own_vote,
+            self.ask_block(&sheet),
+            self.ask_about_payload(&sheet),
+        );
+        let heard = lock(&self.run.hearing).close(slot);
+        self.end_undecided(&sheet, &decided);
+        self.compare_votes(&sheet, &heard.voters);
+        self.compare_statements(&sheet, &heard.statements);
+        let mut tally = lock(&self.run.tally);
+        tally.slots = tally.slots.saturating_add(1);
+    }
+
+    fn sheet(&self, slot: Slot) -> Sheet {
+        let (node, directory) = (&self.node, self.node.directory.load_full());
+        lock(&self.marks).retain(|key, _| directory.own(key).is_some());
+        let known = Known {
+            rules: node.clock.rules(),
+            directory: &directory,
+            statuses: &node.statuses.all(),
+            duty_cache: &node.duty_cache,
+            proposals: &self.run.proposals,
+            // Validators in their waiting period are planned too, since the others may vote for them.
+            may_vote: &|_, epoch| epoch > Epoch(0),
+            may_propose: &|_, _| true,
+        };
+        let mut plans = plan::plan(&known, slot);
+        let mut proposals = node.duty_cache.preferences_after(slot.saturating_sub(1));
+        proposals.retain(|(_, duty)| duty.slot == slot);
+        for (committee, plan) in plan::plan_preferences(&known, &proposals) {
+            plans.entry(committee).or_default().add(plan);
+        }
+        Sheet { slot, directory, plans, own_vote: OnceCell::new(), asked: Mutex::default() }
+    }
+
+    /// Checks what is decided until patience ends, and returns who decided in which role.
+    async fn check_decisions(
+        &self,
+        sheet: &Sheet,
+        mut decisions: mpsc::Receiver<Decision>,
+    ) -> HashSet<(CommitteeId, RunnerRole)> {
+        let clock = &self.node.clock;
+        let end = clock.start_of(sheet.slot.saturating_add(DryRun::PATIENCE_SLOTS));
+        let mut is_over = std::pin::pin!(clock.sleep_until(end));
+        let (mut decided, mut checks) = (HashSet::new(), FuturesUnordered::new());
+        loop {
+            tokio::select! {
+                biased;
+                Some(()) = checks.next() => {}
+                Some(decision) = decisions.recv(), if checks.len() < AT_ONCE => {
+                    decided.insert((decision.committee, decision.id.role()));
+                    checks.push(Box::pin(self.check(sheet, decision)));
+                }
+                () = &mut is_over, if checks.is_empty() => return decided,
+            }
+        }
+    }
+
+    /// A vote or block without a decision is missed if the chain has it: then the committee decided, and this node did not hear of it.
+    fn end_undecided(&self, sheet: &Sheet, decided: &HashSet<(CommitteeId, RunnerRole)>) {
+        let records = self.node.ledger.of_slot(sheet.slot).unwrap_or_default();
+        let done = records.iter().filter(|record| record.included.is_some());
+        let done: HashSet<_> = done.map(|record| (record.validator_index, record.role)).collect();
+        for (committee, plan) in &sheet.plans {
+            let roles = [(RunnerRole::Committee, &plan.votes), (RunnerRole::Proposer, &plan.proposals)];
+            let undecided = roles.into_iter().filter(|(role, _)| !decided.contains(&(*committee, *role)));
+            for duty in undecided.flat_map(|(_, duties)| duties) {
+                let Some(role) = DutyRole::of(duty.role) else { continue };
+                let why = if done.contains(&(duty.validator_index, role)) {
+                    let detail = "the chain has it, but the committee's decision did not reach this node";
+                    Why::new(Outcome::Missed, "decision_not_heard", detail)
+                } else {
+                    let detail = "no decision was heard, and no block of the next two slots has it";
+                    Why::new(Outcome::Excused, FailureReason::NotDecided.name(), detail)
+                };
+                self.end(sheet.slot, Some(duty.validator_index), role, Err(why));
+            }
+        }
+    }
+
+    /// Holds the validators that the running node voted for against those that were planned.
+    fn compare_votes(&self, sheet: &Sheet, voters: &BTreeSet<ValidatorIndex>) {
+        let planned = sheet.plans.values().flat_map(|plan| &plan.votes);
+        let planned: BTreeSet<_> = planned.map(|duty| duty.validator_index).collect();
+        for validator in voters.difference(&planned) {
+            self.end(sheet.slot, Some(*validator), DutyRole::Attester, Err(Why::not_scheduled()));
+        }
+        let mut tally = lock(&self.run.tally);
+        tally.voters = tally.voters.saturating_add(planned.len());
+        tally.voters_signed = tally.voters_signed.saturating_add(voters.intersection(&planned).count());
+    }
+
+    fn end(&self, slot: Slot, validator: Option<ValidatorIndex>, role: DutyRole, ending: Ending) {
+        lock(&self.run.tally).end(slot, validator, role, ending);
+    }
+}
+
+fn lock<T>(shared: &Mutex<T>) -> MutexGuard<'_, T> {
+    shared.lock().unwrap_or_else(PoisonError::into_inner)
+}
+
+#[cfg(test)]
+mod tests;

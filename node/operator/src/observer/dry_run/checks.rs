@@ -1,0 +1,280 @@
+//! Would this be signed? The checks of values are those of `duty`, and the guards those that [`crate::committee::signer`] asks.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+use std::time::Duration;
+
+use duty::runner::{Plan as RunnerPlan, ShareTask};
+use duty::{FailureReason, OwnView, Vote, VoteCheck, Watermark};
+use journal::DutyRole;
+use qbft::ValueCheck;
+use types::rules::RoundEnd;
+use types::signing::signing_root;
+use types::{
+    AggregatorCommitteeDuty, BeaconDomainType, BeaconRole, PublicKeyBytes, Root, Round, RunnerRole, Slot,
+    TreeHash, ValidatorDuty,
+};
+
+use super::hearing::{Decision, Statements};
+use super::tally::{Ending, Outcome, Why};
+use super::{Judge, Sheet, lock};
+use crate::clock::unix_millis;
+use crate::committee::signer::{LOOKS, LOOKS_A_SLOT};
+use crate::observer::pending::has_waited;
+use crate::safety::clock_check::{ChainWitness, SigningHorizon};
+use crate::safety::registration_mismatch::Difference;
+use crate::schedule::assign::RunnerFactory;
+use crate::schedule::plan::Plan;
+
+/// What a validator would have signed last.
+#[derive(Debug, Clone, Copy, Default)]
+pub(super) struct Marks {
+    vote: Option<Watermark>,
+    block: Option<Slot>,
+}
+
+impl Judge {
+    /// Ends the duties that a decision is about.
+    pub(super) async fn check(&self, sheet: &Sheet, decision: Decision) {
+        let (plan, role) = (sheet.plans.get(&decision.committee), decision.id.role());
+        if role == RunnerRole::Committee {
+            // What is not planned shows in the running node's signatures.
+            if let Some(plan) = plan.filter(|plan| !plan.votes.is_empty()) {
+                self.check_vote(sheet, plan, &decision).await;
+            }
+            return;
+        }
+        let Some(duty_role) = role_of(role).and_then(DutyRole::of) else { return };
+        let planned = plan.and_then(|plan| Some((plan, runner_plan(plan, sheet.slot, &decision)?)));
+        let Some((plan, runner_plan)) = planned else {
+            return self.end(sheet.slot, None, duty_role, Err(Why::not_scheduled()));
+        };
+        let tasks = match self.tasks_of(sheet, (plan, &runner_plan), &decision) {
+            Ok(tasks) => tasks,
+            Err(why) => {
+                let validator = runner_plan.entries().first().filter(|_| !role.is_committee_role());
+                return self.end(sheet.slot, validator.map(|duty| duty.validator_index), duty_role, Err(why));
+            }
+        };
+        let mut ended = BTreeSet::new();
+        for (task, role) in &tasks {
+            if let Some(role) = DutyRole::of(*role).filter(|role| ended.insert((task.validator, *role))) {
+                let ending = self.sign(sheet, task, role).and_then(|()| self.in_time(sheet.slot, &decision));
+                self.end(sheet.slot, Some(task.validator), role, ending);
+            }
+        }
+        self.ask_for_aggregates(sheet, plan, &tasks).await;
+    }
+
+    async fn check_vote(&self, sheet: &Sheet, plan: &Plan, decision: &Decision) {
+        let (slot, own) = (sheet.slot, self.own_vote(sheet).await);
+        let is_gloas = self.node.clock.rules().forks_at(slot).beacon.is_gloas();
+        let decided = Vote::decode(&decision.value, is_gloas).map(|vote| vote.beacon);
+        let verified = match decided {
+            Some(vote) => self.verified([vote.block_root, vote.target.root]).await,
+            // The check of the value tells.
+            None => Ok(()),
+        };
+        let view = self.takes_part(slot).and(verified).and_then(|()| own.view.clone());
+        for duty in &plan.votes {
+            let Some(role) = DutyRole::of(duty.role) else { continue };
+            let (key, is_slashable) = (duty.public_key, role == DutyRole::Attester);
+            let sign = || -> Ending {
+                let mut view = view.clone()?;
+                if is_slashable {
+                    self.covers(sheet, &key)?;
+                    view.watermarks.extend(lock(&self.marks).get(&key).and_then(|marks| marks.vote));
+                }
+                check_value(&view, &decision.value)?;
+                if let Some(vote) = decided.filter(|_| is_slashable) {
+                    let mark = Watermark { source: vote.source.epoch, target: vote.target.epoch };
+                    lock(&self.marks).entry(key).or_default().vote = Some(mark);
+                }
+                own.in_time.clone()?;
+                self.in_time(slot, decision)
+            };
+            self.end(slot, Some(duty.validator_index), role, sign());
+        }
+    }
+
+    /// What would be signed of a decided block, aggregate or contribution.
+    fn tasks_of(
+        &self,
+        sheet: &Sheet,
+        (plan, runner_plan): (&Plan, &RunnerPlan),
+        decision: &Decision,
+    ) -> Result<Vec<(ShareTask, BeaconRole)>, Why> {
+        self.takes_part(sheet.slot)?;
+        let factory = RunnerFactory {
+            rules: self.node.clock.rules(),
+            own: self.run.operator,
+            committee: sheet.directory.committee(decision.committee).ok_or_else(Why::not_scheduled)?,
+            slot: sheet.slot,
+            highest_block: &|_| Slot(0),
+        };
+        let entries = runner_plan.entries().iter();
+        let keys = entries.filter_map(|duty| {
+            Some((duty.validator_index, Arc::clone(&plan.own.get(&duty.validator_index)?.keys)))
+        });
+        let marks = lock(&self.marks).get(&decision.id.validator_key()).copied().unwrap_or_default();
+        let setup =
+            factory.runner_setup(runner_plan.role(), sheet.slot, Arc::new(keys.collect()), marks.block);
+        let checked = setup.value_check(runner_plan).check(&decision.value);
+        checked.map_err(|refusal| Why::value_refused(refusal.reason))?;
+        setup
+            .tasks_of(runner_plan, &decision.value)
+            .map_err(|refusal| Why::value_refused(refusal.to_string()))
+    }
+
+    fn sign(&self, sheet: &Sheet, task: &ShareTask, role: DutyRole) -> Ending {
+        if task.object.head().is_some_and(|head| self.beacon.is_unverified(head)) {
+            return Err(Why::guard(FailureReason::HeadUnverified));
+        }
+        if role == DutyRole::Proposer {
+            self.covers(sheet, &task.public_key)?;
+            lock(&self.marks).entry(task.public_key).or_default().block = Some(sheet.slot);
+        }
+        Ok(())
+    }
+
+    /// The guards that stop all duties of a slot.
+    pub(super) fn takes_part(&self, slot: Slot) -> Ending {
+        let rules = self.node.clock.rules();
+        let forks = self.beacon.fork_notices();
+        if let Some(fork) = forks.iter().find(|fork| fork.forbids(rules.network.epoch_of(slot))) {
+            return Err(Why::new(Outcome::Refused, "unknown_fork", fork.to_string()));
+        }
+        if !SigningHorizon::at(rules, unix_millis(), &ChainWitness::of(&self.beacon.status())).includes(slot)
+        {
+            return Err(Why::new(
+                Outcome::Refused,
+                "clock_ahead",
+                "this machine's clock is ahead of the chain",
+            ));
+        }
+        Ok(())
+    }
+
+    /// The guards of what can be slashed.
+    fn covers(&self, sheet: &Sheet, validator: &PublicKeyBytes) -> Ending {
+        let rules = self.node.clock.rules();
+        if !has_waited(&sheet.directory, rules, validator, rules.network.epoch_of(sheet.slot)) {
+            let detail = "it was registered or reactivated in this epoch or the last, and may have had other operators";
+            return Err(Why::new(Outcome::Excused, "waiting_period", detail));
+        }
+        if !self.node.freshness.covers_validator(sheet.slot, validator) {
+            return Err(Why::guard(FailureReason::RegistryTooOld));
+        }
+        Ok(())
+    }
+
+    /// Waits for the blocks of a vote to be verified, as long as a signer does.
+    async fn verified(&self, blocks: [Root; 2]) -> Ending {
+        let pause = Duration::from_millis(self.node.clock.rules().network.slot_millis() / LOOKS_A_SLOT);
+        for _ in 0..LOOKS {
+            if !blocks.iter().any(|block| self.beacon.is_unverified(*block)) {
+                return Ok(());
+            }
+            tokio::time::sleep(pause).await;
+        }
+        Err(Why::guard(FailureReason::HeadUnverified))
+    }
+
+    /// When a round ends, after the start of the slot. Those of a block are timed from a moment that only a participant has, so its slot counts.
+    pub(super) fn round_end(&self, slot: Slot, role: RunnerRole, round: Round) -> u64 {
+        let rules = self.node.clock.rules();
+        match rules.round_end(slot, role, round) {
+            Some(RoundEnd::SinceSlotStart(millis)) => millis,
+            Some(RoundEnd::SinceRoundEntry(_)) | None => rules.network.slot_millis(),
+        }
+    }
+
+    fn in_time(&self, slot: Slot, Decision { id, round, millis, .. }: &Decision) -> Ending {
+        let end = self.round_end(slot, id.role(), *round);
+        if *millis <= end {
+            return Ok(());
+        }
+        let detail =
+            format!("the decision of round {round} came {millis} ms into the slot; it was due by {end} ms");
+        Err(Why::new(Outcome::Late, "decision_late", detail))
+    }
+
+    /// Registrations and preferences have no consensus, and a quorum must sign the same: so they are held against the running node's.
+    pub(super) fn compare_statements(&self, sheet: &Sheet, statements: &Statements) {
+        let guess = |duty: &ValidatorDuty, domain| {
+            let own = sheet.directory.own(&duty.public_key);
+            self.node.guards.guess(self.node.clock.rules(), own, domain, sheet.slot)
+        };
+        for plan in sheet.plans.values() {
+            let compare =
+                |duty: &ValidatorDuty, role, ours: Root, difference: &dyn Fn(Root) -> Difference| {
+                    if let Some(theirs) = statements.get(&(duty.validator_index, role)) {
+                        let difference = (*theirs != ours).then(|| difference(*theirs));
+                        let ending = agrees(difference, plan.follows_gas_limit);
+                        self.end(sheet.slot, Some(duty.validator_index), role, ending);
+                    }
+                };
+            for (duty, ours) in &plan.registrations {
+                let guess = guess(duty, BeaconDomainType::ApplicationBuilder);
+                let root = signing_root(ours.tree_hash_root(), guess.domain);
+                compare(duty, DutyRole::ValidatorRegistration, root, &|theirs| {
+                    guess.difference(ours, theirs)
+                });
+            }
+            for (duty, ours) in &plan.preferences {
+                let guess = guess(duty, BeaconDomainType::ProposerPreferences);
+                let root = signing_root(ours.tree_hash_root(), guess.domain);
+                let difference = |theirs| guess.difference_of_preferences(ours, theirs);
+                compare(duty, DutyRole::ProposerPreferences, root, &difference);
+            }
+        }
+    }
+}
+
+fn check_value(view: &OwnView, value: &[u8]) -> Ending {
+    VoteCheck::new(view).check(value).map_err(|refusal| Why::value_refused(refusal.reason))
+}
+
+/// A node without a gas limit of its own takes the committee's.
+fn agrees(difference: Option<Difference>, follows_gas_limit: bool) -> Ending {
+    match difference {
+        None => Ok(()),
+        Some(Difference { gas_limit: Some(_), fee_recipient: None, timestamp: None })
+            if follows_gas_limit =>
+        {
+            Ok(())
+        }
+        Some(difference) => {
+            Err(Why::new(Outcome::Refused, "signs_another", format!("the running node signs {difference}")))
+        }
+    }
+}
+
+/// The duty of a consensus that is not a vote's. A committee's aggregation counts as an aggregate until its value is read.
+fn role_of(role: RunnerRole) -> Option<BeaconRole> {
+    let roles = [
+        (RunnerRole::Proposer, BeaconRole::Proposer),
+        (RunnerRole::Aggregator, BeaconRole::Aggregator),
+        (RunnerRole::AggregatorCommittee, BeaconRole::Aggregator),
+        (RunnerRole::SyncCommitteeContribution, BeaconRole::SyncCommitteeContribution),
+    ];
+    roles.into_iter().find(|(runner, _)| *runner == role).map(|(_, role)| role)
+}
+
+fn runner_plan(plan: &Plan, slot: Slot, decision: &Decision) -> Option<RunnerPlan> {
+    let runner = decision.id.role();
+    if runner == RunnerRole::AggregatorCommittee {
+        let duty = AggregatorCommitteeDuty { slot, validator_duties: plan.candidates.clone() };
+        return (!plan.candidates.is_empty()).then_some(RunnerPlan::AggregatorCommittee(duty));
+    }
+    let (role, key) = (role_of(runner)?, decision.id.validator_key());
+    let mut duties = plan.proposals.iter().chain(&plan.candidates);
+    let duty = duties.find(|duty| duty.role == role && duty.public_key == key)?.clone();
+    Some(if role == BeaconRole::Proposer {
+        RunnerPlan::Proposal(duty)
+    } else if role == BeaconRole::Aggregator {
+        RunnerPlan::Aggregation(duty)
+    } else {
+        RunnerPlan::Contribution(duty)
+    })
+}

@@ -1,0 +1,165 @@
+//! From accepted messages to what a committee decided, and to what the running node signed.
+//!
+//! **Bound**: a slot holds [`MAX_VALUE_BYTES`] of values and queues [`MAX_DECISIONS`]; [`MAX_STATEMENTS`] are kept in all. What is beyond is
+//! dropped and counted. Validation accepts few commits of each operator, and signatures for the validators of a committee alone.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use journal::DutyRole;
+use tokio::sync::mpsc;
+use types::message::full_data_root;
+use types::{
+    CommitteeId, MessageId, OperatorId, PartialSignatureMessages, PartialSignatureType, QbftMessageType,
+    Root, Round, RunnerRole, SignedSsvMessage, Slot, ValidatorIndex,
+};
+use validation::Content;
+
+const MAX_VALUE_BYTES: usize = 32 << 20;
+const MAX_DECISIONS: usize = 4_096;
+const MAX_STATEMENTS: usize = 16_384;
+
+/// A value that a quorum committed to.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(super) struct Decision {
+    pub id: MessageId,
+    pub committee: CommitteeId,
+    pub round: Round,
+    pub value: Vec<u8>,
+    /// When this node had both quorum and value, after the start of the slot.
+    pub millis: u64,
+}
+
+/// The signing roots of registrations and preferences.
+pub(super) type Statements = BTreeMap<(ValidatorIndex, DutyRole), Root>;
+
+/// What the running node signed for a slot.
+#[derive(Debug, Default, PartialEq, Eq)]
+pub(super) struct Heard {
+    pub voters: BTreeSet<ValidatorIndex>,
+    pub statements: Statements,
+}
+
+#[derive(Default)]
+struct Instance {
+    values: BTreeMap<Root, Vec<u8>>,
+    commits: BTreeMap<(Round, Root), BTreeSet<OperatorId>>,
+    is_decided: bool,
+}
+
+struct OpenSlot {
+    instances: BTreeMap<MessageId, Instance>,
+    bytes: usize,
+    voters: BTreeSet<ValidatorIndex>,
+    decisions: mpsc::Sender<Decision>,
+}
+
+pub(super) struct Hearing {
+    operator: OperatorId,
+    slots: BTreeMap<Slot, OpenSlot>,
+    /// Preferences come up to two epochs before their slot.
+    statements: BTreeMap<(Slot, ValidatorIndex, DutyRole), Root>,
+    dropped: u64,
+}
+
+impl Hearing {
+    pub(super) const fn new(operator: OperatorId) -> Self {
+        Self { operator, slots: BTreeMap::new(), statements: BTreeMap::new(), dropped: 0 }
+    }
+
+    pub(super) const fn dropped(&self) -> u64 {
+        self.dropped
+    }
+
+    /// Listens for the decisions of a slot, until it is closed.
+    pub(super) fn open(&mut self, slot: Slot) -> mpsc::Receiver<Decision> {
+        let (decisions, receiver) = mpsc::channel(MAX_DECISIONS);
+        self.slots.insert(
+            slot,
+            OpenSlot { instances: BTreeMap::new(), bytes: 0, voters: BTreeSet::new(), decisions },
+        );
+        receiver
+    }
+
+    pub(super) fn close(&mut self, slot: Slot) -> Heard {
+        let voters = self.slots.remove(&slot).map(|open| open.voters).unwrap_or_default();
+        let of_slot = self.statements.iter().filter(|((of, ..), _)| *of == slot);
+        let statements = of_slot.map(|((_, validator, role), root)| ((*validator, *role), *root)).collect();
+        let first_open = self.slots.keys().next().map_or(slot.next(), |first| slot.next().min(*first));
+        self.statements.retain(|(of, ..), _| *of >= first_open && *of != slot);
+        Heard { voters, statements }
+    }
+
+    /// Takes a message whose signatures hold, of a committee with this quorum, `millis` into its slot.
+    pub(super) fn hear(
+        &mut self,
+        (message, content): (&SignedSsvMessage, &Content),
+        (committee, quorum): (CommitteeId, usize),
+        millis: u64,
+    ) {
+        let id = message.ssv_message.msg_id;
+        let step = match content {
+            Content::Consensus(step) => step,
+            Content::PartialSignatures(bundle) => {
+                if message.operator_ids.contains(&self.operator) {
+                    self.hear_running_node(id.role(), bundle);
+                }
+                return;
+            }
+        };
+        let Some(open) = self.slots.get_mut(&step.height) else { return };
+        let instance = open.instances.entry(id).or_default();
+        if instance.is_decided {
+            return;
+        }
+        let value = message.full_data.as_slice();
+        if !value.is_empty()
+            && !instance.values.contains_key(&step.root)
+            && full_data_root(value) == step.root
+        {
+            if open.bytes.saturating_add(value.len()) <= MAX_VALUE_BYTES {
+                open.bytes = open.bytes.saturating_add(value.len());
+                instance.values.insert(step.root, value.to_vec());
+            } else {
+                self.dropped = self.dropped.saturating_add(1);
+            }
+        }
+        if step.msg_type == QbftMessageType::Commit {
+            let signers = instance.commits.entry((step.round, step.root)).or_default();
+            signers.extend(message.operator_ids.iter().copied());
+        }
+        let decided = instance
+            .commits
+            .iter()
+            .find(|((_, root), signers)| *root == step.root && signers.len() >= quorum);
+        let Some(round) = decided.map(|((round, _), _)| *round) else { return };
+        let Some(value) = instance.values.remove(&step.root) else { return };
+        *instance = Instance { is_decided: true, ..Instance::default() };
+        let sent = open.decisions.try_send(Decision { id, committee, round, value, millis });
+        if matches!(sent, Err(mpsc::error::TrySendError::Full(_))) {
+            self.dropped = self.dropped.saturating_add(1);
+        }
+    }
+
+    fn hear_running_node(&mut self, role: RunnerRole, bundle: &PartialSignatureMessages) {
+        let stated = if bundle.msg_type == PartialSignatureType::ValidatorRegistration {
+            DutyRole::ValidatorRegistration
+        } else if bundle.msg_type == PartialSignatureType::ProposerPreferences {
+            DutyRole::ProposerPreferences
+        } else {
+            if let Some(open) = self.slots.get_mut(&bundle.slot).filter(|_| role == RunnerRole::Committee) {
+                open.voters.extend(bundle.messages.iter().map(|one| one.validator_index));
+            }
+            return;
+        };
+        if stated == DutyRole::ValidatorRegistration && !self.slots.contains_key(&bundle.slot) {
+            return;
+        }
+        for one in &bundle.messages {
+            if self.statements.len() < MAX_STATEMENTS {
+                self.statements.insert((bundle.slot, one.validator_index, stated), one.signing_root);
+            } else {
+                self.dropped = self.dropped.saturating_add(1);
+            }
+        }
+    }
+}

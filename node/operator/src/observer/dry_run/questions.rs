@@ -1,0 +1,195 @@
+//! What a dry run asks the beacon nodes, and when: never before the running node needs the same.
+//!
+//! * Attestation data at the moment at which a node asks: on the head of the slot, or when votes are due.
+//! * Aggregates and contributions once they are decided. The running node has subscribed to their subnets, and has had its answer.
+//! * One block, far from every proposal of an SSV validator: an execution client stops improving a payload when it is fetched.
+
+use std::time::Duration;
+
+use beacon::{BeaconError, BlockRequest};
+use duty::runner::{AggregateObject, ShareObject, ShareTask};
+use duty::{FailureReason, OwnView};
+use journal::DutyRole;
+use tokio::time::{Instant, timeout};
+use types::beacon::AttestationData;
+use types::preset::ByPreset::{Mainnet, Minimal};
+use types::{BeaconRole, CommitteeIndex, Root, Round, RunnerRole, Slot, TreeHash};
+
+use super::tally::{Ending, Outcome, Question, Why};
+use super::{Judge, Sheet, lock};
+use crate::clock::unix_millis;
+use crate::committee::deadlines;
+use crate::schedule::head_from;
+use crate::schedule::plan::Plan;
+
+/// How often a block is asked for at most. The first answer ends it.
+const BLOCK_ATTEMPTS: u64 = 3;
+/// The part of a slot for which attestation data are waited for after its end: by then the last failure is known.
+const GRACE: u64 = 2;
+
+/// What the own beacon nodes would vote for.
+pub(super) struct OwnVote {
+    /// Without their answer, that of an earlier slot of the epoch, as for a node that does not lead.
+    pub view: Result<OwnView, Why>,
+    /// Whether the answer came before the first round ended.
+    pub in_time: Ending,
+}
+
+/// An aggregate by the root of its data, or a contribution by its head.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Asked {
+    Aggregate(Root, CommitteeIndex),
+    Contribution(Root, u64),
+}
+
+impl Judge {
+    /// Asked once for all committees.
+    pub(super) async fn own_vote<'a>(&self, sheet: &'a Sheet) -> &'a OwnVote {
+        sheet.own_vote.get_or_init(|| Box::pin(self.ask_vote(sheet.slot))).await
+    }
+
+    async fn ask_vote(&self, slot: Slot) -> OwnVote {
+        let (clock, mut heads) = (&self.node.clock, self.heads.clone());
+        let (start, length) = (clock.start_of(slot), clock.rules().network.slot_millis());
+        let due = start.saturating_add(deadlines::due_millis(clock.rules(), RunnerRole::Committee, slot));
+        let head_source = tokio::select! {
+            biased;
+            head = head_from(&mut heads, slot) => head.head_source.filter(|_| head.slot == slot),
+            _ = clock.reach(due) => None,
+        };
+        let (said, began) = (std::sync::Mutex::new(None), Instant::now());
+        let note = |failure: &str| *lock(&said) = Some(failure.to_owned());
+        let left = start.saturating_add(length).saturating_add(length / GRACE).saturating_sub(unix_millis());
+        let vote = timeout(Duration::from_millis(left), self.views.vote(slot, head_source, &note)).await;
+        let (vote, millis) = (vote.ok().flatten(), unix_millis().saturating_sub(start));
+        let failure =
+            lock(&said).take().unwrap_or_else(|| "no beacon node answered within the slot".to_owned());
+        let answer = vote.map(|_| began.elapsed()).ok_or(failure.as_str());
+        lock(&self.run.tally).answer(Question::AttestationData, answer);
+
+        let (end, lack) =
+            (self.round_end(slot, RunnerRole::Committee, Round::FIRST), FailureReason::NoAttestationData);
+        let in_time = match vote {
+            Some(_) if millis <= end => Ok(()),
+            Some(_) => {
+                let detail =
+                    format!("the attestation data came {millis} ms into the slot; round 1 ends at {end} ms");
+                Err(Why::new(Outcome::Late, "beacon_node_slow", detail))
+            }
+            None => Err(Why::new(Outcome::Late, lack.name(), failure.as_str())),
+        };
+        let view = vote.or_else(|| self.views.foresee(slot)).map(|vote| {
+            let head = vote.beacon.block_root;
+            let slot_block = (self.beacon.slot_of(head) == Some(slot)).then_some(head);
+            OwnView { slot_block, ..OwnView::new(vote, Vec::new()) }
+        });
+        OwnVote { view: view.ok_or_else(|| Why::new(Outcome::Missed, lack.name(), failure)), in_time }
+    }
+
+    /// Asks for what these decided tasks aggregate, as their leader did. Beacon nodes keep it for the slot alone.
+    pub(super) async fn ask_for_aggregates(
+        &self,
+        sheet: &Sheet,
+        plan: &Plan,
+        tasks: &[(ShareTask, BeaconRole)],
+    ) {
+        let (slot, clock) = (sheet.slot, &self.node.clock);
+        let fork = clock.rules().forks_at(slot).beacon;
+        let wanted: Vec<_> = tasks.iter().filter_map(|(task, _)| asked_for(task, plan)).collect();
+        for asked in wanted {
+            if clock.slot() != slot || !lock(&sheet.asked).insert(asked) {
+                continue;
+            }
+            match asked {
+                Asked::Aggregate(root, committee) => {
+                    let ask = Box::pin(self.beacon.aggregate(slot, fork, root, committee));
+                    self.ask(Question::Aggregate, ask).await.ok();
+                }
+                Asked::Contribution(head, subcommittee) => {
+                    let ask = Box::pin(self.beacon.contribution(slot, subcommittee, head));
+                    self.ask(Question::Contribution, ask).await.ok();
+                }
+            }
+        }
+    }
+
+    /// Votes on the payload have no consensus: each operator signs what its own beacon node saw.
+    pub(super) async fn ask_about_payload(&self, sheet: &Sheet) {
+        let (slot, clock) = (sheet.slot, &self.node.clock);
+        if sheet.plans.values().all(|plan| plan.payload_votes.is_empty()) {
+            return;
+        }
+        let due = clock.rules().network.payload_votes_due_millis();
+        clock.sleep_until(clock.start_of(slot).saturating_add(due)).await;
+        let ask = Box::pin(self.beacon.payload_attestation_data(slot));
+        let ending = match self.ask(Question::Payload, ask).await {
+            Ok(Some(_)) if clock.slot() == slot => self.takes_part(slot),
+            Ok(Some(_)) => Err(Why::new(Outcome::Late, "beacon_node_slow", "the answer came after the slot")),
+            Ok(None) => Err(Why::new(Outcome::Excused, "no_block", "the slot has no block")),
+            Err(failure) => Err(Why::new(Outcome::Missed, FailureReason::NoOwnValue.name(), failure)),
+        };
+        for duty in sheet.plans.values().flat_map(|plan| &plan.payload_votes) {
+            self.end(slot, Some(duty.validator_index), DutyRole::PayloadAttester, ending.clone());
+        }
+    }
+
+    pub(super) async fn ask_block(&self, sheet: &Sheet) {
+        let so_far = lock(&self.run.tally).questions.get(&Question::Block).cloned().unwrap_or_default();
+        let is_wanted = self.run.asks_block && so_far.failed == so_far.asked && so_far.asked < BLOCK_ATTEMPTS;
+        if is_wanted && self.is_far_from_proposals(sheet) {
+            let request = BlockRequest::unsigned(sheet.slot);
+            self.ask(Question::Block, Box::pin(self.beacon.produce_block(&request))).await.ok();
+        }
+    }
+
+    /// Whether the proposers of a slot and its neighbours are known, and none is on the contract: one beacon node may serve several operators.
+    pub(super) fn is_far_from_proposals(&self, Sheet { slot, directory, .. }: &Sheet) -> bool {
+        [slot.saturating_sub(1), *slot, slot.next()].into_iter().all(|slot| {
+            let proposers =
+                self.node.duty_cache.proposers(self.node.clock.rules().network.epoch_of(slot), slot);
+            !proposers.is_empty()
+                && proposers.iter().all(|duty| !directory.validators.contains_key(&duty.public_key))
+        })
+    }
+
+    async fn ask<T>(
+        &self,
+        question: Question,
+        asking: impl Future<Output = Result<T, BeaconError>>,
+    ) -> Result<T, String> {
+        let began = Instant::now();
+        let answer = asking.await.map_err(|error| error.to_string());
+        lock(&self.run.tally)
+            .answer(question, answer.as_ref().map(|_| began.elapsed()).map_err(String::as_str));
+        answer
+    }
+}
+
+fn asked_for(task: &ShareTask, plan: &Plan) -> Option<Asked> {
+    if let ShareObject::Contribution(signed) = &task.object {
+        let subcommittee = match &**signed {
+            Mainnet(one) => one.contribution.subcommittee_index,
+            Minimal(one) => one.contribution.subcommittee_index,
+        };
+        return Some(Asked::Contribution(task.object.head()?, subcommittee));
+    }
+    let ShareObject::Aggregate(aggregate) = &task.object else { return None };
+    let mut candidates = plan.candidates.iter();
+    let duty = candidates
+        .find(|duty| duty.role == BeaconRole::Aggregator && duty.validator_index == task.validator)?;
+    Some(Asked::Aggregate(data_of(aggregate).tree_hash_root(), duty.committee_index))
+}
+
+fn data_of(aggregate: &AggregateObject) -> AttestationData {
+    match aggregate {
+        AggregateObject::Phase0(one) => one.aggregate.data,
+        AggregateObject::Electra(any) => match &**any {
+            Mainnet(one) => one.aggregate.data,
+            Minimal(one) => one.aggregate.data,
+        },
+        AggregateObject::Gloas(any) => match &**any {
+            Mainnet(one) => one.aggregate.data,
+            Minimal(one) => one.aggregate.data,
+        },
+    }
+}

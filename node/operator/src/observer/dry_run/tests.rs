@@ -1,0 +1,314 @@
+//! A dry run for operator 1 of four, with one validator. Messages and the own view are given, so nothing here waits for time.
+
+use std::time::Duration;
+
+use arc_swap::ArcSwap;
+use beacon::{Expectations, ProposerDuties, ProposerDuty, Settings};
+use duty::OwnView;
+use journal::DutyLog;
+use types::beacon::ValidatorRegistration;
+use types::message::full_data_root;
+use types::signing::signing_root;
+use types::{
+    Address, BeaconDomainType, BeaconRole, BeaconVote, ByteList, Checkpoint, Encode, List, MessageId,
+    MsgType, PartialSignatureMessage, PartialSignatureMessages, PartialSignatureType, QbftMessage,
+    QbftMessageType, Root, Round, SignatureBytes, SignedSsvMessage, SsvMessage, TreeHash, ValidatorDuty,
+};
+use validation::Content;
+
+use super::*;
+use crate::clock::{SlotClock, unix_millis};
+use crate::committee::tests::{chain, nobody};
+use crate::ledger::Ledger;
+use crate::ledger::journal_writer::JournalWriter;
+use crate::safety::freshness::tests::read_until;
+use crate::state::directory::{Committee, Registered};
+
+const COMMITTEE: CommitteeId = CommitteeId([3; 32]);
+const VALIDATOR: ValidatorIndex = ValidatorIndex(7);
+const SLOT: Slot = Slot(9);
+
+fn id_of(role: RunnerRole, key: &PublicKeyBytes) -> MessageId {
+    let domain = chain().network.domain_at(SLOT);
+    if role.is_committee_role() {
+        MessageId::committee(domain, role, &COMMITTEE)
+    } else {
+        MessageId::validator(domain, role, key)
+    }
+}
+
+fn hear(hearing: &mut Hearing, role: RunnerRole, signers: &[u64], content: &Content, value: &[u8]) {
+    let msg_id = id_of(role, &PublicKeyBytes([1; 48]));
+    let message = SignedSsvMessage {
+        signatures: List::empty(),
+        operator_ids: List::new(signers.iter().copied().map(OperatorId).collect::<Vec<_>>()).unwrap(),
+        ssv_message: SsvMessage { msg_type: MsgType::Consensus, msg_id, data: ByteList::empty() },
+        full_data: ByteList::new(value.to_vec()).unwrap(),
+    };
+    hearing.hear((&message, content), (COMMITTEE, 3), 40);
+}
+
+fn step(msg_type: QbftMessageType, round: u64, value: &[u8]) -> Content {
+    Content::Consensus(QbftMessage {
+        msg_type,
+        height: SLOT,
+        round: Round(round),
+        identifier: ByteList::empty(),
+        root: full_data_root(value),
+        data_round: Round(0),
+        round_change_justification: List::empty(),
+        prepare_justification: List::empty(),
+    })
+}
+
+fn bundle(msg_type: PartialSignatureType, slot: Slot, validator: u64) -> Content {
+    let one = PartialSignatureMessage {
+        partial_signature: SignatureBytes([0; 96]),
+        signing_root: Root::repeat_byte(5),
+        signer: OperatorId(1),
+        validator_index: ValidatorIndex(validator),
+    };
+    Content::PartialSignatures(PartialSignatureMessages {
+        msg_type,
+        slot,
+        messages: List::new(vec![one]).unwrap(),
+    })
+}
+
+#[test]
+fn a_decision_is_the_commits_of_a_quorum_in_one_round_with_their_value_and_is_told_once() {
+    let mut hearing = Hearing::new(OperatorId(1));
+    let mut decisions = hearing.open(SLOT);
+    let mut say = |signers: &[u64], kind, round, about: &[u8], value: &[u8]| {
+        hear(&mut hearing, RunnerRole::Committee, signers, &step(kind, round, about), value);
+        decisions.try_recv().ok().map(|decision| (decision.round, decision.value))
+    };
+    let (commit, proposal) = (QbftMessageType::Commit, QbftMessageType::Proposal);
+    assert_eq!(say(&[1], proposal, 1, b"a", b"a"), None);
+    assert_eq!(say(&[1, 2], commit, 1, b"a", b""), None);
+    assert_eq!(say(&[2], commit, 1, b"a", b""), None, "an operator counts once");
+    assert_eq!(say(&[3], QbftMessageType::Prepare, 1, b"a", b""), None);
+    assert_eq!(say(&[3], commit, 2, b"a", b""), None, "another round");
+    assert_eq!(say(&[1, 2, 4], commit, 3, b"b", b"not b"), None, "the value is not known yet");
+    assert_eq!(say(&[2], proposal, 3, b"b", b"b"), Some((Round(3), b"b".to_vec())));
+    assert_eq!(say(&[1, 2, 3], commit, 3, b"b", b"b"), None);
+}
+
+#[test]
+fn values_beyond_the_bound_of_a_slot_are_dropped_and_counted() {
+    let mut hearing = Hearing::new(OperatorId(1));
+    let _decisions = hearing.open(SLOT);
+    for round in 1..=9 {
+        let value = vec![round; 4 << 20];
+        let proposal = step(QbftMessageType::Proposal, round.into(), &value);
+        hear(&mut hearing, RunnerRole::Proposer, &[1], &proposal, &value);
+    }
+    assert_eq!(hearing.dropped(), 1);
+}
+
+#[test]
+fn only_the_running_nodes_signatures_are_kept_and_preferences_wait_for_their_slot() {
+    let (mut hearing, later) = (Hearing::new(OperatorId(1)), SLOT.saturating_add(8));
+    let _decisions = hearing.open(SLOT);
+    let (post, preferences) =
+        (PartialSignatureType::PostConsensus, PartialSignatureType::ProposerPreferences);
+    hear(&mut hearing, RunnerRole::Committee, &[1], &bundle(post, SLOT, 7), b"");
+    hear(&mut hearing, RunnerRole::Committee, &[2], &bundle(post, SLOT, 8), b"");
+    hear(&mut hearing, RunnerRole::Proposer, &[1], &bundle(post, SLOT, 9), b"");
+    hear(&mut hearing, RunnerRole::ProposerPreferences, &[1], &bundle(preferences, later, 7), b"");
+    let heard = hearing.close(SLOT);
+    assert_eq!((heard.voters, heard.statements.len()), (BTreeSet::from([VALIDATOR]), 0));
+    assert_eq!(hearing.close(later).statements.len(), 1);
+    assert_eq!(hearing.close(later).statements.len(), 0);
+}
+
+struct World {
+    judge: Judge,
+    key: PublicKeyBytes,
+    slot: Slot,
+    _folder: tempfile::TempDir,
+}
+
+impl World {
+    /// The last block that was read of the contract is so many seconds old.
+    fn new(registry_age: u64) -> Self {
+        let _ = rustls::crypto::aws_lc_rs::default_provider().install_default();
+        let (rules, folder) = (chain(), tempfile::tempdir().unwrap());
+        let clock = Arc::new(SlotClock::new(Arc::clone(&rules)));
+        let mut directory = Directory::paying(Address::repeat_byte(1));
+        let key = directory.own_validators().next().unwrap().public_key;
+        let keys = Arc::new(qbft::CommitteeKeys::new(Default::default()));
+        let members = (1..=4).map(OperatorId).collect();
+        let committee = Committee { id: COMMITTEE, members, keys, validators: 1, ours: true };
+        directory.committees.insert(COMMITTEE, Arc::new(committee));
+        directory.validators.insert(key, Registered { committee: COMMITTEE, liquidated: false });
+        let directory = Arc::new(ArcSwap::from_pointee(directory));
+        let ledger = Arc::new(Ledger::new(None, Arc::clone(&directory), Arc::clone(&clock)));
+        let log = DutyLog::open(folder.path()).unwrap();
+        let slot = clock.slot();
+        let node = Overview {
+            clock,
+            directory,
+            statuses: Default::default(),
+            duty_cache: Arc::default(),
+            journal: JournalWriter::start(Arc::clone(&ledger), log.clone()),
+            ledger,
+            log,
+            guards: Arc::default(),
+            freshness: read_until(&rules, Some(unix_millis() / 1_000 - registry_age)).1,
+            verdicts: Default::default(),
+            drops: Default::default(),
+            findings: ArcSwap::default(),
+            signing: None,
+        };
+        let settings = Settings::new(vec![nobody()], Duration::from_secs(3));
+        let beacon = BeaconNodes::start(&settings, Expectations::default()).unwrap();
+        let run = Arc::new(DryRun::new(OperatorId(1), Proposals::default(), false));
+        Self {
+            judge: Judge::new(run, Arc::new(node), beacon, watch::channel(None).1),
+            key,
+            slot,
+            _folder: folder,
+        }
+    }
+
+    fn duty(&self, role: BeaconRole) -> ValidatorDuty {
+        ValidatorDuty::without_committee(role, self.key, VALIDATOR, self.slot)
+    }
+
+    /// The own beacon node would vote from epoch 4 to epoch 5.
+    fn sheet(&self, plan: Plan) -> Sheet {
+        let own = OwnVote { view: Ok(OwnView::new(vote(4, 5), Vec::new())), in_time: Ok(()) };
+        Sheet {
+            slot: self.slot,
+            directory: self.judge.node.directory.load_full(),
+            plans: BTreeMap::from([(COMMITTEE, plan)]),
+            own_vote: OnceCell::new_with(Some(own)),
+            asked: Mutex::default(),
+        }
+    }
+
+    fn plan(&self) -> Plan {
+        let votes = [BeaconRole::Attester, BeaconRole::SyncCommittee].map(|role| self.duty(role)).into();
+        Plan { votes, proposals: vec![self.duty(BeaconRole::Proposer)], ..Plan::default() }
+    }
+
+    async fn decide(&self, role: RunnerRole, value: Vec<u8>, millis: u64) -> Vec<String> {
+        let decision =
+            Decision { id: id_of(role, &self.key), committee: COMMITTEE, round: Round(1), value, millis };
+        self.judge.check(&self.sheet(self.plan()), decision).await;
+        self.endings()
+    }
+
+    /// What has ended since the last look.
+    fn endings(&self) -> Vec<String> {
+        let tally = std::mem::take(&mut *lock(&self.judge.run.tally));
+        let done = tally.duties.keys().filter(|(_, outcome)| *outcome == Outcome::Done);
+        let others = tally
+            .causes
+            .keys()
+            .map(|(role, outcome, why)| format!("{} {} {why}", role.name(), outcome.name()));
+        done.map(|(role, _)| format!("{} done", role.name())).chain(others).collect()
+    }
+}
+
+fn vote(source: u64, target: u64) -> BeaconVote {
+    let checkpoint = |epoch| Checkpoint { epoch: Epoch(epoch), root: Root::repeat_byte(1) };
+    BeaconVote { block_root: Root::repeat_byte(9), source: checkpoint(source), target: checkpoint(target) }
+}
+
+#[tokio::test]
+async fn a_vote_is_checked_against_the_own_view_and_against_what_would_have_been_signed() {
+    let world = World::new(0);
+    let decide = |vote: BeaconVote| world.decide(RunnerRole::Committee, vote.as_ssz_bytes(), 0);
+    let refused = ["attester refused decided_value_refused", "sync_committee refused decided_value_refused"];
+    assert_eq!(decide(vote(3, 5)).await, refused, "another source");
+    assert_eq!(decide(vote(4, 5)).await, ["attester done", "sync_committee done"]);
+    assert_eq!(
+        decide(vote(4, 5)).await,
+        ["sync_committee done", refused[0]],
+        "a second vote for that target"
+    );
+}
+
+#[tokio::test]
+async fn an_old_registry_stops_attestations_and_a_decision_after_its_round_is_late() {
+    let endings = World::new(600).decide(RunnerRole::Committee, vote(4, 5).as_ssz_bytes(), 60_000).await;
+    assert_eq!(endings, ["attester refused registry_too_old", "sync_committee late decision_late"]);
+}
+
+#[tokio::test]
+async fn other_values_have_the_check_of_their_role_and_need_a_duty() {
+    let world = World::new(0);
+    assert_eq!(
+        world.decide(RunnerRole::Proposer, vec![1], 0).await,
+        ["proposer refused decided_value_refused"]
+    );
+    assert_eq!(world.decide(RunnerRole::Aggregator, vec![1], 0).await, ["aggregator missed not_scheduled"]);
+}
+
+#[tokio::test]
+async fn what_the_others_did_without_this_node_is_missed_and_what_nobody_did_is_excused() {
+    let world = World::new(0);
+    let (sheet, ledger) = (world.sheet(world.plan()), &world.judge.node.ledger);
+    ledger.schedule(Epoch(0), COMMITTEE, &[world.duty(BeaconRole::Attester)]);
+    let included = journal::Inclusion {
+        slot: world.slot,
+        block_root: Root::ZERO,
+        head: None,
+        target: None,
+        source: None,
+    };
+    ledger.note_one(world.slot, (VALIDATOR, BeaconRole::Attester), |record| record.included = Some(included));
+    world.judge.end_undecided(&sheet, &HashSet::from([(COMMITTEE, RunnerRole::Proposer)]));
+    assert_eq!(world.endings(), ["attester missed decision_not_heard", "sync_committee excused not_decided"]);
+    world.judge.compare_votes(&sheet, &BTreeSet::from([VALIDATOR, ValidatorIndex(8)]));
+    assert_eq!(world.judge.run.tally().voters_signed, 1);
+    assert_eq!(world.endings(), ["attester missed not_scheduled"]);
+}
+
+#[tokio::test]
+async fn a_registration_must_be_the_running_nodes_but_for_a_gas_limit_that_is_followed() {
+    let world = World::new(0);
+    let fee_recipient = Address::repeat_byte(1);
+    let ours =
+        ValidatorRegistration { fee_recipient, gas_limit: 36_000_000, timestamp: 900, pubkey: world.key };
+    let compare = |theirs: ValidatorRegistration, follows_gas_limit| {
+        let registrations = vec![(world.duty(BeaconRole::ValidatorRegistration), ours)];
+        let sheet = world.sheet(Plan { registrations, follows_gas_limit, ..Plan::default() });
+        let domain = chain().beacon.domain(BeaconDomainType::ApplicationBuilder, Epoch(0));
+        let root = signing_root(theirs.tree_hash_root(), domain);
+        world.judge.compare_statements(
+            &sheet,
+            &BTreeMap::from([((VALIDATOR, DutyRole::ValidatorRegistration), root)]),
+        );
+        world.endings().concat()
+    };
+    let (done, refused) = ("validator_registration done", "validator_registration refused signs_another");
+    let higher = ValidatorRegistration { gas_limit: 60_000_000, ..ours };
+    assert_eq!([compare(ours, false), compare(higher, true), compare(higher, false)], [done, done, refused]);
+    assert_eq!(
+        compare(ValidatorRegistration { fee_recipient: Directory::PAYING_OWNER, ..ours }, true),
+        refused
+    );
+}
+
+#[tokio::test]
+async fn a_block_is_asked_for_only_where_no_validator_of_the_contract_is_near() {
+    let mut world = World::new(0);
+    let stranger = PublicKeyBytes([9; 48]);
+    let duty = |slot| ProposerDuty {
+        public_key: if slot == 12 { world.key } else { stranger },
+        validator_index: VALIDATOR,
+        slot: Slot(slot),
+    };
+    let duties = (8..16).map(duty).collect();
+    let duties = ProposerDuties { dependent_root: Root::ZERO, execution_optimistic: false, duties };
+    world.judge.node.duty_cache.put_proposers(Epoch(1), duties);
+    let is_far = |slot: &u64| {
+        world.slot = Slot(*slot);
+        world.judge.is_far_from_proposals(&world.sheet(Plan::default()))
+    };
+    // The neighbours of 8 and 15 are not known.
+    assert_eq!((8..16).filter(is_far).collect::<Vec<_>>(), [9, 10, 14]);
+}
