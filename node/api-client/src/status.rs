@@ -215,6 +215,26 @@ pub struct BeaconStatus {
 pub struct PeersStatus {
     /// How many have finished the handshake.
     pub connected: usize,
+    /// This node as others list it in `p2p.trusted_peers`: by its host names, and by the addresses in its record.
+    #[serde(default)]
+    pub addresses: Vec<String>,
+    /// Its node record, as others list it in `p2p.bootnodes`.
+    #[serde(default)]
+    pub enr: Option<String>,
+    /// Those of its own `p2p.trusted_peers`.
+    #[serde(default)]
+    pub trusted: Vec<TrustedPeer>,
+}
+
+/// A peer that is always dialled.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct TrustedPeer {
+    /// Its libp2p id.
+    pub id: String,
+    /// Whether it has finished the handshake.
+    pub is_connected: bool,
+    /// Why not; none before the first attempt has ended.
+    pub problem: Option<String>,
 }
 
 /// Validators.

@@ -40,8 +40,8 @@ mod view;
 pub use api_client::{
     Balance, Basis, BeaconNode, BeaconStatus, Clock, Completeness, Doppelganger, Fork, Lag, Operator,
     OperatorStatus, Operators, PeersStatus, RegistrationDifference, RegistryAge, RegistryStatus, Results,
-    Safety, Signer, Snapshot, Stake, StakedValidator, Stakes, Standby, StandbyMachine, Status, Validator,
-    Validators, ValidatorsStatus,
+    Safety, Signer, Snapshot, Stake, StakedValidator, Stakes, Standby, StandbyMachine, Status, TrustedPeer,
+    Validator, Validators, ValidatorsStatus,
 };
 pub use checkpoints::Checkpoints;
 pub use clusters::{Cluster, Clusters, DeclaredFee, LOW_RUNWAY_DAYS};

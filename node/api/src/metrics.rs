@@ -119,6 +119,11 @@ fn register_status(registry: &mut Registry, status: &Status) {
         ),
         ("beacon_head_slot", "The newest head seen", status.beacon.head_slot.unwrap_or(0)),
         ("peers_connected", "Peers that have finished the handshake", count(status.peers.connected)),
+        (
+            "trusted_peers_missing",
+            "Trusted peers that are not connected",
+            count(status.peers.trusted.iter().filter(|peer| !peer.is_connected).count()),
+        ),
         ("validators_mine", "Validators with a share of this operator", count(status.validators.mine)),
         ("shares_ready", "Shares that can sign", count(status.validators.ready)),
         ("observer", "Whether the node only observes", u64::from(status.is_observer)),

@@ -15,6 +15,7 @@ pub mod lifecycle;
 mod lock_wait;
 pub mod logging;
 mod ports;
+pub mod reach;
 mod readiness;
 pub mod rewards;
 pub mod setup;

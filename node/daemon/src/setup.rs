@@ -120,9 +120,16 @@ impl Setup {
         Ok(network::NetworkConfig {
             key: NetworkKey::from_bytes(*self.network_key.to_bytes())?,
             listen: p2p.listen,
+            listen_ipv6: p2p.listen_ipv6,
             tcp_port: p2p.tcp_port,
             udp_port: p2p.udp_port,
-            external_address: p2p.external_address,
+            external_address: p2p.external_address.clone(),
+            external_address_ipv6: p2p.external_address_ipv6.clone(),
+            external_tcp_port: p2p.external_tcp_port,
+            external_udp_port: p2p.external_udp_port,
+            upnp: p2p.upnp.then_some(network::Upnp::LOCAL_NETWORK),
+            trusted_peers: p2p.trusted_peers.clone(),
+            resolver: network::Resolver::system(),
             bootnodes: p2p.bootnodes.clone(),
             peers_file: Some(self.config.data_dir.join(PEERS_FILE)),
             is_temporary: false,
@@ -134,7 +141,8 @@ impl Setup {
     }
 
     /// How to search the network for another copy of this operator. `None` if the guard is off or there is no bootnode: a node that only
-    /// others dial is reached under its own peer id alone.
+    /// others dial is reached under its own peer id alone. Trusted peers do not change that: searches meet only through discovery, so a committee
+    /// that starts at once would search for ever.
     #[must_use]
     pub fn stranger(&self, network: &network::NetworkConfig) -> Option<network::NetworkConfig> {
         let knows_somebody = !self.config.p2p.bootnodes.is_empty() || !self.rules.bootnodes.is_empty();

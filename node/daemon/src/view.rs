@@ -17,7 +17,7 @@ use std::sync::atomic::AtomicU64;
 
 use api::{
     Balance, Clock, Completeness, Doppelganger, Fork, Identity, NodeView, OperatorStatus, Peer, Peers,
-    PeersStatus, Problems, Reason, Reasons, RegistrationDifference, RegistryStatus, Safety, Stake, Status,
+    Problems, Reason, Reasons, RegistrationDifference, RegistryStatus, Safety, Stake, Status,
     VALIDATOR_STATES, Validator, ValidatorsStatus, ViewError,
 };
 use arc_swap::ArcSwapOption;
@@ -34,6 +34,7 @@ use types::{OperatorId, PublicKeyBytes, Slot, SubnetId, ValidatorIndex};
 
 use crate::checkpoints::{self, Checkpoints};
 use crate::keys::network_key::KeyLock;
+use crate::reach;
 use crate::readiness::{self, Registration};
 use crate::tasks::accounting::{Accounting, operator_ids};
 
@@ -230,6 +231,7 @@ impl NodeView for View {
         let is_at_work = conductor.is_some() && known.is_some_and(|known| known.operator().is_some());
         let mut notes = Vec::from_iter(health::slashing_note(&validators));
         notes.extend(self.key_lock.conflict());
+        notes.extend(known.iter().flat_map(|known| reach::notes(&known.network.reach().borrow())));
         notes.extend(self.standby.iter().filter_map(|member| member.status().note));
         notes.extend(readiness::notes(&validators, is_at_work));
         notes.extend(conductor.iter().flat_map(operator::Status::notes).chain(beacon.notes()));
@@ -257,7 +259,7 @@ impl NodeView for View {
             },
             registry,
             beacon: beacon_nodes::status(&beacon, known.map(Known::genesis_validators_root)),
-            peers: PeersStatus { connected: known.map(Known::connected).unwrap_or_default() },
+            peers: known.map(|known| reach::status(&known.network)).unwrap_or_default(),
             validators: ValidatorsStatus {
                 known: status.known_validators,
                 mine: status.own_validators,

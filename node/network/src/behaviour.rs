@@ -15,6 +15,7 @@ use crate::gossip::protocol::Gossip;
 use crate::gossip::router::SharedRouter;
 use crate::handshake::codec::{EnvelopeCodec, PROTOCOL};
 use crate::peers::gate::Gate;
+use crate::peers::trusted::Trusted;
 use crate::rules::WireRules;
 use crate::transport;
 
@@ -22,13 +23,19 @@ use crate::transport;
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(10);
 /// Connections live until one side decides; nothing is closed for being idle.
 const IDLE_TIMEOUT: Duration = Duration::from_secs(365 * 24 * 3600);
+/// Connections of one peer: two that dial each other at once have two for a moment, and a peer that restarted must get in while its old
+/// connections have not timed out yet. Those that are replaced are closed.
+pub(crate) const PER_PEER: u32 = 4;
 /// The protocol version of the Go library; nobody compares it.
 const IDENTIFY_VERSION: &str = "ipfs/0.1.0";
 
 #[derive(NetworkBehaviour)]
 pub(crate) struct Behaviour {
     pub(crate) gate: Gate,
+    /// Trusted peers pass these.
     pub(crate) limits: connection_limits::Behaviour,
+    /// And this one holds for them too.
+    pub(crate) per_peer: connection_limits::Behaviour,
     pub(crate) identify: identify::Behaviour,
     pub(crate) handshake: request_response::Behaviour<EnvelopeCodec>,
     pub(crate) gossip: Gossip,
@@ -41,6 +48,7 @@ pub(crate) struct Parts<'a> {
     pub limits: connection_limits::ConnectionLimits,
     pub drops: Arc<Drops>,
     pub router: SharedRouter,
+    pub trusted: &'a Trusted,
 }
 
 pub(crate) fn swarm(key: Keypair, parts: &Parts<'_>) -> Result<Swarm<Behaviour>, StartError> {
@@ -63,9 +71,14 @@ fn behaviour(key: &Keypair, parts: &Parts<'_>) -> Behaviour {
     let handshake = request_response::Config::default()
         .with_request_timeout(REQUEST_TIMEOUT)
         .with_max_concurrent_streams(4);
+    let mut limits = connection_limits::Behaviour::new(parts.limits.clone());
+    parts.trusted.ids().for_each(|peer| limits.bypass_peer_id(&peer));
+    let per_peer =
+        connection_limits::ConnectionLimits::default().with_max_established_per_peer(Some(PER_PEER));
     Behaviour {
         gate: Gate::new(parts.rules.inbound_capacity, parts.drops.clone()),
-        limits: connection_limits::Behaviour::new(parts.limits.clone()),
+        limits,
+        per_peer: connection_limits::Behaviour::new(per_peer),
         identify: identify::Behaviour::new(identify),
         handshake: request_response::Behaviour::with_codec(
             EnvelopeCodec,

@@ -1,14 +1,17 @@
 //! What the network is started with, and why it may not start.
 
-use std::net::{IpAddr, SocketAddr};
+use std::net::{IpAddr, Ipv6Addr, SocketAddr};
 use std::path::PathBuf;
 use std::time::Duration;
 
 use libp2p::{TransportError, noise};
 use types::SsvFork;
 
+use crate::address::{Host, TrustedPeer};
 use crate::discovery::DiscoveryError;
 use crate::key::{KeyError, NetworkKey};
+use crate::reach::names::Resolver;
+use crate::reach::upnp::Upnp;
 use crate::record::RecordError;
 
 /// The `[p2p]` section, ready to use. Everything that is the network's own is in the rules.
@@ -18,12 +21,26 @@ pub struct NetworkConfig {
     pub key: NetworkKey,
     /// Address to listen on, TCP and UDP.
     pub listen: IpAddr,
+    /// A second one with the same ports, if the first is IPv4.
+    pub listen_ipv6: Option<Ipv6Addr>,
     /// libp2p port; 0 takes any free one.
     pub tcp_port: u16,
     /// discv5 port; 0 takes any free one.
     pub udp_port: u16,
-    /// The address others reach us at; none lets peers vote on it.
-    pub external_address: Option<IpAddr>,
+    /// Where others reach `listen`. Without this and the next, peers vote on our addresses.
+    pub external_address: Option<Host>,
+    /// Where others reach `listen_ipv6`.
+    pub external_address_ipv6: Option<Host>,
+    /// The TCP port at which others reach `listen`, if it is another one.
+    pub external_tcp_port: Option<u16>,
+    /// The same for UDP.
+    pub external_udp_port: Option<u16>,
+    /// Has the router forward the ports of `listen`.
+    pub upnp: Option<Upnp>,
+    /// Peers that are always dialled and never trimmed; [`MAX_TRUSTED`](crate::MAX_TRUSTED) at most.
+    pub trusted_peers: Vec<TrustedPeer>,
+    /// Looks up the host names among all these.
+    pub resolver: Resolver,
     /// Node records to start from, besides those of the rules.
     pub bootnodes: Vec<String>,
     /// Where peers are kept for the next start; none keeps them in memory alone.
@@ -50,12 +67,20 @@ impl NetworkConfig {
     /// The same network with a fresh key and any free ports: a second identity, which peers cannot link to the first by its id.
     #[must_use]
     pub fn under_another_name(&self, fork: SsvFork) -> Self {
+        let own = self.key.peer_id().ok();
         Self {
             key: NetworkKey::generate(),
             listen: self.listen,
+            listen_ipv6: self.listen_ipv6,
             tcp_port: 0,
             udp_port: 0,
-            external_address: self.external_address,
+            external_address: self.external_address.clone(),
+            external_address_ipv6: self.external_address_ipv6.clone(),
+            external_tcp_port: None,
+            external_udp_port: None,
+            upnp: None,
+            trusted_peers: self.trusted_peers.iter().filter(|one| Some(one.peer) != own).cloned().collect(),
+            resolver: self.resolver.clone(),
             bootnodes: self.bootnodes.clone(),
             peers_file: None,
             is_temporary: true,
@@ -73,9 +98,16 @@ impl NetworkConfig {
         Self {
             key: NetworkKey::generate(),
             listen: localhost,
+            listen_ipv6: None,
             tcp_port: 0,
             udp_port: 0,
-            external_address: Some(localhost),
+            external_address: Some(localhost.into()),
+            external_address_ipv6: None,
+            external_tcp_port: None,
+            external_udp_port: None,
+            upnp: None,
+            trusted_peers: Vec::new(),
+            resolver: Resolver::system(),
             bootnodes: Vec::new(),
             peers_file: None,
             is_temporary: false,
@@ -110,7 +142,7 @@ pub enum StartError {
         reason: String,
     },
     /// The TCP port is taken, or the address is not ours.
-    #[error("cannot listen on tcp {address}: {source}; change `p2p.tcp_port` or `p2p.listen`")]
+    #[error("cannot listen on tcp {address}: {source}; change `p2p.tcp_port` or the address in [p2p]")]
     Listen {
         /// The address tried.
         address: SocketAddr,
@@ -118,7 +150,7 @@ pub enum StartError {
         source: std::io::Error,
     },
     /// The address cannot be listened on at all.
-    #[error("cannot listen on tcp {address}: {reason}; change `p2p.listen`")]
+    #[error("cannot listen on tcp {address}: {reason}; change the address in [p2p]")]
     Unsupported {
         /// The address tried.
         address: SocketAddr,

@@ -17,6 +17,7 @@ use tokio::task::{AbortHandle, JoinSet};
 use tokio::time::Instant;
 use tracing::{debug, error, warn};
 
+use crate::reach::sockets;
 use crate::record::{self, RecordDomains};
 use crate::subnets::SubnetBits;
 
@@ -36,7 +37,7 @@ const SOCKET_POLL: Duration = Duration::from_millis(2);
 #[derive(Debug, thiserror::Error)]
 pub enum DiscoveryError {
     /// The UDP port is taken, or the address is not ours.
-    #[error("cannot listen on udp {address}: {source}; change `p2p.udp_port` or `p2p.listen`")]
+    #[error("cannot listen on udp {address}: {source}; change `p2p.udp_port` or the address in [p2p]")]
     Bind {
         /// The address tried.
         address: SocketAddr,
@@ -55,7 +56,8 @@ pub enum DiscoveryError {
 pub(crate) struct DiscoveryOptions {
     pub key: CombinedKey,
     pub record: Enr,
-    pub socket: UdpSocket,
+    /// One, or one of each family.
+    pub sockets: Vec<UdpSocket>,
     pub protocol_id: [u8; 6],
     pub bootnodes: Vec<Enr>,
     /// Off on networks that live on one address: packet filter and one-address limits.
@@ -79,7 +81,7 @@ pub(crate) struct Discovery {
     pace: Pace,
     announcement: Option<AbortHandle>,
     /// Held by discv5 alone: by its tasks and its configuration.
-    socket: Weak<UdpSocket>,
+    sockets: Vec<Weak<UdpSocket>>,
 }
 
 /// What discovery has to say.
@@ -92,24 +94,27 @@ pub(crate) enum Discovered {
     OwnAddress,
 }
 
-/// Binds the UDP socket (port 0: any).
-pub(crate) async fn bind(address: IpAddr, port: u16) -> Result<UdpSocket, DiscoveryError> {
+/// Binds a UDP socket (port 0: any), and gives its port.
+pub(crate) fn bind(address: IpAddr, port: u16) -> Result<(UdpSocket, u16), DiscoveryError> {
     let address = SocketAddr::new(address, port);
-    UdpSocket::bind(address).await.map_err(|source| DiscoveryError::Bind { address, source })
+    let bound =
+        sockets::bind_udp(address).and_then(|socket| socket.local_addr().map(|at| (socket, at.port())));
+    bound.map_err(|source| DiscoveryError::Bind { address, source })
 }
 
 impl Discovery {
     pub(crate) async fn start(options: DiscoveryOptions) -> Result<Self, DiscoveryError> {
-        let DiscoveryOptions { key, record, socket, protocol_id, mut bootnodes, limits, learn_address } =
+        let DiscoveryOptions { key, record, sockets, protocol_id, mut bootnodes, limits, learn_address } =
             options;
         bootnodes.retain(|enr| enr.node_id() != record.node_id());
-        let bootnodes = Bootnodes::new(bootnodes);
-        let socket = Arc::new(socket);
-        let watched = Arc::downgrade(&socket);
-        let (ipv4, ipv6) = match socket.local_addr() {
-            Ok(SocketAddr::V6(_)) => (None, Some(socket)),
-            Ok(SocketAddr::V4(_)) | Err(_) => (Some(socket), None),
-        };
+        let (mut ipv4, mut ipv6, mut watched) = (None, None, Vec::new());
+        for socket in sockets.into_iter().map(Arc::new) {
+            watched.push(Arc::downgrade(&socket));
+            match socket.local_addr() {
+                Ok(SocketAddr::V6(_)) => ipv6 = Some(socket),
+                Ok(SocketAddr::V4(_)) | Err(_) => ipv4 = Some(socket),
+            }
+        }
         let mut builder = ConfigBuilder::new(ListenConfig::FromSockets { ipv4, ipv6 });
         // Whoever speaks the network's protocol may stand in the table: bootnodes need not be operators, and say nothing of `ssv` then. Whom to dial
         // is decided by the record.
@@ -123,6 +128,15 @@ impl Discovery {
         let mut discv5 = Discv5::new(record, key, builder.build()).map_err(DiscoveryError::Configuration)?;
         discv5.start().await.map_err(DiscoveryError::Start)?;
         let events = discv5.event_stream().await.map_err(DiscoveryError::Start)?;
+        let had_some = !bootnodes.is_empty();
+        bootnodes.retain(|enr| can_ask(&discv5, enr));
+        if had_some && bootnodes.is_empty() && !record::is_temporary(&discv5.local_enr()) {
+            warn!(
+                "no bootnode has an address of the family that this node listens on; listen on IPv4 too, or add a \
+                 node that has IPv6 to p2p.bootnodes or p2p.trusted_peers"
+            );
+        }
+        let bootnodes = Bootnodes::new(bootnodes);
         Ok(Self {
             discv5,
             events,
@@ -134,7 +148,7 @@ impl Discovery {
             next_query: Instant::now(),
             pace: Pace::new(),
             announcement: None,
-            socket: watched,
+            sockets: watched,
         })
     }
 
@@ -187,7 +201,9 @@ impl Discovery {
         if let Some(known) = self.discv5.find_enr(&enr.node_id()).filter(|known| known.seq() >= enr.seq()) {
             return known;
         }
-        if let Err(reason) = self.discv5.add_enr(enr.clone()) {
+        if can_ask(&self.discv5, enr)
+            && let Err(reason) = self.discv5.add_enr(enr.clone())
+        {
             debug!(%enr, reason, "node not taken over");
         }
         enr.clone()
@@ -252,6 +268,13 @@ impl Discovery {
         self.hurry();
     }
 
+    /// Writes another address of ours into the record, and tells known nodes if they may know of us.
+    pub(crate) fn move_to(&mut self, udp: SocketAddr) {
+        if self.discv5.update_local_enr_socket(udp, false) && self.begun {
+            self.announce();
+        }
+    }
+
     /// Pings known nodes: the ping carries the new sequence number, and they fetch the record.
     fn announce(&mut self) {
         if let Some(earlier) = self.announcement.take() {
@@ -274,9 +297,9 @@ impl Discovery {
         self.announcement = Some(task.abort_handle());
     }
 
-    /// Ends discovery and waits, for at most a second, until its socket is closed. False if it is not.
+    /// Ends discovery and waits, for at most a second, until its sockets are closed. False if they are not.
     pub(crate) async fn shutdown(self) -> bool {
-        let Self { mut discv5, mut query, mut bootnodes, announcement, socket, .. } = self;
+        let Self { mut discv5, mut query, mut bootnodes, announcement, sockets, .. } = self;
         if let Some(announcement) = announcement {
             announcement.abort();
         }
@@ -287,7 +310,7 @@ impl Discovery {
         drop(discv5);
         // discv5 does not say when its tasks have ended; the socket does.
         let closed = async {
-            while socket.strong_count() > 0 {
+            while sockets.iter().any(|socket| socket.strong_count() > 0) {
                 tokio::time::sleep(SOCKET_POLL).await;
             }
         };
@@ -297,6 +320,11 @@ impl Discovery {
         }
         is_closed
     }
+}
+
+/// Whether the node has a UDP address in a family of ours. The library logs an error at each attempt with one that has not.
+fn can_ask(discv5: &Discv5, enr: &Enr) -> bool {
+    discv5.ip_mode().get_contactable_addr(enr).is_some()
 }
 
 fn translate(event: Event) -> Option<Discovered> {
@@ -341,13 +369,13 @@ mod tests {
     }
 
     async fn start_as(bootnodes: Vec<Enr>, record: impl FnOnce(u16, &CombinedKey) -> Enr) -> Discovery {
-        let socket = bind(LOCALHOST.into(), 0).await.unwrap();
+        let (socket, port) = bind(LOCALHOST.into(), 0).unwrap();
         let key = NetworkKey::generate().enr_key().unwrap();
-        let record = record(socket.local_addr().unwrap().port(), &key);
+        let record = record(port, &key);
         let options = DiscoveryOptions {
             key,
             record,
-            socket,
+            sockets: vec![socket],
             protocol_id: *b"ssvdv5",
             bootnodes,
             limits: false,
@@ -374,9 +402,9 @@ mod tests {
 
     #[tokio::test(flavor = "multi_thread")]
     async fn bootnodes_are_silent_only_if_none_answers() {
-        let (up, mute) = (start(Vec::new()).await, bind(LOCALHOST.into(), 0).await.unwrap());
+        let (up, (_mute, port)) = (start(Vec::new()).await, bind(LOCALHOST.into(), 0).unwrap());
         let key = CombinedKey::generate_secp256k1();
-        let down = Enr::builder().ip4(LOCALHOST).udp4(mute.local_addr().unwrap().port()).build(&key).unwrap();
+        let down = Enr::builder().ip4(LOCALHOST).udp4(port).build(&key).unwrap();
         for (bootnodes, are_silent) in [(vec![down.clone()], true), (vec![down, up.record()], false)] {
             let mut discovery = start(bootnodes).await;
             discovery.finish_query(Vec::new());

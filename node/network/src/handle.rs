@@ -14,6 +14,7 @@ use crate::event::{Receipt, Urgency, Verdict};
 use crate::gossip::params::MAX_PUBLISH_BYTES;
 use crate::gossip::rate::CommitteeLoad;
 use crate::peers::table::PeerRecord;
+use crate::reach::Reach;
 use crate::record;
 use crate::subnets::SubnetBits;
 use crate::topic::Topic;
@@ -111,6 +112,7 @@ pub struct NetworkHandle {
     pub(crate) runtime: tokio::runtime::Handle,
     pub(crate) record: watch::Receiver<String>,
     pub(crate) connected: watch::Receiver<usize>,
+    pub(crate) reach: watch::Receiver<Reach>,
     pub(crate) drops: Arc<Drops>,
 }
 
@@ -284,6 +286,12 @@ impl NetworkHandle {
         self.connected.clone()
     }
 
+    /// Our addresses and how the trusted peers stand; can be waited on.
+    #[must_use]
+    pub fn reach(&self) -> watch::Receiver<Reach> {
+        self.reach.clone()
+    }
+
     /// What was dropped, by reason; can be waited on.
     #[must_use]
     pub fn drops(&self) -> watch::Receiver<DropCounts> {
@@ -344,6 +352,7 @@ mod tests {
             runtime: tokio::runtime::Handle::current(),
             record: watch::channel(String::new()).1,
             connected: watch::channel(0).1,
+            reach: watch::channel(Reach::default()).1,
             drops: Arc::default(),
         };
         (handle, published, commanded, Topic { fork: SsvFork::Alan, subnet: SubnetId::new(114).unwrap() })

@@ -7,9 +7,10 @@
 //! and keeps the score.
 //!
 //! Reading order: [`Network`] and its configuration, the handle and the events; `service`, its task, on a thread of its own; `gossip`, `handshake`,
-//! `peers`, `discovery` and `record`, the parts it is made of. Where the wire differs from the Go node:
+//! `peers`, `discovery`, `reach` and `record`, the parts it is made of. Where the wire differs from the Go node:
 //! `node/decisions/0015-gossip-wire.md`.
 
+mod address;
 mod behaviour;
 mod config;
 mod discovery;
@@ -21,6 +22,7 @@ mod handshake;
 mod key;
 mod meter;
 mod peers;
+mod reach;
 mod record;
 mod rules;
 mod service;
@@ -34,6 +36,7 @@ mod transport;
 
 pub use libp2p::{Multiaddr, PeerId};
 
+pub use address::{AddressError, Family, Host, MAX_TRUSTED, Place, TrustedPeer, is_private};
 pub use config::{BARRED, NetworkConfig, StartError};
 pub use discovery::DiscoveryError;
 pub use drops::{DropCounts, DropReason};
@@ -47,6 +50,9 @@ pub use handle::{
 pub use key::{KeyError, NetworkKey};
 pub use meter::Transferred;
 pub use peers::table::{Direction, DisconnectReason, PeerRecord, PeerState};
+pub use reach::names::Resolver;
+pub use reach::upnp::Upnp;
+pub use reach::{Reach, TrustedStatus};
 pub use record::{RecordContent, RecordDomains, RecordError};
 pub use start::Network;
 pub use subnets::{SubnetBits, SubnetBitsError};

@@ -7,7 +7,7 @@
 //! Source: ssv `network/records/entries.go`.
 //! Our own addition is `tmp` (true), in the record of a name that is used for one search alone; other clients ignore it.
 
-use std::net::IpAddr;
+use std::net::{IpAddr, SocketAddr};
 
 use discv5::Enr;
 use enr::{CombinedKey, CombinedPublicKey, EnrPublicKey};
@@ -16,6 +16,7 @@ use libp2p::multiaddr::Protocol;
 use libp2p::{Multiaddr, PeerId};
 use types::DomainType;
 
+use crate::address::{Family, Host};
 use crate::key::{KeyError, NetworkKey};
 use crate::subnets::SubnetBits;
 
@@ -79,21 +80,49 @@ impl RecordContent {
     }
 
     pub(crate) fn build(&self, key: &CombinedKey) -> Result<Enr, RecordError> {
-        let mut builder = Enr::builder();
-        builder.seq(self.sequence);
-        match self.address {
-            Some(IpAddr::V4(ip)) => builder.ip4(ip).udp4(self.udp_port).tcp4(self.tcp_port),
-            Some(IpAddr::V6(ip)) => builder.ip6(ip).udp6(self.udp_port).tcp6(self.tcp_port),
-            None => builder.udp4(self.udp_port).tcp4(self.tcp_port),
-        };
-        builder
-            .add_value(SSV, &true)
-            .add_value(DOMAIN, &self.domains.current.0)
-            .add_value(NEXT_DOMAIN, &self.domains.next.0)
-            .add_value(SUBNETS, &self.subnets.to_wire())
-            .build(key)
-            .map_err(RecordError::Build)
+        let Self { address, tcp_port, udp_port, domains, subnets, sequence } = *self;
+        let family = address.map_or(Family::V4, Family::of);
+        let endpoint = Endpoint { family, host: address.map(Host::Ip), tcp_port, udp_port };
+        build(key, &[endpoint], domains, subnets, sequence)
     }
+}
+
+/// Where others reach us in one family.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct Endpoint {
+    pub family: Family,
+    /// None if peers or the router shall tell it.
+    pub host: Option<Host>,
+    pub tcp_port: u16,
+    pub udp_port: u16,
+}
+
+/// Our record. It has the ports of an address that is not known yet, too: whoever learns the address does not know the TCP port.
+pub(crate) fn build(
+    key: &CombinedKey,
+    endpoints: &[Endpoint],
+    domains: RecordDomains,
+    subnets: SubnetBits,
+    sequence: u64,
+) -> Result<Enr, RecordError> {
+    let mut builder = Enr::builder();
+    builder.seq(sequence);
+    for endpoint in endpoints {
+        match endpoint.family {
+            Family::V4 => builder.udp4(endpoint.udp_port).tcp4(endpoint.tcp_port),
+            Family::V6 => builder.udp6(endpoint.udp_port).tcp6(endpoint.tcp_port),
+        };
+        if let Some(ip) = endpoint.host.as_ref().and_then(Host::ip) {
+            builder.ip(ip);
+        }
+    }
+    builder
+        .add_value(SSV, &true)
+        .add_value(DOMAIN, &domains.current.0)
+        .add_value(NEXT_DOMAIN, &domains.next.0)
+        .add_value(SUBNETS, &subnets.to_wire())
+        .build(key)
+        .map_err(RecordError::Build)
 }
 
 /// The protocol's entries of somebody's record.
@@ -140,14 +169,18 @@ pub(crate) fn peer_id(enr: &Enr) -> Option<PeerId> {
     }
 }
 
-/// Where to dial: `/ip4|ip6/<ip>/tcp/<port>`; none without an address or TCP port.
-pub(crate) fn tcp_address(enr: &Enr) -> Option<Multiaddr> {
-    let (ip, port) = match (enr.tcp4_socket(), enr.tcp6_socket()) {
-        (Some(socket), _) => (IpAddr::from(*socket.ip()), socket.port()),
-        (None, Some(socket)) => (IpAddr::from(*socket.ip()), socket.port()),
-        (None, None) => return None,
-    };
-    Some(tcp_multiaddr(ip, port))
+/// Where a node listens, IPv4 first. Without `tcp6` the port of `tcp` holds for both (EIP-778), which is all that the Go node writes.
+pub(crate) fn tcp_sockets(enr: &Enr) -> impl Iterator<Item = SocketAddr> + use<> {
+    let v4 = enr.ip4().zip(enr.tcp4()).map(SocketAddr::from);
+    let v6 = enr.ip6().zip(enr.tcp6().or_else(|| enr.tcp4())).map(SocketAddr::from);
+    v4.into_iter().chain(v6)
+}
+
+/// Where to dial, as `/ip4|ip6/<ip>/tcp/<port>`, beginning with this family.
+pub(crate) fn tcp_addresses(enr: &Enr, first: Family) -> Vec<Multiaddr> {
+    let mut sockets: Vec<_> = tcp_sockets(enr).collect();
+    sockets.sort_by_key(|socket| Family::of(socket.ip()) != first);
+    sockets.into_iter().map(|socket| tcp_multiaddr(socket.ip(), socket.port())).collect()
 }
 
 pub(crate) fn tcp_multiaddr(ip: IpAddr, port: u16) -> Multiaddr {
@@ -190,8 +223,32 @@ mod tests {
         );
         assert_eq!(peer_id(&enr), Some(key.peer_id().unwrap()));
         assert_eq!(enr.node_id().raw(), key.node_id().unwrap());
-        assert_eq!(tcp_address(&enr).unwrap().to_string(), "/ip4/127.0.0.1/tcp/13001");
+        assert_eq!(tcp_addresses(&enr, Family::V6)[0].to_string(), "/ip4/127.0.0.1/tcp/13001");
         assert!(enr.size() < 300);
+    }
+
+    #[test]
+    fn both_families_fit_into_a_record_and_the_own_is_dialled_first() {
+        let endpoints = ["203.0.113.7", "2001:db8::7"].map(|text| {
+            let ip: IpAddr = text.parse().unwrap();
+            Endpoint { family: Family::of(ip), host: Some(ip.into()), tcp_port: 13001, udp_port: 12001 }
+        });
+        let key = CombinedKey::generate_secp256k1();
+        let mut enr = build(&key, &endpoints, content().domains, content().subnets, u64::MAX / 2).unwrap();
+        enr.insert(TEMPORARY, &true, &key).unwrap();
+        assert_eq!(enr.udp4_socket().unwrap().to_string(), "203.0.113.7:12001");
+        assert_eq!(enr.udp6_socket().unwrap().to_string(), "[2001:db8::7]:12001");
+        let [v4, v6] = ["/ip4/203.0.113.7/tcp/13001", "/ip6/2001:db8::7/tcp/13001"]
+            .map(|text| text.parse::<Multiaddr>().unwrap());
+        assert_eq!(tcp_addresses(&enr, Family::V4), [v4.clone(), v6.clone()]);
+        assert_eq!(tcp_addresses(&enr, Family::V6), [v6, v4]);
+    }
+
+    #[test]
+    fn the_go_nodes_one_tcp_port_holds_for_its_ipv6_address() {
+        let key = CombinedKey::generate_secp256k1();
+        let enr = Enr::builder().ip6(std::net::Ipv6Addr::LOCALHOST).tcp4(13001).build(&key).unwrap();
+        assert_eq!(tcp_addresses(&enr, Family::V4)[0].to_string(), "/ip6/::1/tcp/13001");
     }
 
     /// The first bootnode of the main network (ssv `networkconfig`): no domain, no subnets, but `ssv`.
@@ -233,6 +290,6 @@ mod tests {
         assert_eq!(entries(&short), Entries { ssv: false, domain: None, next_domain: None, subnets: None });
         let long = Enr::builder().add_value(DOMAIN, &[0_u8, 0, 4, 2, 9]).build(&key).unwrap();
         assert_eq!(entries(&long).domain, Some(DomainType([0, 0, 4, 2])));
-        assert_eq!(tcp_address(&long), None);
+        assert_eq!(tcp_addresses(&long, Family::V4), []);
     }
 }

@@ -1,30 +1,37 @@
 //! The start: listen, write our record, start discovery, spawn the task.
 
-use std::net::SocketAddr;
+use std::net::{IpAddr, SocketAddr};
 use std::sync::Arc;
-use std::time::{SystemTime, UNIX_EPOCH};
+use std::time::{Instant, SystemTime, UNIX_EPOCH};
 
 use discv5::Enr;
 use futures::StreamExt;
+use igd_next::PortMappingProtocol;
 use libp2p::multiaddr::Protocol;
 use libp2p::swarm::SwarmEvent;
 use libp2p::{Multiaddr, Swarm, TransportError};
+use tokio::net::UdpSocket;
 use tokio::sync::{mpsc, oneshot, watch};
 use tracing::info;
 use types::NetworkRules;
 
+use crate::address::{Family, Host};
 use crate::behaviour::{self, Behaviour};
 use crate::config::{NetworkConfig, StartError};
-use crate::discovery::{self, Discovery, DiscoveryError, DiscoveryOptions};
+use crate::discovery::{self, Discovery, DiscoveryOptions};
 use crate::drops::Drops;
 use crate::event::NetworkEvent;
 use crate::gossip::router::{Router, SharedRouter};
 use crate::handle::{COMMAND_QUEUE, EVENT_QUEUE, NetworkHandle, PUBLISH_QUEUE};
 use crate::peers::file::PeersFile;
 use crate::peers::kept::KeptPeers;
-use crate::record::{self, RecordContent, RecordDomains, RecordError, tcp_multiaddr};
+use crate::peers::trusted::Trusted;
+use crate::reach::names::Names;
+use crate::reach::upnp::{Forwarding, Mapping};
+use crate::reach::{Reach, sockets};
+use crate::record::{self, Endpoint, RecordDomains, RecordError, tcp_multiaddr};
 use crate::rules::WireRules;
-use crate::service::{Identity, Parts, Ports, Service, limits};
+use crate::service::{Identity, Outside, Parts, Ports, Service, limits};
 use crate::subnets::SubnetBits;
 
 /// The network of operators.
@@ -49,6 +56,8 @@ impl Network {
         let (file, kept) = kept_peers(&config, &rules).await;
         let (events, event_queue) = mpsc::channel(EVENT_QUEUE);
         let router = SharedRouter::new(Router::new(peer_id, &rules, events.clone(), drops.clone()));
+        let trusted = Trusted::new(&config.trusted_peers, peer_id, Instant::now());
+        router.lock().trusted = trusted.ids().collect();
 
         let mut swarm = behaviour::swarm(
             key.clone(),
@@ -58,13 +67,21 @@ impl Network {
                 limits: limits(config.max_peers, rules.inbound_capacity.is_some()),
                 drops: drops.clone(),
                 router: router.clone(),
+                trusted: &trusted,
             },
         )?;
-        let tcp_port = listen(&mut swarm, SocketAddr::new(config.listen, config.tcp_port)).await?;
-        let discovery = discover(&config, &rules, domains, tcp_port, &bootnodes).await?;
-        if let Some(address) = config.external_address {
-            swarm.add_external_address(tcp_multiaddr(address, tcp_port));
+        let first = Listening::on(config.listen, &config, &mut swarm).await?;
+        let endpoint = first_endpoint(&config, &first);
+        let (tcp_port, wanted) = (first.tcp_port, mappings(&endpoint, &first));
+        let (mut endpoints, mut sockets) = (vec![endpoint], vec![first.socket]);
+        if let Some(ip) = config.listen_ipv6 {
+            let second = Listening::on(ip.into(), &config, &mut swarm).await?;
+            endpoints.push(second_endpoint(&config, &second));
+            sockets.push(second.socket);
         }
+        let discovery = discover(&config, &rules, domains, &endpoints, sockets, &bootnodes).await?;
+        // On the caller's runtime: reading what a router says must not hold up gossip.
+        let forwarding = config.upnp.map(|upnp| Forwarding::start(upnp, config.listen, wanted));
 
         let record = discovery.record().to_base64();
         info!(%peer_id, %tcp_port, enr = %record, "the network is up");
@@ -73,6 +90,7 @@ impl Network {
         let (accepted, accepted_queue) = mpsc::channel(COMMAND_QUEUE);
         let (record, known_record) = watch::channel(record);
         let (connected, known_connected) = watch::channel(0);
+        let (reach, known_reach) = watch::channel(Reach::default());
         let mut service = Service::new(Parts {
             swarm,
             router,
@@ -86,15 +104,22 @@ impl Network {
                 events,
                 record,
                 connected,
+                reach,
             },
             drops: drops.clone(),
             kept,
             file,
+            trusted,
+            names: Names::new(config.resolver),
+            outside: Outside::new(endpoints, forwarding),
+            family: Family::of(config.listen),
+            is_temporary: config.is_temporary,
             max_peers: config.max_peers,
             barred_for: config.barred_for,
         });
         service.dial_bootnodes(&bootnodes);
         service.meet_kept();
+        service.tell_reach();
         let runtime = run_apart(Box::new(service)).await.map_err(StartError::Thread)?;
         let handle = NetworkHandle {
             peer_id,
@@ -105,6 +130,7 @@ impl Network {
             runtime,
             record: known_record,
             connected: known_connected,
+            reach: known_reach,
             drops,
         };
         Ok((handle, event_queue))
@@ -152,20 +178,42 @@ async fn kept_peers(config: &NetworkConfig, rules: &WireRules) -> (Option<PeersF
     (Some(file), KeptPeers::new(kept))
 }
 
+/// The sockets of one address.
+struct Listening {
+    ip: IpAddr,
+    tcp_port: u16,
+    udp_port: u16,
+    socket: UdpSocket,
+}
+
+impl Listening {
+    async fn on(
+        ip: IpAddr,
+        config: &NetworkConfig,
+        swarm: &mut Swarm<Behaviour>,
+    ) -> Result<Self, StartError> {
+        let tcp_port = listen(swarm, SocketAddr::new(ip, config.tcp_port)).await?;
+        let (socket, udp_port) = discovery::bind(ip, config.udp_port)?;
+        Ok(Self { ip, tcp_port, udp_port, socket })
+    }
+}
+
 /// Listens on TCP and gives the port.
 async fn listen(swarm: &mut Swarm<Behaviour>, address: SocketAddr) -> Result<u16, StartError> {
-    // libp2p shares a listening port with whoever else shares it (SO_REUSEPORT): a second node on the same port would take
-    // half of the first one's connections. A plain bind tells.
-    let probe =
-        std::net::TcpListener::bind(address).map_err(|source| StartError::Listen { address, source })?;
-    drop(probe);
-    swarm.listen_on(tcp_multiaddr(address.ip(), address.port())).map_err(|error| match error {
-        TransportError::Other(source) => StartError::Listen { address, source },
-        reason @ TransportError::MultiaddrNotSupported(_) => StartError::Unsupported { address, reason },
-    })?;
+    sockets::probe_tcp(address).map_err(|source| StartError::Listen { address, source })?;
+    let listener =
+        swarm.listen_on(tcp_multiaddr(address.ip(), address.port())).map_err(|error| match error {
+            TransportError::Other(source) => StartError::Listen { address, source },
+            reason @ TransportError::MultiaddrNotSupported(_) => StartError::Unsupported { address, reason },
+        })?;
+    // No event comes while no interface has an address of the family, and waiting would swallow those of peers that dial us already.
+    if address.port() != 0 {
+        return Ok(address.port());
+    }
     loop {
         let event = swarm.select_next_some().await;
-        if let SwarmEvent::NewListenAddr { address, .. } = &event
+        if let SwarmEvent::NewListenAddr { listener_id, address } = &event
+            && *listener_id == listener
             && let Some(port) = tcp_port(address)
         {
             return Ok(port);
@@ -180,39 +228,61 @@ fn tcp_port(address: &Multiaddr) -> Option<u16> {
     address.iter().find_map(|part| if let Protocol::Tcp(port) = part { Some(port) } else { None })
 }
 
+/// Whether peers' votes say where we are. The library counts them for both families or for none.
+const fn learns_address(config: &NetworkConfig) -> bool {
+    config.external_address.is_none() && config.external_address_ipv6.is_none()
+}
+
+/// What our record says of the first address.
+fn first_endpoint(config: &NetworkConfig, listening: &Listening) -> Endpoint {
+    let host = config.external_address.clone();
+    Endpoint {
+        family: Family::of(host.as_ref().and_then(Host::ip).unwrap_or(listening.ip)),
+        host,
+        tcp_port: config.external_tcp_port.unwrap_or(listening.tcp_port),
+        udp_port: config.external_udp_port.unwrap_or(listening.udp_port),
+    }
+}
+
+/// The same of the second one. IPv6 has no NAT as a rule, so it is reached where it listens.
+fn second_endpoint(config: &NetworkConfig, listening: &Listening) -> Endpoint {
+    let own = Some(listening.ip).filter(|ip| !ip.is_unspecified()).map(Host::Ip);
+    Endpoint {
+        family: Family::V6,
+        host: config.external_address_ipv6.clone().or(own),
+        tcp_port: listening.tcp_port,
+        udp_port: listening.udp_port,
+    }
+}
+
+fn mappings(outer: &Endpoint, inner: &Listening) -> [Mapping; 2] {
+    [
+        Mapping { protocol: PortMappingProtocol::TCP, outer: outer.tcp_port, inner: inner.tcp_port },
+        Mapping { protocol: PortMappingProtocol::UDP, outer: outer.udp_port, inner: inner.udp_port },
+    ]
+}
+
 async fn discover(
     config: &NetworkConfig,
     rules: &WireRules,
     domains: RecordDomains,
-    tcp_port: u16,
+    endpoints: &[Endpoint],
+    sockets: Vec<UdpSocket>,
     bootnodes: &[Enr],
 ) -> Result<Discovery, StartError> {
-    let socket = discovery::bind(config.listen, config.udp_port).await?;
-    let local = socket.local_addr().map_err(|source| DiscoveryError::Bind {
-        address: SocketAddr::new(config.listen, config.udp_port),
-        source,
-    })?;
     let key = config.key.enr_key()?;
-    let mut record = RecordContent {
-        address: config.external_address,
-        tcp_port,
-        udp_port: local.port(),
-        domains,
-        subnets: SubnetBits::default(),
-        sequence: sequence(),
-    }
-    .build(&key)?;
+    let mut record = record::build(&key, endpoints, domains, SubnetBits::default(), sequence())?;
     if config.is_temporary {
         record.insert(record::TEMPORARY, &true, &key).map_err(RecordError::Build)?;
     }
     let options = DiscoveryOptions {
         key,
         record,
-        socket,
+        sockets,
         protocol_id: rules.protocol_id,
         bootnodes: bootnodes.to_vec(),
         limits: rules.inbound_capacity.is_some(),
-        learn_address: config.external_address.is_none(),
+        learn_address: learns_address(config),
     };
     Ok(Discovery::start(options).await?)
 }
@@ -229,7 +299,7 @@ mod tests {
 
     #[test]
     fn a_bad_bootnode_is_named_by_its_place() {
-        let good = RecordContent {
+        let good = record::RecordContent {
             address: None,
             tcp_port: 1,
             udp_port: 2,

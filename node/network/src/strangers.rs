@@ -55,7 +55,8 @@ pub struct ReadRecord {
 pub fn record(text: &str) -> Option<ReadRecord> {
     let enr: discv5::Enr = text.parse().ok()?;
     let record::Entries { ssv, domain, subnets, .. } = record::entries(&enr);
-    let (peer, address) = (record::peer_id(&enr), record::tcp_address(&enr));
+    let (peer, address) =
+        (record::peer_id(&enr), record::tcp_addresses(&enr, crate::Family::V4).into_iter().next());
     Some(ReadRecord { ssv, domain, subnets, peer, address })
 }
 

@@ -103,7 +103,7 @@ impl Arguments {
             listen,
             tcp_port: self.parse("tcp")?,
             udp_port: self.parse("udp")?,
-            external_address: Some(listen),
+            external_address: Some(listen.into()),
             bootnodes: self.bootnodes.clone(),
             ..NetworkConfig::loopback()
         })

@@ -108,6 +108,9 @@ pub async fn run(loaded: Loaded, out: Output) -> anyhow::Result<()> {
     }
     checks.push(Finding::of("data folder", data_folder(&config.data_dir)));
     checks.extend(ports(config));
+    for (what, found) in reach(config).await {
+        checks.push(Finding::good(what, found.unwrap_or_else(|why| format!("warning: {why}"))));
+    }
     let worst = checks.iter().map(|finding| finding.exit).max_by_key(|exit| exit.code()).unwrap_or(Exit::Ok);
     let report = Report { ok: worst == Exit::Ok, config: loaded.rows, checks };
     out.result(&report, &report)?;
@@ -175,6 +178,13 @@ pub(super) fn data_folder(path: &Path) -> anyhow::Result<String> {
     Ok(if path.is_dir() { "there".into() } else { "absent; will be created at the first start".into() })
 }
 
+/// Host names, trusted peers and the router.
+pub(super) async fn reach(config: &NodeConfig) -> Vec<daemon::reach::Probed> {
+    let p2p = &config.p2p;
+    let own = || network_key::read(&p2p.key_file, Output::new(false)).ok()?.peer_id().ok();
+    daemon::reach::probe(p2p, if p2p.trusted_peers.is_empty() { None } else { own() }).await
+}
+
 pub(super) fn ports(config: &NodeConfig) -> Vec<Finding> {
     let taken = |what, key: &str, address: SocketAddr, result: std::io::Result<()>| match result {
         Ok(()) => Finding::good(what, format!("{address} is free")),
@@ -194,6 +204,11 @@ pub(super) fn ports(config: &NodeConfig) -> Vec<Finding> {
         taken("p2p udp port", "p2p.udp_port", udp, UdpSocket::bind(udp).map(drop)),
         taken("api port", "api.port", api, TcpListener::bind(api).map(drop)),
     ];
+    if let Some(ip) = config.p2p.listen_ipv6 {
+        let (tcp, udp) = (SocketAddr::from((ip, tcp.port())), SocketAddr::from((ip, udp.port())));
+        findings.push(taken("p2p IPv6 tcp", "p2p.listen_ipv6", tcp, TcpListener::bind(tcp).map(drop)));
+        findings.push(taken("p2p IPv6 udp", "p2p.listen_ipv6", udp, UdpSocket::bind(udp).map(drop)));
+    }
     if let Some(metrics) = config.metrics.address() {
         findings.push(taken("metrics port", "metrics.port", metrics, TcpListener::bind(metrics).map(drop)));
     }

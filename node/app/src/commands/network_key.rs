@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use clap::{Args, Subcommand};
 use common::networks::by_name_or_file;
 use daemon::keys::network_key::{create, read};
-use network::{RecordContent, SubnetBits};
+use network::{Place, RecordContent, SubnetBits, TrustedPeer};
 use serde::Serialize;
 use types::Epoch;
 
@@ -72,6 +72,8 @@ struct Made<'a> {
 struct Shown {
     peer_id: String,
     enr: String,
+    /// For the `p2p.trusted_peers` of others.
+    address: String,
 }
 
 /// Runs the command.
@@ -100,6 +102,12 @@ fn show(args: &ShowArgs, out: Output) -> anyhow::Result<()> {
         subnets: SubnetBits::default(),
         sequence: 1,
     };
-    let shown = Shown { peer_id: key.peer_id()?.to_base58(), enr: content.sign(&key)? };
-    out.result(&shown, format_args!("peer id  {}\nrecord   {}", shown.peer_id, shown.enr))
+    let (peer, place) =
+        (key.peer_id()?, Place { host: args.address.into(), family: None, port: args.tcp_port });
+    let address = TrustedPeer { peer, place: Some(place) }.to_string();
+    let shown = Shown { peer_id: peer.to_base58(), enr: content.sign(&key)?, address };
+    out.result(
+        &shown,
+        format_args!("peer id  {}\nrecord   {}\naddress  {}", shown.peer_id, shown.enr, shown.address),
+    )
 }

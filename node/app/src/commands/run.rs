@@ -108,8 +108,8 @@ pub struct RunArgs {
     /// Port for discovery
     #[arg(long, value_name = "N", help_heading = "Settings")]
     pub p2p_udp_port: Option<String>,
-    /// Address told to other operators
-    #[arg(long, value_name = "IP", help_heading = "Settings")]
+    /// Address or host name told to other operators
+    #[arg(long, value_name = "IP|NAME", help_heading = "Settings")]
     pub p2p_external_address: Option<String>,
     /// Port of the HTTP interface
     #[arg(long, value_name = "N", help_heading = "Settings")]

@@ -167,7 +167,13 @@ impl fmt::Display for StatusText<'_> {
         self.0.signer.iter().try_for_each(|signer| write_signer(f, signer))?;
         self.0.standby.iter().try_for_each(|standby| write_standby(f, standby))?;
         writeln!(f, "slot        {slot}, beacon head {}", number(beacon.head_slot))?;
-        writeln!(f, "peers       {}", peers.connected)?;
+        write!(f, "peers       {}", peers.connected)?;
+        if !peers.trusted.is_empty() {
+            let there = peers.trusted.iter().filter(|peer| peer.is_connected).count();
+            write!(f, ", {there} of {} trusted", peers.trusted.len())?;
+        }
+        writeln!(f)?;
+        peers.addresses.iter().try_for_each(|address| writeln!(f, "address     {address}"))?;
         writeln!(f, "validators  {}", ValidatorsText(validators))?;
         writeln!(
             f,

@@ -88,7 +88,11 @@ fn a_network_key_gives_a_peer_id_and_a_record() {
     assert_eq!(shown["peer_id"], made["peer_id"]);
     assert!(shown["peer_id"].as_str().unwrap().starts_with("16Uiu2HA"));
     assert!(shown["enr"].as_str().unwrap().starts_with("enr:-"));
-    assert_eq!(shown.as_object().unwrap().len(), 2);
+    assert_eq!(
+        shown["address"],
+        format!("/ip4/127.0.0.1/tcp/13001/p2p/{}", made["peer_id"].as_str().unwrap())
+    );
+    assert_eq!(shown.as_object().unwrap().len(), 3);
 
     let unknown = place.run(&[&show[..], &["mainet"]].concat());
     assert_eq!(unknown.code, 2);

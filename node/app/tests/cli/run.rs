@@ -79,6 +79,30 @@ fn the_check_shows_values_with_sources_and_looks_at_everything() {
 }
 
 #[test]
+fn the_check_resolves_the_own_name_and_knocks_at_the_other_trusted_peers() {
+    let place = place(&node::start());
+    let [own, other] = ["network.key", "other.key"].map(|file| {
+        place.json(&["network", "key", "new", "--out", file])["peer_id"].as_str().unwrap().to_owned()
+    });
+    let open = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
+    let config = std::fs::read_to_string(place.path("capstan.toml")).unwrap();
+    let here = config.split("listen = \"").nth(1).unwrap().split('"').next().unwrap();
+    let trusted = [
+        format!("/ip4/{here}/tcp/23001/p2p/{own}"),
+        format!("/dns4/localhost/tcp/{}/p2p/{other}", open.local_addr().unwrap().port()),
+        format!("/ip4/{here}/tcp/23002/p2p/{other}"),
+    ];
+    let lines = format!("[p2p]\nexternal_address = 'localhost'\ntrusted_peers = {trusted:?}");
+    place.write("capstan.toml", &config.replace("[p2p]", &lines), 0o644);
+    let (_, report) = check(&place, &[]);
+    assert_eq!(finding(&report, "external address")["detail"], "localhost is 127.0.0.1");
+    let knocked = report["checks"].as_array().unwrap().iter().filter(|one| one["what"] == "trusted peer");
+    let details: Vec<_> = knocked.map(|one| one["detail"].as_str().unwrap()).collect();
+    assert!(details.len() == 2 && details[0].ends_with("the port is open"), "{details:?}");
+    assert!(details[1].starts_with("warning: ") && details[1].contains("refused"), "{details:?}");
+}
+
+#[test]
 fn the_check_names_the_cause_once_and_then_the_remedy() {
     let (_, report) = check(&place(&node::start()), &[]);
     let detail = finding(&report, "execution client")["detail"].as_str().unwrap();

@@ -6,6 +6,7 @@ use std::path::{Path, PathBuf};
 use api_client::checkpoints::Source;
 use common::urls;
 use config::{Value, ValueKind};
+use network::{Host, TrustedPeer};
 use serde::Serialize;
 use url::Url;
 
@@ -163,15 +164,12 @@ fn read(key: &Key, value: &Value, base: &Path) -> Result<(String, ValueKind), Fa
                 Err(Fault::Record { position })
             }
         }),
-        Kind::Text | Kind::Word(_) | Kind::Path | Kind::Number(..) | Kind::Ip => {
-            let text = read_one(key, value, base).map_err(|fault| {
-                if let Fault::Ip { text } = &fault
-                    && key.path == "p2p.external_address"
-                {
-                    return Fault::ExternalName { text: text.clone() };
-                }
-                fault
-            })?;
+        Kind::Peers => read_list(&items()?, |position, item| match item.parse::<TrustedPeer>() {
+            Ok(peer) => Ok((peer.to_string(), peer.to_string())),
+            Err(why) => Err(Fault::Peer { position, why }),
+        }),
+        Kind::Text | Kind::Word(_) | Kind::Path | Kind::Number(..) | Kind::Ip | Kind::Host => {
+            let text = read_one(key, value, base)?;
             // These are printed in the table of settings and in errors.
             let takes_no_url = key.kind == Kind::Path
                 || matches!(key.path, "network.name" | "log.level" | "checkpoint.digest");
@@ -209,6 +207,7 @@ fn read_one(key: &Key, value: &Value, base: &Path) -> Result<String, Fault> {
         | Kind::Urls(_)
         | Kind::Sources
         | Kind::Records
+        | Kind::Peers
         | Kind::Hosts
         | Kind::Observed(_)
         | Kind::Builders => Ok(text),
@@ -226,8 +225,13 @@ fn read_one(key: &Key, value: &Value, base: &Path) -> Result<String, Fault> {
             Some(_) | None => Err(Fault::Number { text, low, high }),
         },
         Kind::Ip => match text.trim().trim_start_matches('[').trim_end_matches(']').parse::<IpAddr>() {
+            Ok(IpAddr::V4(_)) if key.path == "p2p.listen_ipv6" => Err(Fault::NotIpv6),
             Ok(address) => Ok(address.to_string()),
             Err(_) => Err(Fault::Ip { text }),
+        },
+        Kind::Host => match text.parse::<Host>() {
+            Ok(host) => Ok(host.to_string()),
+            Err(why) => Err(Fault::Address { text, why }),
         },
     }
 }
@@ -260,13 +264,14 @@ fn items(kind: Kind, value: &Value) -> Result<Vec<String>, Fault> {
                 return urls::split(text).into_iter().map(str::to_owned).collect();
             }
             Kind::Observed(Observed::Clusters) => &[';'],
-            Kind::Records | Kind::Hosts | Kind::Observed(_) => &[';', ','],
+            Kind::Records | Kind::Peers | Kind::Hosts | Kind::Observed(_) => &[';', ','],
             Kind::Sources
             | Kind::Text
             | Kind::Word(_)
             | Kind::Path
             | Kind::Number(..)
             | Kind::Ip
+            | Kind::Host
             | Kind::Builders => &[],
         };
         text.split(separators).filter(|item| !item.trim().is_empty()).map(str::to_owned).collect::<Vec<_>>()

@@ -15,12 +15,16 @@ pub enum Kind {
     Number(u64, u64),
     /// An IP address.
     Ip,
+    /// An IP address or a host name.
+    Host,
     /// A list of addresses with one of these schemes; in variables separated by commas.
     Urls(&'static [&'static str]),
     /// A list of files and `http(s)` addresses; in variables separated by commas.
     Sources,
     /// A list of node records; in variables separated by commas.
     Records,
+    /// A list of peers' multiaddresses; in variables separated by commas.
+    Peers,
     /// A list of host names; in variables separated by commas.
     Hosts,
     /// A list of what an observer follows; in variables separated by commas.
@@ -37,10 +41,11 @@ impl Kind {
             Self::Urls(_)
             | Self::Sources
             | Self::Records
+            | Self::Peers
             | Self::Hosts
             | Self::Observed(_)
             | Self::Builders => true,
-            Self::Text | Self::Word(_) | Self::Path | Self::Number(..) | Self::Ip => false,
+            Self::Text | Self::Word(_) | Self::Path | Self::Number(..) | Self::Ip | Self::Host => false,
         }
     }
 }
@@ -166,9 +171,15 @@ pub const KEYS: &[Key] = &[
     Key::new("signer.timeout_ms", Kind::Number(100, 10_000)).or("2000"),
     Key::new("p2p.key_file", Kind::Path).or("network.key"),
     Key::new("p2p.listen", Kind::Ip).or("0.0.0.0").flag("p2p-listen"),
+    Key::new("p2p.listen_ipv6", Kind::Ip),
     Key::new("p2p.tcp_port", PORT).or("13001").flag("p2p-tcp-port"),
     Key::new("p2p.udp_port", PORT).or("12001").flag("p2p-udp-port"),
-    Key::new("p2p.external_address", Kind::Ip).flag("p2p-external-address"),
+    Key::new("p2p.external_address", Kind::Host).flag("p2p-external-address"),
+    Key::new("p2p.external_address_ipv6", Kind::Host),
+    Key::new("p2p.external_tcp_port", PORT),
+    Key::new("p2p.external_udp_port", PORT),
+    Key::new("p2p.upnp", YES_NO).or("false"),
+    Key::new("p2p.trusted_peers", Kind::Peers).or(""),
     Key::new("p2p.bootnodes", Kind::Records).or(""),
     Key::new("p2p.max_peers", Kind::Number(4, 500)).or("60"),
     Key::new("api.listen", Kind::Ip).or("127.0.0.1"),

@@ -12,15 +12,17 @@ pub mod go_node;
 mod keys;
 mod layers;
 mod observer;
+mod p2p;
 mod problem;
 mod relations;
 mod signer;
 mod spelling;
 mod standby;
 
-use std::net::{IpAddr, SocketAddr};
+use std::net::{IpAddr, Ipv6Addr, SocketAddr};
 use std::path::PathBuf;
 
+use network::{Host, TrustedPeer};
 use serde::Deserialize;
 
 pub use self::builders::BuilderSection;
@@ -179,12 +181,24 @@ pub struct P2pSection {
     pub key_file: PathBuf,
     /// Address to listen on.
     pub listen: IpAddr,
+    /// A second one with the same ports, beside an IPv4 address.
+    pub listen_ipv6: Option<Ipv6Addr>,
     /// Port for connections among operators (TCP).
     pub tcp_port: u16,
     /// Port for discovery (UDP).
     pub udp_port: u16,
-    /// Address told to others; found out by discovery when absent.
-    pub external_address: Option<IpAddr>,
+    /// Address or host name at which others reach `listen`; found out by discovery when this and the next are absent.
+    pub external_address: Option<Host>,
+    /// The same for `listen_ipv6`.
+    pub external_address_ipv6: Option<Host>,
+    /// TCP port at which others reach `listen`, if it is another one.
+    pub external_tcp_port: Option<u16>,
+    /// The same for UDP.
+    pub external_udp_port: Option<u16>,
+    /// Whether the router is asked to forward the ports.
+    pub upnp: bool,
+    /// Peers that are always dialled and never trimmed.
+    pub trusted_peers: Vec<TrustedPeer>,
     /// Node records to start from, besides those of the network.
     pub bootnodes: Vec<String>,
     /// Peers to aim for; three more for each subnet of this operator, up to 150 in all.

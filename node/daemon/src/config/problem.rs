@@ -54,10 +54,12 @@ pub(super) enum Fault {
     Number { text: String, low: u64, high: u64 },
     #[error("is {}; it must be an IP address such as 127.0.0.1", quoted(.text))]
     Ip { text: String },
-    #[error(
-        "is {}; it must be an IP address. For a name, or an address that changes, leave it out: the node then learns its address from the others", quoted(.text)
-    )]
-    ExternalName { text: String },
+    #[error("is {}; {why}", quoted(.text))]
+    Address { text: String, why: network::AddressError },
+    #[error("must be an IPv6 address")]
+    NotIpv6,
+    #[error("[{position}] cannot be used: {why}")]
+    Peer { position: usize, why: network::AddressError },
     /// The text itself is not repeated: it may hold a password.
     #[error("[{position}] must be an address that begins with {}://", .schemes.join(":// or "))]
     Url { position: usize, schemes: &'static [&'static str] },

@@ -98,9 +98,7 @@ pub(super) fn check(config: &NodeConfig, rows: &[Row]) -> Result<(), Vec<Problem
         let (tcp, api) = (source("p2p.tcp_port"), source("api.port"));
         problems.push(Problem::OnePort { tcp, api, port: config.api.port });
     }
-    if config.p2p.external_address.is_some_and(|address| address.is_unspecified()) {
-        problems.push(value("p2p.external_address", Fault::Unspecified));
-    }
+    problems.extend(super::p2p::faults(&config.p2p).into_iter().map(|(key, fault)| value(key, fault)));
     if config.dkg.enabled && (config.dkg.tls_cert_file.is_none() || config.dkg.tls_key_file.is_none()) {
         problems.push(value("dkg.enabled", Fault::NoCertificate));
     }

@@ -5,6 +5,7 @@ use super::*;
 
 mod builders;
 mod other_habits;
+mod p2p;
 
 const FILE: &str = r#"
 data_dir = "data"
@@ -191,7 +192,6 @@ fn relations_between_values_are_checked() {
     assert!(check("[p2p]", "[log]\nformat = \"xml\"\n[p2p]").contains("it can be text or json"));
     assert!(check("\"http://127.0.0.1:8545\"", "\"ftp://x\"").contains("execution.urls"));
     assert!(check("tcp_port = 14001", "listen = \"localhost\"").contains("it must be an IP address"));
-    assert!(check("tcp_port = 14001", "external_address = \"home.example\"").contains("leave it out"));
 }
 
 #[test]
@@ -244,9 +244,14 @@ fn the_table_of_keys_and_the_structs_are_the_same() {
     let mut layers = layers(folder.path(), FILE);
     layers.environment = vec![
         variable("CAPSTAN__P2P__EXTERNAL_ADDRESS", "10.0.0.1"),
+        variable("CAPSTAN__P2P__LISTEN_IPV6", "::"),
+        variable("CAPSTAN__P2P__EXTERNAL_ADDRESS_IPV6", "::1"),
+        variable("CAPSTAN__P2P__EXTERNAL_TCP_PORT", "1"),
+        variable("CAPSTAN__P2P__EXTERNAL_UDP_PORT", "1"),
         variable("CAPSTAN__CHECKPOINT__SOURCES", "file"),
         variable("CAPSTAN__CHECKPOINT__DIGEST", &types::Root::ZERO.to_string()),
         variable("CAPSTAN__PROPOSALS__GAS_LIMIT", "36000000"),
+        variable("CAPSTAN__PROPOSALS__GLOAS_DELAY_MS", "0"),
         variable("CAPSTAN__SAFETY__REGISTRY_MAX_AGE_S", "300"),
         variable("CAPSTAN__DKG__TLS_CERT_FILE", "tls.crt"),
         variable("CAPSTAN__DKG__TLS_KEY_FILE", "tls.key"),

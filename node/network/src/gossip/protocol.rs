@@ -21,7 +21,7 @@ use super::pings;
 use super::router::SharedRouter;
 pub(crate) use super::streams::Silenced;
 use super::streams::{self, Line};
-use crate::peers::gate::ip_of;
+use crate::peers::gate::origin_of;
 
 type Handler = ConnectionHandlerSelect<streams::Handler, pings::Handler>;
 
@@ -88,7 +88,7 @@ impl NetworkBehaviour for Gossip {
         _: &Multiaddr,
         remote: &Multiaddr,
     ) -> Result<Handler, ConnectionDenied> {
-        Ok(self.link(peer, id, false, ip_of(remote)))
+        Ok(self.link(peer, id, false, origin_of(remote)))
     }
 
     fn handle_established_outbound_connection(
@@ -99,7 +99,7 @@ impl NetworkBehaviour for Gossip {
         _: Endpoint,
         _: PortUse,
     ) -> Result<Handler, ConnectionDenied> {
-        Ok(self.link(peer, id, true, ip_of(address)))
+        Ok(self.link(peer, id, true, origin_of(address)))
     }
 
     fn on_swarm_event(&mut self, event: FromSwarm<'_>) {

@@ -94,6 +94,8 @@ pub(crate) struct Router {
     names: TopicNames,
     epoch: Duration,
     ip_limit: Option<u32>,
+    /// They get our own messages whether they are in the mesh or not.
+    pub(crate) trusted: Vec<PeerId>,
     events: mpsc::Sender<NetworkEvent>,
     drops: Arc<Drops>,
 
@@ -134,6 +136,7 @@ impl Router {
             names: rules.topics.clone(),
             epoch: rules.epoch,
             ip_limit: rules.ip_limit,
+            trusted: Vec::new(),
             events,
             admission: Admission::new(rules.inbound_capacity.is_some()),
             drops,

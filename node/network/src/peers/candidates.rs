@@ -28,7 +28,7 @@ const LONGEST_NEEDED_WAIT: Duration = Duration::from_secs(30);
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Found {
     pub peer: PeerId,
-    pub address: Multiaddr,
+    pub addresses: Vec<Multiaddr>,
     pub subnets: SubnetBits,
     pub how: Sighting,
 }
@@ -46,7 +46,7 @@ pub(crate) enum Sighting {
 
 #[derive(Debug)]
 struct Candidate {
-    address: Multiaddr,
+    addresses: Vec<Multiaddr>,
     subnets: SubnetBits,
     failures: u32,
     /// No dial before then, after a failed one or a disagreement.
@@ -93,10 +93,10 @@ impl Candidates {
         }
         match self.known(&found.peer) {
             Some(known) => {
-                let is_elsewhere = known.address != found.address;
+                let is_elsewhere = known.addresses != found.addresses;
                 let is_back = found.how == Sighting::Live && known.failures > 0 && !known.rests;
                 if is_elsewhere || is_back {
-                    known.address = found.address;
+                    known.addresses = found.addresses;
                     known.failures = 0;
                     known.not_before = now;
                 }
@@ -109,9 +109,9 @@ impl Candidates {
                 false
             }
             None => {
-                let Found { peer, address, subnets, how } = found;
+                let Found { peer, addresses, subnets, how } = found;
                 let fresh =
-                    Candidate { address, subnets, failures: 0, not_before: now, rests: false, seen: now };
+                    Candidate { addresses, subnets, failures: 0, not_before: now, rests: false, seen: now };
                 if how == Sighting::Bootnode {
                     self.bootnodes.insert(peer, fresh);
                 } else {
@@ -159,7 +159,7 @@ impl Candidates {
         ours: SubnetBits,
         counts: &SubnetCounts,
         busy: impl Fn(&PeerId) -> bool,
-    ) -> Vec<(PeerId, Multiaddr)> {
+    ) -> Vec<(PeerId, Vec<Multiaddr>)> {
         let mut due: Vec<(PeerId, SubnetBits)> = self
             .bootnodes
             .iter()
@@ -185,7 +185,7 @@ impl Candidates {
             };
             if let Some(candidate) = known {
                 candidate.not_before = now + FIRST_WAIT;
-                chosen.push((peer, candidate.address.clone()));
+                chosen.push((peer, candidate.addresses.clone()));
             }
         }
         chosen
@@ -213,7 +213,7 @@ mod tests {
     fn found(subnets: &[u8]) -> Found {
         Found {
             peer: PeerId::random(),
-            address: "/ip4/127.0.0.1/tcp/1".parse().unwrap(),
+            addresses: vec!["/ip4/127.0.0.1/tcp/1".parse().unwrap()],
             subnets: bits(subnets),
             how: Sighting::Reported,
         }
@@ -271,7 +271,7 @@ mod tests {
         let node = found(&[1]);
         pool.found(node.clone(), now);
         pool.failed(&node.peer, now, |_| false);
-        pool.found(Found { address: "/ip4/127.0.0.1/tcp/2".parse().unwrap(), ..node.clone() }, now);
+        pool.found(Found { addresses: vec!["/ip4/127.0.0.1/tcp/2".parse().unwrap()], ..node.clone() }, now);
         assert_eq!(choose(&mut pool, now, Room { vacant: 1, overflow: 0 }, &[1]), [node.peer]);
     }
 

@@ -5,7 +5,7 @@
 //! Source: ssv `network/peers/connections/conn_gater.go`.
 
 use std::convert::Infallible;
-use std::net::IpAddr;
+use std::net::{IpAddr, Ipv6Addr};
 use std::num::NonZeroUsize;
 use std::sync::Arc;
 use std::task::{Context, Poll};
@@ -92,13 +92,13 @@ impl Gate {
     }
 }
 
-/// The address part of a multiaddr.
-pub(crate) fn ip_of(address: &Multiaddr) -> Option<IpAddr> {
+/// What counts as one address in a multiaddr: of IPv6 the /64, since every home has a whole one.
+pub(crate) fn origin_of(address: &Multiaddr) -> Option<IpAddr> {
     address.iter().find_map(|part| {
         if let Protocol::Ip4(ip) = part {
             Some(IpAddr::V4(ip))
         } else if let Protocol::Ip6(ip) = part {
-            Some(IpAddr::V6(ip))
+            Some(IpAddr::V6(Ipv6Addr::from_bits(ip.to_bits() & (u128::MAX << 64))))
         } else {
             None
         }
@@ -115,7 +115,7 @@ impl NetworkBehaviour for Gate {
         _: &Multiaddr,
         remote: &Multiaddr,
     ) -> Result<(), ConnectionDenied> {
-        if let (Some(buckets), Some(ip)) = (&mut self.buckets, ip_of(remote))
+        if let (Some(buckets), Some(ip)) = (&mut self.buckets, origin_of(remote))
             && !buckets.admit(ip, Instant::now())
         {
             self.drops.count(DropReason::InboundRate);
@@ -171,6 +171,13 @@ mod tests {
         let later = now + Duration::from_secs(30);
         assert!((0..4).all(|_| buckets.admit(ip, later)));
         assert!(!buckets.admit(ip, later));
+    }
+
+    #[test]
+    fn the_addresses_of_one_ipv6_network_are_one() {
+        let origin = |ip: &str| origin_of(&format!("/ip6/{ip}/tcp/1").parse().unwrap());
+        assert_eq!(origin("2001:db8:0:1::1"), origin("2001:db8:0:1:ffff::2"));
+        assert_ne!(origin("2001:db8:0:1::1"), origin("2001:db8:0:2::1"));
     }
 
     #[test]

@@ -8,3 +8,4 @@ pub(crate) mod parting;
 pub(crate) mod relevance;
 pub(crate) mod table;
 pub(crate) mod trim;
+pub(crate) mod trusted;

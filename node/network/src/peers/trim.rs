@@ -1,7 +1,7 @@
 //! Who has to go when there is no room: peers that share no subnet with us first, then those whose absence would hurt least.
 //!
 //! There is no room when more peers are connected than we aim for, or when the places for those that dial us are taken. In the latter
-//! case only inbound peers go, and useful ones only on every fifth occasion: newcomers get their chance, and meshes rest.
+//! case only inbound peers go, and useful ones only on every fifth occasion: newcomers get their chance, and meshes rest. Trusted peers never go.
 //! Source: ssv `network/p2p/p2p.go`.
 
 use libp2p::PeerId;
@@ -20,6 +20,7 @@ const TRIMMED_AT_ONCE: usize = 4;
 pub(crate) struct Standing {
     pub peer: PeerId,
     pub inbound: bool,
+    pub is_trusted: bool,
     pub serves: SubnetBits,
 }
 
@@ -44,7 +45,8 @@ pub(crate) fn choose(
     if !crowding.overall && !crowding.inbound {
         return Vec::new();
     }
-    let may_go: Vec<&Standing> = peers.iter().filter(|peer| crowding.overall || peer.inbound).collect();
+    let may_go: Vec<&Standing> =
+        peers.iter().filter(|peer| !peer.is_trusted && (crowding.overall || peer.inbound)).collect();
     let useless: Vec<_> = may_go
         .iter()
         .filter(|peer| !ours.is_empty() && ours.shared_with(peer.serves).is_empty())
@@ -87,7 +89,7 @@ mod tests {
     const ROOM: Crowding = Crowding { overall: false, inbound: false, rotate: true };
 
     fn peer(inbound: bool, subnets: &[u8]) -> Standing {
-        Standing { peer: PeerId::random(), inbound, serves: bits(subnets) }
+        Standing { peer: PeerId::random(), inbound, is_trusted: false, serves: bits(subnets) }
     }
 
     fn gone(peers: &[Standing], ours: &[u8], crowding: Crowding) -> Vec<(usize, DisconnectReason)> {
@@ -112,6 +114,14 @@ mod tests {
         assert_eq!(gone(&peers, &[1], crowded), [(0, reason), (2, reason), (3, reason)]);
         // A node without subnets of its own shares none with anybody.
         assert!(gone(&peers, &[], crowded).iter().all(|(_, reason)| *reason == DisconnectReason::Trimmed));
+    }
+
+    #[test]
+    fn a_trusted_peer_stays_whatever_it_serves() {
+        let trusted = |subnets: &[u8]| Standing { is_trusted: true, ..peer(true, subnets) };
+        let peers = [trusted(&[9]), trusted(&[1]), trusted(&[1]), peer(true, &[1])];
+        let crowded = Crowding { overall: true, inbound: true, rotate: true };
+        assert_eq!(gone(&peers, &[1], crowded), [(3, DisconnectReason::Trimmed)]);
     }
 
     #[test]

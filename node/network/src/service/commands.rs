@@ -1,9 +1,11 @@
 //! What the rest of the node asks for.
 
 use std::collections::BTreeSet;
+use std::num::NonZeroU8;
 use std::time::Instant;
 
 use bytes::Bytes;
+use futures::future::OptionFuture;
 use libp2p::swarm::dial_opts::DialOpts;
 use libp2p::{Multiaddr, PeerId};
 use tracing::{debug, info};
@@ -16,6 +18,7 @@ use crate::gossip::params::{MAX_PUBLISH_BYTES, MAX_TOPICS};
 use crate::gossip::score;
 use crate::handle::{Command, CommandError, Publication, PublishError};
 use crate::peers::table::DisconnectReason;
+use crate::reach::upnp::Forwarding;
 use crate::topic::Topic;
 
 impl Service {
@@ -74,7 +77,7 @@ impl Service {
             Command::Fork(fork, reply) => {
                 let _ = reply.send(self.set_fork(fork));
             }
-            Command::Dial(peer, address) => self.dial(peer, address),
+            Command::Dial(peer, address) => self.dial(peer, vec![address]),
             Command::Peers(reply) => {
                 let _ = reply.send(self.peers.records(self.gossip_view()));
             }
@@ -174,14 +177,16 @@ impl Service {
         self.discovery.update(self.identity.domains, subnets);
         self.refresh_record();
         self.raise_limits();
+        self.dial_trusted();
         self.dial_due();
     }
 
-    pub(super) fn dial(&mut self, peer: PeerId, address: Multiaddr) {
+    pub(super) fn dial(&mut self, peer: PeerId, addresses: Vec<Multiaddr>) {
         // A port of its own for each dial: with the listening port as source, two nodes that dial each other at once
         // would meet in one TCP connection with two dialers.
-        let options = DialOpts::peer_id(peer).addresses(vec![address]).allocate_new_port().build();
-        match self.swarm.dial(options) {
+        let options = DialOpts::peer_id(peer).addresses(addresses).allocate_new_port();
+        // One address after the other: of two connections that stand at once, each side might keep another.
+        match self.swarm.dial(options.override_dial_concurrency_factor(NonZeroU8::MIN).build()) {
             Ok(()) => {
                 self.dialing.insert(peer);
             }
@@ -189,18 +194,17 @@ impl Service {
         }
     }
 
-    /// Ends everything in order: topics, connections, discovery, the file of peers.
+    /// Ends everything in order: topics, connections, discovery, the file of peers and the router's ports.
     pub(super) async fn stop(mut self) {
         self.keep_peers();
         self.disconnect_all();
         self.drain().await;
-        let Self { swarm, discovery, kept, file, stopping: done, .. } = self;
+        let Self { swarm, discovery, kept, file, outside, stopping: done, .. } = self;
         discovery.shutdown().await;
         // The listening socket goes with the swarm, so that whoever waits finds both ports free.
         drop(swarm);
-        if let Some(file) = file {
-            file.close(&kept).await;
-        }
+        let saved = OptionFuture::from(file.map(|file| file.close(&kept)));
+        futures::future::join(saved, OptionFuture::from(outside.forwarding.map(Forwarding::end))).await;
         if let Some(done) = done {
             // The caller may have stopped waiting.
             let _ = done.send(());

@@ -144,15 +144,16 @@ impl Service {
             info!(%peer, theirs = %theirs.escape_debug(), %ours, "a peer of another network or fork");
             let rest = if is_other_fork { OTHER_FORK_BACKOFF } else { OTHER_NETWORK_BACKOFF };
             self.candidates.rest(&peer, Instant::now() + rest);
+            self.trusted.rest(&peer, Instant::now() + rest);
             return Some(DisconnectReason::OtherNetwork);
         }
         self.settle(peer, info)
     }
 
-    /// The peer is of our network. An inbound one without a shared subnet has to go if there is no room.
+    /// The peer is of our network. An inbound one without a shared subnet has to go if there is no room, unless it is trusted.
     fn settle(&mut self, peer: PeerId, info: NodeInfo) -> Option<DisconnectReason> {
         let (subnets, target) = (self.subnets(), self.target());
-        let full = self.peers.len() > target;
+        let full = self.peers.len() > target && !self.trusted.contains(&peer);
         let known = self.peers.get_mut(&peer).filter(|known| known.leaving.is_none())?;
         let useless = !subnets.is_empty() && subnets.shared_with(info.subnets()).is_empty();
         if full && useless && known.direction == Direction::Inbound {
@@ -162,6 +163,7 @@ impl Service {
         known.info = Some(info);
         self.candidates.connected(&peer);
         if first {
+            self.trusted.connected(&peer, Instant::now());
             self.traffic.connected.count(known.direction);
             debug!(%peer, "handshake done");
             self.report(NetworkEvent::PeerConnected { peer });

@@ -8,8 +8,11 @@ mod gossip;
 mod handshake;
 mod known;
 mod peers;
+mod reach;
+mod trusted;
 mod upkeep;
 
+pub(crate) use reach::Outside;
 pub(crate) use upkeep::limits;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -21,12 +24,13 @@ use enr::NodeId;
 use futures::StreamExt;
 use libp2p::identity::Keypair;
 use libp2p::swarm::SwarmEvent;
-use libp2p::{PeerId, Swarm};
+use libp2p::{Multiaddr, PeerId, Swarm};
 use lru::LruCache;
 use tokio::sync::{Notify, mpsc, oneshot, watch};
 use tokio::time::MissedTickBehavior;
 use types::DomainType;
 
+use crate::address::Family;
 use crate::behaviour::{Behaviour, BehaviourEvent};
 use crate::discovery::{Discovered, Discovery};
 use crate::drops::{DropReason, Drops};
@@ -40,7 +44,10 @@ use crate::peers::candidates::{Candidates, Sighting};
 use crate::peers::file::PeersFile;
 use crate::peers::kept::KeptPeers;
 use crate::peers::table::PeerTable;
-use crate::record::RecordDomains;
+use crate::peers::trusted::Trusted;
+use crate::reach::Reach;
+use crate::reach::names::Names;
+use crate::record::{self, RecordDomains};
 use crate::rules::WireRules;
 use crate::subnets::SubnetBits;
 use crate::topic::Topic;
@@ -57,6 +64,7 @@ pub(crate) struct Ports {
     pub events: mpsc::Sender<NetworkEvent>,
     pub record: watch::Sender<String>,
     pub connected: watch::Sender<usize>,
+    pub reach: watch::Sender<Reach>,
 }
 
 /// What we say of ourselves.
@@ -82,6 +90,12 @@ pub(crate) struct Service {
     peer_ids: LruCache<NodeId, Option<PeerId>>,
     kept: KeptPeers,
     file: Option<PeersFile>,
+    trusted: Trusted,
+    names: Names,
+    outside: Outside,
+    /// Of a peer's addresses, that of this family is dialled first.
+    family: Family,
+    is_temporary: bool,
     dialing: BTreeSet<PeerId>,
     topics: BTreeSet<Topic>,
     /// Whether our topics are known. Before that nobody is dialled: a handshake without subnets is refused by other nodes.
@@ -116,6 +130,11 @@ pub(crate) struct Parts {
     pub drops: Arc<Drops>,
     pub kept: KeptPeers,
     pub file: Option<PeersFile>,
+    pub trusted: Trusted,
+    pub names: Names,
+    pub outside: Outside,
+    pub family: Family,
+    pub is_temporary: bool,
     pub max_peers: u32,
     pub barred_for: Duration,
 }
@@ -150,6 +169,11 @@ impl Service {
             drops,
             kept,
             file,
+            trusted,
+            names,
+            outside,
+            family,
+            is_temporary,
             max_peers,
             barred_for,
         } = parts;
@@ -166,6 +190,11 @@ impl Service {
             peer_ids: LruCache::sparse(MAX_PEER_IDS),
             kept,
             file,
+            trusted,
+            names,
+            outside,
+            family,
+            is_temporary,
             dialing: BTreeSet::new(),
             topics: BTreeSet::new(),
             topics_known: false,
@@ -228,7 +257,9 @@ impl Service {
                 BehaviourEvent::Gossip((peer, why)) => self.silenced(peer, why),
                 BehaviourEvent::Handshake(event) => self.handshake_event(event),
                 BehaviourEvent::Identify(event) => self.identify_event(event),
-                BehaviourEvent::Gate(never) | BehaviourEvent::Limits(never) => match never {},
+                BehaviourEvent::Gate(never)
+                | BehaviourEvent::Limits(never)
+                | BehaviourEvent::PerPeer(never) => match never {},
             }
         } else {
             self.connection_event(event);
@@ -261,7 +292,17 @@ impl Service {
     }
 
     fn refresh_record(&mut self) {
-        let record = self.discovery.record().to_base64();
+        let record = self.discovery.record();
+        // What identify tells peers.
+        let stated = record::tcp_addresses(&record, self.family);
+        let told: Vec<Multiaddr> = self.swarm.external_addresses().cloned().collect();
+        for address in told.iter().filter(|address| !stated.contains(address)) {
+            self.swarm.remove_external_address(address);
+        }
+        for address in stated.into_iter().filter(|address| !told.contains(address)) {
+            self.swarm.add_external_address(address);
+        }
+        let record = record.to_base64();
         self.ports.record.send_if_modified(|known| {
             let changed = *known != record;
             *known = record;

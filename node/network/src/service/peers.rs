@@ -7,6 +7,7 @@ use libp2p::{PeerId, connection_limits, identify};
 use tracing::{debug, warn};
 
 use super::Service;
+use super::trusted::{why_gone, why_unreached};
 use crate::behaviour::BehaviourEvent;
 use crate::drops::DropReason;
 use crate::event::NetworkEvent;
@@ -16,6 +17,8 @@ use crate::peers::table::{Connection, Direction, DisconnectReason};
 /// The dialer's handshake must be done by then.
 const HANDSHAKE_WAIT: Duration = Duration::from_secs(20);
 const ANSWER_GRACE: Duration = Duration::from_secs(1);
+/// A trusted peer answers for its conduct like any other, but a committee may depend on it.
+const TRUSTED_BARRED: Duration = Duration::from_secs(60);
 
 impl Service {
     pub(super) fn connection_event(&mut self, event: SwarmEvent<BehaviourEvent>) {
@@ -50,6 +53,9 @@ impl Service {
             self.dialing.remove(&peer);
             if !self.peers.contains(&peer) {
                 self.failed(&peer);
+                if self.trusted.contains(&peer) {
+                    self.trusted.lost(&peer, Some(why_unreached(&error)), Instant::now());
+                }
             }
         } else if let SwarmEvent::IncomingConnectionError { error, send_back_addr, .. } = event {
             if let ListenError::Denied { cause } = &error
@@ -85,8 +91,10 @@ impl Service {
         let Some((reason, settled)) = self.peers.disconnected(&peer, score) else { return };
         let left = if settled { &mut self.traffic.disconnected } else { &mut self.traffic.refused };
         left.count(direction);
+        self.trusted.lost(&peer, why_gone(reason), Instant::now());
         if reason.bars() {
-            let until = Instant::now() + self.barred_for;
+            let longest = if self.trusted.contains(&peer) { TRUSTED_BARRED } else { Duration::MAX };
+            let until = Instant::now() + self.barred_for.min(longest);
             self.swarm.behaviour_mut().gate.bar(peer, until);
             self.candidates.rest(&peer, until);
         } else {

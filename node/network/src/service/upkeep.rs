@@ -10,6 +10,7 @@ use libp2p::swarm::SwarmEvent;
 use tracing::{debug, info};
 
 use super::Service;
+use crate::behaviour::PER_PEER;
 use crate::discovery::Need;
 use crate::gossip::params::HEARTBEAT_MILLIS;
 use crate::peers::candidates::{Found, Room, Sighting};
@@ -35,9 +36,6 @@ const ENOUGH_ON_SUBNET: u32 = 6;
 const FEWEST_ON_SUBNET: u32 = 3;
 /// Dials under way at once.
 const MAX_DIALS: usize = 16;
-/// Connections of one peer: two that dial each other at once have two for a moment, and a peer that restarted must get in while its old
-/// connections have not timed out yet. Those that are replaced are closed.
-const PER_PEER: u32 = 4;
 /// An upkeep that comes so late means that we stood still: what peers said meanwhile has not been read yet.
 const STALL: Duration = Duration::from_secs(5);
 /// How long a stopping node waits for its connections to close.
@@ -65,18 +63,19 @@ pub(crate) fn limits(target: u32, limit_inbound: bool) -> ConnectionLimits {
     ConnectionLimits::default()
         .with_max_pending_incoming(Some(64))
         .with_max_pending_outgoing(Some(64))
-        .with_max_established_per_peer(Some(PER_PEER))
         .with_max_established_incoming(limit_inbound.then_some(target / 2))
         .with_max_established(Some(most.saturating_mul(PER_PEER)))
 }
 
 impl Service {
+    /// Trusted peers come on top, so that they take nobody's place.
     pub(super) fn target(&self) -> usize {
-        usize::try_from(target(self.max_peers, self.subnets().len())).unwrap_or(usize::MAX)
+        let others = usize::try_from(target(self.max_peers, self.subnets().len())).unwrap_or(usize::MAX);
+        others.saturating_add(self.trusted.ids().len())
     }
 
     pub(super) fn raise_limits(&mut self) {
-        let target = target(self.max_peers, self.subnets().len());
+        let target = u32::try_from(self.target()).unwrap_or(u32::MAX);
         let limits = limits(target, self.rules.inbound_capacity.is_some());
         *self.swarm.behaviour_mut().limits.limits_mut() = limits;
     }
@@ -99,7 +98,10 @@ impl Service {
         deaf.into_iter().for_each(|peer| self.disconnect(peer, DisconnectReason::NoGossip));
         dead.into_iter().for_each(|peer| self.disconnect(peer, DisconnectReason::PingTimeout));
         flooding.into_iter().for_each(|peer| self.disconnect(peer, DisconnectReason::Flooding));
+        self.tend_addresses(now);
+        self.dial_trusted();
         self.dial_due();
+        self.tell_reach();
         self.keep_peers();
         self.save_peers(now);
         let settled = self.peers.settled().count();
@@ -141,7 +143,8 @@ impl Service {
             return count(&mut self.traffic.records_of_other_networks);
         }
         let peer = *self.peer_ids.get_or_insert(enr.node_id(), || record::peer_id(enr));
-        let (Some(peer), Some(address)) = (peer, record::tcp_address(enr)) else {
+        let addresses = record::tcp_addresses(enr, self.family);
+        let Some(peer) = peer.filter(|_| !addresses.is_empty()) else {
             return count(&mut self.traffic.records_without_address);
         };
         if peer == self.identity.peer_id {
@@ -149,8 +152,9 @@ impl Service {
         }
         count(&mut self.traffic.records_accepted);
         self.kept.heard_of(peer, enr);
+        self.trusted.found(&peer, enr.seq(), &addresses);
         let subnets = entries.subnets.unwrap_or_default();
-        if self.candidates.found(Found { peer, address, subnets, how }, Instant::now()) {
+        if self.candidates.found(Found { peer, addresses, subnets, how }, Instant::now()) {
             self.discovery.hurry();
         }
         self.dial_due();
@@ -170,7 +174,9 @@ impl Service {
         }
         let target = self.target();
         let busy = self.peers.len().saturating_add(self.dialing.len());
-        let dials = MAX_DIALS.saturating_sub(self.dialing.len());
+        // Trusted peers that are down are dialled nearly all the time.
+        let under_way = self.dialing.iter().filter(|peer| !self.trusted.contains(peer)).count();
+        let dials = MAX_DIALS.saturating_sub(under_way);
         let vacant = target.saturating_sub(busy).min(dials);
         let overflow =
             (target.saturating_add(target / 10)).saturating_sub(busy.max(target)).min(dials - vacant);
@@ -181,9 +187,9 @@ impl Service {
             self.candidates.choose(now, Room { vacant, overflow }, ours, &peers.subnet_counts(), |peer| {
                 peers.contains(peer) || dialing.contains(peer) || gate.is_barred(peer, now)
             });
-        for (peer, address) in chosen {
-            debug!(%peer, %address, "dialling");
-            self.dial(peer, address);
+        for (peer, addresses) in chosen {
+            debug!(%peer, ?addresses, "dialling");
+            self.dial(peer, addresses);
         }
     }
 
@@ -208,6 +214,7 @@ impl Service {
             .map(|(id, peer)| Standing {
                 peer: *id,
                 inbound: peer.direction == Direction::Inbound,
+                is_trusted: self.trusted.contains(id),
                 serves: peer.serves(),
             })
             .collect();

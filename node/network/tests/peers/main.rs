@@ -8,6 +8,7 @@
     reason = "a failing test panics; a test waits for one event among many"
 )]
 
+mod addresses;
 mod announcements;
 mod busy_topic;
 mod conduct;
@@ -21,3 +22,5 @@ mod pings;
 mod records;
 mod returns;
 mod support;
+mod trusted;
+mod upnp;

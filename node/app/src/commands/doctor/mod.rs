@@ -125,6 +125,10 @@ pub async fn run(args: &DoctorArgs, out: Output) -> anyhow::Result<()> {
         checks.push(execution::registration(&urls, &rules, &key.to_base64(), running_as, out).await);
     }
     checks.extend(status.iter().flat_map(node::check));
+    // A node that runs has tried all this itself, and says in its notes what fails.
+    if status.is_none() {
+        checks.extend(check::reach(&config).await.into_iter().map(peers::probed));
+    }
     checks.extend(match &status {
         Some(status) => peers::check(&node, status, &config.p2p)
             .await

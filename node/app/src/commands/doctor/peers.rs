@@ -6,6 +6,8 @@ use std::net::IpAddr;
 use api::{Committee, Committees, Peer, Peers, Status};
 use common::words::{by_count, plural};
 use daemon::config::P2pSection;
+use daemon::reach::Probed;
+use network::is_private;
 
 use super::report::{Finding, Grade};
 use crate::ledger::source::Source;
@@ -23,11 +25,28 @@ pub(super) async fn check(node: &Source, status: &Status, p2p: &P2pSection) -> a
         let detail = format!("on the committees' subnets: {}", versions(meshed()));
         findings.push(Grade::at_least(meshed().count(), 3, 1).of("committee peers", detail, OPEN_PORTS));
     }
-    findings.extend([participation(&committees), reachable(&peers, p2p.external_address)]);
+    // That of a host name is in the node's record.
+    let stated = || status.peers.addresses.iter().find_map(|address| ip_in(address));
+    let external = p2p.external_address.as_ref().and_then(|host| host.ip().or_else(stated));
+    findings.extend([participation(&committees), reachable(&peers, external)]);
     if status.validators.mine == 0 {
         excuse_idle(&mut findings);
     }
     Ok(findings)
+}
+
+/// A host name, a trusted peer or the router, before the start.
+pub(super) fn probed((what, found): Probed) -> Finding {
+    let grade = Grade::Warning.when(found.is_err());
+    grade.of(
+        what,
+        found.unwrap_or_else(|why| why),
+        "the node starts nevertheless, and keeps trying; see PEERS.md",
+    )
+}
+
+fn ip_in(multiaddress: &str) -> Option<IpAddr> {
+    multiaddress.split('/').nth(2)?.parse().ok()
 }
 
 /// Peers are sought by subnet, and a node without validators is on none: their absence says nothing about its ports.
@@ -89,23 +108,11 @@ fn participation(committees: &[Committee]) -> Finding {
 /// A peer that dialled in proves the TCP port. One with a private address proves it only for a node that announces a private address itself.
 pub(crate) fn reachable(peers: &[Peer], external: Option<IpAddr>) -> Finding {
     let inbound: Vec<_> = peers.iter().filter(|peer| peer.direction.as_deref() == Some("inbound")).collect();
-    let address = |peer: &&Peer| peer.address.as_ref()?.split('/').nth(2)?.parse().ok();
+    let address = |peer: &&Peer| ip_in(peer.address.as_ref()?);
     let public = inbound.iter().filter_map(address).filter(|address| !is_private(*address)).count();
     let is_proven = public > 0 || (!inbound.is_empty() && external.is_some_and(is_private));
     let detail = format!("{} dialled in, {public} from a public address", plural(inbound.len(), "peer"));
     Grade::Warning.when(!is_proven).of("reachable", detail, OPEN_PORTS)
-}
-
-const fn is_private(address: IpAddr) -> bool {
-    match address.to_canonical() {
-        IpAddr::V4(ip) => {
-            ip.is_private()
-                || ip.is_loopback()
-                || ip.is_link_local()
-                || matches!(ip.octets(), [100, 64..128, ..])
-        }
-        IpAddr::V6(ip) => ip.is_loopback() || ip.is_unique_local() || ip.is_unicast_link_local(),
-    }
 }
 
 #[cfg(test)]

@@ -211,6 +211,13 @@ impl Router {
             others.shuffle(&mut rand::rng());
             recipients.extend(others.into_iter().take(usize::from(MESH_TARGET) - recipients.len()));
         }
+        for id in &self.trusted {
+            let is_there =
+                self.peers.get(id).is_some_and(|peer| peer.topics.contains(&topic) && peer.score >= PUBLISH);
+            if is_there && !recipients.contains(id) {
+                recipients.push(*id);
+            }
+        }
         if recipients.is_empty() {
             return Err(PublishError::NoPeers);
         }

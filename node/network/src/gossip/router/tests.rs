@@ -492,6 +492,17 @@ fn a_peer_that_owes_a_pong_is_dead_in_the_end() {
 }
 
 #[test]
+fn a_trusted_peer_gets_own_messages_of_its_topics_once_and_outside_the_mesh_too() {
+    let mut world = World::new();
+    let (meshed, outside) = (world.mesh()[0], world.peers(2, true, false));
+    world.router.trusted = vec![meshed, outside[0]];
+    world.router.publish(topic(1), b"own", world.now).unwrap();
+    assert_eq!(world.router.publish(topic(2), b"other", world.now), Err(PublishError::NoPeers));
+    world.router.flush();
+    assert_eq!([meshed, outside[0], outside[1]].map(|peer| world.got(&peer).len()), [1, 1, 0]);
+}
+
+#[test]
 fn own_messages_wake_a_writer_once_when_they_are_flushed() {
     let mut world = World::new();
     let peer = world.mesh()[0];

@@ -1,5 +1,7 @@
 //! Real nodes on 127.0.0.1 for the tests. Everything waits for events; the deadline only ends a test that has failed.
 
+pub mod dns;
+pub mod gateway;
 pub mod other;
 
 use std::future::Future;
@@ -9,7 +11,7 @@ use std::time::Duration;
 
 use network::{
     DisconnectReason, InboundMessage, Network, NetworkConfig, NetworkEvent, NetworkHandle, NetworkKey,
-    PeerId, PeerRecord, Topic,
+    PeerId, PeerRecord, Reach, Topic,
 };
 use tokio::sync::mpsc;
 use types::{NetworkRules, SsvFork, SubnetId};
@@ -40,7 +42,7 @@ pub fn restarting(host: u8) -> impl Fn(u16, u16) -> NetworkConfig {
     move |tcp_port, udp_port| NetworkConfig {
         key: NetworkKey::from_bytes(*key.to_bytes()).unwrap(),
         listen: address,
-        external_address: Some(address),
+        external_address: Some(address.into()),
         tcp_port,
         udp_port,
         ..NetworkConfig::loopback()
@@ -72,6 +74,22 @@ impl Node {
         let node = Self::start(NetworkConfig { bootnodes, ..NetworkConfig::loopback() }, rules()).await;
         node.handle.subscribe([topic(114)]).await.unwrap();
         node
+    }
+
+    /// A node with this configuration, on subnet 114.
+    pub async fn with(config: NetworkConfig) -> Self {
+        let node = Self::start(config, rules()).await;
+        node.handle.subscribe([topic(114)]).await.unwrap();
+        node
+    }
+
+    pub fn enr(&self) -> discv5::Enr {
+        self.handle.local_enr().parse().unwrap()
+    }
+
+    /// Waits until this holds of its addresses and trusted peers.
+    pub async fn until_reach(&self, holds: impl FnMut(&Reach) -> bool) -> Reach {
+        within(self.handle.reach().wait_for(holds)).await.unwrap().clone()
     }
 
     pub fn id(&self) -> PeerId {

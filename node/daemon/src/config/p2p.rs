@@ -1,0 +1,42 @@
+//! `[p2p]`: what its addresses must be among each other.
+
+use network::{Host, MAX_TRUSTED};
+
+use super::P2pSection;
+use super::problem::Fault;
+
+/// What does not go together. An external address of another family than `listen` is not among it: a proxy may translate.
+pub(super) fn faults(p2p: &P2pSection) -> Vec<(&'static str, Fault)> {
+    const SECOND: &str = "p2p.listen_ipv6";
+    const FIRST_OUTER: &str = "p2p.external_address";
+    const SECOND_OUTER: &str = "p2p.external_address_ipv6";
+    let first = p2p.external_address.as_ref().and_then(Host::ip);
+    let second = p2p.external_address_ipv6.as_ref().and_then(Host::ip);
+    let is_dual = p2p.listen_ipv6.is_some();
+    let trusted = p2p.trusted_peers.len();
+    let all = [
+        (first.is_some_and(|ip| ip.is_unspecified()), FIRST_OUTER, Fault::Unspecified),
+        (second.is_some_and(|ip| ip.is_unspecified()), SECOND_OUTER, Fault::Unspecified),
+        (second.is_some_and(|ip| ip.is_ipv4()), SECOND_OUTER, Fault::NotIpv6),
+        (is_dual && p2p.listen.is_ipv6(), SECOND, Fault::Needs("an IPv4 address in p2p.listen")),
+        (
+            is_dual && first.is_some_and(|ip| ip.is_ipv6()),
+            FIRST_OUTER,
+            Fault::Conflict {
+                other: SECOND,
+                remedy: "the IPv6 address belongs in p2p.external_address_ipv6 then",
+            },
+        ),
+        (!is_dual && p2p.external_address_ipv6.is_some(), SECOND_OUTER, Fault::Needs(SECOND)),
+        (p2p.upnp && p2p.listen.is_ipv6(), "p2p.upnp", Fault::Needs("an IPv4 address in p2p.listen")),
+        (
+            p2p.external_udp_port.is_some() && p2p.external_address.is_none() && !p2p.upnp,
+            "p2p.external_udp_port",
+            Fault::Needs(
+                "p2p.external_address or p2p.upnp: peers that tell the node its address tell the port too",
+            ),
+        ),
+        (trusted > MAX_TRUSTED, "p2p.trusted_peers", Fault::TooMany { given: trusted, limit: MAX_TRUSTED }),
+    ];
+    all.into_iter().filter_map(|(holds, key, fault)| holds.then_some((key, fault))).collect()
+}

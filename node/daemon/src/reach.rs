@@ -1,0 +1,133 @@
+//! Host names, trusted peers and UPnP as the operator sees them: before a start, and in the status.
+
+use std::net::{IpAddr, SocketAddr};
+use std::time::Duration;
+
+use futures::future::{OptionFuture, join_all};
+use network::{Family, Host, PeerId, Place, Reach, Resolver, TrustedPeer, Upnp, is_private};
+use tokio::net::TcpStream;
+use tokio::task::spawn_blocking;
+use tokio::time::timeout;
+
+use crate::config::P2pSection;
+
+const CONNECT_TIMEOUT: Duration = Duration::from_secs(3);
+/// Missing trusted peers that the note names.
+const NAMED: usize = 3;
+
+/// What was looked at, and what was found. A node starts in spite of any of these, and keeps trying.
+pub type Probed = (&'static str, Result<String, String>);
+
+/// Looks up the own names, knocks at the trusted peers other than `own`, and seeks the router. Nothing is changed.
+pub async fn probe(p2p: &P2pSection, own: Option<PeerId>) -> Vec<Probed> {
+    let hosts = [(&p2p.external_address, Family::of(p2p.listen)), (&p2p.external_address_ipv6, Family::V6)];
+    let names = hosts.into_iter().filter_map(|(host, family)| Some((host.as_ref()?.name()?, family)));
+    let names = names.map(|(name, family)| async move {
+        let found = resolve(name, Some(family)).await;
+        (
+            "external address",
+            found.map(|all| all.iter().take(1).map(|ip| format!("{name} is {ip}")).collect()),
+        )
+    });
+    let others = p2p.trusted_peers.iter().filter(|one| Some(one.peer) != own);
+    let trusted = others.map(|one| async move { ("trusted peer", knock(one).await) });
+    let router = OptionFuture::from(p2p.upnp.then(|| Box::pin(router(p2p.listen))));
+    let (names, trusted, router) = tokio::join!(join_all(names), join_all(trusted), router);
+    names.into_iter().chain(trusted).chain(router.map(|found| ("UPnP", found))).collect()
+}
+
+async fn resolve(name: &str, family: Option<Family>) -> Result<Vec<IpAddr>, String> {
+    let name = name.to_owned();
+    spawn_blocking(move || Resolver::system().resolve(&name, family))
+        .await
+        .map_err(|error| error.to_string())?
+}
+
+/// The peer id is not tested: a handshake would need our own, which a running node has.
+async fn knock(trusted: &TrustedPeer) -> Result<String, String> {
+    let Some(Place { host, family, port }) = &trusted.place else {
+        return Ok(format!("{trusted} has no address: it dials this node, or discovery finds it"));
+    };
+    let addresses = match host {
+        Host::Ip(ip) => vec![*ip],
+        Host::Name(name) => resolve(name, *family).await?,
+    };
+    let mut why = String::new();
+    for ip in addresses {
+        match timeout(CONNECT_TIMEOUT, TcpStream::connect(SocketAddr::new(ip, *port))).await {
+            Ok(Ok(_)) => return Ok(format!("{trusted}: the port is open")),
+            Ok(Err(error)) => why = error.to_string(),
+            Err(_) => why = format!("no answer within {CONNECT_TIMEOUT:?}"),
+        }
+    }
+    Err(format!("{trusted}: {why}"))
+}
+
+async fn router(listen: IpAddr) -> Result<String, String> {
+    match Upnp::LOCAL_NETWORK.probe(listen).await? {
+        outer if is_private(outer) => {
+            Err(format!("the router's own address {outer} is private: it is behind another NAT"))
+        }
+        outer => Ok(format!("a router answers, and has the address {outer}")),
+    }
+}
+
+/// The part of the status.
+pub(crate) fn status(network: &network::NetworkHandle) -> api::PeersStatus {
+    let Reach { addresses, trusted, .. } = network.reach().borrow().clone();
+    let trusted = trusted.into_iter().map(|one| api::TrustedPeer {
+        id: one.peer.to_string(),
+        is_connected: one.is_connected,
+        problem: one.problem,
+    });
+    let connected = *network.connected().borrow();
+    api::PeersStatus {
+        connected,
+        addresses: addresses.iter().map(ToString::to_string).collect(),
+        enr: Some(network.local_enr()),
+        trusted: trusted.collect(),
+    }
+}
+
+/// What the status notes. None of it keeps a node from being ready.
+pub(crate) fn notes(reach: &Reach) -> Vec<String> {
+    let missing: Vec<_> = reach
+        .trusted
+        .iter()
+        .filter_map(|one| Some(format!("{} ({})", one.peer, one.problem.as_ref()?)))
+        .collect();
+    let note = (!missing.is_empty()).then(|| {
+        let named: Vec<_> = missing.iter().take(NAMED).map(String::as_str).collect();
+        let rest = if missing.len() > NAMED { ", ..." } else { "" };
+        format!(
+            "trusted peers not connected, {} of {}: {}{rest}",
+            missing.len(),
+            reach.trusted.len(),
+            named.join(", ")
+        )
+    });
+    reach.problems.iter().cloned().chain(note).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use network::TrustedStatus;
+
+    use super::*;
+
+    #[test]
+    fn missing_trusted_peers_are_one_short_note() {
+        let one = |problem: Option<&str>| TrustedStatus {
+            peer: PeerId::random(),
+            is_connected: problem.is_none(),
+            problem: problem.map(str::to_owned),
+        };
+        let mut reach = Reach { trusted: vec![one(None)], ..Reach::default() };
+        assert!(notes(&reach).is_empty());
+        reach.trusted.extend([Some("refused"); 9].map(one));
+        reach.problems.push("UPnP".into());
+        let notes = notes(&reach);
+        assert_eq!((notes.len(), notes[1].matches("(refused)").count()), (2, NAMED));
+        assert!(notes[1].contains("9 of 10"), "{notes:?}");
+    }
+}

@@ -1,0 +1,192 @@
+//! UPnP: the router forwards our two IPv4 ports for as long as the node runs.
+//!
+//! The router is sought anew for each renewal, as it may have restarted with another control address and an empty table. Whatever fails costs a
+//! note and no more.
+//!
+//! **Bound**: one request at a time; the library gives each 10 s and 1 MiB, and talks only to the address that answered the search.
+
+use std::fmt::Display;
+use std::net::{IpAddr, Ipv4Addr, SocketAddr};
+use std::time::Duration;
+
+use common::Backoff;
+use igd_next::aio::tokio::{Tokio, search_gateway};
+use igd_next::{AddPortError, PortMappingProtocol, SearchOptions};
+use tokio::net::UdpSocket;
+use tokio::sync::watch;
+use tokio_util::sync::CancellationToken;
+use tokio_util::task::AbortOnDropHandle;
+use tracing::{debug, info};
+
+use crate::peers::table::short;
+
+/// Seconds after which the ports of a node that has crashed close by themselves.
+const LEASE: u32 = 3600;
+const FIRST_RETRY: Duration = Duration::from_secs(10);
+/// How long a stopping node waits for the router.
+const RELEASE: Duration = Duration::from_secs(2);
+const DESCRIPTION: &str = "capstan";
+
+type Gateway = igd_next::aio::Gateway<Tokio>;
+
+/// How the router is found and asked.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Upnp {
+    /// Where the search is sent.
+    pub search: SocketAddr,
+    /// Between two requests for the ports.
+    pub renewal: Duration,
+}
+
+impl Upnp {
+    /// On the local network, by SSDP's multicast address.
+    pub const LOCAL_NETWORK: Self = Self {
+        search: SocketAddr::new(IpAddr::V4(Ipv4Addr::new(239, 255, 255, 250)), 1900),
+        renewal: Duration::from_secs(10 * 60),
+    };
+
+    /// The router's outer address. Nothing is forwarded.
+    ///
+    /// # Errors
+    /// What went wrong, in words.
+    pub async fn probe(self, listen: IpAddr) -> Result<IpAddr, String> {
+        let gateway = self.find(listen).await?;
+        gateway.get_external_ip().await.map_err(|error| said("the router does not tell its address", &error))
+    }
+
+    async fn find(self, listen: IpAddr) -> Result<Gateway, String> {
+        let mut options = SearchOptions::default();
+        options.bind_addr = SocketAddr::new(listen, 0);
+        options.broadcast_address = self.search;
+        // The library takes no router on loopback, unless it is named.
+        options.allowed_gateway_ips.extend(Some(self.search.ip()).filter(|ip| !ip.is_multicast()));
+        Box::pin(search_gateway(options)).await.map_err(|error| said("no router answers", &error))
+    }
+}
+
+/// An error may hold whatever the router has sent.
+fn said(what: &str, error: &impl Display) -> String {
+    format!("{what} ({})", short(&error.to_string()).replace(char::is_control, " "))
+}
+
+/// One port to forward.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) struct Mapping {
+    pub protocol: PortMappingProtocol,
+    pub outer: u16,
+    pub inner: u16,
+}
+
+/// The router's outer address if it tells it, or why a port is not forwarded.
+pub(crate) type Outcome = Result<Option<IpAddr>, String>;
+
+/// The task that keeps the ports forwarded.
+pub(crate) struct Forwarding {
+    outcome: watch::Receiver<Outcome>,
+    stop: CancellationToken,
+    task: AbortOnDropHandle<()>,
+}
+
+impl Forwarding {
+    pub(crate) fn start(upnp: Upnp, listen: IpAddr, wanted: [Mapping; 2]) -> Self {
+        let ((report, outcome), stop) = (watch::channel(Ok(None)), CancellationToken::new());
+        let (mut ports, stopped) = (Ports { upnp, listen, wanted, held: Vec::new() }, stop.clone());
+        let task = tokio::spawn(async move {
+            stopped.run_until_cancelled(Box::pin(ports.maintain(&report))).await;
+            Box::pin(ports.release()).await;
+        });
+        Self { outcome, stop, task: AbortOnDropHandle::new(task) }
+    }
+
+    /// That of the last attempt.
+    pub(crate) fn outcome(&self) -> Outcome {
+        self.outcome.borrow().clone()
+    }
+
+    /// Closes the ports again.
+    pub(crate) async fn end(self) {
+        self.stop.cancel();
+        if tokio::time::timeout(RELEASE, self.task).await.is_err() {
+            debug!("the router did not close the ports in time");
+        }
+    }
+}
+
+struct Ports {
+    upnp: Upnp,
+    listen: IpAddr,
+    wanted: [Mapping; 2],
+    /// Only these are removed: a port that was refused may be another machine's.
+    held: Vec<(Mapping, Gateway)>,
+}
+
+impl Ports {
+    async fn maintain(&mut self, report: &watch::Sender<Outcome>) {
+        let mut retries = Backoff::new(FIRST_RETRY, self.upnp.renewal);
+        loop {
+            let outcome = self.forward().await;
+            let pause = if outcome.is_ok() {
+                retries.reset();
+                self.upnp.renewal
+            } else {
+                retries.failed()
+            };
+            report.send_modify(|known| *known = outcome);
+            tokio::time::sleep(pause).await;
+        }
+    }
+
+    async fn forward(&mut self) -> Outcome {
+        let gateway = self.upnp.find(self.listen).await?;
+        let own = own_address(self.listen, gateway.addr)
+            .await
+            .map_err(|error| said("there is no route to the router", &error))?;
+        let mut refusal = None;
+        for mapping in self.wanted {
+            let Mapping { protocol, outer, inner } = mapping;
+            let add =
+                |lease| gateway.add_port(protocol, outer, SocketAddr::new(own, inner), lease, DESCRIPTION);
+            let mut added = add(LEASE).await;
+            if matches!(added, Err(AddPortError::OnlyPermanentLeasesSupported)) {
+                added = add(0).await;
+            }
+            let was_held = self.held.iter().any(|(held, _)| *held == mapping);
+            if matches!(added, Ok(()) | Err(AddPortError::PortInUse)) {
+                self.held.retain(|(held, _)| *held != mapping);
+            }
+            match added {
+                Ok(()) => {
+                    if !was_held {
+                        info!(%protocol, port = outer, router = %gateway.addr.ip(), "the router forwards a port");
+                    }
+                    self.held.push((mapping, gateway.clone()));
+                }
+                Err(error) => {
+                    let what = format!("the router does not forward {protocol} port {outer}");
+                    refusal = refusal.or_else(|| Some(said(&what, &error)));
+                }
+            }
+        }
+        match refusal {
+            Some(refusal) => Err(refusal),
+            None => {
+                Ok(gateway.get_external_ip().await.ok().filter(|ip| ip.is_ipv4() && !ip.is_unspecified()))
+            }
+        }
+    }
+
+    async fn release(self) {
+        for (Mapping { protocol, outer, .. }, gateway) in self.held {
+            if let Err(error) = gateway.remove_port(protocol, outer).await {
+                debug!("{}", said("the router did not close a port", &error));
+            }
+        }
+    }
+}
+
+/// Our address as the router sees it. Nothing is sent.
+async fn own_address(listen: IpAddr, router: SocketAddr) -> std::io::Result<IpAddr> {
+    let socket = UdpSocket::bind((listen, 0)).await?;
+    socket.connect(router).await?;
+    Ok(socket.local_addr()?.ip())
+}

@@ -1,0 +1,132 @@
+//! Keeps the addresses in our record up to date, and tells how we and our trusted peers are reached.
+
+use std::net::IpAddr;
+use std::time::Instant;
+
+use tracing::{info, warn};
+
+use super::Service;
+use crate::address::{Family, Host, Place, TrustedPeer, is_private};
+use crate::reach::Reach;
+use crate::reach::upnp::Forwarding;
+use crate::record::{self, Endpoint};
+
+/// Where our addresses come from, besides the votes of peers.
+pub(crate) struct Outside {
+    /// Each with the address that we last wrote into the record for it. Only a change is written, so that votes are not fought.
+    endpoints: Vec<(Endpoint, Option<IpAddr>)>,
+    pub forwarding: Option<Forwarding>,
+}
+
+impl Outside {
+    pub(crate) fn new(endpoints: Vec<Endpoint>, forwarding: Option<Forwarding>) -> Self {
+        Self { endpoints: endpoints.into_iter().map(|endpoint| (endpoint, None)).collect(), forwarding }
+    }
+}
+
+impl Service {
+    /// Due at each heartbeat.
+    pub(super) fn tend_addresses(&mut self, now: Instant) {
+        self.names.collect();
+        let router = self.outside.forwarding.as_ref().and_then(|ports| ports.outcome().ok().flatten());
+        for (endpoint, written) in &mut self.outside.endpoints {
+            let family = endpoint.family;
+            let found = match &endpoint.host {
+                Some(Host::Ip(_)) => None,
+                Some(Host::Name(name)) => {
+                    self.names.refresh(name, family, now);
+                    self.names.addresses(name, Some(family)).first().copied()
+                }
+                None => router.filter(|ip| Family::of(*ip) == family && !is_private(*ip)),
+            };
+            if let Some(ip) = found.filter(|ip| Some(*ip) != *written) {
+                *written = Some(ip);
+                self.discovery.move_to((ip, endpoint.udp_port).into());
+                if !self.is_temporary {
+                    info!(address = %ip, enr = %self.discovery.record().to_base64(), "others are told this address");
+                }
+            }
+        }
+        self.refresh_record();
+    }
+
+    /// Brings [`Reach`] up to date, and logs what has changed.
+    pub(crate) fn tell_reach(&self) {
+        let reach = Reach {
+            addresses: self.own_addresses(),
+            trusted: self.trusted.status(&self.names),
+            problems: self.address_problems(),
+        };
+        self.ports.reach.send_if_modified(|known| {
+            // The node under its own name says the same.
+            if !self.is_temporary {
+                log_changes(known, &reach);
+            }
+            let is_changed = *known != reach;
+            *known = reach;
+            is_changed
+        });
+    }
+
+    fn own_addresses(&self) -> Vec<TrustedPeer> {
+        let named = self.outside.endpoints.iter().filter_map(|(endpoint, _)| {
+            let host = endpoint.host.clone().filter(|host| host.name().is_some())?;
+            Some(Place { host, family: Some(endpoint.family), port: endpoint.tcp_port })
+        });
+        let stated = record::tcp_sockets(&self.discovery.record()).map(|socket| Place {
+            host: socket.ip().into(),
+            family: None,
+            port: socket.port(),
+        });
+        named
+            .chain(stated)
+            .map(|place| TrustedPeer { peer: self.identity.peer_id, place: Some(place) })
+            .collect()
+    }
+
+    fn address_problems(&self) -> Vec<String> {
+        let is_public_network = self.rules.inbound_capacity.is_some();
+        let of_name = |(endpoint, written): &(Endpoint, Option<IpAddr>)| {
+            let name = endpoint.host.as_ref()?.name()?;
+            match (self.names.problem(name, Some(endpoint.family)), written) {
+                (Some(why), Some(ip)) => {
+                    Some(format!("the external address {why}; others are still told {ip}"))
+                }
+                (Some(why), None) => Some(format!(
+                    "the external address {why}; until it has one, nobody dials this node there"
+                )),
+                (None, Some(ip)) if is_public_network && is_private(*ip) => Some(format!(
+                    "the external address {name} is {ip} on this machine, which others cannot reach: check /etc/hosts and the local DNS"
+                )),
+                (None, _) => None,
+            }
+        };
+        let of_router = self.outside.forwarding.as_ref().and_then(|ports| match ports.outcome() {
+            Err(why) => Some(format!(
+                "UPnP: {why}; allow UPnP in the router and choose ports that are free there, or forward them by hand and unset p2p.upnp"
+            )),
+            Ok(outer) => outer.filter(|ip| is_private(*ip)).map(|ip| {
+                format!(
+                    "UPnP: the router's own address {ip} is private, so it is behind another NAT, which must forward the ports too. \
+                     If that is the provider's, use IPv6"
+                )
+            }),
+        });
+        self.outside.endpoints.iter().filter_map(of_name).chain(of_router).collect()
+    }
+}
+
+/// A problem is logged when it begins, not at each attempt.
+fn log_changes(before: &Reach, now: &Reach) {
+    now.problems
+        .iter()
+        .filter(|problem| !before.problems.contains(problem))
+        .for_each(|problem| warn!("{problem}"));
+    for (before, now) in before.trusted.iter().zip(&now.trusted) {
+        if now.is_connected && !before.is_connected {
+            info!(peer = %now.peer, "a trusted peer is connected");
+        } else if let (None, Some(problem)) = (&before.problem, &now.problem) {
+            warn!(peer = %now.peer, %problem, "a trusted peer is not connected; the node keeps dialling it");
+        }
+    }
+}

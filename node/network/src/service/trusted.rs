@@ -1,0 +1,49 @@
+//! Dialling the trusted peers, and saying why one is missing.
+
+use std::error::Error;
+use std::time::Instant;
+
+use libp2p::swarm::DialError;
+
+use super::Service;
+use crate::peers::table::{DisconnectReason, short};
+
+impl Service {
+    /// Like discovery, not before we have topics: another copy of this node may be at work under our name.
+    pub(super) fn dial_trusted(&mut self) {
+        if !self.topics_known {
+            return;
+        }
+        let now = Instant::now();
+        let (peers, dialing, gate) = (&self.peers, &self.dialing, &self.swarm.behaviour().gate);
+        let due = self.trusted.due(now, &mut self.names, |peer| {
+            peers.contains(peer) || dialing.contains(peer) || gate.is_barred(peer, now)
+        });
+        for (peer, addresses) in due {
+            self.dial(peer, addresses);
+        }
+    }
+}
+
+/// Why a dial has failed, for the operator.
+pub(super) fn why_unreached(error: &DialError) -> String {
+    if let DialError::WrongPeerId { obtained, .. } = error {
+        format!("another node answers at its address: {obtained}")
+    } else if let DialError::Transport(attempts) = error
+        && let Some((address, error)) = attempts.first()
+    {
+        // The library's layers say nothing, or the same.
+        let layers = std::iter::successors(Some(error as &dyn Error), |error| (*error).source());
+        let cause = layers.map(ToString::to_string).filter(|text| !text.is_empty()).last();
+        let address = address.to_string();
+        let place = address.split("/p2p/").next().unwrap_or_default();
+        format!("{place}: {}", short(&cause.unwrap_or_default()))
+    } else {
+        short(&error.to_string())
+    }
+}
+
+/// Why a connection has ended, for the operator; nothing if we have left ourselves.
+pub(super) fn why_gone(reason: DisconnectReason) -> Option<String> {
+    (reason != DisconnectReason::Shutdown).then(|| format!("disconnected: {}", reason.label()))
+}
