@@ -15,7 +15,9 @@ eth2:
 eth1:
   ETH1Addr: ws://127.0.0.1:3/ws
 p2p:
-  TrustedPeers: [a, b]
+  HostDNS: home.example
+  TrustedPeers: [/dns4/a.example/tcp/13001/p2p/16Uiu2HAm4Ms862Gnqafssgvik4JJ1LuqWMcKNipq4nm2UaoLRbeP]
+  Subnets: [a, b]
   TcpPort: 13002
 OperatorPrivateKey:
 KeyStore:
@@ -43,6 +45,7 @@ fn the_go_nodes_files_become_a_configuration_or_nothing_is_written() {
         ("Network: Hoodi", "CustomNetwork: {Name: x}", "--network"),
         ("./operator.pass", "lost", "--password-file"),
         ("[a, b]", "[a", "not YAML"),
+        ("/tcp/13001", "", "p2p.trusted_peers (config.yaml) [0]"),
     ] {
         place.write("config.yaml", &YAML.replace(right, wrong), 0o600);
         let refused = place.run(&import);
@@ -53,7 +56,7 @@ fn the_go_nodes_files_become_a_configuration_or_nothing_is_written() {
     let done = place.json(&import);
     assert_eq!(
         done["not_taken_over"].as_object().unwrap().keys().collect::<Vec<_>>(),
-        ["db.Path", "p2p.TrustedPeers"]
+        ["db.Path", "p2p.Subnets"]
     );
     let config = written(&place, "new/capstan.toml");
     assert_eq!(config.beacon.urls, ["http://127.0.0.1:1", "http://127.0.0.1:2"]);
@@ -65,6 +68,8 @@ fn the_go_nodes_files_become_a_configuration_or_nothing_is_written() {
         (config.p2p.tcp_port, config.api.port, config.proposals.delay_ms, config.safety.doppelganger),
         (13002, 16000, 300, true)
     );
+    assert_eq!(config.p2p.external_address.unwrap().name(), Some("home.example"));
+    assert!(config.p2p.trusted_peers[0].to_string().starts_with("/dns4/a.example/tcp/13001/p2p/16Uiu2"));
     assert_eq!(config.proposals.gloas_delay_ms, Some(0), "the Go node's delay ends at Gloas");
     assert_eq!([mode(&config.p2p.key_file), mode(&config.operator.password_file.unwrap())], [0o600; 2]);
 

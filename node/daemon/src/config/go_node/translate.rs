@@ -12,7 +12,7 @@ type Convert = fn(&str) -> Option<Value>;
 
 const GLOAS_DELAY: &str = "proposals.gloas_delay_ms";
 
-pub(super) const SETTINGS: [(Name, &str, Convert); 17] = [
+pub(super) const SETTINGS: [(Name, &str, Convert); 19] = [
     (BEACON, "beacon.urls", addresses),
     (("eth1.ETH1Addr", "ETH_1_ADDR"), "execution.urls", addresses),
     (("global.LogLevel", "LOG_LEVEL"), "log.level", log_level),
@@ -22,6 +22,9 @@ pub(super) const SETTINGS: [(Name, &str, Convert); 17] = [
     (("p2p.TcpPort", "TCP_PORT"), "p2p.tcp_port", number),
     (("p2p.UdpPort", "UDP_PORT"), "p2p.udp_port", number),
     (("p2p.HostAddress", "HOST_ADDRESS"), "p2p.external_address", text),
+    // After the address: the Go node prefers the name.
+    (("p2p.HostDNS", "HOST_DNS"), "p2p.external_address", text),
+    (("p2p.TrustedPeers", "TRUSTED_PEERS"), "p2p.trusted_peers", list),
     (("p2p.MaxPeers", "P2P_MAX_PEERS"), "p2p.max_peers", number),
     (("p2p.Bootnodes", "BOOTNODES"), "p2p.bootnodes", list),
     (("ssv.CustomNetwork.Bootnodes", ""), "p2p.bootnodes", list),
@@ -35,13 +38,12 @@ pub(super) const SETTINGS: [(Name, &str, Convert); 17] = [
 ];
 
 /// What stands in the place of settings that are not taken over, by how their names begin.
-const INSTEAD: [(&[&str], &str); 8] = [
+const INSTEAD: [(&[&str], &str); 7] = [
     (&["db.", "DB_"], "the Go node's database is not read; the state is rebuilt from the chain"),
     (&["global.Log", "LOG_"], "logs go to standard error"),
     (&["ssv.Custom", "CUSTOM_"], "the file of --network describes the network"),
     (&["SSVSigner.", "SSV_SIGNER_"], "ssv-signer is not supported; see SIGNER.md for `capstan signer`"),
     (&["exporter.", "EXPORTER", "WebSocketAPIPort", "WS_API_PORT"], "see the observer and the event log"),
-    (&["p2p.HostDNS", "HOST_DNS"], "the node learns its address from its peers"),
     (&["SSVAPIAddress", "SSV_API_ADDRESS"], "set api.listen if 127.0.0.1 will not do"),
     (&["eth2.With", "WITH_WEIGHTED", "WITH_PARALLEL"], "always on"),
 ];
