@@ -44,6 +44,7 @@ import { startEtcd } from "./standby/etcd.mjs";
 import { STANDBY } from "./standby/plan.mjs";
 import { runStandby } from "./standby/run.mjs";
 import { runStatuses } from "./statuses/run.mjs";
+import { TRIAL, runTrial } from "./trial/run.mjs";
 import { UPKEEP, countOfChanges, runUpkeep } from "./upkeep/run.mjs";
 /** @import { Layout } from "../lib/layout.mjs" */
 /** @import { Forks, Plan } from "../lib/types.mjs" */
@@ -81,6 +82,18 @@ const settled = (name, forks) => ({ ...ALL_DUTIES, name, forks, doppelganger: []
  * @property {boolean} [isOpenEnded] its length is configurable or of no concern, so a run with it has no deadline
  * @property {number} [budgetSeconds] its own deadline, in the place of a share in that of all scenarios
  */
+
+/**
+ * A committee of Go nodes alone. A trial judges a whole epoch, so slots are short, and the nodes get more of them to start in.
+ * @returns {Omit<Scenario, "run">}
+ */
+const amongGoNodes = () => ({
+  plan: { ...mixedPlanOf({ validators: 64, syncMembers: 2 }), name: "trial", startSlot: 20, gasLimits: {} },
+  needs: needsGoNode,
+  start: (net, input) => startMixed(net, input, net.plan.operators),
+  secondsPerSlot: 4,
+  isIsolated: true,
+});
 
 /** @type {Record<string, Scenario>} */
 export const SCENARIOS = {
@@ -145,6 +158,7 @@ export const SCENARIOS = {
     isOnRequest: true,
     isOpenEnded: true,
   },
+  trial: { ...(process.env.CAPSTAN_GO_NODE ? amongGoNodes() : { plan: TRIAL }), run: runTrial, isOnRequest: true },
   "ssv-dkg": { plan: SSV_DKG, needs: needsSsvDkg, start: startServers, run: runSsvDkg, isIsolated: true, isOnRequest: true, budgetSeconds: 300 },
   slow: { plan: { ...settled("slow", { fulu: 0, boole: 1 }), timeouts: PUBLIC_TIMEOUTS }, run: runSlow, secondsPerSlot: 12, isOnRequest: true, isOpenEnded: true },
 };

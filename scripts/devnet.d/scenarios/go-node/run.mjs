@@ -69,17 +69,18 @@ async function startTwice(net, operator) {
 /**
  * @param {Network} net
  * @param {{ secondsPerSlot: number, step: (text: string) => void }} input
+ * @param {number[]} [goNodes] the other operators are Capstans
  */
-export async function startMixed(net, { secondsPerSlot, step }) {
+export async function startMixed(net, { secondsPerSlot, step }, goNodes = GO_NODES) {
   const { layout, processes, program } = net;
   await startRelay(net, secondsPerSlot);
   await startChain({ layout, processes, program, secondsPerSlot, genesisDelaySeconds: 0, step, beaconOptions: { builder: layout.relayUrl } });
   await startProxies(layout, processes);
   await net.open();
   const identities = await identitiesOf(net);
-  for (const operator of GO_NODES) writeConfiguration(net, operator, identities);
-  for (const operator of CAPSTANS) net.startOperator(operator);
-  await Promise.all(GO_NODES.map((operator) => startTwice(net, operator)));
+  for (const operator of goNodes) writeConfiguration(net, operator, identities);
+  for (const operator of net.plan.operators.filter((one) => !goNodes.includes(one))) net.startOperator(operator);
+  await Promise.all(goNodes.map((operator) => startTwice(net, operator)));
   step(`the Go nodes have read the registry in slot ${net.slot}`);
 }
 
