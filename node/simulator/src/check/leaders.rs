@@ -117,7 +117,7 @@ pub fn wrong_suspicion() -> Result<()> {
         for (place, skipping) in [&all[..], &all[1..2], &all[1..3], &all[2..]].into_iter().enumerate() {
             let mut incidents = vec![back(ms, Fault::Stall)];
             // The liar shows itself no sooner than the leader is back, or nobody would have been suspected.
-            let conduct = liars[(place + ms as usize / 150) % liars.len()];
+            let conduct = liars[(place + usize::try_from(ms / 150)?) % liars.len()];
             let liar = Traitor { operator: all[2 + place % 2], conduct };
             let traitors = if conduct == Conduct::Silent {
                 let ms = JUDGED * SLOT_MS - 1..(JUDGED + 2) * SLOT_MS;
