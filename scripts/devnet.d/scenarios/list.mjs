@@ -31,6 +31,7 @@ import { MONITORING, runMonitoring } from "./monitoring/run.mjs";
 import { runMoved } from "./moved/run.mjs";
 import { MOVES } from "./moves/plan.mjs";
 import { runMoves } from "./moves/run.mjs";
+import { PEERS, runPeers } from "./peers/run.mjs";
 import { runPool } from "./pool/run.mjs";
 import { PRYSM } from "./prysm/plan.mjs";
 import { needsPrysm, runPrysm, startPrysm } from "./prysm/run.mjs";
@@ -141,6 +142,7 @@ export const SCENARIOS = {
   large: { plan: LARGE, needs: needsGeth, run: runLarge, secondsPerSlot: 2, isOnRequest: true },
   moves: { plan: MOVES, run: runMoves, isOnRequest: true },
   rewards: { plan: REWARDS, beaconOptions: () => ({ lostSlots: slotsLostForRewards() }), run: runRewards, isOnRequest: true },
+  peers: { plan: PEERS, run: runPeers, isOnRequest: true },
   "dead-leader": { plan: DEAD_LEADER, run: runDeadLeader, isOnRequest: true },
   // With shorter slots a proposer's round is no longer the part of a slot that it is on the public networks, or no longer than a block takes to build.
   "best-block": { plan: BEST_BLOCK, before: startRelay, beaconOptions: (layout) => ({ builder: layout.relayUrl, withoutBuilder: [SPARE] }), run: runBestBlock, minSecondsPerSlot: 6, isOnRequest: true },
