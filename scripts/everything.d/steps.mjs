@@ -1,6 +1,7 @@
 // What "everything" is. Scenarios and benchmarks are read from where they are defined, so that a new one is not forgotten.
 import { existsSync } from "node:fs";
 import path from "node:path";
+import { needsChartTools } from "../chart.d/needs.mjs";
 import { Layout, repository } from "../devnet.d/lib/layout.mjs";
 import { installPackages } from "../devnet.d/lib/packages.mjs";
 import { Processes, endAll } from "../devnet.d/lib/processes.mjs";
@@ -93,6 +94,7 @@ export async function allSteps(dir) {
     })),
     check("slow", "slow"),
     { name: "netns", command: ["scripts/netns", "--dir", folderOf("netns")], needs: needsNamespaces, cleanUp: (pid) => new Namespaces(pid).remove() },
+    { name: "chart", command: ["scripts/chart", "--dir", folderOf("chart")], needs: () => needsChartTools() },
     { name: "properties", command: ["scripts/properties"] },
     // The fixture of a seed that fails would otherwise be a change of the tree.
     { name: "simulator", command: ["scripts/simulate", "--seeds", "0..100000", "--keep-going", "--fixtures", folderOf(".")], closing: /^\d+ violations$/ },
