@@ -6,7 +6,8 @@ use std::sync::Arc;
 use conformance::interchange;
 use crypto::bls::SecretKey;
 use journal::{
-    DutyLog, DutyRecord, DutyRole, Heard, Inclusion, Micros, Outcome, RoundSpan, StartCause, Times,
+    BlockRecord, DutyLog, DutyRecord, DutyRole, Heard, Inclusion, Micros, Offer, Origin, Outcome, RoundSpan,
+    StartCause, Times, Wei,
 };
 use registry::{Member, OperatorRow, OwnerRow, ValidatorRow};
 use sha2::{Digest, Sha256};
@@ -45,8 +46,13 @@ pub fn files() -> String {
     // Roles came with forks; what lies on disk of the earlier ones keeps its bytes by itself.
     let (first, of_gloas) = DutyRole::ALL.split_at(7);
     let journal = [
-        ("journal", JournalTable::Duties.name(), duties("journal duties", first)),
-        ("journal", "duties of Gloas", duties("journal duties of Gloas", of_gloas)),
+        ("journal", JournalTable::Duties.name(), duties("journal duties", first, record)),
+        ("journal", "duties of Gloas", duties("journal duties of Gloas", of_gloas, record)),
+        (
+            "journal",
+            "duties with blocks",
+            duties("journal duties with blocks", &[DutyRole::Proposer], proposal),
+        ),
     ];
     for (file, table, rows) in history.chain(journal) {
         assert!(!rows.is_empty(), "nothing here writes the table {table}");
@@ -106,7 +112,11 @@ fn history() -> Vec<(&'static str, Vec<Row>)> {
 }
 
 /// Records of duties with each of these roles and every field. The name is the seed.
-fn duties(name: &str, roles: &[DutyRole]) -> Vec<Row> {
+fn duties(
+    name: &str,
+    roles: &[DutyRole],
+    record: fn(&mut Generator, u64, DutyRole) -> DutyRecord,
+) -> Vec<Row> {
     let folder = tempfile::tempdir().unwrap();
     let journal = Arc::new(JournalDb::open(folder.path()).unwrap());
     let mut generator = Generator::new(name);
@@ -190,7 +200,29 @@ fn record(g: &mut Generator, place: u64, role: DutyRole) -> DutyRecord {
         rounds: [(g.round(), span)].into(),
         included: Some(included),
         warnings: vec!["warning".to_owned()],
+        block: None,
     }
+}
+
+/// A record without a block has no such field, and so keeps the bytes that it always had.
+fn proposal(g: &mut Generator, place: u64, role: DutyRole) -> DutyRecord {
+    let wei = |g: &mut Generator| Some(Wei(u128::from(g.number()) << 8));
+    let origin = if g.flag() { Origin::Builder } else { Origin::Local };
+    let offer = Offer {
+        beacon_node: "node".to_owned(),
+        payload_hash: g.root(),
+        origin,
+        value_wei: wei(g),
+        consensus_value_wei: wei(g),
+    };
+    let block = BlockRecord {
+        root: Some(g.root()),
+        fee_recipient: Some(g.address()),
+        origin: Some(origin),
+        value_wei: wei(g),
+        offers: vec![offer],
+    };
+    DutyRecord { block: Some(Box::new(block)), ..record(g, place, role) }
 }
 
 fn time(g: &mut Generator) -> u64 {
