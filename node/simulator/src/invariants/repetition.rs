@@ -1,6 +1,6 @@
 //! A running node repeats its partial signature of an exit only while it lacks a quorum, and seldom enough for other clients.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 use types::{MessageId, PublicKeyBytes, RunnerRole, ValidatorIndex};
 
@@ -15,14 +15,16 @@ const MEMORY_MS: u64 = 96 * SLOT_MS;
 const OVERDUE_MS: u64 = 3_600_000;
 /// Between two repetitions, whatever their exits.
 const APART_MS: u64 = 300_000;
+/// A repetition that is being signed cannot be called back, and those that others began at the same tick may complete the quorum meanwhile.
+const UNDER_WAY_MS: u64 = SLOT_MS / 4;
 
 /// What peers have seen of one process's exits.
 #[derive(Default)]
 pub struct PeerMemory {
     exits: BTreeMap<MessageId, Sent>,
     last_repetition_ms: Option<u64>,
-    /// Validators of whose exit it has the whole signature.
-    complete: BTreeSet<PublicKeyBytes>,
+    /// Since when it has the whole signature of a validator's exit.
+    complete: BTreeMap<PublicKeyBytes, u64>,
 }
 
 struct Sent {
@@ -47,7 +49,7 @@ impl PeerMemory {
                 "two exits are repeated within five minutes"
             );
             require!(
-                !self.complete.contains(&id.validator_key()),
+                self.complete.get(&id.validator_key()).is_none_or(|since| ms <= since + UNDER_WAY_MS),
                 Invariant::NoFalseBlame,
                 "an exit is repeated after its quorum"
             );
@@ -61,6 +63,6 @@ impl PeerMemory {
     }
 
     pub fn completed(&mut self, validator: ValidatorIndex) {
-        self.complete.insert(Key::of_validator(validator.0).bytes());
+        self.complete.entry(Key::of_validator(validator.0).bytes()).or_insert_with(now_ms);
     }
 }
