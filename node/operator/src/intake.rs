@@ -12,6 +12,7 @@ pub(crate) mod newcomer;
 pub(crate) mod probe;
 pub(crate) mod verdicts;
 
+mod early_vote;
 mod gate;
 mod queue;
 #[cfg(test)]
@@ -180,7 +181,13 @@ impl MessageHandler for Intake {
         let is_own = |candidate: &Candidate| {
             context.directory.load().committee(candidate.committee).is_some_and(|committee| committee.ours)
         };
-        let validate = |message: &InboundMessage| self.validate_signed(message);
+        let validate = |message: &InboundMessage| {
+            let judged = self.validate_signed(message);
+            if matches!(judged, Err(Refusal::EarlySlot)) {
+                early_vote::note(context, &message.data);
+            }
+            judged
+        };
         let accepted = self.verdicts.give(&context.network, &context.clock, message, is_own, validate);
         if let Some((candidate, from)) = accepted
             && !self.is_second_copy(&candidate, &from)

@@ -90,6 +90,8 @@ pub struct Status {
     pub silent_until: Option<Slot>,
     /// The slot of the beacon nodes' newest blocks, if our clock is more than a slot behind it. Their dates do not show that when they share the clock.
     pub chain_ahead: Option<Slot>,
+    /// The slot that a committee of ours votes in, if our clock is more than a slot behind it. A beacon node that shares the clock takes no such block.
+    pub committee_ahead: Option<Slot>,
     /// Why the signing history takes no writes.
     pub history_failure: Option<String>,
     /// Proposals that failed since the node started.
@@ -161,6 +163,7 @@ impl Overview {
             unknown_duties: findings.unknown_duties,
             silent_until: findings.silent_until.filter(|until| *until >= slot),
             chain_ahead: findings.reached.filter(|reached| *reached > slot.next()),
+            committee_ahead: guards.quorums.ahead(&directory, slot),
             history_failure: signer.and_then(|signer| signer.failure()),
             failed_proposals: self.ledger.failed_proposals(),
         }

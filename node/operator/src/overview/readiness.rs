@@ -27,7 +27,9 @@ impl Status {
                 why.push(format!("no beacon node tells which validators show life: {LIVENESS_FLAGS}"));
             }
         }
-        why.extend(self.clock.obstacle().or_else(|| self.behind_the_chain()));
+        why.extend(
+            self.clock.obstacle().or_else(|| self.behind_the_chain()).or_else(|| self.behind_the_committee()),
+        );
         why.extend(self.silent_until.map(|slot| {
             format!("silent until slot {slot}: this operator has spoken in it under a clock that was ahead; check that time synchronisation runs, and wait")
         }));
@@ -85,6 +87,12 @@ impl Status {
     fn behind_the_chain(&self) -> Option<String> {
         self.chain_ahead.map(|slot| {
             format!("this machine's clock is behind the chain, which has a block of slot {slot}: check that time synchronisation runs")
+        })
+    }
+
+    fn behind_the_committee(&self) -> Option<String> {
+        self.committee_ahead.map(|slot| {
+            format!("this machine's clock is behind the other operators, who attest in slot {slot}: check that time synchronisation runs")
         })
     }
 
@@ -179,6 +187,7 @@ mod tests {
             (Status { waiting_shares: 1, ..ready() }, "wait to be armed"),
             (Status { history_failure: Some("No space left".to_owned()), ..ready() }, "No space left"),
             (Status { chain_ahead: Some(Slot(78)), ..ready() }, "behind the chain"),
+            (Status { committee_ahead: Some(Slot(78)), ..ready() }, "behind the other operators"),
             (Status { silent_until: Some(Slot(77)), searches_in_vain: true, ..ready() }, "until slot 77"),
         ] {
             let why = status.obstacles(3);

@@ -7,6 +7,8 @@
 //!
 //! Whose rounds are skipped is measured by the votes that were decided instead: a node that is cut off hears nobody, and has learnt nothing.
 //!
+//! Messages about slots to come are ignored, so a node whose clock is behind hears nobody either. They are noted apart, to tell the two cases.
+//!
 //! **Bound**: one entry for each committee of ours, with one for each of its operators.
 
 use std::collections::{BTreeMap, HashMap, HashSet, VecDeque};
@@ -70,8 +72,12 @@ impl LastSlots {
 
     /// The slot from which on a living operator was heard.
     fn since(&self, now: Slot) -> Option<Slot> {
-        let over = self.0.iter().rev().filter(|slot| slot.saturating_add(OVER) <= now);
-        over.copied().nth(DUTIES.saturating_sub(1))
+        self.over(now).nth(DUTIES.saturating_sub(1))
+    }
+
+    /// Those about which everybody has spoken, the latest first.
+    fn over(&self, now: Slot) -> impl Iterator<Item = Slot> {
+        self.0.iter().rev().copied().filter(move |slot| slot.saturating_add(OVER) <= now)
     }
 }
 
@@ -87,6 +93,8 @@ struct Heard {
     probed: Option<Slot>,
     /// The newest slot that each operator spoke about.
     operators: BTreeMap<OperatorId, Slot>,
+    /// The slot of each operator's latest message that came too early.
+    early: BTreeMap<OperatorId, Slot>,
 }
 
 impl Heard {
@@ -98,6 +106,7 @@ impl Heard {
             skipped_together: None,
             probed: None,
             operators: BTreeMap::new(),
+            early: BTreeMap::new(),
         }
     }
 
@@ -170,6 +179,28 @@ impl QuorumWatch {
             let newest = heard.operators.entry(*operator).or_insert(slot);
             *newest = slot.max(*newest);
         }
+    }
+
+    /// An operator of a committee of ours has signed a message about a slot that has not begun here.
+    pub(crate) fn hear_early(&self, committee: CommitteeId, operator: OperatorId, slot: Slot) {
+        if let Some(heard) = self.lock().get_mut(&committee) {
+            heard.early.insert(operator, slot);
+        }
+    }
+
+    /// A slot, more than one ahead of `now`, that more operators of a committee have reached than may lie. Only those count who said nothing in
+    /// time about the last duty: what they once signed under a fast clock can be replayed.
+    pub(crate) fn ahead(&self, directory: &Directory, now: Slot) -> Option<Slot> {
+        let reached = |(id, heard): (&CommitteeId, &Heard)| {
+            let (size, last_duty) = (directory.committee(*id)?.members.len(), heard.duties.over(now).next()?);
+            let is_silent = |operator| heard.operators.get(operator).is_none_or(|slot| *slot < last_duty);
+            let early =
+                heard.early.iter().filter(|(operator, slot)| **slot > now.next() && is_silent(operator));
+            let mut slots: Vec<Slot> = early.map(|(_, slot)| *slot).collect();
+            slots.sort_unstable();
+            slots.into_iter().nth_back(size.saturating_sub(Thresholds::of_size(size).quorum_len()))
+        };
+        self.lock().iter().filter_map(reached).max()
     }
 
     /// Our committees in which fewer operators than a quorum were heard lately, in the order of their names.
@@ -251,6 +282,19 @@ mod tests {
         assert!(shortage.to_string().contains("operators 3, 4 since slot 10"), "{shortage}");
         watch.hear(id, &[OperatorId(4)], Slot(30));
         assert_eq!(short(32), [], "one operator of four may be down");
+    }
+
+    #[test]
+    fn two_operators_of_four_show_that_the_clock_is_behind_until_they_are_heard_in_time() {
+        let ((directory, id), watch) = (directory(), QuorumWatch::default());
+        let ahead = |now| watch.ahead(&directory, Slot(now));
+        watch.has_duty(id, Slot(10));
+        watch.hear_early(id, OperatorId(2), Slot(900));
+        assert_eq!(ahead(12), None, "one may lie");
+        watch.hear_early(id, OperatorId(3), Slot(17));
+        assert_eq!((ahead(12), ahead(15), ahead(16)), (Some(Slot(17)), Some(Slot(17)), None));
+        watch.hear(id, &[OperatorId(3)], Slot(10));
+        assert_eq!(ahead(12), None, "its early message was a replay");
     }
 
     #[test]

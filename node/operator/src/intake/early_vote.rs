@@ -1,0 +1,38 @@
+//! Messages that come before their slot are ignored. Those of our own committees' votes still tell the time by the other operators' clocks.
+
+use qbft::VerifySigner;
+use types::{
+    CommitteeId, Decode, MsgType, OperatorId, QbftMessage, RunnerRole, SignedSsvMessage, Slot, Wire,
+};
+
+use crate::committee::context::Context;
+
+/// More than any message of a vote's first round has. Later rounds are refused by another rule.
+const MOST_BYTES: usize = 2_048;
+
+/// Notes who signed a message that was refused as too early. That costs one RSA signature, as every message that is in time does.
+pub(super) fn note(context: &Context, data: &[u8]) {
+    if let Some((committee, operator, slot)) = verified(context, data) {
+        context.guards.quorums.hear_early(committee, operator, slot);
+    }
+}
+
+fn verified(context: &Context, data: &[u8]) -> Option<(CommitteeId, OperatorId, Slot)> {
+    let id = validation::claimed_id(data)
+        .filter(|id| id.role() == RunnerRole::Committee && data.len() <= MOST_BYTES)?;
+    let directory = context.directory.load();
+    let committee = directory.committee(id.committee_id()).filter(|committee| committee.ours)?;
+    let sizes = context.clock.rules().forks_at(context.clock.slot()).sizes();
+    let message = SignedSsvMessage::from_wire(data, sizes).ok()?;
+    let ([signer], [signature]) = (&message.operator_ids[..], &message.signatures[..]) else { return None };
+    let signed = &message.ssv_message;
+    if signed.msg_type != MsgType::Consensus || *signer == context.identity.id {
+        return None;
+    }
+    let slot = QbftMessage::from_ssz_bytes(&signed.data).ok()?.height;
+    committee.keys.verify(*signer, &signed.signed_digest(), signature).then_some((
+        committee.id,
+        *signer,
+        slot,
+    ))
+}
