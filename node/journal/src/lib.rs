@@ -16,6 +16,6 @@ mod steps;
 
 pub use block::{BlockRecord, Offer, Origin, Wei};
 pub use figures::Figures;
-pub use log::{Committer, DutyLog, LogError};
+pub use log::{Committer, DutyLog, EndListener, LogError};
 pub use record::{DutyRecord, DutyRole, Outcome};
 pub use steps::{Heard, Inclusion, MAX_OPERATORS, Micros, RoundSpan, StartCause, Times, quorum_time};

@@ -2,7 +2,7 @@
 
 mod tidy;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -43,6 +43,9 @@ pub trait Committer: Send + Sync {
     fn commit(&self, batch: Batch<JournalTable>, records: &[&DutyRecord]) -> Result<(), LogError>;
 }
 
+/// Is told of a duty whose end was written. It is called by the writer, and must not block.
+pub type EndListener = Arc<dyn Fn(&DutyRecord) + Send + Sync>;
+
 /// Duties by slot, in the journal file.
 #[derive(Clone)]
 pub struct DutyLog {
@@ -56,6 +59,7 @@ pub struct DutyLog {
     present: Arc<AtomicU64>,
     keep_bytes: u64,
     committer: Option<Arc<dyn Committer>>,
+    listener: Option<EndListener>,
 }
 
 impl DutyLog {
@@ -78,6 +82,7 @@ impl DutyLog {
             present: Arc::default(),
             keep_bytes,
             committer: None,
+            listener: None,
         }
     }
 
@@ -85,6 +90,12 @@ impl DutyLog {
     #[must_use]
     pub fn committed_by(self, committer: Arc<dyn Committer>) -> Self {
         Self { committer: Some(committer), ..self }
+    }
+
+    /// Has `listener` told of each duty once, when its end is first written. Later changes, such as its inclusion, are not told.
+    #[must_use]
+    pub fn telling_ends(self, listener: EndListener) -> Self {
+        Self { listener: Some(listener), ..self }
     }
 
     /// The log in the journal of this folder, for whoever needs nothing else of the journal.
@@ -123,21 +134,45 @@ impl DutyLog {
         let mut rows = BTreeMap::new();
         let records: Vec<&DutyRecord> = records.into_iter().collect();
         for record in &records {
-            rows.insert(key(record), serde_json::to_vec(record).map_err(LogError::Encode)?);
+            rows.insert(key(record), (*record, serde_json::to_vec(record).map_err(LogError::Encode)?));
         }
         for record in records.iter().filter(|record| record.outcome == Outcome::Submitted) {
             self.present.fetch_max(record.slot.get(), Ordering::Relaxed);
         }
         let (_writing, mut batch) = (self.writing(), Batch::new());
-        for (key, value) in rows {
+        let mut ended = Vec::new();
+        for (key, (record, value)) in rows {
+            let before = self.journal.get(JournalTable::Duties, &key)?;
             // All records of a committee's slot come again when one of them has changed.
-            if self.journal.get(JournalTable::Duties, &key)?.as_ref() != Some(&value) {
-                batch.put(JournalTable::Duties, key, value);
+            if before.as_ref() == Some(&value) {
+                continue;
             }
+            let is_told = self.listener.is_some() && record.outcome != Outcome::Running;
+            if is_told && before.as_ref().is_none_or(|before| running(before).is_some()) {
+                ended.push((record, before.is_none()));
+            }
+            batch.put(JournalTable::Duties, key, value);
         }
         match &self.committer {
-            Some(committer) => committer.commit(batch, &records),
-            None => Ok(self.journal.commit(batch).map(drop)?),
+            Some(committer) => committer.commit(batch, &records)?,
+            None => drop(self.journal.commit(batch)?),
+        }
+        self.tell(ended);
+        Ok(())
+    }
+
+    /// Each record comes with whether it was new to the table. Then it may have ended long ago, and been moved to the archive.
+    fn tell(&self, ended: Vec<(&DutyRecord, bool)>) {
+        let Some(listener) = &self.listener else { return };
+        let mut archived: BTreeMap<Slot, BTreeSet<Vec<u8>>> = BTreeMap::new();
+        for (record, is_new) in ended {
+            let keys = || {
+                let rows = self.journal.archive().rows(record.slot.get()).unwrap_or_default();
+                rows.into_iter().map(|(key, _)| key).collect()
+            };
+            if !(is_new && archived.entry(record.slot).or_insert_with(keys).contains(&key(record))) {
+                listener(record);
+            }
         }
     }
 

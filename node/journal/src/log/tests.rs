@@ -54,6 +54,23 @@ fn tidy(log: &DutyLog, now: u64) {
     while log.tidy(Slot(now)).unwrap() {}
 }
 
+#[test]
+fn an_end_is_told_once_however_often_and_wherever_its_record_changes() {
+    let (folder, told) = (tempfile::tempdir().unwrap(), Arc::new(Mutex::new(Vec::new())));
+    let noted = Arc::clone(&told);
+    let listener = move |record: &DutyRecord| noted.lock().unwrap().push(record.slot.get());
+    let log = DutyLog::new(journal(folder.path())).telling_ends(Arc::new(listener));
+    let changed = |warning: &str| DutyRecord { warnings: vec![warning.to_owned()], ..submitted(7) };
+    log.write(&[record(7, 1), submitted(8), record(9, 1)]).unwrap();
+    log.write(&[submitted(7), submitted(8)]).unwrap();
+    log.write(&[changed("late")]).unwrap();
+    tidy(&log, 1_000);
+    assert_eq!(in_table(&log), [9]);
+    log.write(&[changed("not_included")]).unwrap();
+    log.close_open(|record| record.outcome = Outcome::Failed).unwrap();
+    assert_eq!(*told.lock().unwrap(), [8, 7, 9]);
+}
+
 /// The slots of the rows that a start reads.
 fn in_table(log: &DutyLog) -> Vec<u64> {
     let rows = log.journal.rows(JournalTable::Duties, &[]).unwrap();
