@@ -20,6 +20,7 @@ mod readiness;
 pub mod rewards;
 pub mod setup;
 pub mod tasks;
+pub mod traces;
 pub mod trial;
 pub mod view;
 pub mod wire;

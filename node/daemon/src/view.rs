@@ -88,6 +88,8 @@ pub struct Known {
     pub rewards: crate::rewards::Books,
     /// Those that it takes and serves.
     pub checkpoints: Checkpoints,
+    /// Traces that reached no receiver.
+    pub dropped_traces: crate::traces::Dropped,
     /// The text of own blocks.
     pub graffiti: String,
 }
@@ -217,6 +219,7 @@ impl View {
             let by_reason = network::DropReason::ALL
                 .map(|reason| (format!("network_{}", reason.label()), counts.get(reason)));
             all.extend(by_reason);
+            all.push(("traces".to_owned(), known.dropped_traces.count()));
         }
         all.into_iter().filter(|(_, count)| *count > 0).collect()
     }

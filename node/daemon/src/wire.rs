@@ -44,6 +44,7 @@ use crate::tasks::observer_task::Observing;
 use crate::tasks::operator_task::{OperatorParts, run_operator};
 use crate::tasks::remote_signer::{self, ConfiguredSigner};
 use crate::tasks::standby_group;
+use crate::traces::{self, Exporter, Receivers};
 use crate::view::standby_group::Candidate;
 use crate::view::{Known, View};
 
@@ -95,6 +96,7 @@ async fn start_tasks(
     let (key, selection) = (setup.public_key.clone(), setup.config.observer.selection());
     let ceremonies = ceremonies::certificate(&setup.config.dkg)?;
     let event_settings = EventSettings::read(&setup.config)?;
+    let receivers = Receivers::read(&setup.config.traces)?;
     let signer = ConfiguredSigner::read(&setup.config, &setup.rules)?;
     let member = standby_group::member(&setup)?;
     let Databases { journal, history, history_at_start, chain, is_in_group } =
@@ -189,7 +191,14 @@ async fn start_tasks(
     let (registry, follower) = spawn_blocking(move || Registry::open(config, decryptor, armory)).await??;
     let follower = follower.with_changing_urls(execution_urls.clone());
     let (checkpoints, follower) = Checkpoints::equip(&setup.config, &setup.rules, &registry, follower)?;
-    let log = events::duty_log(&view, &registry);
+    let (log, dropped_traces) = (events::duty_log(&view, &registry), traces::Dropped::default());
+    let (log, exporter) = match receivers {
+        Some(receivers) => {
+            let (log, exporter) = Exporter::of(log, receivers, &dropped_traces);
+            (log, Some(exporter))
+        }
+        None => (log, None),
+    };
     tasks.open("journal", STOP_TIMEOUT, |stop| journal_upkeep::run(log.clone(), clock.clone(), stop));
     let fork = chain.network.fork_at(clock.slot());
     let config = setup.network(fork)?;
@@ -197,6 +206,11 @@ async fn start_tasks(
     let (network, events) = Network::start(config, Arc::clone(&setup.rules)).await?;
     tracing::info!(peer_id = %network.peer_id(), enr = network.local_enr(), "listening for other operators");
     let peer_id = network.peer_id().to_string();
+    if let Some(exporter) = exporter {
+        let service_name = setup.config.traces.service_name.clone();
+        let origin = traces::Origin { chain: Arc::clone(&chain), service_name, peer_id: peer_id.clone() };
+        tasks.open("traces", STOP_TIMEOUT, |stop| exporter.run(origin, stop));
+    }
     let accounting = Accounting::default();
     view.known.store(Some(Arc::new(Known {
         clock,
@@ -208,6 +222,7 @@ async fn start_tasks(
         accounting: accounting.clone(),
         rewards: rewards::Books::new(&setup.config.data_dir, setup.config.beacon.read_rewards),
         checkpoints,
+        dropped_traces,
         graffiti: setup.config.proposals.graffiti.clone(),
     })));
 

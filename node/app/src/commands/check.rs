@@ -17,6 +17,7 @@ use daemon::setup::{beacon_settings, check_registry_max_age, operator_public_key
 use daemon::tasks::ceremonies::certificate;
 use daemon::tasks::remote_signer::ConfiguredSigner;
 use daemon::tasks::standby_group;
+use daemon::traces::Receivers;
 use rustix::fs::{Access, access};
 use serde::Serialize;
 use tokio::time::timeout;
@@ -105,6 +106,9 @@ pub async fn run(loaded: Loaded, out: Output) -> anyhow::Result<()> {
     }
     if config.events.subscribers_file.is_some() || config.api.token_file.is_some() {
         checks.push(Finding::of("events", EventSettings::read(config).map(|settings| settings.summary())));
+    }
+    if let Some(receivers) = Receivers::read(&config.traces).transpose() {
+        checks.push(Finding::of("traces", receivers.map(|_| "the settings are usable".into())));
     }
     checks.push(Finding::of("data folder", data_folder(&config.data_dir)));
     checks.extend(ports(config));

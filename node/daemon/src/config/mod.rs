@@ -73,6 +73,8 @@ pub struct NodeConfig {
     pub api: ApiSection,
     /// A second address for the metrics.
     pub metrics: MetricsSection,
+    /// Duties as OpenTelemetry traces.
+    pub traces: TracesSection,
     /// The event log and its subscribers.
     pub events: EventsSection,
     /// Key ceremonies.
@@ -235,6 +237,18 @@ impl MetricsSection {
     pub fn address(&self) -> Option<SocketAddr> {
         Some((self.listen, self.port?).into())
     }
+}
+
+/// `[traces]`
+#[derive(Debug, Clone, PartialEq, Eq, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct TracesSection {
+    /// Receivers of OTLP over HTTP; the first that answers is used. Traces are off without one.
+    pub urls: Vec<String>,
+    /// File with HTTP headers to send, one `Name: value` a line.
+    pub headers_file: Option<PathBuf>,
+    /// The `service.name` of the traces.
+    pub service_name: String,
 }
 
 /// `[events]`

@@ -84,6 +84,7 @@ pub(super) fn check(config: &NodeConfig, rows: &[Row]) -> Result<(), Vec<Problem
         ("execution.history_urls", &config.execution.history_urls),
         ("beacon.urls", &config.beacon.urls),
         ("standby.etcd_urls", &config.standby.etcd_urls),
+        ("traces.urls", &config.traces.urls),
     ] {
         if urls.len() > MAX_URLS {
             problems.push(value(key, Fault::TooMany { given: urls.len(), limit: MAX_URLS }));

@@ -30,8 +30,8 @@ const PROBE_TIMEOUT: Duration = Duration::from_secs(5);
 pub struct Reloader {
     layers: Layers,
     at_start: Vec<Row>,
-    /// The addresses of `execution.history_urls` and `checkpoint.sources` at the start.
-    addresses_at_start: [Vec<String>; 2],
+    /// The addresses of `execution.history_urls`, `checkpoint.sources` and `traces.urls` at the start.
+    addresses_at_start: [Vec<String>; 3],
     config: NodeConfig,
     rules: Arc<NetworkRules>,
     filter: LogFilter,
@@ -60,8 +60,11 @@ impl Reloader {
         filter: LogFilter,
     ) -> anyhow::Result<Self> {
         let execution = watch::Sender::new(execution_urls(&loaded.config)?);
-        let addresses_at_start =
-            [loaded.config.execution.history_urls.clone(), loaded.config.checkpoint.sources.clone()];
+        let addresses_at_start = [
+            loaded.config.execution.history_urls.clone(),
+            loaded.config.checkpoint.sources.clone(),
+            loaded.config.traces.urls.clone(),
+        ];
         Ok(Self {
             layers,
             addresses_at_start,
@@ -130,10 +133,11 @@ impl Reloader {
         self.config = new;
         let value =
             |rows: &[Row], key: &str| rows.iter().find(|row| row.key == key).map(|row| row.value.clone());
-        let [history_urls, sources] = &self.addresses_at_start;
+        let [history_urls, sources, receivers] = &self.addresses_at_start;
         let waits = |key: &&str| match *key {
             "execution.history_urls" => self.config.execution.history_urls != *history_urls,
             "checkpoint.sources" => self.config.checkpoint.sources != *sources,
+            "traces.urls" => self.config.traces.urls != *receivers,
             _ => !RELOADABLE.contains(key) && value(&rows, key) != value(&self.at_start, key),
         };
         let overridden = rows.iter().filter(|row| RELOADABLE.contains(&row.key) && row.overrides_file());

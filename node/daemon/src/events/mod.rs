@@ -88,7 +88,7 @@ impl EventSettings {
     }
 }
 
-fn secret(path: &Path) -> anyhow::Result<Zeroizing<String>> {
+pub(crate) fn secret(path: &Path) -> anyhow::Result<Zeroizing<String>> {
     let file =
         files::read_secret(path).map_err(|error| usage(format!("{:#}", anyhow::Error::from(error))))?;
     file.check_mode(path, files::Secret::Password)?.inspect(|warning| tracing::warn!("{warning}"));

@@ -10,6 +10,7 @@ mod processor;
 pub(super) mod report;
 mod signer;
 mod standby;
+mod traces;
 
 use std::net::SocketAddr;
 use std::path::PathBuf;
@@ -124,6 +125,7 @@ pub async fn run(args: &DoctorArgs, out: Output) -> anyhow::Result<()> {
         let running_as = status.as_ref().and_then(|status| status.operator.id);
         checks.push(execution::registration(&urls, &rules, &key.to_base64(), running_as, out).await);
     }
+    checks.extend(traces::check(&config.traces).await);
     checks.extend(status.iter().flat_map(node::check));
     // A node that runs has tried all this itself, and says in its notes what fails.
     if status.is_none() {

@@ -1,0 +1,114 @@
+//! Each duty that ends becomes an OpenTelemetry trace (`deploy/TRACES.md`).
+//!
+//! Traces are made from the journal's records once those are written, on a thread of their own. No duty knows of them.
+//!
+//! **Bound**: [`QUEUE`] records wait, and [`BATCH`] are being sent. Further ones are dropped and counted.
+
+mod receiver;
+mod spans;
+#[cfg(test)]
+mod tests;
+
+use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
+use std::time::Duration;
+
+use common::Backoff;
+use journal::{DutyLog, DutyRecord, Outcome};
+use tokio::sync::mpsc;
+use tokio::task::spawn_blocking;
+use tokio::time::{sleep, timeout};
+use tokio_util::sync::CancellationToken;
+
+use self::receiver::Failure;
+pub use self::receiver::Receivers;
+pub(crate) use self::spans::Origin;
+
+/// Two epochs of a thousand validators; about 10 MB.
+const QUEUE: usize = 4_096;
+/// Duties in one request: about 1 MB with committees of 13. Receivers take 4 MB.
+const BATCH: usize = 256;
+const RETRY: Backoff = Backoff::new(Duration::from_secs(1), Duration::from_secs(30));
+/// How long a node that stops tries to send what is left.
+const LAST_EXPORT: Duration = Duration::from_secs(1);
+
+/// How many traces were dropped: the queue was full, or a receiver refused them.
+#[derive(Debug, Clone, Default)]
+pub struct Dropped(Arc<AtomicU64>);
+
+impl Dropped {
+    /// Since the start.
+    #[must_use]
+    pub fn count(&self) -> u64 {
+        self.0.load(Ordering::Relaxed)
+    }
+
+    fn add(&self, count: usize) {
+        self.0.fetch_add(u64::try_from(count).unwrap_or(u64::MAX), Ordering::Relaxed);
+    }
+}
+
+/// Sends the traces of one node.
+pub(crate) struct Exporter {
+    receivers: Receivers,
+    ended: mpsc::Receiver<DutyRecord>,
+    /// What is being sent. It stays here until a receiver has answered, so that a stop does not lose it.
+    batch: Vec<DutyRecord>,
+    dropped: Dropped,
+}
+
+impl Exporter {
+    /// Returns `log` so that the duties which end in it come to the exporter.
+    pub(crate) fn of(log: DutyLog, receivers: Receivers, dropped: &Dropped) -> (DutyLog, Self) {
+        let ((queue, ended), overflow) = (mpsc::channel(QUEUE), dropped.clone());
+        let log = log.telling_ends(Arc::new(move |record: &DutyRecord| {
+            if record.outcome != Outcome::NotSelected {
+                queue.try_reserve().map_or_else(|_| overflow.add(1), |place| place.send(record.clone()));
+            }
+        }));
+        (log, Self { receivers, ended, batch: Vec::new(), dropped: dropped.clone() })
+    }
+
+    /// Exports until `stop`, in a runtime of its own: name lookups, TLS and encoding never queue with duties.
+    pub(crate) async fn run(mut self, origin: Origin, stop: CancellationToken) -> anyhow::Result<()> {
+        let thread = spawn_blocking(move || {
+            let runtime =
+                tokio::runtime::Builder::new_current_thread().enable_all().thread_name("traces").build()?;
+            runtime.block_on(async {
+                Box::pin(stop.run_until_cancelled(self.export(&origin))).await;
+                self.ended.close();
+                let _too_slow = Box::pin(timeout(LAST_EXPORT, self.export(&origin))).await;
+            });
+            // A name lookup may hang.
+            runtime.shutdown_background();
+            Ok(())
+        });
+        thread.await?
+    }
+
+    /// Ends when the queue is closed and empty.
+    async fn export(&mut self, origin: &Origin) {
+        let (mut retry, mut is_failing) = (RETRY, false);
+        while !self.batch.is_empty() || self.ended.recv_many(&mut self.batch, BATCH).await > 0 {
+            let outcome = self.receivers.send(&spans::request(origin, &self.batch)).await;
+            match (&outcome, is_failing) {
+                (Err(failure), false) => {
+                    tracing::warn!(%failure, "traces not delivered: check traces.urls and the receiver; duties are not affected");
+                }
+                (Ok(()), true) => tracing::info!("traces are delivered again"),
+                (Err(_), true) | (Ok(()), false) => {}
+            }
+            is_failing = outcome.is_err();
+            match outcome {
+                Err(Failure::Unavailable(_)) => {
+                    sleep(retry.failed()).await;
+                    continue;
+                }
+                Err(Failure::Refused(_)) => self.dropped.add(self.batch.len()),
+                Ok(()) => {}
+            }
+            retry.reset();
+            self.batch.clear();
+        }
+    }
+}

@@ -1,0 +1,142 @@
+//! OTLP over HTTP, in protobuf: the receivers of `[traces]`, and what their answers mean.
+
+use std::time::Duration;
+
+use common::{SafeUrl, http};
+use opentelemetry_proto::tonic::collector::trace::v1::{
+    ExportTraceServiceRequest, ExportTraceServiceResponse,
+};
+use prost::Message;
+use reqwest::StatusCode;
+use reqwest::header::{CONTENT_TYPE, HeaderMap, HeaderName, HeaderValue};
+use url::Url;
+
+use crate::config::TracesSection;
+use crate::errors::usage;
+
+const PATH: &str = "/v1/traces";
+/// The default of OpenTelemetry's exporters.
+const TIMEOUT: Duration = Duration::from_secs(10);
+const MAX_ANSWER: usize = 64 * 1024;
+/// The port of OTLP over gRPC, which many setups name first.
+const GRPC_PORT: u16 = 4317;
+
+/// Why traces were not taken.
+#[derive(Debug, thiserror::Error)]
+pub(super) enum Failure {
+    /// They may be sent again.
+    #[error("{0}")]
+    Unavailable(String),
+    /// OTLP forbids sending them again.
+    #[error("{0}")]
+    Refused(String),
+}
+
+/// Where traces go: to the first that takes them.
+pub struct Receivers {
+    urls: Vec<SafeUrl>,
+    client: reqwest::Client,
+}
+
+impl Receivers {
+    /// `None` if traces are off.
+    ///
+    /// # Errors
+    /// The file of headers cannot be read, or has a line that is no header.
+    pub fn read(section: &TracesSection) -> anyhow::Result<Option<Self>> {
+        if section.urls.is_empty() {
+            return Ok(None);
+        }
+        let mut headers = match &section.headers_file {
+            Some(path) => parse_headers(&crate::events::secret(path)?).map_err(|line| {
+                usage(format!(
+                    "invalid header in line {line} of {}: write `Name: value`, one a line",
+                    path.display()
+                ))
+            })?,
+            None => HeaderMap::new(),
+        };
+        headers.insert(CONTENT_TYPE, HeaderValue::from_static("application/x-protobuf"));
+        let client = http::client()?.default_headers(headers).timeout(TIMEOUT).build()?;
+        let urls = section.urls.iter().map(|url| url.parse().map(with_path)).collect::<Result<_, _>>()?;
+        Ok(Some(Self { urls, client }))
+    }
+
+    /// Sends an export without spans, as a test.
+    ///
+    /// # Errors
+    /// No receiver takes it.
+    pub async fn probe(&self) -> anyhow::Result<()> {
+        Ok(self.send(&ExportTraceServiceRequest::default()).await?)
+    }
+
+    pub(super) async fn send(&self, request: &ExportTraceServiceRequest) -> Result<(), Failure> {
+        let (body, mut outcome) = (request.encode_to_vec(), Ok(()));
+        for url in &self.urls {
+            outcome = self.post(url, body.clone()).await;
+            if !matches!(outcome, Err(Failure::Unavailable(_))) {
+                break;
+            }
+        }
+        outcome
+    }
+
+    async fn post(&self, url: &SafeUrl, body: Vec<u8>) -> Result<(), Failure> {
+        let hint = if url.expose().port() == Some(GRPC_PORT) {
+            " (4317 is gRPC; OTLP over HTTP is usually at 4318)"
+        } else {
+            ""
+        };
+        let sent = self.client.post(url.expose().clone()).body(body).send().await;
+        let response =
+            sent.map_err(|error| Failure::Unavailable(format!("{url}: {}{hint}", http::cause(&error))))?;
+        let status = response.status();
+        if !status.is_success() {
+            let may_retry = matches!(
+                status,
+                StatusCode::TOO_MANY_REQUESTS
+                    | StatusCode::BAD_GATEWAY
+                    | StatusCode::SERVICE_UNAVAILABLE
+                    | StatusCode::GATEWAY_TIMEOUT
+            );
+            let why = format!("{url} answered {status}{hint}");
+            return Err(if may_retry { Failure::Unavailable(why) } else { Failure::Refused(why) });
+        }
+        // A web server that answers 200 to everything is no receiver.
+        if response.headers().get(CONTENT_TYPE).is_some_and(|kind| kind.as_bytes().starts_with(b"text/html"))
+        {
+            return Err(Failure::Refused(format!("{url} answered with a web page")));
+        }
+        let answer = http::body(response, MAX_ANSWER).await.unwrap_or_default();
+        let partial =
+            ExportTraceServiceResponse::decode(&answer[..]).ok().and_then(|answer| answer.partial_success);
+        match partial.filter(|partial| partial.rejected_spans > 0) {
+            Some(partial) => {
+                let why: String = partial.error_message.chars().take(200).collect();
+                Err(Failure::Refused(format!("{url} rejected {} spans: {why:?}", partial.rejected_spans)))
+            }
+            None => Ok(()),
+        }
+    }
+}
+
+/// People have the address with the path and without it.
+fn with_path(mut url: Url) -> SafeUrl {
+    let base = url.path().trim_end_matches('/');
+    let path = format!("{}{PATH}", base.strip_suffix(PATH).unwrap_or(base));
+    url.set_path(&path);
+    url.into()
+}
+
+/// Lines of `Name: value` or `name=value`. The error is the number of a line, whose text may be a secret.
+pub(super) fn parse_headers(text: &str) -> Result<HeaderMap, usize> {
+    let header = |line: &str| {
+        let (name, value) = line.split_once([':', '='])?;
+        let mut value = HeaderValue::from_str(value.trim()).ok()?;
+        value.set_sensitive(true);
+        Some((HeaderName::from_bytes(name.trim().as_bytes()).ok()?, value))
+    };
+    let lines =
+        (1..).zip(text.lines().map(str::trim)).filter(|(_, line)| !line.is_empty() && !line.starts_with('#'));
+    lines.map(|(number, line)| header(line).ok_or(number)).collect()
+}
