@@ -45,6 +45,7 @@ import { startEtcd } from "./standby/etcd.mjs";
 import { STANDBY } from "./standby/plan.mjs";
 import { runStandby } from "./standby/run.mjs";
 import { runStatuses } from "./statuses/run.mjs";
+import { TRACES, runTraces } from "./traces/run.mjs";
 import { TRIAL, runTrial } from "./trial/run.mjs";
 import { UPKEEP, countOfChanges, runUpkeep } from "./upkeep/run.mjs";
 /** @import { Layout } from "../lib/layout.mjs" */
@@ -143,6 +144,7 @@ export const SCENARIOS = {
   moves: { plan: MOVES, run: runMoves, isOnRequest: true },
   rewards: { plan: REWARDS, beaconOptions: () => ({ lostSlots: slotsLostForRewards() }), run: runRewards, isOnRequest: true },
   peers: { plan: PEERS, run: runPeers, isOnRequest: true },
+  traces: { plan: TRACES, run: runTraces, isOnRequest: true },
   "dead-leader": { plan: DEAD_LEADER, run: runDeadLeader, isOnRequest: true },
   // With shorter slots a proposer's round is no longer the part of a slot that it is on the public networks, or no longer than a block takes to build.
   "best-block": { plan: BEST_BLOCK, before: startRelay, beaconOptions: (layout) => ({ builder: layout.relayUrl, withoutBuilder: [SPARE] }), run: runBestBlock, minSecondsPerSlot: 6, isOnRequest: true },
