@@ -3,10 +3,10 @@
 //! A node is kept once it has finished a handshake and its signed record is known. Age is counted from the latest contact with any peer, not from
 //! today: an outage, however long, removes nobody.
 //!
-//! **Bound**: [`MAX_KEPT`] peers, of which the longest unseen falls out, and the records of [`HEARD`] nodes that may become peers.
+//! **Bound**: [`MAX_KEPT`] peers, of which the longest unseen falls out, a connected one last, and the records of [`HEARD`] nodes that may become peers.
 
 use std::cmp::Reverse;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::num::NonZeroUsize;
 
 use discv5::Enr;
@@ -63,8 +63,9 @@ impl KeptPeers {
 
     /// These peers are connected now.
     pub(crate) fn connected(&mut self, peers: impl IntoIterator<Item = PeerId>, now: u64) {
+        let present: BTreeSet<PeerId> = peers.into_iter().collect();
         let mut is_changed = false;
-        for peer in peers {
+        for &peer in &present {
             if let Some(kept) = self.peers.get_mut(&peer) {
                 if kept.seen.abs_diff(now) >= PRECISION {
                     (kept.seen, is_changed) = (now, true);
@@ -76,19 +77,20 @@ impl KeptPeers {
         }
         if is_changed {
             self.version = self.version.wrapping_add(1);
-            self.age(now);
+            self.age(now, &present);
         }
     }
 
-    fn age(&mut self, now: u64) {
+    fn age(&mut self, now: u64, present: &BTreeSet<PeerId>) {
         self.peers.retain(|_, kept| {
             // A clock that was ahead must not make a peer the newest for ever.
             kept.seen = kept.seen.min(now);
             now.saturating_sub(kept.seen) <= LIFETIME
         });
         while self.peers.len() > MAX_KEPT {
-            let oldest = self.peers.iter().min_by_key(|(_, kept)| kept.seen).map(|(peer, _)| *peer);
-            let Some(oldest) = oldest else { break };
+            // The time of a connected peer may be behind that of many who came and went since.
+            let oldest = self.peers.iter().min_by_key(|(peer, kept)| (present.contains(*peer), kept.seen));
+            let Some(oldest) = oldest.map(|(peer, _)| *peer) else { break };
             self.peers.remove(&oldest);
         }
     }
@@ -157,6 +159,19 @@ pub(crate) mod tests {
         assert!(kept.contains(&stays) && kept.contains(&leaves));
         kept.connected([stays], NOW + LIFETIME + PRECISION);
         assert!(kept.contains(&stays) && !kept.contains(&leaves));
+    }
+
+    #[test]
+    fn those_who_come_and_go_do_not_push_out_a_connected_peer() {
+        let mut kept = KeptPeers::new(Vec::new());
+        let steady = connect(&mut kept, NOW);
+        for now in (NOW + 1..).take(MAX_KEPT) {
+            let (visitor, record) = node(&CombinedKey::generate_secp256k1(), 1);
+            kept.heard_of(visitor, &record);
+            kept.connected([steady, visitor], now);
+        }
+        assert_eq!(kept.all().len(), MAX_KEPT);
+        assert!(kept.contains(&steady));
     }
 
     #[test]
