@@ -3,6 +3,7 @@
 use std::net::IpAddr;
 use std::time::Instant;
 
+use discv5::Enr;
 use tracing::{info, warn};
 
 use super::Service;
@@ -13,7 +14,7 @@ use crate::record::{self, Endpoint};
 
 /// Where our addresses come from, besides the votes of peers.
 pub(crate) struct Outside {
-    /// Each with the address that we last wrote into the record for it. Only a change is written, so that votes are not fought.
+    /// Each with the address that we last wrote into the record for it. See [`is_to_write`].
     endpoints: Vec<(Endpoint, Option<IpAddr>)>,
     pub forwarding: Option<Forwarding>,
 }
@@ -39,7 +40,7 @@ impl Service {
                 }
                 None => router.filter(|ip| Family::of(*ip) == family && !is_private(*ip)),
             };
-            if let Some(ip) = found.filter(|ip| Some(*ip) != *written) {
+            if let Some(ip) = found.filter(|ip| is_to_write(*ip, *written, &self.discovery.record())) {
                 *written = Some(ip);
                 self.discovery.move_to((ip, endpoint.udp_port).into());
                 if !self.is_temporary {
@@ -116,6 +117,16 @@ impl Service {
     }
 }
 
+/// Only a change is written, so that votes are not fought, and what the record has lost: discovery takes out a voted address at which nobody
+/// reaches its port, and then counts no votes for six hours.
+fn is_to_write(ip: IpAddr, written: Option<IpAddr>, record: &Enr) -> bool {
+    let is_lost = match ip {
+        IpAddr::V4(_) => record.ip4().is_none(),
+        IpAddr::V6(_) => record.ip6().is_none(),
+    };
+    is_lost || Some(ip) != written
+}
+
 /// A problem is logged when it begins, not at each attempt.
 fn log_changes(before: &Reach, now: &Reach) {
     now.problems
@@ -128,5 +139,22 @@ fn log_changes(before: &Reach, now: &Reach) {
         } else if let (None, Some(problem)) = (&before.problem, &now.problem) {
             warn!(peer = %now.peer, %problem, "a trusted peer is not connected; the node keeps dialling it");
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use enr::CombinedKey;
+
+    use super::*;
+
+    #[test]
+    fn the_routers_address_gives_way_to_votes_and_returns_when_theirs_is_taken_out() {
+        let (router, key) = (IpAddr::from([203, 0, 113, 7]), CombinedKey::generate_secp256k1());
+        let mut voted = Enr::builder().ip4([203, 0, 113, 8].into()).udp4(1).build(&key).unwrap();
+        assert!(is_to_write(router, None, &voted));
+        assert!(!is_to_write(router, Some(router), &voted));
+        voted.remove_udp_socket(&key).unwrap();
+        assert!(is_to_write(router, Some(router), &voted));
     }
 }
