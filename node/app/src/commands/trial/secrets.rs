@@ -1,6 +1,7 @@
 //! Keeps the addresses of clients out of a report. Our own messages have scheme, host and port alone, but a provider's host name may identify an
-//! account, and a server's error may repeat the path that it was asked for.
+//! account, and a server's error may repeat the path or the headers that it was asked with.
 
+use base64::prelude::{BASE64_STANDARD, Engine as _};
 use daemon::config::NodeConfig;
 use url::Url;
 
@@ -37,7 +38,8 @@ impl Secrets {
             let query = url.query().unwrap_or_default();
             let parts = url.path().split('/').chain(query.split(['&', '='])).chain([url.username()]);
             let password = url.password().filter(|password| !password.is_empty());
-            let secrets = parts.filter(|part| may_be_a_key(part)).chain(password);
+            let login = login_header(&url);
+            let secrets = parts.filter(|part| may_be_a_key(part)).chain(password).chain(login.as_deref());
             let wholes = [url.path(), query].into_iter().filter(|whole| whole.len() > 1);
             for secret in secrets.flat_map(|secret| [secret.to_owned(), decoded(secret)]) {
                 let beginnings =
@@ -59,6 +61,12 @@ impl Secrets {
 /// Not `v3`, `beacon` or `mainnet`.
 fn may_be_a_key(part: &str) -> bool {
     part.len() >= 12 || (part.len() >= 5 && !part.bytes().all(|byte| byte.is_ascii_lowercase()))
+}
+
+/// The login as it is sent, after `Authorization: Basic`.
+fn login_header(url: &Url) -> Option<String> {
+    let (user, password) = (decoded(url.username()), decoded(url.password().unwrap_or_default()));
+    (!user.is_empty() || !password.is_empty()).then(|| BASE64_STANDARD.encode(format!("{user}:{password}")))
 }
 
 /// Without percent escapes.
@@ -86,6 +94,7 @@ mod tests {
             ("no route /beacon/0123456789abcdef/eth?apikey=K3y-K3y", "no route ***/eth?***"),
             ("unknown key 0123456789ab", "unknown key ***"),
             ("wrong password pa@ss, no /short", "wrong password ***, no ***"),
+            ("bad header Basic bWU6cGFAc3M=", "bad header Basic ***"),
             ("http://127.0.0.1:8545: block 7", "http://127.0.0.1:8545: block 7"),
         ] {
             assert_eq!(secrets.hide(text), shown);
