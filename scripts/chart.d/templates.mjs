@@ -38,6 +38,7 @@ const MISTAKES = [
   ["node", { config: { operator: { key_file: "key.json" } } }, "secrets.operatorKey takes its place"],
   ["node", { config: { proposals: { builder_boost_factor: 2 ** 64 } } }, "put it in quotes"],
   ["node", { config: { p2p: { udp_port: 12001 } } }, "12001 is no NodePort"],
+  ["node", { config: { p2p: { tcp_port: 13001, external_tcp_port: 23001 } } }, "13001 is no NodePort"],
   ["node", { config: { api: { listen: "0.0.0.0" } } }, "say in api.from"],
   ["node", { api: { from: ANYONE }, p2p: { expose: "hostNetwork" } }, "open to all"],
   ["node", { config: { dkg: { enabled: true } } }, "secrets.dkgTls"],
@@ -75,6 +76,12 @@ export async function checkTemplates(helm, report) {
     if (!said.includes(words)) missed.push(JSON.stringify(mistake));
   }
   report.check("mistakes are refused with cause or remedy", missed.length === 0, `${MISTAKES.length - missed.length} of ${MISTAKES.length}${examples(missed)}`);
+
+  // The UDP port is a router's, which forwards it to the NodePort.
+  const p2p = { tcp_port: 13001, external_tcp_port: 31001, external_udp_port: 12001, external_address: "203.0.113.7" };
+  const outer = await helm.template([...FORMS.node, { config: { p2p } }]).catch(messageOf);
+  const nodePorts = [...outer.matchAll(/port: (\d+), targetPort: \S+ nodePort: (\d+)/g)].map(([, inside, outside]) => `${outside} to ${inside}`).join(", ");
+  report.check("an external port becomes the NodePort, if it can be one", nodePorts === "31001 to 13001, 30012 to 30012", nodePorts);
   await checkRules(helm, report);
 }
 

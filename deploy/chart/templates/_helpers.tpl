@@ -111,12 +111,16 @@ labels:
 {{- toYaml $files }}
 {{- end }}
 
-{{/* The ports that strangers use. */}}
+{{/* The ports that strangers use: `port` in the pod, `outer` in front of it. An external port that can be no NodePort is a router's. */}}
 {{- define "capstan.publicPorts" -}}
-{{- $config := include "capstan.config" . | fromJson -}}
-- { name: p2p-tcp, protocol: TCP, port: {{ int $config.p2p.tcp_port }} }
-- { name: p2p-udp, protocol: UDP, port: {{ int $config.p2p.udp_port }} }
+{{- $config := include "capstan.config" . | fromJson }}
+{{- range $protocol := list "tcp" "udp" }}
+{{- $port := get $config.p2p (print $protocol "_port") | int }}
+{{- $told := get $config.p2p (print "external_" $protocol "_port") | int }}
+{{- $isNodePort := and (eq $.Values.p2p.expose "NodePort") (ge $told 30000) (le $told 32767) }}
+- { name: p2p-{{ $protocol }}, protocol: {{ upper $protocol }}, port: {{ $port }}, outer: {{ $isNodePort | ternary $told $port }} }
+{{- end }}
 {{- if .Values.secrets.dkgTls }}
-- { name: dkg, protocol: TCP, port: {{ int $config.dkg.port }} }
+- { name: dkg, protocol: TCP, port: {{ int $config.dkg.port }}, outer: {{ int $config.dkg.port }} }
 {{- end }}
 {{- end }}

@@ -105,8 +105,8 @@
 
 {{- $expose := .Values.p2p.expose }}
 {{- range include "capstan.publicPorts" . | fromYamlArray }}
-{{- if and (eq $expose "NodePort") (or (lt (int .port) 30000) (gt (int .port) 32767)) }}
-{{- $faults = append $faults (printf "the port %d is no NodePort, and peers are told the port that the node listens on: choose one from 30000 to 32767, or another p2p.expose" (int .port)) }}
+{{- if and (eq $expose "NodePort") (or (lt (int .outer) 30000) (gt (int .outer) 32767)) }}
+{{- $faults = append $faults (printf "the port %d is no NodePort: choose one from 30000 to 32767%s, or another p2p.expose" (int .outer) (eq .name "dkg" | ternary "" (printf ", for it or as config.p2p.external_%s_port" (lower .protocol)))) }}
 {{- end }}
 {{- end }}
 {{- range $key, $address := pick ($config.p2p | default dict) "external_address" "external_address_ipv6" }}

@@ -67,7 +67,7 @@ spec:
     {{- end }}
   ports:
     {{- range include "capstan.publicPorts" $ | fromYamlArray }}
-    - { name: {{ .name }}, protocol: {{ .protocol }}, port: {{ .port }}, targetPort: {{ .name }}{{ if not $isEach }}, nodePort: {{ .port }}{{ end }} }
+    - { name: {{ .name }}, protocol: {{ .protocol }}, port: {{ .port }}, targetPort: {{ .name }}{{ if not $isEach }}, nodePort: {{ .outer }}{{ end }} }
     {{- end }}
 {{- end }}
 {{- end }}
