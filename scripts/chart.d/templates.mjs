@@ -82,6 +82,10 @@ export async function checkTemplates(helm, report) {
   const outer = await helm.template([...FORMS.node, { config: { p2p } }]).catch(messageOf);
   const nodePorts = [...outer.matchAll(/port: (\d+), targetPort: \S+ nodePort: (\d+)/g)].map(([, inside, outside]) => `${outside} to ${inside}`).join(", ");
   report.check("an external port becomes the NodePort, if it can be one", nodePorts === "31001 to 13001, 30012 to 30012", nodePorts);
+
+  const group = (await helm.template(FORMS.standby)).replace(/\s+/g, " ");
+  const isAlone = /key: app.kubernetes.io\/instance operator: NotIn values: - capstan matchLabels: capstan\/operator: \S+ topologyKey: kubernetes.io\/os/.test(group);
+  report.check("a group bears no pod of its operator from another release", isAlone, "by its anti-affinity");
   await checkRules(helm, report);
 }
 

@@ -12,8 +12,10 @@
 {{- $apart := list (dict "topologyKey" "kubernetes.io/os" "labelSelector" (dict "matchLabels" $same)) }}
 {{- if eq $form "standby" }}
 {{- $outside := list (dict "key" "app.kubernetes.io/component" "operator" "NotIn" "values" (list "standby")) }}
+{{- $strangers := list (dict "key" "app.kubernetes.io/instance" "operator" "NotIn" "values" (list (include "capstan.name" .))) }}
 {{- $apart = list
   (dict "topologyKey" "kubernetes.io/os" "labelSelector" (dict "matchLabels" $same "matchExpressions" $outside))
+  (dict "topologyKey" "kubernetes.io/os" "labelSelector" (dict "matchLabels" $same "matchExpressions" $strangers))
   (dict "topologyKey" "kubernetes.io/hostname" "labelSelector" (dict "matchLabels" $same)) }}
 {{- end }}
 {{- $affinity := deepCopy .Values.affinity }}
