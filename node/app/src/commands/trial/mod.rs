@@ -20,6 +20,9 @@ use self::secrets::Secrets;
 use crate::exit::{Exit, reported, usage};
 use crate::output::Output;
 
+/// The files of the report: for people, and as JSON.
+const REPORTS: [&str; 2] = ["report.txt", "report.json"];
+
 const HELP: &str = "\
 Reads the contract, joins the operator's subnets, asks its clients for what its duties need, and
 checks each decided value as if it had to sign. It opens no key file, writes in --data-dir alone,
@@ -139,6 +142,10 @@ pub fn run(args: &TrialArgs, out: Output) -> anyhow::Result<()> {
     let config = loaded.config.clone();
     let rules = rules(&config)?;
     folder::claim(&config.data_dir, &node.folders)?;
+    // An earlier verdict must not stand for a trial that fails before it has its own.
+    for path in REPORTS.map(|name| config.data_dir.join(name)).into_iter().filter(|path| path.exists()) {
+        std::fs::remove_file(&path).with_context(|| format!("cannot remove {}", path.display()))?;
+    }
     let secrets = Secrets::of(&config, node.api.as_ref());
     let order = Order { operator, node, epochs: args.epochs, asks_block: !args.no_block };
 
@@ -155,7 +162,7 @@ pub fn run(args: &TrialArgs, out: Output) -> anyhow::Result<()> {
 
     let report = Report::new(&order, &rules, seen, checks, &secrets);
     let json = serde_json::to_string_pretty(&report)?;
-    for (name, text) in [("report.txt", report.to_string()), ("report.json", json)] {
+    for (name, text) in REPORTS.into_iter().zip([report.to_string(), json]) {
         if let Err(error) = files::replace(&config.data_dir.join(name), format!("{text}\n").as_bytes()) {
             out.note(format_args!("warning: {name} cannot be saved: {error}"));
         }

@@ -112,9 +112,13 @@ impl Report {
         }
         let mut not_tried = vec![NEEDS_A_KEY];
         not_tried.extend((!order.asks_block).then_some("asking for a block (--no-block)"));
-        let has_block =
-            duties.get("proposer").is_some_and(|outcomes| outcomes.keys().any(|name| *name != "excused"));
-        not_tried.extend((!has_block).then_some("checking a decided block: none came"));
+        let is_judged =
+            |role| duties.get(role).is_some_and(|outcomes| outcomes.keys().any(|name| *name != "excused"));
+        not_tried.extend((!is_judged("proposer")).then_some("checking a decided block: none came"));
+        if !is_judged("validator_registration") && !is_judged("proposer_preferences") {
+            not_tried
+                .push("comparing fee recipient and gas limit: no registration or preferences were heard");
+        }
         Self {
             verdict: Verdict::of(&checks),
             version: concat!(env!("CARGO_PKG_VERSION"), " (", env!("CAPSTAN_SOURCE"), ")"),
