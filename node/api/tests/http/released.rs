@@ -31,6 +31,32 @@ async fn every_released_route_has_its_fields() {
 }
 
 #[tokio::test]
+async fn every_released_route_has_its_method_and_parameters() {
+    let (_, text) = get(format!("{}/openapi.json", start().await)).await;
+    let document: Value = serde_json::from_str(&text).unwrap();
+    for line in include_str!("../released/routes.txt").lines() {
+        let words: Vec<_> = line.split(' ').collect();
+        let operation = &document["paths"][words[1]][words[0].to_lowercase()];
+        let parameters = operation["parameters"].as_array().map_or(&[][..], Vec::as_slice);
+        let is_taken = |name: &&str| parameters.iter().any(|parameter| parameter["name"] == *name);
+        assert!(operation.is_object() && words[2..].iter().all(is_taken), "{line}");
+    }
+}
+
+/// The tests of `events` hold these schemas against the code.
+#[test]
+fn every_released_event_has_its_fields() {
+    for line in include_str!("../released/events.txt").lines() {
+        let (kind, fields) = line.split_once(' ').unwrap();
+        let file = format!("{}/../../deploy/events/{kind}.json", env!("CARGO_MANIFEST_DIR"));
+        let schema: Value = serde_json::from_slice(&std::fs::read(file).unwrap()).unwrap();
+        for field in fields.split(' ') {
+            assert!(has_field(&schema, &schema, &field.split('.').collect::<Vec<_>>()), "{kind}: {field}");
+        }
+    }
+}
+
+#[tokio::test]
 async fn every_released_metric_has_its_type() {
     let (_, text) = get(format!("{}/metrics", start().await)).await;
     let released = include_str!("../released/metrics.txt").lines();
