@@ -46,6 +46,7 @@ const FULL_COUNTS = {
   UPDATE_HELP: undefined,
   UPDATE_OPENAPI: undefined,
   UPDATE_REASONS: undefined,
+  UPDATE_REFERENCES: undefined,
   UPDATE_RULES: undefined,
   UPDATE_SCHEMAS: undefined,
 };
@@ -54,6 +55,10 @@ const FULL_COUNTS = {
 function needsVectors() {
   const places = process.env.CAPSTAN_VECTORS ? [process.env.CAPSTAN_VECTORS] : [".vectors", "../shared/vectors"];
   if (!places.some((place) => existsSync(path.resolve(repository, place)))) throw new Error(`there are no reference vectors in ${places[0]}: scripts/vectors fetches them`);
+}
+
+function needsReleasedData() {
+  if (!process.env.CAPSTAN_RELEASED_DATA) throw new Error("CAPSTAN_RELEASED_DATA does not name the data directories of earlier releases (an absolute path)");
 }
 
 /** The benchmarks that the head of `scripts/bench` lists. */
@@ -95,6 +100,12 @@ export async function allSteps(dir) {
     check("slow", "slow"),
     { name: "netns", command: ["scripts/netns", "--dir", folderOf("netns")], needs: needsNamespaces, cleanUp: (pid) => new Namespaces(pid).remove() },
     { name: "chart", command: ["scripts/chart", "--dir", folderOf("chart")], needs: () => needsChartTools() },
+    {
+      name: "released-data",
+      command: ["cargo", "test", "--locked", "-p", "app", "-p", "feature-set", "--test", "cli", "released_data", "--", "--ignored", "--nocapture"],
+      needs: needsReleasedData,
+      closing: /^test result: /,
+    },
     { name: "properties", command: ["scripts/properties"] },
     // The fixture of a seed that fails would otherwise be a change of the tree.
     { name: "simulator", command: ["scripts/simulate", "--seeds", "0..100000", "--keep-going", "--fixtures", folderOf(".")], closing: /^\d+ violations$/ },

@@ -5,6 +5,7 @@ mod control;
 mod events;
 mod journal;
 mod process;
+mod released_data;
 mod signer;
 
 use std::io::{BufRead, BufReader, Read, Write};
