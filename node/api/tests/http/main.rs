@@ -5,6 +5,7 @@
 mod bad_day;
 mod contract;
 mod ports;
+mod reference;
 mod released;
 
 use std::sync::Arc;
@@ -135,6 +136,10 @@ impl NodeView for Node {
         figures.warn(record.role, "wrong_head");
         figures.include(record.role);
         figures
+    }
+
+    fn newest_rewards(&self) -> Option<(Epoch, api::Sums)> {
+        Some((Epoch(1), api::Sums { known: 1, unknown: 0, gwei: Some(api::Amounts::default()) }))
     }
 
     fn identity(&self) -> Identity {

@@ -5,4 +5,5 @@
 mod edges;
 mod features;
 mod handbook;
+mod references;
 mod rooms;

@@ -21,7 +21,7 @@ use crate::setup::{beacon_settings, execution_urls};
 use crate::view::View;
 
 /// The settings that need no restart.
-const RELOADABLE: [&str; 5] =
+pub const RELOADABLE: [&str; 5] =
     ["execution.urls", "beacon.urls", "beacon.agreement", "log.level", "events.subscribers_file"];
 /// How long a new client has to answer.
 const PROBE_TIMEOUT: Duration = Duration::from_secs(5);
