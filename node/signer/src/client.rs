@@ -111,7 +111,7 @@ impl Client {
         for (index, (share, _)) in shares.iter().enumerate() {
             let is_taken = taken.get(index) == Some(&true);
             if !is_taken {
-                tracing::error!(validator = %share.signer.validator, "the signer rejects this share: its history is full, or the share does not decrypt there");
+                tracing::error!(validator = %share.signer.validator, "the signer rejected this share: its slashing protection database is full, or it cannot decrypt the share");
             }
             self.shares.note_offered(&share.signer, is_taken);
         }
@@ -192,7 +192,9 @@ fn finish<T>(
 fn signature(request: &Request, expected: Root, verdict: Verdict) -> Result<SignatureBytes, Refused> {
     let why = match verdict {
         Verdict::Signed((root, signature)) if root == expected => return Ok(signature),
-        Verdict::Signed(_) => "it computes another signing root: upgrade it to the node's version".to_owned(),
+        Verdict::Signed(_) => {
+            "it computes a different signing root: upgrade it to the node's version".to_owned()
+        }
         Verdict::NotLoaded(_) => "it does not hold the share".to_owned(),
         Verdict::Refused(why) => why.read(),
     };
@@ -287,7 +289,7 @@ impl RemoteSigner for Client {
             *self.unknown_fork.lock().unwrap_or_else(PoisonError::into_inner)
         {
             let why = format!(
-                "from epoch {epoch} on ({fork}) the signer refuses every message: give it the node's version and network file"
+                "from epoch {epoch} on ({fork}) the signer refuses every message: update it to the node's version and network file"
             );
             // By the clock, because a standby sends no message that could be refused.
             if self.chain.epoch_at(unix_millis()) >= Some(epoch) {

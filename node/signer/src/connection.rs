@@ -48,7 +48,7 @@ impl Endpoint {
                 Box::new(UnixStream::from(socket))
             }
             Self::Tls(host, port, config) => {
-                let mut socket = Err(io::Error::other("the name has no address"));
+                let mut socket = Err(io::Error::other("the host name does not resolve"));
                 for address in (&*host.to_str(), *port).to_socket_addrs()? {
                     socket = socket.or_else(|_| TcpStream::connect_timeout(&address, timeout));
                 }
@@ -110,7 +110,7 @@ impl Target {
             != Answer::Accepted(true)
         {
             return Err(SignerError::Mismatch(
-                "the signer serves a chain with another genesis: check beacon.urls, and the signer's --network and --data-dir".to_owned(),
+                "the signer serves a chain with a different genesis: check beacon.urls, and the signer's --network and --data-dir".to_owned(),
             ));
         }
         Ok(connection)
@@ -142,7 +142,7 @@ impl Target {
             ))
         } else if about.has_failed_history {
             SignerError::Unfit(
-                "the signer cannot write its history: check its disk; it resumes when that works".to_owned(),
+                "the signer cannot write its slashing protection database: check its disk; signing resumes when writes succeed".to_owned(),
             )
         } else {
             return Ok((about, round_trip));

@@ -10,7 +10,7 @@ pub enum SignerError {
     Unreachable(String),
     /// One side does not accept the certificate of the other.
     #[error(
-        "{0}: check that both certificates are valid and from the authority in the CA file, and that the signer's names its address"
+        "{0}: check that both certificates are valid and issued by the CA in the CA file, and that the signer's certificate covers its address"
     )]
     Certificate(String),
     /// It is the signer of another operator, network or chain.
@@ -23,10 +23,10 @@ pub enum SignerError {
     #[error("the signer refused: {0}")]
     Refused(String),
     /// All connections were in use for the whole timeout.
-    #[error("the signer is overloaded: check its processor and disk")]
+    #[error("the signer is overloaded: check its CPU and disk")]
     Busy,
     /// The answer is not of the protocol.
-    #[error("the answer is not understood: check the signer's address and version")]
+    #[error("invalid response: check the signer's address and version")]
     Malformed,
 }
 

@@ -84,7 +84,7 @@ impl Health {
         let mut status = Status { shares_loaded, shares_missing, ..self.lock().clone() };
         if status.problem.is_none() && shares.is_none_taken() {
             status.problem =
-                Some(SignerError::Unfit("it takes none of the shares: see the node's log".to_owned()));
+                Some(SignerError::Unfit("the signer rejected all shares: see the node's log".to_owned()));
         }
         status
     }

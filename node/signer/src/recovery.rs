@@ -24,13 +24,13 @@ pub(crate) async fn run(service: Arc<Service>) -> HistoryError {
             let error = service.vault().failure();
             tracing::error!(
                 error,
-                "the signing history takes no writes: nothing is signed until the disk works"
+                "the slashing protection database is not writable: nothing is signed until the disk works"
             );
         }
         let service = Arc::clone(&service);
         match spawn_blocking(move || service.vault().recover()).await {
             Ok(Ok(())) => {
-                tracing::info!("the signing history takes writes again");
+                tracing::info!("the slashing protection database is writable again");
                 is_reported = false;
             }
             Ok(Err(error)) if !error.may_pass() => return error,

@@ -24,7 +24,7 @@ const FAILED_DECRYPTION: Duration = Duration::from_millis(10);
 /// A node that named a later genesis to a new signer would move its floor into the past.
 const GENESIS_TIMES: [(&str, u64); 3] =
     [("mainnet", 1_606_824_023), ("hoodi", 1_742_213_400), ("sepolia", 1_655_733_600)];
-const NOT_UNDERSTOOD: &str = "the request is not understood: upgrade the signer to the node's version";
+const NOT_UNDERSTOOD: &str = "unknown request: upgrade the signer to the node's version";
 
 type Refusal = Box<dyn Error>;
 
@@ -77,7 +77,7 @@ impl Service {
     }
 
     fn try_answer(&self, session: &mut Option<Session>, question: &[u8]) -> Result<Answer, Refusal> {
-        let begun = session.as_ref().ok_or("the node has not named its chain");
+        let begun = session.as_ref().ok_or("the node has not identified its chain");
         Ok(match Question::from_ssz_bytes(question).map_err(|_| NOT_UNDERSTOOD)? {
             Question::Status(PROTOCOL) => Answer::Status(self.about()),
             Question::Status(other) => {
@@ -144,7 +144,7 @@ impl Service {
             if total.is_power_of_two() {
                 tracing::warn!(
                     total,
-                    "a share does not decrypt: a bad registration, or a node that probes the key"
+                    "cannot decrypt a share: a bad registration, or a node probing the operator key"
                 );
             }
         }
@@ -181,7 +181,7 @@ impl Service {
         let allow = |request: SignRequest| {
             let request: Request = request.typed(self.network.preset).map_err(|_| NOT_UNDERSTOOD)?;
             if let Message::Object(_, Object::Exit(exit)) = &request.message {
-                tracing::warn!(validator = %exit.validator_index, allowed = self.signs_exits, "a node asks for a voluntary exit");
+                tracing::warn!(validator = %exit.validator_index, allowed = self.signs_exits, "a node requested a voluntary exit");
                 if !self.signs_exits {
                     return Err("it runs with --refuse-exits");
                 }
@@ -223,7 +223,7 @@ impl Service {
         }
         if !self.knows(message.msg_id.domain()) {
             return Err(
-                "the message is of an unknown network or fork: check the signer's --network and version"
+                "the message is for an unknown network or fork: check the signer's --network and version"
                     .into(),
             );
         }

@@ -30,10 +30,10 @@ pub enum TlsError {
     #[error("holds no PEM certificate")]
     Certificate,
     /// Of [`Tls::key`].
-    #[error("holds no PEM key without a password")]
+    #[error("holds no unencrypted PEM key")]
     Key,
     /// Certificate and key together.
-    #[error("must be an X.509 version 3 certificate of the given key ({0})")]
+    #[error("must be an X.509 version 3 certificate for the given key ({0})")]
     Pair(#[from] rustls::Error),
 }
 

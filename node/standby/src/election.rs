@@ -33,13 +33,13 @@ const STUCK_SLOTS: u32 = 3;
 /// So many slots without an active machine are too few for a person to have run the operator elsewhere.
 const SHORT_PAUSE: u64 = 3;
 
-const STUCK: &str = "this machine's schedule is stuck: if that lasts, restart it";
+const STUCK: &str = "this machine's duty scheduler is stuck: if this persists, restart the node";
 const STARTING: &str = "this machine is starting";
-const NO_LEASE: &str = "this machine has no lease of etcd yet";
+const NO_LEASE: &str = "this machine has no etcd lease yet";
 const CLOCK_JUMPED: &str = "this machine's clock has just jumped";
-const CUT_OFF: &str = "another machine of the standby group has heard later votes of the committees than this one: if that lasts, check its network";
-const NEW: &str = "this machine has just joined the standby group: its shares vote from the next epoch on";
-const SAME_KEY: &str = "another machine of the standby group has the same network key: unless that is this one before a crash, delete p2p.key_file on one of them";
+const CUT_OFF: &str = "another machine in the standby group has received newer committee messages than this one: if this persists, check this machine's network";
+const NEW: &str = "this machine has just joined the standby group: its shares attest from the next epoch";
+const SAME_KEY: &str = "another machine in the standby group has the same network key: unless that entry is this machine's from before a crash, delete p2p.key_file on one of them";
 
 /// The task that takes part in a group's election.
 pub struct Election {
@@ -130,11 +130,11 @@ impl Election {
         }
         let lease = *lease.borrow();
         let leave = async {
-            self.resign("the node stops").await;
+            self.resign("the node is stopping").await;
             member.group.etcd.revoke(lease?).await.ok()
         };
         if timeout(LEAVE_TIMEOUT, leave).await != Ok(Some(())) {
-            tracing::warn!("etcd was not told that this machine stops: its lease expires by itself");
+            tracing::warn!("cannot release the etcd lease on shutdown: it will expire");
         }
     }
 
@@ -151,7 +151,7 @@ impl Election {
                 (status.obstacles, status.group) = (vec![why.clone()], GroupState::default());
             }
             if has_lasted(&mut failing, failure.is_some(), self.member.lease_length) {
-                self.resign("it cannot read its standby group").await;
+                self.resign("cannot read the standby group from etcd").await;
             }
             sleep(self.member.slot_length / POLLS_PER_SLOT).await;
         }
@@ -234,7 +234,7 @@ impl Election {
         }
         let machine = Arc::clone(&self.machine);
         spawn_blocking(move || machine.raise_to_present()).await?.map_err(StandbyError::NoFloor)?;
-        tracing::warn!(%last, "no machine of the standby group has been active in this epoch: shares vote from the next one on");
+        tracing::warn!(%last, "no machine in the standby group has been active in this epoch: shares attest from the next epoch");
         Ok(true)
     }
 

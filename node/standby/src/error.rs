@@ -5,7 +5,7 @@ use vault::HistoryError;
 
 /// etcd's words for what does not pass by itself, and the remedy. Its statuses differ between versions.
 const REFUSALS: [(&str, &str); 5] = [
-    ("database space exceeded", "it is full: compact and defragment it, then run `etcdctl alarm disarm`"),
+    ("database space exceeded", "etcd is full: compact and defragment it, then run `etcdctl alarm disarm`"),
     ("user name is empty", NO_USERS),
     ("will be ignored and not used", NO_USERS),
     ("too many operations", "leave its --max-txn-ops at 128 or more"),
@@ -16,9 +16,9 @@ const NO_USERS: &str =
 
 fn of_etcd(answers: &str) -> String {
     match REFUSALS.iter().find(|(words, _)| answers.contains(words)) {
-        Some((_, remedy)) => format!("etcd refuses ({answers}): {remedy}"),
+        Some((_, remedy)) => format!("etcd rejected the request ({answers}): {remedy}"),
         None => format!(
-            "etcd does not answer ({answers}): check standby.etcd_urls, the certificates, and that most of its members run"
+            "etcd does not answer ({answers}): check standby.etcd_urls, the certificates, and that a majority of its members are running"
         ),
     }
 }
@@ -42,13 +42,13 @@ pub enum StandbyError {
     NoGroup,
     /// etcd is behind this machine's history.
     #[error(
-        "etcd does not hold what a machine has seen of its standby group: check standby.etcd_urls. If the group was dissolved or etcd lost data, \
-         stop every machine and run `capstan standby dissolve --force` on the one that is to go on"
+        "etcd is missing standby group state that a machine has already seen: check standby.etcd_urls. If the group was dissolved or \
+         etcd lost data, stop every machine and run `capstan standby dissolve --force` on the machine that should continue"
     )]
     Lost,
     /// The group was founded on an older history than this one.
     #[error(
-        "this machine has signed in slot {0}, which the standby group does not know: stop every machine, then run `capstan standby dissolve` and `capstan standby init` here"
+        "this machine has signed in slot {0}, which the standby group has no record of: stop every machine, then run `capstan standby dissolve` and `capstan standby init` here"
     )]
     SignedOutside(Slot),
     /// The group is there already.
@@ -56,22 +56,24 @@ pub enum StandbyError {
     Exists,
     /// The history is no basis for a group.
     #[error(
-        "this signing history may be incomplete: found the group on the machine that signed last, or run this node without [standby] until it has done a duty"
+        "this slashing protection database may be incomplete: create the group on the machine that signed last, or run this node without [standby] until it has completed a duty"
     )]
     Incomplete,
     /// Machines of the group run.
-    #[error("machines of the standby group are running ({0}): stop them first")]
+    #[error("machines in the standby group are running ({0}): stop them first")]
     Running(String),
     /// The group changed during the command.
-    #[error("the standby group changed meanwhile: stop its machines and try again")]
+    #[error("the standby group changed during the operation: stop its machines and try again")]
     Changed,
     /// The marks could not be raised after a pause.
-    #[error("the takeover waits until the signing history can be raised to the present: {0}")]
+    #[error(
+        "failover is paused until the slashing protection watermarks can be raised to the current slot: {0}"
+    )]
     NoFloor(String),
     /// The own history failed, or does not fit.
     #[error(transparent)]
     History(#[from] HistoryError),
     /// The node stops.
-    #[error("the signing history was not updated: {0}")]
+    #[error("the slashing protection database was not updated: {0}")]
     Interrupted(#[from] tokio::task::JoinError),
 }

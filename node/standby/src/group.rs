@@ -197,7 +197,7 @@ impl Group {
                 return Ok(rows);
             }
         }
-        Err(StandbyError::Etcd(format!("the shared history does not end after {MAX_ROWS} rows")))
+        Err(StandbyError::Etcd(format!("the shared slashing protection data exceeds {MAX_ROWS} rows")))
     }
 
     fn puts(&self, head: &Head, rows: &[SharedRow]) -> Vec<Value> {

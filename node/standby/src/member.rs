@@ -73,7 +73,7 @@ impl Member {
     #[must_use]
     pub fn new(group: Group, name: String, lease_length: Duration, slot_length: Duration) -> Self {
         let status = MemberStatus {
-            obstacles: vec!["the shared signing history is not read yet".to_owned()],
+            obstacles: vec!["the shared slashing protection data is not loaded yet".to_owned()],
             ..MemberStatus::default()
         };
         let shared = Mutex::new(Shared { status, ..Shared::default() });
@@ -99,8 +99,8 @@ impl Member {
     pub(crate) fn note_lease(&self, granted: Duration) {
         let note = (granted > self.lease_length).then(|| {
             format!(
-                "etcd grants a longer lease than asked for, {} s in place of {} s, and a takeover after a crash waits that long: \
-                 lower etcd's election timeout, or raise standby.lease_s to it",
+                "etcd granted a longer lease than requested, {} s instead of {} s, so failover after a crash takes that long: lower \
+                 etcd's election timeout, or raise standby.lease_s to match",
                 granted.as_secs(),
                 self.lease_length.as_secs()
             )
@@ -117,7 +117,10 @@ impl Member {
 
     /// Lets this process write. Its history must cover everything before `head`.
     pub(crate) fn activate(&self, term: Term, head: Head) {
-        tracing::info!(term = head.position.term, "this machine is now the active one of its standby group");
+        tracing::info!(
+            term = head.position.term,
+            "this machine is now the active member of its standby group"
+        );
         let mut shared = self.shared();
         shared.term = Some(Arc::new(term));
         shared.head = Some(head);

@@ -83,7 +83,7 @@ impl Term {
                 *last = next;
                 return Some(next);
             }
-            Ok(false) => self.end("etcd refused a write under its fencing number"),
+            Ok(false) => self.end("etcd rejected a write with this machine's fencing token"),
             Err(_) => self.end(&why),
         }
         None

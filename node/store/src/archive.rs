@@ -62,7 +62,7 @@ impl Archive {
         for slot in (0..Self::SLOTS).map(|place| first.saturating_add(place)) {
             let before = match self.rows(slot) {
                 Err(error @ StoreError::DamagedSlot { .. }) => {
-                    tracing::warn!(%error, "damaged duty records are dropped");
+                    tracing::warn!(%error, "dropping damaged duty records");
                     Vec::new()
                 }
                 before => before?,

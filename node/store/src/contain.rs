@@ -15,7 +15,10 @@ pub(crate) fn contained<R>(
     work: impl FnOnce() -> Result<R, StoreError>,
 ) -> Result<R, StoreError> {
     catch_unwind(AssertUnwindSafe(work)).unwrap_or_else(|payload| {
-        Err(StoreError::Damaged { file, detail: format!("the engine gave up: {}", text(payload.as_ref())) })
+        Err(StoreError::Damaged {
+            file,
+            detail: format!("storage engine panicked: {}", text(payload.as_ref())),
+        })
     })
 }
 

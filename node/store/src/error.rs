@@ -11,16 +11,16 @@ use migrations::{DatabaseFile, StepError};
 pub const fn remedy(file: DatabaseFile) -> &'static str {
     match file {
         DatabaseFile::Registry => {
-            "stop the node, move the folder `registry` out of the data folder and start again: it is rebuilt from the chain"
+            "stop the node, move the directory `registry` out of the data directory and start again: it is rebuilt from the chain"
         }
         DatabaseFile::History => {
-            "put the newest copy of `history.redb` in its place, and only this file, or move the damaged one away and run \
-             `capstan restore`; only if there is neither copy nor backup, or the node refuses the copy as too old, and no \
-             other copy of this operator is running, move the damaged `history.redb` and the folder `registry` away and \
-             start again: every share is then armed anew at the current epoch"
+            "replace only `history.redb` with its newest copy, or move the damaged file away and run `capstan restore`. Only if there is \
+             no copy or backup (or the node refuses the copy as too old), and no other instance of this operator is running, move the \
+             damaged `history.redb` and the directory `registry` away and start again: every share is then reactivated at the current \
+             epoch"
         }
         DatabaseFile::Journal => {
-            "stop the node, move the folder `journal` out of the data folder and start again: only past records are lost"
+            "stop the node, move the directory `journal` out of the data directory and start again: only past records are lost"
         }
     }
 }
@@ -30,8 +30,7 @@ pub const fn remedy(file: DatabaseFile) -> &'static str {
 pub enum StoreError {
     /// Another process has the file open.
     #[error(
-        "the {file} database is in use by another process (lock {lock}): stop the other node, two nodes must never \
-         share a data folder"
+        "the {file} database is in use by another process (lock {lock}): stop the other node, two nodes must never share a data directory"
     )]
     InUse {
         /// The file.
@@ -40,7 +39,7 @@ pub enum StoreError {
         lock: PathBuf,
     },
     /// The file was asked for, and there is none.
-    #[error("there is no {file} database at {path}: check the data folder")]
+    #[error("there is no {file} database at {path}: check the data directory")]
     Missing {
         /// The file.
         file: DatabaseFile,
@@ -79,7 +78,7 @@ pub enum StoreError {
     },
     /// A file of the journal's older duties is not what was written.
     #[error(
-        "the duty records of slot {slot} are damaged in {path}: check the disk; removing that file costs only the records in it"
+        "the duty records for slot {slot} are damaged in {path}: check the disk; removing that file loses only the records in it"
     )]
     DamagedSlot {
         /// The slot that was asked for.
@@ -88,17 +87,15 @@ pub enum StoreError {
         path: PathBuf,
     },
     /// The file belongs to another place in the data folder.
-    #[error(
-        "the file in the place of the {file} database is of another kind: files of the data folder were mixed up"
-    )]
+    #[error("not a {file} database: were files in the data directory swapped?")]
     OtherKind {
         /// The file that was expected.
         file: DatabaseFile,
     },
     /// A newer version of the node wrote the file.
     #[error(
-        "the {file} database has schema {found} and this version knows {known}: run the newer version again; do not \
-         delete the file, and do not put an older copy in its place"
+        "the {file} database has schema {found}, but this version supports {known}: run the newer version again; do not delete the file \
+         or replace it with an older copy"
     )]
     NewerSchema {
         /// The file.
@@ -109,7 +106,7 @@ pub enum StoreError {
         known: u32,
     },
     /// A schema step could not be applied; the file is as it was before the step.
-    #[error("step {number} ({name}) of the {file} database failed, the file is unchanged: {source}")]
+    #[error("migration {number} ({name}) of the {file} database failed, the file is unchanged: {source}")]
     Step {
         /// The file.
         file: DatabaseFile,
@@ -130,7 +127,7 @@ pub enum StoreError {
     },
     /// An earlier write failed, so nothing is known about the disk.
     #[error(
-        "an earlier write to the {file} database failed: it takes none until the disk works again; check disk and space"
+        "an earlier write to the {file} database failed: writes are refused until the disk works again; check disk and space"
     )]
     Stopped {
         /// The file.

@@ -80,7 +80,7 @@ impl Head {
         }
         let (found, last) = (self.generation.0, last.0);
         let detail = format!(
-            "commit {last} was made and {found} is the last one in it: it lost some, or it is an older copy"
+            "expected commit {last}, but its last commit is {found}: commits were lost, or the file is an older copy"
         );
         Err(StoreError::damaged(self.file, detail))
     }
@@ -166,7 +166,7 @@ impl Tally {
     /// What is wrong, if anything.
     pub(crate) fn compare(&self, head: &Head) -> Result<(), String> {
         if self.rows != head.rows {
-            return Err(format!("{} rows where {} were written", self.rows, head.rows));
+            return Err(format!("found {} rows, expected {}", self.rows, head.rows));
         }
         if self.sum != head.sum {
             return Err("a row is older or newer than the others".to_owned());

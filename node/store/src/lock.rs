@@ -78,7 +78,7 @@ impl FileLock {
     /// Writes the witness. It proves nothing by being absent, so a failure is only a missed chance to notice damage.
     pub(crate) fn write_witness(&self, witness: Witness) {
         if let Err(error) = self.try_write_witness(witness) {
-            tracing::warn!(%error, "the last commit could not be noted in the lock file");
+            tracing::warn!(%error, "cannot record the last commit in the lock file");
         }
     }
 
@@ -101,7 +101,7 @@ impl Drop for FileLock {
 pub(crate) fn sync_folder(folder: &Path, file: DatabaseFile) -> Result<(), StoreError> {
     File::open(folder).and_then(|handle| handle.sync_all()).map_err(|source| StoreError::Io {
         file,
-        action: "syncing the folder",
+        action: "syncing the directory",
         path: folder.to_owned(),
         source,
     })
@@ -111,7 +111,7 @@ pub(crate) fn sync_folder(folder: &Path, file: DatabaseFile) -> Result<(), Store
 pub(crate) fn create_folder(folder: &Path, file: DatabaseFile) -> Result<(), StoreError> {
     std::fs::create_dir_all(folder).map_err(|source| StoreError::Io {
         file,
-        action: "creating the data folder",
+        action: "creating the data directory",
         path: folder.to_owned(),
         source,
     })

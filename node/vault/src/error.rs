@@ -9,19 +9,21 @@ use crate::rules::Breach;
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum Refused {
     /// The share is not armed in this process.
-    #[error("the share is not armed")]
+    #[error("the share is not activated")]
     NotArmed,
     /// The history knows nothing of the share, so nothing can be excluded.
-    #[error("the signing history holds no record of the share")]
+    #[error("the slashing protection database has no record of the share")]
     NoRecord,
     /// The history failed for this share: it signs nothing until the history takes writes again.
-    #[error("the signing history failed for this share: it is stopped until the history takes writes again")]
+    #[error(
+        "slashing protection database failure: this share cannot sign until the database is writable again"
+    )]
     Stopped,
     /// The standby group has not confirmed the record.
-    #[error("fenced: this machine is not the active one of its standby group")]
+    #[error("fenced: this machine is not the active member of its standby group")]
     Fenced,
     /// The object is for a time that has not come.
-    #[error("the object belongs to slot {slot} and it is slot {now}")]
+    #[error("cannot sign for future slot {slot}: the current slot is {now}")]
     Future {
         /// Of the object.
         slot: Slot,
@@ -29,7 +31,7 @@ pub enum Refused {
         now: Slot,
     },
     /// The target of a vote is not the epoch of its slot.
-    #[error("target epoch {target} is not that of slot {slot}")]
+    #[error("target epoch {target} does not match slot {slot}")]
     TargetNotOfSlot {
         /// Of the vote.
         target: Epoch,
@@ -37,7 +39,7 @@ pub enum Refused {
         slot: Slot,
     },
     /// Nobody asked for this exit, as far as the history knows.
-    #[error("the signing history holds no request for this exit")]
+    #[error("no request for this exit in the slashing protection database")]
     NotRequested,
     /// The remote signer gave no usable answer.
     #[error("the remote signer is not available: see `capstan status`")]
@@ -58,8 +60,7 @@ pub enum HistoryError {
     Store(#[from] StoreError),
     /// A row passed its checksum and is not laid out as the schema says.
     #[error(
-        "a row of the signing history (table `{table}`) is not laid out as its schema says: put the \
-         newest copy of `history.redb` in its place, and only this file"
+        "malformed row in the slashing protection database (table `{table}`): replace only `history.redb` with its newest copy"
     )]
     Layout {
         /// The table.
@@ -70,22 +71,24 @@ pub enum HistoryError {
     Fenced,
     /// The history belongs to a standby group, and the node is to run alone.
     #[error(
-        "this signing history belongs to a standby group, whose other machines may have signed more: set standby.etcd_urls again. \
-         To run alone, stop every machine and run `capstan standby dissolve` before you remove the setting"
+        "this slashing protection database belongs to a standby group, whose other machines may have signed more: set standby.etcd_urls \
+         again. To leave the group, stop every machine and run `capstan standby dissolve` before you remove the setting"
     )]
     InGroup,
     /// A row of the standby group is not understood.
-    #[error("the shared signing history has a row that this version cannot read: upgrade this machine")]
+    #[error(
+        "the shared slashing protection database has a row that this version cannot read: upgrade this machine"
+    )]
     SharedLayout,
     /// A node counts slots otherwise than the history of its signer.
     #[error(
-        "the signing history was begun with another genesis time or slot length: check the network and the data folder"
+        "the slashing protection database was created with a different genesis time or slot length: check the network and the data directory"
     )]
     OtherClock,
     /// The history belongs to another beacon chain.
     #[error(
-        "the signing history belongs to the chain with genesis validators root {found}, the beacon node serves {expected}: \
-         check the network and the data folder"
+        "the slashing protection database belongs to the chain with genesis validators root {found}, the beacon node serves {expected}: \
+         check the network and the data directory"
     )]
     OtherChain {
         /// Of the history.
@@ -121,7 +124,7 @@ impl HistoryError {
 #[derive(Debug, thiserror::Error)]
 pub enum ArmError {
     /// The secret is not that of the share's public key.
-    #[error("the secret does not belong to the share {share}")]
+    #[error("the secret key does not match share {share}")]
     KeyMismatch {
         /// Public key of the share.
         share: PublicKeyBytes,

@@ -31,7 +31,7 @@ pub struct PendingExit {
 #[derive(Debug, thiserror::Error)]
 pub enum ExitError {
     /// Too many exits are pending.
-    #[error("{MAX_PENDING} exits are pending: no more are taken before some of them are done")]
+    #[error("too many pending exits ({MAX_PENDING}): new requests are refused until some complete")]
     TooMany,
     /// The history failed.
     #[error(transparent)]
@@ -152,7 +152,7 @@ impl Vault {
             Ok(Some(slot)) if self.chain().network.epoch_of(slot) == exit.epoch => Ok(()),
             Ok(_) => Err(Refused::NotRequested),
             Err(error) => {
-                tracing::error!(%error, "the pending exits are not readable: none is signed");
+                tracing::error!(%error, "cannot read the pending exits: no exit is signed");
                 Err(Refused::NotRequested)
             }
         }

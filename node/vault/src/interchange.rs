@@ -75,10 +75,12 @@ pub struct SignedAttestation {
 #[derive(Debug, thiserror::Error)]
 pub enum ImportError {
     /// Another format.
-    #[error("the document has format version {0}, only version 5 is read")]
+    #[error("unsupported interchange format version {0}, expected 5")]
     Version(String),
     /// Another chain.
-    #[error("the document is of the chain with genesis validators root {found}, this history of {expected}")]
+    #[error(
+        "the interchange file has genesis validators root {found}, but the slashing protection database has {expected}"
+    )]
     OtherChain {
         /// Of the document.
         found: Root,
@@ -87,13 +89,13 @@ pub enum ImportError {
     },
     /// The history is not bound to a chain yet, so the document cannot be compared with it.
     #[error(
-        "the history belongs to no chain yet and is empty: start the node once with its beacon node, then try again"
+        "the slashing protection database is empty and has no genesis validators root yet: start the node once with its beacon node, then try again"
     )]
     Unbound,
     /// Nobody can have signed that yet. The share would refuse every duty until the time has come, which may be never.
     #[error(
-        "the document says that share {share} signed for epoch {found}, and the chain is at epoch {present}: see where the document \
-         comes from, and whether this machine's clock is right"
+        "the interchange file says that share {share} signed for epoch {found}, but the current epoch is {present}: check the file's \
+         origin and this machine's clock"
     )]
     Future {
         /// Whose entry it is.

@@ -14,7 +14,7 @@ pub(crate) fn recover(history: &HistoryDb, keys: &KeyRing) -> Result<(), History
     if has_failed || stopped > 0 {
         history.recover()?;
         keys.resume();
-        tracing::info!(shares = stopped, "the signing history takes writes again");
+        tracing::info!(shares = stopped, "the slashing protection database is writable again");
     }
     Ok(())
 }

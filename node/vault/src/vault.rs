@@ -400,7 +400,7 @@ impl Vault {
     ) -> Vec<Result<Permit, Refused>> {
         let shares = checked.iter().flatten().map(|asked| asked.signer.share);
         self.keys.stop(shares.clone());
-        tracing::error!(%error, shares = shares.count(), "the signing history failed: these shares are stopped until it takes writes again");
+        tracing::error!(%error, shares = shares.count(), "slashing protection database failure: these shares cannot sign until it is writable again");
         refuse(checked, Refused::Stopped)
     }
 

@@ -80,8 +80,8 @@ fn another_operator_network_or_genesis_is_a_mismatch() {
             chain(),
             "serves mainnet",
         ),
-        (ours(), chain_with(8, GENESIS, 6), "another genesis"),
-        (ours(), chain_with(7, 12, 6), "another genesis"),
+        (ours(), chain_with(8, GENESIS, 6), "a different genesis"),
+        (ours(), chain_with(7, 12, 6), "a different genesis"),
     ] {
         assert!(
             matches!(target.open(&chain), Err(SignerError::Mismatch(why)) if why.contains(said)),

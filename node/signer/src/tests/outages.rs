@@ -107,7 +107,14 @@ fn a_signer_is_down_while_its_disk_fails() {
     is_broken.store(true, std::sync::atomic::Ordering::SeqCst);
     assert_eq!(sign(&vault, vote(19, 20, 1)), Err(Refused::SignerRefused));
     client.maintain();
-    assert!(client.status().problem.unwrap().to_string().contains("cannot write its history"));
+    assert!(
+        client
+            .status()
+            .problem
+            .unwrap()
+            .to_string()
+            .contains("cannot write its slashing protection database")
+    );
     is_broken.store(false, std::sync::atomic::Ordering::SeqCst);
     until_up(&client);
     sign(&vault, vote(20, 21, 1)).unwrap();
@@ -141,7 +148,14 @@ fn a_signer_whose_disk_fails_while_it_loads_shares_is_down() {
     is_broken.store(true, std::sync::atomic::Ordering::SeqCst);
     node(&client, 1);
     client.maintain();
-    assert!(client.status().problem.unwrap().to_string().contains("cannot write its history"));
+    assert!(
+        client
+            .status()
+            .problem
+            .unwrap()
+            .to_string()
+            .contains("cannot write its slashing protection database")
+    );
     is_broken.store(false, std::sync::atomic::Ordering::SeqCst);
     until_up(&client);
     assert_eq!(client.status().shares_loaded, 1);

@@ -182,7 +182,8 @@ async fn manage<T: DeserializeOwned>(request: RequestBuilder) -> Result<Vec<T>, 
         (status, answer) if status.is_success() => Ok(parse::<Data<T>>(&answer)?.data),
         (StatusCode::NOT_FOUND | StatusCode::METHOD_NOT_ALLOWED | StatusCode::NOT_IMPLEMENTED, _) => {
             Err(SignerError::Mismatch(
-                "web3signer takes no keys: start it with `eth2 --key-manager-api-enabled=true`".to_owned(),
+                "web3signer does not accept key imports: start it with `eth2 --key-manager-api-enabled=true`"
+                    .to_owned(),
             ))
         }
         (status, _) => Err(refused(status)),
@@ -200,9 +201,11 @@ fn expect(mut outcomes: Vec<Outcome>, good: &[&str]) -> Result<(), SignerError> 
 pub(super) fn refused(status: StatusCode) -> SignerError {
     let advice = match status.as_u16() {
         300..400 => "redirects are not followed: check signer.web3signer_url",
-        400 => "web3signer cannot use the request: see its log, and check its version and its --network",
-        401 | 403 => "check web3signer's --http-host-allowlist, and the rules of a proxy before it",
-        412 => "its slashing protection forbids it",
+        400 => {
+            "web3signer rejected the request as invalid: see its log, and check its version and its --network"
+        }
+        401 | 403 => "check web3signer's --http-host-allowlist, and the rules of any proxy in front of it",
+        412 => "refused by its slashing protection",
         _ => "see web3signer's log, and check its --network and its database",
     };
     SignerError::Refused(format!("{status}; {advice}"))
@@ -218,8 +221,8 @@ impl From<reqwest::Error> for SignerError {
         // The library hands on TLS errors as text only.
         if cause.contains("certificate") || cause.contains("fatal alert") {
             return Self::Unfit(format!(
-                "{cause}: check that web3signer's certificate is from signer.ca_file and names its address, and that its \
-                 --tls-known-clients-file has the node's, under a name without blanks"
+                "{cause}: check that web3signer's certificate is issued by signer.ca_file and covers its address, and that its \
+                 --tls-known-clients-file lists the node's certificate under a name without spaces"
             ));
         }
         Self::Unreachable(cause)

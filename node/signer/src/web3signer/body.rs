@@ -5,8 +5,8 @@ use types::{BeaconFork, ChainRules, Slot};
 use vault::{Message, Object};
 
 /// What a node with web3signer never signs, and what follows from that.
-pub(super) const NO_ENVELOPE: &str = "web3signer signs no payload envelope, as it would need the whole payload: this operator signs the block, \
-     and a payload that is not from a builder needs a quorum of the other operators. `capstan signer` signs both";
+pub(super) const NO_ENVELOPE: &str = "web3signer cannot sign payload envelopes, because it needs the whole payload: this operator signs the block, and a locally built \
+ payload needs a quorum of the other operators. `capstan signer` signs both";
 
 /// The request for a message, or why the API has none.
 pub(crate) fn body(message: &Message, chain: &ChainRules) -> Result<Value, &'static str> {
@@ -18,7 +18,7 @@ pub(crate) fn body(message: &Message, chain: &ChainRules) -> Result<Value, &'sta
     let (kind, field, content) = match message {
         Message::Vote(data) => ("ATTESTATION", "attestation", json!(data)),
         Message::Block(_) if fork.fork < BeaconFork::Bellatrix => {
-            return Err("web3signer signs no block by its header before Bellatrix");
+            return Err("web3signer cannot sign block headers before Bellatrix");
         }
         Message::Block(header) => {
             ("BLOCK_V2", "beacon_block", json!({ "version": version, "block_header": header }))

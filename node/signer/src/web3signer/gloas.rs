@@ -45,7 +45,7 @@ impl Gloas {
         let Ok(body) = body(&Message::Object(slot, Object::PayloadAttestation(data)), chain) else { return };
         let cause = match api.sign(PublicKeyBytes([0; 48]), &body).await {
             Ok(Reply::Signed(_) | Reply::NoKey) => {
-                tracing::info!("web3signer knows Gloas. {NO_ENVELOPE}");
+                tracing::info!("web3signer supports Gloas. {NO_ENVELOPE}");
                 *self.lock() = State::Signs;
                 return;
             }
@@ -53,9 +53,9 @@ impl Gloas {
                 "it is too old for Gloas: upgrade it to 26.9.0 or newer".to_owned()
             }
             Ok(Reply::Refused(status)) => format!(
-                "it answers {status} to a request of Gloas: check that its --network has the fork, which may need a newer release"
+                "it answers {status} to a Gloas request: check that its --network has the fork, which may need a newer release"
             ),
-            Err(error) => format!("it did not answer a request of Gloas ({error})"),
+            Err(error) => format!("it did not answer a Gloas request ({error})"),
         };
         let why = format!(
             "from epoch {epoch} on web3signer cannot sign aggregates, payload attestations and proposer preferences, and perhaps blocks; {cause}"

@@ -144,7 +144,7 @@ async fn a_holder_that_stops_as_a_slot_begins_still_takes_that_slot() {
 async fn a_longer_lease_than_was_asked_for_is_told() {
     let server = Server::start_with(&["--election-timeout", "2000"]).await;
     let (first, _second) = pair(&server, Duration::from_secs(2)).await;
-    assert!(first.node.member.status().note.unwrap().contains("3 s in place of 2 s"));
+    assert!(first.node.member.status().note.unwrap().contains("3 s instead of 2 s"));
     let third = Candidate::start(&server, folder(), LONG).await;
     until("it has a lease", async || third.node.member.status().group.machines.len() == 3).await;
     assert_eq!(third.node.member.status().note, None);
@@ -161,7 +161,7 @@ async fn an_etcd_that_refuses_is_not_said_to_be_silent() {
         answer.unwrap().error_for_status().unwrap();
     };
     call("v3/maintenance/alarm", r#"{"action":"ACTIVATE","memberID":"1","alarm":"NOSPACE"}"#).await;
-    assert!(problem(&server.url).await.contains("it is full"));
+    assert!(problem(&server.url).await.contains("etcd is full"));
     call("v3/auth/user/add", r#"{"name":"root","password":"of-a-test"}"#).await;
     call("v3/auth/role/add", r#"{"name":"root"}"#).await;
     call("v3/auth/user/grant", r#"{"user":"root","role":"root"}"#).await;

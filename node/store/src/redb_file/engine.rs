@@ -40,7 +40,7 @@ impl Engine {
         if !database.check_integrity().map_err(|error| open_failed(file, error))? {
             return Err(StoreError::damaged(
                 file,
-                "the engine's own check failed and it had to repair the file",
+                "the storage engine's integrity check failed and it had to repair the file",
             ));
         }
         Ok(Self { database, file })
@@ -52,7 +52,7 @@ impl Engine {
         let head = match head {
             Some(head) => head,
             None if tally == Tally::default() => Head::new(self.file),
-            None => return Err(StoreError::damaged(self.file, "the head record is gone")),
+            None => return Err(StoreError::damaged(self.file, "the head record is missing")),
         };
         refuse_newer(lineage, head.schema)?;
         tally.compare(&head).map_err(|detail| StoreError::damaged(self.file, detail))?;
@@ -80,7 +80,7 @@ impl Engine {
             })?;
             written.answer?;
             head = written.head;
-            tracing::info!(file = %self.file, schema = step.number, step = step.name, "schema step applied");
+            tracing::info!(file = %self.file, schema = step.number, step = step.name, "schema migration applied");
         }
         Ok((head, found))
     }

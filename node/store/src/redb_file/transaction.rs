@@ -91,7 +91,7 @@ impl<'t, T: Table> Transaction<'t, T> {
         }
         self.open
             .get_mut(name)
-            .ok_or_else(|| StoreError::damaged(self.file, format!("table `{name}` is gone")))
+            .ok_or_else(|| StoreError::damaged(self.file, format!("table `{name}` is missing")))
     }
 
     fn fetch(&mut self, name: &str, key: &[u8]) -> Result<Option<(Vec<u8>, u32)>, StoreError> {

@@ -86,7 +86,7 @@ fn set_aside(folder: &Path, detail: &str) -> Result<(), StoreError> {
     let (path, aside, _lock) = (folder.join(FILE.name()), folder.join(ASIDE), FileLock::take(folder, FILE)?);
     remove(&aside).and_then(|()| fs::rename(&path, &aside)).map_err(failed("moving", &path))?;
     tracing::error!(detail, moved_to = %aside.display(),
-        "the journal is damaged and was begun anew; duties go on. Its events, dead letters and latest duty records are lost: check the disk");
+        "the journal is damaged and was recreated; duties continue. Its events, dead letters and latest duty records are lost: check the disk");
     Ok(())
 }
 

@@ -77,7 +77,7 @@ impl Shared {
             if self.state.stop(error)
                 && let Some(mender) = &self.mender
             {
-                tracing::error!(%error, "the {} takes no writes; duties go on, and it resumes when the disk works", self.lineage.file);
+                tracing::error!(%error, "the {} is not writable; duties continue, and writes resume when the disk works", self.lineage.file);
                 mender.wake();
             }
         })
@@ -451,7 +451,7 @@ impl Engine {
         let head = match self.head()? {
             Some(head) => head,
             None if self.db.is_empty() => Head::new(self.file),
-            None => return Err(self.damaged("the head record is gone")),
+            None => return Err(self.damaged("the head record is missing")),
         };
         refuse_newer(lineage, head.schema)?;
         self.tally()?.compare(&head).map_err(|detail| self.damaged(detail))?;
@@ -469,7 +469,7 @@ impl Engine {
             let changes = rows.changes;
             head.schema = step.number;
             head = self.write(head, changes, &mut Changes::new())?;
-            tracing::info!(file = %self.file, schema = step.number, step = step.name, "schema step applied");
+            tracing::info!(file = %self.file, schema = step.number, step = step.name, "schema migration applied");
         }
         Ok((head, found))
     }
@@ -521,7 +521,8 @@ impl Engine {
         let (value, sum) = frame::unseal(name, key, bytes)
             .ok_or_else(|| self.damaged(format!("a row of table `{name}` fails its checksum")))?;
         let value = if self.packs(name) { packing::unpack(value) } else { Some(value.to_vec()) };
-        let value = value.ok_or_else(|| self.damaged(format!("a row of table `{name}` does not unpack")))?;
+        let value =
+            value.ok_or_else(|| self.damaged(format!("a row of table `{name}` cannot be decompressed")))?;
         Ok(OpenRow { key: key.to_vec(), value, sum })
     }
 

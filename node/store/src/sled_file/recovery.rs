@@ -39,7 +39,7 @@ impl Shared {
         self.set_undo(Changes::new());
         self.state.resume(engine, head);
         if self.mender.is_some() {
-            tracing::info!("the {} takes writes again", known.file);
+            tracing::info!("the {} is writable again", known.file);
         }
         Ok(())
     }
@@ -135,7 +135,7 @@ fn mend(shared: &Weak<Shared>, calls: &Receiver<Call>, mut pause: Duration) -> b
             Err(error) if error.may_pass() => pause = longer(pause),
             Err(error) => {
                 if !std::mem::replace(&mut is_reported, true) {
-                    tracing::error!(%error, "the {} cannot recover by itself; duties go on", shared.lineage.file);
+                    tracing::error!(%error, "the {} cannot recover automatically; duties continue", shared.lineage.file);
                 }
                 pause = PAUSE_AFTER_DAMAGE;
             }

@@ -195,7 +195,7 @@ fn creating_a_history_never_replaces_one() {
 fn the_message_says_what_to_do() {
     let damaged = |file| StoreError::Damaged { file, detail: "x".to_owned() }.to_string();
     assert!(damaged(DatabaseFile::Registry).contains("rebuilt from the chain"));
-    assert!(damaged(DatabaseFile::History).contains("the newest copy of `history.redb`"));
+    assert!(damaged(DatabaseFile::History).contains("`history.redb` with its newest copy"));
     assert!(damaged(DatabaseFile::Journal).contains("only past records are lost"));
 }
 
@@ -308,7 +308,7 @@ fn a_last_commit_that_is_damaged_after_a_crash_is_not_lost_silently() {
 fn an_older_copy_of_the_history_is_refused_and_another_file_is_not() {
     let killed = Killed::new();
     let refused = Killed::open(&killed.before, &killed.lock).unwrap_err().to_string();
-    assert!(refused.contains("it is an older copy") && refused.contains("history.redb"), "{refused}");
+    assert!(refused.contains("the file is an older copy") && refused.contains("history.redb"), "{refused}");
     assert_eq!(Killed::open(&killed.before, b"").unwrap(), 11, "a folder that no witness came with");
     // A history that was begun anew has another identity: whether it may take the place of the old one is for the registry to say.
     let other = Killed::new();

@@ -258,7 +258,7 @@ fn a_journal_that_is_damaged_or_gone_is_not_begun_anew() {
     db.write_raw("events", b"d", b"no frame");
     db.disk_switch().store(false, Ordering::SeqCst);
     assert!(!db.recover().unwrap_err().may_pass());
-    assert!(db.failure().unwrap().contains("move the folder `journal`"));
+    assert!(db.failure().unwrap().contains("move the directory `journal`"));
 
     let folder = tempfile::tempdir().unwrap();
     let (db, _) = stopped_journal(folder.path());

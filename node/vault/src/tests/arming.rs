@@ -125,5 +125,5 @@ fn a_history_of_another_chain_is_refused() {
     let opened = Vault::open(HistoryDb::open(folder.path()).unwrap(), chain(8));
     let Err(error @ HistoryError::OtherChain { .. }) = opened else { panic!("opened") };
     assert!(error.operator_must_decide());
-    assert!(error.to_string().contains("check the network and the data folder"));
+    assert!(error.to_string().contains("check the network and the data directory"));
 }
