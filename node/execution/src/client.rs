@@ -260,7 +260,7 @@ impl Client {
         }
         let answers: BatchResponse<'_, R> = self.understood(client.batch_request(batch).await)?;
         if answers.len() != count {
-            return Err(CallError::Unreadable("it left out answers".to_owned()));
+            return Err(CallError::Unreadable("incomplete batch response".to_owned()));
         }
         Ok(answers.into_iter().map(|answer| answer.map_err(|error| CallError::of_answer(&error))).collect())
     }
@@ -280,7 +280,7 @@ impl Client {
     /// The newest block.
     pub async fn head(&self) -> Result<Header, CallError> {
         let header: Option<Header> = self.call("eth_getBlockByNumber", rpc_params!["latest", false]).await?;
-        header.ok_or_else(|| CallError::Unreadable("it has no newest block".to_owned()))
+        header.ok_or_else(|| CallError::Unreadable("no latest block returned".to_owned()))
     }
 
     /// The newest finalized block; `None` when there is none yet.
@@ -325,7 +325,7 @@ impl Client {
                     return Err(error);
                 }
                 // Some say that they have none, some say nothing.
-                tracing::info!(client = %self.name, %error, "no subscription to new heads: asking for them instead");
+                tracing::info!(client = %self.name, %error, "cannot subscribe to new heads: polling instead");
                 Ok(None)
             }
         }

@@ -105,7 +105,7 @@ pub fn check_urls(urls: &[Url]) -> Result<(), &'static str> {
         return Err("at least one is needed");
     }
     if !urls.iter().all(|url| matches!(url.scheme(), "http" | "https" | "ws" | "wss")) {
-        return Err("they begin with http://, https://, ws:// or wss://");
+        return Err("URLs must start with http://, https://, ws:// or wss://");
     }
     Ok(())
 }

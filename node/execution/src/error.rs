@@ -36,13 +36,13 @@ pub enum CallError {
     #[error("it answered with HTTP status {0}")]
     Status(u16),
     /// Too many requests in too little time.
-    #[error("it limits the number of requests")]
+    #[error("it is rate limiting requests")]
     Throttled,
     /// No answer in time.
     #[error("it did not answer in time")]
     Timeout,
     /// The answer cannot be understood.
-    #[error("its answer cannot be understood: {0}")]
+    #[error("invalid response: {0}")]
     Unreadable(String),
     /// The answer does not fit the question, or another answer; asked again it usually does.
     #[error("{0}")]
@@ -102,7 +102,7 @@ impl CallError {
             return match *status_code {
                 TOO_MANY_REQUESTS => Self::Throttled,
                 UNAUTHORIZED => Self::NotServed(
-                    "it answered with HTTP status 401: it no longer takes the login or key".to_owned(),
+                    "it answered with HTTP status 401: the login or API key is no longer accepted".to_owned(),
                 ),
                 status => Self::Status(status),
             };

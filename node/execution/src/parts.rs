@@ -209,7 +209,7 @@ impl Client {
                 true
             }
             Err(error) if error.is_too_much() && self.limits.refused(kind, size) => {
-                tracing::debug!(client = %self.name, %error, ?kind, size, "refused, asking for less");
+                tracing::debug!(client = %self.name, %error, ?kind, size, "request too large: retrying with a smaller one");
                 false
             }
             // An answer that was too much for a server in between may end the connection: over the next one less is asked for.
@@ -229,11 +229,12 @@ impl Client {
 
 /// The header that was asked for.
 fn fitting(number: u64, header: Option<Header>) -> Result<Header, CallError> {
-    let header = header
-        .ok_or_else(|| CallError::Contradiction(format!("block {number} is below its head and absent")))?;
+    let header = header.ok_or_else(|| {
+        CallError::Contradiction(format!("block {number} is missing although it is below the client's head"))
+    })?;
     if header.number() != number {
         let found = header.number();
-        return Err(CallError::Contradiction(format!("asked for block {number} it gave block {found}")));
+        return Err(CallError::Contradiction(format!("requested block {number}, got block {found}")));
     }
     Ok(header)
 }

@@ -40,7 +40,7 @@ pub enum ReadError {
     #[error(transparent)]
     Call(#[from] CallError),
     /// The block before the first is not in this chain any more.
-    #[error("the chain went another way")]
+    #[error("the chain had a reorg")]
     Reorganised,
     /// Answers do not fit each other; asked again they usually do.
     #[error("{0}")]
@@ -137,7 +137,7 @@ async fn read_proven(
         }
     }
     if let Some(outside) = given.keys().next() {
-        return Err(inconsistent(format!("a log of block {outside} was not asked for")));
+        return Err(inconsistent(format!("unrequested log from block {outside}")));
     }
     let end = headers.last().cloned().ok_or_else(|| inconsistent("no headers"))?;
     let mut found = settle(client, query, &doubtful, end, head).await?;
@@ -176,7 +176,7 @@ async fn settle(
         logs.shrink_to_fit();
         if header.lacks_filter() && logs.len() < given.len() {
             return Err(inconsistent(format!(
-                "the receipts of block {} lack logs that its index has",
+                "the receipts of block {} lack logs that the client's log index has",
                 header.number()
             )));
         }
@@ -218,7 +218,7 @@ fn check_links(parent: Option<BlockRef>, headers: &[Header]) -> Result<(), ReadE
     let mut pairs = headers.iter().zip(headers.iter().skip(1));
     match pairs.find(|(parent, child)| parent.hash != child.parent_hash) {
         Some((_, child)) => {
-            Err(inconsistent(format!("block {} is not the child of the one before", child.number())))
+            Err(inconsistent(format!("block {} is not a child of the previous block", child.number())))
         }
         None => Ok(()),
     }
@@ -229,7 +229,7 @@ fn by_block(query: &Query, logs: Vec<RawLog>) -> Result<BTreeMap<u64, Logs>, Rea
     let mut blocks: BTreeMap<u64, Logs> = BTreeMap::new();
     for log in logs.into_iter().filter(|log| !log.removed) {
         if !query.takes(&log) {
-            return Err(inconsistent(format!("a log of {} was not asked for", log.address)));
+            return Err(inconsistent(format!("unrequested log from {}", log.address)));
         }
         blocks.entry(log.block().number).or_default().insert(log.place(), log);
     }

@@ -4,19 +4,19 @@ use jsonrpsee::core::client::Error as RpcError;
 use jsonrpsee::http_client::transport::Error as HttpError;
 
 /// The engine port lets nobody in without a token that execution client and beacon node share.
-const LOCKED: &str = "this is the engine port of an execution client (8551 as a rule), which serves its beacon node alone, or a login is wanted: \
-    give the JSON-RPC port (8545 as a rule), or an address such as http://user:password@host:port";
+const LOCKED: &str = "this is the engine port of an execution client (usually 8551), which is only for its beacon node, or a login is required: give the \
+ JSON-RPC port (usually 8545), or a URL such as http://user:password@host:port";
 /// Geth, Erigon and Besu check the name in the address. Reth says the same to the wrong protocol, and older Nethermind at its engine port.
-const FORBIDDEN: &str = "it does not take this host name: allow it with --http.vhosts (Geth and Erigon, which take any IP address), \
-    --host-allowlist (Besu) or --JsonRpc.AllowedHosts (Nethermind). Otherwise check the key or login, and the port: as a rule http:// for 8545, \
-    ws:// for 8546, and never the engine port, 8551";
-const ABSENT: &str = "there is no JSON-RPC at this address, and beacon nodes answer like this: give that of an execution client (port 8545 as a \
-    rule), with the path that its provider names. A WebSocket port (8546 as a rule) needs ws://";
-const NO_HTTP: &str = "it takes no such request: a WebSocket port (8546 as a rule) needs ws://, a port with TLS https://, and a provider its path";
+const FORBIDDEN: &str = "it rejects this host name: allow it with --http.vhosts (Geth and Erigon, which accept any IP address), --host-allowlist (Besu) or \
+ --JsonRpc.AllowedHosts (Nethermind). Otherwise check the key or login, and the port: usually http:// for 8545, ws:// for 8546, and \
+ never the engine port, 8551";
+const ABSENT: &str = "there is no JSON-RPC at this address; it may be a beacon node: give an execution client's address (usually port 8545), with the path \
+ that its provider specifies. A WebSocket port (usually 8546) needs ws://";
+const NO_HTTP: &str = "it rejects this kind of request: a WebSocket port (usually 8546) needs ws://, a TLS port needs https://, and a provider may need a path";
 const NO_WEBSOCKET: &str =
-    "this port takes no WebSocket: write http://, or give the WebSocket port (8546 as a rule)";
+    "this port does not accept WebSocket connections: use http://, or give the WebSocket port (usually 8546)";
 const MOVED: &str =
-    "it redirects, which is not followed: give the address that it leads to, often the same with https://";
+    "it redirects, and redirects are not followed: give the target URL, often the same one with https://";
 /// How clients speak of the missing token when they answer in JSON-RPC.
 const TOKEN: [&str; 3] = ["jwt", "missing token", "authentication error"];
 
@@ -65,7 +65,7 @@ mod tests {
             assert!(rejected(status).unwrap().contains("engine port"));
         }
         for status in [404, 405, 501] {
-            assert!(rejected(status).unwrap().contains("beacon nodes answer like this"));
+            assert!(rejected(status).unwrap().contains("it may be a beacon node"));
         }
         assert!(rejected(308).unwrap().contains("redirects"));
         assert_eq!([413, 429, 503].map(rejected), [None, None, None]);

@@ -13,8 +13,8 @@ pub enum RegistryError {
     Store(#[from] StoreError),
     /// A row passed its checksum and is not laid out as the schema says.
     #[error(
-        "a row of the registry database (table `{table}`) is not laid out as its schema says: move the folder \
-         `registry` away and start again, it is rebuilt from the chain"
+        "malformed row in the registry database (table `{table}`): move the directory `registry` away and start again; it is rebuilt \
+         from the chain"
     )]
     Layout {
         /// The table.
@@ -22,8 +22,8 @@ pub enum RegistryError {
     },
     /// The data folder belongs to another network, chain or contract.
     #[error(
-        "this data folder follows the registry with {what} {found}, the configuration says {expected}: correct the \
-         configuration, or use another data folder"
+        "this data directory belongs to the registry with {what} {found}, but the configuration says {expected}: correct the \
+         configuration, or use another data directory"
     )]
     OtherRegistry {
         /// What differs.
@@ -35,28 +35,27 @@ pub enum RegistryError {
     },
     /// The data folder belongs to another operator.
     #[error(
-        "this data folder belongs to another operator key: use the key it was begun with, or another data folder (a \
-         second copy of one operator must never run)"
+        "this data directory belongs to another operator key: use the key it was created with, or another data directory (never run two \
+         instances of one operator)"
     )]
     OtherOperator,
     /// A share that this operator opened before does not open any more.
     #[error(
-        "a share that this operator key opened before does not open any more: the private key does not belong to the \
-         public key, check the operator key file"
+        "cannot decrypt a share that decrypted before: the private key does not match the public key; check the operator key file"
     )]
     OperatorKey,
     /// The signing history is another file than the one the shares were armed in.
     #[error(
-        "the signing history is missing: another file is in its place. Put the newest copy of `history.redb` there, and only \
-         this file; only if there is none, and no other copy of this operator is running, move the folder `registry` away as \
-         well, and every share is armed anew at the current epoch"
+        "the slashing protection database is missing: a different file is in its place. Replace only `history.redb` with its newest \
+         copy. Only if there is none, and no other instance of this operator is running, move the directory `registry` away as well: \
+         every share is then reactivated at the current epoch"
     )]
     HistoryMissing,
     /// The signing history went back.
     #[error(
-        "the signing history is older (commit {found}) than the one the shares were armed in (commit {expected}): put a \
-         newer `history.redb` in its place; only if there is none, and no other copy of this operator is running, move the folder \
-         `registry` away, and every share is armed anew at the current epoch"
+        "the slashing protection database is older (commit {found}) than when the shares were activated (commit {expected}): replace \
+         `history.redb` with a newer copy. Only if there is none, and no other instance of this operator is running, move the directory \
+         `registry` away: every share is then reactivated at the current epoch"
     )]
     HistoryOlder {
         /// Its last commit.
@@ -65,7 +64,7 @@ pub enum RegistryError {
         expected: u64,
     },
     /// Shares could not be armed at the start.
-    #[error("our shares could not be armed: {0}")]
+    #[error("shares could not be activated: {0}")]
     Arm(ArmFailed),
     /// The execution client serves another chain.
     #[error(
@@ -82,8 +81,8 @@ pub enum RegistryError {
     },
     /// There is no contract where it should be.
     #[error(
-        "there is no contract at {contract} on the chain of {url}: check `contract` of the network file, and that the client \
-         is on the right chain"
+        "there is no contract at {contract} on the chain of {url}: check `contract` in the network file, and that the client is on the \
+         right chain"
     )]
     NoContract {
         /// Without credentials.
@@ -95,7 +94,7 @@ pub enum RegistryError {
     #[error("`execution.urls`: {0}")]
     Urls(&'static str),
     /// A worker thread died.
-    #[error("the registry's worker ended unexpectedly: this is a defect, please report it with the log")]
+    #[error("registry worker exited unexpectedly: this is a bug, please report it with the log")]
     Worker,
 }
 

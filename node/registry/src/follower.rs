@@ -219,7 +219,7 @@ impl Follower {
             }
             // It answers and has no new blocks: another client may have some. On a chain with few blocks this is usual.
             if stands_still && !choice.is_second_best && self.clients.count() > 1 {
-                tracing::info!(client = %name, "no new block for some slots, looking at the other execution clients");
+                tracing::info!(client = %name, "no new block for several slots: trying the other execution clients");
                 return Trouble::Elsewhere;
             }
             if self.wait(client, &mut heads).await.is_none() {
@@ -451,7 +451,7 @@ impl Follower {
             self.unpublished = false;
         }
         if !self.live {
-            tracing::info!(?block, "the registry's history is read");
+            tracing::info!(?block, "registry history synced");
             self.live = true;
         }
         let problem = staleness(client, head, self.timing.stale_after);
@@ -573,7 +573,7 @@ fn read_trouble(client: &Client, error: &ReadError) -> Trouble {
     match error {
         ReadError::Pruned(_) => {
             let reason = format!(
-                "{error}: set `execution.history_urls` or `checkpoint.sources`, or use a client that keeps them (`capstan doctor` names its flags)"
+                "{error}: set `execution.history_urls` or `checkpoint.sources`, or use a client that keeps old receipts (`capstan doctor` lists the flags)"
             );
             Trouble::Client(Problem::NotUsable { url, reason })
         }

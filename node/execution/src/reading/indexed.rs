@@ -24,7 +24,7 @@ pub(super) async fn read(
     let (logs, mut last) = client.first_logs(query, numbers.clone()).await?;
     let given = by_block(query, logs)?;
     if let Some(outside) = given.keys().find(|number| !(first.number()..=last).contains(number)) {
-        return Err(inconsistent(format!("a log of block {outside} was not asked for")));
+        return Err(inconsistent(format!("unrequested log from block {outside}")));
     }
     // After the logs: a client prunes while it runs.
     let sample = pruning::try_receipts(client, first, last, head).await?;
@@ -42,7 +42,7 @@ pub(super) async fn read(
         let logs: Vec<RawLog> = logs.into_values().collect();
         let Some(block) = logs.first().map(RawLog::block) else { continue };
         if logs.iter().any(|log| log.block() != block) {
-            return Err(inconsistent(format!("the logs of block {number} have several hashes")));
+            return Err(inconsistent(format!("the logs of block {number} have different block hashes")));
         }
         portion.add(&logs);
         blocks.push(FoundBlock { block, timestamp: 0, logs });

@@ -51,7 +51,7 @@ pub(super) async fn lacks(
         return Ok(false);
     }
     if !client.is_for_history && !has(client, head.number()..=head.number(), head).await? {
-        return Err(CallError::Contradiction("it does not give the logs of its newest block".to_owned()));
+        return Err(CallError::Contradiction("it does not return the logs of its newest block".to_owned()));
     }
     Ok(!has(client, numbers, head).await?)
 }

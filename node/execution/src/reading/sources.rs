@@ -104,7 +104,7 @@ async fn read_from(
 async fn last_lacking(client: &Client, block: u64, head: &Header) -> Result<u64, CallError> {
     if client.oldest.load(Relaxed) <= block {
         let oldest = Box::pin(pruning::oldest_block(client, block.saturating_add(1), head)).await?;
-        tracing::info!(client = %client.name, oldest, "the execution client lacks older blocks: asking the others for them");
+        tracing::info!(client = %client.name, oldest, "the execution client lacks older blocks: fetching them from the other clients");
         client.oldest.store(oldest, Relaxed);
     }
     Ok(client.oldest.load(Relaxed).saturating_sub(1))
@@ -123,7 +123,7 @@ async fn joined(
     };
     let child = client.kept_header(block.number.saturating_add(1)).await?;
     if child.is_some_and(|child| (child.parent_hash == block.hash) != must_be_ours) {
-        return Err(inconsistent(format!("its block {} is of another chain", block.number)));
+        return Err(inconsistent(format!("its block {} belongs to a different chain", block.number)));
     }
     answer
 }
@@ -185,5 +185,5 @@ async fn first_that_has(
 /// Another client may have the block, and did not give it.
 fn failed(other: &Other, block: u64, error: &ReadError) -> CallError {
     other.disconnect();
-    CallError::Lost(format!("it lacks block {block}, and {} failed to give it: {error}", other.name()))
+    CallError::Lost(format!("it lacks block {block}, and {} failed to return it: {error}", other.name()))
 }

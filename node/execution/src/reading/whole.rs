@@ -89,5 +89,5 @@ fn counted(header: &Header, mut logs: Vec<RawLog>) -> Result<Vec<RawLog>, ReadEr
 }
 
 fn misfit(header: &Header) -> ReadError {
-    inconsistent(format!("the receipts of block {} do not fit its header", header.number()))
+    inconsistent(format!("the receipts of block {} do not match its header", header.number()))
 }

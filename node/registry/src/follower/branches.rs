@@ -47,7 +47,7 @@ impl Follower {
             return self.start_over(client).await;
         };
         let block = header.block();
-        tracing::warn!(to = block.number, "the chain was reorganised, going back");
+        tracing::warn!(to = block.number, "execution chain reorg: rolling back the registry");
         let report = self.with_keeper(move |keeper| keeper.roll_back(block)).await?;
         self.note(&report);
         // Until the new branch is read, the state is as old as the block both have.
@@ -66,17 +66,17 @@ impl Follower {
         let lost_since = *self.lost_since.get_or_insert_with(Instant::now);
         let are_all = self.diverged.len() >= self.clients.count();
         if !is_known || !(are_all || lost_since.elapsed() > self.timing.stale_after) {
-            let reason = "none of the last blocks we read is in its chain".to_owned();
+            let reason = "none of the recently synced blocks is in its chain".to_owned();
             return Err(Trouble::Client(Problem::Inconsistent { url: client.name.to_string(), reason }));
         }
         if matches!(self.second, Second::None) {
             if self.is_from_snapshot() {
                 tracing::error!(
-                    "the block of the snapshot is not in the chain: reading the contract's history from the start"
+                    "the snapshot's block is not in the chain: syncing the registry from the start"
                 );
             } else {
                 tracing::error!(
-                    "the chain was reorganised deeper than can be taken back: reading it from the start, beside the present state"
+                    "reorg too deep to roll back: resyncing the registry from the start in the background"
                 );
             }
             self.read_again();
@@ -152,8 +152,8 @@ impl Follower {
         match done {
             Some(Ok(Ok(reading))) => return Some(Box::new(reading)),
             // The state in use is not concerned; it is tried again with the next block.
-            Some(Ok(Err(error))) => tracing::error!(%error, "the second reading of the registry failed"),
-            Some(Err(_)) | None => tracing::error!("the second reading of the registry ended unexpectedly"),
+            Some(Ok(Err(error))) => tracing::error!(%error, "background registry sync failed"),
+            Some(Err(_)) | None => tracing::error!("background registry sync ended unexpectedly"),
         }
         // Whoever waits for it would begin the next one at once.
         tokio::time::sleep(patience).await;
@@ -173,16 +173,14 @@ impl Follower {
         if matches!(self.second, Second::None) {
             if self.is_from_snapshot() {
                 tracing::info!(
-                    "the registry is that of a snapshot: reading the contract's history, duties begin then"
+                    "registry restored from a snapshot: verifying it against the contract's history; duties start afterwards"
                 );
             } else if self.keeper.as_ref().is_some_and(Keeper::is_from_checkpoint) {
-                tracing::info!("auditing the checkpoint by the contract's history, duties go on");
+                tracing::info!("auditing the checkpoint against the contract's history; duties continue");
             } else if self.keeper.as_ref().is_some_and(Keeper::is_proven) {
-                tracing::info!("reading the contract's history once more to serve checkpoints, duties go on");
+                tracing::info!("resyncing the contract's history to serve checkpoints; duties continue");
             } else {
-                tracing::info!(
-                    "this registry was read without proof that nothing is missing: checking its history, duties go on"
-                );
+                tracing::info!("verifying registry history in the background; duties continue");
             }
             self.read_again();
         }
@@ -235,7 +233,7 @@ impl Follower {
             }
             // A database that failed once takes no more: it is opened anew with the next block, and the state in use is published meanwhile.
             Err(SecondError::Keeper(error)) if present.is_some() => {
-                tracing::error!(%error, "the second reading of the registry failed");
+                tracing::error!(%error, "background registry sync failed");
                 return Ok(());
             }
             Err(SecondError::Keeper(error)) => return Err(Trouble::Internal(error)),
@@ -283,17 +281,17 @@ impl Follower {
 /// Says what the snapshot had wrong, at the present block.
 fn log_snapshot_difference(difference: &Difference) {
     let Difference { added, removed, changed, operators, shares, owners } = difference;
-    tracing::info!(shares, "the contract's history is read and takes the place of the snapshot");
+    tracing::info!(shares, "registry history synced; it replaces the snapshot");
     let is_right = [added, removed, changed].iter().all(|list| list.is_empty());
     if is_right && (*operators, *owners) == (0, 0) {
         return;
     }
-    tracing::error!(operators, owners, "the snapshot had operators, owners or validators wrong");
+    tracing::error!(operators, owners, "the snapshot had wrong operators, owners or validators");
     for (validators, what) in
-        [(added, "was missing"), (removed, "is not registered"), (changed, "is registered otherwise")]
+        [(added, "was missing"), (removed, "is not registered"), (changed, "is registered differently")]
     {
         for validator in validators {
-            tracing::error!(%validator, "in the snapshot a validator {what}");
+            tracing::error!(%validator, "snapshot mismatch: a validator {what}");
         }
     }
 }
@@ -301,20 +299,21 @@ fn log_snapshot_difference(difference: &Difference) {
 /// Says what was missing.
 fn log_difference(difference: &Difference, is_same_chain: bool) {
     if !is_same_chain {
-        tracing::warn!(?difference, "the new branch of the chain is read");
+        tracing::warn!(?difference, "registry resynced after the reorg");
     } else if difference.is_none() {
-        tracing::info!("the registry's history is complete: every block was held against its header");
+        tracing::info!("registry history is complete: every block was verified against its header");
     } else {
         let Difference { added, removed, changed, operators, shares, owners } = difference;
         tracing::warn!(
             operators,
             shares,
             owners,
-            "the registry had a hole, left by an earlier answer of an execution client or by a checkpoint, and is repaired"
+            "registry repaired: an execution client or a checkpoint had omitted events"
         );
-        for (validators, what) in [(added, "was missing"), (removed, "is gone"), (changed, "has changed")] {
+        for (validators, what) in [(added, "was missing"), (removed, "was removed"), (changed, "has changed")]
+        {
             for validator in validators {
-                tracing::warn!(%validator, "a validator {what}");
+                tracing::warn!(%validator, "registry repair: a validator {what}");
             }
         }
     }

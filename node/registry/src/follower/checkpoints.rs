@@ -76,7 +76,7 @@ impl Failure {
     fn of_reading(client: &Client, error: &ReadError) -> Self {
         if let ReadError::Pruned(block) = error {
             return Self::Refused(Untrue(format!(
-                "it is too old, as no execution client has block {block} any more: take a newer one"
+                "checkpoint too old: no execution client has block {block} any more; use a newer one"
             )));
         }
         Self::Other(read_trouble(client, error))
@@ -160,8 +160,10 @@ impl Follower {
                 return Ok(());
             }
             Err(Failure::None(why)) => why,
-            Err(Failure::Refused(why)) => format!("it is refused: {why}"),
-            Err(Failure::Other(Trouble::Client(problem))) => format!("it cannot be confirmed: {problem}"),
+            Err(Failure::Refused(why)) => format!("checkpoint rejected: {why}"),
+            Err(Failure::Other(Trouble::Client(problem))) => {
+                format!("checkpoint cannot be confirmed: {problem}")
+            }
             Err(Failure::Other(Trouble::Internal(error))) => {
                 let problem = Problem::Internal { reason: error.to_string() };
                 self.checkpoints.failed = Some((problem, Instant::now() + self.checkpoints.pauses.failed()));
@@ -195,7 +197,7 @@ impl Follower {
         let read = newer_than.unwrap_or(self.setup.rules.deploy_block.saturating_sub(1));
         if block <= read {
             let why =
-                format!("it is too old, as its block {block} is not after block {read}: take a newer one");
+                format!("checkpoint too old: its block {block} is not after block {read}; use a newer one");
             return Err(Failure::Refused(Untrue(why)));
         }
         tracing::info!(block, %digest, "confirming a checkpoint with the contract");
@@ -214,12 +216,12 @@ impl Follower {
         self.publish_basis();
         let (added, removed, changed) =
             (difference.added.len(), difference.removed.len(), difference.changed.len());
-        tracing::info!(block, %digest, added, removed, changed, "the registry rests on a checkpoint until its history is audited");
+        tracing::info!(block, %digest, added, removed, changed, "registry loaded from a checkpoint; its history is not audited yet");
         if newer_than.is_some() {
             tracing::warn!(
                 first = read.saturating_add(1),
                 last = block,
-                "contract events were skipped: exits that were asked for until then must be asked for again"
+                "contract events were skipped: exits requested before the checkpoint must be requested again"
             );
         }
         Ok(())
@@ -236,14 +238,17 @@ impl Follower {
         let head = client.head().await.map_err(failed)?;
         if block.number > head.number().saturating_sub(self.setup.rules.follow_distance) {
             return Err(Failure::None(format!(
-                "the execution client has not passed its block {} yet",
+                "the execution client has not passed the checkpoint's block {} yet",
                 block.number
             )));
         }
         let header = reading::old_header(client, block.number, &head).await.map_err(failed)?;
         let header = header.ok_or_else(|| Failure::of_reading(client, &ReadError::Pruned(block.number)))?;
         if header.hash != block.hash {
-            return Err(Failure::Refused(Untrue(format!("its block {} is not in the chain", block.number))));
+            return Err(Failure::Refused(Untrue(format!(
+                "the checkpoint's block {} is not in the chain",
+                block.number
+            ))));
         }
         let (last, registered) = self.read_after(client, block, head, &mut book).await?;
         let contract = Contract { client, address: self.setup.rules.contract, block: last.number };
@@ -256,7 +261,7 @@ impl Follower {
         // An operator may have encoded its key in another way, so this refuses nothing. A false key costs duties.
         for row in candidate.fellows().iter().filter(|_| confirmed.is_ok()) {
             if matches!(contract.has_key(&row.public_text).await, Ok(Some(false))) {
-                tracing::warn!(operator = %row.id, "the contract does not know the key that the checkpoint has for this operator");
+                tracing::warn!(operator = %row.id, "the checkpoint's key for this operator is not registered in the contract");
             }
         }
         // The contract was asked by block number.
@@ -336,7 +341,7 @@ impl Follower {
             }
             Finding::OtherBlock | Finding::OtherState => {
                 let finding = basis.finding.name();
-                tracing::error!(block, %digest, finding, "the checkpoint was false and is replaced: do not trust its sources again");
+                tracing::error!(block, %digest, finding, "the checkpoint was wrong and has been replaced: do not trust its sources again");
             }
         }
     }

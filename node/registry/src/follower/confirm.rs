@@ -58,7 +58,9 @@ impl Contract<'_> {
 
     async fn view<T, E>(self, data: Vec<u8>, read: fn(&[u8]) -> Result<T, E>) -> Result<T, CallError> {
         let answer = self.call(ANYBODY, data).await?.ok().and_then(|bytes| read(&bytes).ok());
-        answer.ok_or_else(|| CallError::Unreadable("not what the registry's view returns".to_owned()))
+        answer.ok_or_else(|| {
+            CallError::Unreadable("unexpected response from the contract's view function".to_owned())
+        })
     }
 
     /// Whether any operator was ever registered with this key; `None` if the contract does not tell. It never tells which one.
@@ -94,12 +96,12 @@ impl Contract<'_> {
         if matches!(answer, Err(Revert::Registry { name: "IncorrectClusterVersion", .. })) {
             answer = self.call(ANYBODY, Books::Legacy.burn_rate_call(owner, &cluster)).await?;
         }
-        answer.map_err(|revert| wrong(format!("is another in the contract: {revert}")))?;
+        answer.map_err(|revert| wrong(format!("differs from the contract: {revert}")))?;
         let keys: Vec<_> = account.keys.iter().collect();
         for keys in keys.chunks(KEYS_AT_ONCE) {
             let exit = validator::bulk_exit(keys.iter().map(|key| key.0.to_vec()).collect(), ids.to_vec());
             let answer = self.call(owner, exit.calldata).await?;
-            answer.map_err(|revert| wrong(format!("has other validators in the contract: {revert}")))?;
+            answer.map_err(|revert| wrong(format!("has different validators in the contract: {revert}")))?;
         }
         Ok(())
     }
@@ -119,7 +121,7 @@ impl Contract<'_> {
     /// Ids are given out in order, and nodes ignore some operators: all are asked for, up to the first that does not exist.
     async fn operators(self, book: &Book) -> Result<(), Unconfirmed> {
         let version = self.view(view::version_call(), view::read_version).await?;
-        let unknown = || CallError::Unreadable(format!("the contract is of the unknown version {version}"));
+        let unknown = || CallError::Unreadable(format!("unknown contract version {version}"));
         let (generation, counts) = (Generation::from_version(&version).ok_or_else(unknown)?, book.counts());
         let ask =
             move |id| Box::pin(async move { self.operator(id, generation).await.map(|found| (id, found)) });
@@ -131,7 +133,7 @@ impl Contract<'_> {
                     .map_or(Ok(()), |(id, _)| Err(untrue(format!("the contract has no operator {id}"))));
             }
             if book.operators.get(&id).is_some_and(|listed| *listed != is_registered.then_some(owner)) {
-                return Err(untrue(format!("operator {id} is another in the contract")));
+                return Err(untrue(format!("operator {id} differs from the contract")));
             }
             // Fewer are no sign against a checkpoint whose clusters are all confirmed: a removed operator has none.
             let listed = counts.get(&id).copied().unwrap_or(0);

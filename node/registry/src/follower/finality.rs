@@ -30,7 +30,7 @@ impl Follower {
             }),
             _ if is_logged => {}
             _ => {
-                tracing::warn!(client = %client.name, "the execution client names no finalized block: no event becomes final until it does");
+                tracing::warn!(client = %client.name, "the execution client reports no finalized block: events cannot become final until it does");
             }
         }
     }

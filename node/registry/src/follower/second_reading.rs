@@ -42,7 +42,7 @@ pub(crate) enum SecondError {
     Read(#[from] ReadError),
     #[error(transparent)]
     Keeper(#[from] KeeperError),
-    #[error("the worker of the second reading ended unexpectedly")]
+    #[error("background registry sync worker exited unexpectedly")]
     Worker,
 }
 
@@ -120,7 +120,7 @@ impl SecondReading {
             Ok(keeper) if keeper.is_proven() || proven_last.is_some() => keeper,
             unusable => {
                 if let Err(error) = &unusable {
-                    tracing::warn!(%error, "the second reading of the registry begins anew");
+                    tracing::warn!(%error, "restarting the background registry sync");
                 }
                 drop(unusable);
                 remove(&setup.folder);
@@ -188,13 +188,13 @@ impl SecondReading {
                 if pruned.failures() == 0 {
                     tracing::warn!(
                         block,
-                        "the registry's history cannot be checked: no execution client has its logs. Name one that has in `execution.history_urls`"
+                        "cannot verify registry history: no execution client has the old logs. Add a client that has them to `execution.history_urls`"
                     );
                 }
                 tokio::time::sleep(pruned.failed()).await;
                 continue;
             }
-            tracing::info!(client = %name, %error, "the second reading of the registry waits");
+            tracing::info!(client = %name, %error, "background registry sync is waiting");
             tokio::time::sleep(pause).await;
         }
     }
@@ -212,7 +212,7 @@ impl SecondReading {
         }
         loop {
             if clients.are_outdated() {
-                return Err(CallError::Lost("other clients are configured now".to_owned()).into());
+                return Err(CallError::Lost("the configured execution clients changed".to_owned()).into());
             }
             let head = client.head().await?;
             let last = head.number().saturating_sub(self.setup.rules.follow_distance.max(LEFT_FOR_THE_END));
@@ -309,7 +309,7 @@ impl SecondReading {
 fn remove(folder: &Path) {
     match std::fs::remove_dir_all(folder) {
         Err(error) if error.kind() != std::io::ErrorKind::NotFound => {
-            tracing::warn!(folder = %folder.display(), %error, "an unused folder could not be removed");
+            tracing::warn!(folder = %folder.display(), %error, "an unused directory could not be removed");
         }
         _ => {}
     }

@@ -43,8 +43,8 @@ pub enum Problem {
     },
     /// No new block for a long time: the client is stalled, or the chain is.
     #[error(
-        "execution client {url} has no block younger than {age_seconds} s: if the beacon nodes have one, check that client; if not, the chain \
-         has none"
+        "execution client {url} has no block younger than {age_seconds} s: if the beacon nodes have one, check that client; otherwise \
+         the chain has stalled"
     )]
     HeadStale {
         /// Without credentials.
@@ -53,7 +53,7 @@ pub enum Problem {
         age_seconds: u64,
     },
     /// Answers that contradict each other.
-    #[error("execution client {url} contradicts itself: {reason}")]
+    #[error("execution client {url} returned inconsistent data: {reason}")]
     Inconsistent {
         /// Without credentials.
         url: String,
@@ -69,15 +69,13 @@ pub enum Problem {
         reason: String,
     },
     /// Blocks of the past are being read.
-    #[error("reading the chain's history")]
+    #[error("syncing registry history")]
     Syncing,
     /// The registry began from a snapshot, which nothing is signed by.
-    #[error(
-        "reading the contract's history: the registry is that of a snapshot so far, which nothing is signed by"
-    )]
+    #[error("syncing registry history: nothing is signed until the snapshot is verified")]
     FromSnapshot,
     /// The logs cannot be had, and neither can a checkpoint.
-    #[error("no checkpoint was taken: {reason}")]
+    #[error("no checkpoint was loaded: {reason}")]
     Checkpoint {
         /// Why.
         reason: String,

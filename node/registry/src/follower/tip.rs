@@ -101,7 +101,7 @@ impl Follower {
         let (since, count) = before.map_or((Instant::now(), 0), |failing| (failing.since, failing.count));
         let count = count.saturating_add(1);
         if count == FAILURES_TOLD {
-            tracing::warn!(client = %client.name, %error, "the newest blocks cannot be read: on a chain with few blocks, votes and blocks stop");
+            tracing::warn!(client = %client.name, %error, "cannot read the newest execution blocks: attestations and proposals may stop if the chain produces few blocks");
         }
         self.tip.failing = Some(Failing { client: Arc::clone(&client.name), since, count });
     }

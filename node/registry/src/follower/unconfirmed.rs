@@ -78,7 +78,10 @@ impl Block {
         let departures: Option<Vec<_>> = logs.map(Departure::of).collect();
         if departures.is_none() {
             let block = found.end.number();
-            tracing::warn!(block, "an undecodable registry event: no later block counts until it is applied");
+            tracing::warn!(
+                block,
+                "cannot decode a registry event: later blocks are ignored until its block is applied"
+            );
         }
         Self { at: found.end.block(), time: found.end.timestamp(), departures }
     }

@@ -46,7 +46,7 @@ impl Book {
             _ => true,
         };
         if !fits {
-            return Err(Untrue("a later event of an operator contradicts it".to_owned()));
+            return Err(Untrue("a later operator event contradicts the checkpoint".to_owned()));
         }
         let Some((owner, operators, tuple)) = event.cluster() else { return Ok(()) };
         let account =
@@ -66,7 +66,7 @@ impl Book {
         };
         let untrue = || {
             Untrue(format!(
-                "a later event of the cluster of {owner} with operators {operators:?} contradicts it"
+                "a later event for the cluster of {owner} with operators {operators:?} contradicts the checkpoint"
             ))
         };
         fits.then_some(()).ok_or_else(untrue)

@@ -46,7 +46,7 @@ impl Candidate {
         let head = checkpoint::verify(open()?)?;
         head.check_network(rules)?;
         if head.digest != digest {
-            return Err(Untrue(format!("its digest is {}, not {digest}", head.digest)));
+            return Err(Untrue(format!("its digest is {}, expected {digest}", head.digest)));
         }
         let (state, own, ignored) = Default::default();
         let (mut candidate, mut book) =
@@ -62,7 +62,7 @@ impl Candidate {
         match row {
             Row::Operator(checkpoint::Operator { id, owner, public_text }) => {
                 if self.state.operator_with(&public_text).is_some() {
-                    return Err(Untrue(format!("operator {id} has the key of another one")));
+                    return Err(Untrue(format!("operator {id} has the same key as another operator")));
                 }
                 book.operators.insert(id, Some(owner));
                 let id = OperatorId(id);
@@ -88,15 +88,15 @@ impl Candidate {
     fn register(&mut self, row: Registration, book: &mut Book) -> Result<(), &'static str> {
         let Registration { key, owner, standing, .. } = row;
         if row.block > self.head.block {
-            return Err("is registered after its block");
+            return Err("is registered after the checkpoint's block");
         }
         if standing != Standing::Removed {
             let account = book.clusters.get_mut(&(owner, row.operators.clone())).ok_or("is in no cluster")?;
             if !account.keys.insert(key) {
-                return Err("is twice in its cluster");
+                return Err("appears twice in its cluster");
             }
             if row.is_accepted() && (standing == Standing::Active) != account.tuple.active {
-                return Err("and its cluster disagree on being liquidated");
+                return Err("and its cluster have different liquidation states");
             }
         }
         if standing == Standing::Ignored {
@@ -112,7 +112,7 @@ impl Candidate {
             let is_signed =
                 |blob: ShareBlob<'_>| owner_nonce::verify(&key, &blob.signature, &owner, row.nonce.into());
             if is_own && !blob.is_some_and(is_signed) {
-                return Err("is not signed for its owner and nonce");
+                return Err("has no valid signature for its owner and nonce");
             }
             // Nodes accepted it when they knew all its operators.
             row.operators.iter().for_each(|id| _ = book.operators.entry(*id).or_insert(None));

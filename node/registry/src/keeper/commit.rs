@@ -54,7 +54,7 @@ impl Keeper {
             };
             tracing::warn!(
                 validator = %place.validator,
-                "this validator is registered with a share that belongs to another one, and is not signed for: its owner must split its key anew"
+                "not signing for a validator that is registered with another validator's share: its owner must create new key shares"
             );
             let after = Some(Arc::new(ShareRow {
                 usable: false,

@@ -31,11 +31,11 @@ pub(crate) async fn range(
         }
     };
     for block in &found.holes {
-        tracing::warn!(client = %found.client, block, "the execution client left registry events out of an answer: read from the block itself");
+        tracing::warn!(client = %found.client, block, "execution client omitted logs; recovered them from the block");
     }
     if found.end.number() < last && client.is_report_due() {
         let (block, is_proven) = (found.end.number(), unproven.is_none());
-        tracing::info!(client = %found.client, block, last, is_proven, "reading the registry's history");
+        tracing::info!(client = %found.client, block, last, is_proven, "syncing registry history");
     }
     let blocks = found.blocks.into_iter().map(|found| block(&found)).collect();
     Ok(Range { blocks, end: found.end.block(), is_proven: unproven.is_none(), holes: found.holes.len() })
@@ -49,7 +49,7 @@ fn block(found: &FoundBlock) -> EventBlock {
             Ok(None) => return None,
             Ok(Some(event)) => Some(event),
             Err(error) => {
-                tracing::warn!(block = at.number, %error, "an undecodable registry event");
+                tracing::warn!(block = at.number, %error, "cannot decode a registry event");
                 None
             }
         };

@@ -56,12 +56,12 @@ pub(crate) struct Report {
 pub(crate) enum KeeperError {
     #[error(transparent)]
     Registry(#[from] RegistryError),
-    #[error("shares could not be armed: {0}")]
+    #[error("shares could not be activated: {0}")]
     Arm(ArmFailed),
-    #[error("exits that owners ask for could not be written down or cancelled: {0}")]
+    #[error("cannot record or cancel exit requests: {0}")]
     Exits(ArmFailed),
     #[error(
-        "block {end} was to be applied after block {cursor}: this is a defect, please report it with the log"
+        "block {end} was to be applied after block {cursor}: this is a bug, please report it with the log"
     )]
     NotAfter { end: u64, cursor: u64 },
 }

@@ -37,7 +37,7 @@ impl Snapshot {
         let head = read(&folder.path().join("head"), urls, rules, u64::MAX, &mut |_| {}).await?.head_block;
         let head = head.unwrap_or_default();
         let Some(distance) = head.checked_sub(block) else {
-            let reason = format!("the newest block there is {head}, before block {block}");
+            let reason = format!("the execution client's head is block {head}, before block {block}");
             return Err(SnapshotError::Clients { reason });
         };
         let data = folder.path().join("data");

@@ -15,7 +15,7 @@ pub enum SnapshotError {
     Registry(#[from] RegistryError),
     /// The data folder could not be copied.
     #[error(
-        "the registry in the data folder could not be copied to {to}: {source}; check space and permissions"
+        "the registry in the data directory could not be copied to {to}: {source}; check space and permissions"
     )]
     Copy {
         /// Where to.
@@ -33,7 +33,7 @@ pub enum SnapshotError {
     #[error("this registry has not read any block yet")]
     Empty,
     /// The block is out of reach.
-    #[error("block {wanted} is out of reach: the data folder can tell of blocks {oldest} to {newest}")]
+    #[error("block {wanted} is out of range: the data directory covers blocks {oldest} to {newest}")]
     Block {
         /// Asked for.
         wanted: u64,
@@ -46,10 +46,10 @@ pub enum SnapshotError {
     #[error("{0}")]
     Io(#[from] io::Error),
     /// The file is none, or damaged.
-    #[error("this is no snapshot of a registry, or a damaged one: {0}")]
+    #[error("not a registry snapshot, or a damaged one: {0}")]
     File(&'static str),
     /// The snapshot is of another network.
-    #[error("the snapshot is of {found}, the configuration says {expected}")]
+    #[error("the snapshot belongs to {found}, but the configuration says {expected}")]
     OtherRegistry {
         /// In the file.
         found: String,
@@ -58,14 +58,14 @@ pub enum SnapshotError {
     },
     /// The data folder has a registry.
     #[error(
-        "{path} is there already: a snapshot is for a node that has read nothing yet. To begin anew, stop the node and move that folder away"
+        "{path} already exists: a snapshot can only be restored on a node that has not synced yet. To start over, stop the node and move that directory away"
     )]
     Present {
         /// The registry.
         path: String,
     },
     /// Rows and digest contradict each other.
-    #[error("the snapshot is not what it says: its digest is {found}, and it names {named}")]
+    #[error("snapshot digest mismatch: computed {found}, the file states {named}")]
     Digest {
         /// Of the rows.
         found: Root,

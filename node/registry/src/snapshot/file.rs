@@ -63,10 +63,10 @@ impl Snapshot {
     pub fn read(from: &mut dyn Read) -> Result<Self, SnapshotError> {
         let mut from = Source(Hashed { inner: from.take(MAX_BYTES), hasher: Sha256::new() });
         if from.array::<19>()? != *MAGIC {
-            return Err(SnapshotError::File("it begins with something else"));
+            return Err(SnapshotError::File("wrong file header"));
         }
         let network = String::from_utf8(from.bytes(MAX_NAME)?)
-            .map_err(|_| SnapshotError::File("the network's name is no text"))?;
+            .map_err(|_| SnapshotError::File("the network name is not valid text"))?;
         let chain_id = from.number()?;
         let contract = Address::from(from.array::<20>()?);
         let block = from.number()?;
@@ -78,7 +78,7 @@ impl Snapshot {
             return Err(SnapshotError::File("its checksum is wrong"));
         }
         if from.0.read(&mut [0])? > 0 {
-            return Err(SnapshotError::File("something follows its end"));
+            return Err(SnapshotError::File("trailing data"));
         }
         let snapshot = Self::new(RegistryName { network, chain_id, contract }, block, Some(hash), state);
         let found = snapshot.digest();
@@ -148,13 +148,13 @@ impl<R: Read> Source<R> {
     fn bytes(&mut self, most: u32) -> Result<Vec<u8>, SnapshotError> {
         let length = u32::from_le_bytes(self.array()?);
         if length > most {
-            return Err(SnapshotError::File("a row is longer than any can be"));
+            return Err(SnapshotError::File("a row exceeds the maximum length"));
         }
         // Grows with what is there, not with what was promised.
         let mut bytes = Vec::new();
         let read = (&mut self.0).take(u64::from(length)).read_to_end(&mut bytes)?;
         if u32::try_from(read) != Ok(length) {
-            return Err(SnapshotError::File("it ends too early"));
+            return Err(SnapshotError::File("the file is truncated"));
         }
         Ok(bytes)
     }
@@ -168,8 +168,8 @@ impl<R: Read> Source<R> {
     ) -> Result<(), SnapshotError> {
         let mut last = None;
         for _ in 0..self.number()? {
-            let row = R2::from_ssz_bytes(&self.bytes(most)?)
-                .map_err(|_| SnapshotError::File("a row is not laid out as it should be"))?;
+            let row =
+                R2::from_ssz_bytes(&self.bytes(most)?).map_err(|_| SnapshotError::File("malformed row"))?;
             let next = Some(key(&row));
             if last >= next {
                 return Err(SnapshotError::File("its rows are not in order"));
@@ -187,7 +187,7 @@ impl<R: Read> Source<R> {
             |row: &OperatorRow| row.id,
             |row| {
                 if state.operator_with(&row.public_text).is_some() {
-                    return Err(SnapshotError::File("two operators have one key"));
+                    return Err(SnapshotError::File("two operators have the same key"));
                 }
                 state.absorb(&Change::Operator(Changed::added(row.id, Arc::new(row))));
                 Ok(())
@@ -199,7 +199,7 @@ impl<R: Read> Source<R> {
             |row| {
                 let operators: BTreeSet<_> = row.operators().into_iter().collect();
                 if !COMMITTEE_SIZES.contains(&row.committee.len()) || operators.len() != row.committee.len() {
-                    return Err(SnapshotError::File("a validator has a committee that cannot be"));
+                    return Err(SnapshotError::File("a validator has an invalid committee"));
                 }
                 state.absorb(&Change::Validator(Changed::added(row.key, Arc::new(row))));
                 Ok(())
@@ -219,7 +219,7 @@ impl<R: Read> Source<R> {
 
 fn short(error: io::Error) -> SnapshotError {
     if error.kind() == io::ErrorKind::UnexpectedEof {
-        return SnapshotError::File("it ends too early");
+        return SnapshotError::File("the file is truncated");
     }
     error.into()
 }

@@ -15,33 +15,35 @@ use crate::state::rows::{Member, ValidatorRow};
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum ShareFault {
     /// It does not decrypt.
-    #[error("it does not decrypt with this operator's key: it is damaged, or encrypted for another operator")]
+    #[error(
+        "the share does not decrypt with this operator's key: it is damaged, or encrypted for another operator"
+    )]
     Decrypt,
     /// It decrypts to something that is no key.
-    #[error("it decrypts to something that is no BLS secret key")]
+    #[error("the decrypted share is not a BLS secret key")]
     NoKey,
     /// It decrypts to the key of another share.
-    #[error("it decrypts to another key than the registration names")]
+    #[error("the decrypted share does not match its registered public key")]
     OtherKey,
     /// One of the three above. A remote signer does not tell which, as that would help to decrypt other shares.
-    #[error("the signer finds that it does not decrypt to the key that the registration names")]
+    #[error("the remote signer reports that the share does not decrypt to its registered public key")]
     Rejected,
     /// It was registered for another validator before.
-    #[error("it belongs to another validator, which was registered with it first")]
+    #[error("the share belongs to another validator, which was registered with it first")]
     OtherValidator,
     /// The share keys that a checkpoint has for the validator are no sharing of its key.
-    #[error("the checkpoint's share keys of this validator do not combine to its key")]
+    #[error("this validator's share public keys in the checkpoint do not combine to its public key")]
     NotCombining,
     /// The registry rests on a checkpoint, and the contract has the key under another owner too.
     #[error(
-        "another account has registered the same key, and a checkpoint cannot prove which registration counts: remove the other one, or \
-         wait for the audit (deploy/CHECKPOINTS.md)"
+        "another account has registered the same validator key, and a checkpoint cannot prove which registration is valid: remove the \
+         other registration, or wait for the audit (CHECKPOINTS.md)"
     )]
     RegisteredTwice,
     /// Only a checkpoint says that the share was not another validator's first.
     #[error(
-        "only a checkpoint says that it is this validator's: set execution.history_urls for the audit, or checkpoint.trust_shares \
-         (deploy/CHECKPOINTS.md)"
+        "the share is known only from an unaudited checkpoint: set execution.history_urls for the audit, or checkpoint.trust_shares \
+         (CHECKPOINTS.md)"
     )]
     Unproven,
 }

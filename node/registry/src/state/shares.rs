@@ -78,7 +78,7 @@ impl Shares {
                 self.armed.remove(place);
             }),
             Err(error) => {
-                tracing::error!(%error, shares = gone.len(), "shares could not be disarmed, trying again with the next block");
+                tracing::error!(%error, shares = gone.len(), "shares could not be deactivated; retrying with the next block");
             }
         }
     }

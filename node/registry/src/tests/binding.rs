@@ -36,7 +36,7 @@ fn another_contract_is_refused() {
     let error = refused(&KeeperSetup { rules, ..setup(folder.path(), 1, &spy) });
     assert!(matches!(error, RegistryError::OtherRegistry { what: "contract", .. }));
     assert!(error.to_string().contains("0xc0c0c0c0"), "{error}");
-    assert!(error.to_string().contains("another data folder"), "{error}");
+    assert!(error.to_string().contains("another data directory"), "{error}");
 }
 
 #[test]

@@ -359,7 +359,7 @@ async fn an_exit_that_could_not_be_written_down_is_read_again_after_a_restart() 
     spy.fail(true);
     backend.change(|chain| chain.mine(&[exit(owner(1), &FOUR, 50)]));
     let ill = node.until(|status| matches!(status.problem, Some(crate::Problem::Internal { .. }))).await;
-    assert!(ill.problem.unwrap().to_string().contains("exits that owners ask for"));
+    assert!(ill.problem.unwrap().to_string().contains("cannot record or cancel exit requests"));
     node.kill().await;
 
     let spy = Spy::new();

@@ -117,7 +117,7 @@ async fn a_history_client_that_fails_is_named_without_its_secrets() {
     other.script().chain_id = 5;
     let (_socket, nowhere) = test_support::http::silent_port();
     let cases = [
-        (forked.http(), "another chain"),
+        (forked.http(), "a different chain"),
         (of_other_chain.http(), "chain 5"),
         (nowhere.parse().unwrap(), "failed"),
     ];

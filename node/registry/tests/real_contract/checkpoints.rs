@@ -96,7 +96,7 @@ async fn what_the_chain_contradicts_is_refused_and_leaves_nothing() {
         ("of another network", |head, _| head.contract = Address::repeat_byte(1)),
         ("is not in the chain", |head, _| head.block_hash = Root::repeat_byte(1)),
         ("has 2 validators, not 3", added),
-        ("is another in the contract", |_, rows| {
+        ("differs from the contract", |_, rows| {
             let row = Registration { key: key(99), ..registration(rows, 12).clone() };
             rows.push(Row::Registration(row));
             count(rows, HIGH, 1);
@@ -104,9 +104,9 @@ async fn what_the_chain_contradicts_is_refused_and_leaves_nothing() {
         ("has 2 validators, not 1", |_, rows| remove(rows, 12)),
         // One that is removed later, so that the contract no longer knows it.
         ("a later event", |_, rows| remove(rows, 11)),
-        ("has other validators in the contract", |_, rows| registration(rows, 12).key = key(99)),
+        ("has different validators in the contract", |_, rows| registration(rows, 12).key = key(99)),
         // Two change places, and every count stays.
-        ("has other validators in the contract", |_, rows| {
+        ("has different validators in the contract", |_, rows| {
             registration(rows, 10).operators = HIGH.to_vec();
             registration(rows, 12).operators = LOW.to_vec();
         }),
@@ -117,10 +117,10 @@ async fn what_the_chain_contradicts_is_refused_and_leaves_nothing() {
                 Row::Operator(_) | Row::Owner(_) => true,
             });
         }),
-        ("disagree on being liquidated", |_, rows| registration(rows, 20).standing = Standing::Active),
-        ("is not signed for its owner and nonce", |_, rows| registration(rows, 10).nonce += 1),
-        ("operator 2 is another", |_, rows| drop(rows.remove(1))),
-        ("operator 3 is another", |_, rows| {
+        ("have different liquidation states", |_, rows| registration(rows, 20).standing = Standing::Active),
+        ("has no valid signature for its owner and nonce", |_, rows| registration(rows, 10).nonce += 1),
+        ("operator 2 differs", |_, rows| drop(rows.remove(1))),
+        ("operator 3 differs", |_, rows| {
             let Row::Operator(row) = &mut rows[2] else { panic!("operators come first") };
             row.owner = Address::repeat_byte(1);
         }),
@@ -225,7 +225,7 @@ async fn clusters_that_pay_in_tokens_are_confirmed() {
         count(rows, HIGH, -1);
     });
     let reason = Node::start(&world, 1, Some((&false_one, Sign))).refusal().await;
-    assert!(reason.contains("is another in the contract") && !reason.contains("migrate"), "{reason}");
+    assert!(reason.contains("differs from the contract") && !reason.contains("migrate"), "{reason}");
     assert_eq!(Node::from(&world, 1, &file, Sign).await.armed(), [10, 11]);
 }
 
