@@ -21,7 +21,7 @@ pub enum AddressError {
     #[error("write it as /ip4/203.0.113.7/tcp/13001/p2p/PEER_ID, or with /ip6/ADDRESS or /dns/NAME first")]
     Peer,
     /// It is a node record.
-    #[error("a node record belongs in p2p.bootnodes; `capstan status` of that node prints its address")]
+    #[error("an ENR belongs in p2p.bootnodes; run `capstan status` on that node to get its multiaddress")]
     Record,
 }
 

@@ -133,7 +133,7 @@ pub enum StartError {
     Discovery(#[from] DiscoveryError),
     /// A bootnode's record does not parse.
     #[error(
-        "bootnode {position} is not a node record (`enr:...`): {reason}; check `p2p.bootnodes` and the network file"
+        "bootnode {position} is not an ENR (`enr:...`): {reason}; check `p2p.bootnodes` and the network file"
     )]
     Bootnode {
         /// Position in the list, from 1, the configured ones first.
@@ -164,7 +164,7 @@ pub enum StartError {
     #[error("cannot start the network's thread: {0}; raise the limits on threads and open files")]
     Thread(std::io::Error),
     /// The swarm refused its configuration.
-    #[error("the network's configuration is refused: {0}")]
+    #[error("invalid P2P configuration: {0}")]
     Behaviour(String),
     /// The network has no such fork.
     #[error("the network has no domain for the fork {0}; add it under [domains] of the network file")]

@@ -45,7 +45,7 @@ pub enum DiscoveryError {
         source: std::io::Error,
     },
     /// discv5 refused its own configuration.
-    #[error("discovery refused its configuration: {0}")]
+    #[error("invalid discovery configuration: {0}")]
     Configuration(&'static str),
     /// discv5 could not be started.
     #[error("discovery did not start: {0}")]
@@ -132,8 +132,8 @@ impl Discovery {
         bootnodes.retain(|enr| can_ask(&discv5, enr));
         if had_some && bootnodes.is_empty() && !record::is_temporary(&discv5.local_enr()) {
             warn!(
-                "no bootnode has an address of the family that this node listens on; listen on IPv4 too, or add a \
-                 node that has IPv6 to p2p.bootnodes or p2p.trusted_peers"
+                "no bootnode has an address in the IP version that this node listens on; listen on IPv4 too, or add an IPv6 node to \
+                 p2p.bootnodes or p2p.trusted_peers"
             );
         }
         let bootnodes = Bootnodes::new(bootnodes);
@@ -167,7 +167,7 @@ impl Discovery {
                     }
                     None => {
                         self.ended = true;
-                        error!("discovery stopped; restart the node, until then only known peers are dialled");
+                        error!("discovery stopped; restart the node. Until then only known peers are dialled");
                     }
                 },
                 Some(answer) = self.query.join_next() => self.finish_query(answer.unwrap_or_default()),
@@ -204,7 +204,7 @@ impl Discovery {
         if can_ask(&self.discv5, enr)
             && let Err(reason) = self.discv5.add_enr(enr.clone())
         {
-            debug!(%enr, reason, "node not taken over");
+            debug!(%enr, reason, "ENR not added to the routing table");
         }
         enr.clone()
     }
@@ -262,7 +262,7 @@ impl Discovery {
             .and_then(|_| self.discv5.enr_insert(record::DOMAIN, &domains.current.0))
             .and_then(|_| self.discv5.enr_insert(record::NEXT_DOMAIN, &domains.next.0));
         if let Err(error) = written {
-            warn!(%error, "the node record could not be changed");
+            warn!(%error, "cannot update the local ENR");
         }
         self.announce();
         self.hurry();
@@ -290,7 +290,7 @@ impl Discovery {
         let task = tokio::spawn(async move {
             for ping in pings {
                 if let Err(error) = ping.await {
-                    debug!(%error, "a node was not told of the changed record");
+                    debug!(%error, "cannot notify a node of the updated ENR");
                 }
             }
         });
@@ -316,7 +316,7 @@ impl Discovery {
         };
         let is_closed = tokio::time::timeout(SOCKET_WAIT, closed).await.is_ok();
         if !is_closed {
-            warn!("discovery did not give its socket back in time");
+            warn!("discovery did not release its socket in time");
         }
         is_closed
     }
@@ -334,7 +334,7 @@ fn translate(event: Event) -> Option<Discovered> {
     } else if let Event::SessionEstablished(enr, _) = event {
         Some(Discovered::Live(Box::new(enr)))
     } else if let Event::SocketUpdated(address) = event {
-        debug!(%address, "peers agree on another address of ours");
+        debug!(%address, "peers report a new external address for this node");
         Some(Discovered::OwnAddress)
     } else {
         None

@@ -40,7 +40,7 @@ pub enum PublishError {
     #[error("the network has seen this message already")]
     Duplicate,
     /// The message is larger than the network carries.
-    #[error("the message has {0} bytes, the network carries at most {MAX_PUBLISH_BYTES}")]
+    #[error("the message has {0} bytes, the limit is {MAX_PUBLISH_BYTES}")]
     TooLarge(usize),
     /// The send queues of all recipients are full.
     #[error("the send queues of all peers are full")]
@@ -49,7 +49,7 @@ pub enum PublishError {
     #[error("the publish queue is full")]
     Busy,
     /// The topic is not of this network.
-    #[error("the topic is not of this network")]
+    #[error("the topic does not belong to this network")]
     UnknownTopic,
     /// The data could not be prepared for sending.
     #[error("the message could not be prepared for sending")]
@@ -63,7 +63,7 @@ pub enum PublishError {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum CommandError {
     /// More topics than one announcement may carry.
-    #[error("{0} topics are more than the network lets a node announce (129)")]
+    #[error("too many topics: {0}, a node may announce at most 129")]
     TooManyTopics(usize),
     /// The topic is not of this network.
     #[error("{0:?} is not a topic of this network")]

@@ -66,7 +66,7 @@ pub enum RecordError {
     #[error(transparent)]
     Key(#[from] KeyError),
     /// The record cannot be built or changed: it would be larger than 300 bytes.
-    #[error("the node record cannot be made: {0}")]
+    #[error("cannot create the local ENR: {0}")]
     Build(enr::Error),
 }
 

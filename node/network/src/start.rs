@@ -84,7 +84,7 @@ impl Network {
         let forwarding = config.upnp.map(|upnp| Forwarding::start(upnp, config.listen, wanted));
 
         let record = discovery.record().to_base64();
-        info!(%peer_id, %tcp_port, enr = %record, "the network is up");
+        info!(%peer_id, %tcp_port, enr = %record, "P2P network started");
         let (publications, publication_queue) = mpsc::channel(PUBLISH_QUEUE);
         let (commands, command_queue) = mpsc::channel(COMMAND_QUEUE);
         let (accepted, accepted_queue) = mpsc::channel(COMMAND_QUEUE);
@@ -310,7 +310,7 @@ mod tests {
         .sign(&crate::key::NetworkKey::generate())
         .unwrap();
         let error = bootnodes(&[good], &["enr:nonsense".into()]).unwrap_err();
-        assert!(error.to_string().starts_with("bootnode 2 is not a node record"), "{error}");
+        assert!(error.to_string().starts_with("bootnode 2 is not an ENR"), "{error}");
     }
 
     #[test]

@@ -38,7 +38,7 @@ pub(crate) fn build(key: &Keypair) -> Result<Boxed<(PeerId, StreamMuxerBox)>, no
 fn with_ack_timeout(stream: TcpStream) -> TcpStream {
     #[cfg(target_os = "linux")]
     if let Err(error) = SockRef::from(&stream.0).set_tcp_user_timeout(Some(UNACKNOWLEDGED)) {
-        debug!(%error, "a connection has no limit for unacknowledged data");
+        debug!(%error, "cannot limit unacknowledged data on a connection");
     }
     stream
 }

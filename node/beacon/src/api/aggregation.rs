@@ -82,7 +82,7 @@ impl BeaconNodes {
             };
             if found != (slot, subcommittee, block_root) {
                 return Err(CallError::Malformed(
-                    "the contribution of another slot, subcommittee or head".into(),
+                    "contribution for a different slot, subcommittee or head".into(),
                 ));
             }
             if signers(&contribution) == 0 { Err(nothing_collected()) } else { Ok(contribution) }
@@ -106,7 +106,7 @@ impl BeaconNodes {
         if !aggregates.iter().all(|aggregate| aggregate.fits(fork)) {
             return Err(BeaconError::Unsendable {
                 call,
-                why: "the aggregates are not in the form of the fork",
+                why: "the aggregate format does not match the fork",
             });
         }
         self.submit_batch(call, "/eth/v2/validator/aggregate_and_proofs", Some(fork), aggregates).await
@@ -130,7 +130,7 @@ fn read_aggregate(reply: &Reply, fork: BeaconFork, preset: PresetName) -> Result
     if let Some(said) =
         reply.version.filter(|said| said.has_electra_attestations() != fork.has_electra_attestations())
     {
-        return Err(CallError::Malformed(format!("an aggregate of {said} in a slot of {fork}")));
+        return Err(CallError::Malformed(format!("{said} aggregate in a {fork} slot")));
     }
     if !fork.has_electra_attestations() {
         return read_object(reply).map(Aggregate::Phase0);
@@ -144,7 +144,7 @@ fn read_aggregate(reply: &Reply, fork: BeaconFork, preset: PresetName) -> Result
 
 /// What a node says that has nothing for us, in the words of the API.
 fn nothing_collected() -> CallError {
-    CallError::not_found("it has collected nobody's signatures")
+    CallError::not_found("no signatures to aggregate")
 }
 
 /// Nimbus says with 400 that it has collected nothing.
@@ -194,10 +194,10 @@ fn answers(
         Aggregate::Electra(ByPreset::Minimal(aggregate)) => (&aggregate.data, is_of(aggregate, committee)),
     };
     if data.slot != slot || data.tree_hash_root() != data_root {
-        return Err(CallError::Malformed("an aggregate of other attestation data".into()));
+        return Err(CallError::Malformed("aggregate for different attestation data".into()));
     }
     if !of_committee {
-        return Err(CallError::Malformed(format!("an aggregate of other committees than {committee}")));
+        return Err(CallError::Malformed(format!("aggregate for committees other than {committee}")));
     }
     Ok(())
 }

@@ -96,7 +96,7 @@ impl BeaconNodes {
                 BlockId::Root(root) => votes.root == root,
                 BlockId::Slot(slot) => votes.slot == slot,
             };
-            if found { Ok(votes) } else { Err(CallError::Malformed(format!("another block than {id}"))) }
+            if found { Ok(votes) } else { Err(CallError::Malformed(format!("a block other than {id}"))) }
         };
         self.read(call, request, read).await
     }
@@ -141,7 +141,7 @@ struct CommitteeJson {
 
 /// Members by committee, where every committee of the slot is named once.
 fn by_index(committees: Vec<CommitteeJson>, slot: Slot) -> Result<Vec<Vec<ValidatorIndex>>, CallError> {
-    let wrong = || CallError::Malformed(format!("not the committees of slot {slot}, each once"));
+    let wrong = || CallError::Malformed(format!("missing, duplicate or wrong committees for slot {slot}"));
     let mut found: Vec<Option<Vec<ValidatorIndex>>> = vec![None; committees.len()];
     for committee in committees {
         let place = usize::try_from(committee.index.0).ok().and_then(|index| found.get_mut(index));
@@ -231,9 +231,7 @@ fn read_block<P: Preset>(
         SignedProposal::Capella(_)
         | SignedProposal::Deneb(_)
         | SignedProposal::Electra(_)
-        | SignedProposal::Fulu(_) => {
-            Err(CallError::malformed("a full block where a blinded one was asked for"))
-        }
+        | SignedProposal::Fulu(_) => Err(CallError::malformed("got a full block, requested a blinded one")),
     }
 }
 

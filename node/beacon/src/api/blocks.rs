@@ -160,12 +160,12 @@ impl BeaconNodes {
             }
             match timeout(request.last_resort, &mut first).await {
                 Ok(Err(error @ (CallError::Status { .. } | CallError::Malformed(_)))) => {
-                    tracing::debug!(node = %node.name, %error, "no block with builders: asking for a local one");
+                    tracing::debug!(node = %node.name, %error, "builder block request failed: requesting a local block");
                     ask(local).await
                 }
                 Ok(answer) => answer,
                 Err(_) => {
-                    tracing::warn!(node = %node.name, "no block in time, asking for a local one: check the beacon node's builder timeout and its load");
+                    tracing::warn!(node = %node.name, "block request timed out, requesting a local block: check the beacon node's builder timeout and its load");
                     select_ok([first, Box::pin(ask(local))]).await.map(|(built, _)| built)
                 }
             }
@@ -196,7 +196,7 @@ impl BeaconNodes {
         // Of the block that is taken the caller tells.
         for offer in offers.iter().skip(1).filter(|offer| offer.pays_another(fee_recipient)) {
             let paid = offer.facts.fee_recipient.unwrap_or_default();
-            tracing::warn!(node = %offer.node, %paid, "block with a wrong fee recipient passed over: check the beacon node's settings");
+            tracing::warn!(node = %offer.node, %paid, "skipped a block with a wrong fee recipient: check the beacon node's settings");
             self.tell_again();
         }
         let Built { proposal, payload, builder_url, .. } = built.into_iter().next()?;
@@ -266,7 +266,7 @@ fn read_block(reply: &Reply, preset: PresetName) -> Result<AnyProposedBlock, Cal
 /// A block of Gloas is no answer to this form of the call.
 fn before_gloas(fork: BeaconFork) -> Result<BeaconFork, CallError> {
     if fork.is_gloas() {
-        Err(CallError::Malformed(format!("a block of {fork} in a slot before it")))
+        Err(CallError::Malformed(format!("{fork} block in a slot before that fork")))
     } else {
         Ok(fork)
     }
@@ -276,12 +276,12 @@ fn before_gloas(fork: BeaconFork) -> Result<BeaconFork, CallError> {
 fn answers(block: &AnyProposedBlock, slot: Slot, randao: SignatureBytes) -> Result<(), CallError> {
     if block.slot() != slot {
         return Err(CallError::Malformed(format!(
-            "a block for slot {} where slot {slot} was asked for",
+            "got a block for slot {}, requested slot {slot}",
             block.slot()
         )));
     }
     if block.randao_reveal() != randao {
-        return Err(CallError::Malformed("a block with another RANDAO than was given".into()));
+        return Err(CallError::Malformed("the block's RANDAO reveal differs from the requested one".into()));
     }
     Ok(())
 }

@@ -187,7 +187,7 @@ fn read(reply: &Reply, asked: Asked) -> Result<AttestationData, CallError> {
     let data: AttestationData = read_object(reply)?;
     if data.slot != asked.slot || !asked.fits(data.index) {
         return Err(CallError::Malformed(format!(
-            "attestation data for slot {} and index {} where slot {} and index {} were asked for",
+            "got attestation data for slot {} and index {}, requested slot {} and index {}",
             data.slot, data.index, asked.slot, asked.index
         )));
     }

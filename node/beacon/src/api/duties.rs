@@ -207,7 +207,7 @@ pub(crate) fn read_duties<T: DeserializeOwned>(
     let answer: DutiesJson<T> = read_json(reply)?;
     let is_outside = |slot: &Quoted| slot.0.checked_div(slots_per_epoch) != Some(epoch.0);
     if let Some(Quoted(slot)) = answer.data.iter().map(slot_of).find(is_outside) {
-        return Err(CallError::Malformed(format!("a duty in slot {slot} where epoch {epoch} was asked for")));
+        return Err(CallError::Malformed(format!("got a duty in slot {slot}, requested epoch {epoch}")));
     }
     Ok(answer)
 }

@@ -98,11 +98,11 @@ impl BeaconNodes {
 /// Reads what a node saw. That it saw no block is told like a thing that is not there, so that another node is asked.
 fn observation(reply: &Reply, slot: Slot) -> Result<PayloadAttestationData, CallError> {
     if reply.body.is_empty() {
-        return Err(CallError::not_found("the node saw no block of this slot"));
+        return Err(CallError::not_found("the beacon node saw no block in this slot"));
     }
     let data: PayloadAttestationData = read_object(reply)?;
     if data.slot != slot {
-        let why = format!("payload attestation data for slot {} where slot {slot} was asked for", data.slot);
+        let why = format!("got payload attestation data for slot {}, requested slot {slot}", data.slot);
         return Err(CallError::Malformed(why));
     }
     Ok(data)

@@ -77,7 +77,7 @@ fn read_as<P: Preset>(reply: &Reply) -> Result<(ProposedBlock<P>, Option<OwnPayl
         }
     };
     if fork != BeaconFork::Gloas {
-        return Err(CallError::Malformed(format!("a block of {fork} where one of gloas was asked for")));
+        return Err(CallError::Malformed(format!("got a {fork} block, requested a gloas block")));
     }
     let (data, payload) = if is_included {
         let contents: BlockContentsGloas<P> = decode(reply, json)?;
@@ -89,7 +89,7 @@ fn read_as<P: Preset>(reply: &Reply) -> Result<(ProposedBlock<P>, Option<OwnPayl
     };
     // A payload that is not the bid's would be published in vain; without one the bid must be another builder's.
     if data.is_self_built() != payload.is_some() {
-        return Err(CallError::Malformed("a block whose bid and payload are not by the same builder".into()));
+        return Err(CallError::Malformed("the block's bid and payload are from different builders".into()));
     }
     Ok((ProposedBlock::Gloas(Box::new(data)), payload))
 }

@@ -64,7 +64,9 @@ impl BeaconNodes {
             self.read(call, request("pending_deposits").prefer_ssz(), |reply| Ok(reply.clone())).await?;
         // Tens of megabytes are not parsed on a thread that duties wait for.
         let read = tokio::task::spawn_blocking(move || read_deposits(&reply).ok()).await;
-        read.ok().flatten().ok_or(BeaconError::Unsendable { call, why: "the answer is no list of deposits" })
+        read.ok()
+            .flatten()
+            .ok_or(BeaconError::Unsendable { call, why: "the response is not a list of deposits" })
     }
 
     /// The consolidations that wait.
@@ -110,7 +112,7 @@ fn read_deposits(reply: &Reply) -> Result<Vec<PendingDeposit>, CallError> {
         })
     };
     let all: Option<_> = reply.body.chunks(48 + 32 + 8 + 96 + 8).map(deposit).collect();
-    all.ok_or_else(|| CallError::Malformed("the last deposit is cut short".into()))
+    all.ok_or_else(|| CallError::Malformed("the last deposit is truncated".into()))
 }
 
 #[cfg(test)]

@@ -246,7 +246,9 @@ fn gwei<'de, D: Deserializer<'de>>(deserializer: D) -> Result<i64, D::Error> {
         Signed::Text(text) => text.parse().ok(),
         Signed::Number(number) => Some(number),
     };
-    amount.filter(|gwei: &i64| gwei.unsigned_abs() < MAX_GWEI).ok_or_else(|| D::Error::custom("not a reward"))
+    amount
+        .filter(|gwei: &i64| gwei.unsigned_abs() < MAX_GWEI)
+        .ok_or_else(|| D::Error::custom("invalid reward"))
 }
 
 #[derive(Deserialize)]

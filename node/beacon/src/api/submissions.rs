@@ -127,7 +127,7 @@ impl BeaconNodes {
         if !attestations.fits(fork) {
             return Err(BeaconError::Unsendable {
                 call,
-                why: "the attestations are not in the form of the fork",
+                why: "the attestation format does not match the fork",
             });
         }
         let request = attestations.request(fork).map_err(|_| unencodable(call))?;
@@ -180,7 +180,7 @@ impl BeaconNodes {
 /// For announcements, of whose items no duty keeps a record.
 pub(crate) fn warn_of_refused(call: Call, refused: &[ItemFailure]) {
     if let Some(first) = refused.first() {
-        tracing::warn!(%call, count = refused.len(), reason = first.message, "the beacon nodes refused a part of a list");
+        tracing::warn!(%call, count = refused.len(), reason = first.message, "the beacon nodes rejected part of a batch");
     }
 }
 

@@ -118,7 +118,7 @@ pub(crate) async fn to_all(
             {
                 tracing::warn!(
                     node = %node.name, %call, %error,
-                    "beacon node not prepared for duties: let this request pass every proxy, or its blocks may pay another fee recipient"
+                    "beacon node not prepared for duties: allow this request through every proxy, or its blocks may pay the wrong fee recipient"
                 );
             }
             // The caller is gone when another node was faster: nobody is left to tell.

@@ -116,5 +116,5 @@ fn summary(mut failed: Vec<(Range<usize>, CallError)>, count: usize) -> Result<(
             Some(ItemFailure { index: part.clone().nth(item.index)?, message: item.message.clone() })
         }));
     }
-    Err(CallError::Status { status, message: "a part of the batch was not taken".into(), failures })
+    Err(CallError::Status { status, message: "part of the batch was not accepted".into(), failures })
 }

@@ -35,7 +35,7 @@ pub enum SettingsError {
     },
     /// An agreement that no number of answers can reach, or that needs none.
     #[error(
-        "beacon.agreement is {needed}, and beacon.urls names {nodes} different nodes: it must be from 1 to their number"
+        "beacon.agreement is {needed}, but beacon.urls has {nodes} distinct nodes: it must be between 1 and that number"
     )]
     Agreement {
         /// How many nodes are to agree.
@@ -53,8 +53,8 @@ pub enum SettingsError {
 pub enum ChainError {
     /// Another genesis than the one this data folder was used with.
     #[error(
-        "beacon node {node} is on another genesis: its genesis validators root is {found}, this node's data belongs to \
-         {expected}. Point beacon.urls at a node of the right network, or use another data_dir for this one"
+        "beacon node {node} has a different genesis: its genesis validators root is {found}, this node's data belongs to {expected}. \
+         Point beacon.urls at a node of the right network, or use another data_dir for this one"
     )]
     AnotherGenesis {
         /// The node.
@@ -105,8 +105,8 @@ pub enum ChainError {
     },
     /// A node that was on our chain now serves another one: it was set up anew behind the same address.
     #[error(
-        "beacon node {node} serves another chain than when this node started: {what} was {before} and is {now}. Give it its \
-         former chain back; if the new one is meant, restart this node with a data_dir of its own"
+        "beacon node {node} changed chains since this node started: {what} was {before} and is now {now}. Switch it back; if the change \
+         is intended, restart this node with a new data_dir"
     )]
     ChangedChain {
         /// The node.
@@ -166,11 +166,11 @@ pub enum CallError {
         limit: usize,
     },
     /// The answer is not what the Beacon API says it should be.
-    #[error("the answer cannot be used: {0}")]
+    #[error("invalid response: {0}")]
     Malformed(String),
     /// The answer is sound, but fewer nodes than must agree have these checkpoints.
     #[error(
-        "its checkpoints (source epoch {}, target epoch {} {}) are those of {voices} nodes where {needed} must agree",
+        "its checkpoints (source epoch {}, target epoch {} {}) are reported by {voices} nodes, but {needed} must agree",
         .source_checkpoint.epoch, .target.epoch, .target.root
     )]
     Outvoted {
@@ -184,7 +184,7 @@ pub enum CallError {
         needed: usize,
     },
     /// The answer is sound, but fewer nodes than must agree have this justified or finalized checkpoint.
-    #[error("its checkpoint of epoch {epoch} is that of {voices} nodes where {needed} must agree")]
+    #[error("its checkpoint for epoch {epoch} is reported by {voices} nodes, but {needed} must agree")]
     Disputed {
         /// The epoch of the checkpoint.
         epoch: Epoch,
@@ -194,30 +194,32 @@ pub enum CallError {
         needed: usize,
     },
     /// The node has told a later justified epoch than the others have now.
-    #[error("it has told the later justified epoch {epoch}: if that was wrong, take it out of beacon.urls")]
+    #[error(
+        "it previously reported the later justified epoch {epoch}: if that was wrong, remove it from beacon.urls"
+    )]
     ToldLater {
         /// Its last word.
         epoch: Epoch,
     },
     /// The first of the configured nodes has not told the justified epoch, and the others tell an old one.
     #[error(
-        "it is the first of beacon.urls and has not told the justified epoch yet: mend it, or put a sound node first"
+        "it is first in beacon.urls and has not reported the justified epoch yet: fix it, or put a healthy node first"
     )]
     FirstUntold,
     /// The node's head is not verified, so its word does not count.
     #[error("it is optimistic: its execution client has not verified its head")]
     Optimistic,
     /// The answer names a block that is not verified.
-    #[error("its answer names block {block}, which no execution client has verified")]
+    #[error("its response refers to block {block}, which no execution client has verified")]
     Unverified {
         /// The block.
         block: Root,
     },
     /// As many requests as allowed are already under way at this node.
-    #[error("too many requests under way")]
+    #[error("too many requests in flight")]
     Busy,
     /// The node was lost and came back on another chain; its condition says which.
-    #[error("it is on another chain since it came back")]
+    #[error("it is on a different chain since it reconnected")]
     AnotherChain,
 }
 
@@ -297,7 +299,7 @@ impl CallError {
 
     /// A block in SSZ that cannot be decoded without this header.
     pub(crate) fn missing_header(name: &str) -> Self {
-        Self::Malformed(format!("a block in SSZ without the header {name}"))
+        Self::Malformed(format!("SSZ block without the {name} header"))
     }
 
     /// That there is no such thing, where a node says it otherwise than with 404.
@@ -346,7 +348,7 @@ pub struct ItemFailure {
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum BeaconError {
     /// No node has been reached and checked yet.
-    #[error("{call}: no beacon node is usable{}: check that one of beacon.urls runs and is reachable", Reasons(.nodes))]
+    #[error("{call}: no beacon node is usable{}: check that a node in beacon.urls is running and reachable", Reasons(.nodes))]
     NoUsableNode {
         /// The kind of call.
         call: Call,
@@ -486,7 +488,7 @@ fn wanted(budget: &Duration, attempts: &[(NodeName, CallError)]) -> String {
     if attempts.iter().any(|(_, error)| matches!(error, CallError::Timeout | CallError::Busy)) {
         format!("an answer within {budget:?}")
     } else {
-        "an answer that can be used".to_owned()
+        "a usable answer".to_owned()
     }
 }
 

@@ -17,7 +17,7 @@ pub(crate) struct Data<T> {
 /// Reads a JSON answer.
 pub(crate) fn read_json<T: DeserializeOwned>(reply: &Reply) -> Result<T, CallError> {
     if reply.encoding != Encoding::Json {
-        return Err(CallError::Malformed("SSZ where only JSON was asked for".into()));
+        return Err(CallError::Malformed("got SSZ, requested JSON".into()));
     }
     serde_json::from_slice(&reply.body).map_err(CallError::malformed)
 }

@@ -87,7 +87,7 @@ impl fmt::Display for Lack {
         let is = if *is_left_out { "is" } else { "will be" };
         write!(
             f,
-            "not upgraded: it lacks the fork {fork} of epoch {epoch} and {is} left out. Upgrade it, or take it out of beacon.urls"
+            "not upgraded: it lacks the fork {fork} at epoch {epoch} and {is} excluded. Upgrade it, or remove it from beacon.urls"
         )
     }
 }
@@ -210,30 +210,30 @@ impl fmt::Display for ForkNotice {
         match problem {
             ForkProblem::Unknown => write!(
                 f,
-                "the beacon chain's fork {fork} begins with epoch {epoch} ({date}), and this version of Capstan does not know it: upgrade \
-                 Capstan before, it signs nothing from then on"
+                "the beacon chain's fork {fork} starts at epoch {epoch} ({date}), and this version of Capstan does not support it: \
+                 upgrade Capstan before then, or it stops signing at the fork"
             ),
             ForkProblem::NodeLeftOut { nodes, is_short, are_most } => write!(
                 f,
-                "a beacon node lacks the fork {fork}, which begins with epoch {epoch} ({date}): {nodes}. Upgrade it, or take it out of \
-                 beacon.urls: it is left out from an epoch before, and {}",
+                "a beacon node lacks the fork {fork}, which starts at epoch {epoch} ({date}): {nodes}. Upgrade it, or remove it from \
+                 beacon.urls: it is excluded from one epoch before the fork, and {}",
                 if *is_short {
                     "too few of the others answer (beacon.agreement)"
                 } else if *are_most {
-                    "since most beacon nodes lack the fork, all duties stop with their first block after it"
+                    "since most beacon nodes lack the fork, all duties stop at their first block after the fork"
                 } else {
-                    "duties go on with the others"
+                    "duties continue with the others"
                 }
             ),
             ForkProblem::NodesDiffer { said } => write!(
                 f,
-                "the beacon nodes differ about the fork {fork}, which begins with epoch {epoch} ({date}): {said}. Upgrade the one that is \
-                 wrong, or take it out of beacon.urls: nothing is signed from then on while they differ"
+                "the beacon nodes disagree about the fork {fork}, which starts at epoch {epoch} ({date}): {said}. Upgrade the wrong one, \
+                 or remove it from beacon.urls: nothing is signed after the fork while they disagree"
             ),
             ForkProblem::Changed { before, now } => write!(
                 f,
-                "the beacon nodes have changed the fork {fork} since this node started: it was {before}, it is {now}. Restart this node \
-                 before {date}, it signs nothing from then on"
+                "the beacon nodes have changed the fork {fork} since this node started: it was {before}, it is now {now}. Restart this \
+                 node before {date}, or it stops signing then"
             ),
         }
     }
@@ -348,7 +348,10 @@ pub(crate) async fn watch_forks(supervision: Arc<Supervision>, sets: watch::Rece
         said.retain(|fork, _| {
             let stays = notices.iter().any(|notice| notice.fork == *fork);
             if !stays {
-                tracing::info!(fork, "this program can follow the beacon chain's fork again");
+                tracing::info!(
+                    fork,
+                    "fork problem resolved: this node can follow the beacon chain's fork again"
+                );
             }
             stays
         });

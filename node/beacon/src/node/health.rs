@@ -256,21 +256,17 @@ impl Health {
     pub fn note_refusal(&mut self, error: &CallError) {
         let status = if let CallError::Status { status, .. } = error { *status } else { 0 };
         let remedy = match status {
-            300..=399 => {
-                ": redirects are not followed; give the address that it leads to, as a rule with https"
-            }
-            429 => {
-                ": its provider limits the rate of requests; duties need a beacon node without such a limit"
-            }
+            300..=399 => ": redirects are not followed; give the target URL, usually with https",
+            429 => ": its provider is rate limiting requests; duties need a beacon node without a rate limit",
             401 | 403 => {
-                ": it wants a login, as in http://user:password@host:port, or this is the engine port of an execution client"
+                ": it requires a login, as in http://user:password@host:port, or this is the engine port of an execution client"
             }
             404 | 405 | 501 => {
-                ": there is no Beacon API at this address, and execution clients answer like this; give that of a beacon node's HTTP interface \
-                 (port 5052, 5051, 3500 or 9596 as a rule), without the path of a call"
+                ": there is no Beacon API at this address; it may be an execution client. Give a beacon node's HTTP address (usually \
+                 port 5052, 5051, 3500 or 9596), without an endpoint path"
             }
             _ if matches!(error, CallError::Malformed(_)) => {
-                ": this may be no beacon node; give the address of the HTTP interface of one (port 5052, 5051, 3500 or 9596 as a rule)"
+                ": this may not be a beacon node; give a beacon node's HTTP address (usually port 5052, 5051, 3500 or 9596)"
             }
             _ => "",
         };
@@ -313,13 +309,13 @@ impl Health {
         if !sync.is_synced() {
             Some(format!("syncing: head slot {}, {} slots behind", sync.head_slot.0, sync.distance))
         } else if sync.execution_offline && (sync.optimistic || stands_still) {
-            let state = if sync.optimistic { "is optimistic" } else { "verifies and builds no block" };
+            let state = if sync.optimistic { "is optimistic" } else { "cannot verify or build blocks" };
             Some(format!(
                 "execution client offline: the beacon node {state}. Start its execution client, and check the engine address and JWT secret"
             ))
         } else if sync.optimistic {
             Some(
-                "optimistic: its execution client has not verified its head, so nothing is signed on its word. Let that client finish \
+                "optimistic: its execution client has not verified its head, so its data is not used for signing. Let that client finish \
                  syncing, or see its log"
                     .into(),
             )

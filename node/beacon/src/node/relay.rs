@@ -5,8 +5,8 @@ use crate::node::Node;
 use std::time::{Duration, Instant};
 
 /// What to tell of a node that has none.
-pub(crate) const NO_RELAY: &str = "no relay: it takes no builder registrations and builds its blocks itself. For builders' blocks give it \
-    mev-boost; either way leave proposals.builder on, as the other operators need this one's signature";
+pub(crate) const NO_RELAY: &str = "no relay: it accepts no builder registrations and builds blocks locally. For MEV, connect it to mev-boost; either way leave \
+ proposals.builder on, because the other operators need this node's signature";
 
 impl Node {
     /// Awaits the `sending` of registrations, unless the node has said within `rest` that it takes none.

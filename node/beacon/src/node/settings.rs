@@ -43,9 +43,9 @@ pub(crate) fn build_nodes(settings: &Settings) -> Result<Vec<Arc<Node>>, Setting
     }
     let read = |(position, text): (usize, &String)| {
         let bad = |why| SettingsError::BadUrl { position, why };
-        let url = Url::parse(text).map_err(|_| bad("it cannot be parsed"))?;
+        let url = Url::parse(text).map_err(|_| bad("invalid URL"))?;
         if !matches!(url.scheme(), "http" | "https") {
-            return Err(bad("its scheme is another one"));
+            return Err(bad("unsupported scheme"));
         }
         if url.fragment().is_some() {
             return Err(bad("it has a fragment"));

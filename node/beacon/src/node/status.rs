@@ -98,13 +98,13 @@ impl NodeStatus {
             if ahead > 0 { "behind" } else { "ahead" },
         );
         Some(format!(
-            "wrong Date header: its answers are dated {seconds} s {way}, which its blocks contradict, so they cannot check this \
-             machine's clock. Set the clock of the proxy before it"
+            "wrong Date header: its responses are dated {seconds} s {way}, which contradicts its blocks, so they are not used to check \
+             this machine's clock. Set the clock of the proxy in front of it"
         ))
     }
 
     fn execution_problem(&self) -> Option<String> {
-        let offline = || "execution client offline, by its own word: check that client".to_owned();
+        let offline = || "it reports its execution client offline: check that client".to_owned();
         (self.optimistic == Some(true)).then(|| self.not_ready_because.clone().unwrap_or_else(offline))
     }
 }
@@ -137,8 +137,8 @@ impl Status {
         let measure = self.nodes.iter().filter_map(head_of).min()?.max(self.slot?);
         let head = head_of(node).filter(|head| node.syncing.is_some() && *head > measure.next())?;
         Some(format!(
-            "block of the future: it names slot {head}, which this machine's clock and another node have not reached. If the clock is \
-             right, take this node out of beacon.urls: new shares and takeovers may wait meanwhile"
+            "future block: it reports slot {head}, which this machine's clock and another beacon node have not reached. If the clock is \
+             right, remove this node from beacon.urls: share activation and failover may be delayed until then"
         ))
     }
 

@@ -36,8 +36,8 @@ pub const EVENT_QUEUE: usize = 64;
 const REMEMBERED: usize = 64;
 
 /// What to tell of a node whose heads are never told.
-pub(crate) const NO_EVENTS: &str = "no events: it has heads that its event stream does not tell, so votes begin late unless another node tells \
-    them. Let /eth/v1/events pass every proxy unbuffered";
+pub(crate) const NO_EVENTS: &str = "no events: its event stream misses new heads, so attestations start late unless another beacon node reports them. Allow /eth/v1/events \
+ through every proxy, unbuffered";
 
 /// The streams of replaced nodes stay open this long, so that no head is missed while the new ones open.
 const OVERLAP: Duration = Duration::from_secs(1);
@@ -74,7 +74,7 @@ impl Sink {
         }
         if let Err(mpsc::error::TrySendError::Full(event)) = self.out.try_send(event) {
             self.dropped.fetch_add(1, Ordering::Relaxed);
-            tracing::warn!(node = %event.name, kind = ?event.kind, "beacon event dropped: {EVENT_QUEUE} are waiting already");
+            tracing::warn!(node = %event.name, kind = ?event.kind, "beacon event dropped: queue full ({EVENT_QUEUE} events)");
         }
     }
 
@@ -136,7 +136,7 @@ async fn keep_open(node: &Node, supervision: &Supervision, sink: &Sink) {
     loop {
         node.until_usable().await;
         let ended = read_stream(node, supervision, sink, topics, &mut watch).await;
-        tracing::debug!(node = %node.name, reason = %ended, "event stream ended, opening it again");
+        tracing::debug!(node = %node.name, reason = %ended, "event stream ended; reconnecting");
         if watch.has_failed {
             if !watch.has_heard {
                 topics.reverse();
@@ -154,7 +154,7 @@ fn note_deaf(node: &Node) {
     let was_known = health.lacks_events();
     health.deaf_streams = health.deaf_streams.saturating_add(1);
     if health.lacks_events() && !was_known {
-        tracing::warn!(node = %node.name, "the beacon node gives {NO_EVENTS}");
+        tracing::warn!(node = %node.name, "the beacon node sends {NO_EVENTS}");
     }
 }
 
@@ -234,7 +234,7 @@ async fn read_stream(
         let limit = if watch.has_heard { budgets.events_deaf } else { budgets.events_deaf / 8 };
         watch.is_deaf(health.head_slot, Instant::now(), limit)
     };
-    let deaf = || CallError::Broken("the node has a head that its event stream did not tell".into());
+    let deaf = || CallError::Broken("the event stream missed a new head".into());
     if is_deaf(watch) {
         return deaf();
     }
@@ -271,7 +271,7 @@ async fn read_stream(
         };
         let chunk = match read {
             Err(error) => return crate::http::transport(&error),
-            Ok(None) => return CallError::Broken("the node ended the stream".into()),
+            Ok(None) => return CallError::Broken("the beacon node closed the stream".into()),
             Ok(Some(chunk)) => chunk,
         };
         if let Err(error) = parser.push(&chunk, unix_micros(), &mut frames) {

@@ -362,7 +362,7 @@ fn report(supervision: &Supervision, node: &Node, before: Seen) -> Seen {
         }
         Some(why) => {
             if before != Seen::NotReady {
-                tracing::warn!(node = %node.name, why, "beacon node is not ready, it is tried again");
+                tracing::warn!(node = %node.name, why, "beacon node is not ready; retrying");
             }
             Seen::NotReady
         }

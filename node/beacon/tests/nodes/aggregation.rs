@@ -72,17 +72,17 @@ async fn answers_to_another_question_are_not_believed() {
     let root: Root = DATA_ROOT.parse().unwrap();
     let (fulu, two) = (BeaconFork::Fulu, CommitteeIndex(2));
     let other_data = nodes.aggregate(Slot(20), fulu, Root::repeat_byte(7), two).await.unwrap_err();
-    assert!(other_data.to_string().contains("other attestation data"), "{other_data}");
+    assert!(other_data.to_string().contains("different attestation data"), "{other_data}");
     let other_committee = nodes.aggregate(Slot(20), fulu, root, CommitteeIndex(1)).await.unwrap_err();
-    assert!(other_committee.to_string().contains("other committees"), "{other_committee}");
+    assert!(other_committee.to_string().contains("committees other than"), "{other_committee}");
     let none = nodes.aggregate(Slot(20), fulu, root, CommitteeIndex(u64::MAX)).await.unwrap_err();
-    assert!(none.to_string().contains("other committees"), "{none}");
+    assert!(none.to_string().contains("committees other than"), "{none}");
     node.on(PATH_AGGREGATE, Answer::SszWith(AGGREGATE_SSZ.to_vec(), FULU));
     let old = nodes.aggregate(Slot(20), BeaconFork::Deneb, root, two).await.unwrap_err();
-    assert!(old.to_string().contains("an aggregate of fulu in a slot of deneb"), "{old}");
+    assert!(old.to_string().contains("fulu aggregate in a deneb slot"), "{old}");
     for (slot, subcommittee, head) in [(21, 2, 1), (20, 1, 1), (20, 2, 2)] {
         let other = nodes.contribution(Slot(slot), subcommittee, Root::repeat_byte(head)).await.unwrap_err();
-        assert!(other.to_string().contains("the contribution of another"), "{other}");
+        assert!(other.to_string().contains("contribution for a different"), "{other}");
     }
 }
 

@@ -70,7 +70,7 @@ async fn the_only_node_with_a_block_of_the_future_is_named() {
         node.on(PATH_SYNCING, report(head, 0, &[]));
     }
     let nodes = probed(&[&sound, &ahead], 1).await;
-    let named = || nodes.status().notes().into_iter().find(|note| note.contains("block of the future"));
+    let named = || nodes.status().notes().into_iter().find(|note| note.contains("future block"));
     assert!(named().unwrap().contains(&ahead.url));
     ahead.on(PATH_SYNCING, report(100, 0, &[]));
     next_report(&ahead).await;

@@ -82,7 +82,7 @@ async fn with_a_stored_root_the_wrong_node_is_left_out_and_shown() {
     let status = nodes.status();
     assert!(status.is_ready());
     assert_eq!(status.nodes[1].name.as_str(), wrong.url);
-    assert!(status.nodes[1].not_ready_because.as_ref().unwrap().contains("another genesis"));
+    assert!(status.nodes[1].not_ready_because.as_ref().unwrap().contains("a different genesis"));
     nodes.finality().await.unwrap();
     assert!(wrong.seen(PATH_FINALITY).is_empty(), "a node of another chain is never asked");
     let score = status.nodes[0].score.unwrap();
@@ -187,10 +187,10 @@ async fn addresses_are_checked_and_never_repeated() {
 #[tokio::test]
 async fn a_node_that_refuses_says_why_and_what_to_do() {
     for (status, remedy) in [
-        (401, "it wants a login"),
+        (401, "it requires a login"),
         (404, "there is no Beacon API at this address"),
-        (405, "execution clients answer like this"),
-        (501, "execution clients answer like this"),
+        (405, "it may be an execution client"),
+        (501, "it may be an execution client"),
     ] {
         let node = FakeNode::start().await;
         node.on(PATH_GENESIS, Answer::Json(status, "{}".into()));
@@ -204,7 +204,7 @@ async fn a_node_that_refuses_says_why_and_what_to_do() {
     let nodes = BeaconNodes::start(&settings(&[&node]), ANYTHING).unwrap();
     assert!(timeout(Duration::from_secs(1), nodes.chain()).await.is_err());
     let why = nodes.status().nodes[0].not_ready_because.clone().unwrap();
-    assert!(why.contains("this may be no beacon node"), "{why}");
+    assert!(why.contains("this may not be a beacon node"), "{why}");
 }
 
 #[tokio::test]

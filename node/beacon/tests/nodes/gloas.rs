@@ -140,7 +140,7 @@ async fn a_block_whose_payload_and_bid_do_not_fit_is_not_believed() {
     let node = FakeNode::start().await;
     let nodes = connect(&[&node]).await;
     for (answer, reason) in [
-        (Answer::SszWith(BARE_SSZ.to_vec(), BARE), "not by the same builder"),
+        (Answer::SszWith(BARE_SSZ.to_vec(), BARE), "from different builders"),
         (Answer::SszWith(BLOCK_SSZ.to_vec(), &WITH_PAYLOAD[..1]), "Eth-Execution-Payload-Included"),
         (Answer::SszWith(BLOCK_SSZ.to_vec(), &WITH_PAYLOAD[1..]), "Eth-Consensus-Version"),
         (Answer::Json(200, BLOCK_JSON.replace("\"version\":\"gloas\"", "\"version\":\"fulu\"")), "of fulu"),

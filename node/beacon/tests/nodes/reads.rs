@@ -123,7 +123,7 @@ async fn duties_are_those_recorded() {
     assert_eq!(sync.duties[0].seats, [26]);
     node.on("/eth/v1/validator/duties/attester/3", Answer::Json(200, ATTESTER_DUTIES.into()));
     let error = nodes.attester_duties(Epoch(3), &indices).await.unwrap_err().to_string();
-    assert!(error.contains("where epoch 3 was asked for"), "{error}");
+    assert!(error.contains("requested epoch 3"), "{error}");
     let error = nodes.sync_duties(Epoch(2), &[]).await.unwrap_err();
     assert!(matches!(error, BeaconError::Unsendable { .. }));
 }
@@ -143,7 +143,7 @@ async fn the_proposers_of_an_epoch_are_read() {
     node.on("/eth/v1/validator/duties/proposer/3", answer.clone());
     let nodes = connect(&[&node]).await;
     let error = nodes.proposer_duties(Epoch(3)).await.unwrap_err().to_string();
-    assert!(error.contains("a duty in slot 23 where epoch 3 was asked for"), "{error}");
+    assert!(error.contains("a duty in slot 23, requested epoch 3"), "{error}");
     let duties = nodes.proposer_duties(Epoch(2)).await.unwrap();
     assert_eq!((duties.dependent_root, duties.execution_optimistic), (Root::repeat_byte(7), false));
     let duty = duties.duties[0];

@@ -46,7 +46,7 @@ async fn a_block_asked_for_by_root_is_that_block() {
     let other = Root::repeat_byte(9);
     node.on(&by_root(&other.to_string()), Answer::SszWith(SIGNED_SSZ.to_vec(), FULU));
     let error = nodes.block_votes(other).await.unwrap_err().to_string();
-    assert!(error.contains("another block than"), "{error}");
+    assert!(error.contains("a block other than"), "{error}");
     node.on(PATH, Answer::Ssz(SIGNED_SSZ.to_vec()));
     let error = nodes.block_votes(Slot(21)).await.unwrap_err().to_string();
     assert!(error.contains("Eth-Consensus-Version"), "{error}");

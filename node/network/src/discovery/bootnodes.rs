@@ -53,8 +53,8 @@ impl Bootnodes {
     pub(super) fn checked(&mut self, one_answers: bool) {
         if !one_answers {
             warn!(
-                "no bootnode answers; the node keeps trying. If it has no peers, let UDP through the firewall, or add \
-                 the record (`enr:...`) of a running node to p2p.bootnodes"
+                "no bootnode answers; the node keeps trying. If it has no peers, allow UDP through the firewall, or add the ENR \
+                 (`enr:...`) of a running node to p2p.bootnodes"
             );
         } else if self.are_silent {
             info!("a bootnode answers again");

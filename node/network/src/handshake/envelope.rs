@@ -21,7 +21,7 @@ pub(crate) enum EnvelopeError {
     Decode(#[from] libp2p::core::signed_envelope::DecodingError),
     #[error("the envelope is not a signed NodeInfo: {0}")]
     Payload(#[from] ReadPayloadError),
-    #[error("the envelope is signed by another key than the connection's")]
+    #[error("the envelope is not signed by the connected peer's key")]
     ForeignKey,
     #[error(transparent)]
     Info(#[from] InfoError),

@@ -42,7 +42,7 @@ impl PeersFile {
             Ok(lines) => lines,
             Err(error) if error.kind() == io::ErrorKind::NotFound => Vec::new(),
             Err(error) => {
-                warn!(file = %path.display(), %error, "known peers cannot be read; the node starts from its bootnodes");
+                warn!(file = %path.display(), %error, "cannot read the known peers file; starting from the bootnodes");
                 Vec::new()
             }
         };
@@ -50,7 +50,7 @@ impl PeersFile {
         let kept: Vec<Kept> = lines.into_iter().flatten().filter(|kept| ours(&kept.record)).collect();
         if kept.len() < all {
             let lines = all.saturating_sub(kept.len());
-            warn!(file = %path.display(), lines, "known peers are left out: damaged, or of another network; the file is written anew");
+            warn!(file = %path.display(), lines, "skipped known peers that are damaged or belong to another network; the file will be rewritten");
         }
         let (write, not_before) = (JoinSet::new(), Instant::now());
         (Self { path, write, written: 0, is_failing: false, not_before, pauses: PAUSES }, kept)
@@ -101,7 +101,7 @@ impl PeersFile {
             Ok(version) => self.written = version,
             Err(_) if was_failing => {}
             Err(error) => {
-                warn!(file = %self.path.display(), %error, "known peers cannot be saved; check the folder's space and permissions, or a restart may have to wait for a bootnode");
+                warn!(file = %self.path.display(), %error, "known peers cannot be saved; check the directory's space and permissions, or a restart may have to wait for a bootnode");
             }
         }
     }
@@ -111,7 +111,7 @@ impl PeersFile {
 fn read(path: &Path) -> io::Result<Vec<Option<Kept>>> {
     // To open a pipe would take for ever.
     if !fs::metadata(path)?.is_file() {
-        return Err(io::Error::other("it is no regular file"));
+        return Err(io::Error::other("not a regular file"));
     }
     let mut bytes = Vec::new();
     File::open(path)?.take(MAX_BYTES).read_to_end(&mut bytes)?;

@@ -55,7 +55,7 @@ impl Buckets {
 pub(crate) enum GateError {
     #[error("this address opened too many connections in a short time")]
     InboundRate,
-    #[error("this peer is barred for a while")]
+    #[error("this peer is temporarily banned")]
     Barred,
 }
 

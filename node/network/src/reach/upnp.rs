@@ -51,7 +51,10 @@ impl Upnp {
     /// What went wrong, in words.
     pub async fn probe(self, listen: IpAddr) -> Result<IpAddr, String> {
         let gateway = self.find(listen).await?;
-        gateway.get_external_ip().await.map_err(|error| said("the router does not tell its address", &error))
+        gateway
+            .get_external_ip()
+            .await
+            .map_err(|error| said("the router does not report its external address", &error))
     }
 
     async fn find(self, listen: IpAddr) -> Result<Gateway, String> {

@@ -58,7 +58,7 @@ impl Service {
         for (since, data) in self.unsent.take(topic, Instant::now()) {
             match self.send(topic, data, since) {
                 Ok(_) => self.router.lock().flush(),
-                Err(error) => debug!(?topic, %error, "a message that waited for a peer is not sent"),
+                Err(error) => debug!(?topic, %error, "dropped a message that was waiting for a peer"),
             }
         }
     }
@@ -156,7 +156,7 @@ impl Service {
 
     fn set_fork(&mut self, fork: SsvFork) -> Result<(), CommandError> {
         let domains = self.rules.domains(fork).ok_or(CommandError::UnknownFork(fork))?;
-        info!(%fork, domain = %domains.current, "announcing the domain of the fork");
+        info!(%fork, domain = %domains.current, "announcing the fork's domain");
         self.identity.domains = domains;
         self.announce();
         Ok(())

@@ -34,7 +34,7 @@ impl Service {
             }),
         };
         envelope::seal(&self.identity.key, &info)
-            .inspect_err(|error| warn!(%error, "our handshake cannot be written"))
+            .inspect_err(|error| warn!(%error, "cannot encode the local handshake"))
             .ok()
     }
 
@@ -64,7 +64,7 @@ impl Service {
                 }
             }
             Event::OutboundFailure { peer, error, .. } => {
-                debug!(%peer, %error, "the peer did not answer our handshake");
+                debug!(%peer, %error, "the peer did not answer the handshake");
                 match error {
                     OutboundFailure::Timeout | OutboundFailure::Io(_) => {
                         self.disconnect_unless_settled(peer, DisconnectReason::HandshakeTimeout);
@@ -141,7 +141,7 @@ impl Service {
                 return None;
             }
             let theirs = short(&info.network_id);
-            info!(%peer, theirs = %theirs.escape_debug(), %ours, "a peer of another network or fork");
+            info!(%peer, theirs = %theirs.escape_debug(), %ours, "the peer is on a different network or fork");
             let rest = if is_other_fork { OTHER_FORK_BACKOFF } else { OTHER_NETWORK_BACKOFF };
             self.candidates.rest(&peer, Instant::now() + rest);
             self.trusted.rest(&peer, Instant::now() + rest);

@@ -44,7 +44,7 @@ impl Service {
                 *written = Some(ip);
                 self.discovery.move_to((ip, endpoint.udp_port).into());
                 if !self.is_temporary {
-                    info!(address = %ip, enr = %self.discovery.record().to_base64(), "others are told this address");
+                    info!(address = %ip, enr = %self.discovery.record().to_base64(), "advertising external address");
                 }
             }
         }
@@ -90,14 +90,12 @@ impl Service {
         let of_name = |(endpoint, written): &(Endpoint, Option<IpAddr>)| {
             let name = endpoint.host.as_ref()?.name()?;
             match (self.names.problem(name, Some(endpoint.family)), written) {
-                (Some(why), Some(ip)) => {
-                    Some(format!("the external address {why}; others are still told {ip}"))
-                }
+                (Some(why), Some(ip)) => Some(format!("the external address {why}; still advertising {ip}")),
                 (Some(why), None) => Some(format!(
-                    "the external address {why}; until it has one, nobody dials this node there"
+                    "the external address {why}; peers cannot dial this node there until it resolves"
                 )),
                 (None, Some(ip)) if is_public_network && is_private(*ip) => Some(format!(
-                    "the external address {name} is {ip} on this machine, which others cannot reach: check /etc/hosts and the local DNS"
+                    "the external address {name} resolves to {ip} on this machine, which peers cannot reach: check /etc/hosts and the local DNS"
                 )),
                 (None, _) => None,
             }
@@ -108,8 +106,8 @@ impl Service {
             )),
             Ok(outer) => outer.filter(|ip| is_private(*ip)).map(|ip| {
                 format!(
-                    "UPnP: the router's own address {ip} is private, so it is behind another NAT, which must forward the ports too. \
-                     If that is the provider's, use IPv6"
+                    "UPnP: the router's external address {ip} is private, so it is behind another NAT, which must forward the ports too. \
+                     If that is your ISP's NAT, use IPv6"
                 )
             }),
         });

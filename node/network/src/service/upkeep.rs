@@ -85,7 +85,10 @@ impl Service {
         self.upkeeps = self.upkeeps.wrapping_add(1);
         let late = now.saturating_duration_since(std::mem::replace(&mut self.last_upkeep, now));
         if late > STALL {
-            info!(seconds = late.as_secs(), "the network task stood still; its peers get as much time more");
+            info!(
+                seconds = late.as_secs(),
+                "the network task stalled; extending peer timeouts by the same time"
+            );
             self.peers.extend_deadlines(late);
             self.router.lock().pongs.extend_deadlines(now);
         }

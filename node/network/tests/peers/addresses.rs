@@ -83,7 +83,7 @@ async fn the_record_follows_the_host_name_and_outlasts_a_failure_of_the_dns() {
     let before = node.enr();
     assert_eq!((before.ip4(), before.ip6()), (Some([127, 0, 0, 87].into()), None));
     dns.fail();
-    node.until_reach(says("still told 127.0.0.87")).await;
+    node.until_reach(says("still advertising 127.0.0.87")).await;
     assert_eq!(node.enr(), before);
 
     dns.answer(&["127.0.0.86"]);

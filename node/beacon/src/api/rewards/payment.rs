@@ -49,7 +49,7 @@ impl RewardSource {
         let request = Request::get(format!("/eth/{form}/{}", block.root));
         let Signed::<BlockJson> { message } = self.ask_briefly(request).await?;
         if (Slot(message.slot.0), message.parent_root) != (block.slot, block.parent) {
-            return Err(CallError::Malformed(format!("another block than {}", block.root)));
+            return Err(CallError::Malformed(format!("a block other than {}", block.root)));
         }
         match (message.body.signed_execution_payload_bid, message.body.execution_payload_header) {
             (Some(Signed { message: bid }), _) => {
