@@ -7,10 +7,10 @@ use crate::warning::Warning;
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum Withheld {
     /// The vault refused it.
-    #[error("the vault refused it")]
+    #[error("the signature was refused")]
     Refused,
     /// The validator is under observation, because it may be running elsewhere too.
-    #[error("the validator is under observation")]
+    #[error("the validator is in the doppelganger check")]
     Doppelganger,
     /// The registry is not recent enough: the validator may have other operators by now.
     #[error("the registry is too old")]

@@ -43,13 +43,13 @@ impl DutyPhase {
         match self {
             Self::Schedule => "the duty is planned and started",
             Self::PreConsensus => {
-                "the operators sign what must be known before consensus: randomness, selection"
+                "the operators sign what consensus needs first: the RANDAO reveal or selection proof"
             }
-            Self::Beacon => "the own beacon node says what consensus is to be about",
+            Self::Beacon => "the local beacon node supplies the value for consensus",
             Self::Consensus => "the committee agrees on one value",
-            Self::Vault => "the own share signs, if the signing history permits it",
+            Self::Vault => "the local share signs, if slashing protection permits it",
             Self::PostConsensus => "a quorum of partial signatures becomes the validator's signature",
-            Self::Submission => "the signed object is handed to the beacon nodes",
+            Self::Submission => "the signed object is submitted to the beacon nodes",
         }
     }
 
@@ -211,64 +211,62 @@ impl FailureReason {
             Self::NeverStarted => "The duty was due, but this node did not start it.",
             Self::NodeStopped => "This node was stopped or killed while the duty was running.",
             Self::CommitteeLeft => {
-                "The last validator of this committee left the contract while the duty was running."
+                "The committee's last validator was removed from the contract while the duty was running."
             }
             Self::ExitCancelled => {
                 "The owner removed the validator, or requested its exit again in a later epoch, before this exit was complete."
             }
             Self::PreSignaturesMissing => {
-                "Too few operators sent their partial signature of the selection or the randomness, so the duty could not begin."
+                "Too few operators sent their partial signature for the selection proof or RANDAO reveal, so the duty could not start."
             }
             Self::PreSignaturesDisagree => {
-                "Enough operators signed before consensus, but not all of them the same."
+                "Enough operators signed before consensus, but they did not all sign the same data."
             }
             Self::PreSignaturesInvalid => {
-                "Enough operators sent a partial signature of the selection or the randomness, but too many of them do not verify."
+                "Enough operators sent a partial signature for the selection proof or RANDAO reveal, but too many of the signatures are invalid."
             }
             Self::NoAttestationData => {
-                "No beacon node of this node answered in time with the data of an attestation or a payload attestation."
+                "None of this node's beacon nodes returned attestation data or payload attestation data in time."
             }
             Self::NoOwnValue => {
-                "No beacon node of this node answered with a block, an aggregate or a contribution in time."
+                "None of this node's beacon nodes returned a block, an aggregate or a contribution in time."
             }
             Self::OwnValueRefused => {
-                "The value that this node's beacon node proposed contradicts itself or what this node has signed before."
+                "The value from this node's beacon node is inconsistent, or conflicts with what this node has signed before."
             }
-            Self::NoProposal => {
-                "No proposal was accepted: the operators that led the rounds sent none in time."
-            }
+            Self::NoProposal => "No proposal was accepted: the round leaders sent none in time.",
             Self::NotDecided => {
                 "There was a proposal, but too few operators agreed on it before the duty expired."
             }
             Self::DecidedValueRefused => {
-                "The committee decided something that this node must not sign: it would be slashable, or is no valid vote."
+                "The committee decided on a value that this node must not sign: it is slashable or invalid."
             }
             Self::NotInDecidedValue => {
-                "The committee decided to aggregate without this validator, which was selected."
+                "The committee's decided value left out this validator, although it was selected to aggregate."
             }
             Self::SigningRefused => {
-                "This node's signing history did not permit the signature, or could not be written."
+                "Slashing protection refused the signature, or its database could not be written."
             }
             Self::Doppelganger => {
-                "This validator may be running elsewhere too, so this node watched and did not sign."
+                "The validator may also be running elsewhere, so this node did not sign during the doppelganger check."
             }
             Self::RegistryTooOld => {
-                "This node had not read the contract for too long, or a block that is not applied yet takes the validator away: it may have other operators by now, so this node did not sign."
+                "This node's registry was out of date, or a block that is not applied yet removes the validator. It may have moved to other operators, so this node did not sign."
             }
             Self::HeadUnverified => {
-                "The committee decided on a block that no execution client of this node has verified, so this node did not sign."
+                "The committee decided on a block that none of this node's execution clients has verified, so this node did not sign."
             }
             Self::PartialSignaturesMissing => {
                 "The committee decided, but too few operators sent their partial signature afterwards."
             }
             Self::PartialSignaturesInvalid => {
-                "Enough operators sent a partial signature, but too many of them do not verify."
+                "Enough operators sent a partial signature, but too many of the signatures are invalid."
             }
             Self::SubmissionRefused => {
-                "The signature was whole, but every beacon node refused the signed object."
+                "The signature was complete, but every beacon node rejected the signed object."
             }
             Self::SubmissionUnanswered => {
-                "The signature was whole, but no beacon node answered when the signed object was handed in."
+                "The signature was complete, but no beacon node answered when the signed object was submitted."
             }
         }
     }
@@ -278,59 +276,59 @@ impl FailureReason {
     pub const fn advice(self) -> &'static str {
         match self {
             Self::NeverStarted => {
-                "Look whether the machine slept, was overloaded, or had its clock set at that time. If it happens often, give the node more processor."
+                "Check whether the machine was suspended, was overloaded, or had its clock changed at that time. If it happens often, give the node more CPU."
             }
             Self::NodeStopped => {
-                "Nothing, if you stopped it. Otherwise look in the log of that time for why it ended (out of memory, power)."
+                "Nothing, if you stopped the node. Otherwise check the log from that time for why it exited (out of memory, power loss)."
             }
-            Self::CommitteeLeft => "Nothing: the owner has removed the validator, and the duty went with it.",
+            Self::CommitteeLeft => "Nothing: the owner removed the validator, which cancelled the duty.",
             Self::ExitCancelled => {
-                "A new request has a duty of its own. After a removal, look at the beacon chain: another operator may have submitted the exit. If a reorganisation undid the removal, request the exit again."
+                "A new request starts a new duty. After a removal, check the beacon chain: another operator may have submitted the exit. If a reorg undid the removal, request the exit again."
             }
             Self::PreSignaturesMissing | Self::PartialSignaturesMissing => {
-                "Contact the operators that are named as missing. If this node is among them, look at its peers in /v1/peers and at its beacon node."
+                "Contact the operators listed as missing. If this node is among them, check its peers in /v1/peers and its beacon node."
             }
             Self::PreSignaturesDisagree => {
-                "For a registration or preferences: compare fee recipient (has everybody read the contract to its head?), proposals.gas_limit and clock with the operators that are named; all must be the same. What each of them has instead stands in /v1/status under safety.registrations_differ."
+                "For a builder registration or proposer preferences: compare the fee recipient (is every registry synced?), proposals.gas_limit and the clock with the listed operators; all must match. /v1/status shows their values under safety.registrations_differ."
             }
             Self::Doppelganger => {
-                "After a start this is what safety.doppelganger is for: wait until the validator was silent for two epochs, or its committee was seen at work. If it goes on, the validator is active elsewhere: find that copy and stop it."
+                "This is expected after a start with safety.doppelganger: wait until the validator has been offline for two epochs, or its committee is seen to be active. If it persists, the validator is active elsewhere: find that instance and stop it."
             }
             Self::RegistryTooOld => {
-                "`capstan status` tells whether the execution client or the chain lacks blocks. Signing resumes by itself with the next block. If it was the client, a second one in execution.urls would have carried the duty."
+                "`capstan status` shows whether the execution client is behind or the chain has no new blocks. Signing resumes automatically with the next block. If the client was at fault, add a fallback to execution.urls."
             }
             Self::HeadUnverified => {
-                "Your beacon node is optimistic: wait until its execution client has synced. If that client is healthy, the block is invalid: contact the operator that led the round."
+                "Your beacon node is optimistic: wait until its execution client has synced. If that client is healthy, the block is invalid: contact the round leader."
             }
             Self::PreSignaturesInvalid | Self::PartialSignaturesInvalid => {
-                "Contact the operators that are named: their share or their software is wrong. If this node is named, make sure that it runs the key it was registered with."
+                "Contact the listed operators: their share or their software is faulty. If this node is listed, check that it uses the operator key that it was registered with."
             }
             Self::NoAttestationData | Self::NoOwnValue => {
-                "Look at your beacon node: is it running, synced, reachable, and fast enough? A second one in beacon.urls takes over when the first fails."
+                "Check that your beacon node is running, synced, reachable and fast enough. Add a fallback to beacon.urls for when it fails."
             }
             Self::OwnValueRefused => {
-                "A new or restored share signs no block until its slashing protection allows it: at most two epochs, with nothing to do. Otherwise look at your beacon node: it serves an old or wrong view of the chain, or is on another fork than before. If it is right, `capstan status` tells whether the signing history is ahead of the chain."
+                "A new or restored share signs no block until slashing protection allows it: wait, at most two epochs. Otherwise check your beacon node: it serves a stale or wrong view of the chain, or has switched forks. If the beacon node is right, `capstan status` shows whether the slashing protection watermarks are ahead of the chain."
             }
             Self::NoProposal => {
-                "Look at who led the rounds and who was heard at all. If nobody was heard, this node is cut off: check its peers and its ports. Otherwise contact the operators that are missing."
+                "Check who led the rounds and which operators sent messages. If none did, this node is disconnected: check its peers and ports. Otherwise contact the missing operators."
             }
             Self::NotDecided => {
-                "Contact the operators that are named as missing or late. If this node's own messages were late, look at its clock and at its beacon node."
+                "Contact the operators listed as missing or late. If this node's messages were late, check its clock and its beacon node."
             }
             Self::DecidedValueRefused => {
-                "Look whether your beacon node sees the same chain as the others. If yours is right, the operator that led the round has a faulty beacon node: contact that operator."
+                "Check whether your beacon node sees the same chain as the others. If yours is right, the round leader has a faulty beacon node: contact that operator."
             }
             Self::NotInDecidedValue => {
-                "The leader had not heard enough partial signatures for this validator in time. If it happens often, look for operators that are named as late."
+                "The leader did not receive enough partial signatures for this validator in time. If it happens often, look for operators listed as late."
             }
             Self::SigningRefused => {
-                "Look in the log of that slot. If the disk failed, repair it: signing resumes by itself. If the vote was refused, make sure that no second node runs this operator's key."
+                "Check the log for that slot. If the disk failed, fix it: signing resumes automatically. If the attestation was refused, make sure that no duplicate instance uses this operator's key."
             }
             Self::SubmissionRefused => {
-                "Look at what the beacon node said. One that is behind, or on another fork, refuses what is right."
+                "Check the beacon node's response. A beacon node that is behind, or on a different fork, rejects valid objects."
             }
             Self::SubmissionUnanswered => {
-                "Look at your beacon node: is it running and reachable? A second one in beacon.urls would have taken it."
+                "Check that your beacon node is running and reachable. Add a fallback to beacon.urls for when it fails."
             }
         }
     }

@@ -13,7 +13,7 @@ pub enum Refusal {
     #[error(transparent)]
     Consensus(#[from] qbft::Refusal),
     /// The duty of one validator was given the keys of none, or of several.
-    #[error("the duty of one validator must have one share, there are {held}")]
+    #[error("a single-validator duty must have one share, found {held}")]
     NotOneShare {
         /// How many validators' keys there are.
         held: usize,

@@ -96,40 +96,40 @@ impl Warning {
     pub const fn meaning(self) -> &'static str {
         match self {
             Self::NotIncluded => {
-                "A beacon node took the signed object, but no block of the following epoch holds it."
+                "A beacon node accepted the signed object, but no block included it by the end of the following epoch."
             }
             Self::IncludedLate => {
-                "The vote is in the chain, but a block before that one could have held it: it was late, or the block left it out."
+                "The attestation was included, but not in the earliest possible block: it was late, or that block left it out."
             }
             Self::WrongHead => {
-                "The vote named another head than the block that the chain has at that slot: the beacon node had not seen it yet, or the block was late."
+                "The attestation's head is not the canonical block at that slot: the beacon node had not seen the block yet, or the block was late."
             }
             Self::WrongTarget => {
-                "The vote named another target than the block that the chain has at the start of the epoch."
+                "The attestation's target is not the canonical block at the start of the epoch."
             }
             Self::NoNextBlock => {
-                "The slot after the message has no block, and no other block may hold the message."
+                "The slot after the sync committee message has no block, and no other block can include the message."
             }
             Self::NotCanonical => {
-                "The block was handed in, but the chain has another block at that slot, or none."
+                "The block was submitted, but the canonical chain has a different block at that slot, or none."
             }
             Self::NotChecked => {
-                "The node did not look at every block that may hold it: it was busy, was started later, or its beacon node did not give the block."
+                "The node did not check every block that could include the duty: it was busy, was started later, or its beacon node did not return the block."
             }
             Self::Reassigned => {
-                "The chain reorganised under the epoch after the duty was planned: on the branch that won, the validator has another seat, so nobody can use this vote."
+                "A reorg changed the epoch's duties after this one was scheduled: on the canonical chain the validator has a different assignment, so this attestation cannot be included."
             }
             Self::UnderObservation => {
-                "This node withheld its own signature, because the validator may be running elsewhere too (safety.doppelganger); it was left to the rest of the committee."
+                "This node did not sign, because the validator may also be running elsewhere (safety.doppelganger); the duty was left to the rest of the committee."
             }
             Self::RegistryLag => {
-                "This node withheld its own signature, because it had not read the contract for too long and the validator may have other operators by now; it was left to the rest of the committee."
+                "This node did not sign, because its registry was out of date and the validator may have moved to other operators; the duty was left to the rest of the committee."
             }
             Self::ClockOff => {
-                "When the duty began, this node's clock was more than 100 ms off the clocks of its beacon nodes."
+                "When the duty started, this node's clock differed from its beacon nodes' clocks by more than 100 ms."
             }
             Self::OtherFeeRecipient => {
-                "The beacon node made a block whose fees go to another address than the one the owner has set."
+                "The beacon node built a block with a different fee recipient than the owner has set."
             }
             Self::NotPublished => {
                 "This node had messages about the duty to publish, but no peer was connected, none accepted them, or they were not signed in time."
@@ -142,41 +142,41 @@ impl Warning {
     pub const fn advice(self) -> &'static str {
         match self {
             Self::NotIncluded => {
-                "Look when it was submitted. If that was late, the record tells who held it up. If not, look whether your beacon node has enough peers: it may not have passed the vote on."
+                "Check when the duty was submitted. If it was late, the record shows who delayed it. If not, check that your beacon node has enough peers: it may not have propagated the attestation."
             }
             Self::IncludedLate => {
-                "Look when it was submitted. After two thirds of the slot is too late for the next block; before that it was the choice of whoever proposed the block."
+                "Check when the attestation was submitted. After two thirds of the slot it is too late for the next block; if it was earlier, the block's proposer left it out."
             }
             Self::WrongHead => {
-                "Now and then this is normal: the block itself came late. If most votes have it, the beacon node of whoever led the round lags behind."
+                "This is normal occasionally, when the block itself is late. If most attestations have this warning, the round leader's beacon node is lagging."
             }
             Self::WrongTarget => {
-                "Now and then, at the start of an epoch, this is normal. Otherwise the beacon node of whoever led the round sees another chain."
+                "This is normal occasionally, at the start of an epoch. Otherwise the round leader's beacon node sees a different chain."
             }
-            Self::NoNextBlock => "Nothing: whoever was to propose the next block did not.",
+            Self::NoNextBlock => "Nothing: the next slot's proposer missed its block.",
             Self::NotCanonical => {
-                "Look when it was submitted. A block that is late in its slot loses to the next one: look at proposals.delay_ms, the relay, and who held up the round."
+                "Check when the block was submitted. A late block can be orphaned by the next one: check proposals.delay_ms, the relay, and who delayed the round."
             }
             Self::NotChecked => {
                 "Nothing, if it is rare. If it happens often, the node or its beacon node is overloaded."
             }
             Self::Reassigned => {
-                "Nothing, for the few duties right after a reorganisation. If it happens often, your beacon node changes branches a lot: look at its peers and its load."
+                "Nothing, for the few duties right after a reorg. If it happens often, your beacon node reorgs a lot: check its peers and its load."
             }
             Self::UnderObservation => {
-                "Wait: it ends when a quorum of the committee was seen, or after two silent epochs. If it does not end though the committee is down, the validator runs elsewhere."
+                "Wait: the doppelganger check ends when a committee quorum is seen, or after two epochs without activity. If it does not end although the committee is down, the validator is running elsewhere."
             }
             Self::RegistryLag => {
-                "Look at your execution client: is it running, synced and reachable? A second one in execution.urls carries this node when the first fails."
+                "Check that your execution client is running, synced and reachable. Add a fallback to execution.urls for when it fails."
             }
             Self::ClockOff => {
                 "Check that chrony or systemd-timesyncd runs on this machine and at the beacon nodes."
             }
             Self::OtherFeeRecipient => {
-                "Look whether the beacon node takes the fee recipients that this node sends each epoch, or has one of its own in its settings."
+                "Check that the beacon node accepts the fee recipients that this node sends each epoch, and that its settings do not override them."
             }
             Self::NotPublished => {
-                "Look at this node's peers in /v1/peers and whether its ports are reachable. If it has peers, its line or theirs is too slow for what is to be sent. Look at its processor too, and at its remote signer first if it has one."
+                "Check this node's peers in /v1/peers and that its ports are reachable. If it has peers, its connection or theirs is too slow for the traffic. Also check its remote signer, if it has one, and its CPU."
             }
         }
     }

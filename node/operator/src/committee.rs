@@ -184,7 +184,7 @@ pub(crate) fn spawn(id: CommitteeId, context: Arc<Context>) -> Mailbox {
     runtime.spawn(async move {
         let task = tokio::spawn(committee.run(events));
         if task.await.is_err_and(|error| error.is_panic()) {
-            tracing::error!(committee = %id, "the committee's task failed: this is a defect, please report it with the log");
+            tracing::error!(committee = %id, "committee task failed: this is a bug, please report it with the log");
             context.end_all(id, FailureReason::NodeStopped);
         }
     });
@@ -282,7 +282,7 @@ impl Committee {
         self.interpreter.outbox.clear();
         let count = self.runs.len();
         if count > 0 {
-            tracing::info!(committee = %self.id, count, %reason, "running duties are ended");
+            tracing::info!(committee = %self.id, count, %reason, "aborting running duties");
         }
         for (id, run) in std::mem::take(&mut self.runs) {
             self.context.drops.count(DropReason::TooManyWaiting, run.dropped_messages());
@@ -448,7 +448,7 @@ fn log_outcome(slot: Slot, committee: CommitteeId, effect: &Effect) {
             tracing::warn!(%slot, %committee, %operator, %validator, "an operator's partial signature does not verify");
         }
         Effect::Disagrees { operator, slot: SignatureSlot { validator, root } } => {
-            tracing::warn!(%slot, %committee, %operator, %validator, %root, "an operator signed something else than we did before consensus");
+            tracing::warn!(%slot, %committee, %operator, %validator, %root, "an operator's pre-consensus signature is for a different root than this node's");
         }
         Effect::BeginConsensus
         | Effect::FetchView

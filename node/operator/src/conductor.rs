@@ -150,7 +150,7 @@ impl Conductor {
         if left > 0 {
             tracing::warn!(
                 duties = left,
-                "the last run of this node left duties running; they are recorded as failed"
+                "duties left unfinished by the previous run are recorded as failed"
             );
         }
         let clock = Arc::new(SlotClock::new(Arc::clone(&rules)));
@@ -378,13 +378,13 @@ async fn follow(
             if heard.take().is_some()
                 && let Err(error) = context.network.withdraw().await
             {
-                tracing::error!(%error, "still on the network under the own name");
+                tracing::error!(%error, "cannot leave the network under this node's peer id");
             }
         } else if is_new || heard.as_ref() != Some(&subscriptions) {
             let done = subscriptions.join(&context.network, heard.as_ref(), &directory).await;
             // What was not carried out is tried again at the next slot.
             heard = done
-                .inspect_err(|error| tracing::error!(%error, "topics and fork are not announced"))
+                .inspect_err(|error| tracing::error!(%error, "cannot announce topics and fork"))
                 .ok()
                 .map(|()| subscriptions);
         }

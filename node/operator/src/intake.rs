@@ -124,7 +124,7 @@ impl Intake {
 
     /// Tells a newcomer that this operator is at work. Nobody but a copy can ask, and in a slot not more often than there are rounds.
     fn answer(&self, question: Probe, committee: CommitteeId, from: &network::PeerId) {
-        tracing::warn!(slot = %question.slot, %from, "another copy of this operator has started; it is told that this one is at work, and ends");
+        tracing::warn!(slot = %question.slot, %from, "duplicate instance of this operator started: telling it that this node is active, so that it exits");
         let context = Arc::clone(&self.context);
         self.context.runtime.spawn(async move {
             question.answer().say(&context, &context.network, committee).await;
@@ -142,7 +142,7 @@ impl Intake {
             .filter(|known| known.ours)
             .map(|own| own.members.len())
         else {
-            tracing::debug!(%slot, %committee, "no committee of ours takes the message");
+            tracing::debug!(%slot, %committee, "the message is for none of this node's committees");
             return;
         };
         // Preferences are about slots to come, and no sign of life in these.

@@ -340,7 +340,7 @@ impl Inner {
             && reason != FailureReason::CommitteeLeft
         {
             self.failed_proposals = self.failed_proposals.saturating_add(1);
-            tracing::error!(%slot, %validator, %reason, "proposal failed: `capstan duty {slot}` tells why");
+            tracing::error!(%slot, %validator, %reason, "proposal failed: `capstan duty {slot}` shows why");
         }
         self.figures.end(&record);
         if !matches!(end, End::NotSelected) {

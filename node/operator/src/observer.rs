@@ -194,7 +194,7 @@ async fn follow(
             bell.notify_one();
             let done = wanted.join(&network, joined.as_ref(), &directory).await;
             joined = done
-                .inspect_err(|error| tracing::error!(%error, "topics are not joined"))
+                .inspect_err(|error| tracing::error!(%error, "cannot subscribe to topics"))
                 .ok()
                 .map(|()| wanted);
         }

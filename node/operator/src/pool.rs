@@ -40,12 +40,12 @@ impl Priority {
 
 /// The work was lost: the node is stopping, or the work failed by a defect.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
-#[error("the crypto pool lost the work")]
+#[error("a crypto worker returned no result")]
 pub struct PoolClosed;
 
 /// Why the pool did not start.
 #[derive(Debug, thiserror::Error)]
-#[error("the threads of the crypto pool did not start: {0}")]
+#[error("cannot start the crypto worker threads: {0}")]
 pub struct PoolError(#[from] std::io::Error);
 
 /// Threads for the operator's duties, and others for gossip that the node only relays.
@@ -112,9 +112,7 @@ impl Threads {
             let Some(work) = jobs.first.pop_front().or_else(|| jobs.later.pop_front()) else { return };
             drop(jobs);
             if catch_unwind(AssertUnwindSafe(work)).is_err() {
-                tracing::error!(
-                    "a piece of work on the crypto pool failed: this is a defect, please report it with the log"
-                );
+                tracing::error!("crypto worker failed: this is a bug, please report it with the log");
             }
         };
         if let Some(runtime) = &self.runtime {

@@ -63,10 +63,10 @@ struct Snapshot {
 /// Slots that a node sleeps through, or is without any peer, after which another copy may have taken its place.
 const AWAY: u64 = 3;
 /// Why nothing is done in a slot.
-const SEARCHING: &str = "it was not sure that no other copy of this operator is at work";
+const SEARCHING: &str = "the duplicate instance check had not passed yet";
 
 /// Why aggregates and contributions are left out.
-const OVERLOADED: &str = "the machine was overloaded, and votes and blocks go first";
+const OVERLOADED: &str = "the machine was overloaded, and attestations and blocks have priority";
 
 /// What speaks against our being the only copy still.
 #[derive(Debug, Default)]
@@ -148,7 +148,7 @@ impl Schedule {
             let peers = *self.context.network.connected().borrow();
             let has_committee = self.context.directory.load().own_committees().next().is_some();
             if self.newcomer.is_some() && doubt.is_enough(slept, peers, has_committee) {
-                tracing::warn!(%slot, slept, peers, "another copy of this operator may have started: searching for it before taking on duties");
+                tracing::warn!(%slot, slept, peers, "a duplicate instance of this operator may have started: checking before duties resume");
                 self.miss(slot, Some(SEARCHING)).await;
                 (first, doubt) = self.first_slot().await;
                 next = first;
@@ -326,7 +326,7 @@ impl Schedule {
             tracing::info!(
                 proposal = %duty.slot, validator = %duty.validator_index, gas_limit = preferences.target_gas_limit,
                 fee_recipient = %preferences.fee_recipient, follows_committee = self.context.proposals.gas_limit.is_none(),
-                "builders will be told these preferences"
+                "proposer preferences scheduled for builders"
             );
             self.preferences.begun(duty.slot, duty.validator_index, preferences.dependent_root);
         }
@@ -389,7 +389,7 @@ impl Schedule {
                     Err(error) => (!error.is_without_relay()).then(|| (due.len(), error.to_string())),
                 };
                 if let Some((count, error)) = failure {
-                    tracing::warn!(%slot, count, %error, "registrations not sent again");
+                    tracing::warn!(%slot, count, %error, "builder registrations not resent");
                 }
             });
         }

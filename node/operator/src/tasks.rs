@@ -25,7 +25,7 @@ impl Tasks {
             let work = AbortOnDropHandle::new(tokio::spawn(work));
             let Some(outcome) = stop.run_until_cancelled(work).await else { return };
             if let Err(error) = outcome {
-                tracing::error!(task = name, %error, "a task of the conductor failed: this is a defect, please report it with the log");
+                tracing::error!(task = name, %error, "operator task failed: this is a bug, please report it with the log");
             }
             ended.send_if_modified(|first| first.is_none() && first.replace(name).is_none());
         };

@@ -30,19 +30,19 @@ pub enum Refusal {
     #[error("the prepared round is above the round of the round change")]
     PreparedAboveRound,
     /// A proposal of a prepared value comes without a quorum of prepares.
-    #[error("the prepares of the proposal are no quorum")]
+    #[error("the proposal's prepares do not form a quorum")]
     PreparesNoQuorum,
     /// A proposal does not carry the value of the highest prepared round change.
     #[error("the proposed value is not the highest prepared one")]
     NotHighestPrepared,
     /// The height was never started here, or is no longer kept.
-    #[error("there is no instance of this height")]
+    #[error("no consensus instance at this height")]
     NoInstance,
     /// The message keeps to the rules, but no later message that must prove something by it has room for it.
-    #[error("the message is too large to be carried by another one")]
+    #[error("the message is too large to embed in another message")]
     TooLargeToCarry,
     /// A message of ours would exceed a limit of its container; nothing was sent.
-    #[error("our own message does not fit its container")]
+    #[error("the outgoing message exceeds its size limit")]
     TooLarge,
 }
 

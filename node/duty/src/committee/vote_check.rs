@@ -64,7 +64,7 @@ impl VoteCheck {
     /// The first rule that refuses it.
     pub fn judge(&self, vote: &Vote) -> Result<(), ValueRefusal> {
         if vote.index.is_some_and(|index| index > FULL) {
-            return unnumbered("the index says neither that the payload is there nor that it is missing");
+            return unnumbered("invalid payload status in the attestation index");
         }
         let (beacon, own) = (&vote.beacon, &self.own.beacon);
         if beacon.source.epoch >= beacon.target.epoch {
@@ -74,24 +74,24 @@ impl VoteCheck {
             );
         }
         if vote.index == Some(FULL) && self.slot_block == Some(beacon.block_root) {
-            return unnumbered("the payload of a block of this slot is said to be there");
+            return unnumbered("the payload is marked present for a block from the same slot");
         }
         if beacon.source.epoch != own.source.epoch {
             return refuse(
                 RefusalCode::CheckpointMismatch,
-                "source epoch differs from the own beacon node's",
+                "source epoch differs from the local beacon node's",
             );
         }
         if beacon.target.epoch != own.target.epoch {
             return refuse(
                 RefusalCode::CheckpointMismatch,
-                "target epoch differs from the own beacon node's",
+                "target epoch differs from the local beacon node's",
             );
         }
         if self.watermarks.iter().any(|mark| is_slashable(vote, *mark)) {
             return refuse(
                 RefusalCode::SlashableAttestation,
-                "a share of ours has signed at or beyond this vote",
+                "a local share has already signed an attestation at or beyond these epochs",
             );
         }
         Ok(())
@@ -102,7 +102,7 @@ impl ValueCheck for VoteCheck {
     fn check(&self, full_data: &[u8]) -> Result<(), ValueRefusal> {
         match Vote::decode(full_data, self.own.index.is_some()) {
             Some(vote) => self.judge(&vote),
-            None => refuse(RefusalCode::DecodeBeaconVote, "not a beacon vote of this slot"),
+            None => refuse(RefusalCode::DecodeBeaconVote, "not valid attestation data for this slot"),
         }
     }
 }

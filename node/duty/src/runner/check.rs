@@ -63,7 +63,7 @@ impl DutyCheck {
             SsvFork::Boole => data.validate(self.preset).is_ok(),
         };
         if !valid {
-            return refuse(RefusalCode::QbftValueInvalid, "the duty's data are not valid");
+            return refuse(RefusalCode::QbftValueInvalid, "invalid duty data");
         }
         // Contributions have the same version in every fork.
         if self.role != BeaconRole::SyncCommitteeContribution {
@@ -73,7 +73,7 @@ impl DutyCheck {
         self.check_role(&data.duty)?;
         self.check_validator(&data.duty)?;
         if data.duty.slot != self.slot {
-            return unnumbered("the duty is of another slot");
+            return unnumbered("the duty is for a different slot");
         }
         self.slashable(data)?;
         self.contradictory(data)
@@ -89,17 +89,17 @@ impl DutyCheck {
 
     pub(super) fn check_role(&self, duty: &ValidatorDuty) -> Result<(), ValueRefusal> {
         if duty.role != self.role {
-            return refuse(RefusalCode::WrongBeaconRoleType, "the duty has another role");
+            return refuse(RefusalCode::WrongBeaconRoleType, "the duty has a different role");
         }
         Ok(())
     }
 
     pub(super) fn check_validator(&self, duty: &ValidatorDuty) -> Result<(), ValueRefusal> {
         if duty.public_key != self.public_key {
-            return refuse(RefusalCode::WrongValidatorPubkey, "the duty is another validator's");
+            return refuse(RefusalCode::WrongValidatorPubkey, "the duty is for a different validator");
         }
         if duty.validator_index != self.validator {
-            return refuse(RefusalCode::WrongValidatorIndex, "the duty's validator has another number");
+            return refuse(RefusalCode::WrongValidatorIndex, "the duty has a different validator index");
         }
         Ok(())
     }
@@ -124,7 +124,7 @@ impl DutyCheck {
         }
         match (data.block(self.preset), self.facts.highest_block) {
             (Ok(block), Some(highest)) if block.slot() <= highest => {
-                unnumbered("our share has signed a block at or beyond this slot")
+                unnumbered("the local share has already signed a block at or beyond this slot")
             }
             (Ok(_), _) => Ok(()),
             (Err(code), _) => refuse(code, "the block does not decode"),
@@ -137,7 +137,7 @@ impl DutyCheck {
 fn has_version_of(fork: BeaconFork, version: DataVersion) -> Result<(), ValueRefusal> {
     let is_of_gloas = version == DataVersion::Gloas;
     if fork.is_gloas() != is_of_gloas {
-        return refuse(RefusalCode::QbftValueInvalid, "the data are of another fork than the slot");
+        return refuse(RefusalCode::QbftValueInvalid, "the data's fork does not match the slot");
     }
     Ok(())
 }
@@ -150,9 +150,9 @@ impl ValueCheck for DutyCheck {
         match (ProposerConsensusData::from_ssz_bytes(full_data), self.fork) {
             (Ok(data), _) => self.judge(&data),
             (Err(_), SsvFork::Boole) => {
-                refuse(RefusalCode::ProposerConsensusDataDecode, "not a proposer's data")
+                refuse(RefusalCode::ProposerConsensusDataDecode, "not proposer consensus data")
             }
-            (Err(_), SsvFork::Alan) => unnumbered("not a validator's data"),
+            (Err(_), SsvFork::Alan) => unnumbered("not validator consensus data"),
         }
     }
 }
@@ -189,9 +189,9 @@ fn aggregation<P: Preset>(fork: BeaconFork, full_data: &[u8]) -> Result<(), Valu
     match AggregatorCommitteeConsensusData::<P>::from_ssz_bytes(full_data) {
         Ok(data) => data
             .validate()
-            .map_err(|code| ValueRefusal::rule(code, "the committee's aggregation data are not valid"))
+            .map_err(|code| ValueRefusal::rule(code, "invalid committee aggregation data"))
             .and_then(|()| has_version_of(fork, data.version)),
-        Err(_) => refuse(RefusalCode::AggCommConsensusDataDecode, "not a committee's aggregation data"),
+        Err(_) => refuse(RefusalCode::AggCommConsensusDataDecode, "not committee aggregation data"),
     }
 }
 

@@ -23,13 +23,13 @@ use crate::refusal::{refuse, unnumbered};
 
 pub(super) fn check(duty: &DutyCheck, full_data: &[u8]) -> Result<(), ValueRefusal> {
     let Ok(data) = ProposerConsensusData::from_ssz_bytes(full_data) else {
-        return refuse(RefusalCode::UnmarshalSsz, "not a proposer's data");
+        return refuse(RefusalCode::UnmarshalSsz, "not proposer consensus data");
     };
     if data.duty.slot != duty.slot {
-        return unnumbered("the duty is of another slot");
+        return unnumbered("the duty is for a different slot");
     }
     if data.version != duty.beacon_fork.data_version() {
-        return refuse(RefusalCode::QbftValueInvalid, "the block is of another fork than the slot");
+        return refuse(RefusalCode::QbftValueInvalid, "the block's fork does not match the slot");
     }
     match duty.preset {
         PresetName::Mainnet => block::<Mainnet>(&data)?,
@@ -39,7 +39,7 @@ pub(super) fn check(duty: &DutyCheck, full_data: &[u8]) -> Result<(), ValueRefus
     duty.check_epoch(&data.duty)?;
     duty.check_validator(&data.duty)?;
     if duty.facts.highest_block.is_some_and(|highest| data.duty.slot <= highest) {
-        return unnumbered("our share has signed a block at or beyond this slot");
+        return unnumbered("the local share has already signed a block at or beyond this slot");
     }
     Ok(())
 }
@@ -47,17 +47,17 @@ pub(super) fn check(duty: &DutyCheck, full_data: &[u8]) -> Result<(), ValueRefus
 /// Rules 4 to 8.
 fn block<P: Preset>(data: &ProposerConsensusData) -> Result<(), ValueRefusal> {
     let Ok(proposal) = GloasProposalData::<P>::from_ssz_bytes(&data.data_ssz) else {
-        return refuse(RefusalCode::UnmarshalSsz, "not a block with the root of its payload");
+        return refuse(RefusalCode::UnmarshalSsz, "not a block with a payload root");
     };
     let (block, duty) = (&proposal.block, &data.duty);
     if block.body.check_lengths().is_err() {
-        return refuse(RefusalCode::QbftValueInvalid, "a list of the block is too long");
+        return refuse(RefusalCode::QbftValueInvalid, "a list in the block is too long");
     }
     if block.slot != duty.slot {
-        return unnumbered("the block is of another slot");
+        return unnumbered("the block is for a different slot");
     }
     if block.proposer_index != duty.validator_index {
-        return unnumbered("the block is another proposer's");
+        return unnumbered("the block has a different proposer");
     }
     let bid = &block.body.signed_execution_payload_bid.message;
     if bid.slot != block.slot {
@@ -67,7 +67,10 @@ fn block<P: Preset>(data: &ProposerConsensusData) -> Result<(), ValueRefusal> {
         return unnumbered("the bid is for another parent");
     }
     if proposal.is_self_built() == proposal.payload_root.is_zero() {
-        return refuse(RefusalCode::QbftValueInvalid, "the payload root does not fit who built the payload");
+        return refuse(
+            RefusalCode::QbftValueInvalid,
+            "the payload root does not match the payload's builder",
+        );
     }
     Ok(())
 }

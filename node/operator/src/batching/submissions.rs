@@ -58,7 +58,7 @@ impl<T: Send + 'static> SubmissionBatch<T> {
     /// See [`BeaconError`].
     pub(crate) async fn submit(&self, fork: BeaconFork, objects: Vec<T>) -> Result<Refused, BeaconError> {
         let (answer, answered) = oneshot::channel();
-        let stopping = BeaconError::Unsendable { call: self.call, why: "the node stops" };
+        let stopping = BeaconError::Unsendable { call: self.call, why: "the node is stopping" };
         if self.sender.send(Request { fork, objects, answer }).await.is_err() {
             return Err(stopping);
         }

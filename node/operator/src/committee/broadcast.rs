@@ -81,13 +81,13 @@ impl Broadcaster {
         let sign = move |one: Outgoing| (one.id, one.scope, identity.sign(one.message));
         let sign_all = move || all.into_iter().map(sign).collect::<Vec<_>>();
         let answers = self.context.identity.run(&self.context.pool, priority, sign_all).await;
-        let answers = answers.inspect_err(|closed| tracing::debug!(%closed, "own messages not signed"));
+        let answers = answers.inspect_err(|closed| tracing::debug!(%closed, "cannot sign outgoing messages"));
         let mut signed = Vec::new();
         for (id, scope, message) in answers.unwrap_or_default() {
             match message {
                 Ok(message) => signed.push((id, scope, message)),
                 Err(error) => {
-                    tracing::error!(slot = %id.slot, committee = %self.committee, %error, "own message not signed");
+                    tracing::error!(slot = %id.slot, committee = %self.committee, %error, "cannot sign outgoing message");
                     self.context.ledger.note(scope, |record| warn(record, Warning::NotPublished));
                 }
             }
@@ -132,8 +132,9 @@ impl Broadcaster {
             return None;
         };
         let bytes = message.to_wire(self.context.clock.rules().forks_at(slot).sizes());
-        let bytes = bytes
-            .inspect_err(|error| tracing::error!(%slot, %committee, %error, "own message not published"));
+        let bytes = bytes.inspect_err(
+            |error| tracing::error!(%slot, %committee, %error, "outgoing message not published"),
+        );
         Some((topic, bytes.ok()?))
     }
 }

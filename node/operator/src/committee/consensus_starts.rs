@@ -102,7 +102,7 @@ async fn write(signer: Signer, mut requests: mpsc::Receiver<Request>) {
             for (place, (speaker, answer)) in requests.into_iter().enumerate() {
                 let begun = answers.get(place).copied();
                 if let Some(Consensus::AlreadyStarted { last }) = begun {
-                    tracing::info!(%slot, role = ?speaker.role, %last, "this node may have sent consensus messages in this slot before it restarted: it listens and sends none");
+                    tracing::info!(%slot, role = ?speaker.role, %last, "not sending consensus messages in this slot: this node may have sent some before it restarted");
                 }
                 // The duty may be over.
                 let _ = answer.send(begun == Some(Consensus::Started));

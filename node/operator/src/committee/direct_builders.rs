@@ -39,7 +39,7 @@ impl Authorisations {
             let Some(auth) = held.iter().find(|auth| auth.message.data == builder.auth_data) else {
                 tracing::warn!(
                     %slot, %validator, builder = %builder.name,
-                    "builder not asked, as it has no authorisation: unless this node has just started, compare proposals.builders with the other operators"
+                    "builder skipped: no signed authorisation; unless this node has just started, compare proposals.builders with the other operators"
                 );
                 continue;
             };
@@ -96,7 +96,7 @@ impl Context {
                 // A beacon node may repeat the address, with its credentials.
                 if let (Some(error), [told]) = (failure, &told) {
                     let error = error.replace(&told.url, &name);
-                    tracing::warn!(%slot, %validator, builder = %name, %error, "builder preferences not taken: check that the beacon nodes reach this builder");
+                    tracing::warn!(%slot, %validator, builder = %name, %error, "builder preferences not accepted: check that the beacon nodes can reach this builder");
                 }
             });
         }

@@ -120,7 +120,7 @@ pub(crate) async fn observe(
             Ok(seen) => return Some(seen),
             Err(error) => {
                 note(&error.to_string());
-                tracing::warn!(%slot, %error, "no answer about the payload yet");
+                tracing::warn!(%slot, %error, "no payload attestation data yet");
             }
         }
         tokio::time::sleep(RETRY).await;

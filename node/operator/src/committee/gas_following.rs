@@ -109,7 +109,7 @@ impl Committee {
 
     async fn sign_default_gas_limit(&mut self, id: RunId) {
         if let Some(before) = self.gas.last.take() {
-            tracing::info!(committee = %self.id, before, "back to the default gas limit: too few operators sign another");
+            tracing::info!(committee = %self.id, before, "back to the default gas limit: too few operators sign a different one");
         }
         self.feed(id, Input::Begin).await;
     }

@@ -153,7 +153,7 @@ impl Signer {
         match tokio::task::spawn_blocking(write).await {
             Ok(Ok(answers)) => answers,
             Ok(Err(error)) => {
-                tracing::error!(%slot, %error, "the start of consensus could not be recorded: no consensus messages are sent");
+                tracing::error!(%slot, %error, "cannot record the start of consensus: not sending consensus messages");
                 Vec::new()
             }
             Err(_) => Vec::new(),
@@ -169,7 +169,7 @@ impl Signer {
         match tokio::task::spawn_blocking(read).await {
             Ok(Ok(slots)) => slots,
             Ok(Err(error)) => {
-                tracing::error!(%error, "the signing history cannot be read");
+                tracing::error!(%error, "the slashing protection database cannot be read");
                 Vec::new()
             }
             // A lost thread: the node stops.
@@ -182,7 +182,7 @@ impl Signer {
         let (vault, _wait) = (Arc::clone(&self.vault), self.waits.begin());
         let written = tokio::task::spawn_blocking(move || vault.record_slot(slot, reach)).await;
         if let Ok(Err(error)) = &written {
-            tracing::error!(%error, "the signing history cannot be written");
+            tracing::error!(%error, "the slashing protection database cannot be written");
         }
         matches!(written, Ok(Ok(())))
     }
@@ -198,7 +198,7 @@ impl Signer {
         match read.await {
             Ok(Ok(share_marks)) => share_marks,
             Ok(Err(error)) => {
-                tracing::error!(%error, "the signing history cannot be read");
+                tracing::error!(%error, "the slashing protection database cannot be read");
                 ShareMarks::default()
             }
             // A lost thread: the node stops.
@@ -243,8 +243,9 @@ impl Signer {
     /// Tells of a write that has not ended for a slot. A disk that hangs reports no error.
     pub(crate) fn hang(&self) -> Option<String> {
         let waited = self.waits.oldest();
-        (waited > Duration::from_millis(self.clock.rules().network.slot_millis()))
-            .then(|| format!("a write to the signing history hangs since {} s", waited.as_secs()))
+        (waited > Duration::from_millis(self.clock.rules().network.slot_millis())).then(|| {
+            format!("a write to the slashing protection database has been stuck for {} s", waited.as_secs())
+        })
     }
 
     /// Whether recording and signing take so long that they explain a late vote.
@@ -391,7 +392,7 @@ fn sign_votes(vault: &Vault, now: Slot, jobs: &[VoteJob]) -> Vec<(usize, Signed)
 fn log_refusals<T>(what: &'static str, answers: &[Result<T, vault::Refused>]) {
     let mut refusals = answers.iter().filter_map(|answer| answer.as_ref().err());
     if let Some(refused) = refusals.next() {
-        tracing::warn!(what, count = refusals.count().saturating_add(1), %refused, "the vault did not sign");
+        tracing::warn!(what, count = refusals.count().saturating_add(1), %refused, "signing failed");
     }
 }
 

@@ -31,7 +31,7 @@ use crate::ledger::scope::Scope;
 const POLL_MILLIS: u64 = 100;
 
 /// What the record of a registration says that no beacon node has a use for.
-const NO_RELAY: &str = "no beacon node of this operator has a relay";
+const NO_RELAY: &str = "none of this operator's beacon nodes has an MEV relay";
 
 /// Which objects, and what became of them.
 pub(crate) type Answer<K> = (Vec<K>, Result<(), SubmitError>);
@@ -50,7 +50,7 @@ pub(crate) async fn submit_votes(
     place: Option<Expected>,
 ) -> Vec<Answer<Entry>> {
     let (slot, objects) = (submission.slot, Arc::<[_]>::from(submission.objects));
-    let stopping = BeaconError::Unsendable { call: Call::SubmitAttestations, why: "the node stops" };
+    let stopping = BeaconError::Unsendable { call: Call::SubmitAttestations, why: "the node is stopping" };
     let result =
         context.votes.submitting.ask(slot, Arc::clone(&objects), place).await.unwrap_or(Err(stopping));
     let all: Vec<_> = objects.iter().map(|object| (object.duty.validator_index, object.duty.role)).collect();
@@ -202,7 +202,7 @@ async fn published<E: fmt::Display, K: Future<Output = bool>, W: Future<Output =
     wait: impl Fn() -> W,
 ) -> Result<(), E> {
     let Err(error) = publish.await else { return Ok(()) };
-    tracing::debug!(%error, "the beacon nodes do not take it; another operator's may have it out");
+    tracing::debug!(%error, "the beacon nodes did not accept the block; checking whether another operator published it");
     loop {
         if knows().await {
             return Ok(());
@@ -306,7 +306,7 @@ async fn submit_exit(context: &Context, slot: Slot, exit: &SignedVoluntaryExit) 
         let turn = context.exits.offers.acquire().await;
         let Some(request) = request.filter(|request| context.exits.is_pending(*request)) else {
             let cancelled =
-                BeaconError::Unsendable { call: Call::SubmitExit, why: "its request was cancelled" };
+                BeaconError::Unsendable { call: Call::SubmitExit, why: "the exit request was cancelled" };
             return if context.statuses.leaves(validator) { Ok(()) } else { Err(cancelled) };
         };
         let answer = context.beacon.submit_exit(exit).await;
@@ -360,7 +360,7 @@ fn split<K: Copy + PartialEq>(all: &[K], failures: &Refused, note: impl Fn(K, &s
         }
     }
     if let Some(first) = failures.first() {
-        tracing::warn!(count = refused.len(), reason = %first.message, "a beacon node refused the object");
+        tracing::warn!(count = refused.len(), reason = %first.message, "a beacon node rejected the submission");
     }
     let accepted: Vec<_> = all.iter().filter(|object| !refused.contains(object)).copied().collect();
     let answers = [(accepted, Ok(())), (refused, Err(SubmitError::Refused))];

@@ -84,7 +84,7 @@ impl Newcomer {
                     return search;
                 }
                 Err(error) => {
-                    tracing::error!(%error, "another copy is listened for under the own name alone");
+                    tracing::error!(%error, "duplicate instance check: cannot start a temporary peer, listening under this node's peer id only");
                 }
             }
         }
@@ -242,10 +242,10 @@ impl Search<'_> {
         let forks = ForkLifecycle::new(Arc::clone(&context.clock.rules().network), context.clock.slot());
         let topics = Subscriptions::now(&forks.watch()).topics(&context.directory.load());
         if let Err(error) = self.network.subscribe(topics.keys().copied().collect::<Vec<_>>()).await {
-            tracing::error!(%error, "another copy of this operator is not listened for");
+            tracing::error!(%error, "duplicate instance check: cannot subscribe to topics");
         }
         if let Err(error) = self.network.set_load(topics).await {
-            tracing::debug!(%error, "the stranger's topics are not weighed");
+            tracing::debug!(%error, "duplicate instance check: cannot set topic weights");
         }
     }
 
@@ -255,7 +255,7 @@ impl Search<'_> {
             && let Ok(known) = self.newcomer.context.network.known().await
             && let Err(error) = self.network.meet(known).await
         {
-            tracing::debug!(%error, "the known peers are not given to the search");
+            tracing::debug!(%error, "duplicate instance check: cannot pass known peers to the temporary peer");
         }
     }
 
@@ -266,7 +266,7 @@ impl Search<'_> {
             && let Ok(known) = self.network.known().await
             && let Err(error) = context.network.meet(known).await
         {
-            tracing::debug!(%error, "the peers that were found are not taken over");
+            tracing::debug!(%error, "duplicate instance check: cannot import the peers that were found");
         }
         context.identity.voice().appear(Presence::Silent);
     }

@@ -101,7 +101,7 @@ impl Probe {
         match network.publish(topic, bytes).await {
             Ok(_) | Err(PublishError::Duplicate) => true,
             Err(error) => {
-                tracing::debug!(slot = %self.slot, %committee, %error, kind = ?self.kind, "not asked or answered");
+                tracing::debug!(slot = %self.slot, %committee, %error, kind = ?self.kind, "duplicate instance probe not published");
                 false
             }
         }

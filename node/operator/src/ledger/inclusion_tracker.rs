@@ -51,7 +51,9 @@ impl Blocks for BeaconNodes {
     async fn block(&self, root: Root) -> Option<Block> {
         let votes = self.block_votes(root).await;
         votes
-            .inspect_err(|error| tracing::debug!(%root, %error, "a block is not looked at"))
+            .inspect_err(
+                |error| tracing::debug!(%root, %error, "cannot fetch a block for the inclusion check"),
+            )
             .ok()
             .map(Block::from)
     }
@@ -315,7 +317,7 @@ fn mark_lost(record: &mut DutyRecord) -> bool {
 fn tell_lost(record: &DutyRecord) {
     tracing::error!(
         slot = %record.slot, validator = %record.public_key, index = %record.validator_index,
-        "a proposal was lost: the block was handed in and the chain went on without it; `capstan duty` shows when, then look at the relay and the beacon node"
+        "proposal lost: the block was submitted but is not in the canonical chain; `capstan duty` shows the timing, then check the relay and the beacon node"
     );
 }
 

@@ -175,11 +175,11 @@ async fn write(ledger: &Ledger, log: &impl Log, waiting: &Waiting) -> bool {
                 return true;
             }
             Ok(Err(error @ (LogError::Encode(_) | LogError::Decode { .. }))) => {
-                tracing::error!(%error, "duties are missing from the journal: this is a defect, please report it with the log");
+                tracing::error!(%error, "duties are missing from the journal: this is a bug, please report it with the log");
                 waiting.leave_out(batch.len());
             }
             Err(error) if error.is_panic() => {
-                tracing::error!(%error, "duties are missing from the journal: this is a defect, please report it with the log");
+                tracing::error!(%error, "duties are missing from the journal: this is a bug, please report it with the log");
                 waiting.leave_out(batch.len());
             }
             Err(_) => return false,

@@ -218,10 +218,11 @@ impl Judge {
             for duty in undecided.flat_map(|(_, duties)| duties) {
                 let Some(role) = DutyRole::of(duty.role) else { continue };
                 let why = if done.contains(&(duty.validator_index, role)) {
-                    let detail = "the chain has it, but the committee's decision did not reach this node";
+                    let detail = "the duty is on chain, but the committee's decision did not reach this node";
                     Why::new(Outcome::Missed, "decision_not_heard", detail)
                 } else {
-                    let detail = "no decision was heard, and no block of the next two slots has it";
+                    let detail =
+                        "no decision was received, and the duty is not in the blocks of the next two slots";
                     Why::new(Outcome::Excused, FailureReason::NotDecided.name(), detail)
                 };
                 self.end(sheet.slot, Some(duty.validator_index), role, Err(why));

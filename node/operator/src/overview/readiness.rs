@@ -8,8 +8,7 @@ use crate::safety::quorum_watch::Shortage;
 const NAMED: usize = 3;
 
 /// Why a connected node still does no duties after its search.
-const IN_VAIN: &str = "it is not sure that no other copy of this operator is at work, and until then no duties are done: none of \
-    the connected nodes passes on what the committees of this operator say";
+const IN_VAIN: &str = "duplicate instance check is inconclusive, so duties are paused: no connected peer relays messages from this operator's committees";
 
 impl Status {
     /// What keeps the node from its duties, with so many peers connected. Empty if nothing does.
@@ -19,19 +18,19 @@ impl Status {
         why.extend(self.unknown());
         if let Some(open) = self.observation.filter(|open| open.watched > 0) {
             why.push(format!(
-                "{} validators are under observation (safety.doppelganger) and sign nothing slashable yet; {} of them show life elsewhere or \
-                 through their committee",
+                "{} validators are in the doppelganger check (safety.doppelganger) and sign nothing slashable yet; {} of them are live, \
+                 elsewhere or through their committee",
                 open.watched, open.alive
             ));
             if open.is_unanswered {
-                why.push(format!("no beacon node tells which validators show life: {LIVENESS_FLAGS}"));
+                why.push(format!("no beacon node reports validator liveness: {LIVENESS_FLAGS}"));
             }
         }
         why.extend(
             self.clock.obstacle().or_else(|| self.behind_the_chain()).or_else(|| self.behind_the_committee()),
         );
         why.extend(self.silent_until.map(|slot| {
-            format!("silent until slot {slot}: this operator has spoken in it under a clock that was ahead; check that time synchronisation runs, and wait")
+            format!("silent until slot {slot}: this operator already sent messages for that slot while its clock was ahead; check that time synchronisation runs, and wait")
         }));
         why.extend(self.registry_age.problem());
         why.extend(self.lag.problem());
@@ -39,7 +38,7 @@ impl Status {
         let peers = self.searching.map_or(peers, |heard| peers.max(heard));
         // Peers are sought by subnet. A node without validators is on none, and needs no peers.
         if self.own_validators > 0 && peers == 0 {
-            why.push("no other operator's node is connected: check this machine's network, that a bootnode answers, and that the ports of [p2p] are open to the outside".to_owned());
+            why.push("no other operator's node is connected: check this machine's network, that a bootnode answers, and that the [p2p] ports are open to the internet".to_owned());
         }
         if self.own_validators > 0 && peers > 0 && self.searches_in_vain && self.silent_until.is_none() {
             why.push(IN_VAIN.to_owned());
@@ -57,16 +56,16 @@ impl Status {
             let (failed, judged) = (self.results.failed_elsewhere, self.results.judged);
             let missing: Vec<_> = self.results.missing.iter().map(ToString::to_string).collect();
             let whom = if missing.is_empty() {
-                "`capstan duty` tells who was late".to_owned()
+                "`capstan duty` shows who was late".to_owned()
             } else {
                 format!("contact operators {}", missing.join(", "))
             };
-            notes.push(format!("other operators hold up duties: {failed} of the last {judged} votes failed or were late, most often for {reason}; {whom}"));
+            notes.push(format!("other operators hold up duties: {failed} of the last {judged} attestations failed or were late, most often for {reason}; {whom}"));
         }
         if self.open_sources > 0 {
             let count = self.open_sources;
             notes.push(format!(
-                "justified epoch not known: until the synced beacon nodes answer finality_checkpoints and agree, {count} new shares vote only on a chain that justifies"
+                "justified epoch not known: until the synced beacon nodes answer finality_checkpoints and agree, {count} new shares attest only while the chain is justifying epochs"
             ));
         }
         if let (Some(failure), 0) = (&self.validators_failure, self.unknown_validators) {
@@ -86,7 +85,7 @@ impl Status {
 
     fn behind_the_chain(&self) -> Option<String> {
         self.chain_ahead.map(|slot| {
-            format!("this machine's clock is behind the chain, which has a block of slot {slot}: check that time synchronisation runs")
+            format!("this machine's clock is behind the chain, which has a block at slot {slot}: check that time synchronisation runs")
         })
     }
 
@@ -100,26 +99,27 @@ impl Status {
         let mut why = Vec::new();
         if self.stopped_shares > 0 || self.history_failure.is_some() {
             let cause = self.history_failure.as_deref().unwrap_or("see the log");
-            why.push(format!("the signing history could not be written ({cause}): mend the disk, and signing resumes by itself"));
+            why.push(format!("the slashing protection database could not be written ({cause}): fix the disk, and signing resumes automatically"));
         }
         if let count @ 1.. = self.waiting_shares {
             why.push(format!(
-                "{count} shares wait to be armed: this machine's clock and the beacon nodes disagree about the time; check that both are synced"
+                "{count} shares are waiting to be activated: this machine's clock and the beacon nodes disagree about the time; check that both are synced"
             ));
         }
         if (1..=self.open_sources).contains(&self.blocked_shares) {
             why.push(format!(
-                "justified epoch not known: {} shares cannot vote on this chain until the synced beacon nodes answer finality_checkpoints and agree; the log names the node",
+                "justified epoch not known: {} shares cannot attest on this chain until the synced beacon nodes answer finality_checkpoints and agree; the log names the node",
                 self.blocked_shares
             ));
         } else if let count @ 1.. = self.blocked_shares {
             why.push(format!(
-                "the signing history is ahead of the chain: {count} shares have a source or target mark that the chain's votes do not reach; \
-                 check that the beacon node follows the right chain, then see \"Marks ahead of the chain\" in GUARDS.md"
+                "slashing protection watermarks are ahead of the chain: {count} shares have a source or target watermark above the \
+                 chain's current attestations; check that the beacon node follows the right chain, then see \"Watermarks ahead of the \
+                 chain\" in SLASHING-PROTECTION.md"
             ));
         }
         if self.sits_out {
-            why.push("the shares were armed anew and vote from the next epoch on, in case they have voted elsewhere in this one: wait".to_owned());
+            why.push("the shares were reactivated and attest from the next epoch, in case they already attested elsewhere in this epoch: wait".to_owned());
         }
         why
     }
@@ -127,14 +127,14 @@ impl Status {
     fn unknown(&self) -> Option<String> {
         if let (count @ 1.., Some(failure)) = (self.unknown_validators, &self.validators_failure) {
             return Some(format!(
-                "{count} validators cannot be looked up, so their duties are not known: check the beacon node and any gateway before it ({failure})"
+                "{count} validators cannot be looked up, so their duties are not known: check the beacon node and any gateway in front of it ({failure})"
             ));
         }
         if !self.duties_known {
             return Some("the duties of this epoch are not known yet".to_owned());
         }
         self.unknown_duties
-            .map(|kind| format!("the {kind} duties are not known: no beacon node gives them; see the log"))
+            .map(|kind| format!("the {kind} duties are not known: no beacon node returns them; see the log"))
     }
 
     fn failing(&self) -> Option<String> {
@@ -142,10 +142,10 @@ impl Status {
         let advice = if reason.is_own() {
             format!("{} {}", reason.meaning(), reason.advice())
         } else {
-            "This node was slow: check its processor, the disk of its signing history, and its signer if it has one.".to_owned()
+            "This node was slow: check its CPU, the disk of its slashing protection database, and its remote signer if it has one.".to_owned()
         };
         Some(format!(
-            "duties fail at this node: {failed} of the last {judged} votes failed or were late, most often for {reason}. {advice}"
+            "duties fail at this node: {failed} of the last {judged} attestations failed or were late, most often for {reason}. {advice}"
         ))
     }
 }
@@ -173,18 +173,21 @@ mod tests {
             |reason| Results { judged: 8, failed_here: 4, reason: Some(reason), ..Results::default() };
         let refused = Some("405 Method Not Allowed".to_owned());
         for (status, words) in [
-            (Status { results: failing(FailureReason::OwnValueRefused), ..ready() }, "4 of the last 8 votes"),
+            (
+                Status { results: failing(FailureReason::OwnValueRefused), ..ready() },
+                "4 of the last 8 attestations",
+            ),
             (Status { results: failing(FailureReason::NotDecided), ..ready() }, "was slow"),
             (
                 Status { lag: Lag { millis: 900, is_strained: true, is_starved: true }, ..ready() },
-                "waits 900 ms",
+                "wait 900 ms",
             ),
             (Status { unknown_validators: 2, validators_failure: refused, ..ready() }, "405"),
             (Status { unknown_duties: Some("proposer"), ..ready() }, "proposer duties are not known"),
             (Status { blocked_shares: 2, ..ready() }, "ahead of the chain"),
             (Status { blocked_shares: 2, open_sources: 2, ..ready() }, "justified epoch not known"),
-            (Status { sits_out: true, ..ready() }, "vote from the next epoch on"),
-            (Status { waiting_shares: 1, ..ready() }, "wait to be armed"),
+            (Status { sits_out: true, ..ready() }, "attest from the next epoch"),
+            (Status { waiting_shares: 1, ..ready() }, "waiting to be activated"),
             (Status { history_failure: Some("No space left".to_owned()), ..ready() }, "No space left"),
             (Status { chain_ahead: Some(Slot(78)), ..ready() }, "behind the chain"),
             (Status { committee_ahead: Some(Slot(78)), ..ready() }, "behind the other operators"),

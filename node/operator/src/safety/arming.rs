@@ -87,7 +87,7 @@ impl Armory {
                 if let Some(error) = failure.as_ref().filter(|_| !is_told) {
                     tracing::warn!(
                         shares,
-                        "justified epoch not known, so new shares vote only on a chain that justifies: {error}"
+                        "justified epoch not known, so new shares attest only while the chain is justifying epochs: {error}"
                     );
                 }
                 is_told = failure.is_some();
@@ -100,7 +100,9 @@ impl Armory {
                 let armory = Arc::clone(&self);
                 match tokio::task::spawn_blocking(move || armory.look()).await {
                     Ok(Err(error)) if !error.may_pass() => return error,
-                    Ok(Err(error)) => tracing::debug!(%error, "the signing history still fails"),
+                    Ok(Err(error)) => {
+                        tracing::debug!(%error, "the slashing protection database is still failing")
+                    }
                     Ok(Ok(())) | Err(_) => {}
                 }
                 tokio::time::sleep(slot).await;
@@ -223,7 +225,7 @@ impl Armer for Armory {
             self.for_writing().arm_encrypted(encrypted, how)?;
         }
         if let (Err(doubt), shares @ 1..) = (now, self.vault.open_floors(Certainty::OpenTime)) {
-            tracing::warn!(shares, "shares wait to be armed: {doubt}");
+            tracing::warn!(shares, "shares are waiting to be activated: {doubt}");
         }
         Ok(())
     }
@@ -245,7 +247,7 @@ impl Armer for Armory {
         for (exit, answer) in exits.iter().zip(self.for_writing().put_exits(&exits)?) {
             match answer {
                 Ok(is_new) if is_new => {
-                    tracing::info!(validator = %exit.validator, slot = %exit.slot, "the owner asks for a voluntary exit");
+                    tracing::info!(validator = %exit.validator, slot = %exit.slot, "the owner requested a voluntary exit");
                 }
                 Ok(_) => {}
                 // The blocks must not wait for that.

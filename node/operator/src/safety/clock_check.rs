@@ -25,28 +25,27 @@ pub(crate) const REACH_EPOCHS: u64 = 2;
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub(crate) enum ClockDoubt {
     #[error(
-        "no beacon node has told yet which block is its newest, so this machine's clock cannot be compared with the chain: see that a \
-         beacon node answers"
+        "cannot check this machine's clock: no beacon node has reported its head block yet; check that a beacon node is reachable"
     )]
     NoWitness,
     #[error(
-        "this machine's clock is at slot {now} and the newest block that the beacon nodes know is of slot {block}: either the clock is \
-         ahead (check that time synchronisation runs: chrony, systemd-timesyncd) or the beacon nodes are not in sync yet"
+        "this machine's clock is at slot {now}, but the beacon nodes' newest block is at slot {block}: either the clock is ahead (check \
+         that time synchronisation runs: chrony, systemd-timesyncd) or the beacon nodes are not in sync yet"
     )]
     Ahead { now: Slot, block: Slot },
     #[error(
-        "this machine's clock is at slot {now} and the chain is said to be at slot {said}, more than {TOLERATED_EPOCHS} epochs later: set the clock \
-         (chrony, systemd-timesyncd), or find the beacon node that names a block of the future"
+        "this machine's clock is at slot {now}, but the chain is reported at slot {said}, more than {TOLERATED_EPOCHS} epochs later: set \
+         the clock (chrony, systemd-timesyncd), or find the beacon node that reports a future block"
     )]
     Behind { now: Slot, said: Slot },
     #[error(
         "this machine's clock is {millis} ms ahead of the beacon nodes', more than a slot: check that time synchronisation (chrony, \
-         systemd-timesyncd) runs here and there"
+         systemd-timesyncd) runs on this machine and on the beacon nodes"
     )]
     AheadOfDates { millis: u64 },
     #[error(
-        "this machine's clock is at slot {now}, and only some beacon nodes have a block of slot {said}: set the clock (chrony, \
-         systemd-timesyncd), or take the node that `capstan status` names out of beacon.urls"
+        "this machine's clock is at slot {now}, and only some beacon nodes have a block at slot {said}: set the clock (chrony, \
+         systemd-timesyncd), or remove the node that `capstan status` names from beacon.urls"
     )]
     Disputed { now: Slot, said: Slot },
 }
@@ -185,8 +184,8 @@ pub(crate) fn current_slot(
     if latest > ours.next() {
         tracing::error!(
             clock = %ours, chain = %latest,
-            "this machine's clock is slots behind the chain, which is believed instead: check that time synchronisation (chrony, \
-             systemd-timesyncd) runs"
+            "this machine's clock is several slots behind the chain; using the chain's slot instead: check that time synchronisation \
+             (chrony, systemd-timesyncd) runs"
         );
     }
     Ok(latest)

@@ -80,8 +80,8 @@ impl ClockState {
         let ahead = self.ahead_millis.filter(|_| self.is_off)?;
         let (far, way) = (ahead.unsigned_abs(), if ahead > 0 { "ahead of" } else { "behind" });
         Some(format!(
-            "this machine's clock is {far} ms {way} that of the beacon nodes (give or take {} ms): check that time \
-             synchronisation (chrony, systemd-timesyncd) runs here and there",
+            "this machine's clock is {far} ms {way} that of the beacon nodes (give or take {} ms): check that time synchronisation \
+             (chrony, systemd-timesyncd) runs on this machine and on the beacon nodes",
             self.error_millis
         ))
     }

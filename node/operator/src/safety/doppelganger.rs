@@ -227,7 +227,7 @@ impl Watch {
     /// As [`Doppelganger::saw_quorum`].
     pub(crate) fn saw_quorum(&self, index: ValidatorIndex) {
         if self.rules().is_some_and(|mut rules| rules.saw_quorum(index)) {
-            tracing::info!(validator = %index, "a quorum of its committee is at work: the observation of this validator ends");
+            tracing::info!(validator = %index, "doppelganger check passed: committee quorum is active");
         }
     }
 

@@ -50,26 +50,26 @@ pub enum Awaited {
 impl Awaited {
     const fn advice(self) -> &'static str {
         match self {
-            Self::History => "it is still being read; wait",
+            Self::History => "the registry is still syncing; wait",
             Self::Client => {
-                "the execution client fails or is behind; mend it, or add another one to execution.urls"
+                "the execution client is failing or behind; fix it, or add another one to execution.urls"
             }
-            Self::Storage => "this node cannot store what it reads; see the log",
+            Self::Storage => "this node cannot store registry updates; see the log",
             Self::Tip => {
-                "the execution client's newest blocks are not read; if this lasts, see the log, or add another client to execution.urls"
+                "the execution client's newest blocks are not being read; if this persists, see the log, or add another client to execution.urls"
             }
             Self::Settings => {
-                "the follow distance does not fit into the limit; lower follow_distance in the network file, or raise the limit"
+                "the follow distance exceeds the limit; lower follow_distance in the network file, or raise the limit"
             }
             Self::StalledClient => {
-                "the execution client is stalled, as a beacon node has a newer block; mend it, or add another one to execution.urls"
+                "the execution client is stalled (a beacon node has a newer block); fix it, or add another one to execution.urls"
             }
             Self::Block => {
-                "the chain has no newer block, by the execution client and the beacon nodes alike: it has halted, or they are cut off. Check their \
-                 peers; signing resumes with the next block"
+                "neither the execution client nor the beacon nodes have a newer block: the chain has halted, or they are disconnected \
+                 from it. Check their peers; signing resumes with the next block"
             }
             Self::BlockOrClient => {
-                "the execution client answers and has no newer block; if a beacon node has one, that client is stalled, and if not, signing \
+                "the execution client has no newer block; if a beacon node has one, the execution client is stalled, otherwise signing \
                  resumes with the chain's next block"
             }
         }
@@ -102,12 +102,12 @@ impl RegistryAge {
         let age = match self.seconds {
             _ if !self.is_too_old() => return None,
             Some(seconds) => format!(
-                "the last block that was read of the contract's chain is {seconds} s old, more than {limit} s (safety.registry_max_age_s)"
+                "the registry's last synced block is {seconds} s old, more than {limit} s (safety.registry_max_age_s)"
             ),
-            None => "the contract is not read to its head".to_owned(),
+            None => "the registry is not synced to the chain head".to_owned(),
         };
         Some(format!(
-            "{age}, so no vote and no block is signed, as a validator may have other operators by now: {}",
+            "{age}, so no attestations or blocks are signed, because validators may have moved to other operators: {}",
             self.awaited.advice()
         ))
     }

@@ -81,7 +81,7 @@ impl Guards {
         tracing::warn!(
             %slot, %operator, validator = %ours.pubkey, theirs = %difference, our_fee_recipient = %ours.fee_recipient,
             our_gas_limit = ours.gas_limit, our_timestamp = ours.timestamp,
-            "an operator registers this validator with builders in another way than we do"
+            "builder registration mismatch: an operator signs different values for this validator than this node"
         );
     }
 
@@ -101,7 +101,7 @@ impl Guards {
         tracing::warn!(
             %slot, %operator, %validator, theirs = %difference, our_fee_recipient = %ours.fee_recipient,
             our_gas_limit = ours.target_gas_limit,
-            "an operator signs other proposer preferences than we do: agree on proposals.gas_limit, or wait until it has read the contract"
+            "proposer preferences mismatch with another operator: agree on proposals.gas_limit, or wait until that operator's registry is synced"
         );
     }
 
@@ -139,7 +139,7 @@ impl Guards {
         self.strange_blocks.fetch_add(1, Ordering::Relaxed);
         tracing::error!(
             slot = %block.slot(), validator = %own.public_key, %wanted, %paid,
-            "the beacon node made a block whose fees go to another address than the owner's: it has not heard of the fee recipients \
+            "wrong fee recipient in the beacon node's block: the beacon node did not receive the fee recipients \
              (prepare_beacon_proposer), or overrides them"
         );
         true
@@ -189,7 +189,7 @@ impl Monitors {
         match before.turn(state) {
             Some(Turn::Off) => tracing::error!("{}", state.problem().unwrap_or_default()),
             Some(Turn::Right) => {
-                tracing::info!(ahead_millis = ?state.ahead_millis, "this machine's clock is right again");
+                tracing::info!(ahead_millis = ?state.ahead_millis, "this machine's clock is correct again");
             }
             None => {}
         }
@@ -201,7 +201,9 @@ impl Monitors {
         match (was_too_old, age.is_too_old()) {
             (false, true) => tracing::error!("{}", age.problem().unwrap_or_default()),
             (true, false) => {
-                tracing::info!("the registry is recent again: votes and blocks are signed");
+                tracing::info!(
+                    "the registry is up to date again: signing of attestations and blocks resumes"
+                );
             }
             (true, true) | (false, false) => {}
         }
@@ -252,19 +254,19 @@ impl Monitors {
                 for validator in watch.answer(epoch, &alive) {
                     tracing::warn!(
                         %epoch, %validator,
-                        "the validator showed life while this node did not sign for it: its committee, or a second copy of it; it stays under observation"
+                        "doppelganger check continues: the validator was live while this node did not sign for it, either through its committee or a duplicate instance"
                     );
                 }
                 let open = watch.observation().unwrap_or_default();
-                tracing::info!(%epoch, asked = validators.len(), still_watched = open.watched, "validators under observation");
+                tracing::info!(%epoch, asked = validators.len(), still_watched = open.watched, "doppelganger check in progress");
             }
             Ok(Err(error)) => {
                 watch.nobody_answers();
-                tracing::warn!(%epoch, %error, "no beacon node says which validators were live: {LIVENESS_FLAGS}");
+                tracing::warn!(%epoch, %error, "doppelganger check: no beacon node reports validator liveness; {LIVENESS_FLAGS}");
             }
             Err(_) => {
                 watch.nobody_answers();
-                tracing::warn!(%epoch, "no beacon node said in time which validators were live");
+                tracing::warn!(%epoch, "doppelganger check: the liveness query timed out on all beacon nodes");
             }
         }
     }

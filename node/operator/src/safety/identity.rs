@@ -63,16 +63,16 @@ pub struct Identity {
 #[derive(Debug, thiserror::Error)]
 pub enum SignError {
     /// The RSA library refused.
-    #[error("the operator key does not sign: {0}")]
+    #[error("signing with the operator key failed: {0}")]
     Rsa(#[from] RsaError),
     /// The remote signer is down, or refused.
     #[error(transparent)]
     Remote(Box<dyn std::error::Error + Send + Sync>),
     /// A signature of another length than the network's.
-    #[error("the operator key makes signatures that the network does not carry")]
+    #[error("the operator key's signatures have the wrong length for the SSV network")]
     Length,
     /// Another live copy of this operator was heard: this one says nothing more.
-    #[error("another live copy of this operator is at work: this one says nothing more")]
+    #[error("duplicate instance of this operator detected: this node sends no more messages")]
     SecondCopy,
 }
 

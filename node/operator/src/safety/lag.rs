@@ -52,7 +52,7 @@ impl Lag {
     pub fn problem(&self) -> Option<String> {
         let millis = self.millis;
         self.is_starved.then(|| {
-            format!("this machine is overloaded: work waits {millis} ms for the processor; give the node more processor, or stop what runs beside it")
+            format!("this machine is overloaded: tasks wait {millis} ms for the CPU; give the node more CPU, or stop other workloads")
         })
     }
 }
@@ -73,7 +73,7 @@ pub(crate) async fn measure(guards: Arc<Guards>, pool: CryptoPool, journal: Jour
         journal.hold_back(lag.is_strained);
         match (guards.set_lag(lag).is_starved, lag.problem()) {
             (false, Some(problem)) => tracing::error!("{problem}"),
-            (true, None) => tracing::info!(lag_millis = lag.millis, "this machine keeps up again"),
+            (true, None) => tracing::info!(lag_millis = lag.millis, "this machine is no longer overloaded"),
             (true, Some(_)) | (false, None) => {}
         }
     }
@@ -89,6 +89,6 @@ mod tests {
         assert_eq!(lag(&[2; SAMPLES]), Lag { millis: 2, is_strained: false, is_starved: false });
         assert!(lag(&[200; SAMPLES]).is_strained && lag(&[200; SAMPLES]).problem().is_none());
         assert!(!lag(&[600_000]).is_starved);
-        assert!(lag(&[600; SAMPLES]).problem().unwrap().contains("waits 600 ms"));
+        assert!(lag(&[600; SAMPLES]).problem().unwrap().contains("wait 600 ms"));
     }
 }

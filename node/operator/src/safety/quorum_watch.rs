@@ -48,7 +48,7 @@ impl fmt::Display for Shortage {
         let silent: Vec<_> = self.silent.iter().map(ToString::to_string).collect();
         write!(
             f,
-            "committee {} ({} validators) has no quorum: nothing was heard of operators {} since slot {}",
+            "committee {} ({} validators) has no quorum: no messages from operators {} since slot {}",
             self.committee,
             self.validators,
             silent.join(", "),

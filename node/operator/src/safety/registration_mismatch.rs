@@ -70,7 +70,7 @@ impl fmt::Display for Difference {
         let parts = [
             self.fee_recipient.map(|theirs| format!("fee recipient {theirs}")),
             self.gas_limit.map(|theirs| format!("gas limit {theirs}")),
-            self.timestamp.map(|theirs| format!("time {theirs}")),
+            self.timestamp.map(|theirs| format!("timestamp {theirs}")),
         ];
         let parts: Vec<_> = parts.into_iter().flatten().collect();
         if parts.is_empty() { f.write_str("something else") } else { f.write_str(&parts.join(" and ")) }

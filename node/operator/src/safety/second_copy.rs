@@ -58,10 +58,10 @@ impl fmt::Display for SecondCopy {
         let Self { operator, slot, role, from } = self;
         write!(
             f,
-            "another live copy of operator {operator} is at work: peer {from} brought a message for slot {slot} ({role:?}) that is signed \
-             with this operator's key and was not made by this node. Two copies get validators slashed, so this one stops. Find and stop \
-             the other one (an old machine, a second container, a restored backup), then start this node again; if there is none, \
-             somebody has the operator key: exit or move the validators"
+            "duplicate instance of operator {operator} detected: peer {from} relayed a message for slot {slot} ({role:?}) that is signed \
+             with this operator's key but was not sent by this node. Two instances can get validators slashed, so this node is stopping. \
+             Find and stop the other one (an old machine, a second container, a restored backup), then start this node again; if there \
+             is none, the operator key is compromised: exit or move the validators"
         )
     }
 }

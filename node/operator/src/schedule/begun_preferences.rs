@@ -24,7 +24,7 @@ impl BegunPreferences {
         let mut slot = now.next();
         while slot < end {
             let records = log.of_slot(slot).unwrap_or_else(|error| {
-                tracing::warn!(%slot, %error, "preferences may be sent to builders twice");
+                tracing::warn!(%slot, %error, "cannot read the journal: proposer preferences may be sent to builders twice");
                 Vec::new()
             });
             let preferences = records.iter().filter(|record| record.role == DutyRole::ProposerPreferences);

@@ -78,7 +78,7 @@ impl FeeRecipientChanges {
                 Err(TryRecvError::Lagged(lost)) => {
                     tracing::warn!(
                         lost,
-                        "new fee recipients came faster than they could be taken on: builders are told in the validators' next turns"
+                        "fee recipient changes arrived faster than they could be processed: builders get them with the validators' next registrations"
                     );
                 }
                 Err(TryRecvError::Empty | TryRecvError::Closed) => return,

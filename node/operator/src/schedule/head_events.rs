@@ -30,7 +30,7 @@ impl HeadEvents {
                     }
                     let now = self.clock.slot();
                     if is_of_the_future(head.slot, now) {
-                        tracing::warn!(slot = %head.slot, %now, node = ?event.node, "a beacon node announced a head from the future: its clock or ours is wrong");
+                        tracing::warn!(slot = %head.slot, %now, node = ?event.node, "a beacon node announced a head from the future: its clock or this machine's is wrong");
                         continue;
                     }
                     let seen = SeenHead {
@@ -50,12 +50,12 @@ impl HeadEvents {
                     let stale =
                         self.duty_cache.mark_stale(self.clock.rules().network.epoch_of(head.slot), &head);
                     if !stale.is_empty() {
-                        tracing::info!(epochs = ?stale, "a reorg changed the duties of an epoch; asking for them again");
+                        tracing::info!(epochs = ?stale, "a reorg changed an epoch's duties; fetching them again");
                         self.bell.notify_one();
                     }
                 }
                 EventKind::Reorg(reorg) => {
-                    tracing::info!(slot = %reorg.slot, depth = reorg.depth, "the chain reorganised");
+                    tracing::info!(slot = %reorg.slot, depth = reorg.depth, "chain reorg");
                 }
                 EventKind::Finalized(finalized) => tracing::info!(epoch = %finalized.epoch, "finalized"),
             }

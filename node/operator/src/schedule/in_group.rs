@@ -95,7 +95,7 @@ impl Schedule {
         // First the claim: a holder that was replaced while it was frozen need not leave the network.
         let mut claimed = claim_next().await?;
         tracing::info!(
-            "searching for a copy of this operator outside the standby group before taking on duties"
+            "checking for a duplicate instance of this operator outside the standby group before starting duties"
         );
         let voice = self.context.identity.voice();
         let (mut search, mut silent) = (newcomer.search().await, None);

@@ -79,13 +79,13 @@ impl fmt::Display for Unusable {
             Self::Share(fault @ (ShareFault::Unproven | ShareFault::RegisteredTwice)) => fault.fmt(f),
             Self::Share(fault) => write!(
                 f,
-                "{fault}; the owner must remove the validator and register it again with a new split of its key"
+                "{fault}; the owner must remove the validator and register it again with new key shares"
             ),
             Self::Keys => f.write_str(
-                "the registration names a share key that is none; the owner must remove the validator and register it again with a new split of its key",
+                "the registration contains an invalid share public key; the owner must remove the validator and register it again with new key shares",
             ),
             Self::Stopped => f.write_str(
-                "the signing history could not be written, so the share stopped; mend the disk (see the log), and it signs again by itself",
+                "the slashing protection database could not be written, so the share stopped signing; fix the disk (see the log), and signing resumes automatically",
             ),
         }
     }
@@ -163,16 +163,16 @@ impl fmt::Display for Cause {
                 f.write_str("its cluster is liquidated; the owner must reactivate it with a deposit")
             }
             Self::NotAsked => f.write_str(
-                "the beacon nodes have not told about it: it may be active, and gets no duties here; if that lasts, `capstan status` has their answer",
+                "the beacon nodes have not reported its status: it may be active, but gets no duties here; if this persists, `capstan status` shows their response",
             ),
             Self::UnknownToTheChain => f.write_str("the beacon chain does not know it: no deposit was seen"),
-            Self::Pending(None) => f.write_str("it waits for its activation on the beacon chain"),
+            Self::Pending(None) => f.write_str("it is waiting for activation on the beacon chain"),
             Self::Pending(Some(epoch)) => write!(f, "the beacon chain activates it in epoch {epoch}"),
             Self::UnknownStatus => {
-                f.write_str("the beacon nodes call its status by a word that this version does not know")
+                f.write_str("the beacon nodes report a validator status that this version does not know")
             }
-            Self::LeavesIn(epoch) => write!(f, "it leaves in epoch {epoch} and has duties until then"),
-            Self::Left { slashed: false } => f.write_str("it has left the beacon chain"),
+            Self::LeavesIn(epoch) => write!(f, "it exits in epoch {epoch} and has duties until then"),
+            Self::Left { slashed: false } => f.write_str("it has exited the beacon chain"),
             Self::Left { slashed: true } => f.write_str("it was slashed"),
             Self::Removed => f.write_str("its owner removed it from its operators"),
             Self::OperatorRemoved => f.write_str("this operator was removed from the contract"),
@@ -205,11 +205,13 @@ impl Assigned {
             format!("it was slashed, and {}", self.cause)
         } else if let (Cause::Active | Cause::LeavesIn(_), Some(is_alive)) = (self.cause, self.observed) {
             let life = if is_alive {
-                "; it shows life, so its key may run elsewhere: find that copy and stop it"
+                "; it is live, so its key may be in use elsewhere: find that instance and stop it"
             } else {
                 ""
             };
-            format!("it is under observation (safety.doppelganger) and signs no votes and blocks here{life}")
+            format!(
+                "it is in the doppelganger check (safety.doppelganger) and signs no attestations or blocks here{life}"
+            )
         } else {
             self.cause.to_string()
         }
@@ -336,7 +338,7 @@ fn tell_slashings(slashed: &[&Assigned]) {
     for one in slashed.iter().take(TOLD_BY_NAME) {
         tracing::error!(
             validator = %one.public_key, index = one.index.map(ValidatorIndex::get), committee = %one.committee,
-            "a validator was slashed: its key may sign elsewhere too, and so may the owner's other keys; tell the owner and the committee now"
+            "a validator was slashed: its key and the owner's other keys may also be signing elsewhere; notify the owner and the committee now"
         );
     }
     let unnamed = slashed.len().saturating_sub(TOLD_BY_NAME);
@@ -356,7 +358,7 @@ fn tell(news: &[Assigned]) {
         let (validator, state) = (one.public_key, one.cause.condition().name());
         match one.cause.condition() {
             Condition::ShareUnusable | Condition::Liquidated => {
-                tracing::warn!(%validator, state, because = %one.cause, "a validator has no duties here");
+                tracing::warn!(%validator, state, because = %one.cause, "a validator has no duties on this node");
             }
             Condition::Ready | Condition::NotYetActive | Condition::Exiting | Condition::Removed => {
                 tracing::info!(%validator, state, because = %one.cause, "a validator of this operator changed");

@@ -174,7 +174,7 @@ impl DutyFetcher {
             };
             match done {
                 Err(error) if is_round => {
-                    tracing::warn!(?page, %error, "duties could not be updated; asking again");
+                    tracing::warn!(?page, %error, "duties could not be updated; retrying");
                     has_failed = true;
                 }
                 Ok(()) if matches!(page, Page::Attesters | Page::SyncCommittees) => {
@@ -298,7 +298,7 @@ impl DutyFetcher {
         for epoch in self.gloas_epochs(now) {
             match self.payload_page(epoch).await {
                 Err(error) if !self.clock.rules().beacon.fork_at(now).is_gloas() => {
-                    tracing::debug!(%epoch, %error, "who votes on payloads is not known yet");
+                    tracing::debug!(%epoch, %error, "payload attestation duties are not known yet");
                 }
                 done => done?,
             }
@@ -358,7 +358,7 @@ impl DutyFetcher {
             return Ok(());
         }
         if is_known {
-            tracing::warn!(%epoch, "the beacon node gave no attester duty for an active validator; asking again");
+            tracing::warn!(%epoch, "the beacon node returned no attester duty for an active validator; retrying");
         }
         let indices: Vec<_> = asked.iter().copied().collect();
         let duties = self.beacon.attester_duties(epoch, &indices).await?;
@@ -386,7 +386,7 @@ impl DutyFetcher {
 fn unless_final(told: Result<(), BeaconError>) -> Result<(), BeaconError> {
     match told {
         Err(error) if error.is_final() => {
-            tracing::warn!(%error, "the beacon nodes refuse to prepare for duties; telling them again in the next epoch");
+            tracing::warn!(%error, "the beacon nodes rejected the duty preparation requests; retrying in the next epoch");
             Ok(())
         }
         told => told,

@@ -95,7 +95,7 @@ impl Exits {
                 Err(RecvError::Lagged(lost)) => {
                     tracing::warn!(
                         lost,
-                        "exit requests came faster than they could be counted: messages for foreign ones will not be accepted"
+                        "exit requests arrived faster than they could be processed: exit messages for other operators' validators will not be accepted"
                     );
                     self.take_up(Vault::pending_exits).await;
                 }
@@ -221,7 +221,7 @@ impl Exits {
         }
         let exits = Arc::clone(self);
         if let Ok(Err(error)) = tokio::task::spawn_blocking(move || exits.vault.end_exits(&batch)).await {
-            tracing::error!(%error, "finished exits could not be removed from the history; they are removed at the next start");
+            tracing::error!(%error, "finished exits could not be removed from the slashing protection database; they are removed at the next start");
         }
     }
 

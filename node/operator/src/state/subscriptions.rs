@@ -53,7 +53,7 @@ impl Subscriptions {
             let subnets = directory.subnets(*fork);
             let places = MAX_TOPICS.saturating_sub(topics.len());
             if subnets.len() > places {
-                tracing::warn!(%fork, left_out = subnets.len().saturating_sub(places), "more topics than one announcement may carry");
+                tracing::warn!(%fork, left_out = subnets.len().saturating_sub(places), "too many topics for one subscription announcement");
             }
             topics.extend(
                 subnets.into_iter().take(places).map(|subnet| (Topic { fork: *fork, subnet }, Vec::new())),

@@ -105,7 +105,7 @@ impl Surveyor {
                 let text = std::str::from_utf8(&row.public_text).ok();
                 let key = text.and_then(|text| OperatorPublicKey::from_base64(text).ok());
                 if key.is_none() {
-                    tracing::debug!(operator = %id, "the operator is registered with something that is no key");
+                    tracing::debug!(operator = %id, "the operator is registered with an invalid public key");
                 }
                 self.operator_keys.insert(*id, (row.public_text.clone(), key));
                 is_changed = true;

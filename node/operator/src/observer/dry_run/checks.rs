@@ -159,7 +159,7 @@ impl Judge {
     fn covers(&self, sheet: &Sheet, validator: &PublicKeyBytes) -> Ending {
         let rules = self.node.clock.rules();
         if !has_waited(&sheet.directory, rules, validator, rules.network.epoch_of(sheet.slot)) {
-            let detail = "it was registered or reactivated in this epoch or the last, and may have had other operators";
+            let detail = "the validator was registered or reactivated in this or the previous epoch, and may have had other operators";
             return Err(Why::new(Outcome::Excused, "waiting_period", detail));
         }
         if !self.node.freshness.covers_validator(sheet.slot, validator) {

@@ -152,6 +152,8 @@ fn a_validator_under_observation_is_not_said_to_sign() {
     let one = survey(&directory(), &statuses, &HashSet::new())[0];
     let because = |observed| Assigned { observed, ..one }.because();
     assert!(because(None).contains("can sign"));
-    assert!(because(Some(false)).contains("signs no votes") && !because(Some(false)).contains("elsewhere"));
-    assert!(because(Some(true)).contains("may run elsewhere"));
+    assert!(
+        because(Some(false)).contains("signs no attestations") && !because(Some(false)).contains("elsewhere")
+    );
+    assert!(because(Some(true)).contains("may be in use elsewhere"));
 }

@@ -52,7 +52,7 @@ impl DutyFetcher {
                 && is_round
                 && !now.is_quiet
             {
-                tracing::warn!(%error, "some validators could not be looked up; asking again");
+                tracing::warn!(%error, "some validators could not be looked up; retrying");
                 has_failed = true;
             }
             due.strangers.notify_one();
@@ -84,7 +84,7 @@ impl DutyFetcher {
             if let Err(error) = self.ask_for_strangers(&mut strangers, due).await
                 && now.is_quiet
             {
-                tracing::warn!(%error, "some validators could not be looked up; asking again");
+                tracing::warn!(%error, "some validators could not be looked up; retrying");
             }
         }
     }
@@ -122,7 +122,7 @@ impl DutyFetcher {
             due.seats.notified().await;
             if let Err(error) = self.ask_for_seats(&mut seats).await {
                 // Our own are asked for apart, and their failure is a warning.
-                tracing::debug!(%error, "the sync committee seats of other validators are not known yet");
+                tracing::debug!(%error, "the sync committee positions of other validators are not known yet");
             }
         }
     }
