@@ -54,7 +54,7 @@ impl Subscriber {
             Err(EventsError::ForeignCursor(_)) => {
                 tracing::warn!(
                     subscriber = self.name,
-                    "`start` is not a cursor of this log: beginning with the oldest event"
+                    "`start` is not a cursor of this event log: starting from the oldest event"
                 );
                 log.locate(Start::Oldest)
             }
@@ -106,11 +106,11 @@ struct Progress {
 pub struct EventsStatus {
     /// The log.
     pub log: LogStatus,
-    /// The subscribers of the configuration.
+    /// The configured subscribers.
     pub subscribers: Vec<SubscriberStatus>,
 }
 
-/// How delivery to one subscriber stands.
+/// The delivery status of one subscriber.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct SubscriberStatus {
     /// Its name in the configuration.
@@ -121,7 +121,7 @@ pub struct SubscriberStatus {
     pub backlog: u64,
     /// Events that it refused, and that can be sent again.
     pub dead_letters: u64,
-    /// Events that expired before their turn, and dead letters that made room for newer ones.
+    /// Events that expired before delivery, and dead letters that were evicted by newer ones.
     pub left_out: u64,
     /// Why the last attempt failed; null if it did not.
     pub problem: Option<String>,

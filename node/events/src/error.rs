@@ -11,11 +11,11 @@ pub enum EventsError {
     #[error(transparent)]
     Store(#[from] StoreError),
     /// A row is not laid out as this version expects.
-    #[error("a row of the event log is not readable: {0}")]
+    #[error("unreadable row in the event log: {0}")]
     Row(#[from] serde_json::Error),
     /// The cursor was not issued by this log.
     #[error(
-        "cursor {0} is from another node, or this node's journal was replaced: read again without a cursor and skip the ids that you know"
+        "cursor {0} is from another node, or this node's journal was replaced: read again without a cursor and skip the event ids that you have already seen"
     )]
     ForeignCursor(Cursor),
     /// No subscriber has this name.

@@ -17,7 +17,7 @@ pub struct Event {
     /// The version of CloudEvents.
     #[schemars(extend("const" = "1.0"))]
     pub specversion: String,
-    /// Identifies the event across restarts, and across the nodes that saw the same.
+    /// Identifies the event across restarts, and across nodes that saw the same event.
     pub id: String,
     /// `urn:ssv:` and the name of the network.
     pub source: String,
@@ -32,7 +32,7 @@ pub struct Event {
     pub datacontenttype: String,
     /// Where to continue in this node's log after this event.
     pub cursor: Cursor,
-    /// False while a reorganisation can revert it, and after one did. As of the moment of reading.
+    /// False while a reorg can revert the event, and after one did. Evaluated when the event is read.
     #[serde(rename = "final")]
     pub is_final: bool,
     /// The details; each type has its schema.

@@ -39,7 +39,7 @@ facts! {
     "operator.fee_declared" OperatorFeeDeclared(OperatorFee) "An operator announced a new fee, as it must before an increase."
     "operator.fee_changed" OperatorFeeChanged(OperatorFee) "An operator's new fee took effect."
     "validator.assigned" ValidatorAssigned(Assignment) "A validator was registered with these operators."
-    "validator.refused" ValidatorRefused(Refusal) "The contract took a registration and charges for it, but no operator runs the validator."
+    "validator.refused" ValidatorRefused(Refusal) "The contract accepted a registration and charges for it, but no operator runs the validator."
     "validator.removed" ValidatorRemoved(Assignment) "A validator was removed from these operators."
     "validator.exit_requested" ValidatorExitRequested(Assignment) "The owner asked the operators for a voluntary exit."
     "cluster.liquidated" ClusterLiquidated(ClusterChange) "A cluster was liquidated; its duties stop."
@@ -48,28 +48,28 @@ facts! {
     "validator.ready" ValidatorReady(ValidatorChange) "A validator is active and this node's share can sign."
     "validator.share_unusable" ValidatorShareUnusable(ValidatorChange) "This node's share of a validator cannot sign."
     "validator.exiting" ValidatorExiting(ValidatorChange) "The beacon chain has scheduled a validator's exit."
-    "validator.exited" ValidatorExited(ValidatorChange) "A validator has left the beacon chain, or was slashed."
-    "validator.slashed" ValidatorSlashed(ValidatorChange) "The beacon chain has slashed a validator. Somebody must act at once."
-    "cluster.runway_low" ClusterRunwayLow(LowRunway) "A cluster's balance lasts less than 30 days, 7 days or 1 day."
+    "validator.exited" ValidatorExited(ValidatorChange) "A validator has exited the beacon chain, or was slashed."
+    "validator.slashed" ValidatorSlashed(ValidatorChange) "The beacon chain has slashed a validator. Act immediately."
+    "cluster.runway_low" ClusterRunwayLow(LowRunway) "A cluster's runway fell below 30 days, 7 days or 1 day."
     "cluster.runway_falling" ClusterRunwayFalling(FallingRunway) "A cluster will soon pay more: for a larger effective balance, or a declared fee."
     "duty.missed" DutyMissed(MissedDuty) "A duty failed at this node, or its result did not reach the chain."
-    "duty.gap" DutyGap(Interruption) "This node does duties again after an interruption. Those that it missed in these slots may have no event."
+    "duty.gap" DutyGap(Interruption) "This node resumed duties after an interruption. Duties missed in these slots may have no event."
     "proposal.made" ProposalMade(Proposal) "A beacon node accepted a validator's block."
     #[expect(dead_code, reason = "it is made from the stored duty.missed")]
-    "proposal.missed" ProposalMissed(MissedDuty) "A proposal failed at this node, or its block is not in the chain. It comes with its duty.missed."
-    "operator.silent" OperatorSilent(Attendance) "An operator missed its committee's last votes: at least two, over 8 slots or more."
-    "operator.back" OperatorBack(Attendance) "A silent operator takes part again."
-    "quorum.at_risk" QuorumAtRisk(Quorum) "A committee has no operator to spare, or has too few; again whenever their number changes."
+    "proposal.missed" ProposalMissed(MissedDuty) "A proposal failed at this node, or its block is not in the chain. A duty.missed event accompanies it."
+    "operator.silent" OperatorSilent(Attendance) "An operator missed its committee's latest attestations: at least two, over 8 slots or more."
+    "operator.back" OperatorBack(Attendance) "A silent operator is participating again."
+    "quorum.at_risk" QuorumAtRisk(Quorum) "A committee has no operator to spare, or has lost quorum; repeated whenever the number of active operators changes."
     "quorum.restored" QuorumRestored(Quorum) "A committee has an operator to spare again."
-    "fork.ahead" ForkAhead(Fork) "A fork of Ethereum or SSV is scheduled; again if this node cannot follow it."
-    "node.not_ready" NodeNotReady(Readiness) "This node cannot do its duties; also after every start."
-    "node.ready" NodeReady(Readiness) "This node can do its duties."
-    "journal.outage" JournalOutage(Outage) "The journal took no writes for a time, and takes them again. Events of that time come late."
+    "fork.ahead" ForkAhead(Fork) "An Ethereum or SSV fork is scheduled; repeated if this node cannot follow it."
+    "node.not_ready" NodeNotReady(Readiness) "This node cannot perform its duties; also sent after every start."
+    "node.ready" NodeReady(Readiness) "This node can perform its duties."
+    "journal.outage" JournalOutage(Outage) "The journal is writable again after an outage. Events from the outage arrive late."
     "event.reverted" EventReverted(Revision) "An earlier event is no longer in the chain."
     "event.restored" EventRestored(Revision) "A reverted event is in the chain again."
-    "registry.repaired" RegistryRepaired(Repair) "Reading the contract's history again corrected the registry: compare your state with the API's."
-    "log.gap" LogGap(Gap) "Events were left out here: compare your state with the API's."
-    "log.test" LogTest(Test) "Somebody asked for a test event."
+    "registry.repaired" RegistryRepaired(Repair) "A resync of the contract's history corrected the registry: compare your state with the API's."
+    "log.gap" LogGap(Gap) "Events are missing at this point: compare your state with the API's."
+    "log.test" LogTest(Test) "A test event was requested."
 }
 
 #[derive(Serialize, JsonSchema)]
@@ -117,11 +117,11 @@ pub(crate) struct Assignment {
 
 #[derive(Serialize, JsonSchema)]
 pub(crate) struct Refusal {
-    /// Null if what was registered has not the length of a key.
+    /// Null if the registered bytes are not the length of a public key.
     pub validator: Option<PublicKeyBytes>,
     /// `other_owner`, `signature`, `shares_length` or `committee`.
     pub reason: &'static str,
-    /// The cause and the remedy, for people.
+    /// The cause and the remedy, as human-readable text.
     pub because: &'static str,
     #[serde(flatten)]
     pub cluster: ClusterChange,
@@ -152,7 +152,7 @@ pub(crate) struct ValidatorChange {
     pub validator_index: Option<ValidatorIndex>,
     pub owner: Account,
     pub operators: Vec<OperatorId>,
-    /// The cause, for people.
+    /// The cause, as human-readable text.
     pub because: String,
     /// Whether the beacon chain has slashed it. Absent in events that an older version wrote.
     #[schemars(skip_serializing_if = "std::ops::Not::not")]
@@ -175,15 +175,15 @@ pub(crate) struct FallingRunway {
     pub operators: Vec<OperatorId>,
     /// `effective_balance` or `declared_fee`.
     pub cause: &'static str,
-    /// Who has declared the fee; null for another cause.
+    /// The operator that declared the fee; null for another cause.
     pub operator: Option<OperatorId>,
     /// Whole days until the cluster can be liquidated, if it paid more from now on.
     pub runway_days: u64,
-    /// The same by what it pays now; null if that is nothing.
+    /// The runway in days at the current cost; null if the cluster pays nothing.
     pub contract_runway_days: Option<u64>,
-    /// What the contract charges for, in ETH; null if it does not tell.
+    /// The effective balance that the contract charges for, in ETH; null if the contract does not report it.
     pub effective_balance: Option<u64>,
-    /// What the beacon chain will have once its queues are through, in ETH; null if that is not known.
+    /// The effective balance once the beacon chain's queues are processed, in ETH; null if unknown.
     pub expected_effective_balance: Option<u64>,
 }
 
@@ -202,12 +202,12 @@ pub(crate) struct Duty {
 pub(crate) struct Proposal {
     #[serde(flatten)]
     pub duty: Duty,
-    /// What the payload is to pay the proposer; from Gloas on with what a builder only promises, which `/v1/rewards` has apart. Null where this
+    /// The payload's value to the proposer; from Gloas on it includes payments that a builder only promises (`/v1/rewards` lists them separately). Null if this
     /// node does not know it, though another operator of the committee may.
     pub value_wei: Option<Wei>,
     /// Who built the payload; null where this node does not know it.
     pub origin: Option<Origin>,
-    /// The fee recipient that the block names: before Gloas a builder mostly names itself. Null at an observer.
+    /// The block's fee recipient: before Gloas a builder usually sets its own address. Null on an observer.
     pub fee_recipient: Option<Account>,
 }
 
@@ -216,7 +216,7 @@ pub(crate) struct MissedDuty {
     #[serde(flatten)]
     pub duty: Duty,
     pub role: DutyRole,
-    /// A reason or warning of REASONS.md.
+    /// A reason or warning from REASONS.md.
     pub reason: String,
     /// The operator that reports it. The rest of the committee may have done the duty.
     pub operator: Option<OperatorId>,
@@ -224,11 +224,11 @@ pub(crate) struct MissedDuty {
 
 #[derive(Serialize, JsonSchema)]
 pub(crate) struct Interruption {
-    /// This node's operator; null at an observer.
+    /// This node's operator; null on an observer.
     pub operator: Option<OperatorId>,
-    /// The slot after its last vote before the interruption.
+    /// The slot after this node's last attestation before the interruption.
     pub from_slot: Slot,
-    /// The slot before its first vote after it.
+    /// The slot before this node's first attestation after the interruption.
     pub to_slot: Slot,
 }
 
@@ -237,7 +237,7 @@ pub(crate) struct Attendance {
     pub operator: OperatorId,
     pub committee_id: CommitteeId,
     pub operators: Vec<OperatorId>,
-    /// The first vote that it missed, or in which it took part again.
+    /// The slot of the first attestation that the operator missed, or took part in again.
     pub slot: Slot,
 }
 
@@ -265,7 +265,7 @@ pub(crate) struct Fork {
 pub(crate) struct Readiness {
     /// This node's operator; null while it has none.
     pub operator: Option<OperatorId>,
-    /// What keeps it from its duties, for people.
+    /// Why the node is not ready, as human-readable text.
     pub because: Vec<String>,
 }
 
@@ -273,13 +273,13 @@ pub(crate) struct Readiness {
 pub(crate) struct Outage {
     /// This node's operator; null while it has none.
     pub operator: Option<OperatorId>,
-    /// When the node noticed that the journal takes no writes.
+    /// When the node noticed that the journal was not writable.
     #[schemars(extend("format" = "date-time"))]
     pub from: String,
-    /// When it took this one.
+    /// When the journal became writable again.
     #[schemars(extend("format" = "date-time"))]
     pub to: String,
-    /// The first failure, for people.
+    /// The first failure, as human-readable text.
     pub because: String,
 }
 
@@ -287,17 +287,17 @@ pub(crate) struct Outage {
 pub(crate) struct Revision {
     /// The id of the earlier event.
     pub id: String,
-    /// Its type.
+    /// The earlier event's type.
     #[serde(rename = "type")]
     pub kind: String,
-    /// Its data.
+    /// The earlier event's data.
     #[schemars(with = "serde_json::Map<String, Value>")]
     pub data: Value,
 }
 
 #[derive(Serialize, JsonSchema)]
 pub(crate) struct Repair {
-    /// The execution block at which it was corrected.
+    /// The execution block at which the registry was corrected.
     pub block: u64,
     pub validators_changed: usize,
     pub operators_changed: usize,
@@ -306,9 +306,9 @@ pub(crate) struct Repair {
 
 #[derive(Serialize, JsonSchema)]
 pub(crate) struct Gap {
-    /// How many events of any type; null if that is not known.
+    /// The number of missing events of any type; null if unknown.
     pub left_out: Option<u64>,
-    /// The cause, for people.
+    /// The cause, as human-readable text.
     pub because: String,
 }
 

@@ -39,7 +39,7 @@ impl FilterText {
     /// # Errors
     /// A value that no event could have: a typing mistake must not look like silence.
     pub fn parse(&self) -> Result<Filter, Invalid> {
-        let known = format!("a type of event; there are {}", TYPES.join(", "));
+        let known = format!("an event type; valid types are {}", TYPES.join(", "));
         Ok(Filter {
             types: list(&self.types, &known, types)?.concat(),
             validators: list(&self.validators, "a validator's public key (96 hex digits)", |text| {
@@ -57,7 +57,7 @@ impl FilterText {
 fn list<T>(text: &str, expected: &str, parse: impl Fn(&str) -> Option<T>) -> Result<Vec<T>, Invalid> {
     let items = text.split(',').map(str::trim).filter(|item| !item.is_empty());
     if items.clone().count() > MAX_VALUES {
-        return Err(Invalid(format!("a filter takes {MAX_VALUES} values of a kind at most")));
+        return Err(Invalid(format!("a filter accepts at most {MAX_VALUES} values of each kind")));
     }
     items
         .map(|item| {

@@ -47,9 +47,9 @@ struct Head {
 pub struct LogStatus {
     /// Events ever written.
     pub written: u64,
-    /// Of those, removed for age or size.
+    /// Events removed because of the age or size limit.
     pub expired: u64,
-    /// Size of the rest.
+    /// Size of the retained events.
     pub bytes: u64,
     /// Contract events up to this execution block are final.
     pub finalized_block: u64,

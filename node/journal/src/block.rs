@@ -49,33 +49,33 @@ impl Origin {
 pub struct Offer {
     /// The beacon node.
     pub beacon_node: String,
-    /// The hash of its execution block.
+    /// The hash of the execution payload.
     #[schemars(with = "String")]
     pub payload_hash: Root,
     /// Who built the payload.
     pub origin: Origin,
-    /// What the payload is to pay the proposer, if the beacon node said so. From Gloas on, with what a builder only promises.
+    /// The payload's value to the proposer, if the beacon node reported it. From Gloas on it includes payments that a builder only promises.
     pub value_wei: Option<Wei>,
-    /// The beacon chain's reward for the block, if the beacon node said so.
+    /// The consensus reward for the block, if the beacon node reported it.
     pub consensus_value_wei: Option<Wei>,
 }
 
-/// The block of a proposal. All but `offers` is about the one that the committee signed, and null until then.
+/// The block of a proposal. All fields except `offers` describe the block that the committee signed, and are null until then.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct BlockRecord {
     /// The block's root.
     #[schemars(with = "Option<String>")]
     pub root: Option<Root>,
-    /// The fee recipient that the block names. Before Gloas a builder mostly names itself, and pays the proposer in a transaction.
+    /// The block's fee recipient. Before Gloas a builder usually sets its own address, and pays the proposer in a transaction.
     #[schemars(with = "Option<String>")]
     pub fee_recipient: Option<Address>,
-    /// Who built the payload; null before Gloas if it was none of `offers`.
+    /// Who built the payload; null before Gloas if the block is not in `offers`.
     pub origin: Option<Origin>,
-    /// What the payload is to pay the proposer; null if it was none of `offers` and the block has no builder's bid. Of a bid it is the sum of
-    /// what the protocol pays and what the builder only promises; `/v1/rewards` has them apart.
+    /// The payload's value to the proposer; null if the block is not in `offers` and has no builder bid. For a bid it is the sum of
+    /// what the protocol pays and what the builder only promises; `/v1/rewards` lists them separately.
     pub value_wei: Option<Wei>,
-    /// What this node's beacon nodes built, the best first; at most one of each.
+    /// The blocks that this node's beacon nodes built, best first; at most one per beacon node.
     pub offers: Vec<Offer>,
 }
 

@@ -22,10 +22,10 @@ pub enum LogError {
     #[error(transparent)]
     Store(#[from] StoreError),
     /// A record cannot be written as JSON.
-    #[error("a duty record does not encode: {0}")]
+    #[error("cannot encode a duty record: {0}")]
     Encode(#[source] serde_json::Error),
     /// A record of the journal is not one of this version.
-    #[error("the duty record of slot {slot} in the journal is not readable: {source}")]
+    #[error("unreadable duty record for slot {slot} in the journal: {source}")]
     Decode {
         /// Its slot.
         slot: Slot,

@@ -30,9 +30,9 @@ pub enum DutyRole {
     ValidatorRegistration,
     /// A voluntary exit.
     VoluntaryExit,
-    /// A vote on the payload of a slot.
+    /// A payload attestation.
     PayloadAttester,
-    /// A proposer's preferences for builders; of the slot of the proposal.
+    /// A proposer's preferences for builders, recorded under the proposal's slot.
     ProposerPreferences,
 }
 
@@ -100,7 +100,7 @@ impl DutyRole {
     }
 }
 
-/// How a duty stands.
+/// The outcome of a duty.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "snake_case")]
 pub enum Outcome {
@@ -108,7 +108,7 @@ pub enum Outcome {
     Running,
     /// A beacon node answered 2xx.
     Submitted,
-    /// It ended otherwise; the record says why.
+    /// The duty failed; the record says why.
     Failed,
     /// The validator was not selected to aggregate: nothing was to be done.
     NotSelected,
@@ -133,64 +133,64 @@ impl Outcome {
 /// One duty of one validator. New fields are optional, so that older records stay readable.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct DutyRecord {
-    /// When.
+    /// The duty's slot.
     pub slot: Slot,
     /// The epoch of the slot.
     pub epoch: Epoch,
-    /// What.
+    /// The kind of duty.
     pub role: DutyRole,
-    /// Who.
+    /// The validator's index.
     pub validator_index: ValidatorIndex,
     /// The validator's key.
     pub public_key: PublicKeyBytes,
-    /// The operators that run it.
+    /// The id of the validator's operator committee.
     pub committee_id: CommitteeId,
-    /// Its beacon committee.
+    /// The index of the validator's beacon committee.
     pub committee_index: CommitteeIndex,
-    /// How it stands.
+    /// The duty's outcome.
     pub outcome: Outcome,
     /// Why it failed: the name of the reason.
     pub reason: Option<String>,
-    /// In which room it died.
+    /// The phase in which the duty failed.
     pub room: Option<String>,
     /// The round that decided, or the last one with a proposal.
     pub round: Option<Round>,
-    /// Who proposed in it.
+    /// The leader of that round.
     pub leader: Option<OperatorId>,
-    /// Its stations.
+    /// When the duty reached each step.
     pub micros: Micros,
-    /// What made it start.
+    /// What triggered the duty.
     pub start_cause: Option<StartCause>,
     /// When the first byte of the head event was read, in microseconds since 1970.
     pub head_event_unix_micros: Option<u64>,
-    /// Operators whose partial signature for it did not verify.
+    /// Operators whose partial signature was invalid.
     #[serde(default)]
     pub bad_partial_signatures: Vec<OperatorId>,
-    /// Operators that signed something else than this node did before consensus.
+    /// Operators that signed different data than this node before consensus.
     #[serde(default)]
     pub disagreeing: Vec<OperatorId>,
-    /// What the beacon nodes said when they refused it or gave nothing, cut to [`DutyRecord::MAX_ANSWER`] characters.
+    /// The beacon nodes' response when they rejected the duty or returned no data, truncated to [`DutyRecord::MAX_ANSWER`] characters.
     #[serde(default)]
     pub beacon_answer: Option<String>,
-    /// The committee, in its order; empty in records of versions that did not note it.
+    /// The committee's operators, in order; empty in records from older versions.
     #[serde(default)]
     pub operators: Vec<OperatorId>,
-    /// Which of them this node is.
+    /// This node's operator.
     #[serde(default)]
     pub own_operator: Option<OperatorId>,
-    /// When each of them was heard.
+    /// When each operator's messages arrived.
     #[serde(default)]
     pub heard: Heard,
     /// The rounds of consensus that this node went through.
     #[serde(default)]
     pub rounds: BTreeMap<Round, RoundSpan>,
-    /// Where in the chain it was seen; `None` if it was not, or if that cannot be seen there.
+    /// Where the duty was included on chain; null if no inclusion was seen, or if this kind of duty is never included.
     #[serde(default)]
     pub included: Option<Inclusion>,
-    /// What is to be said of it beside its outcome: names of `duty::Warning`.
+    /// The names of the duty's warnings; see REASONS.md.
     #[serde(default)]
     pub warnings: Vec<String>,
-    /// Of a proposal: its block, and what that was worth. Left out until there is one, and at an observer.
+    /// For a proposal: the block and its value. Absent until there is a block, and on an observer.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub block: Option<Box<BlockRecord>>,
 }

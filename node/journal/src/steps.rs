@@ -8,17 +8,17 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use types::{OperatorId, Root, Round, Slot};
 
-/// What made a duty start.
+/// What triggered a duty.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "snake_case")]
 pub enum StartCause {
-    /// The head event of its slot came.
+    /// The slot's head event arrived.
     HeadEvent,
     /// A third of the slot was over.
     Clock,
 }
 
-/// When a duty passed each station; `None` if it did not. In the order of the walk.
+/// When a duty reached each step, in order; null if it did not.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct Micros {
@@ -26,21 +26,21 @@ pub struct Micros {
     pub scheduled: Option<u64>,
     /// The duty was started.
     pub start: Option<u64>,
-    /// A quorum of partial signatures before consensus was there.
+    /// A quorum of pre-consensus partial signatures was reached.
     pub pre_quorum: Option<u64>,
-    /// What the own beacon node has to say was there: attestation data, a block, an aggregate.
+    /// The local beacon node returned the data: attestation data, a block or an aggregate.
     pub data: Option<u64>,
     /// A proposal was accepted.
     pub proposal: Option<u64>,
     /// The committee decided.
     pub decided: Option<u64>,
-    /// A quorum of partial signatures was there.
+    /// A quorum of post-consensus partial signatures was reached.
     pub post_quorum: Option<u64>,
-    /// The signed object was handed to the beacon nodes.
+    /// The signed object was sent to the beacon nodes.
     pub submit_start: Option<u64>,
     /// A beacon node answered 2xx.
     pub submitted: Option<u64>,
-    /// A block that holds it was seen.
+    /// A block that includes the signed object was seen.
     pub included: Option<u64>,
 }
 
@@ -60,11 +60,11 @@ pub fn quorum_time(times: &Times, quorum: usize) -> Option<u64> {
     sorted.get(quorum.checked_sub(1)?).copied()
 }
 
-/// When each operator was heard, the own one included. Consensus messages are those of [`Heard::round`].
+/// When each operator's messages arrived, including this node's. Consensus messages are from [`Heard::round`].
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct Heard {
-    /// The round that is told of: the one that decided, or the last one of which anything is known.
+    /// The reported round: the deciding round, or else the last round with any activity.
     pub round: Option<Round>,
     /// Proposals.
     pub proposals: Times,
@@ -72,7 +72,7 @@ pub struct Heard {
     pub prepares: Times,
     /// Commits, those inside a decided message included.
     pub commits: Times,
-    /// Messages that ask for this round, after an earlier one led nowhere.
+    /// Round changes to this round, after an earlier round failed.
     pub round_changes: Times,
     /// Partial signatures before consensus.
     pub pre_signatures: Times,
@@ -96,14 +96,14 @@ impl Heard {
     }
 }
 
-/// When a round of consensus began and ends for this node.
+/// The start and deadline of a consensus round on this node.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct RoundSpan {
-    /// The node entered it.
+    /// When the node entered the round.
     pub start: u64,
-    /// Its timer was set for this moment.
+    /// The round's deadline.
     pub end: u64,
-    /// Who was to propose in it, if the committee is known.
+    /// The round's leader, if the committee is known.
     #[serde(default)]
     pub leader: Option<OperatorId>,
 }
@@ -116,7 +116,7 @@ impl RoundSpan {
     }
 }
 
-/// The block that holds what was signed, and whether the signed vote was right.
+/// The block that includes the signed object, and whether the attestation was correct.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Inclusion {
     /// The slot of the block.
@@ -124,12 +124,12 @@ pub struct Inclusion {
     /// The root of the block.
     #[schemars(with = "String")]
     pub block_root: Root,
-    /// Whether the vote's head is the block of the canonical chain at its slot; `None` where there is no such vote, or where that
+    /// Whether the head vote was correct; null if the duty has no head vote, or if the canonical
     /// block is not known here.
     pub head: Option<bool>,
-    /// The same of its target.
+    /// Whether the target vote was correct.
     pub target: Option<bool>,
-    /// The same of its source. A block with a vote for another source is not valid, so what is included is right.
+    /// Whether the source vote was correct. An included attestation always has the correct source.
     pub source: Option<bool>,
 }
 

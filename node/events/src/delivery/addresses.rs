@@ -62,7 +62,7 @@ impl AddressPolicy {
         let is_in = |ranges: &[IpNet]| ranges.iter().any(|range| range.contains(&address));
         if is_in(&PRIVATE) && !is_in(&self.0) {
             return Err(Invalid(format!(
-                "{address} is a private address: if it is meant, add allow_private = [\"{address}\"]"
+                "{address} is a private address: if that is intended, add allow_private = [\"{address}\"]"
             )));
         }
         Ok(())

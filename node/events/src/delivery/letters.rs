@@ -16,14 +16,14 @@ const KEPT: u64 = 1_000;
 /// An event that a subscriber refused.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct DeadLetter {
-    /// Who refused it.
+    /// The subscriber that refused the event.
     pub subscriber: String,
     /// The last answer.
     pub reason: String,
-    /// When that was.
+    /// When the event was refused.
     #[schemars(extend("format" = "date-time"))]
     pub refused_at: String,
-    /// Whether it waits to be sent again.
+    /// Whether the event is queued for redelivery.
     pub queued: bool,
     /// The event.
     pub event: Event,

@@ -21,7 +21,7 @@ impl SigningKey {
         let text = text.trim().trim_start_matches("whsec_").trim_end_matches('=');
         let bytes =
             STANDARD_NO_PAD.decode(text).map(Zeroizing::new).ok().filter(|bytes| bytes.len() >= MIN_BYTES);
-        bytes.map(Self).ok_or_else(|| Invalid(format!("a secret is at least {MIN_BYTES} bytes in base64, on one line: make one with `openssl rand -base64 32`")))
+        bytes.map(Self).ok_or_else(|| Invalid(format!("the secret must be at least {MIN_BYTES} bytes in base64, on one line: generate one with `openssl rand -base64 32`")))
     }
 
     pub(crate) fn sign(&self, id: &str, timestamp: u64, body: &[u8]) -> String {

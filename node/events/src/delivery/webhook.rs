@@ -57,7 +57,7 @@ impl Webhook {
         timeout: Duration,
     ) -> Result<Self, Invalid> {
         if !matches!(url.scheme(), "http" | "https") {
-            return Err(Invalid("url must begin with https:// or http://".into()));
+            return Err(Invalid("url must start with https:// or http://".into()));
         }
         if keys.is_empty() {
             return Err(Invalid("secret_file is empty: fill it with `openssl rand -base64 32`".into()));
@@ -130,7 +130,7 @@ impl Webhook {
             ),
             (400 | 406 | 409 | 413 | 415 | 422, _) => Failure::Refused(said),
             (410, _) => Failure::Postponed(
-                format!("{said}; it is asked once a day, and at a reload: correct its url, or remove it"),
+                format!("{said}; retrying once a day and on reload: correct its url, or remove the webhook"),
                 GONE_WAIT,
             ),
             (408 | 429 | 502..=504, Some(wait)) => Failure::Postponed(pausing(wait), wait),

@@ -102,7 +102,7 @@ impl EventLog {
     fn gap(&self, after: Cursor, expired: Cursor) -> Result<Stored, EventsError> {
         let gap = Fact::LogGap(Gap {
             left_out: Some(expired.sequence.saturating_sub(after.sequence)),
-            because: "they were not read within events.keep_days and events.keep_mb".to_owned(),
+            because: "the events expired before they were read (events.keep_days, events.keep_mb)".to_owned(),
         });
         Ok(Stored::new(self.id(format_args!("{}:{after}:{expired}", gap.kind())), &gap)?)
     }

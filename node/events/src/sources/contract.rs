@@ -247,7 +247,7 @@ const fn words_of(reason: RefusalReason) -> (&'static str, &'static str) {
         ),
         RefusalReason::Committee => (
             "committee",
-            "these are not 4, 7, 10 or 13 operators that nodes know: remove the validator, and register it with others",
+            "the committee is not 4, 7, 10 or 13 known operators: remove the validator, and register it with other operators",
         ),
     }
 }

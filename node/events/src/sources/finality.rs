@@ -65,7 +65,7 @@ impl OpenProposal {
             }
             Verdict::Unknown => {
                 let because = format!(
-                    "no beacon node says whether the block of slot {} stayed in the chain",
+                    "no beacon node can confirm whether the block at slot {} is canonical",
                     self.slot
                 );
                 transaction.report_local(&Fact::LogGap(Gap { left_out: None, because })).map(|_| false)

@@ -86,7 +86,7 @@ impl Unwritten {
             self.outage = None;
         }
         if self.left_out > 0 {
-            let because = "readiness changed too often while the journal took no writes".to_owned();
+            let because = "readiness changed too often while the journal was not writable".to_owned();
             let gap = Fact::LogGap(Gap { left_out: Some(self.left_out), because });
             log.transact(|transaction| transaction.report_local(&gap))?;
             self.left_out = 0;
