@@ -10,13 +10,13 @@ pub fn parse(text: &str) -> Result<Address, String> {
     let text = text.trim();
     let digits = text.strip_prefix("0x").or_else(|| text.strip_prefix("0X")).unwrap_or(text);
     let address: Address =
-        digits.parse().map_err(|_| "an address has 40 hexadecimal digits after 0x".to_owned())?;
+        digits.parse().map_err(|_| "expected an address: 0x and 40 hexadecimal digits".to_owned())?;
     let letters = || digits.chars().filter(char::is_ascii_alphabetic);
     let one_case = letters().all(|c| c.is_ascii_lowercase()) || letters().all(|c| c.is_ascii_uppercase());
     if one_case || address.to_checksum(None).ends_with(digits) {
         Ok(address)
     } else {
-        Err("its checksum is wrong, so at least one letter or digit is: copy the address again".to_owned())
+        Err("its checksum is wrong, so at least one character is mistyped: copy the address again".to_owned())
     }
 }
 

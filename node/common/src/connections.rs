@@ -94,7 +94,7 @@ pub async fn accept<F: Future<Output = ()> + Send + 'static>(
     drop(listener);
     stopping.cancel();
     if timeout(STOP_GRACE, places.empty()).await.is_err() {
-        debug!("connections are cut off: the server stops");
+        debug!("closing open connections: the server is stopping");
     }
 }
 
@@ -146,7 +146,7 @@ impl Connection {
         match served {
             Some(Ok(())) => {}
             Some(Err(error)) => debug!(%from, "connection ended: {error}"),
-            None => debug!(%from, "connection ended: its time is over"),
+            None => debug!(%from, "connection ended: time limit reached"),
         }
     }
 }

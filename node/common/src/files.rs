@@ -41,7 +41,7 @@ pub fn write_new_secret(path: &Path, content: &[u8]) -> Result<(), FileError> {
         publish_new(draft.path(), path)
     });
     written.map_err(|source| {
-        let what = format!("cannot write {}: check the folder and its permissions", path.display());
+        let what = format!("cannot write {}: check the directory and its permissions", path.display());
         if source.kind() == io::ErrorKind::AlreadyExists {
             taken(path)
         } else {
@@ -97,7 +97,8 @@ fn publish(draft: &Path, path: &Path, name: fn(&Path, &Path) -> io::Result<()>) 
 /// The file system refuses.
 pub fn create_folder(path: &Path) -> Result<(), FileError> {
     fs::DirBuilder::new().recursive(true).mode(0o700).create(path).map_err(|source| {
-        let what = format!("cannot make the folder {}: check the path and its permissions", path.display());
+        let what =
+            format!("cannot create the directory {}: check the path and its permissions", path.display());
         FileError::Io { what, source }
     })
 }
@@ -165,7 +166,7 @@ pub fn refuse_existing(path: &Path) -> Result<(), FileError> {
 fn taken(path: &Path) -> FileError {
     let shown = path.display();
     FileError::Unusable(format!(
-        "{shown} is there already and is not overwritten: give another name, or move it away"
+        "{shown} already exists and will not be overwritten: give another name, or move it away"
     ))
 }
 

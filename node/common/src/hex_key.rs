@@ -29,12 +29,10 @@ fn instead(text: &str) -> String {
         return "it is empty".to_owned();
     }
     if text.starts_with('{') {
-        return "this is JSON, as the keystore of an account is; export the secret key from it".to_owned();
+        return "this is JSON, perhaps an account keystore; export the secret key from it".to_owned();
     }
     if words > 1 && text.chars().all(|letter| letter.is_ascii_lowercase() || letter.is_whitespace()) {
-        return format!(
-            "these are {words} words, as a recovery phrase has; export the secret key of one account"
-        );
+        return format!("found {words} words, perhaps a mnemonic; export the secret key of one account");
     }
     let is_base64 = |letter: char| letter.is_ascii_alphanumeric() || "+/".contains(letter);
     if text.ends_with('=') && text.trim_end_matches('=').chars().all(is_base64) {
@@ -42,11 +40,11 @@ fn instead(text: &str) -> String {
             .to_owned();
     }
     if let Some(place) = text.chars().position(|letter| !letter.is_ascii_hexdigit()) {
-        return format!("letter {} of it is no hexadecimal digit", place.saturating_add(1));
+        return format!("character {} is not a hexadecimal digit", place.saturating_add(1));
     }
     match text.len() {
         ADDRESS => "this is the address of an account, not its secret key".to_owned(),
-        found => format!("there are {found} digits instead of {DIGITS}"),
+        found => format!("found {found} digits, expected {DIGITS}"),
     }
 }
 
@@ -79,9 +77,9 @@ mod tests {
             ("test test junk\n", "3 words"),
             ("0x9d8A62f656a8d1615C1294fd71e9CFb3E4855A4F", "address"),
             (&digits[1..], "63 digits"),
-            (&format!("\u{200b}{digits}"), "letter 1 "),
-            (&format!("KEY={digits}"), "letter 1 "),
-            (&digits.replace('4', "l"), "letter 1 "),
+            (&format!("\u{200b}{digits}"), "character 1 "),
+            (&format!("KEY={digits}"), "character 1 "),
+            (&digits.replace('4', "l"), "character 1 "),
         ] {
             let why = parse(text).unwrap_err();
             assert!(why.contains(expected) && why.contains("32 bytes in hex"), "{why}");

@@ -3,7 +3,7 @@
 /// Characters of a parser's message that are kept.
 const MAX_MESSAGE: usize = 200;
 /// What helps whenever a file was changed on its way.
-const AGAIN: &str = "copy the file again from where it was made";
+const AGAIN: &str = "copy the file again from its source";
 
 /// What is wrong with a text that should be a JSON object, and what to do.
 #[must_use]
@@ -14,9 +14,10 @@ pub fn json(text: &str, error: &serde_json::Error) -> String {
     match text.trim_start().chars().next() {
         Some('{') => damage(text, error),
         Some('[') => {
-            "it holds a list, as deposit data do, where one object belongs: name another file".to_owned()
+            "it contains a list (perhaps deposit data), but one object is expected: give another file"
+                .to_owned()
         }
-        _ => format!("it does not begin with {{, as such files do: name another file, or {AGAIN}"),
+        _ => format!("it does not start with {{ as expected: give another file, or {AGAIN}"),
     }
 }
 
@@ -27,10 +28,10 @@ pub fn json_list(text: &str, error: &serde_json::Error) -> String {
         return why;
     }
     if !text.trim_start().starts_with(['[', '{']) {
-        return format!("it does not begin with [, as such files do: name another file, or {AGAIN}");
+        return format!("it does not start with [ as expected: give another file, or {AGAIN}");
     }
     if error.is_data() {
-        return format!("{}; name another file, or {AGAIN}", without_content(&error.to_string()));
+        return format!("{}; give another file, or {AGAIN}", without_content(&error.to_string()));
     }
     damage(text, error)
 }
@@ -38,7 +39,7 @@ pub fn json_list(text: &str, error: &serde_json::Error) -> String {
 /// What is wrong with a JSON text that begins as it should.
 fn damage(text: &str, error: &serde_json::Error) -> String {
     if error.is_eof() {
-        return format!("it ends too early, in line {}: it was not copied whole; {AGAIN}", error.line());
+        return format!("it is truncated at line {}: {AGAIN}", error.line());
     }
     let odd = odd_letter(text, error.line()).filter(|_| error.is_syntax());
     format!("{}; {AGAIN}", odd.unwrap_or_else(|| without_content(&error.to_string())))
@@ -49,7 +50,7 @@ fn damage(text: &str, error: &serde_json::Error) -> String {
 pub fn key(text: &str) -> String {
     let other = || {
         format!(
-            "it holds no whole key, be it in JSON, in PEM (with its lines BEGIN and END) or in base64; name another file, or {AGAIN}"
+            "it contains no complete key in JSON, PEM (with BEGIN and END lines) or base64; give another file, or {AGAIN}"
         )
     };
     beginning(text).unwrap_or_else(other)
@@ -61,7 +62,7 @@ pub fn toml(text: &str, error: &str) -> String {
     let number = error
         .split_once("at line ")
         .and_then(|(_, rest)| rest.split(|letter: char| !letter.is_ascii_digit()).next()?.parse().ok());
-    let odd = || Some(format!("{}: type that line anew", odd_letter(text, number?)?));
+    let odd = || Some(format!("{}: retype that line", odd_letter(text, number?)?));
     match beginning(text).or_else(odd) {
         Some(why) => format!("{why}\n{}", error.trim_end()),
         None => error.trim_end().to_owned(),
@@ -75,9 +76,7 @@ fn beginning(text: &str) -> Option<String> {
         return Some(format!("it is empty: {AGAIN}"));
     }
     if text.starts_with("```") {
-        return Some(
-            "it was copied with the marks of a code block: remove the lines that begin with ```".to_owned(),
-        );
+        return Some("it contains Markdown code fences: remove the lines that start with ```".to_owned());
     }
     if text.starts_with("{\\rtf") {
         return Some("it was saved as rich text (RTF): save it as plain text".to_owned());
@@ -95,11 +94,11 @@ fn odd_letter(text: &str, line: usize) -> Option<String> {
     let what = letters.filter_map(|letter| match letter {
         '\u{201c}'..='\u{201f}' | '\u{2018}'..='\u{201b}' => Some("typographic quotes"),
         '\u{a0}' | '\u{202f}' => Some("a no-break space"),
-        '\u{200b}'..='\u{200f}' | '\u{2060}' | '\u{feff}' => Some("a letter that cannot be seen"),
+        '\u{200b}'..='\u{200f}' | '\u{2060}' | '\u{feff}' => Some("an invisible character"),
         _ => None,
     });
     let what = { what }.next()?;
-    Some(format!("line {line} has {what}, as text from web pages and word processors does"))
+    Some(format!("line {line} has {what}, probably pasted from a web page or word processor"))
 }
 
 /// The words of a parser without the texts of the file that it repeats.
@@ -123,16 +122,16 @@ mod tests {
     fn each_way_to_spoil_a_json_file_has_its_cause_and_remedy() {
         for (text, cause, remedy) in [
             ("", "empty", "copy the file again"),
-            ("```json\n{}\n```", "code block", "remove the lines"),
+            ("```json\n{}\n```", "code fences", "remove the lines"),
             ("<!DOCTYPE html>", "web page", "download"),
             ("{\\rtf1\\ansi secret}", "rich text", "plain text"),
             ("eyJhIjogMX0=", "base64", "base64 -d"),
             ("{\"a\": \"secr", "line 1", "copy the file again"),
             ("{\n\u{201c}a\u{201d}: \"secret\"}", "line 2 has typographic quotes", "copy the file again"),
             ("{\"a\":\u{a0}\"secret\"}", "no-break space", "copy the file again"),
-            ("[{\"pubkey\": \"secret\"}]", "a list", "name another file"),
-            ("\"secret\"", "does not begin with {", "name another file"),
-            ("// secret\n{}", "does not begin with {", "copy the file again"),
+            ("[{\"pubkey\": \"secret\"}]", "a list", "give another file"),
+            ("\"secret\"", "does not start with {", "give another file"),
+            ("// secret\n{}", "does not start with {", "copy the file again"),
             ("{\"a\": \"secret\"}", "expected u32 at line 1", "copy the file again"),
             ("{\"a\": 1,}", "trailing comma at line 1", "copy the file again"),
         ] {
@@ -145,7 +144,7 @@ mod tests {
     #[test]
     fn what_is_no_key_is_told_with_what_to_do() {
         for (text, remedy) in
-            [(" \n", "copy the file again"), ("<html>", "download"), ("KEY=abc", "name another file")]
+            [(" \n", "copy the file again"), ("<html>", "download"), ("KEY=abc", "give another file")]
         {
             let why = key(text);
             assert!(why.contains(remedy) && !why.contains("abc"), "{why}");
@@ -165,6 +164,6 @@ mod tests {
             place.trim_end(),
             "the fault is in another line"
         );
-        assert!(toml("```toml\na = 1\n```", place).contains("code block"));
+        assert!(toml("```toml\na = 1\n```", place).contains("code fences"));
     }
 }

@@ -16,19 +16,19 @@ const MAX_PEM: u64 = 16 << 20;
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum NotText {
     /// An encoding of one byte a letter, or no text at all.
-    #[error("not UTF-8 text (byte {0} is the first that does not fit): save the file as UTF-8")]
+    #[error("not UTF-8 text (first invalid byte at {0}): save the file as UTF-8")]
     Utf8(usize),
     /// Half a letter, or a binary file.
     #[error("damaged UTF-16 text: save the file as UTF-8")]
     Utf16,
     /// An archive, or a compressed file.
-    #[error("it is packed with {0}: unpack it first")]
+    #[error("it is compressed with {0}: unpack it first")]
     Packed(&'static str),
     /// Not a file.
-    #[error("it is a folder: name a file in it")]
+    #[error("it is a directory: give the path of a file")]
     Folder,
     /// Longer than any file of its kind.
-    #[error("it is larger than {0} bytes, and no such file is: name another")]
+    #[error("it is larger than the limit of {0} bytes: check that it is the right file")]
     Long(u64),
 }
 
@@ -230,7 +230,7 @@ mod tests {
     fn folders_and_large_files_are_named_as_such() {
         let folder = tempfile::tempdir().unwrap();
         let error = read(folder.path(), 10).unwrap_err();
-        assert!(error.to_string().contains("folder"), "{error}");
+        assert!(error.to_string().contains("directory"), "{error}");
         let path = folder.path().join("text");
         std::fs::write(&path, "12345678901").unwrap();
         assert_eq!(read(&path, 10).unwrap_err().kind(), io::ErrorKind::FileTooLarge);

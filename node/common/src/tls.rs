@@ -91,10 +91,10 @@ pub fn client(file: Option<&Path>) -> Result<ClientConfig, Unusable> {
 /// Why there is no connection to a server that has [the usual trust](Trust::Usual), and what to do if the reason is TLS.
 pub fn with_advice(why: String) -> String {
     let advice = [
-        ("InvalidContentType", "this port has no TLS: leave the s out of https:// or wss://"),
+        ("InvalidContentType", "this port has no TLS: use http:// or ws:// instead of https:// or wss://"),
         (
             "UnknownIssuer",
-            "if the certificate is your own, name its file or that of its authority in SSL_CERT_FILE",
+            "for a self-signed certificate or private CA, set SSL_CERT_FILE to the certificate or CA file",
         ),
     ];
     match advice.iter().find(|(words, _)| why.contains(words)) {

@@ -29,7 +29,7 @@ pub enum ShamirError {
     #[error("operator id 0 is not allowed: its share would be the validator key")]
     ZeroId,
     /// An operator appears twice.
-    #[error("operator {0} appears twice: name each operator once")]
+    #[error("duplicate operator {0}: list each operator once")]
     DuplicateId(OperatorId),
     /// Not `2 <= threshold <= shares <= 13`.
     #[error("threshold {threshold} of {shares} shares is not possible (2 <= threshold <= shares <= 13)")]
@@ -40,7 +40,7 @@ pub enum ShamirError {
         shares: usize,
     },
     /// A coefficient or share came out zero (chance 2^-255): split again.
-    #[error("the random polynomial has a zero where none may be: split again")]
+    #[error("the random polynomial produced an invalid zero value: split again")]
     ZeroShare,
 }
 

@@ -32,7 +32,7 @@ impl CheckpointSource for Fetcher {
             let sources = self
                 .sources
                 .as_ref()
-                .ok_or("checkpoint.sources is empty: name some, or set execution.history_urls")?;
+                .ok_or("checkpoint.sources is empty: add a source, or set execution.history_urls")?;
             tracing::info!("fetching a checkpoint");
             let found =
                 sources.fetch(&self.rules, newer_than, to).await.map_err(|error| error.to_string())?;
@@ -105,8 +105,8 @@ pub(crate) fn obstacle(registry: &Registry) -> Option<String> {
     let may_wait = !basis.signs_unproven && !basis.is_operator_new && set.own_active().next().is_none();
     let waits = |key| set.share_fault(key) == Some(ShareFault::Unproven);
     (may_wait && set.validators().keys().any(waits)).then(|| {
-        "all shares wait for the audit of the checkpoint: set execution.history_urls to a client with old blocks, or \
-         checkpoint.trust_shares (deploy/CHECKPOINTS.md)"
+        "all shares are waiting for the checkpoint audit: set execution.history_urls to a client with old blocks, or \
+         checkpoint.trust_shares (CHECKPOINTS.md)"
             .to_owned()
     })
 }
@@ -139,11 +139,11 @@ impl api::Checkpoints for Served {
         if blocks.is_empty() {
             let is_proven = known.proven >= self.registry.status().block.map(|block| block.number);
             return Err(if archive.is_whole() {
-                "this node has read too few blocks for a checkpoint: ask again later".to_owned()
+                "this node has read too few blocks for a checkpoint: try again later".to_owned()
             } else if is_proven {
                 CheckpointError::NotKept.to_string()
             } else {
-                "this node's registry is not proven complete yet: ask another, or wait until its status says so".to_owned()
+                "this node's registry is not verified as complete yet: use another source, or wait until its status shows it as complete".to_owned()
             });
         }
         let checkpoints: Result<_, _> =
@@ -170,7 +170,9 @@ pub fn write(config: &NodeConfig, block: Option<u64>, path: &Path) -> anyhow::Re
     let archive = Archive::read_only(&config.data_dir, &crate::setup::rules(config)?)?;
     let offered = archive.offered();
     let block = block.or(offered.first().copied()).or(archive.newest()).ok_or(CheckpointError::NotKept)?;
-    archive.head(block).with_context(|| format!("this node offers the checkpoints of blocks {offered:?}"))?;
+    archive
+        .head(block)
+        .with_context(|| format!("this node only serves checkpoints for blocks {offered:?}"))?;
     let draft = path.with_added_extension("part");
     let write = || -> anyhow::Result<_> {
         let mut file = BufWriter::new(File::create(&draft)?);
@@ -204,14 +206,14 @@ pub async fn probe(config: &NodeConfig, rules: &NetworkRules) -> Option<anyhow::
         Ok(found) => {
             let (block, digest) = (found.head.block, found.head.digest);
             let first = format!(
-                "{digest} of block {block}, from {}",
+                "{digest} at block {block}, from {}",
                 common::words::plural(found.sources.len(), "source")
             );
             [vec![first], found.warnings].concat().join("; ")
         }
         // Sources move on, and a node with a registry starts without them.
         Err(error) if config.data_dir.join(store::DatabaseFile::Registry.name()).exists() => {
-            format!("none for now, which matters only after a long pause: {error}")
+            format!("no checkpoint available (only needed after long downtime): {error}")
         }
         Err(error) => return Some(Err(error.into())),
     };

@@ -50,7 +50,10 @@ fn is_history_lost(folder: &Path) -> anyhow::Result<bool> {
 /// Refuses to begin a history where one was lost: an empty one would erase the witness of the last commit, and be saved by the next backup.
 pub fn refuse_lost_history(folder: &Path, remedy: &str) -> anyhow::Result<()> {
     if is_history_lost(folder)? {
-        return Err(decide(format!("the signing history is missing from {}: {remedy}", folder.display())));
+        return Err(decide(format!(
+            "the slashing protection database is missing from {}: {remedy}",
+            folder.display()
+        )));
     }
     Ok(())
 }
@@ -62,7 +65,7 @@ pub fn unopened(error: StoreError) -> anyhow::Error {
         return error.into();
     }
     decide(format!(
-        "{error}. If these are in order, the file is damaged: {}",
+        "{error}. If those are fine, the file is damaged: {}",
         store::remedy(DatabaseFile::History)
     ))
 }

@@ -21,8 +21,8 @@ use crate::errors::usage;
 const MAX_DOCUMENT: u64 = 1 << 30;
 /// Up to this length a document is read whole, so that a fault can be explained from its text.
 const READ_WHOLE: u64 = 16 << 20;
-const NOT_DELETED: &str = "the client could not delete a key, which may still sign and whose history may be missing: delete all keys again, \
-    and import that answer";
+const NOT_DELETED: &str = "the validator client failed to delete a key, so it may still sign and its slashing protection data may be missing: delete all keys \
+ again, and import that response";
 
 /// The document in a file, with one block and one vote an entry at most.
 ///
@@ -39,7 +39,7 @@ pub fn read(path: &Path) -> anyhow::Result<Interchange> {
         parse(&text::read(path, MAX_DOCUMENT).map_err(unreadable)?)
     };
     let Document { metadata, data } =
-        document.map_err(|why| usage(format!("{shown} is no interchange document (EIP-3076): {why}")))?;
+        document.map_err(|why| usage(format!("{shown} is not an EIP-3076 interchange file: {why}")))?;
     let metadata = Metadata {
         interchange_format_version: metadata.interchange_format_version.value.to_string(),
         genesis_validators_root: metadata.genesis_validators_root,

@@ -6,7 +6,7 @@ pub mod password;
 
 /// What to say where [`is_key_itself`].
 pub(crate) const NO_FILE: &str =
-    "is a key itself, where the name of its file belongs: put it into a file, and name that";
+    "is a key, but a file path is expected: put the key in a file and give its path";
 
 /// Whether what was given as the name of a key file is a key, as the Go node takes them: PEM, PEM in base64, JSON or hex.
 pub(crate) fn is_key_itself(name: &str) -> bool {

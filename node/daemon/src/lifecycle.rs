@@ -19,16 +19,16 @@ use tokio_util::sync::CancellationToken;
 /// # Errors
 /// The system does not let signals be caught.
 pub fn stop_on_signals() -> anyhow::Result<CancellationToken> {
-    let catch = |kind| signal(kind).context("signals cannot be caught");
+    let catch = |kind| signal(kind).context("cannot install signal handlers");
     let (mut interrupt, mut terminate) = (catch(SignalKind::interrupt())?, catch(SignalKind::terminate())?);
     let stop = CancellationToken::new();
     let token = stop.clone();
     tokio::spawn(async move {
         let name = either(&mut interrupt, &mut terminate).await;
-        tracing::info!(signal = name, "stopping; repeat the signal to stop at once");
+        tracing::info!(signal = name, "stopping; send the signal again to stop immediately");
         token.cancel();
         let name = either(&mut interrupt, &mut terminate).await;
-        tracing::warn!(signal = name, "stopped at once");
+        tracing::warn!(signal = name, "stopped immediately");
         std::process::exit(1);
     });
     Ok(stop)
@@ -118,7 +118,7 @@ impl Tasks {
         };
         let task = self.tasks.remove(position);
         match result(task.name, outcome) {
-            Ok(()) => Err(anyhow!("{} ended by itself", task.name)),
+            Ok(()) => Err(anyhow!("{} exited unexpectedly", task.name)),
             Err(error) => Err(error),
         }
     }
@@ -134,7 +134,7 @@ impl RunningTask {
             }
             Err(_) => {
                 self.task.abort();
-                Err(anyhow!("{} did not stop within {:?} and was cut off", self.name, self.closing))
+                Err(anyhow!("{} did not stop within {:?} and was aborted", self.name, self.closing))
             }
         }
     }
@@ -208,7 +208,7 @@ mod tests {
     async fn a_crash_and_a_quiet_end_are_errors_too() {
         let mut tasks = Tasks::new(CancellationToken::new());
         tasks.open("api", BUDGET, |_| async { Ok(()) });
-        assert_eq!(tasks.run().await.unwrap_err().to_string(), "api ended by itself");
+        assert_eq!(tasks.run().await.unwrap_err().to_string(), "api exited unexpectedly");
         let mut tasks = Tasks::new(CancellationToken::new());
         tasks.open("api", BUDGET, |_| async { panic!("bug") });
         assert!(tasks.run().await.unwrap_err().to_string().starts_with("api crashed"));
@@ -222,7 +222,7 @@ mod tests {
         tasks.open("network", Duration::ZERO, |_| std::future::pending());
         stop.cancel();
         let error = tasks.run().await.unwrap_err();
-        assert!(error.to_string().contains("was cut off"), "{error}");
+        assert!(error.to_string().contains("was aborted"), "{error}");
         assert_eq!(*story.lock().unwrap(), ["store"]);
     }
 }

@@ -48,7 +48,7 @@ fn inherited<'a>(level: &'a str) -> String {
 
 fn filter(level: &str) -> anyhow::Result<EnvFilter> {
     EnvFilter::try_new(format!("{QUIET},{}{level}", inherited(level)))
-        .map_err(|error| usage(format!("log.level is no filter: {error}")))
+        .map_err(|error| usage(format!("log.level is not a valid log filter: {error}")))
 }
 
 /// Starts logging for the whole process.

@@ -66,9 +66,9 @@ async fn knock(trusted: &TrustedPeer) -> Result<String, String> {
 async fn router(listen: IpAddr) -> Result<String, String> {
     match Upnp::LOCAL_NETWORK.probe(listen).await? {
         outer if is_private(outer) => {
-            Err(format!("the router's own address {outer} is private: it is behind another NAT"))
+            Err(format!("the router's external address {outer} is private: the router is behind another NAT"))
         }
-        outer => Ok(format!("a router answers, and has the address {outer}")),
+        outer => Ok(format!("found a router with external address {outer}")),
     }
 }
 

@@ -8,7 +8,8 @@ use registry::Problem;
 const NAMED: usize = 3;
 
 /// Why a node that has just started does no duties yet.
-pub(crate) const SEARCHING: &str = "looking for another copy of this operator through one slot; this node does its duties from the next one on";
+pub(crate) const SEARCHING: &str =
+    "checking for a duplicate instance of this operator for one slot; duties start in the next slot";
 
 /// What is known of our operator on the contract.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -27,12 +28,12 @@ impl Registration {
         match self {
             Self::Registered => None,
             Self::Removed => Some(
-                "this operator was removed from the contract, which never takes its key again: make a new key (`capstan operator key new`), \
-                 register it, and start a node with it in a new data folder",
+                "this operator was removed from the contract, and its key cannot be registered again: create a new key (`capstan \
+                 operator key new`), register it, and start a node with it in a new data directory",
             ),
             Self::Unseen => Some(
-                "this operator's key is not registered on the contract (yet): `capstan operator register`. If the contract says that it exists \
-                 already, the operator was removed and needs a new key",
+                "this operator's key is not registered on the contract (yet): run `capstan operator register`. If the contract reports \
+                 that the operator already exists, the operator was removed and needs a new key",
             ),
         }
     }
@@ -54,7 +55,7 @@ pub(crate) fn obstacles(
     match (unregistered, conductor) {
         (Some(unregistered), _) => why.push(unregistered.to_owned()),
         (None, Some(conductor)) => why.extend(conductor.obstacles(peers)),
-        (None, None) if problem.is_none() => why.push("the duties are being prepared".to_owned()),
+        (None, None) if problem.is_none() => why.push("preparing duties".to_owned()),
         (None, None) => {}
     }
     why
@@ -64,7 +65,9 @@ pub(crate) fn obstacles(
 fn registry_obstacle(problem: &Problem) -> String {
     match problem {
         Problem::Unreachable { .. } | Problem::NotUsable { .. } => {
-            format!("{problem}: check that one of execution.urls runs, is reachable and on the right chain")
+            format!(
+                "{problem}: check that a client in execution.urls is running, reachable and on the right chain"
+            )
         }
         Problem::Starting
         | Problem::ClientSyncing { .. }
@@ -90,8 +93,8 @@ pub(crate) fn observer_obstacles(
 
 /// What an observer has to tell of its committees.
 pub(crate) fn observer_notes(observer: &operator::Status) -> impl Iterator<Item = String> {
-    let none =
-        (observer.own_validators == 0).then(|| "no validator on the contract fits [observer] yet".to_owned());
+    let none = (observer.own_validators == 0)
+        .then(|| "no validator on the contract matches [observer] yet".to_owned());
     observer.shortages().chain(none)
 }
 
@@ -154,10 +157,10 @@ mod tests {
         assert!(why(Unseen, None, 0).contains("capstan operator register"));
         assert!(
             why(Removed, None, 0).contains("needs a new key")
-                || why(Removed, None, 0).contains("make a new key")
+                || why(Removed, None, 0).contains("create a new key")
         );
-        assert!(why(Removed, Some(&ready()), 0).contains("make a new key"), "also while it runs");
-        assert!(why(Registered, None, 0).contains("being prepared"));
+        assert!(why(Removed, Some(&ready()), 0).contains("create a new key"), "also while it runs");
+        assert!(why(Registered, None, 0).contains("preparing duties"));
         assert!(why(Registered, Some(&ready()), 0).contains("no other operator"));
         let observation = Observation { watched: 2, alive: 0, is_unanswered: true };
         let unanswered = operator::Status { observation: Some(observation), ..ready() };
@@ -167,7 +170,7 @@ mod tests {
         assert!(why(Registered, Some(&searching(0)), 0).contains("no other operator"));
         assert_eq!(obstacles(None, Registered, Some(&searching(1)), 0), Vec::<String>::new());
         let in_vain = operator::Status { searches_in_vain: true, ..searching(1) };
-        assert!(why(Registered, Some(&in_vain), 0).contains("no duties are done"));
+        assert!(why(Registered, Some(&in_vain), 0).contains("duties are paused"));
         let short = operator::Status { shortages: vec![shortage(1)], ..ready() };
         assert!(why(Registered, Some(&short), 2).contains("operators 3, 4"));
         let many = operator::Status { shortages: (0..5).map(shortage).collect(), ..ready() };
@@ -184,7 +187,7 @@ mod tests {
     #[test]
     fn nothing_is_said_of_a_registration_before_the_contract_was_read() {
         let why = obstacles(Some(&Problem::Syncing), Registration::Unseen, None, 0);
-        assert_eq!(why, ["reading the chain's history"]);
+        assert_eq!(why, ["syncing registry history"]);
     }
 
     #[test]

@@ -172,14 +172,14 @@ pub fn check_registry_max_age(limit: Option<u64>, rules: &NetworkRules) -> anyho
     let least = seconds(rules.follow_distance.saturating_add(3));
     if limit < least {
         return Err(usage(format!(
-            "safety.registry_max_age_s is {limit}: on this network the last block read is up to {least} s old, so nothing would be signed"
+            "safety.registry_max_age_s is {limit}, which is too low: on this network the last synced block can be {least} s old, so nothing would be signed"
         )));
     }
     let epoch = seconds(rules.slots_per_epoch());
     Ok((limit > epoch).then(|| {
         format!(
-            "safety.registry_max_age_s is {limit}, more than the {epoch} s that the next operators of a validator wait: when a validator \
-             moves while this node reads no blocks, both sign for it and it can be slashed"
+            "safety.registry_max_age_s is {limit}, more than the {epoch} s that a moved validator's new operators wait: if a validator \
+             moves while this node's registry is stalled, both committees sign for it and it can be slashed"
         )
     }))
 }
@@ -248,7 +248,7 @@ fn open_network_key(path: &Path, out: impl Reporter + Copy) -> anyhow::Result<Ne
         .map_err(anyhow::Error::from)
         .and_then(|()| network_key::create(path))
         .map_err(|error| {
-            error.context(format!("the network key cannot be made; {}", network_key::ELSEWHERE))
+            error.context(format!("cannot create the network key; {}", network_key::ELSEWHERE))
         })?;
     tracing::info!(file = %path.display(), "network key created");
     Ok(key)
@@ -266,7 +266,7 @@ mod tests {
             assert_eq!(check(safe).unwrap(), None, "{safe:?}");
         }
         let refused = check(Some(131)).unwrap_err().to_string();
-        assert!(refused.contains("up to 132 s old"), "{refused}");
+        assert!(refused.contains("can be 132 s old"), "{refused}");
         let warning = check(Some(385)).unwrap().unwrap();
         assert!(warning.contains("more than the 384 s") && warning.contains("slashed"), "{warning}");
     }

@@ -69,7 +69,7 @@ pub async fn run(
     let filter = logging::start(&loaded.config.log)?;
     // A signal ends the watch first, which has last questions for the node.
     let (interrupt, stop) = (stop_on_signals()?, CancellationToken::new());
-    let hangups = signal(SignalKind::hangup()).context("signals cannot be caught")?;
+    let hangups = signal(SignalKind::hangup()).context("cannot install signal handlers")?;
     let starting = wire::begin(&loaded.config, stop.clone()).await;
     let mut setup = Setup::open(loaded.config.clone(), stop.clone(), out)?;
     let dry_run = Arc::new(DryRun::new(order.operator, setup.proposals(), order.asks_block));

@@ -203,7 +203,7 @@ impl View {
         why.extend(forks.iter().filter(|fork| fork.is_urgent()).map(ToString::to_string));
         match known {
             Some(known) => why.extend(known.obstacles(conductor)),
-            None => why.push("the node is starting: its chain is not known yet".to_owned()),
+            None => why.push("the node is starting: its beacon chain is not known yet".to_owned()),
         }
         why
     }
@@ -344,7 +344,7 @@ impl NodeView for View {
     }
 
     fn checkpoints(&self) -> Result<Option<Arc<dyn api::Checkpoints>>, String> {
-        let known = self.known.load_full().ok_or("the node is starting: ask again")?;
+        let known = self.known.load_full().ok_or("the node is starting: try again")?;
         Ok(known.checkpoints.served(&known.registry, &known.peer_id))
     }
 

@@ -247,7 +247,7 @@ async fn start_tasks(
     });
     if let Some((_, _, armory)) = &signing {
         let follow = Arc::clone(armory).follow(beacon.clone());
-        tasks.open("signing history", STOP_TIMEOUT, |stop| async move {
+        tasks.open("slashing protection database", STOP_TIMEOUT, |stop| async move {
             // As text, for exit code 1: the next start verifies the file, and tells whether a person must choose.
             stop.run_until_cancelled(follow).await.map_or(Ok(()), |error| Err(anyhow::anyhow!("{error}")))
         });
@@ -307,9 +307,9 @@ async fn start_tasks(
     Ok(())
 }
 
-const LOST_HISTORY_REMEDY: &str = "put the newest copy of `history.redb` there, or run `capstan restore`; only if there is neither copy \
-    nor backup, and no other copy of this operator is running, move `registry` and `history.lock` away: every share is then armed anew at \
-    the current epoch. A machine of a standby group begins with an empty data folder instead";
+const LOST_HISTORY_REMEDY: &str = "put the newest copy of `history.redb` there, or run `capstan restore`. Only if there is no copy or backup, and no other instance of \
+ this operator is running, move `registry` and `history.lock` away: every share is then reactivated at the current epoch. A machine in a \
+ standby group starts with an empty data directory instead";
 
 /// The files that are open as long as the node runs. The registry opens its own.
 struct Databases {

@@ -225,7 +225,7 @@ async fn until(node: &Node, mut fits: impl FnMut(&Value) -> bool) -> Result<Valu
             return Ok(status);
         }
         let why = &status["not_ready_because"];
-        let is_lost = why.to_string().contains("no checkpoint was taken");
+        let is_lost = why.to_string().contains("no checkpoint was loaded");
         ensure!(began.elapsed() < PATIENCE && !is_lost, "a node does not get on: {why}");
         sleep(POLL).await;
     }

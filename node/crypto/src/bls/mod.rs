@@ -66,9 +66,9 @@ pub enum BlsError {
     #[error("not a BLS secret key: the number is zero or not below the group order")]
     SecretKey,
     /// The bytes are not a compressed point of G1, or name the point at infinity.
-    #[error("not a BLS public key: 48 bytes that name no point of the group, or infinity")]
+    #[error("not a BLS public key: the 48 bytes are not a point in the group, or are the point at infinity")]
     PublicKey,
     /// The bytes are not a compressed point of the G2 curve, or name the point at infinity.
-    #[error("not a BLS signature: 96 bytes that name no point of the curve, or infinity")]
+    #[error("not a BLS signature: the 96 bytes are not a point on the curve, or are the point at infinity")]
     Signature,
 }

@@ -34,7 +34,7 @@ struct Sealed {
 /// [`KeystoreError::WrongPassword`], or what is wrong with the file.
 pub fn decrypt_account_key(text: &str, password: &Password) -> Result<Zeroizing<[u8; 32]>, KeystoreError> {
     let file: File = serde_json::from_str(text)?;
-    expect("version (an account's has 3, a validator's 4)", &file.version.to_string(), "3")?;
+    expect("version (account keystores have 3, validator keystores 4)", &file.version.to_string(), "3")?;
     let sealed: Sealed = serde_json::from_value(file.crypto)?;
     expect("cipher function", &sealed.cipher, "aes-128-ctr")?;
     let kdf = serde_json::from_value(json!({ "function": sealed.kdf, "params": sealed.kdfparams }))?;

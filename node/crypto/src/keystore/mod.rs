@@ -40,19 +40,19 @@ pub enum KeystoreError {
         expected: &'static str,
     },
     /// The parameters ask for more work or memory than an honest keystore does.
-    #[error("keystore parameter {0} is out of range: the file is damaged or hostile")]
+    #[error("keystore parameter {0} is out of range: the file is damaged or malicious")]
     Limits(&'static str),
     /// The checksum does not match.
     #[error("wrong password (or the keystore is damaged: copy it again): its checksum does not match")]
     WrongPassword,
     /// Nothing is left of the password after trimming and normalising.
-    #[error("the password is empty: give the one that the file is to be opened with")]
+    #[error("the password is empty: give the keystore's password")]
     EmptyPassword,
     /// Decrypted, but not a BLS secret key.
-    #[error("the keystore decrypts to something that is not a BLS secret key")]
+    #[error("the decrypted keystore is not a BLS secret key")]
     NotASecretKey,
     /// Decrypted, but to the key of another public key than the file says.
-    #[error("the keystore says public key {stated} and holds the secret of {found}")]
+    #[error("keystore mismatch: it states public key {stated}, but contains the secret key for {found}")]
     PublicKeyMismatch {
         /// What the file says.
         stated: String,

@@ -31,12 +31,12 @@ impl TryFrom<Value> for BuilderSection {
                 .transpose()
                 .map_err(|_| "only public_keys takes a list")
         };
-        let url = text("url")?.ok_or("it needs a url")?.trim().to_owned();
+        let url = text("url")?.ok_or("url is required")?.trim().to_owned();
         let parsed = Url::parse(&url)
             .ok()
             .filter(|parsed| ["http", "https"].contains(&parsed.scheme()) && url.len() <= MAX_URL);
         let parsed =
-            parsed.ok_or("its url must begin with http:// or https://, and have at most 2048 bytes")?;
+            parsed.ok_or("url must start with http:// or https:// and be at most 2048 bytes long")?;
         let auth_data = auth_data(text("auth_data")?, &url, &parsed)?;
         let mut number = |name| {
             let number = |text: String| {
@@ -57,7 +57,7 @@ impl TryFrom<Value> for BuilderSection {
             Ok(Self(builder))
         } else {
             Err(
-                "it can have url, auth_data, public_keys, max_execution_payment_gwei, min_bid_gwei and builder_boost_factor, and nothing else",
+                "unknown key: expected url, auth_data, public_keys, max_execution_payment_gwei, min_bid_gwei or builder_boost_factor",
             )
         }
     }
@@ -69,11 +69,13 @@ fn auth_data(given: Option<String>, text: &str, url: &Url) -> Result<AuthData, &
         Some(given) => hex::decode(given.trim().trim_start_matches("0x")).ok(),
         None if text.is_ascii() => url.host_str().map(|host| host.as_bytes().to_vec()),
         None => {
-            return Err("its url is not in ASCII: write it so, or give the auth_data that the builder names");
+            return Err(
+                "url is not ASCII: write it in ASCII, or set the auth_data that the builder specifies",
+            );
         }
     };
     let data = bytes.filter(|bytes| !bytes.is_empty()).and_then(|bytes| AuthData::new(bytes).ok());
-    data.ok_or("its auth_data must be 1 to 4096 bytes in hex")
+    data.ok_or("auth_data must be 1 to 4096 bytes in hex")
 }
 
 fn public_keys(given: Value) -> Result<Vec<types::PublicKeyBytes>, &'static str> {
@@ -81,7 +83,7 @@ fn public_keys(given: Value) -> Result<Vec<types::PublicKeyBytes>, &'static str>
     let keys: Option<Vec<_>> =
         given.into_iter().map(|key| key.into_string().ok()?.trim().parse().ok()).collect();
     keys.filter(|keys| keys.len() <= MAX_KEYS)
-        .ok_or("its public_keys must be at most 64, each 0x and 96 digits")
+        .ok_or("public_keys must list at most 64 keys, each 0x and 96 hex digits")
 }
 
 /// The list as it is shown, and as it is read.
@@ -95,7 +97,10 @@ pub(super) fn read(value: &Value) -> Result<(String, ValueKind), Fault> {
         let BuilderSection(builder) =
             entry.clone().try_into().map_err(|why| Fault::Source { position, why })?;
         if builders.iter().any(|other| (&other.url, &other.auth_data) == (&builder.url, &builder.auth_data)) {
-            return Err(Fault::Source { position, why: "an earlier one has the same url and auth_data" });
+            return Err(Fault::Source {
+                position,
+                why: "duplicate builder: an earlier entry has the same url and auth_data",
+            });
         }
         builders.push(builder);
     }

@@ -66,8 +66,9 @@ impl Layers {
             };
             // Kubernetes sets CAPSTAN_API_PORT to `tcp://...` for a service of that name.
             let is_meant = !name.starts_with(PREFIX) && !text.is_empty() && !text.starts_with("tcp://");
-            (is_meant && is_unset(key.path))
-                .then(|| format!("the variable {name} is not read: for {}, set {}", key.path, key.variable()))
+            (is_meant && is_unset(key.path)).then(|| {
+                format!("environment variable {name} is ignored: for {}, set {}", key.path, key.variable())
+            })
         };
         self.environment.iter().filter_map(line).collect()
     }
@@ -135,7 +136,7 @@ impl Given {
     fn file(path: &Path) -> anyhow::Result<Self> {
         let shown = path.display().to_string();
         if path.is_dir() {
-            return Err(usage(format!("{shown} is a folder: name the configuration file in it")));
+            return Err(usage(format!("{shown} is a directory: give the path of the configuration file")));
         }
         let hidden = |error| {
             usage(format!(
@@ -149,7 +150,7 @@ impl Given {
             .map_err(|error| usage(format!("configuration file {shown}: {error}")))?;
         if go_node::is_its_file(&text) {
             return Err(usage(format!(
-                "{shown} is a configuration of the Go node: `capstan import ssv {shown}` writes one for Capstan from it"
+                "{shown} is a Go node configuration: convert it with `capstan import ssv {shown}`"
             )));
         }
         let values = FileFormat::Toml

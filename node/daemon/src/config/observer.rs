@@ -73,11 +73,12 @@ fn owner(text: &str) -> Result<Address, String> {
 }
 
 fn operator(text: &str) -> Result<OperatorId, String> {
-    text.trim().parse().map(OperatorId).map_err(|_| "an operator is named by its id, a number".to_owned())
+    text.trim().parse().map(OperatorId).map_err(|_| "expected a numeric operator id".to_owned())
 }
 
 fn cluster(text: &str) -> Result<(Address, BTreeSet<OperatorId>), String> {
-    let form = || "a cluster is its owner and 4, 7, 10 or 13 operators, as in 0xOWNER:1-2-3-4".to_owned();
+    let form =
+        || "expected a cluster as owner and 4, 7, 10 or 13 operator ids, such as 0xOWNER:1-2-3-4".to_owned();
     let (address, ids) = text.split_once(':').ok_or_else(form)?;
     let ids: BTreeSet<_> = ids.split(['-', ',']).map(operator).collect::<Result<_, _>>()?;
     if COMMITTEE_SIZES.contains(&ids.len()) { Ok((owner(address)?, ids)) } else { Err(form()) }

@@ -22,10 +22,7 @@ pub(super) fn faults(p2p: &P2pSection) -> Vec<(&'static str, Fault)> {
         (
             is_dual && first.is_some_and(|ip| ip.is_ipv6()),
             FIRST_OUTER,
-            Fault::Conflict {
-                other: SECOND,
-                remedy: "the IPv6 address belongs in p2p.external_address_ipv6 then",
-            },
+            Fault::Conflict { other: SECOND, remedy: "put the IPv6 address in p2p.external_address_ipv6" },
         ),
         (!is_dual && p2p.external_address_ipv6.is_some(), SECOND_OUTER, Fault::Needs(SECOND)),
         (p2p.upnp && p2p.listen.is_ipv6(), "p2p.upnp", Fault::Needs("an IPv4 address in p2p.listen")),
@@ -33,7 +30,7 @@ pub(super) fn faults(p2p: &P2pSection) -> Vec<(&'static str, Fault)> {
             p2p.external_udp_port.is_some() && p2p.external_address.is_none() && !p2p.upnp,
             "p2p.external_udp_port",
             Fault::Needs(
-                "p2p.external_address or p2p.upnp: peers that tell the node its address tell the port too",
+                "p2p.external_address or p2p.upnp: otherwise both address and port are learned from peers",
             ),
         ),
         (trusted > MAX_TRUSTED, "p2p.trusted_peers", Fault::TooMany { given: trusted, limit: MAX_TRUSTED }),

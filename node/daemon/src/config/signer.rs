@@ -51,14 +51,14 @@ pub(super) fn faults(config: &NodeConfig) -> Vec<(&'static str, Fault)> {
     let has_tls = signer.address.is_some() || url.as_ref().is_some_and(|url| url.scheme() == "https");
     let conflict = |remedy| Fault::Conflict { other: place, remedy };
     let keeps_key = conflict(
-        "whoever has the operator key can decrypt every share. Move key and password to the signer, and set operator.public_key",
+        "anyone with the operator key can decrypt every share. Move key and password to the signer, and set operator.public_key",
     );
     let mut rules = vec![
         (first.is_some() && config.observer.selection().is_observer(), place, Fault::NotForObservers),
         (
             place == URL && url.is_none(),
             URL,
-            Fault::Needs("to be an https address, or an http address of this machine, without user or query"),
+            Fault::Needs("to be an https URL, or an http URL on localhost, without user or query"),
         ),
         (has_key && operator.key_file.is_some(), "operator.key_file", keeps_key.clone()),
         (has_key && operator.password_file.is_some(), "operator.password_file", keeps_key),
@@ -75,7 +75,9 @@ pub(super) fn faults(config: &NodeConfig) -> Vec<(&'static str, Fault)> {
         (
             has_key && config.dkg.enabled,
             "dkg.enabled",
-            conflict("ceremonies need the operator key. Run `capstan dkg operator` where that is"),
+            conflict(
+                "key ceremonies need the operator key. Run `capstan dkg operator` on the machine that has the key",
+            ),
         ),
     ];
     for (key, file) in [

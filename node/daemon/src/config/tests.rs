@@ -77,7 +77,7 @@ fn wishes_of_own_blocks_have_bounds() {
     assert_eq!((section.graffiti.as_str(), section.gas_limit), ("", Some(45_000_000)));
     assert_eq!((section.builder, section.builder_boost_factor), (false, u64::MAX));
     let long = format!("graffiti = \"{}\"", "x".repeat(33));
-    for (text, told) in [(long.as_str(), "at most 32 fit"), ("delay_ms = 2001", "from 0 to 2000")] {
+    for (text, told) in [(long.as_str(), "the limit is 32"), ("delay_ms = 2001", "from 0 to 2000")] {
         let error = proposals(text).unwrap_err().to_string();
         assert!(error.contains(told), "{error}");
     }
@@ -152,7 +152,7 @@ fn every_problem_is_told_with_its_place() {
         "p2p.max_peers (",
         "it must be a number from 4 to 500",
         "api.port (CAPSTAN__API__PORT) is \"99999\"; it must be a number from 1 to 65535",
-        "api.host (CAPSTAN__API__HOST) is no key of the configuration",
+        "api.host (CAPSTAN__API__HOST) is not a known setting",
     ] {
         assert!(text.contains(expected), "{expected} in {text}");
     }
@@ -180,13 +180,11 @@ fn relations_between_values_are_checked() {
     assert!(check("name = \"mainnet\"", "").contains("network.name or network.file is needed"));
     assert!(check("name = \"mainnet\"", "name = \"mainnet\"\nfile = \"x.toml\"").contains("keep one"));
     assert!(check("tcp_port = 14001", "tcp_port = 16000").contains("are both 16000"));
-    assert!(
-        check("tcp_port = 14001", "external_address = \"0.0.0.0\"").contains("the address of no machine")
-    );
+    assert!(check("tcp_port = 14001", "external_address = \"0.0.0.0\"").contains("not a reachable address"));
     let of_three = check("[operator]", "agreement = 3\n[operator]");
-    assert!(of_three.contains("beacon.agreement (") && of_three.contains("is 3, and beacon.urls has 2"));
+    assert!(of_three.contains("beacon.agreement (") && of_three.contains("is 3, but beacon.urls has only 2"));
     let twice = check("\"https://other.example\"]", "\"http://localhost:5052/token/\"]\nagreement = 2");
-    assert!(twice.contains("is 2, and beacon.urls has 1"), "one node agrees with itself: {twice}");
+    assert!(twice.contains("is 2, but beacon.urls has only 1"), "one node agrees with itself: {twice}");
     assert!(check("[operator]", "agreement = 0\n[operator]").contains("it must be a number from 1 to 16"));
     assert!(check("[p2p]", "[log]\nlevel = \"beacon=loud\"\n[p2p]").contains("log.level"));
     assert!(check("[p2p]", "[log]\nformat = \"xml\"\n[p2p]").contains("it can be text or json"));
@@ -215,7 +213,7 @@ fn a_broken_or_misplaced_url_is_not_quoted() {
         ("\"http://user:secret@127.0.0.1:5052/token\"", "127.0.0.1:5052/token", "at line 8"),
         ("14001", "\"http://127.0.0.1/token\"", "p2p.tcp_port"),
         ("14001", "\"127.0.0.1:5052/v3/token\"", "p2p.tcp_port"),
-        ("14001", "14001\n\"http://localhost/token\" = 1", "is no key"),
+        ("14001", "14001\n\"http://localhost/token\" = 1", "is not a known setting"),
         ("14001", "14001\n[log]\nlevel = \"http://127.0.0.1/token\"", "log.level"),
         ("14001", "14001\n[observer]\nowners = [\"http://127.0.0.1/token\"]", "observer.owners"),
         ("mainnet", "http://127.0.0.1/token", "network.name"),
@@ -302,7 +300,7 @@ fn a_file_counts_the_same_however_it_was_saved() {
     let told = load_bytes(&ansi).unwrap_err().to_string();
     assert!(told.contains("save the file as UTF-8"), "{told}");
     let inside = Layers { file: Some(folder.path().to_owned()), ..Layers::default() };
-    assert!(problems(&inside).contains("name the configuration file in it"));
+    assert!(problems(&inside).contains("give the path of the configuration file"));
 }
 
 #[test]
@@ -351,7 +349,7 @@ fn a_level_that_does_not_exist_is_refused() {
     };
     for wrong in ["warning", "inof", "verbose", "verbose,beacon=debug", "info.", "info;beacon=debug"] {
         let told = level(wrong).unwrap_err().to_string();
-        assert!(told.contains("log.level (--log-level)") && told.contains("is no level"), "{told}");
+        assert!(told.contains("log.level (--log-level)") && told.contains("is not a log level"), "{told}");
     }
     for right in [
         "DEBUG",
@@ -451,8 +449,8 @@ fn sources_of_checkpoints_must_be_enough_and_show_no_secret() {
         ("sources = [\"one\", \"two\"]\nagreement = 3", "3 different sources must agree"),
         ("sources = [\"one\"]\nagreement = 1", "a number from 2"),
         ("sources = [\"me:secret@a.example\"]", "[0] cannot be used"),
-        ("sources = [\"one\"]\ndigest = \"0x07\"", "is no digest"),
-        ("digest = \"https://a.example/secret\"", "does not belong here"),
+        ("sources = [\"one\"]\ndigest = \"0x07\"", "is not a digest"),
+        ("digest = \"https://a.example/secret\"", "must not be a URL"),
         (&digest, "needs checkpoint.sources"),
     ] {
         let said = problems(&with(lines));

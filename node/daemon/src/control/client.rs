@@ -38,7 +38,7 @@ impl Control {
     /// As [`Self::find`], for commands that need a running node.
     pub fn connect(folder: &Path) -> anyhow::Result<Self> {
         Self::find(folder)?.with_context(|| {
-            format!("no node answers in {}: it is stopped, has another data folder, or is too old for this command", folder.display())
+            format!("no node answers in {}: it is stopped, uses a different data directory, or is too old for this command", folder.display())
         })
     }
 
@@ -53,7 +53,7 @@ impl Control {
             .read_line(&mut line)
             .context("the node does not answer: see its log")?;
         ensure!(!line.is_empty(), "the node stopped before it answered: see its log");
-        match serde_json::from_str(&line).context("the node's answer is of another version")? {
+        match serde_json::from_str(&line).context("cannot parse the node's response: version mismatch")? {
             Answer::Done(value) => Ok(value),
             Answer::Refused { message, exit_code: 2 } => Err(usage(message)),
             Answer::Refused { message, exit_code: 3 } => Err(decide(message)),
@@ -63,6 +63,6 @@ impl Control {
 
     /// Waits until a drained node's process has ended.
     pub fn until_closed(mut self) -> anyhow::Result<()> {
-        io::copy(&mut self.0, &mut io::sink()).map(drop).context("the node has not ended yet: see its log")
+        io::copy(&mut self.0, &mut io::sink()).map(drop).context("the node has not stopped yet: see its log")
     }
 }

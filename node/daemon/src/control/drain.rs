@@ -21,9 +21,9 @@ const OUTAGE_SLOTS: u64 = 2;
 enum Obstacle {
     #[error("a validator of this operator proposes in slot {0}")]
     Proposal(Slot),
-    #[error("the beacon nodes have not named the proposer of slot {0}")]
+    #[error("the proposer of slot {0} is not known from the beacon nodes yet")]
     UnknownProposer(Slot),
-    #[error("the duties of this slot are not done")]
+    #[error("the current slot's duties are still running")]
     Duties,
 }
 
@@ -67,7 +67,7 @@ pub(super) async fn wait(view: &View, slots: u64, timeout: Duration) -> anyhow::
         match obstacle(now, percent, &running, slots, proposes) {
             None => return Ok(Drained { last_slot: Some(now.get()) }),
             Some(why) if began.elapsed() >= timeout => anyhow::bail!(
-                "the node keeps running: no moment to stop within {} s ({why}). Try fewer --slots or a longer --timeout",
+                "the node keeps running: no safe time to stop within {} s ({why}). Try fewer --slots or a longer --timeout",
                 timeout.as_secs()
             ),
             Some(_) => tokio::time::sleep(Duration::from_millis(slot_millis / CHECKS_PER_SLOT)).await,

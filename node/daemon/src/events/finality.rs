@@ -30,7 +30,7 @@ pub(super) async fn run(view: &View, mut claims: watch::Receiver<Option<Finalize
             Err(error) => {
                 failures = failures.saturating_add(1);
                 if failures == MAX_FAILURES {
-                    tracing::warn!(error = format!("{error:#}"), "events do not become final");
+                    tracing::warn!(error = format!("{error:#}"), "cannot finalize events");
                 }
             }
         }
@@ -53,7 +53,7 @@ async fn confirm(
     let epoch = view.beacon.finality().await?.finalized.epoch;
     ensure!(
         claim.time <= chain.slot_start_millis(chain.network.first_slot(epoch)) / 1000,
-        "the execution client calls block {} finalized, which is newer than the beacon node's finalized epoch {epoch}: check both",
+        "finality mismatch: the execution client reports block {} as finalized, which is newer than the beacon node's finalized epoch {epoch}; check both clients",
         claim.block
     );
     let (mut verdicts, mut outcome) = (Vec::new(), Ok(()));
@@ -64,7 +64,7 @@ async fn confirm(
             Err(_) if *failed_lookups >= MAX_FAILURES => verdicts.push((open, Verdict::Unknown)),
             Err(error) => {
                 *failed_lookups = failed_lookups.saturating_add(1);
-                outcome = Err(error).with_context(|| format!("the block of slot {}", open.slot));
+                outcome = Err(error).with_context(|| format!("the block at slot {}", open.slot));
                 break;
             }
         }
@@ -74,7 +74,7 @@ async fn confirm(
         view.lost_at_finality.fetch_add(1, Ordering::Relaxed);
         tracing::error!(
             slot = %lost.slot, index = %lost.validator_index,
-            "a proposal was lost: the finalized chain does not have the block; `capstan duty` shows when it was handed in"
+            "proposal lost: the block is not in the finalized chain; `capstan duty` shows when it was submitted"
         );
     }
     outcome

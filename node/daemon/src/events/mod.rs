@@ -84,7 +84,7 @@ impl EventSettings {
     ) -> anyhow::Result<api::Events> {
         let log = EventLog::open(Arc::clone(journal), rules, self.retention)?;
         let deliveries = log.blocking(|log| Deliveries::open(log.clone(), self.subscribers)).await;
-        Ok(api::Events::new(deliveries.context("the subscribers to events")?, self.token, stop.clone()))
+        Ok(api::Events::new(deliveries.context("cannot set up event subscribers")?, self.token, stop.clone()))
     }
 }
 
@@ -101,7 +101,7 @@ pub fn token(path: &Path) -> anyhow::Result<Zeroizing<String>> {
     if text.len() < MIN_TOKEN || !text.bytes().all(|byte| byte.is_ascii_graphic()) {
         let file = path.display();
         return Err(usage(format!(
-            "the token in {file} must be one word of at least {MIN_TOKEN} ASCII characters: make one with `openssl rand -hex 32`"
+            "the token in {file} must be one word of at least {MIN_TOKEN} ASCII characters: generate one with `openssl rand -hex 32`"
         )));
     }
     Ok(text)

@@ -73,7 +73,7 @@ pub(super) fn read(path: &Path) -> anyhow::Result<Vec<Subscriber>> {
         ))
     })?;
     if file.webhook.iter().chain(&file.nats).count() > MAX_SUBSCRIBERS {
-        return Err(refused(format!("there may be {MAX_SUBSCRIBERS} subscribers at most")));
+        return Err(refused(format!("too many subscribers: the limit is {MAX_SUBSCRIBERS}")));
     }
     let folder = path.parent().unwrap_or(path);
     let webhooks = file.webhook.iter().map(|entry| (entry, entry.webhook(folder)));
@@ -81,7 +81,7 @@ pub(super) fn read(path: &Path) -> anyhow::Result<Vec<Subscriber>> {
     for (entry, target) in webhooks.chain(file.nats.iter().map(|entry| (entry, entry.nats(folder)))) {
         match target.and_then(|target| entry.subscriber(target)) {
             Ok(subscriber) if names.insert(&entry.name) => subscribers.push(subscriber),
-            Ok(_) => problems.push(format!("two subscribers are called {:?}", entry.name)),
+            Ok(_) => problems.push(format!("duplicate subscriber name {:?}", entry.name)),
             Err(error) => problems.push(format!("subscriber {:?}: {error:#}", entry.name)),
         }
     }
@@ -141,7 +141,7 @@ impl Entry {
         let url = Url::parse(&self.url).context("url is not an address of the form SCHEME://HOST")?;
         ensure!(
             url.username().is_empty() && url.password().is_none(),
-            "url must not hold a user or password: secrets belong in files"
+            "url must not contain a user or password: put secrets in files"
         );
         Ok(url)
     }
@@ -151,12 +151,11 @@ impl Entry {
             [&self.stream, &self.subject, &self.user] == [&None; 3]
                 && [&self.token_file, &self.password_file, &self.ca_file] == [&None; 3]
                 && (self.max_mb, self.replicas) == (None, None),
-            "stream, subject, max_mb, replicas, user, token_file, password_file and ca_file are keys of [[nats]]"
+            "stream, subject, max_mb, replicas, user, token_file, password_file and ca_file are only valid in [[nats]]"
         );
-        let file = self
-            .secret_file
-            .as_ref()
-            .context("secret_file is missing: name a file with the output of `openssl rand -base64 32`")?;
+        let file = self.secret_file.as_ref().context(
+            "secret_file is missing: set it to a file with the output of `openssl rand -base64 32`",
+        )?;
         let text = secret(&folder.join(file))?;
         let keys = text
             .split_whitespace()
@@ -173,19 +172,19 @@ impl Entry {
             self.secret_file.is_none()
                 && self.allow_private.is_empty()
                 && (self.content_type, self.retry_hours) == (None, None),
-            "secret_file, allow_private, content_type and retry_hours are keys of [[webhook]]"
+            "secret_file, allow_private, content_type and retry_hours are only valid in [[webhook]]"
         );
         let url = self.url()?;
         ensure!(
             matches!(url.scheme(), "nats" | "tls") && url.has_host(),
-            "url must begin with nats:// or tls://"
+            "url must start with nats:// or tls://"
         );
         let stream = self.stream.as_deref().unwrap_or("SSV_EVENTS").to_owned();
         let subject = self.subject.as_deref().unwrap_or("ssv.events").to_owned();
         ensure!(is_name(&stream), "stream must be 1 to 64 ASCII letters, digits, - and _");
         ensure!(
             subject.split('.').all(is_name),
-            "subject must be words joined by full stops, without wildcards, such as ssv.events"
+            "subject must be dot-separated words, without wildcards, such as ssv.events"
         );
         let login = match (&self.token_file, &self.user, &self.password_file) {
             (None, None, None) => None,
@@ -246,16 +245,16 @@ mod tests {
         assert_eq!(changed("", "").unwrap().len(), 2);
         for (from, to, expected) in [
             ("allow_private", "#", "add allow_private = [\"127.0.0.1\"]"),
-            ("\"bus\"", "\"receiver\"", "two subscribers"),
+            ("\"bus\"", "\"receiver\"", "duplicate subscriber name"),
             ("\"bus\"", "\"a/b\"", "name must be"),
             ("secret_file", "secret = \"hunter2\" #", "unknown field `secret`"),
             ("\"webhook.secret\"", "\"file\"", "openssl rand"),
-            ("nats://", "nats://me:hunter2@", "secrets belong in files"),
+            ("nats://", "nats://me:hunter2@", "put secrets in files"),
             ("start", "types = [\"duties\"] #", "duty.missed"),
             ("start", "types = \"nats://me:hunter2@bus\" #", "invalid type: text"),
             ("start", "retry_ms = 0 #", "from 10 to 60000"),
             ("start", "content_type = \"json\" #", "application/json"),
-            ("start", "replicas = 3 #", "keys of [[nats]]"),
+            ("start", "replicas = 3 #", "only valid in [[nats]]"),
             ("\"bus\"", "\"bus\"\nreplicas = 6", "from 1 to 5"),
         ] {
             let error = changed(from, to).err().unwrap().to_string();

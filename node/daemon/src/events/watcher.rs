@@ -88,7 +88,7 @@ async fn keep_polling(
         }
         // A journal that has stopped says so itself.
         if let (Err(error), false, None) = (&done, has_failed, view.log.failure()) {
-            tracing::error!(%error, "events cannot be written; duties go on");
+            tracing::error!(%error, "cannot write events; duties continue");
         }
         has_failed = done.is_err() || (has_failed && !is_due);
         match &mut watcher.activity {

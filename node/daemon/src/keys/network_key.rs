@@ -14,8 +14,7 @@ use zeroize::Zeroizing;
 use crate::errors::decide;
 
 /// What helps where the configuration's folder is read-only, as a config map of Kubernetes is.
-pub const ELSEWHERE: &str =
-    "set p2p.key_file to a file in a folder that the node can write, such as its data folder";
+pub const ELSEWHERE: &str = "set p2p.key_file to a path in a writable directory, such as the data directory";
 
 /// A node that ends may close its databases a moment before this file.
 const LOCK_TRIES: u32 = 10;
@@ -41,7 +40,7 @@ pub fn read(path: &Path, out: impl Reporter + Copy) -> anyhow::Result<NetworkKey
     file.check_mode(path, Secret::Password)?.inspect(|warning| out.note(format_args!("warning: {warning}")));
     let bytes = hex_key::parse(&file.text).map_err(|why| {
         anyhow::anyhow!(
-            "network key file {}: {why}. Without the file, the next start makes a new key",
+            "network key file {}: {why}. If you delete the file, the next start generates a new key",
             path.display()
         )
     })?;
@@ -78,8 +77,8 @@ impl KeyLock {
     pub(crate) fn conflict(&self) -> Option<String> {
         matches!(self.file.as_ref()?.try_lock(), Err(TryLockError::WouldBlock)).then(|| {
             format!(
-                "the network key {} is in use by another node, and two with one key lose their peers: give one of them a file of its own \
-                 with p2p.key_file (CAPSTAN__P2P__KEY_FILE); it is made at the start",
+                "the network key {} is in use by another node, and nodes that share a key lose their peers: give one of them a separate \
+                 p2p.key_file (CAPSTAN__P2P__KEY_FILE); the file is created at startup",
                 self.path.display()
             )
         })

@@ -25,11 +25,11 @@ pub fn open(
     let password = password_file.map(|path| password::from_file(path, out)).transpose()?;
     file.open(password.as_ref()).with_context(|| match password_file {
         Some(password_file) => format!(
-            "operator key file {} does not open with the password in {}",
+            "cannot decrypt operator key file {} with the password in {}",
             path.display(),
             password_file.display()
         ),
-        None => format!("operator key file {} does not open", path.display()),
+        None => format!("cannot decrypt operator key file {}", path.display()),
     })
 }
 
@@ -74,7 +74,7 @@ pub fn open_with(path: &Path, password: &Password) -> anyhow::Result<OperatorPri
 /// It cannot be read, or is no operator key file.
 pub fn parse(path: &Path) -> anyhow::Result<OperatorKeyFile> {
     if super::is_key_itself(&path.to_string_lossy()) && !path.exists() {
-        return Err(usage(format!("what was given as the operator key file {}", super::NO_FILE)));
+        return Err(usage(format!("the value given for the operator key file {}", super::NO_FILE)));
     }
     let text = read_secret(path)?.text;
     let file = OperatorKeyFile::parse(&text).map_err(|error| unreadable(&text, error));

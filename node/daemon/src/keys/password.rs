@@ -27,7 +27,7 @@ pub fn from_file(path: &Path, out: impl Reporter + Copy) -> anyhow::Result<Passw
         Password::from_file_text(&file.text).with_context(|| format!("password file {}", path.display()))?;
     if let Some(what) = surprise(&file.text, &password) {
         out.note(format_args!(
-            "warning: the password in {} {what}. If that is not meant, write the file anew",
+            "warning: the password in {} {what}. If that is unintended, rewrite the file",
             path.display()
         ));
     }
@@ -39,17 +39,18 @@ fn surprise(text: &str, password: &Password) -> Option<&'static str> {
     let text = text.trim();
     if password.is_padded() {
         return Some(
-            "begins or ends with white space, which belongs to it here; other programs may leave it out",
+            "starts or ends with whitespace, which counts as part of the password; other programs may trim it",
         );
     }
     if text.contains('\n') {
-        return Some("has several lines, which are taken together as one password");
+        return Some("has several lines, which together count as one password");
     }
     if text.contains(['\u{a0}', '\u{200b}', '\u{200c}', '\u{200d}', '\u{2060}', '\u{feff}']) {
-        return Some("has a letter that cannot be seen, as text from web pages does");
+        return Some("contains an invisible character, as text copied from web pages can");
     }
     let is_quoted = |quote| text.len() > 1 && text.starts_with(quote) && text.ends_with(quote);
-    (is_quoted('"') || is_quoted('\'')).then_some("stands in quotes, which belong to it here")
+    (is_quoted('"') || is_quoted('\''))
+        .then_some("is enclosed in quotes, which count as part of the password")
 }
 
 /// The password of an existing file: from its password file, or asked for.
@@ -64,7 +65,7 @@ pub fn existing(
 ) -> anyhow::Result<Password> {
     match file {
         Some(path) => from_file(path, out),
-        None => Ok(Password::new(&ask(&format!("Password of {what}: "), flag)?)?),
+        None => Ok(Password::new(&ask(&format!("Password for {what}: "), flag)?)?),
     }
 }
 
@@ -83,11 +84,11 @@ pub fn fresh(
     }
     let first = ask(&format!("New password for {what}: "), flag)?;
     if first.chars().count() < SHORTEST {
-        return Err(usage(format!("a password has at least {SHORTEST} characters")));
+        return Err(usage(format!("the password must have at least {SHORTEST} characters")));
     }
-    let second = ask("The same again: ", flag)?;
+    let second = ask("Repeat the password: ", flag)?;
     if *first != *second {
-        return Err(usage("the two passwords differ, nothing was written"));
+        return Err(usage("the passwords do not match; nothing was written"));
     }
     Ok(Password::new(&first)?)
 }
@@ -109,10 +110,10 @@ mod tests {
         for (text, expected) in [
             ("secret\n", None),
             ("two words\r\n\r\n", None),
-            ("secret \n", Some("white space")),
+            ("secret \n", Some("whitespace")),
             ("secret\nnote\n", Some("several lines")),
             ("\u{feff}secret\n", None),
-            ("sec\u{200b}ret\n", Some("cannot be seen")),
+            ("sec\u{200b}ret\n", Some("invisible character")),
             ("\"secret\"\n", Some("quotes")),
             ("\"\n", None),
         ] {

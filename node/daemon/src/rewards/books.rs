@@ -168,11 +168,13 @@ impl Books {
     pub(crate) fn read(&self, epoch: Epoch, time: u64, query: &RewardsQuery) -> Rewards {
         let why = match self.try_read(epoch, time, query) {
             Ok(rewards) => return rewards,
-            Err(error) if error.kind() != ErrorKind::NotFound => format!("its file cannot be read: {error}"),
-            Err(_) if !self.is_kept => "not asked for: beacon.read_rewards is off".to_owned(),
+            Err(error) if error.kind() != ErrorKind::NotFound => {
+                format!("cannot read the epoch's rewards file: {error}")
+            }
+            Err(_) if !self.is_kept => "not requested: beacon.read_rewards is off".to_owned(),
             Err(_) => {
                 let reason = self.index().reasons.get(&epoch).cloned();
-                reason.unwrap_or_else(|| "this node has no account of it".to_owned())
+                reason.unwrap_or_else(|| "this node has no rewards record for the epoch".to_owned())
             }
         };
         Rewards::unknown(epoch, time, why)

@@ -31,7 +31,7 @@ pub(super) async fn trusted(beacon: &BeaconNodes, slot: Slot) -> anyhow::Result<
             return Ok(Branch { last, sources });
         }
     }
-    anyhow::bail!("fewer beacon nodes than beacon.agreement have the same block before slot {slot}")
+    anyhow::bail!("fewer than beacon.agreement beacon nodes agree on the last block before slot {slot}")
 }
 
 /// Whether this block is on the node's branch.
@@ -42,17 +42,17 @@ pub(super) async fn has(source: &RewardSource, root: Root) -> bool {
 
 /// The last block before `slot`, as a later block names it.
 pub(super) async fn last_before(source: &RewardSource, slot: Slot) -> anyhow::Result<BlockHeader> {
-    let head = source.header("head".to_owned()).await?.context("it has no head")?;
-    ensure!(head.slot >= slot, "it has no block from slot {slot} on yet");
+    let head = source.header("head".to_owned()).await?.context("no head block")?;
+    ensure!(head.slot >= slot, "no block at or after slot {slot} yet");
     for later in slot.get()..=head.slot.get().min(slot.get().saturating_add(SEARCHED_SLOTS)) {
         if let Some(block) = source.header(later.to_string()).await?.filter(|block| block.slot.get() == later)
         {
             let parent = parent_of(source, &block).await?;
-            ensure!(parent.slot < slot, "its chain changed meanwhile");
+            ensure!(parent.slot < slot, "the chain changed during the query");
             return Ok(parent);
         }
     }
-    anyhow::bail!("it has no block in the {SEARCHED_SLOTS} slots from {slot} on")
+    anyhow::bail!("no block in the {SEARCHED_SLOTS} slots starting at slot {slot}")
 }
 
 /// The blocks from slot `first` up to `block`, oldest first.
@@ -77,5 +77,5 @@ pub(super) async fn since(
 async fn parent_of(source: &RewardSource, block: &BlockHeader) -> anyhow::Result<BlockHeader> {
     let parent = source.header(block.parent.to_string()).await?;
     let parent = parent.filter(|parent| parent.root == block.parent && parent.slot < block.slot);
-    parent.with_context(|| format!("it lacks the block before slot {}", block.slot))
+    parent.with_context(|| format!("missing the block before slot {}", block.slot))
 }

@@ -123,7 +123,7 @@ impl Inquiry<'_> {
     async fn still(&self, source: &RewardSource, later: u64, root: Root) -> anyhow::Result<BlockHeader> {
         self.pace.turn().await;
         let last = branch::last_before(source, first_slot(self.epoch, later, self.slots_per_epoch)).await?;
-        ensure!(last.root == root, "its chain changed meanwhile");
+        ensure!(last.root == root, "the chain changed during the query");
         Ok(last)
     }
 
@@ -188,7 +188,10 @@ impl Inquiry<'_> {
             for (index, gwei) in paid.into_iter().filter(|(index, _)| self.own.contains(index)) {
                 members.entry(index).or_default().insert(block.slot, gwei);
             }
-            ensure!(members.values().all(|paid| paid.len() > earlier), "its blocks name different members");
+            ensure!(
+                members.values().all(|paid| paid.len() > earlier),
+                "sync committee members differ between blocks"
+            );
             // The committee is the same in all blocks of an epoch.
             if members.is_empty() {
                 break;
@@ -214,7 +217,8 @@ impl Inquiry<'_> {
         for slot in empty {
             let of_chain = told.as_ref().ok().and_then(|told| told.get(&slot)).map(|index| Some(*index));
             let Some(proposer) = of_chain.or(self.proposers.get(&slot).copied()) else {
-                let why = told.err().unwrap_or_else(|| anyhow::anyhow!("it is not among the duties"));
+                let why =
+                    told.err().unwrap_or_else(|| anyhow::anyhow!("slot not found in the proposer duties"));
                 return Err(why.context(format!("the proposer of the empty slot {slot}")));
             };
             let Some(proposer) = proposer.filter(|index| self.own.contains(index)) else { continue };

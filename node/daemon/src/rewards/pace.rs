@@ -102,7 +102,7 @@ impl<'a> Pace<'a> {
             && self.slot() < rests_until
         {
             bail!(
-                "it took {millis} ms for an answer and duties need it, so it is not asked before slot {rests_until}"
+                "slow response ({millis} ms): rewards queries to this beacon node are paused until slot {rests_until} to protect duties"
             );
         }
         let expected = self.timed().get(&key).map(|it| it.millis);

@@ -46,7 +46,7 @@ async fn keep(view: &View, known: &Arc<Known>) {
     let (books, clock) = (&known.rewards, &known.clock);
     let network = &clock.rules().network;
     if let Err(error) = blocking(books, Books::list).await {
-        tracing::warn!(%error, "the folder of rewards cannot be read: look at `rewards` in the data folder");
+        tracing::warn!(%error, "cannot read the rewards directory: check `rewards` in the data directory");
     }
     let (calendar, has_duties) = (Duties { view, known }, !known.selection.is_observer());
     let pace = Pace::new(&calendar, network.slot_millis(), network.slots_per_epoch(), has_duties);
@@ -64,7 +64,7 @@ async fn keep(view: &View, known: &Arc<Known>) {
         if seen.replace(newest) != Some(newest)
             && let Err(error) = review(&view.beacon, books, &pace, network.slots_per_epoch()).await
         {
-            tracing::debug!(%error, "the accounts of rewards are not compared with the chain");
+            tracing::debug!(%error, "cannot check stored rewards against the chain");
         }
         // A new node does not ask for the time before it.
         let oldest = Epoch(newest.saturating_sub(LOOK_BACK)).max(*first.get_or_insert(Epoch(newest)));
@@ -90,12 +90,12 @@ async fn keep(view: &View, known: &Arc<Known>) {
                 Err(error) if is_whole => {
                     let why = printable(&format!("{error:#}"), " ", MAX_REASON);
                     if attempts.0 == ATTEMPTS && !std::mem::replace(&mut has_failed, true) {
-                        tracing::warn!(%epoch, why, "rewards are not known: see REWARDS.md for what a beacon node must keep; duties go on");
+                        tracing::warn!(%epoch, why, "cannot fetch rewards: see REWARDS.md for the states that a beacon node must keep; duties continue");
                     }
                     books.lacks(epoch, why);
                 }
                 Ok(()) => {}
-                Err(error) => tracing::debug!(%epoch, %error, "the rewards of blocks are not known yet"),
+                Err(error) => tracing::debug!(%epoch, %error, "block rewards are not known yet"),
             }
         }
     }
@@ -175,7 +175,7 @@ async fn reckon(
     let findings = findings(&view.beacon, &inquiry, age, work.blocks.as_ref()).await?;
     let books = known.rewards.clone();
     let write = move || books.write(epoch, &Account::of(&subjects, &findings, &ledger));
-    spawn_blocking(write).await?.context("its file cannot be written")
+    spawn_blocking(write).await?.context("cannot write the epoch's rewards file")
 }
 
 /// All about an epoch that is `age` epochs older than the newest that can be known.
@@ -204,7 +204,9 @@ async fn of_any<T, F: Future<Output = anyhow::Result<T>>>(
     for source in sources {
         let name = source.name().clone();
         if age > NEEDED_LOOK_BACK && inquiry.pace.is_needed(&source) {
-            failures.push(format!("{name}: duties need it, so it is not asked for states this old"));
+            failures.push(format!(
+                "{name}: not queried for states this old, because duties depend on this beacon node"
+            ));
             continue;
         }
         match ask(source, last).await {
@@ -212,14 +214,14 @@ async fn of_any<T, F: Future<Output = anyhow::Result<T>>>(
             Err(error) => failures.push(format!("{name}: {error:#}")),
         }
     }
-    Err(anyhow!("no beacon node can tell: {}", failures.join("; ")))
+    Err(anyhow!("no beacon node has the data: {}", failures.join("; ")))
 }
 
 /// This node's validators that were active by an epoch. Blocks.
 fn subjects(known: &Known, overview: &Overview, epoch: Epoch) -> anyhow::Result<Subjects> {
     anyhow::ensure!(
         overview.status().unknown_validators == 0,
-        "no beacon node has told about every validator yet"
+        "some validators' beacon chain status is not known yet"
     );
     let (set, statuses) = (known.registry.set(), overview.beacon_statuses());
     let mut subjects = BTreeMap::new();
@@ -270,7 +272,7 @@ pub(super) async fn review(
         let Ok(Branch { last, sources }) = branch::trusted(beacon, end).await else { continue };
         if blocking(books, move |books| books.closing(epoch)).await.ok() != Some(last) {
             blocking(books, move |books| books.remove(epoch)).await?;
-            books.lacks(epoch, "the chain was reorganised since it was asked for".to_owned());
+            books.lacks(epoch, "a reorg happened after the rewards were fetched".to_owned());
         // The checkpoint may be another node's, on another branch.
         } else if let Some((checkpoint, source)) = settling(epoch).zip(sources.last())
             && branch::has(source, checkpoint.root).await

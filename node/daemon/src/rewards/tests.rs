@@ -307,9 +307,9 @@ async fn a_node_that_lacks_states_or_blocks_or_is_behind_gives_no_account() {
     world.chain(&[15, 16, 19, 24, 31, 33]);
     assert!(refusal(Some(&earlier)).await.contains("sync committee rewards"), "they were of another branch");
     world.node.on(&format!("/eth/v1/beacon/headers/{}", root(16)), Answer::Json(404, "{}".into()));
-    assert!(refusal(None).await.contains("lacks the block before slot 19"));
+    assert!(refusal(None).await.contains("missing the block before slot 19"));
     world.chain(&SLOTS[..6]);
-    assert!(refusal(None).await.contains("no block from slot 32 on"));
+    assert!(refusal(None).await.contains("no block at or after slot 32"));
 }
 
 #[tokio::test]

@@ -230,7 +230,7 @@ impl Accounting {
         let (head, next) = (client.block_number().await?, round.saturating_add(rules.slots_per_epoch()));
         let mut unread = clusters;
         let problem = match self.read_clusters(client, &mut unread, rules.deploy_block..=head, next).await {
-            Ok(()) => "the execution client's logs lack the cluster's latest change".to_owned(),
+            Ok(()) => "the cluster's latest event is missing from the execution client's logs".to_owned(),
             Err(error) => error.to_string(),
         };
         for key in &unread {

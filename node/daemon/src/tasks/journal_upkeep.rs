@@ -24,7 +24,7 @@ pub(crate) async fn run(log: DutyLog, clock: SlotClock, stop: CancellationToken)
             let done = tidy(&log, &clock).await;
             // A journal that has stopped says so itself.
             if let (Err(error), false, None) = (&done, has_failed, log.failure()) {
-                tracing::error!(%error, "the journal cannot be tidied, so it grows and starts get slower; duties go on");
+                tracing::error!(%error, "journal cleanup failed: the journal will grow and slow down startup; duties continue");
             }
             has_failed = done.is_err();
         }
@@ -42,12 +42,12 @@ async fn tidy(log: &DutyLog, clock: &SlotClock) -> anyhow::Result<()> {
         }
         steps = steps.saturating_add(1);
         if steps == MANY_STEPS {
-            tracing::info!("moving the journal's older records to files; duties go on");
+            tracing::info!("archiving older journal records; duties continue");
         }
         sleep(began.elapsed().saturating_mul(REST)).await;
     }
     if steps >= MANY_STEPS {
-        tracing::info!(files = steps, "the journal's older records are moved");
+        tracing::info!(files = steps, "older journal records archived");
     }
     Ok(())
 }

@@ -58,7 +58,10 @@ impl Observing {
         }
         let set = sets.borrow_and_update().clone();
         let (mut surveyor, mut directory) = survey(Surveyor::of(selection), set).await?;
-        tracing::info!(validators = directory.own_validators().count(), "observing; this node signs nothing");
+        tracing::info!(
+            validators = directory.own_validators().count(),
+            "running as an observer; this node signs nothing"
+        );
         let (surveyed, directories) = watch::channel(directory);
         let (rules, pool) = (Arc::clone(&chain), CryptoPool::start()?);
         let parts = ObserverParts {

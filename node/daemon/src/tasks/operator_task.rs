@@ -152,7 +152,7 @@ async fn follow_registry(
 
 /// A node that lacks one of these would look well and do nothing.
 pub(crate) fn ended(task: &'static str) -> anyhow::Result<()> {
-    Err(anyhow!("the conductor's {task} ended: start the node again, and report this with the log"))
+    Err(anyhow!("task {task} exited unexpectedly: restart the node, and report this with the log"))
 }
 
 /// Waits for another live copy of this operator, for ever if there is none.
@@ -180,7 +180,7 @@ pub(crate) async fn registered(sets: &mut watch::Receiver<Arc<ValidatorSet>>) ->
 fn same_operator(running: OperatorId, now: Option<OperatorId>) -> anyhow::Result<()> {
     match now {
         Some(now) if now != running => Err(anyhow!(
-            "the contract knows this operator's key as operator {now} now, it was {running}: start the node again"
+            "operator id changed: the contract now lists this key as operator {now}, previously {running}; restart the node"
         )),
         Some(_) | None => Ok(()),
     }
@@ -253,6 +253,6 @@ mod tests {
         let one = OperatorId(1);
         assert!(same_operator(one, Some(one)).is_ok() && same_operator(one, None).is_ok());
         let error = same_operator(one, Some(OperatorId(2))).unwrap_err().to_string();
-        assert!(error.contains("operator 2 now, it was 1"), "{error}");
+        assert!(error.contains("operator 2, previously 1"), "{error}");
     }
 }

@@ -21,7 +21,7 @@ pub(crate) async fn changed(beacon: &BeaconNodes, rules: &ChainRules, own: Opera
         let now = unix_millis() / 1_000;
         let due = |notice: &ForkNotice| is_due(notice, own, epoch_seconds, now);
         if let Some(notice) = beacon.fork_notices().into_iter().find(due) {
-            return anyhow!("{notice}. It ends now for its service manager to do that");
+            return anyhow!("{notice}. The node is exiting so that its service manager restarts it");
         }
         tokio::time::sleep(slot).await;
     }

@@ -38,7 +38,7 @@ pub fn group(
     let urls = section.etcd_urls.iter().map(|url| Url::parse(url)).collect::<Result<Vec<_>, _>>()?;
     if urls.iter().any(|url| !url.username().is_empty() || url.password().is_some()) {
         return Err(usage(
-            "standby.etcd_urls takes no user or password: use standby.cert_file and standby.key_file",
+            "standby.etcd_urls must not contain a user or password: use standby.cert_file and standby.key_file",
         ));
     }
     let authorities = pem("ca_file", section.ca_file.as_deref())?;
@@ -71,7 +71,7 @@ pub async fn probe(
 ) -> anyhow::Result<String> {
     let state = group(section, rules, key)?.state().await?;
     let term = state.term().ok_or(StandbyError::NoGroup)?;
-    Ok(format!("fencing number {term}, {} machines running", state.machines.len()))
+    Ok(format!("fencing token {term}, {} machines running", state.machines.len()))
 }
 
 /// Tells what the configuration can mend, and what needs a decision, from what may pass.

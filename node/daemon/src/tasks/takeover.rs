@@ -28,7 +28,7 @@ fn refuse_future_import(vault: &Vault) -> anyhow::Result<()> {
         && interchange::show(db)?.iter().all(|share| share.validator.is_none())
     {
         interchange::import(db, &interchange::export(db)?, unix_millis() / 1_000)
-            .context("the imported history would silence its shares: move history.redb away and import a correct document")?;
+            .context("the imported slashing protection data would block its shares from signing: move history.redb away and import a correct interchange file")?;
     }
     Ok(())
 }
@@ -61,7 +61,9 @@ impl Takeover {
         }
         let takeover = Self { vault, armory, slot: Duration::from_millis(chain.network.slot_millis()) };
         while let Err(error) = takeover.raise().await {
-            tracing::warn!("duties wait until the signing history can be raised to the present: {error:#}");
+            tracing::warn!(
+                "duties are paused until the slashing protection watermarks can be raised to the current slot: {error:#}"
+            );
             tokio::time::sleep(takeover.slot).await;
         }
         Ok(Some(takeover))
@@ -80,7 +82,7 @@ impl Takeover {
     pub(crate) async fn abandon(self) {
         let reset = move || HistoryBackup::of(self.vault.history())?.restore(self.vault.history());
         if let Ok(Err(error)) = spawn_blocking(reset).await {
-            tracing::error!(%error, "wait two epochs between stopping the other copy and starting this node");
+            tracing::error!(%error, "cannot mark the slashing protection database as restored: wait two epochs between stopping the other instance and starting this node");
         }
     }
 

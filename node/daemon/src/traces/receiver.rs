@@ -50,7 +50,7 @@ impl Receivers {
         let mut headers = match &section.headers_file {
             Some(path) => parse_headers(&crate::events::secret(path)?).map_err(|line| {
                 usage(format!(
-                    "invalid header in line {line} of {}: write `Name: value`, one a line",
+                    "invalid header in line {line} of {}: write `Name: value`, one per line",
                     path.display()
                 ))
             })?,

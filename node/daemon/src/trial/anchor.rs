@@ -51,7 +51,7 @@ pub(super) fn settings(text: &str) -> anyhow::Result<(Table, Vec<PathBuf>)> {
         let first = values.next().map(|(_, value)| *value);
         if values.any(|(_, value)| Some(*value) != first) {
             return Err(usage(format!(
-                "{flag} has two values: give a file with Anchor's command line alone"
+                "{flag} is given twice: the file must contain only Anchor's command line"
             )));
         }
         Ok(first)

@@ -20,7 +20,7 @@ pub fn claim(folder: &Path, others: &[PathBuf]) -> anyhow::Result<()> {
     let mut others = others.iter().map(|other| resolved(other)).filter(|other| other.parent().is_some());
     if let Some(other) = others.find(|other| own.starts_with(other)) {
         return Err(usage(format!(
-            "{shown} is within {}, a folder of the running node: give a --data-dir outside it",
+            "{shown} is inside {}, which the running node uses: give a --data-dir outside it",
             other.display()
         )));
     }
@@ -29,7 +29,7 @@ pub fn claim(folder: &Path, others: &[PathBuf]) -> anyhow::Result<()> {
     }
     if std::fs::read_dir(&own).is_ok_and(|mut entries| entries.next().is_some()) {
         return Err(usage(format!(
-            "{shown} holds other files than a trial's: give an empty or new --data-dir"
+            "{shown} contains files that are not from a trial: give an empty or new --data-dir"
         )));
     }
     files::create_folder(folder)?;

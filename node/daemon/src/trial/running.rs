@@ -134,7 +134,7 @@ impl RunningNode {
         }
         if !flags.iter().any(|flag| flag.key.starts_with("network.")) {
             return Err(usage(
-                "the running node is on a network of its own: give its network file with --network",
+                "the running node is on a custom network: give its network file with --network",
             ));
         }
         let ports = ["p2p.tcp_port", "p2p.udp_port", "api.port", "metrics.port"];
@@ -145,7 +145,7 @@ impl RunningNode {
         if let Some(flag) = flags.iter().find(is_taken) {
             let name = Key::find(flag.key).and_then(|key| key.flag).unwrap_or(flag.key);
             return Err(usage(format!(
-                "port {} is the running node's: choose another with --{name}",
+                "port {} is used by the running node: choose another with --{name}",
                 flag.values.concat()
             )));
         }
@@ -183,7 +183,7 @@ fn of_go_node(text: &str) -> anyhow::Result<(Table, Vec<PathBuf>)> {
     let mut settings = go_node::settings(&mut go)?;
     if !settings.contains_key("beacon") {
         return Err(usage(
-            "it names no beacon node: give the Go node's config.yaml or its file of variables, a file with Anchor's command line, or a capstan.toml",
+            "it names no beacon node: give the Go node's config.yaml or env file, a file with Anchor's command line, or a capstan.toml",
         ));
     }
     if !go.names().any(|name| name.starts_with("ssv.Custom") || name.starts_with("CUSTOM_")) {
@@ -249,7 +249,7 @@ mod tests {
         let node = RunningNode::parse(GO, Path::new("/ssv")).unwrap();
         assert_eq!(config(&node, &[("beacon.urls", "http://d:1")]).unwrap().beacon.urls, ["http://d:1"]);
         for flag in [("p2p.tcp_port", "13001"), ("api.port", "15000")] {
-            assert!(config(&node, &[flag]).unwrap_err().to_string().contains("is the running node's"));
+            assert!(config(&node, &[flag]).unwrap_err().to_string().contains("is used by the running node"));
         }
         let custom = RunningNode::parse(
             &GO.replace("Network: hoodi", "CustomNetwork:\n    Name: x"),

@@ -78,11 +78,11 @@ pub(super) async fn compare(
     operator: OperatorId,
     ours: &[Validator],
 ) -> Result<Comparison, String> {
-    let url = node.api.clone().ok_or("its configuration turns no API on")?;
+    let url = node.api.clone().ok_or("the API is not enabled in its configuration")?;
     let client = api_client::Client::new(url, MAX_ANSWER).map_err(|error| error.to_string())?;
     let unanswered = |error: api_client::Error| {
         if let api_client::Error::Unreadable { node, .. } = &error {
-            return format!("{node} does not answer with a list of validators");
+            return format!("{node} did not return a list of validators");
         }
         error.to_string()
     };

@@ -138,7 +138,7 @@ impl Watch<'_> {
         if view.status().await.validators.mine == 0 {
             return;
         }
-        self.out.note(format_args!("the contract is read; looking for peers"));
+        self.out.note(format_args!("registry synced; looking for peers"));
         meet_peers(view, &known).await;
         self.judge(view, &known, epochs).await;
     }
@@ -154,13 +154,13 @@ impl Watch<'_> {
             let why = not_ready_because.join("; ");
             if moved.elapsed() > STANDSTILL {
                 return Err(format!(
-                    "no block of the contract was read for {} minutes: {why}",
+                    "registry sync made no progress for {} minutes: {why}",
                     STANDSTILL.as_secs() / 60
                 ));
             }
             if told.elapsed() > TELLING {
                 told = Instant::now();
-                self.out.note(format_args!("{} blocks are left to read: {why}", registry.blocks_behind));
+                self.out.note(format_args!("{} blocks left to sync: {why}", registry.blocks_behind));
             }
             sleep(POLL).await;
         }
@@ -173,7 +173,7 @@ impl Watch<'_> {
         let (first, slots) = (clock.slot().saturating_add(2), epochs.saturating_mul(per_epoch));
         let end = first.saturating_add(slots);
         dry_run.judge(first..end);
-        self.out.note(format_args!("judging the duties of {slots} slots, from slot {first} on"));
+        self.out.note(format_args!("checking duties for {slots} slots, starting at slot {first}"));
         clock.sleep_until(clock.start_of(first)).await;
         (self.seen.first_slot, self.reading) = (Some(first.get()), Some(Reading::now()));
         let mut slot = first;
@@ -183,7 +183,7 @@ impl Watch<'_> {
             slot = slot.max(clock.slot()).next();
             let done = slot.get().saturating_sub(first.get());
             if done.is_multiple_of(per_epoch) && slot < end {
-                self.out.note(format_args!("{done} of {slots} slots are over"));
+                self.out.note(format_args!("{done} of {slots} slots done"));
             }
         }
         while dry_run.tally().slots < slots && clock.slot() <= end.saturating_add(DryRun::PATIENCE_SLOTS) {

@@ -33,10 +33,10 @@ pub(super) fn obstacle(all: &beacon::Status) -> Option<String> {
     let reasons = reasons.collect::<Vec<_>>().join("; ");
     Some(match all.agreement {
         0 | 1 => format!(
-            "no beacon node can serve duties ({reasons}): check that one of beacon.urls runs, is reachable and synced"
+            "no beacon node can serve duties ({reasons}): check that a node in beacon.urls is running, reachable and synced"
         ),
         needed => format!(
-            "too few beacon nodes can serve duties ({reasons}): check that {needed} of beacon.urls (beacon.agreement) run, are reachable and synced"
+            "too few beacon nodes can serve duties ({reasons}): check that {needed} nodes in beacon.urls (beacon.agreement) are running, reachable and synced"
         ),
     })
 }

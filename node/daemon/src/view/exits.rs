@@ -37,13 +37,13 @@ pub(super) fn note_request(one: &mut Validator, block: u64, stake: Option<&Stake
     let why = if one.state != "ready" {
         one.because.clone()
     } else if stake.is_some_and(|stake| stake.pending_withdrawals > 0) {
-        "the beacon chain takes no exit while a partial withdrawal is pending".to_owned()
+        "the beacon chain accepts no exit while a partial withdrawal is pending".to_owned()
     } else if let Some(since) = young {
         format!(
-            "it is active since epoch {since}, and the public networks take no exit in the first {EPOCHS_BEFORE_EXIT} epochs"
+            "the validator has been active since epoch {since}, and public networks accept no exit in the first {EPOCHS_BEFORE_EXIT} epochs"
         )
     } else {
-        format!("{}; if this lasts, too few operators have signed: ask again", one.because)
+        format!("{}; if this persists, too few operators have signed: request the exit again", one.because)
     };
     one.because = format!("exit requested, not on the beacon chain yet: {why}");
     one.exit_requested_at_block = Some(block);
@@ -84,7 +84,7 @@ mod tests {
     fn a_request_is_shown_with_its_obstacle_until_the_chain_has_the_exit() {
         let never = Epoch::FAR_FUTURE.get();
         for (state, activation_epoch, exit_epoch, pending_withdrawals, words) in [
-            ("ready", 0, never, 0, Some("ask again")),
+            ("ready", 0, never, 0, Some("request the exit again")),
             ("ready", 900, never, 0, Some("active since epoch 900")),
             ("ready", 0, never, 1, Some("partial withdrawal")),
             ("liquidated", 900, never, 0, Some("yet: its cause")),

@@ -15,8 +15,8 @@ pub(super) fn results(results: &operator::Results) -> api::Results {
 
 pub(super) fn journal_obstacle(failure: &str) -> String {
     format!(
-        "the journal takes no writes ({failure}): duties go on, but their records wait and no event goes out; free space or mend the \
-         disk, and it resumes by itself"
+        "journal writes are failing ({failure}): duties continue, but duty records and events are delayed; free up space or fix the \
+         disk, and writes resume automatically"
     )
 }
 
@@ -26,10 +26,12 @@ pub(super) fn active(conductor: &operator::Status, is_observer: bool) -> Option<
     if is_observer {
         Some("it is active".to_owned())
     } else if conductor.history_failure.is_some() || silent >= conductor.own_validators {
-        Some("it is active, but no share of this node signs now: `capstan status` says why".to_owned())
+        Some(
+            "it is active, but none of this node's shares can sign now: `capstan status` says why".to_owned(),
+        )
     } else {
         let shares = plural(silent, "share");
-        (silent > 0).then(|| format!("it is active, but {shares} of this node cannot sign now, perhaps its own: `capstan status` says why"))
+        (silent > 0).then(|| format!("it is active, but {shares} on this node cannot sign now, possibly including this validator's: `capstan status` says why"))
     }
 }
 
@@ -41,7 +43,7 @@ pub(super) fn slashing_note(validators: &[Validator]) -> Option<String> {
         more => format!(" and {more} more"),
     };
     Some(format!(
-        "slashed: {first}{more}; the owner's keys may sign elsewhere too, so tell the owner and the committee"
+        "slashed: {first}{more}; the owner's keys may also be signing elsewhere, so notify the owner and the committee"
     ))
 }
 
@@ -54,11 +56,11 @@ mod tests {
         let well = || operator::Status { own_validators: 3, ..operator::Status::default() };
         assert_eq!((active(&well(), false), active(&well(), true).as_deref()), (None, Some("it is active")));
         for (status, words) in [
-            (operator::Status { waiting_shares: 1, ..well() }, "1 share of this node cannot sign"),
-            (operator::Status { blocked_shares: 3, ..well() }, "no share of this node signs"),
+            (operator::Status { waiting_shares: 1, ..well() }, "1 share on this node cannot sign"),
+            (operator::Status { blocked_shares: 3, ..well() }, "none of this node's shares can sign"),
             (
                 operator::Status { history_failure: Some("full".into()), ..well() },
-                "no share of this node signs",
+                "none of this node's shares can sign",
             ),
         ] {
             assert!(active(&status, false).unwrap().contains(words), "{words}");

@@ -7,7 +7,7 @@ pub enum ParseBytesError {
     #[error("not hexadecimal")]
     NotHex,
     /// Another number of bytes.
-    #[error("{got} bytes where {expected} belong")]
+    #[error("got {got} bytes, expected {expected}")]
     WrongLength {
         /// Bytes offered.
         got: usize,

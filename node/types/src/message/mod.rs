@@ -39,7 +39,7 @@ pub enum WireError {
         reason: String,
     },
     /// A list above the limit of its fork.
-    #[error("{field} holds {len} where {fork} allows {limit}")]
+    #[error("{field} has length {len}, but {fork} allows {limit}")]
     OverLimit {
         /// The field.
         field: &'static str,

@@ -98,7 +98,7 @@ impl NetworkRules {
     #[must_use]
     pub const fn warning(&self) -> Option<&'static str> {
         match self.chain_id {
-            SHUT_DOWN => Some("the network holesky is shut down: move to hoodi, with a new data folder"),
+            SHUT_DOWN => Some("the network holesky is shut down: move to hoodi, with a new data directory"),
             _ => None,
         }
     }

@@ -11,7 +11,7 @@ pub enum RulesError {
     File(String),
     /// There is no built-in network of this name.
     #[error(
-        "no built-in network is called {name:?}; built-in are {known}. For another network, give its file"
+        "unknown network {name:?}; the built-in networks are {known}. For another network, give a network file"
     )]
     UnknownNetwork {
         /// The name.

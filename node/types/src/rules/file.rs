@@ -111,7 +111,7 @@ impl NetworkRules {
         if public && self.timeouts != RoundTimeouts::PUBLIC {
             return Err(RulesError::key(
                 "timeouts",
-                "a public network (by its name or domain) has quick_ms = 2000 and slow_ms = 120000",
+                "must be quick_ms = 2000 and slow_ms = 120000 on a public network (matched by name or domain)",
             ));
         }
         Ok(())
@@ -123,11 +123,11 @@ fn check_plain_values(file: &NetworkFile) -> Result<(), RulesError> {
     if file.name.is_empty() || !file.name.chars().all(plain) {
         return Err(RulesError::key(
             "name",
-            "must be lower-case letters, digits and hyphens: it enters topic names",
+            "must be lower-case letters, digits and hyphens: it is used in topic names",
         ));
     }
     if file.contract == Address::ZERO {
-        return Err(RulesError::key("contract", "must be the registry's address, not zero"));
+        return Err(RulesError::key("contract", "must be the SSV contract's address, not zero"));
     }
     if file.chain_id == 0 {
         return Err(RulesError::key("chain_id", "must be the execution chain's id, not 0"));

@@ -174,7 +174,7 @@ impl Stage {
 /// A new node sits out the epoch of the warm-up, and says so once it has looked at its duties. Nothing else may be in its way.
 fn is_ready(status: &Value) -> bool {
     let sits_out =
-        |why: &Value| why.as_str().is_some_and(|why| why.starts_with("the shares were armed anew"));
+        |why: &Value| why.as_str().is_some_and(|why| why.starts_with("the shares were reactivated"));
     status["not_ready_because"].as_array().is_some_and(|obstacles| obstacles.iter().all(sits_out))
 }
 

@@ -91,14 +91,14 @@ impl GoSettings {
             let Some((name, value)) = assignment(line) else {
                 if counterpart(line).is_some() {
                     return Err(usage(format!(
-                        "line {number} has {line} without a value, which Docker takes from outside: write it out, or remove the line"
+                        "line {number} has {line} without a value (Docker takes it from the host environment): add the value, or remove the line"
                     )));
                 }
                 if is_name(line) && line == line.to_uppercase() {
                     continue;
                 }
                 return Err(usage(format!(
-                    "line {number} is not NAME=value: correct it, or begin it with #"
+                    "line {number} is not NAME=value: correct it, or comment it out with #"
                 )));
             };
             let quoted = |quote| Some(value.trim_start().strip_prefix(quote)?.split_once(quote)?.0);
@@ -110,7 +110,7 @@ impl GoSettings {
             let has_variable = value.split('$').skip(1).any(|rest| rest.starts_with(begins_name));
             if has_variable && literal.is_none() && counterpart(name).is_some() {
                 return Err(usage(format!(
-                    "line {number} has a variable in the value of {name}: write its value out, or put the whole in single quotes if the $ is meant"
+                    "line {number} has a variable in the value of {name}: replace it with its value, or single-quote the value if the $ is literal"
                 )));
             }
             settings.replace(name, value, number);
@@ -123,15 +123,17 @@ impl GoSettings {
         let (mut settings, mut levels, mut parser) =
             (Self::default(), Vec::new(), Parser::new_from_str(text));
         loop {
-            let (event, at) =
-                parser.next_token().map_err(|error| usage(format!("it is not YAML: {error}")))?;
+            let (event, at) = parser.next_token().map_err(|error| usage(format!("invalid YAML: {error}")))?;
             match event {
                 Event::StreamEnd => return Ok(settings),
                 _ if levels.len() > MAX_DEPTH => {
                     return Err(usage(format!("line {} is nested too deeply", at.line())));
                 }
                 Event::Alias(_) => {
-                    return Err(usage(format!("line {} has a YAML alias: write its value out", at.line())));
+                    return Err(usage(format!(
+                        "line {} has a YAML alias: replace it with its value",
+                        at.line()
+                    )));
                 }
                 Event::MappingStart(..) => {
                     if let Some(Level::List(count)) = levels.last_mut() {
@@ -169,8 +171,7 @@ impl GoSettings {
 
     fn replace(&mut self, name: &str, value: &str, line: usize) {
         if self.values.remove(name).is_some_and(|earlier| *earlier != value) && counterpart(name).is_some() {
-            self.warnings
-                .push(format!("line {line} sets {name} a second time, and only that value is taken over"));
+            self.warnings.push(format!("line {line} sets {name} a second time; only that value is imported"));
         }
         self.add(name.to_owned(), value);
     }

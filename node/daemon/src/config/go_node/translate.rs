@@ -41,10 +41,10 @@ pub(super) const SETTINGS: [(Name, &str, Convert); 19] = [
 const INSTEAD: [(&[&str], &str); 7] = [
     (&["db.", "DB_"], "the Go node's database is not read; the state is rebuilt from the chain"),
     (&["global.Log", "LOG_"], "logs go to standard error"),
-    (&["ssv.Custom", "CUSTOM_"], "the file of --network describes the network"),
+    (&["ssv.Custom", "CUSTOM_"], "use a network file with --network instead"),
     (&["SSVSigner.", "SSV_SIGNER_"], "ssv-signer is not supported; see SIGNER.md for `capstan signer`"),
     (&["exporter.", "EXPORTER", "WebSocketAPIPort", "WS_API_PORT"], "see the observer and the event log"),
-    (&["SSVAPIAddress", "SSV_API_ADDRESS"], "set api.listen if 127.0.0.1 will not do"),
+    (&["SSVAPIAddress", "SSV_API_ADDRESS"], "set api.listen to listen on an address other than 127.0.0.1"),
     (&["eth2.With", "WITH_WEIGHTED", "WITH_PARALLEL"], "always on"),
 ];
 
@@ -88,7 +88,7 @@ pub fn set(table: &mut Table, key: &str, value: impl Into<Value>) {
 #[must_use]
 pub fn instead(name: &str) -> &'static str {
     let found = INSTEAD.iter().find(|(starts, _)| starts.iter().any(|start| name.starts_with(start)));
-    found.map_or("no counterpart", |(_, words)| words)
+    found.map_or("no equivalent setting", |(_, words)| words)
 }
 
 fn text(value: &str) -> Option<Value> {

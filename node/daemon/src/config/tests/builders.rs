@@ -44,15 +44,15 @@ fn a_builder_that_could_not_be_asked_is_refused_without_its_values() {
     let nine: Vec<_> = (0..9).map(|number| format!("https://{number}.example")).collect();
     let long = format!("[{{ url = 'https://a.example', auth_data = '{}' }}]", "ab".repeat(4_097));
     for (list, told) in [
-        ("['hidden.example']", "must begin with http"),
-        ("['https://hidden.bücher.example']", "not in ASCII"),
-        ("[{ auth_data = '0x01' }]", "needs a url"),
+        ("['hidden.example']", "must start with http"),
+        ("['https://hidden.bücher.example']", "not ASCII"),
+        ("[{ auth_data = '0x01' }]", "url is required"),
         ("[{ url = 'https://a.example', auth_data = 'hidden' }]", "in hex"),
         ("[{ url = 'https://a.example', auth_data = '0x' }]", "in hex"),
         (&long, "in hex"),
-        ("[{ url = 'https://a.example', public_keys = ['0x01'] }]", "96 digits"),
+        ("[{ url = 'https://a.example', public_keys = ['0x01'] }]", "96 hex digits"),
         ("[{ url = 'https://a.example', min_bid_gwei = -1 }]", "whole numbers"),
-        ("[{ url = 'https://a.example', min_bid = 1 }]", "nothing else"),
+        ("[{ url = 'https://a.example', min_bid = 1 }]", "unknown key"),
         ("['https://a.example', { url = 'https://a.example' }]", "[1] cannot be used: an earlier one"),
         (&format!("{nine:?}"), "at most 8"),
         ("['https://a.example']\nbuilder = false", "needs proposals.builder = true"),

@@ -69,8 +69,8 @@ fn what_has_no_certain_meaning_is_refused() {
         ("safety.registry_max_age_s", "1500ms", "a number"),
         ("api.port", "16s", "a number"),
         ("safety.doppelganger", "maybe", "true or false"),
-        ("beacon.urls", "https://node/${API_KEY}", "nobody has filled in"),
-        ("data_dir", "$HOME/data", "nobody has filled in"),
+        ("beacon.urls", "https://node/${API_KEY}", "unexpanded variable"),
+        ("data_dir", "$HOME/data", "unexpanded variable"),
         ("data_dir", "data # the volume", "a comment"),
     ] {
         let error = with(key, text).unwrap_err();
@@ -88,7 +88,10 @@ fn a_key_in_the_place_of_its_file_is_refused_and_not_repeated() {
     ] {
         let by_command = crate::keys::operator_key::parse(Path::new(secret)).err().unwrap();
         for told in [with(key, secret).unwrap_err(), format!("{by_command:#}")] {
-            assert!(told.contains("a key itself") && !told.contains(secret), "{told}");
+            assert!(
+                told.contains("is a key, but a file path is expected") && !told.contains(secret),
+                "{told}"
+            );
         }
     }
 }

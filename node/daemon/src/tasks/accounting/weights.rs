@@ -162,7 +162,7 @@ impl Accounting {
             }
         }
         if let (Some(error), None) = (&failure, self.stake_problem()) {
-            tracing::warn!(%error, "stakes cannot be read, so runways may be shorter than is shown");
+            tracing::warn!(%error, "cannot read validator balances: cluster runways may be shorter than shown");
         }
         self.lock().weights.stakes = Arc::new(stakes);
         self.lock().weights.problem = failure.as_ref().map(ToString::to_string);

@@ -57,7 +57,7 @@ impl<P: Preset> BlockBody for BodyGloas<P> {
 
 /// A list of a block is longer than the beacon chain allows.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
-#[error("{len} {list} where a block may have {limit}")]
+#[error("too many {list} in a block: {len}, the limit is {limit}")]
 pub struct TooLong {
     /// The list.
     pub list: &'static str,
