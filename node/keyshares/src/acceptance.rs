@@ -14,16 +14,16 @@ use crate::blob::ShareBlob;
 #[repr(u8)]
 pub enum Malformed {
     /// Topics or data do not fit the event. Without any effect.
-    #[error("topics or data do not fit the event")]
+    #[error("malformed event topics or data")]
     Undecodable = 1,
     /// An operator with this id exists.
-    #[error("the operator id exists already")]
+    #[error("duplicate operator id")]
     OperatorExists = 2,
     /// Another operator has this key.
-    #[error("the operator key is that of another operator")]
+    #[error("the operator key is already registered to another operator")]
     OperatorKeyTaken = 3,
     /// No operator has this id.
-    #[error("no operator has this id")]
+    #[error("unknown operator id")]
     OperatorUnknown = 4,
     /// A registration without operators.
     #[error("the registration names no operators")]
@@ -32,10 +32,10 @@ pub enum Malformed {
     #[error("the registration names more than 13 operators")]
     CommitteeTooLarge = 6,
     /// Not 4, 7, 10 or 13 operators.
-    #[error("the registration names another number of operators than 4, 7, 10 or 13")]
+    #[error("the registration must have 4, 7, 10 or 13 operators")]
     CommitteeSize = 7,
     /// An operator twice.
-    #[error("the registration names an operator twice")]
+    #[error("the registration has a duplicate operator")]
     CommitteeDuplicate = 8,
     /// An operator that does not exist.
     #[error("the registration names an operator that does not exist")]
@@ -50,10 +50,10 @@ pub enum Malformed {
     #[error("the validator is registered by another owner")]
     OtherOwner = 12,
     /// Our own share does not decrypt to what was registered. Malformed for this operator alone.
-    #[error("our own share cannot be used")]
+    #[error("this operator's share is unusable")]
     OwnShare = 13,
     /// No validator has this key.
-    #[error("no validator has this key")]
+    #[error("unknown validator key")]
     ValidatorUnknown = 14,
 }
 

@@ -104,7 +104,7 @@ pub enum FileError {
         source: io::Error,
     },
     /// Far larger than any such file.
-    #[error("keyshares file {} is too large to be one", path.display())]
+    #[error("keyshares file {} is too large", path.display())]
     TooLarge {
         /// Which file.
         path: PathBuf,
@@ -118,7 +118,7 @@ pub enum FileError {
         why: String,
     },
     /// The format of another time.
-    #[error("{} has version {version}: only v1.1 and v1.2 are read; split the keys again", path.display())]
+    #[error("{} has unsupported version {version}: expected v1.1 or v1.2; split the keys again", path.display())]
     Version {
         /// Which file.
         path: PathBuf,

@@ -28,9 +28,7 @@ pub enum SplitError {
         source: RsaError,
     },
     /// What came out does not pass our own check: it is not used.
-    #[error(
-        "the finished key shares do not pass their own check ({0}): this machine cannot be trusted with keys"
-    )]
+    #[error("the generated key shares failed verification ({0}): do not trust this machine with keys")]
     Verify(#[from] VerifyError),
 }
 

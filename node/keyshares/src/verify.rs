@@ -16,19 +16,19 @@ use super::file::{Data, Item};
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum VerifyError {
     /// `data` and `payload` name different validators.
-    #[error("data and payload name different validators")]
+    #[error("`data` and `payload` have different validator keys")]
     OtherValidator,
     /// Not a key.
     #[error("the validator's public key is not a BLS public key")]
     NotAKey,
     /// `data` and `payload` name different operators.
-    #[error("data and payload name different operators")]
+    #[error("`data` and `payload` have different operators")]
     OtherOperators,
     /// Not ascending, or repeated.
-    #[error("the operators are not in ascending order, each once")]
+    #[error("operator ids must be unique and in ascending order")]
     NotAscending,
     /// Not a committee.
-    #[error("a committee has 4, 7, 10 or 13 operators, not {0}")]
+    #[error("a committee must have 4, 7, 10 or 13 operators, not {0}")]
     Size(usize),
     /// An operator key that is none.
     #[error("the key of operator {0} is not an RSA-2048 public key")]
@@ -45,7 +45,7 @@ pub enum VerifyError {
         found: usize,
     },
     /// The signature is not the validator's for this owner and nonce.
-    #[error("the signature is not the validator's for owner {owner} and nonce {nonce}")]
+    #[error("invalid validator signature for owner {owner} and nonce {nonce}")]
     Signature {
         /// In EIP-55 form.
         owner: String,

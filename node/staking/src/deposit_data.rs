@@ -84,12 +84,12 @@ fn parse(text: &str) -> Result<Vec<Entry>, String> {
     };
     let written = written.map_err(|error| {
         if text.trim_start_matches(['[', '"', ' ', '\t', '\r', '\n']).starts_with(DEPOSIT_SELECTOR) {
-            return "it holds call data, which lack the amount: run ethdo without --raw".to_owned();
+            return "the file contains calldata, which lacks the amount: run ethdo without --raw".to_owned();
         }
         parse_errors::json_list(text, &error)
     })?;
     let entry = |(number, written): (u64, &Written)| {
-        written.entry().map_err(|why| format!("in deposit {number}, {why}; make the file again"))
+        written.entry().map_err(|why| format!("in deposit {number}, {why}; regenerate the file"))
     };
     (1..).zip(&written).map(entry).collect()
 }
@@ -133,7 +133,7 @@ impl Entry {
     pub(crate) fn verify(&self, fork: ForkVersion) -> Result<(), String> {
         let proof = self.proof.as_ref().map_err(ToString::to_string)?;
         if self.gwei < LEAST_DEPOSIT {
-            return Err(format!("an amount of {} gwei: a deposit is at least 1 ETH", self.gwei));
+            return Err(format!("the amount of {} gwei is below the minimum deposit of 1 ETH", self.gwei));
         }
         let terms = terms(self.credentials, self.gwei, fork);
         if proof.message_root.is_some_and(|root| root != terms.deposit_message_root(self.key)) {

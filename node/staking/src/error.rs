@@ -28,9 +28,9 @@ pub enum Error {
     /// The [`crate::Reporter`] did not agree.
     #[error("nothing was sent")]
     Declined,
-    #[error("the owner is {owner}, but {} {account}", if *.is_signer { "the signer key is that of" } else { "--from is" })]
+    #[error("the owner is {owner}, but {} {account}", if *.is_signer { "the signer key belongs to" } else { "--from is" })]
     WrongAccount { owner: Address, account: Address, is_signer: bool },
-    #[error("{account} holds {held} and is to pay {needed}: fund it first")]
+    #[error("insufficient funds: {account} holds {held} but needs {needed}")]
     InsufficientFunds { account: Address, held: Money, needed: Money },
     /// The contract would revert; the message has its names for the reasons.
     #[error("{0}")]
@@ -38,26 +38,26 @@ pub enum Error {
     #[error("approving the SSV tokens")]
     Approval(#[source] ChainError),
     /// The batches before this one are done.
-    #[error("stopped at batch {batch} of {batches}; the same command checks what is done and continues")]
+    #[error("stopped at batch {batch} of {batches}; run the same command again to resume")]
     Stopped { batch: usize, batches: usize, source: Box<Error> },
     /// The key shares do not fit each other, or what is on chain.
     #[error("{0}")]
     Keyshares(String),
-    #[error("is signed for nonce {signed} (validator {validator}), but the owner's next nonce is {next}: {}", nonce_remedy(*.next, *.signed))]
+    #[error("signed for nonce {signed} (validator {validator}), but the owner's next nonce is {next}: {}", nonce_remedy(*.next, *.signed))]
     WrongNonce { validator: PublicKeyBytes, signed: u64, next: u64 },
-    #[error("--first-nonce {first} was used already: the owner's next nonce is {next}")]
+    #[error("--first-nonce {first} is already used: the owner's next nonce is {next}")]
     UsedNonce { first: u64, next: u64 },
     /// A validator's key cannot be read or split.
     #[error("{name}")]
     Key { name: String, source: Box<dyn std::error::Error + Send + Sync> },
-    #[error("{first} and {second} hold the same key: leave one out")]
+    #[error("duplicate key in {first} and {second}: remove one of them")]
     DuplicateKey { first: String, second: String },
     #[error(
-        "validator {validator} is already registered by {owner}: leave its keystore out, or give --moving and use `capstan validator move`"
+        "validator {validator} is already registered by {owner}: omit its keystore, or pass --moving and use `capstan validator move`"
     )]
     AlreadyRegistered { validator: PublicKeyBytes, owner: Address },
     #[error(
-        "validator {validator} is not registered by {owner}: leave it out, or give the account that registered it"
+        "validator {validator} is not registered by {owner}: omit it, or use the account that registered it"
     )]
     NotRegistered { validator: PublicKeyBytes, owner: Address },
     #[error("{0} has never registered any of these validators on this network: check the file and --network")]
@@ -74,11 +74,11 @@ pub enum Error {
 fn nonce_remedy(next: u64, signed: u64) -> String {
     match nonce::registrations_before(next, signed) {
         Some(before) => format!(
-            "nodes would refuse the shares now. Register the {} with the {} before it first, or split the keys again",
+            "nodes would reject the shares now. First register the {} with the preceding {}, or split the keys again",
             plural(before, "validator"),
             by_count(before, "nonce", "nonces")
         ),
-        None => "nodes would refuse the shares. Split the keys again".to_owned(),
+        None => "nodes would reject the shares. Split the keys again".to_owned(),
     }
 }
 

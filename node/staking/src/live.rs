@@ -8,15 +8,15 @@ use crate::chain::beacon::{Beacon, Sighting};
 use crate::{Error, Result};
 
 /// For whoever splits or registers keys of which nothing is known.
-pub(crate) const STOP_OLD_CLIENT: &str = "warning: operators sign as soon as a validator is registered. If another validator client still has \
-     these keys, they get slashed: for validators that run already, use `capstan validator move`";
+pub(crate) const STOP_OLD_CLIENT: &str = "warning: operators start signing as soon as a validator is registered. If another validator client still has these keys, the \
+     validators will be slashed: for running validators, use `capstan validator move`";
 /// How many in a thousand other validators a beacon node must see at work for its silence to be of use.
 const LEAST_SEEN: usize = 667;
 
 /// Names validators that were seen at work, if there are any.
 pub(crate) fn attested(live: &[PublicKeyBytes]) -> Option<String> {
     live.first()
-        .map(|first| format!("{} attested lately (the first: {first})", plural(live.len(), "validator")))
+        .map(|first| format!("{} attested recently (the first: {first})", plural(live.len(), "validator")))
 }
 
 impl Registry {
@@ -43,7 +43,7 @@ impl Registry {
         }
         if seen < LEAST_SEEN {
             return Err(Error::Live(format!(
-                "the beacon node saw only {} % of other validators at work, too few to tell silence: wait, or give another --beacon-url",
+                "liveness check inconclusive: the beacon node saw only {} % of other validators attest; wait, or use another --beacon-url",
                 seen / 10
             )));
         }
@@ -58,7 +58,8 @@ impl Registry {
         if let Some(beacon) = self.beacon().filter(|_| !is_allowed) {
             if let Some(why) = attested(&self.lately_live(beacon, keys).await?) {
                 return Err(Error::Live(format!(
-                    "{why}, and a second signer gets them slashed: use `capstan validator move`, which waits for their silence, or give --allow-live"
+                    "{why}, and a second signer would get them slashed: use `capstan validator move`, which waits until they \
+                     stop attesting, or pass --allow-live"
                 )));
             }
             if beacon.not_yet_active(keys, beacon.epoch(&self.rules)).await?.is_empty() {

@@ -81,9 +81,11 @@ impl fmt::Display for Moved {
         match (&self.next, &self.registered) {
             (Some(next), _) => write!(f, "not moved yet: {next}"),
             (None, Some(_)) => {
-                f.write_str("moved: make sure that no old client can start with these keys again")
+                f.write_str("moved: make sure that no old validator client can start with these keys again")
             }
-            (None, None) => f.write_str("moved out: the keys may now start in one other validator client"),
+            (None, None) => f.write_str(
+                "moved out of SSV: you can now start the keys in exactly one other validator client",
+            ),
         }
     }
 }
@@ -157,7 +159,7 @@ impl<'a> Mover<'a> {
         let left = &self.keys[count_done(&keyshares.shares, &history)..];
         let held = holders(left, &history);
         if let Some(own) = held.get(&self.account) {
-            let note = "until the move ends, the new owner must register nothing else: that would use up the nonces of these shares";
+            let note = "until the move is complete, the new owner must not register other validators: that would use up the nonces of these shares";
             self.registry.out.note(format_args!("{note}"));
             let named: Vec<_> =
                 own.iter().map(|key| Selected { key: *key, owner: Some(self.account), item: None }).collect();
@@ -181,9 +183,10 @@ impl<'a> Mover<'a> {
             )));
         }
         if !left.is_empty() {
-            self.registry
-                .out
-                .note(format_args!("the rewards of their blocks will go to {}", history.fee_recipient()));
+            self.registry.out.note(format_args!(
+                "block rewards of these validators will go to {}",
+                history.fee_recipient()
+            ));
             if let Some(why) = Wait::new(self, left, &held, false).run().await? {
                 return Ok(moved.unfinished(why));
             }
@@ -258,7 +261,7 @@ impl<'a> Mover<'a> {
                 || matches!(&error, Error::Chain(error) if !error.needs_decision());
             if !may_pass || attempts.next().is_none() {
                 self.registry.out.note(format_args!(
-                    "warning: the validators are offline until the move ends: run the same command again"
+                    "warning: the validators are offline until the move is complete: run the same command again"
                 ));
                 return Err(error);
             }

@@ -90,7 +90,7 @@ impl fmt::Display for ValidatorsRegistered {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         self.bulk.write_summary(Work::Register, f)?;
         if self.already_registered > 0 {
-            writeln!(f, "{} had been registered before", plural(self.already_registered, "validator"))?;
+            writeln!(f, "{} already registered", plural(self.already_registered, "validator"))?;
         }
         write!(f, "owner {}", self.owner)
     }
@@ -208,8 +208,8 @@ pub(crate) fn check_holders(keys: &[PublicKeyBytes], history: &History) -> Resul
 /// What to say of a registration that came second.
 pub(crate) fn ignored_for(holder: Address) -> String {
     format!(
-        "was registered while another owner, {holder}, had it, so nodes ignore it: split its key again with --moving, and use `capstan \
-         validator move`"
+        "was registered while it belonged to another owner, {holder}, so nodes ignore it: split its key again with --moving, \
+         and use `capstan validator move`"
     )
 }
 
@@ -244,13 +244,14 @@ fn count_in_order(
         batches.len()
     } else if caller.shows() || trust_order {
         registry.out.note(format_args!(
-            "warning: nothing on chain keeps these calls in order. If one fails, reject all later ones: their validators would be paid \
-             for, and nodes would ignore them",
+            "warning: nothing on chain enforces the order of these calls. If one call fails, reject all later calls: you would \
+             pay for validators that nodes ignore",
         ));
         batches.len()
     } else {
         registry.out.note(format_args!(
-            "stopping after batch {guarded}: if it failed, later files would still execute, at the wrong nonces. --trust-order writes them anyway"
+            "stopping after batch {guarded}: if that batch failed, later files would still execute, at the wrong nonces. \
+             --trust-order writes them anyway"
         ));
         guarded
     }
@@ -284,8 +285,8 @@ async fn deposits(
             && paid.iter().any(|item| item.payload.operator_ids == *ids);
         if is_repeat && funds.deposit_for(RESERVE_BLOCKS).is_zero() {
             registry.out.note(format_args!(
-                "cluster {cluster}: --amount is not paid again: its first batch is registered, and its balance covers the rest. \
-                 `capstan cluster deposit` adds more"
+                "cluster {cluster}: --amount is not paid again: the first batch is registered, and the cluster's balance \
+                 covers the rest. Use `capstan cluster deposit` to add more"
             ));
             deposit.units = U256::ZERO;
         } else if is_repeat {
@@ -302,7 +303,7 @@ async fn deposits(
     }
     if !obstacles.is_empty() {
         caller.refuse(Error::WouldRevert(format!(
-            "the registry would refuse these validators: {}",
+            "the registry contract would reject these validators: {}",
             obstacles.join("; ")
         )))?;
     }
@@ -316,7 +317,7 @@ macro_rules! unfit {
 
 /// Every entry is good by itself, they have one owner, and nonces and keys follow each other without a gap or a repeat.
 pub(crate) fn check(items: &[Item]) -> Result<Address> {
-    let Some(first) = items.first() else { unfit!("holds no validators") };
+    let Some(first) = items.first() else { unfit!("contains no validators") };
     let (owner, mut nonce, mut keys) = (first.data.owner_address, first.data.owner_nonce, BTreeSet::new());
     for item in items {
         let data = &item.data;
@@ -325,10 +326,10 @@ pub(crate) fn check(items: &[Item]) -> Result<Address> {
             unfit!("has more than one owner: {owner} and {}", data.owner_address);
         }
         if data.owner_nonce != nonce {
-            unfit!("has nonce {} where {nonce} must follow", data.owner_nonce);
+            unfit!("has non-consecutive nonces: found {}, expected {nonce}", data.owner_nonce);
         }
         if !keys.insert(data.public_key) {
-            unfit!("holds validator {} twice", data.public_key);
+            unfit!("contains duplicate validator {}", data.public_key);
         }
         nonce = nonce::later(nonce, 1);
     }
@@ -374,7 +375,8 @@ fn check_operators(operators: &BTreeSet<(OperatorId, &str)>, history: &History) 
     for (registered, (_, text)) in history.operators(&ids)?.iter().zip(operators) {
         if !registered.has_key(text) {
             unfit!(
-                "has another key for operator {} than the contract: that operator could not read its shares. Make the shares again, for the registered key",
+                "has a key for operator {} that differs from the registered key: that operator could not decrypt its shares. \
+                 Generate the shares again with the registered key",
                 registered.id
             );
         }

@@ -175,14 +175,14 @@ impl fmt::Display for Requested {
         if !self.already_requested.is_empty() {
             writeln!(
                 f,
-                "{} skipped: done or under way already",
+                "{} skipped: already done or in progress",
                 plural(self.already_requested.len(), "validator")
             )?;
         }
         self.unfit
             .iter()
-            .try_for_each(|(validator, why)| writeln!(f, "left out: validator {validator} {why}"))?;
-        f.write_str("`capstan validator status` shows whether the beacon chain has taken a request")
+            .try_for_each(|(validator, why)| writeln!(f, "skipped: validator {validator} {why}"))?;
+        f.write_str("`capstan validator status` shows whether the beacon chain has accepted a request")
     }
 }
 
@@ -201,11 +201,11 @@ impl Staking {
     ) -> Result<Requested> {
         let registry = &self.registry;
         let Some(first) = validators.first() else {
-            return Err(Error::Argument("name a validator".to_owned()));
+            return Err(Error::Argument("no validator specified".to_owned()));
         };
         // The system contract would read it as an exit.
         if request == (Request::Withdrawal { gwei: 0 }) {
-            return Err(Error::Argument("a withdrawal of 0 is none: give at least 1gwei".to_owned()));
+            return Err(Error::Argument("the withdrawal amount must be at least 1gwei".to_owned()));
         }
         let beacon = registry.required_beacon()?;
         // Where no signer tells the account, it is the first validator's address. If that has none, its own check says so.
@@ -268,9 +268,9 @@ async fn look(
         Request::Exit | Request::Compounding => {
             let (stakes, missing) = beacon.known_stakes(keys).await?;
             if let Some(why) = missing {
-                registry.out.note(format_args!(
-                    "warning: what waits in the beacon chain's queues is not checked: {why}"
-                ));
+                registry
+                    .out
+                    .note(format_args!("warning: the beacon chain's pending queues were not checked: {why}"));
             }
             stakes
         }
@@ -346,7 +346,8 @@ impl Registry {
     }
 
     pub(crate) fn required_beacon(&self) -> Result<&crate::chain::beacon::Beacon> {
-        self.beacon().ok_or_else(|| Error::Argument("this needs a beacon node: give --beacon-url".to_owned()))
+        self.beacon()
+            .ok_or_else(|| Error::Argument("this command needs a beacon node: give --beacon-url".to_owned()))
     }
 }
 

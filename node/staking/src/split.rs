@@ -76,7 +76,7 @@ impl Staking {
         let (registry, owner) = (&self.registry, split.owner);
         let committees = split.committees.iter().map(|ids| committee(ids)).collect::<Result<Vec<_>>>()?;
         if committees.is_empty() {
-            return Err(Error::Argument("no committee is given".to_owned()));
+            return Err(Error::Argument("no committee specified".to_owned()));
         }
         let history = History::read_for_shares(registry, owner, &committees.concat()).await?;
         let operators =

@@ -71,9 +71,9 @@ impl fmt::Display for ValidatorStatus {
             self.withdrawal_address.iter().try_for_each(|address| write!(f, " for {address}"))?;
         }
         for (amount, what) in [
-            (self.pending_deposits, "of deposits under way"),
-            (self.pending_withdrawals, "of withdrawals under way"),
-            (self.consolidating_in, "coming by consolidation"),
+            (self.pending_deposits, "in pending deposits"),
+            (self.pending_withdrawals, "in pending withdrawals"),
+            (self.consolidating_in, "in pending consolidations"),
         ] {
             if !amount.units.is_zero() {
                 write!(f, "\n  {amount} {what}")?;
@@ -111,9 +111,10 @@ impl Staking {
                 (stake.public_key, stake.validator.as_ref(), withdrawal_address(stake).ok());
             let exit_epoch = found.map(|one| one.exit_epoch).filter(|epoch| *epoch != u64::MAX);
             let why = |block: u64| match exit_obstacle(stake, epoch, least_age) {
-                Some(why) => format!("it {why}"),
+                Some(why) => format!("the validator {why}"),
                 None => format!(
-                    "its operators have not handed it in after {}. If that lasts two epochs, ask again, or use `capstan validator request exit`",
+                    "the operators have not submitted the exit after {}. After two epochs, request it again, or use `capstan \
+                     validator request exit`",
                     plural(head.saturating_sub(block), "block")
                 ),
             };

@@ -93,7 +93,7 @@ impl Staking {
             return Err(Error::WouldRevert(NOT_MIGRATED.to_owned()));
         }
         if is_liquidated {
-            registry.out.note(format_args!("warning: the cluster is liquidated, and a deposit does not start it: `capstan cluster reactivate` does"));
+            registry.out.note(format_args!("warning: the cluster is liquidated, and a deposit does not restart it: use `capstan cluster reactivate`"));
         }
         let (mut is_due, mut stake_problem, validators) = (true, None, cluster.cluster.validator_count);
         if let Some(days) = days {
@@ -103,7 +103,7 @@ impl Staking {
                     .into_iter()
                     .filter(|ids| history.cluster(ids).cluster.validator_count > 0);
                 let others: String =
-                    others.map(|ids| format!(". Cluster {} has some", listed(&ids))).collect();
+                    others.map(|ids| format!(". Cluster {} has validators", listed(&ids))).collect();
                 registry.out.note(format_args!(
                     "warning: the cluster has no validators, so check --operators{others}"
                 ));

@@ -35,7 +35,7 @@ impl Accounts {
                 Err(error) => last = Some(error),
             }
         }
-        Err(last.unwrap_or(ChainError::Url { url: "(no address of an execution client)".to_owned() }))
+        Err(last.unwrap_or(ChainError::Url { url: "(no execution client URL)".to_owned() }))
     }
 
     /// Whether a client answers now.

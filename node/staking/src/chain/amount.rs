@@ -47,7 +47,8 @@ impl Amount {
     pub fn doubt(self) -> Option<String> {
         let units = self.units;
         (self.asset.is_none() && !units.is_zero() && units < U256::from(1_000_000_000_u64)).then(|| {
-            format!("warning: an amount without a unit is in base units, so {units} is next to nothing. For whole coins write {units}eth or {units}ssv")
+            format!("warning: an amount without a unit is in base units (wei), so {units} is almost zero. For whole tokens write \
+                 {units}eth or {units}ssv")
         })
     }
 }
@@ -63,7 +64,7 @@ impl FromStr for Amount {
 
     fn from_str(text: &str) -> Result<Self, Self::Err> {
         const FORM: &str =
-            "give a whole number of base units (wei), or a number with a unit: 1.5eth, 20gwei, 300ssv";
+            "expected a whole number of base units (wei), or a number with a unit: 1.5eth, 20gwei, 300ssv";
         let text = text.trim().to_lowercase();
         if !text.contains(|letter: char| letter.is_ascii_digit()) {
             return Err(FORM);
@@ -79,10 +80,10 @@ impl FromStr for Amount {
             return Err(FORM);
         }
         if fraction.len() > decimals {
-            return Err("it has more decimal places than its unit");
+            return Err("too many decimal places for this unit");
         }
         let units = U256::from_str_radix(&format!("{whole}{fraction:0<decimals$}"), 10)
-            .map_err(|_| "it is too large")?;
+            .map_err(|_| "the amount is too large")?;
         Ok(Self { units, asset: Some(asset) })
     }
 }

@@ -87,7 +87,7 @@ impl Registry {
             found.warnings.iter().for_each(|warning| self.out.note(format_args!("warning: {warning}")));
             let block = BlockRef { number: found.head.block, hash: found.head.block_hash };
             self.out.note(format_args!(
-                "beginning from the checkpoint of block {}, digest {}",
+                "starting from the checkpoint at block {}, digest {}",
                 block.number, found.head.digest
             ));
             let oldest = self.rpc.oldest_block(block.number.saturating_add(1)).await?;
@@ -131,7 +131,7 @@ impl Registry {
         for ids in &clusters {
             let (cluster, name) = (history.cluster(ids), common::words::listed(ids));
             if counts.remove(ids.as_slice()).unwrap_or_default() != cluster.cluster.validator_count {
-                return refuse(format!("the cluster of operators {name} has another number of validators"));
+                return refuse(format!("the cluster of operators {name} has a different validator count"));
             }
             // A tuple from the logs needs no confirmation, and may be outdated by the next block.
             if before
@@ -141,14 +141,14 @@ impl Registry {
             {
                 match self.funds(owner, &cluster).await {
                     Err(ChainError::Reverted(_)) => {
-                        return refuse(format!("the cluster of operators {name} is in another state"));
+                        return refuse(format!("the cluster of operators {name} has a different state"));
                     }
                     funds => drop(funds?),
                 }
             }
         }
         if !counts.is_empty() {
-            return refuse("a validator is in no cluster".to_owned());
+            return refuse("a validator belongs to no cluster".to_owned());
         }
         // Ignored registrations that were removed leave no row, so the nonce may be ahead of the rows, but never behind them.
         let own = before.registrations.iter().filter(|row| row.owner == owner);
@@ -156,11 +156,11 @@ impl Registry {
             && nonce::registrations_before(nonce::later(last.nonce.into(), 1), before.next_nonce(owner))
                 .is_none()
         {
-            return refuse(format!("its next nonce of {owner} is used already"));
+            return refuse(format!("the checkpoint's next nonce for {owner} is already used"));
         }
         let known = self.has_validators(owner, keys).await?;
         match keys.iter().zip(known).find(|(key, is_known)| registrations.contains_key(*key) != *is_known) {
-            Some((key, _)) => refuse(format!("they differ on whether validator {key} is registered")),
+            Some((key, _)) => refuse(format!("the registration status of validator {key} differs")),
             None => Ok(()),
         }
     }

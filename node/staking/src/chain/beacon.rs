@@ -75,7 +75,7 @@ impl Sample {
     fn judge(&self, answers: Vec<(ValidatorIndex, bool)>) -> Result<Sighting, BeaconFailure> {
         let (answers, mut live, mut witnesses) = (BTreeMap::from_iter(answers), Vec::new(), 0);
         for index in &self.asked {
-            let left_out = || BeaconFailure(format!("it does not say whether validator {index} is at work"));
+            let left_out = || BeaconFailure(format!("no liveness result for validator {index}"));
             match (answers.get(index).ok_or_else(left_out)?, self.own.get(index)) {
                 (true, Some(key)) => live.push(*key),
                 (true, None) => witnesses += 1,
@@ -117,7 +117,7 @@ impl Beacon {
         let best = self.nodes.status().nodes.into_iter().next();
         match best.and_then(|node| Some(format!("{}: {}", node.name, node.not_ready_because?))) {
             Some(why) => Err(BeaconFailure(why)),
-            None => spec.ok_or_else(|| BeaconFailure("it does not answer".to_owned())),
+            None => spec.ok_or_else(|| BeaconFailure("no response".to_owned())),
         }
     }
 
@@ -242,7 +242,7 @@ impl Beacon {
         while self.nodes.status().nodes.first().and_then(|node| node.head_slot) < Some(needed) {
             if Instant::now() >= until {
                 return Err(BeaconFailure(format!(
-                    "it is behind the execution client, and has no block of slot {needed} or later"
+                    "its head is behind the execution client: no block at slot {needed} or later"
                 )));
             }
             sleep(Duration::from_millis(100)).await;

@@ -162,19 +162,19 @@ impl Bulk {
         if self.remaining > 0 {
             writeln!(
                 f,
-                "{} {} on the outcome of those above. When those are in a block, delete their files, \
-                 if any, and run the same command again.",
+                "{} {} on the outcome of the calls above. Once those calls are mined, delete their files, if any, and run the \
+                 same command again.",
                 self.remaining,
                 by_count(
                     self.remaining,
-                    "validator is left: its call depends",
-                    "validators are left: their calls depend"
+                    "validator remains: its call depends",
+                    "validators remain: their calls depend"
                 )
             )?;
             if work == Work::Register {
                 writeln!(
                     f,
-                    "For a single round, give each batch a new cluster of its own: `capstan validator split --spread`."
+                    "To finish in one round, give each batch its own new cluster: `capstan validator split --spread`."
                 )?;
             }
         }

@@ -90,7 +90,7 @@ impl<'a> Caller<'a> {
             let signer = sender.address();
             if let Some(from) = from.filter(|from| *from != signer) {
                 return Err(Error::Argument(format!(
-                    "--from is {from}, but the signer key is that of {signer}"
+                    "--from is {from}, but the signer key belongs to {signer}"
                 )));
             }
             if !replaces {
@@ -99,7 +99,7 @@ impl<'a> Caller<'a> {
                 }
             } else if !sender.replace_pending().await? {
                 doubt = Some(ChainError::NothingToReplace);
-            } else if !registry.out.agrees("Cancel it?") {
+            } else if !registry.out.agrees("Cancel the pending transaction?") {
                 return Err(Error::Declined);
             }
             if let Some((expected, next)) = if_nonce.zip(sender.next_nonce()).filter(|(a, b)| a != b) {
@@ -107,8 +107,7 @@ impl<'a> Caller<'a> {
             }
             (signer, Mode::Send(Box::new(sender)))
         } else {
-            let unnamed =
-                || Error::Argument("name the account that will make the call with --from".to_owned());
+            let unnamed = || Error::Argument("specify the calling account with --from".to_owned());
             let mode = safe.map_or(Mode::Show, |file| Mode::Safe { files: vec![file], batches: Vec::new() });
             (named.ok_or_else(unnamed)?, mode)
         };
@@ -167,7 +166,7 @@ impl<'a> Caller<'a> {
     /// The answer is no.
     pub fn confirm(&self, warning: &str) -> Result<()> {
         self.registry.out.note(format_args!("warning: {warning}"));
-        if self.sends() && !self.registry.out.agrees("Send it?") {
+        if self.sends() && !self.registry.out.agrees("Send the transaction?") {
             return Err(Error::Declined);
         }
         Ok(())
@@ -182,7 +181,7 @@ impl<'a> Caller<'a> {
         if !self.shows() {
             return Err(reason);
         }
-        self.registry.out.note(format_args!("warning: as things stand, {reason}"));
+        self.registry.out.note(format_args!("warning: in the current chain state, {reason}"));
         Ok(())
     }
 
@@ -234,11 +233,11 @@ impl<'a> Caller<'a> {
                 }
                 let safe_batch = files
                     .get(batches.len() - 1)
-                    .ok_or_else(|| Error::Argument("more calls than were planned".to_owned()))?
+                    .ok_or_else(|| Error::Argument("more calls than planned; this is a bug".to_owned()))?
                     .clone();
                 if safe_batch.exists() {
                     return Err(Error::Argument(format!(
-                        "{} is there already: delete the files of the earlier run, or give another --safe-batch",
+                        "{} already exists: delete the files from the earlier run, or use another --safe-batch",
                         safe_batch.display()
                     )));
                 }

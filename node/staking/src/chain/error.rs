@@ -13,7 +13,7 @@ use super::amount::Money;
 pub enum ChainError {
     /// Not an address of an execution client.
     #[error(
-        "{url} is not the address of an execution client: it must start with http://, https://, ws:// or wss://"
+        "{url} is not a valid execution client URL: it must start with http://, https://, ws:// or wss://"
     )]
     Url {
         /// What was given, without its path.
@@ -53,7 +53,7 @@ pub enum ChainError {
         message: String,
     },
     /// The client answered with something else than its interface promises.
-    #[error("the execution client answered {method} with something unexpected: {what}")]
+    #[error("unexpected response from the execution client to {method}: {what}")]
     Answer {
         /// What was asked.
         method: &'static str,
@@ -62,7 +62,7 @@ pub enum ChainError {
     },
     /// The client is on another chain than the network.
     #[error(
-        "the execution client is on chain {found}, but network {network} is on chain {expected}: give a client of that chain with --execution-url, or another --network"
+        "the execution client is on chain {found}, but network {network} is on chain {expected}: fix --execution-url or --network"
     )]
     OtherChain {
         /// The network's name.
@@ -79,7 +79,7 @@ pub enum ChainError {
     Syncing(execution::Syncing),
     /// Nothing is deployed where the registry should be.
     #[error(
-        "there is no contract at {address} on chain {chain_id}: check `contract` in the network file (is the registry deployed? is the client synchronised?)"
+        "no contract at {address} on chain {chain_id}: check `contract` in the network file (is the registry deployed? is the client synced?)"
     )]
     NoContract {
         /// The address from the network file.
@@ -89,7 +89,7 @@ pub enum ChainError {
     },
     /// Something else is deployed there.
     #[error(
-        "the contract at {address} is not a registry this program knows (it says its version is {version:?}): check `contract` in the network file"
+        "the contract at {address} is not a supported SSV registry (reported version {version:?}): check `contract` in the network file"
     )]
     OtherContract {
         /// The address from the network file.
@@ -98,10 +98,10 @@ pub enum ChainError {
         version: String,
     },
     /// The contract would refuse, or has refused, the call.
-    #[error("the registry refuses the call: {0}")]
+    #[error("the registry contract rejects the call: {0}")]
     Reverted(Revert),
     /// The client refused the transaction when it was handed over.
-    #[error("the execution client did not take transaction {hash}")]
+    #[error("the execution client did not accept transaction {hash}")]
     NotTaken {
         /// The transaction.
         hash: B256,
@@ -110,7 +110,8 @@ pub enum ChainError {
     },
     /// The same, and its nonce is not known to be free.
     #[error(
-        "transaction {hash} was refused, but may have been taken before: look at the account's transaction with nonce {nonce}, or run the command again with --if-nonce {nonce}"
+        "transaction {hash} was rejected, but an earlier attempt may have been accepted: check the account's transaction with \
+         nonce {nonce}, or run the command again with --if-nonce {nonce}"
     )]
     MaybeTaken {
         /// The transaction.
@@ -121,9 +122,7 @@ pub enum ChainError {
         source: Box<ChainError>,
     },
     /// The registry refused the call in its block: something has changed since it was tried.
-    #[error(
-        "transaction {hash} is in a block and changed nothing, as the registry refuses the call: {reason}"
-    )]
+    #[error("transaction {hash} was mined but reverted: {reason}")]
     Failed {
         /// The transaction.
         hash: B256,
@@ -132,7 +131,8 @@ pub enum ChainError {
     },
     /// A transaction was sent but did not appear.
     #[error(
-        "transaction {hash} is not in a block after {seconds} s. It may still get there: look for it before you run the command again. --wait-seconds waits longer, and --replace-pending outbids it"
+        "transaction {hash} was not mined within {seconds} s. It may still be mined: check before you run the command again. \
+         --wait-seconds waits longer, and --replace-pending outbids it"
     )]
     NotMined {
         /// The transaction.
@@ -145,7 +145,8 @@ pub enum ChainError {
     },
     /// The client has lost a transaction, and nothing has used its nonce.
     #[error(
-        "transaction {hash} was dropped by the execution client, but another node may still have it. Run the command again with --if-nonce {nonce}: then only one of the two can get into a block"
+        "transaction {hash} was dropped by the execution client, but another node may still have it. Run the command again \
+         with --if-nonce {nonce}, so that only one of the two transactions can be mined"
     )]
     Dropped {
         /// The transaction.
@@ -155,7 +156,8 @@ pub enum ChainError {
     },
     /// The account is not where the caller expects it.
     #[error(
-        "the next nonce of {account} is {next}, not {expected}, so nothing was sent: look at its transaction with nonce {expected}, which may have done the same"
+        "the next nonce of {account} is {next}, not {expected}, so nothing was sent: check the account's transaction with \
+         nonce {expected}, which may have made the same call"
     )]
     OtherNonce {
         /// The signing account.
@@ -167,9 +169,9 @@ pub enum ChainError {
     },
     /// Another contract call of the account was mined with the nonce.
     #[error("transaction {hash} was replaced by {by}, {}", if *.is_same_call {
-        "which made the same call and is in a block: running the command again may repeat it"
+        "which made the same call and was mined: running the command again may repeat the call"
     } else {
-        "another call, which may have done the same: look at it before you run the command again"
+        "a different call that may have had the same effect: check it before you run the command again"
     })]
     Replaced {
         /// The transaction.
@@ -181,7 +183,7 @@ pub enum ChainError {
     },
     /// A plain transfer, or a call that reverted, was mined with the nonce.
     #[error(
-        "transaction {hash} was replaced by {by}, which did not make the call: run the command again if it is still wanted"
+        "transaction {hash} was replaced by {by}, which did not make the call: run the command again if you still want the call"
     )]
     Cancelled {
         /// The transaction.
@@ -191,7 +193,8 @@ pub enum ChainError {
     },
     /// The nonce is used by a transaction that is pending, or that cannot be found.
     #[error(
-        "transaction {hash} was replaced by one that may do the same: look at the account's transaction with nonce {nonce} before you run the command again"
+        "transaction {hash} was replaced by a transaction that may have the same effect: check the account's transaction with \
+         nonce {nonce} before you run the command again"
     )]
     NonceTaken {
         /// The transaction.
@@ -201,7 +204,8 @@ pub enum ChainError {
     },
     /// A transaction is in a block, but too few blocks have followed.
     #[error(
-        "transaction {hash} is in block {block}, but lacks its --confirmations: look at it later. Running the command again may repeat it"
+        "transaction {hash} is in block {block}, but has not reached --confirmations yet: check it later. Running the command \
+         again may repeat the call"
     )]
     Unconfirmed {
         /// The transaction.
@@ -211,7 +215,8 @@ pub enum ChainError {
     },
     /// The transaction that was to be replaced may have been mined, and may have been the same payment.
     #[error(
-        "{0} has no pending transaction to replace. It may have been mined and have moved this amount already, so nothing was sent. Check the account: without --replace-pending the command moves the amount"
+        "{0} has no pending transaction to replace, so nothing was sent. The transaction may have been mined and already \
+         transferred this amount. Check the account: without --replace-pending the command transfers the amount"
     )]
     NothingToReplace(Address),
     /// Replacing the first pending transaction would let the others through.
@@ -226,7 +231,7 @@ pub enum ChainError {
     },
     /// The ceilings do not allow the price of a replacement.
     #[error(
-        "the pending transaction of {account} (nonce {nonce}) cannot be outbid: raise --max-gas-price and --max-tip"
+        "cannot outbid the pending transaction of {account} (nonce {nonce}): raise --max-gas-price and --max-tip"
     )]
     NotOutbid {
         /// The signing account.
@@ -236,14 +241,17 @@ pub enum ChainError {
     },
     /// A top-up found its cluster stopped.
     #[error(
-        "the cluster is liquidated, so nothing was paid: a deposit does not start its validators, `capstan cluster reactivate` does. --allow-liquidated pays all the same"
+        "the cluster is liquidated, so nothing was paid: a deposit does not restart its validators; use `capstan cluster \
+         reactivate`, or pass --allow-liquidated to pay anyway"
     )]
     Liquidated,
     /// A call would leave a cluster too little for its effective balance.
-    #[error("the runway would be too short: {0}. --allow-short-runway goes on all the same")]
+    #[error("the runway would be too short: {0}. Pass --allow-short-runway to continue anyway")]
     ShortRunway(String),
     /// The beacon chain would ignore a request of the withdrawal address, or do something else than was meant.
-    #[error("no request was made: validator {validator} {why} (--skip-unfit asks for the others)")]
+    #[error(
+        "no request was made: validator {validator} {why} (--skip-unfit continues with the other validators)"
+    )]
     UnfitRequest {
         /// The first validator that does not fit.
         validator: PublicKeyBytes,
@@ -252,7 +260,7 @@ pub enum ChainError {
     },
     /// A request costs more than the user allows.
     #[error(
-        "the fee of a request is {fee}, above the ceiling of {ceiling}: wait until fewer requests are queued, or raise --max-fee"
+        "the request fee is {fee}, above the limit of {ceiling}: wait until fewer requests are queued, or raise --max-fee"
     )]
     RequestFee {
         /// What the system contract asks.
@@ -261,18 +269,17 @@ pub enum ChainError {
         ceiling: Money,
     },
     /// A system contract has reverted, which it does only for want of its fee.
-    #[error(
-        "the fee of a request rose above the {0} that were offered, so it was not made: run the command again"
-    )]
+    #[error("the request fee rose above the offered {0}, so no request was made: run the command again")]
     RequestFeeRose(Money),
     /// The chain is from before Prague, or the client does not have its state.
     #[error(
-        "there is no system contract for requests at {0}: the chain is from before Prague, or the execution client is not synchronised"
+        "no request system contract at {0}: the chain has not activated Prague, or the execution client is not synced"
     )]
     NoSystemContract(Address),
     /// An earlier transaction of the account is in no block yet.
     #[error(
-        "{account} has a pending transaction (nonce {nonce}) that may change what is to be done: wait longer with --wait-seconds, or cancel it with --replace-pending"
+        "{account} has a pending transaction (nonce {nonce}) that may affect this command: wait longer with --wait-seconds, or \
+         cancel it with --replace-pending"
     )]
     Pending {
         /// The signing account.
@@ -282,17 +289,18 @@ pub enum ChainError {
     },
     /// Something else sends from the account at the same time.
     #[error(
-        "{0} has sent another transaction meanwhile, which may change what is to be done: run the command again"
+        "{0} has sent another transaction in the meantime, which may affect this command: run the command again"
     )]
     AccountInUse(Address),
     /// The transaction that the command waited for may have been the same payment.
     #[error(
-        "a pending transaction of {0} has just been mined and may have moved this amount already, so nothing was sent. Check the account: running the command again moves the amount"
+        "a pending transaction of {0} was just mined and may have already transferred this amount, so nothing was sent. Check \
+         the account: running the command again transfers the amount"
     )]
     MaybeRepeated(Address),
     /// Gas costs more than the user allows.
     #[error(
-        "the execution client asks for a {what} of {asked} gwei, above the ceiling of {ceiling} gwei: wait, use another client, or raise {flag}"
+        "the execution client suggests a {what} of {asked} gwei, above the limit of {ceiling} gwei: wait, use another client, or raise {flag}"
     )]
     TooExpensive {
         /// Gas price or tip.
@@ -324,7 +332,7 @@ pub enum ChainError {
     Contradiction(PublicKeyBytes),
     /// A transaction of the run has left its block.
     #[error(
-        "transaction {hash} can no longer be found in its block: the chain may have reorganised. It may get into another block: look for it before you run the command again"
+        "transaction {hash} is no longer in its block, probably after a reorg. It may be mined again: check before you run the command again"
     )]
     Reorganised {
         /// The transaction.
@@ -341,13 +349,13 @@ pub enum ChainError {
     NoToken,
     /// What the registry logged cannot be read completely.
     #[error(
-        "what the registry logged cannot be read completely: {0}. Run the command again, or give another client with --execution-url"
+        "cannot read all registry events: {0}. Run the command again, or use another client with --execution-url"
     )]
     Logs(#[from] execution::LogsError),
     /// The client has dropped events that are needed.
     #[error(
-        "the execution client has dropped the registry's events of block {block}: begin from a checkpoint, with --node-url (a node of your \
-         own) or --checkpoint (files or URLs), or give a client that keeps all receipts with --execution-url"
+        "the execution client has pruned the registry events of block {block}: start from a checkpoint with --node-url (your \
+         own node) or --checkpoint (files or URLs), or point --execution-url at a client that keeps all receipts"
     )]
     Pruned {
         /// One of the blocks that it lacks.
@@ -358,8 +366,8 @@ pub enum ChainError {
     NoCheckpoint(#[from] api_client::checkpoints::FetchError),
     /// The client lacks events that came after the checkpoint.
     #[error(
-        "the checkpoint is too old: the execution client has dropped the events that follow its block {block}. Give a newer one; a node that \
-         offers it is behind"
+        "the checkpoint is too old: the execution client has pruned the events after block {block}. Use a newer checkpoint; a \
+         node that serves this one is behind"
     )]
     OldCheckpoint {
         /// The checkpoint's block.
@@ -375,8 +383,8 @@ pub enum ChainError {
     },
     /// The checkpoint and the events since do not lead to what the contract has.
     #[error(
-        "the contract contradicts the checkpoint: {what}. If the account has just made a call, run the command again; otherwise take the \
-         checkpoint from other sources"
+        "the contract contradicts the checkpoint: {what}. If the account has just sent a transaction, run the command again; \
+         otherwise use other checkpoint sources"
     )]
     FalseCheckpoint {
         /// In what.
@@ -395,7 +403,7 @@ pub enum ChainError {
         id: OperatorId,
     },
     /// The contract has the operator, and nodes do not.
-    #[error("operator {id} is ignored by nodes, and so would be its validators ({why}): choose another")]
+    #[error("nodes ignore operator {id} and any validator assigned to it ({why}): choose another")]
     IgnoredOperator {
         /// Which one.
         id: OperatorId,
@@ -403,7 +411,7 @@ pub enum ChainError {
         why: keyshares::acceptance::Malformed,
     },
     /// The registered text is not an RSA key.
-    #[error("operator {id} registered something that is not an RSA-2048 public key: choose another")]
+    #[error("the registered key of operator {id} is not an RSA-2048 public key: choose another")]
     OperatorKey {
         /// Which one.
         id: OperatorId,
@@ -451,7 +459,7 @@ const fn advice(cause: &CallError) -> &'static str {
         | CallError::Refused { .. }
         | CallError::Contradiction(_) => "Try again later, or use another client",
         CallError::Timeout | CallError::NotServed(_) | CallError::Lost(_) => {
-            "Check that it is running, or use another client"
+            "Check that the client is running, or use another client"
         }
     }
 }

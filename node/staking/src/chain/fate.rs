@@ -60,7 +60,7 @@ impl Registry {
                     let now = receipt.as_ref().map(|receipt| (receipt.block_hash, receipt.block_number.to()));
                     if let Some((_, block)) = place.filter(|_| place != now) {
                         self.out.note(format_args!(
-                            "warning: a reorganisation took transaction {hash} out of block {block}"
+                            "warning: a reorg removed transaction {hash} from block {block}"
                         ));
                     }
                     (place, was_mined) = (now, was_mined || now.is_some());

@@ -33,7 +33,7 @@ impl std::str::FromStr for Asset {
         [Self::Eth, Self::Ssv]
             .into_iter()
             .find(|asset| asset.name().eq_ignore_ascii_case(text))
-            .ok_or("give eth or ssv")
+            .ok_or("expected eth or ssv")
     }
 }
 

@@ -120,9 +120,9 @@ impl History {
         let history = Self::read(registry, owner, operators, Proof::Within(CHECK_BEFORE_SHARES)).await?;
         if history.unchecked_blocks > 0 {
             registry.out.note(format_args!(
-                "warning: the owner's nonce is counted from the execution client's logs, and {} could not be checked within {} s for \
-                 registrations that it left out. `capstan validator register` checks all blocks before it sends or shows a call; \
-                 other tools do not",
+                "warning: the owner's nonce is derived from the execution client's logs, and {} could not be checked for \
+                 omitted registrations within {} s. `capstan validator register` checks all blocks before it sends or shows a \
+                 call; other tools do not",
                 plural(history.unchecked_blocks, "block"),
                 CHECK_BEFORE_SHARES.as_secs()
             ));

@@ -78,10 +78,9 @@ impl Activity {
                 (Answer::Yes, format!("heard in slot {slot}"))
             }
             // A validator's two votes may be almost two epochs apart.
-            Some(slot) if took_part >= duties => (
-                Answer::Unknown,
-                format!("last heard in slot {slot}, but it has missed no duty that the node knows"),
-            ),
+            Some(slot) if took_part >= duties => {
+                (Answer::Unknown, format!("last heard in slot {slot}, with no known missed duty"))
+            }
             Some(slot) => (Answer::No, format!("silent since slot {slot}")),
             None if took_part > 0 => (Answer::Unknown, "not heard since the node started".to_owned()),
             None if duties > 0 => (
@@ -91,7 +90,7 @@ impl Activity {
                     by_count(duties, "its only duty", &format!("all of {duties} duties"))
                 ),
             ),
-            None => return Activity::unknown("it has had no duty in the committees that the node follows"),
+            None => return Activity::unknown("no duties in the committees that the node follows"),
         };
         Activity {
             heard,
@@ -141,7 +140,7 @@ impl Node {
                 }
             };
             if !page.stakes.iter().map(|stake| &stake.public_key).eq(keys) {
-                return Err("the node answers about other validators".to_owned());
+                return Err("the node returned different validators than requested".to_owned());
             }
             found.extend(page.stakes);
         }
@@ -164,10 +163,9 @@ pub(crate) async fn try_activity(
     registry: &Registry,
     ids: &[OperatorId],
 ) -> Result<Vec<Activity>, String> {
-    let (node, status) =
-        Node::open(url.ok_or("no node or observer was named with --api-url")?, registry).await?;
+    let (node, status) = Node::open(url.ok_or("no node or observer given with --api-url")?, registry).await?;
     if status.peers.connected == 0 {
-        return Err("the node at --api-url has no peers, so it hears nobody".to_owned());
+        return Err("the node at --api-url has no peers, so it cannot see any operator".to_owned());
     }
     let mut found = Vec::with_capacity(ids.len());
     for ids in ids.chunks(NAMES_AT_ONCE) {

@@ -95,7 +95,7 @@ impl Registry {
                 terms => found.push(terms?),
             }
         }
-        Err(ChainError::Answer { method: "eth_call", what: "a list of operators that does not end" })
+        Err(ChainError::Answer { method: "eth_call", what: "an operator list that never ends" })
     }
 
     /// The most validators that one operator may have.
@@ -148,7 +148,7 @@ impl Registry {
             (topic("OperatorMultipleWhitelistUpdated"), topic("OperatorMultipleWhitelistRemoved"));
         let mut listed = BTreeSet::new();
         for log in
-            self.logs_kept(vec![added.into_iter().chain(removed).collect()], "changes of whitelists").await?
+            self.logs_kept(vec![added.into_iter().chain(removed).collect()], "whitelist changes").await?
         {
             match whitelist::read_change(&log.data).ok().filter(|(ids, _)| ids.contains(&id.get())) {
                 Some((_, accounts)) if log.topics.first() == added.as_ref() => listed.extend(accounts),

@@ -137,7 +137,7 @@ impl Registry {
                 found.push(format!("OperatorDoesNotExist: operator {id} was removed"));
             } else if !self.admits(&terms, owner).await? {
                 found.push(format!(
-                    "CallerNotWhitelistedWithData({id}): operator {id} is private and does not admit {owner}"
+                    "CallerNotWhitelistedWithData({id}): operator {id} is private and has not whitelisted {owner}"
                 ));
             } else if room < added {
                 found.push(format!(

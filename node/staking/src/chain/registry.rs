@@ -175,7 +175,7 @@ impl Registry {
     ) -> Result<T, ChainError> {
         read(&self.rpc.view(self.address, calldata).await?).map_err(|_| ChainError::Answer {
             method: "eth_call",
-            what: "not what the registry's view returns",
+            what: "malformed result from the registry's view contract",
         })
     }
 
@@ -193,7 +193,7 @@ impl Registry {
         let (first, latest) = (self.oldest_block().await?, self.rpc.block_number().await?);
         if first > self.rules.deploy_block {
             self.out.note(format_args!(
-                "warning: {what} from before block {first} are missing: the execution client has dropped them"
+                "warning: {what} from before block {first} are missing: the execution client has pruned them"
             ));
         }
         let mut read =
@@ -270,8 +270,8 @@ impl Registry {
             self.checkpoint_block().await?;
             if !found.holes.is_empty() {
                 out.note(format_args!(
-                    "warning: the execution client left the events of {} out of its answers, so they were read from the chain: its index of \
-                     logs is broken or not built yet",
+                    "warning: the execution client omitted the logs of {}; recovered them from the blocks. The client's log \
+                     index is broken or not built yet",
                     plural(found.holes.len(), "block")
                 ));
             }

@@ -18,7 +18,7 @@ pub struct Selected {
 impl Selected {
     #[doc(hidden)]
     pub fn owner(&self) -> crate::Result<Address> {
-        let unnamed = "--public-key needs --owner: the account that registered the validators";
+        let unnamed = "--public-key requires --owner, the account that registered the validators";
         self.owner.ok_or_else(|| crate::Error::Argument(unnamed.to_owned()))
     }
 

@@ -133,9 +133,10 @@ impl<'a> Sender<'a> {
             count => return Err(ChainError::SeveralPending { account, count }),
         }
         let seen = rpc.pending(account, nonce).await;
-        let what = seen.as_ref().map_or_else(|| "the client does not tell what it is".to_owned(), described);
+        let what =
+            seen.as_ref().map_or_else(|| "the execution client gives no details".to_owned(), described);
         self.registry.out.note(format_args!(
-            "warning: if this command sends a transaction, it cancels the pending one of {account} (nonce {nonce}): {what}"
+            "warning: if this command sends a transaction, it cancels the pending transaction of {account} (nonce {nonce}): {what}"
         ));
         self.stuck = Some(Stuck { fees: seen.as_ref().and_then(Seen::fees) });
         Ok(true)
@@ -233,7 +234,7 @@ impl<'a> Sender<'a> {
         };
         let (SignedTransaction { raw, hash }, Transaction { to, call, .. }) = (signed, transaction);
         if !self.is_quiet {
-            self.registry.out.note(format_args!("transaction {hash} is sent, waiting for its block"));
+            self.registry.out.note(format_args!("transaction {hash} sent, waiting for it to be mined"));
         }
         Ok(Sent {
             from,

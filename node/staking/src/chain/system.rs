@@ -66,7 +66,7 @@ impl Registry {
         if tail.saturating_sub(head) > MAX_QUEUE {
             return Err(ChainError::Answer {
                 method: "eth_getStorageAt",
-                what: "a queue of requests that nobody could have paid for",
+                what: "an implausibly long request queue",
             });
         }
         let reads: Vec<_> = (head..tail).map(|place| self.queued_at(queue, place, senders)).collect();

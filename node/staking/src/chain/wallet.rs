@@ -37,12 +37,12 @@ impl Wallet {
         let account = match (account, held.as_slice()) {
             (Some(account), _) if held.contains(&account) => account,
             (Some(account), _) => {
-                return Err(crate::Error::Argument(format!("the remote signer has no key of {account}")));
+                return Err(crate::Error::Argument(format!("the remote signer has no key for {account}")));
             }
             (None, [only]) => *only,
             (None, _) => {
                 return Err(crate::Error::Argument(format!(
-                    "the remote signer has {} accounts: name one with --from",
+                    "the remote signer has {} accounts: select one with --from",
                     held.len()
                 )));
             }
@@ -79,7 +79,7 @@ impl Wallet {
             rpc.ask_once("eth_signTransaction", rpc_params![request]).await.map_err(of_the_signer)?;
         transaction.signed_by(account, &raw).ok_or_else(|| {
             ChainError::Signer(
-                "it returned another transaction than it was given, which is not sent: check its chain id"
+                "the signed transaction differs from the requested one and was not sent: check the signer's chain id"
                     .to_owned(),
             )
         })
@@ -97,10 +97,10 @@ fn of_the_signer(error: ChainError) -> ChainError {
             format!("no usable answer from {url} to {method}: {cause}. Check --signer-url")
         }
         ChainError::NotServed { url, .. } => {
-            format!("{url} serves no JSON-RPC, or denies access. Check --signer-url")
+            format!("{url} is not a JSON-RPC endpoint, or denies access. Check --signer-url")
         }
         ChainError::Refused { method, code, message } => {
-            format!("it refused {method}: {message} (code {code})")
+            format!("{method} was refused: {message} (code {code})")
         }
         other => other.to_string(),
     })

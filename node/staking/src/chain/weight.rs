@@ -173,12 +173,12 @@ impl Registry {
                     "{presumed} ETH for {} without a deposit",
                     plural(weight.assumed, "registered validator")
                 );
-                self.tell(ids, &assumed, "give the --deposit-data of all, or --effective-balance");
+                self.tell(ids, &assumed, "give --deposit-data for all validators, or --effective-balance");
             }
             return Ok(weight.presuming(presumed));
         }
         if weight.assumed > 0 {
-            self.tell(ids, "the effective balance that the contract has", ANY_SOURCE);
+            self.tell(ids, "the effective balance recorded in the contract", ANY_SOURCE);
         }
         let deposits = keys.iter().filter_map(|key| self.sources.deposits.get(key)).flatten();
         let added = deposits.map(|deposit| deposit.amount / GWEI_PER_ETHER).fold(0, u64::saturating_add);
@@ -224,7 +224,7 @@ impl Registry {
         let later = self.at_stake(&cluster, now, ether).await?;
         if later.burn_rate > now.burn_rate {
             self.out.note(format_args!(
-                "warning: cluster {}: the oracles have not reported its effective balance of {ether} ETH yet; figures are for the time after",
+                "warning: cluster {}: the oracles have not reported its effective balance of {ether} ETH yet; the figures assume that report",
                 listed(ids)
             ));
         }
@@ -271,7 +271,8 @@ impl Registry {
     fn tell(&self, ids: &[OperatorId], assumed: &str, remedy: &str) {
         if self.asset() == Asset::Eth {
             self.out.note(format_args!(
-                "cluster {}: assuming {assumed}. With more, the oracles' report can liquidate the cluster and take its whole balance: {remedy}",
+                "cluster {}: assuming {assumed}. If the real balance is higher, the oracle report can liquidate the cluster, \
+                 which then loses all its funds: {remedy}",
                 listed(ids)
             ));
         }

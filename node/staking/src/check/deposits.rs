@@ -18,7 +18,7 @@ use crate::requests::ether;
 use crate::{Error, Result};
 
 const FULL: u64 = MIN_ETHER * GWEI_PER_ETHER;
-const ON_CHAIN: &str = "already on the beacon chain: the withdrawal address of its first deposit counts";
+const ON_CHAIN: &str = "already on the beacon chain: the withdrawal address of the first deposit applies";
 
 /// The deposits that are to be made.
 #[derive(Debug, Clone)]
@@ -53,7 +53,7 @@ impl DepositData {
 fn fork_version(network: &str, given: Option<ForkVersion>, warn: impl FnOnce(String)) -> Result<ForkVersion> {
     let Some(public) = chain_of(network) else {
         return given.ok_or_else(|| {
-            Error::Argument(format!("--fork-version is needed: {network} is no public chain"))
+            Error::Argument(format!("--fork-version is required: {network} is not a public network"))
         });
     };
     if let Some(given) = given.filter(|given| *given != public) {
@@ -97,7 +97,7 @@ impl Deposits {
             if let Some(why) = doubt {
                 one.record(
                     "deposit_queue",
-                    (Answer::Unknown, format!("an earlier deposit may wait in the queue: {why}")),
+                    (Answer::Unknown, format!("an earlier deposit may be waiting in the queue: {why}")),
                 );
             }
         }
@@ -120,7 +120,7 @@ impl Deposits {
     ) -> Result<Verdict, String> {
         let [entry] = entries else {
             return Err(format!(
-                "the deposit data have {} deposits for it, not one: check one step at a time",
+                "the deposit data has {} deposits for this validator, expected one: check one step at a time",
                 entries.len()
             ));
         };
@@ -140,16 +140,16 @@ impl Deposits {
         let place = if stake.validator.is_some() { "on the beacon chain" } else { "in the deposit queue" };
         let counting = stake.credentials().unwrap_or(entry.credentials);
         let to = credentials(counting, self.withdrawal, args)
-            .map_err(|why| format!("an earlier deposit {place} counts, and it {why}"))?;
+            .map_err(|why| format!("an earlier deposit {place} takes precedence, and it {why}"))?;
         let (before, amount) = (stake.deposited(), ether(entry.gwei));
         let (total, most) = (before.saturating_add(entry.gwei), max_ether(&counting));
         if stake.validator.as_ref().is_some_and(|validator| validator.exit_epoch != u64::MAX) {
-            return Err("it has exited or is exiting: a deposit would stake nothing".to_owned());
+            return Err("the validator has exited or is exiting: a deposit would stake nothing".to_owned());
         }
         let is_staked = before >= FULL
             || stake.validator.as_ref().is_some_and(|validator| validator.activation_epoch != u64::MAX);
         if is_staked && !args.is_top_up {
-            return Err(format!("already {place} with {}: to add to that, give --top-up", ether(before)));
+            return Err(format!("already {place} with {}: to add more, pass --top-up", ether(before)));
         }
         if total > most * GWEI_PER_ETHER {
             return Err(format!(
@@ -160,11 +160,14 @@ impl Deposits {
         }
         let is_first = stake.credentials().is_none();
         if is_first && entry.gwei == GWEI_PER_ETHER {
-            return Ok((Answer::Yes, format!("a first step of {amount}, {to}: check again before the rest")));
+            return Ok((
+                Answer::Yes,
+                format!("a first step of {amount}, {to}: check again before depositing the rest"),
+            ));
         }
         if total < FULL && !is_staked {
             return Err(format!(
-                "{} in all, and it takes 32 ETH to become active; a first step is 1 ETH",
+                "{} in total, but activation needs 32 ETH; a first step must be 1 ETH",
                 ether(total)
             ));
         }
@@ -172,7 +175,7 @@ impl Deposits {
             _ if is_first => (Answer::Yes, format!("{amount} each, {to}")),
             None => (
                 Answer::Unknown,
-                "its first deposit is still in the queue: check again once it is on the beacon chain"
+                "the first deposit is still in the queue: check again once the validator is on the beacon chain"
                     .to_owned(),
             ),
             Some(_) => (Answer::Yes, format!("{amount} more, {to}, as the beacon chain shows")),
@@ -183,15 +186,17 @@ impl Deposits {
 /// Holds the withdrawal address on the beacon chain against this one.
 pub fn check_withdrawal(withdrawal: Address, args: &Check, views: &Views, validators: &mut [Candidate]) {
     for one in validators {
-        let judge =
-            |stake: &Stake| match stake.credentials().map(|found| credentials(found, withdrawal, args)) {
-                None => (Answer::Unknown, "the beacon chain has no deposit for it yet".to_owned()),
-                Some(Err(why)) => (Answer::No, why),
-                Some(Ok(to)) if stake.validator.is_none() => {
-                    (Answer::Unknown, format!("{to}, but its first deposit is still in the queue"))
-                }
-                Some(Ok(to)) => (Answer::Yes, to),
-            };
+        let judge = |stake: &Stake| match stake
+            .credentials()
+            .map(|found| credentials(found, withdrawal, args))
+        {
+            None => (Answer::Unknown, "the beacon chain has no deposit for this validator yet".to_owned()),
+            Some(Err(why)) => (Answer::No, why),
+            Some(Ok(to)) if stake.validator.is_none() => {
+                (Answer::Unknown, format!("{to}, but its first deposit is still in the queue"))
+            }
+            Some(Ok(to)) => (Answer::Yes, to),
+        };
         let doubt = views.doubt(&one.operators).map(|why| (Answer::Unknown, why));
         let verdict = views.of(&one.public_key).map(judge).chain(doubt).max();
         verdict.into_iter().for_each(|verdict| one.record("withdrawal", verdict));
@@ -202,13 +207,13 @@ pub fn check_withdrawal(withdrawal: Address, args: &Check, views: &Views, valida
 fn credentials(found: Root, wanted: Address, args: &Check) -> Result<String, String> {
     let (kind, address) = (found.0[0], Address::from_word(found));
     if !(1..=COMPOUNDING).contains(&kind) {
-        Err(format!("has 0x{kind:02x} credentials, which name no withdrawal address"))
+        Err(format!("has 0x{kind:02x} credentials, which have no withdrawal address"))
     } else if address.is_zero() {
         Err("withdraws to the zero address: the stake would be burnt".to_owned())
     } else if address != wanted {
         Err(format!("withdraws to {address}, not to {wanted}"))
     } else if args.compounding.is_some_and(|compounding| compounding != (kind == COMPOUNDING)) {
-        Err(format!("has 0x{kind:02x} credentials, not the kind that was asked for"))
+        Err(format!("has 0x{kind:02x} credentials, not the requested type"))
     } else {
         Ok(format!("withdrawing to {address} with 0x{kind:02x} credentials"))
     }

@@ -92,12 +92,12 @@ fn funded(registry: &Registry, funds: &Funds, days: u32) -> Verdict {
         _ if funds.is_liquidatable() => (
             Answer::No,
             format!(
-                "can be liquidated, and loses its whole balance: {missing} are missing for {}",
+                "can be liquidated, and would lose its whole balance: {missing} more needed for {}",
                 plural(days, "day")
             ),
         ),
         Some(left) if !missing.units.is_zero() => {
-            (Answer::No, format!("has a runway of {}: {missing} are missing for {days}", plural(left, "day")))
+            (Answer::No, format!("has a runway of {}: {missing} more needed for {days}", plural(left, "day")))
         }
         Some(left) => (Answer::Yes, format!("has a runway of {}", plural(left, "day"))),
         None => (Answer::Yes, "pays no fees".to_owned()),
@@ -112,7 +112,8 @@ fn stake(Weight { ether, assumed, largest }: Weight, doubt: Option<String>) -> V
         None if largest > MIN_ETHER => (
             Answer::Unknown,
             format!(
-                "has {validators} without a deposit beside larger ones: give all keyshares and deposit data together, or --effective-balance"
+                "has {validators} without a deposit, and others above 32 ETH: give all keyshares and deposit data together, or \
+                 --effective-balance"
             ),
         ),
         None => (

@@ -14,8 +14,8 @@ use crate::chain::nodes::{Activity, Answer, Node, try_activity};
 
 /// Blocks that a node may lag beyond the follow distance: it polls, and its execution client is not ours.
 const LAG_BLOCKS: u64 = 8;
-const NOT_CONFIRMED: &str = "--api-url must name a node that follows the validator and has asked its beacon node. Just after a \
-                             registration, try again in an epoch";
+const NOT_CONFIRMED: &str = "--api-url must point to a node that follows the validator and has fetched its beacon chain status. Just after a registration, \
+                             try again in an epoch";
 
 type Known = BTreeMap<PublicKeyBytes, Validator>;
 
@@ -71,11 +71,11 @@ pub(super) async fn open(
     id: OperatorId,
 ) -> Result<(Node, Status), String> {
     let given = args.operator_apis.iter().find(|(of, _)| *of == id);
-    let (_, url) =
-        given.ok_or_else(|| format!("only its own node knows; name it with --operator-api {id}=URL"))?;
+    let (_, url) = given
+        .ok_or_else(|| format!("only the operator's node can report this; pass --operator-api {id}=URL"))?;
     let (node, status) = Node::open(url, registry).await?;
     if status.operator.id != Some(id.get()) {
-        return Err("the node given with --operator-api is not this operator's".to_owned());
+        return Err("the node given with --operator-api belongs to a different operator".to_owned());
     }
     Ok((node, status))
 }
@@ -114,7 +114,7 @@ fn heard(activity: Activity, own: Option<&Status>, has_listener_failed: bool) ->
     {
         Some(0) => (Answer::No, "its node has no peers".to_owned()),
         Some(peers) if !has_listener_failed => {
-            (Answer::Yes, format!("it has no duties yet; its node answers and has {}", plural(peers, "peer")))
+            (Answer::Yes, format!("no duties yet; its node is reachable and has {}", plural(peers, "peer")))
         }
         _ => (activity.heard, activity.heard_because),
     }
@@ -122,14 +122,14 @@ fn heard(activity: Activity, own: Option<&Status>, has_listener_failed: bool) ->
 
 fn at_head(status: &Status, readable: u64) -> Verdict {
     match status.registry.block {
-        None => (Answer::No, "it has not read the registry yet".to_owned()),
+        None => (Answer::No, "its node has not synced the registry yet".to_owned()),
         Some(block) if block.saturating_add(LAG_BLOCKS) < readable => {
-            (Answer::No, format!("it has read the registry to block {block} of {readable}"))
+            (Answer::No, format!("its node has synced the registry to block {block} of {readable}"))
         }
         Some(_) if !status.ready => {
             (Answer::No, format!("its node is not ready: {}", status.not_ready_because.join("; ")))
         }
-        Some(block) => (Answer::Yes, format!("ready, and at the registry's head (block {block})")),
+        Some(block) => (Answer::Yes, format!("ready, with the registry synced (block {block})")),
     }
 }
 
@@ -143,7 +143,7 @@ fn share(one: &mut Candidate, known: &Known) -> Verdict {
     match state.as_str() {
         "ready" | "not_yet_active" if owner.as_ref().and_then(|owner| owner.parse().ok()) != one.owner => {
             let owner = owner.as_deref().unwrap_or("another owner");
-            (Answer::No, format!("it runs this validator for {owner}, who registered it first"))
+            (Answer::No, format!("its node runs this validator for {owner}, who registered it first"))
         }
         "ready" | "not_yet_active" => (Answer::Yes, "its share can sign".to_owned()),
         _ => (Answer::No, format!("{state}: {because}")),

@@ -43,7 +43,8 @@ pub async fn check(
             let shares = match shares(*key, owner, registration, operators, item.as_ref()) {
                 Ok(()) => (
                     Answer::Yes,
-                    "signed for the right nonce, and they combine to the validator's key".to_owned(),
+                    "the shares are signed for the correct nonce, and combine to the validator's key"
+                        .to_owned(),
                 ),
                 Err(why) => (Answer::No, why),
             };
@@ -64,12 +65,13 @@ fn fee_recipient(history: &History, args: &Check) -> Verdict {
         Some(wanted) => (
             Answer::No,
             format!(
-                "block rewards go to {recipient}, not to {wanted}: `capstan account fee-recipient` sets it"
+                "block rewards go to {recipient}, not to {wanted}: change this with `capstan account fee-recipient`"
             ),
         ),
         None if recipient.is_zero() => (
             Answer::No,
-            "block rewards go to the zero address: `capstan account fee-recipient` sets another".to_owned(),
+            "block rewards go to the zero address: set a fee recipient with `capstan account fee-recipient`"
+                .to_owned(),
         ),
         None => (Answer::Yes, format!("block rewards go to {recipient}")),
     }
@@ -94,18 +96,18 @@ fn shares(
     file: Option<&Item>,
 ) -> Result<(), String> {
     if file.is_some_and(|item| !registration.is_of(item)) {
-        return Err("registered with other shares or operators than the keyshares file has".to_owned());
+        return Err("the registered shares or operators differ from the keyshares file".to_owned());
     }
     let operators = operators.as_ref().map_err(ToString::to_string)?;
     let mut keys = file.iter().flat_map(|item| &item.data.operators).zip(operators);
     if let Some((_, operator)) = keys.find(|(entry, operator)| !operator.has_key(&entry.operator_key)) {
-        return Err(format!("encrypted to another key than operator {} has registered", operator.id));
+        return Err(format!("not encrypted to the registered key of operator {}", operator.id));
     }
     let item =
         Committee { owner, operators }.item(key, registration.nonce, registration.shares.to_vec().into());
     match item.verify() {
         Err(VerifyError::Signature { .. }) => Err(
-            "not signed for the nonce at which they were registered, so nodes ignore them: remove the validator and split its key again".to_owned(),
+            "the shares were registered at the wrong nonce, so nodes ignore them: remove the validator and split its key again".to_owned(),
         ),
         verified => verified.map_err(|why| format!("remove the validator and split its key again: {why}")),
     }

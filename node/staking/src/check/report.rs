@@ -82,7 +82,7 @@ impl Candidate {
             block: None,
             index: None,
             absent_at: 0,
-            deposit_doubt: Some("no node was asked".to_owned()),
+            deposit_doubt: Some("no node was queried".to_owned()),
             ready: Answer::Yes,
             causes: Vec::new(),
         }

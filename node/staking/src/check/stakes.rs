@@ -48,7 +48,7 @@ impl Views {
         } else if let Some(url) = &args.observer_api {
             let asked = async { Node::open(url, registry).await?.0.stakes(&keys(None)).await };
             asked.await.map_err(|error| {
-                format!("give --beacon-url, since the node at --api-url is too old or failed ({error})")
+                format!("give --beacon-url: the node at --api-url is too old or failed ({error})")
             })
         } else {
             let ids: BTreeSet<_> = clusters.iter().flat_map(|cluster| cluster.operators.clone()).collect();
@@ -84,7 +84,7 @@ impl Views {
         let answered = operators.iter().filter(|id| self.answers.contains_key(&Some(**id))).count();
         let is_enough = self.answers.contains_key(&None) || answered * 3 > operators.len() * 2;
         (!is_enough).then(|| {
-            self.failure.clone().unwrap_or_else(|| "no beacon node was asked; give --beacon-url".to_owned())
+            self.failure.clone().unwrap_or_else(|| "no beacon node was queried; give --beacon-url".to_owned())
         })
     }
 }

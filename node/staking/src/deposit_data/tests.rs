@@ -81,7 +81,9 @@ fn any_amount_from_one_ether_and_any_credentials_verify() {
         assert_eq!(verdict(&launchpad(credentials, gwei, HOODI), HOODI), Ok(()));
     }
     assert!(
-        verdict(&launchpad(credentials(), ETHER - 1, HOODI), HOODI).unwrap_err().contains("at least 1 ETH")
+        verdict(&launchpad(credentials(), ETHER - 1, HOODI), HOODI)
+            .unwrap_err()
+            .contains("minimum deposit of 1 ETH")
     );
 }
 
@@ -93,20 +95,29 @@ fn a_deposit_that_is_wrong_says_in_what() {
     let other = "ff".repeat(32);
     for (deposit, why) in [
         (changed(&mainnet, &bare), "another chain (fork version 0x00000000): the stake would be lost"),
-        (changed(&local, &json!({ "fork_version": good["fork_version"] })), "the signature is not"),
-        (changed(&local, &bare), "the signature is not"),
+        (
+            changed(&local, &json!({ "fork_version": good["fork_version"] })),
+            "the deposit signature is invalid",
+        ),
+        (changed(&local, &bare), "the deposit signature is invalid"),
         (local, "another chain (fork version 0x00000001)"),
-        (changed(&good, &json!({ "fork_version": "00000001" })), "fork_version does not follow"),
-        (changed(&good, &json!({ "deposit_message_root": other })), "deposit_message_root does not follow"),
-        (changed(&good, &json!({ "deposit_data_root": other })), "deposit_data_root does not follow"),
-        (changed(&good, &json!({ "deposit_data_root": "ff" })), "deposit_data_root is not the hex"),
-        (changed(&good, &json!({ "withdrawal_credentials": "01" })), "withdrawal_credentials is not the hex"),
-        (changed(&good, &json!({ "signature": "" })), "signature is not the hex"),
-        (changed(&good, &json!({ "signature": "00".repeat(96) })), "the signature is not"),
-        (changed(&changed(&good, &bare), &json!({ "amount": 2 * ETHER })), "the signature is not"),
+        (changed(&good, &json!({ "fork_version": "00000001" })), "fork_version does not match"),
+        (changed(&good, &json!({ "deposit_message_root": other })), "deposit_message_root does not match"),
+        (changed(&good, &json!({ "deposit_data_root": other })), "deposit_data_root does not match"),
+        (changed(&good, &json!({ "deposit_data_root": "ff" })), "deposit_data_root is not valid hex"),
+        (
+            changed(&good, &json!({ "withdrawal_credentials": "01" })),
+            "withdrawal_credentials is not valid hex",
+        ),
+        (changed(&good, &json!({ "signature": "" })), "signature is not valid hex"),
+        (changed(&good, &json!({ "signature": "00".repeat(96) })), "the deposit signature is invalid"),
+        (
+            changed(&changed(&good, &bare), &json!({ "amount": 2 * ETHER })),
+            "the deposit signature is invalid",
+        ),
         (
             changed(&changed(&good, &bare), &json!({ "withdrawal_credentials": other })),
-            "the signature is not",
+            "the deposit signature is invalid",
         ),
     ] {
         let said = verdict(&deposit, HOODI).unwrap_err();
@@ -140,11 +151,11 @@ fn a_file_that_is_none_is_refused_with_cause_and_remedy() {
             "name another file",
         ),
         (r#"["secret"]"#.to_owned(), "expected a deposit", "name another file"),
-        (r#"["0x2289511800"]"#.to_owned(), "call data", "without --raw"),
+        (r#"["0x2289511800"]"#.to_owned(), "calldata", "without --raw"),
         (list(json!({ "value": 1 })), "duplicate field `amount`", "name another file"),
-        (list(json!({ "pubkey": "secret" })), "deposit 2, the pubkey", "make the file again"),
-        (list(json!({ "amount": "32 Ether" })), "deposit 2, the amount", "make the file again"),
-        (list(json!({ "amount": -1 })), "deposit 2, the amount", "make the file again"),
+        (list(json!({ "pubkey": "secret" })), "deposit 2, the pubkey", "regenerate the file"),
+        (list(json!({ "amount": "32 Ether" })), "deposit 2, the amount", "regenerate the file"),
+        (list(json!({ "amount": -1 })), "deposit 2, the amount", "regenerate the file"),
     ] {
         std::fs::write(&files[1], &text).unwrap();
         let Err(Error::Argument(why)) = read(&files) else { panic!("{text}") };

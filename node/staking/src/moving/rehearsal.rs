@@ -77,8 +77,8 @@ impl Mover<'_> {
         let pending = self.beacon.not_yet_active(&outside, self.beacon.epoch(&self.registry.rules)).await?;
         pending.first().filter(|_| !self.how.allow_pending).map_or(Ok(()), |first| {
             Err(Error::Live(format!(
-                "{} {} not active yet (the first: {first}), so a client that has the key cannot be seen: delete the keys from every validator \
-                 client, then give --allow-pending",
+                "{} {} not active yet (the first: {first}), so another client with the same key cannot be detected: delete the \
+                 keys from every validator client, then pass --allow-pending",
                 plural(pending.len(), "validator"),
                 by_count(pending.len(), "is", "are")
             )))
@@ -91,7 +91,7 @@ fn must_take_one_round(plan: &Plan<'_>) -> Result<()> {
     let clusters: BTreeSet<_> = plan.batches.iter().map(|batch| &batch.operators).collect();
     if clusters.len() < plan.batches.len() {
         return Err(Error::Argument(format!(
-            "this move takes {} transactions that cannot be signed together: move the numbered parts of the keyshares file one after the other",
+            "this move needs {} transactions that cannot be signed together: move the numbered keyshares files one at a time",
             plan.batches.len()
         )));
     }

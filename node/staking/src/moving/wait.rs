@@ -65,7 +65,7 @@ impl<'a> Wait<'a> {
                 return Ok(None);
             };
             if slot >= last {
-                return Ok(Some(format!("{why}. Run the same command again to wait on")));
+                return Ok(Some(format!("{why}. Run the same command again to keep waiting")));
             }
             if why != told {
                 registry.out.note(format_args!("waiting: {why}"));
@@ -103,7 +103,7 @@ impl<'a> Wait<'a> {
                     format!("{live}; if they run outside SSV, stop that validator client and delete its keys")
                 });
                 return Ok(Some(why.unwrap_or_else(|| {
-                    format!("they have been silent for {silent} of {needed} whole epochs")
+                    format!("the validators have been silent for {silent} of {needed} full epochs")
                 })));
             }
         }
@@ -112,7 +112,7 @@ impl<'a> Wait<'a> {
             depth.map_or(0, |depth| rules.slots_per_epoch().max(rules.follow_distance).saturating_sub(depth));
         if missing > 0 {
             return Ok(Some(format!(
-                "the old operators get {} to read the removal",
+                "the old operators need {} to process the removal",
                 plural(missing, "more block")
             )));
         }
@@ -120,7 +120,8 @@ impl<'a> Wait<'a> {
             && !how.allow_unfinalized
             && beacon.finalized().await?.get().saturating_add(FINALITY_EPOCHS) < epoch.get()
         {
-            return Ok(Some("the chain is not finalising, and a reorg of the removal would bring the operators back; --allow-unfinalized takes that risk".to_owned()));
+            return Ok(Some("the chain is not finalizing, and a reorg of the removal would make the old operators sign again; \
+                 --allow-unfinalized accepts that risk".to_owned()));
         }
         Ok(None)
     }
@@ -153,10 +154,10 @@ impl<'a> Wait<'a> {
             if !mover.registered_by(*holder, keys.last().map_or(&[], std::slice::from_ref)).await?.is_empty()
             {
                 return Ok(Err(if *holder == mover.account {
-                    "the removal is no longer in the chain, which has reorganised".to_owned()
+                    "the removal was reverted by a reorg".to_owned()
                 } else {
                     format!(
-                        "{holder} has not removed them yet: run the same command with that owner's signer"
+                        "{holder} has not removed the validators yet: run the same command with that owner's signer"
                     )
                 }));
             }
@@ -167,7 +168,7 @@ impl<'a> Wait<'a> {
             let history = mover.history().await?;
             let claims: Vec<_> = self.keys.iter().map(|key| history.claim(key)).collect();
             if let Some(holder) = claims.iter().find_map(|claim| claim.holder) {
-                return Ok(Err(format!("{holder} still has some of them")));
+                return Ok(Err(format!("{holder} still has some of the validators registered")));
             }
             let since =
                 history.last_block.saturating_sub(HANDOVER_EPOCHS * mover.registry.rules.slots_per_epoch());

@@ -41,7 +41,7 @@ impl BeaconState {
         let address = withdrawal_address(stake)?;
         if address != self.account {
             return Err(format!(
-                "withdraws to {address}, so only that account can ask, and not {}",
+                "withdraws to {address}, so the request must come from that account, not from {}",
                 self.account
             ));
         }
@@ -51,14 +51,16 @@ impl BeaconState {
         let is_repeat =
             |other| matches!((request, other), (Request::Withdrawal { .. }, Request::Withdrawal { .. }));
         if let Some(other) = self.queued_for(key).find(|other| !is_repeat(*other)) {
-            return Err(format!("has another request on its way to the beacon chain ({other}): wait for it"));
+            return Err(format!(
+                "has another pending request ({other}): wait until the beacon chain has processed it"
+            ));
         }
         match request {
             Request::Exit => exit_obstacle(stake, self.epoch, self.least_age).map_or(Ok(()), Err),
             Request::Withdrawal { gwei } => self.withdrawal(key, gwei),
             Request::Compounding => at_work(stake, validator, self.epoch),
             Request::Consolidation { target } if target == key => {
-                Err("is the target too: leave it out".to_owned())
+                Err("is also the target: remove it from the sources".to_owned())
             }
             Request::Consolidation { target } => match exit_obstacle(stake, self.epoch, self.least_age) {
                 Some(why) => Err(why),
@@ -108,14 +110,14 @@ impl BeaconState {
         old_enough(validator, self.epoch, self.least_age)?;
         if kind(validator) != COMPOUNDING {
             return Err(
-                "has 0x01 credentials: what it holds beyond 32 ETH is paid out without a request".to_owned()
+                "has 0x01 credentials: any balance above 32 ETH is withdrawn automatically".to_owned()
             );
         }
         let amount = |request| if let Request::Withdrawal { gwei } = request { gwei } else { 0 };
         let waiting = self.queued_for(key).map(amount).fold(stake.pending_withdrawals, u64::saturating_add);
         if waiting > 0 && !self.limits.allow_repeat {
             return Err(format!(
-                "has a withdrawal of {} under way: leave it out, or withdraw more with --allow-repeat",
+                "has a pending withdrawal of {}: omit the validator, or withdraw more with --allow-repeat",
                 ether(waiting)
             ));
         }
@@ -127,7 +129,7 @@ impl BeaconState {
         };
         if gwei > spare {
             return Err(format!(
-                "can spare {}, not {}: 32 ETH stay until it exits",
+                "can withdraw at most {}, not {}: 32 ETH stay until it exits",
                 ether(spare),
                 ether(gwei)
             ));
@@ -141,17 +143,19 @@ impl BeaconState {
         if let Some(request) =
             self.queued_for(key).find(|request| !matches!(request, Request::Withdrawal { .. }))
         {
-            return Err(format!("has a request on its way to the beacon chain ({request}): wait for it"));
+            return Err(format!(
+                "has a pending request ({request}): wait until the beacon chain has processed it"
+            ));
         }
         if kind(validator) != COMPOUNDING {
             return Err(
-                "has no 0x02 credentials: `capstan validator request compounding` switches it".to_owned()
+                "has no 0x02 credentials: switch with `capstan validator request compounding`".to_owned()
             );
         }
         let address = withdrawal_address(stake)?;
         if address != self.account && !self.limits.allow_other_address {
             return Err(format!(
-                "withdraws to {address}, which would own the stake: check --target, or give it away with --allow-other-address"
+                "withdraws to {address}, which would own the stake: check --target, or confirm with --allow-other-address"
             ));
         }
         Ok(())
@@ -163,7 +167,10 @@ pub(crate) fn withdrawal_address(stake: &Stake) -> Result<Address, String> {
     let validator = stake.validator.as_ref().ok_or_else(unknown)?;
     match kind(validator) {
         PLAIN | COMPOUNDING => Ok(Address::from_word(validator.withdrawal_credentials)),
-        _ => Err("has no withdrawal address: change its BLS credentials to one first".to_owned()),
+        _ => {
+            Err("has no withdrawal address: change its BLS (0x00) credentials to an execution address first"
+                .to_owned())
+        }
     }
 }
 
@@ -174,7 +181,7 @@ pub(crate) fn exit_obstacle(stake: &Stake, epoch: u64, least_age: u64) -> Option
         || {
             (stake.pending_withdrawals > 0).then(|| {
                 format!(
-                    "has a withdrawal of {} under way: wait until it is paid",
+                    "has a pending withdrawal of {}: wait until it is paid",
                     ether(stake.pending_withdrawals)
                 )
             })
@@ -183,7 +190,7 @@ pub(crate) fn exit_obstacle(stake: &Stake, epoch: u64, least_age: u64) -> Option
 }
 
 fn unknown() -> String {
-    "is not on the beacon chain: check the key, or wait until its deposit is through".to_owned()
+    "is not on the beacon chain: check the key, or wait until its deposit is processed".to_owned()
 }
 
 fn kind(validator: &StakedValidator) -> u8 {
@@ -196,7 +203,7 @@ fn at_work(stake: &Stake, validator: &StakedValidator, epoch: u64) -> Result<(),
         return Err(format!("is being consolidated into the validator with index {target}"));
     }
     if validator.exit_epoch != FAR_FUTURE_EPOCH {
-        return Err(format!("has the exit epoch {} already", validator.exit_epoch));
+        return Err(format!("already has exit epoch {}", validator.exit_epoch));
     }
     if epoch < validator.activation_epoch {
         return Err("is not active yet: wait for its activation".to_owned());
@@ -260,7 +267,7 @@ mod tests {
             (|_| {}, [yes, yes, done, yes]),
             (|s| of(s, SOURCE).withdrawal_credentials[0] = PLAIN, [yes, "0x01", yes, yes]),
             (|s| of(s, SOURCE).withdrawal_credentials[0] = 0, ["BLS"; 4]),
-            (|s| s.account = Address::ZERO, ["only that account"; 4]),
+            (|s| s.account = Address::ZERO, ["must come from that account"; 4]),
             (|s| stake(s, SOURCE).validator = None, ["not on the beacon chain"; 4]),
             (|s| s.epoch = 299, ["epoch 300", "epoch 300", done, "epoch 300"]),
             (|s| (s.epoch, of(s, SOURCE).withdrawal_credentials[0]) = (43, PLAIN), ["not active"; 4]),
@@ -273,17 +280,20 @@ mod tests {
             (|s| stake(s, SOURCE).pending_withdrawals = 1, ["is paid", "--allow-repeat", done, "is paid"]),
             (
                 |s| (stake(s, SOURCE).pending_withdrawals, s.limits.allow_repeat) = (ETHER, true),
-                ["is paid", "spare 7 ETH", done, "is paid"],
+                ["is paid", "at most 7 ETH", done, "is paid"],
             ),
-            (|s| of(s, SOURCE).balance -= 1, [yes, "spare 7.999999999 ETH", done, yes]),
-            (|s| of(s, SOURCE).effective_balance = 31 * ETHER, [yes, "spare 0 ETH", done, yes]),
+            (|s| of(s, SOURCE).balance -= 1, [yes, "at most 7.999999999 ETH", done, yes]),
+            (|s| of(s, SOURCE).effective_balance = 31 * ETHER, [yes, "at most 0 ETH", done, yes]),
             (|s| s.queued.push((SOURCE, Request::Exit)), [done, "(exit)", done, "(exit)"]),
-            (|s| s.queued.push((SOURCE, WITHDRAWAL)), ["on its way", done, done, "on its way"]),
-            (|s| s.queued.push((TARGET, Request::Exit)), [yes, yes, done, "target that has a request"]),
+            (|s| s.queued.push((SOURCE, WITHDRAWAL)), ["pending request", done, done, "pending request"]),
+            (
+                |s| s.queued.push((TARGET, Request::Exit)),
+                [yes, yes, done, "target that has a pending request"],
+            ),
             (|s| stake(s, TARGET).validator = None, [yes, yes, done, "target that is not on"]),
             (|s| of(s, TARGET).withdrawal_credentials[0] = PLAIN, [yes, yes, done, "no 0x02"]),
             (|s| of(s, TARGET).withdrawal_credentials[31] = 0, [yes, yes, done, "would own the stake"]),
-            (|s| of(s, TARGET).exit_epoch = 310, [yes, yes, done, "target that has the exit epoch"]),
+            (|s| of(s, TARGET).exit_epoch = 310, [yes, yes, done, "target that already has exit epoch"]),
             (|s| of(s, TARGET).activation_epoch = 301, [yes, yes, done, "target that is not active"]),
         ];
         for (number, (change, expected)) in cases.into_iter().enumerate() {
@@ -301,6 +311,6 @@ mod tests {
     /// The system contract would take it for a switch to 0x02.
     #[test]
     fn a_validator_is_not_consolidated_into_itself() {
-        assert!(state().judge(TARGET, CONSOLIDATION).unwrap_err().contains("is the target too"));
+        assert!(state().judge(TARGET, CONSOLIDATION).unwrap_err().contains("is also the target"));
     }
 }

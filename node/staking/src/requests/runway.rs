@@ -45,7 +45,7 @@ pub(super) async fn check(
     let total = coming.fold(validator.effective_balance, u64::saturating_add);
     if total > MAX_EFFECTIVE_BALANCE {
         out.note(format_args!(
-            "warning: the target would hold {}. What is beyond 2048 ETH is paid out to its withdrawal address, and no longer staked",
+            "warning: the target would hold {}. Any balance above 2048 ETH is paid out to its withdrawal address, and no longer staked",
             ether(total)
         ));
     }
@@ -78,9 +78,12 @@ pub(super) async fn check(
         return Ok(());
     }
     Err(ChainError::ShortRunway(if after.is_liquidated {
-        format!("cluster {} is liquidated, so nobody runs the target: reactivate it first", listed(&ids))
+        format!(
+            "cluster {} is liquidated, so the target validator is offline: reactivate the cluster first",
+            listed(&ids)
+        )
     } else {
-        format!("{change}. Deposit at least {lacking} first, for {SHORT_RUNWAY_DAYS} days")
+        format!("{change}. Deposit at least {lacking} first, for a runway of {SHORT_RUNWAY_DAYS} days")
     })
     .into())
 }
