@@ -32,8 +32,8 @@ fn remedy(failure: &Failure, terms: &Terms) -> Option<&'static str> {
         Some(REMEDY)
     } else if terms.is_partial() && (says("amount") || is_unexplained) {
         Some(
-            "ssv-dkg and earlier versions of Capstan sign no deposit below 32 ether: choose other operators, or leave out --partial and \
-             deposit in one step",
+            "ssv-dkg and earlier versions of Capstan do not sign deposits below 32 ETH: choose other operators, or omit \
+             --partial and deposit in one step",
         )
     } else if says(FAILED) {
         Some(

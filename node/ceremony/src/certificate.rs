@@ -67,7 +67,7 @@ fn follow(certificate: &Weak<Certificate>, chain: &Path, key: &Path, mut served:
                 served = now;
             }
             Err(error) if now != warned => {
-                tracing::warn!("{error:#}: the certificate from before is still served");
+                tracing::warn!("{error:#}: still serving the previous certificate");
                 warned = now;
             }
             Err(_) => {}
@@ -87,7 +87,7 @@ fn read(certificates: &Path, key: &Path) -> anyhow::Result<Arc<CertifiedKey>> {
     let chain: Result<Vec<_>, _> = CertificateDer::pem_slice_iter(read(certificates)?.as_bytes()).collect();
     let chain = chain.map_err(|error| unusable(certificates, &error))?;
     if chain.is_empty() {
-        return Err(unusable(certificates, &"there is no certificate in it"));
+        return Err(unusable(certificates, &"no certificate found in the file"));
     }
     let secret =
         PrivateKeyDer::from_pem_slice(read(key)?.as_bytes()).map_err(|error| unusable(key, &error))?;

@@ -65,7 +65,7 @@ impl Entry {
         let text = key.map_or_else(|_| self.public_key.clone(), |key| key.to_base64());
         let member = Member::new(self.id, text.as_bytes()).map_err(|error| error.to_string())?;
         let ip = self.ip.as_deref().filter(|ip| !ip.trim().is_empty());
-        Ok((member, address(ip.ok_or("its \"ip\" is missing: ask the operator for https://host:port")?)?))
+        Ok((member, address(ip.ok_or("\"ip\" is missing: ask the operator for its https://host:port")?)?))
     }
 }
 
@@ -87,7 +87,7 @@ pub fn read(path: &Path) -> anyhow::Result<Vec<Entry>> {
     serde_json::from_str(&text).map_err(|error| {
         let form = "a list of {\"id\": 1, \"public_key\": \"LS0t..\", \"ip\": \"https://host:3030\"}";
         let why = parse_errors::json_list(&text, &error);
-        usage(format!("{} is not a file of operators, {form}: {why}", path.display()))
+        usage(format!("{} is not a valid operators file ({form}): {why}", path.display()))
     })
 }
 
@@ -96,9 +96,9 @@ pub fn read(path: &Path) -> anyhow::Result<Vec<Entry>> {
 /// # Errors
 /// It is none, or not for HTTPS.
 pub fn address(text: &str) -> Result<Url, String> {
-    let url: Url = text.trim().parse().map_err(|error| format!("{text} is not an address: {error}"))?;
+    let url: Url = text.trim().parse().map_err(|error| format!("{text} is not a valid URL: {error}"))?;
     if url.scheme() != "https" || url.host().is_none() {
-        return Err(format!("{text} is not an operator's address: https://host:port"));
+        return Err(format!("{text} is not a valid operator URL: expected https://host:port"));
     }
     Ok(url)
 }
@@ -117,7 +117,7 @@ impl Operators {
             let before = known.insert(entry.id, (member.clone(), url.clone()));
             if before.is_some_and(|(other, at)| other.text != member.text || at != url) {
                 return Err(usage(format!(
-                    "operator {} is there twice, with another key or address",
+                    "duplicate operator {} with a different key or address",
                     entry.id
                 )));
             }
@@ -128,7 +128,7 @@ impl Operators {
         }
         let tls = Some(common::tls::client(trust.ca_file)?).filter(|_| !trust.insecure);
         let client = || http::client_with(tls.clone()).connect_timeout(TIMEOUT);
-        let unmade = |error| usage(format!("no HTTPS client can be made: {}", http::cause(&error)));
+        let unmade = |error| usage(format!("cannot create the HTTPS client: {}", http::cause(&error)));
         let proxy = known.values().find_map(|(_, url)| http::proxy_for(url));
         let proxied = proxy
             .map(|(name, proxy)| Ok((name, client().proxy(proxy).build()?)))
@@ -144,7 +144,7 @@ impl Operators {
     pub fn committee(&self, ids: &[OperatorId]) -> anyhow::Result<Committee> {
         let member = |id: &OperatorId| {
             let known = self.known.get(id).map(|(member, _)| member.clone());
-            known.ok_or_else(|| usage(format!("the address of operator {id} is not given")))
+            known.ok_or_else(|| usage(format!("no address given for operator {id}")))
         };
         let members = ids.iter().map(member).collect::<Result<_, _>>()?;
         Committee::new(members).map_err(|error| usage(error.to_string()))
@@ -211,12 +211,12 @@ impl Operators {
         patience: Duration,
     ) -> Answer {
         let Some((_, url)) = self.known.get(&id) else {
-            return Answer::Silent("its address is not given".to_owned());
+            return Answer::Silent("no address given".to_owned());
         };
         let proxied = self.proxied.as_ref().filter(|_| !http::is_local(url));
         let client = proxied.map_or(&self.client, |(_, client)| client);
-        let hint = proxied
-            .map(|(name, _)| format!(" ({name} sets a proxy; list the host in NO_PROXY to go without)"));
+        let hint =
+            proxied.map(|(name, _)| format!(" ({name} sets a proxy; add the host to NO_PROXY to bypass it)"));
         let url = format!("{}/{path}", url.as_str().trim_end_matches('/'));
         let began = Instant::now();
         loop {
@@ -266,9 +266,7 @@ async fn exchange(
     match http::body(response, limit).await {
         Ok(body) => Ok((status, body)),
         Err(_) if !status.is_success() => Ok((status, Vec::new())),
-        Err(BodyError::TooLarge(_)) => {
-            Err(format!("it sends more than the {limit} bytes that an answer can have"))
-        }
+        Err(BodyError::TooLarge(_)) => Err(format!("response exceeds the limit of {limit} bytes")),
         Err(BodyError::Broken(error)) => Err(explain(&error, patience)),
     }
 }
@@ -281,11 +279,11 @@ fn explain(error: &reqwest::Error, patience: Duration) -> String {
     }
     let reason = http::cause(error);
     let hint = if reason.contains("not valid for name") || reason.contains("NotValidForName") {
-        " (use an address that the certificate names, or --insecure: operators sign their messages all the same)"
+        " (use an address that the certificate covers, or --insecure: operators still sign their messages)"
     } else if reason.contains("certificate") || reason.contains("UnknownIssuer") {
-        " (--ca-file takes those of more authorities, or the operator's own; --insecure takes any)"
+        " (add the CA's or the operator's certificate with --ca-file, or accept any certificate with --insecure)"
     } else if reason.contains("InvalidContentType") {
-        " (this port has no TLS: ask the operator for the address of its ceremonies)"
+        " (this port does not use TLS: ask the operator for its DKG address)"
     } else {
         ""
     };

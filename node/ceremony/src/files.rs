@@ -48,13 +48,13 @@ pub enum MadeError {
     #[error("{KEYSHARES}: {0}")]
     Shares(#[from] VerifyError),
     /// Two validators.
-    #[error("{DEPOSITS} is of validator {0}, {KEYSHARES} of another")]
+    #[error("validator mismatch: {DEPOSITS} is for validator {0}, {KEYSHARES} is for another")]
     OtherValidator(PublicKeyBytes),
     /// Another number of proofs than operators.
-    #[error("{PROOFS} has {0} proofs, one for each operator must be there")]
+    #[error("{PROOFS} has {0} proofs, expected one per operator")]
     ProofCount(usize),
     /// A proof that is not its operator's, or of another validator or owner.
-    #[error("{PROOFS}: the proof of operator {0} is not its own, or not of this validator and owner")]
+    #[error("{PROOFS}: the proof of operator {0} has a bad signature, or is for another validator or owner")]
     Proof(OperatorId),
     /// Other shares.
     #[error("{PROOFS} and {KEYSHARES} have different shares")]

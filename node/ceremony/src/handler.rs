@@ -219,7 +219,7 @@ impl Handler {
     fn round(&self, body: &[u8]) -> Result<Vec<u8>, Problem> {
         let reply = self.operator.round(body, &mut rand::rng())?;
         if let Some(objection) = reply.objection {
-            tracing::warn!("a ceremony fails: {objection}");
+            tracing::warn!("ceremony failed: {objection}");
         }
         Ok(reply.body)
     }
@@ -254,13 +254,13 @@ impl Handler {
     fn store_results(&self, body: &[u8]) -> Result<Vec<u8>, Problem> {
         let results = self.operator.results(body)?;
         let made = read(&results).map_err(|error| {
-            tracing::warn!(ceremony = %results.identifier, "the initiator sent files that are not kept: {error:#}");
+            tracing::warn!(ceremony = %results.identifier, "ceremony files from the initiator were not saved: {error:#}");
             Problem::Results
         })?;
         let key = made.shares.data.public_key;
         if self.folders.fetch_add(1, Ordering::Relaxed) >= MAX_FOLDERS {
             self.folders.fetch_sub(1, Ordering::Relaxed);
-            tracing::warn!(validator = %key, folder = %self.results.display(), "files not kept: there are {MAX_FOLDERS} folders, move some away");
+            tracing::warn!(validator = %key, folder = %self.results.display(), "ceremony files not saved: limit of {MAX_FOLDERS} directories reached, move some away");
             return Ok(Vec::new());
         }
         let suffix = format!("--{:08x}", rand::rng().next_u32());
@@ -312,7 +312,7 @@ impl Problem {
                 (StatusCode::TOO_MANY_REQUESTS, kind, text).into_response()
             }
             Self::Refused(refusal) => {
-                tracing::info!(%from, ?route, "refused: {refusal}");
+                tracing::info!(%from, ?route, "ceremony request refused: {refusal}");
                 (StatusCode::BAD_REQUEST, refusal.to_body()).into_response()
             }
             Self::TooLarge => error(StatusCode::PAYLOAD_TOO_LARGE, "request body too large"),

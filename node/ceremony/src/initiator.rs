@@ -71,12 +71,13 @@ impl<'o> Initiator<'o> {
         network: String,
         out: Box<dyn Reporter>,
     ) -> anyhow::Result<Self> {
-        let key = OperatorPrivateKey::generate().context("no key for this ceremony can be made")?;
+        let key =
+            OperatorPrivateKey::generate().context("cannot generate the initiator key for this ceremony")?;
         let needed: Vec<_> = committee.ids().collect();
         let versions = Versions::agree(given, operators.versions().await, &needed);
         if given.is_none() && !versions.is_known() {
             out.note(format_args!(
-                "note: announcing version {}, as the operators do. Capstan is made for {VERSION}, and verifies every result",
+                "note: announcing version {} to match the operators. Capstan targets {VERSION}, and verifies every result",
                 versions.announced()
             ));
         }
@@ -126,7 +127,7 @@ impl<'o> Initiator<'o> {
                 }
                 made => return Ok(made?),
             };
-            self.out.note(format_args!("{failure}. Trying the validator with nonce {} again", terms.nonce));
+            self.out.note(format_args!("{failure}. Retrying the validator with nonce {}", terms.nonce));
             if failure.faults.iter().any(|(_, fault)| matches!(fault, Fault::Silent(_))) {
                 sleep(RETRY_PAUSE).await;
             }
@@ -222,7 +223,7 @@ impl<'o> Initiator<'o> {
             without.extend(in_the_way);
             let names: Vec<_> = without.iter().map(ToString::to_string).collect();
             self.out.note(format_args!(
-                "{failure}. Trying again without operator {}, which will have no share any more",
+                "{failure}. Retrying without operator {}, which will no longer have a share",
                 names.join(", ")
             ));
         }
@@ -235,10 +236,10 @@ impl<'o> Initiator<'o> {
         signature: &[u8],
     ) -> anyhow::Result<Results> {
         let (ceremonies, body) = initiator::reshare(&self.signer, messages, signature, seed())?;
-        let first = ceremonies.first().context("there is no validator")?;
+        let first = ceremonies.first().context("no validators in the request")?;
         let participants = first.participants().filter(|id| !without.contains(id));
         let mut answers = self.begin(participants, "reshare", &body, limits::ANSWERS).await?;
-        answers.extend(without.iter().map(|id| (*id, Answer::Silent("it was not asked".to_owned()))));
+        answers.extend(without.iter().map(|id| (*id, Answer::Silent("not contacted".to_owned()))));
         let total = ceremonies.len();
         let ceremonies = ceremonies.into_iter().zip(split_answers(answers, total));
         let ceremonies = ceremonies.map(|(asked, answers)| self.go_on(asked, answers).err_into());
@@ -285,7 +286,7 @@ impl<'o> Initiator<'o> {
         let made: Vec<ValidatorFiles> =
             validators.iter().map(|validator| ValidatorFiles::of(validator, &self.network)).collect();
         for one in &made {
-            one.verify().context("the finished files do not pass their own check")?;
+            one.verify().context("the ceremony's output files failed verification")?;
         }
         Ok(Results { made, validators })
     }
@@ -325,7 +326,7 @@ impl<'o> Initiator<'o> {
             };
             let failure = Failure { faults: vec![(id, fault)], other: None };
             self.out.note(format_args!(
-                "warning: {failure}, when it was given the files of validator {}. It has its share all the same",
+                "warning: {failure}, when sent the result files of validator {}. The operator still has its share",
                 validator.key
             ));
         }

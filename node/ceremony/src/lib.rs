@@ -24,7 +24,7 @@ pub const VERSION: &str = "v3.1.1";
 /// It is longer than a message can carry.
 pub fn version(text: &str) -> anyhow::Result<Version> {
     Version::try_from(text.as_bytes())
-        .map_err(|_| usage(format!("a version of {} characters: 128 fit", text.len())))
+        .map_err(|_| usage(format!("protocol version too long: {} characters, at most 128", text.len())))
 }
 
 /// An error that whoever gave the arguments must correct.

@@ -55,7 +55,7 @@ impl Dealing {
             failure.faults.retain(|(_, fault)| !is_accusation(fault));
             failure.faults.extend(slow);
             failure.other = Some(format!(
-                "{TOO_SLOW}: the deals were sent on after {after} s, and ssv-dkg waits {patience} s for them"
+                "{TOO_SLOW}: the deals were forwarded after {after} s, but ssv-dkg waits only {patience} s"
             ));
             return failure;
         }
@@ -76,7 +76,7 @@ impl Dealing {
         }
         if failure.faults.iter().any(|(_, fault)| is_accusation(fault)) {
             failure.other = Some(format!(
-                "{TOO_SLOW}, or a bad deal: ssv-dkg says the same of one that it has not read within {patience} s"
+                "{TOO_SLOW}, or a bad deal: ssv-dkg also reports a deal as bad if it has not processed it within {patience} s"
             ));
         }
         failure
@@ -132,9 +132,9 @@ mod tests {
 
     #[test]
     fn complaints_about_late_deals_name_who_was_slow() {
-        let late = "too slow: the deals were sent on after 27 s, and ssv-dkg waits 10 s for them";
+        let late = "too slow: the deals were forwarded after 27 s, but ssv-dkg waits only 10 s";
         let explained = dealing([1, 0, 27, 4], 27).explain(complaint());
-        assert_eq!(explained.to_string(), format!("operator 3 took 27 s to deal; {late}"));
+        assert_eq!(explained.to_string(), format!("operator 3 took 27 s to send its deals; {late}"));
         let own = dealing([1, 0, 1, 1], 27).explain(complaint());
         assert_eq!(own.to_string(), late);
         assert!(may_be_load(&explained) && may_be_load(&own));
@@ -157,7 +157,7 @@ mod tests {
         let behind = dealing([1, 0, 9, 4], 9).explain(failure(&of_two));
         assert_eq!(
             behind.to_string(),
-            "operator 1 was too slow to read the deals; operator 3 took 9 s to deal"
+            "operator 1 was too slow to process the deals; operator 3 took 9 s to send its deals"
         );
         let of_one = dealing([1, 0, 9, 4], 9).explain(complaint());
         assert!(

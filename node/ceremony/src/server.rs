@@ -68,7 +68,9 @@ impl Server {
             match Self::bind(address, Arc::clone(&tls)).await {
                 Ok(server) => return server,
                 Err(error) => {
-                    tracing::error!("{error:#}: no ceremonies until it is free, and everything else goes on");
+                    tracing::error!(
+                        "{error:#}: key ceremonies are unavailable until the port is free; the node keeps running"
+                    );
                 }
             }
             tokio::time::sleep(pause).await;
@@ -102,8 +104,8 @@ async fn serve_connection(
     let from = connection.from;
     let stream = match timeout(LIMITS.idle, tls.accept(stream)).await {
         Ok(Ok(stream)) => stream,
-        Ok(Err(error)) => return tracing::debug!(%from, "no handshake: {error}"),
-        Err(_) => return tracing::debug!(%from, "no handshake in time"),
+        Ok(Err(error)) => return tracing::debug!(%from, "TLS handshake failed: {error}"),
+        Err(_) => return tracing::debug!(%from, "TLS handshake timed out"),
     };
     let answer = move |request, place: Place| {
         let answer = Arc::clone(&handler).answer(from.ip(), request);

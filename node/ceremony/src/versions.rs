@@ -56,13 +56,13 @@ impl Versions {
     #[must_use]
     pub fn problem(&self, id: OperatorId) -> Option<String> {
         let own = self.reported.get(&id).filter(|own| !fit(own, &self.announced))?;
-        Some(format!("speaks version {own}, not {}", self.announced))
+        Some(format!("uses protocol version {own}, expected {}", self.announced))
     }
 }
 
 /// What to do about an operator of another version.
-pub const REMEDY: &str = "all must speak one version: operators upgrade ssv-dkg or set Capstan's dkg.protocol_version, and \
-    --protocol-version sets that of a command";
+pub const REMEDY: &str = "all participants must use the same protocol version: operators upgrade ssv-dkg or set Capstan's dkg.protocol_version; the \
+    initiator sets --protocol-version";
 
 fn fit(one: &str, other: &str) -> bool {
     is_compatible(one.as_bytes(), other.as_bytes())
@@ -98,7 +98,7 @@ mod tests {
         let versions = agree(None, &["v3.1.0", "3.1.1", "v3.0.3", ""]);
         let ids = [1, 2, 3, 4].map(OperatorId);
         assert_eq!(ids.map(|id| versions.to_ask(id)), ["v3.1.0", "3.1.1", "v3.1.1", "v3.1.1"]);
-        let problem = Some("speaks version v3.0.3, not v3.1.1".to_owned());
+        let problem = Some("uses protocol version v3.0.3, expected v3.1.1".to_owned());
         assert_eq!(ids.map(|id| versions.problem(id)), [None, None, problem, None]);
         let wanted =
             |own| versions.wanted_by(&format!("err: wrong version: remote v3.1.1 local {own}")).is_some();

@@ -8,17 +8,17 @@ use types::Address;
 #[derive(Debug, thiserror::Error)]
 pub enum CheckpointError {
     /// It does not begin like one.
-    #[error("not a checkpoint, or one of a later version")]
+    #[error("not a checkpoint file, or written by a newer version")]
     Unknown,
     /// It ends too early.
-    #[error("the checkpoint is cut short: fetch it again")]
+    #[error("the checkpoint is truncated: fetch it again")]
     CutShort,
     /// It breaks a rule of the format.
-    #[error("the checkpoint is damaged ({0}): fetch it again")]
+    #[error("the checkpoint is corrupt ({0}): fetch it again")]
     Damaged(&'static str),
     /// It is of another registry.
     #[error(
-        "the checkpoint is of another network (chain {chain_id}, contract {contract}): take one of this network"
+        "the checkpoint belongs to another network (chain {chain_id}, contract {contract}): use a checkpoint for this network"
     )]
     OtherNetwork {
         /// Its chain.
@@ -28,15 +28,15 @@ pub enum CheckpointError {
     },
     /// The data folder lacks what checkpoints are written from.
     #[error(
-        "no checkpoints are kept in this data folder: it has read nothing yet, or lacks the shares of other operators, as those of earlier \
-         versions do. A node that serves checkpoints reads the contract's history once more to get them"
+        "no checkpoints in this data directory: the registry is not synced yet, or lacks other operators' shares (earlier \
+         versions did not store them). A node that serves checkpoints resyncs the contract's history to get the shares"
     )]
     NotKept,
     /// None can be written for this block.
-    #[error("no checkpoint of block {0} is kept: ask for one that is offered")]
+    #[error("no checkpoint available for block {0}: request one of the listed blocks")]
     Block(u64),
     /// The file system or the connection failed.
-    #[error("the checkpoint cannot be read or written: {0}")]
+    #[error("cannot read or write the checkpoint: {0}")]
     Io(io::Error),
 }
 

@@ -56,7 +56,7 @@ impl Head {
         from.read_exact(fields)?;
         let head: Self = rows::decode(fields)?;
         let is_possible = (Self::LEN as u64..=MAX_BYTES).contains(&head.length);
-        is_possible.then_some(head).ok_or(CheckpointError::Damaged("its length is out of bounds"))
+        is_possible.then_some(head).ok_or(CheckpointError::Damaged("length out of bounds"))
     }
 
     /// As in a file.
@@ -137,17 +137,17 @@ impl<R: Read> Reader<R> {
         let left = self.head.length.saturating_sub(self.sum.head.length);
         if left == 0 {
             if self.sum.head() != self.head {
-                return Err(CheckpointError::Damaged("its rows have another digest"));
+                return Err(CheckpointError::Damaged("digest mismatch"));
             }
             let is_last = self.from.read(&mut [0])? == 0;
-            return is_last.then_some(None).ok_or(CheckpointError::Damaged("it goes on after its end"));
+            return is_last.then_some(None).ok_or(CheckpointError::Damaged("trailing data"));
         }
         let mut start = [0; 5];
         self.from.read_exact(&mut start)?;
         let [kind, length @ ..] = start;
         let length = u32::from_le_bytes(length);
         if length > MAX_ROW || u64::from(length).saturating_add(5) > left {
-            return Err(CheckpointError::Damaged("a row is too long"));
+            return Err(CheckpointError::Damaged("row too long"));
         }
         let mut body = vec![0; length as usize];
         self.from.read_exact(&mut body)?;
@@ -156,7 +156,7 @@ impl<R: Read> Reader<R> {
         let row = Row::decode(kind, &body)?;
         let before = self.last.replace(row.rank());
         if before >= self.last {
-            return Err(CheckpointError::Damaged("its rows are out of order"));
+            return Err(CheckpointError::Damaged("rows out of order"));
         }
         Ok(Some(row))
     }

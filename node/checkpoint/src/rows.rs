@@ -156,7 +156,7 @@ pub(crate) fn is_of_cluster(subject: &[u8]) -> bool {
 }
 
 pub(crate) fn decode<R: Decode>(bytes: &[u8]) -> Result<R, CheckpointError> {
-    R::from_ssz_bytes(bytes).map_err(|_| CheckpointError::Damaged("a row cannot be read"))
+    R::from_ssz_bytes(bytes).map_err(|_| CheckpointError::Damaged("malformed row"))
 }
 
 impl Row {
@@ -223,9 +223,9 @@ impl Row {
             REGISTRATION => {
                 let row = Some(decode::<Registration>(bytes)?).filter(Registration::has_its_shape);
                 row.map(Self::Registration)
-                    .ok_or(CheckpointError::Damaged("shares do not fit their operators"))
+                    .ok_or(CheckpointError::Damaged("shares do not match their operators"))
             }
-            _ => Err(CheckpointError::Damaged("a row is of no known kind")),
+            _ => Err(CheckpointError::Damaged("unknown row type")),
         }
     }
 }

@@ -95,7 +95,7 @@ fn rows_that_break_the_format_are_refused_under_a_digest_that_fits() {
     let long = Row::Operator(Operator { id: 1, owner: OWNER, public_text: vec![0; 16 << 20] });
     for (rows, words) in [
         ([others(1), others(2)].concat(), "out of order"),
-        (vec![short], "do not fit"),
+        (vec![short], "do not match"),
         (vec![long], "too long"),
     ] {
         let error = verify(file(9, &rows).as_slice()).unwrap_err().to_string();

@@ -54,10 +54,10 @@ pub struct Responses {
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum BundleError {
     /// Not this JSON.
-    #[error("not the expected JSON: {0}")]
+    #[error("unexpected JSON: {0}")]
     Json(String),
     /// A member that is no point, or bytes of another length.
-    #[error("{0} is damaged")]
+    #[error("{0} is malformed")]
     Field(&'static str),
 }
 

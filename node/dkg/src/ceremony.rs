@@ -290,7 +290,7 @@ impl Ceremony {
         if !complaints.is_empty() {
             let responses = Responses::complain(operator.id, &complaints, session_id(self.id), &dealt.key);
             let body = self.reply(operator, kind, Kind::RESPONSES, responses.to_json())?;
-            let objection = format!("the deals of operator {} to this one are not good", names(&complaints));
+            let objection = format!("invalid deals received from operator {}", names(&complaints));
             return Ok(Reply { body, objection: Some(objection) });
         }
         let made = self.own_result(&values).and_then(|(share, validator)| {
@@ -300,7 +300,7 @@ impl Ceremony {
             Some(output) => (operator.signer.message(Kind::OUTPUT, self.id, &output), None),
             None => (
                 operator.signer.message_of(Kind::ERROR, self.id, format!("\"{FAILED}\"").into_bytes()),
-                Some("what all operators dealt adds up to no share of the validator".to_owned()),
+                Some("the operators' deals do not combine to a valid share of the validator key".to_owned()),
             ),
         };
         Ok(Reply { body: reply.map_err(|_| Refusal::Failed)?, objection })

@@ -11,67 +11,67 @@ pub enum Fault {
     #[error("did not answer: {0}")]
     Silent(String),
     /// It says no.
-    #[error("refused, saying \"{}\"", .0.replace('"', "'"))]
+    #[error("refused the request: \"{}\"", .0.replace('"', "'"))]
     Refused(String),
     /// Its part failed, and it does not say why: its log does.
-    #[error("says that the ceremony failed; the log of its node has the reason")]
+    #[error("reported a ceremony failure; the reason is in that operator's log")]
     Failed,
     /// Not a message of the protocol.
-    #[error("sent something that is no message of a ceremony: {0}")]
+    #[error("sent a malformed ceremony message: {0}")]
     Malformed(String),
     /// A message of another kind.
-    #[error("sent a message of kind {0}, which does not belong here")]
+    #[error("sent an unexpected message of type {0}")]
     Kind(u64),
     /// A message of another ceremony.
-    #[error("answered for another ceremony")]
+    #[error("answered for a different ceremony")]
     OtherCeremony,
     /// Signed with a key that is not the operator's.
-    #[error("signed with another key than the one it is known by")]
+    #[error("signed with a key other than its known operator key")]
     Signer,
     /// The signature of a message is wrong.
-    #[error("sent a message whose signature is wrong")]
+    #[error("sent a message with an invalid signature")]
     Signature,
     /// It calls itself somebody else.
-    #[error("calls itself operator {0}")]
+    #[error("identified itself as operator {0}")]
     OtherOperator(OperatorId),
     /// Its key for the ceremony is no point.
-    #[error("sent a key for the ceremony that is none")]
+    #[error("sent an invalid exchange key")]
     ExchangeKey,
     /// Its commitments to the old shares do not agree with the proofs.
-    #[error("does not agree with the proofs about the old shares")]
+    #[error("sent commitments that do not match the proofs of the old shares")]
     OldShares,
     /// Its deals are not for the others, or not as many commitments as there must be.
-    #[error("sent deals that nobody can use: {0}")]
+    #[error("sent invalid deals: {0}")]
     Deals(&'static str),
     /// It says that others dealt badly.
-    #[error("complains about the deals of operator {}", names(.0))]
+    #[error("complained about the deals from operator {}", names(.0))]
     Complaint(Vec<OperatorId>),
     /// Others say that it dealt badly.
-    #[error("dealt badly, says operator {}", names(.0))]
+    #[error("sent bad deals, according to operator {}", names(.0))]
     BadDeal(Vec<OperatorId>),
     /// Its deals took so many seconds that others complained of not having them.
-    #[error("took {0} s to deal")]
+    #[error("took {0} s to send its deals")]
     Slow(u64),
     /// Its time ran out before it had read the deals, which were sent on in time.
-    #[error("was too slow to read the deals")]
+    #[error("was too slow to process the deals")]
     Behind,
     /// It has another validator in mind.
-    #[error("signed for another validator, {0}")]
+    #[error("signed for a different validator, {0}")]
     ValidatorKey(PublicKeyBytes),
     /// Not the share that it was dealt.
-    #[error("shows a share that does not follow from the deals: {0}")]
+    #[error("reported a share that does not match the deals: {0}")]
     ShareKey(PublicKeyBytes),
     /// It has another owner in mind.
-    #[error("signed for another owner, {0}")]
+    #[error("signed for a different owner, {0}")]
     Owner(Address),
     /// Not the length of an encrypted share.
     #[error("sent an encrypted share of the wrong length")]
     EncryptedShare,
     /// The signature of its proof is wrong.
-    #[error("sent a proof whose signature is wrong")]
+    #[error("sent a proof with an invalid signature")]
     ProofSignature,
     /// A signature with its share is wrong.
-    #[error("sent a wrong partial signature")]
+    #[error("sent an invalid partial signature")]
     PartialSignature,
 }
 

@@ -52,16 +52,16 @@ pub enum RequestError {
     #[error(transparent)]
     Terms(#[from] TermsError),
     /// Proofs that operators would refuse.
-    #[error("the proofs cannot be used: {0}")]
+    #[error("invalid proofs: {0}")]
     Proofs(Refusal),
     /// A round of messages has 13 at most.
     #[error(
-        "{0} operators would have to take part at once, the new ones and a quorum of the old: 13 can. Go by way of a committee that has \
-         more in common with both"
+        "too many reshare participants: {0} (the new operators and a quorum of the old), at most 13. Reshare in two steps, \
+         through a committee that overlaps more with both"
     )]
     TooManyOperators(usize),
     /// More validators than fit into a request.
-    #[error("{0} validators at once: 100 fit into one request")]
+    #[error("too many validators in one request: {0}, at most 100")]
     TooMany(usize),
     /// The library failed.
     #[error(transparent)]
@@ -149,7 +149,7 @@ impl Asked {
         let mut tolerable = Failure::default();
         for member in &self.participants {
             let answer = answers.remove(&member.id);
-            let answer = answer.unwrap_or_else(|| Answer::Silent("it was not asked".to_owned()));
+            let answer = answer.unwrap_or_else(|| Answer::Silent("not contacted".to_owned()));
             match open(answer, member, self.id, kinds) {
                 Ok(message) => drop(opened.insert(member.id, message)),
                 Err(fault) if self.committee.get(member.id).is_some() => failure.blame(member.id, fault),
@@ -229,7 +229,9 @@ impl Asked {
             // Who has shown a key is expected to deal by all the others.
             let gone = self.keys.keys().filter(|id| !messages.contains_key(id));
             let mut failure = Failure::default();
-            gone.for_each(|id| failure.blame(*id, Fault::Silent("it left in the middle".to_owned())));
+            gone.for_each(|id| {
+                failure.blame(*id, Fault::Silent("dropped out during the ceremony".to_owned()))
+            });
             return Err(failure);
         }
         let mut failure = Failure::default();
@@ -247,7 +249,9 @@ impl Asked {
         failure.or(())?;
         self.expected = self.expect(&dealt);
         if self.expected.is_none() {
-            return Err(Failure::of_nobody("what the operators are committed to adds up to no validator"));
+            return Err(Failure::of_nobody(
+                "the operators' commitments do not combine to a valid validator key",
+            ));
         }
         self.pass_on(signer, messages)
     }
@@ -267,16 +271,16 @@ impl Asked {
             return Err(Fault::Signature);
         }
         if deals.commitments.len() != self.committee.threshold() {
-            return Err(Fault::Deals("another number of commitments than the threshold"));
+            return Err(Fault::Deals("the number of commitments does not match the threshold"));
         }
         let receivers = self.committee.ids().filter(|receiver| *receiver != id);
         if !deals.deals.iter().map(|deal| deal.receiver).eq(receivers) {
-            return Err(Fault::Deals("not one for each other operator"));
+            return Err(Fault::Deals("expected one deal for each other operator"));
         }
         if let Some(old) = &self.old
             && !old.is_share_of(id, &deals.commitments)
         {
-            return Err(Fault::Deals("not of the share that it has"));
+            return Err(Fault::Deals("the deals do not match the operator's existing share"));
         }
         Ok(deals.commitments)
     }
@@ -320,7 +324,7 @@ impl Asked {
         }
         failure.or(())?;
         let (validator, share_keys) =
-            self.expected.ok_or_else(|| Failure::of_nobody("nobody has dealt yet"))?;
+            self.expected.ok_or_else(|| Failure::of_nobody("the operators have not sent their deals yet"))?;
         let (ceremony, committee, terms) = (self.id, &self.committee, &self.terms);
         Expected { ceremony, committee, terms, validator, share_keys }.check(outputs, rng)
     }
@@ -331,7 +335,7 @@ impl Asked {
         let message = message.filter(|message| message.kind == Kind::RESPONSES);
         let responses = message.and_then(|message| Responses::from_json(&message.data).ok());
         let Some(responses) = responses.filter(|responses| responses.receiver == id) else {
-            failure.blame(id, Fault::Malformed("neither a result nor a complaint".to_owned()));
+            failure.blame(id, Fault::Malformed("expected a result or a complaint".to_owned()));
             return;
         };
         let about: Vec<_> = responses.complaints().filter(|dealer| self.keys.contains_key(dealer)).collect();

@@ -80,7 +80,7 @@ impl Expected<'_> {
         let mut failure = Failure::default();
         let members = self.committee.members();
         if outputs.len() != members.len() {
-            return Err(Failure::of_nobody("outputs are missing"));
+            return Err(Failure::of_nobody("operator outputs are missing"));
         }
         let key = self.validator.to_bytes();
         for ((output, member), share_key) in outputs.iter().zip(members).zip(&self.share_keys) {
@@ -156,7 +156,8 @@ impl Expected<'_> {
         failure.or(())?;
         let quorum = self.committee.threshold();
         let ids: Vec<_> = self.committee.ids().take(quorum).collect();
-        let nobody = || Failure::of_nobody("the signatures do not add up to the validator's");
+        let nobody =
+            || Failure::of_nobody("the partial signatures do not combine to a valid validator signature");
         let coefficients = Coefficients::at_zero(&ids).map_err(|_| nobody())?;
         let mut whole = roots.iter().zip(&parts).map(|(root, parts)| {
             let signature = recombine(&coefficients, parts.get(..quorum)?)?;

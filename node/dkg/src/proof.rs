@@ -89,12 +89,12 @@ impl<'de> Deserialize<'de> for SignedProof {
         let SignedText { proof, signature } = SignedText::deserialize(deserializer)?;
         let mut signed = [0; RSA_LEN];
         hex::decode_to_slice(plain(&signature), &mut signed)
-            .map_err(|_| D::Error::custom("signature: not the hex form of 256 bytes"))?;
+            .map_err(|_| D::Error::custom("signature: expected 256 bytes in hex"))?;
         let encrypted = hex::decode(plain(&proof.encrypted_share))
             .map_err(|_| D::Error::custom("encrypted_share: not hexadecimal"))?;
         let mut owner = [0; 20];
         hex::decode_to_slice(plain(&proof.owner), &mut owner)
-            .map_err(|_| D::Error::custom("owner: not the hex form of an address"))?;
+            .map_err(|_| D::Error::custom("owner: expected an address in hex"))?;
         let key = |name: &str, text: &str| {
             text.parse::<PublicKeyBytes>().map_err(|error| D::Error::custom(format!("{name}: {error}")))
         };

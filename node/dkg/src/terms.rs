@@ -205,22 +205,22 @@ pub struct Deposit {
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum DepositError {
     /// Not hex of the right length.
-    #[error("{0} is not the hex form of its bytes")]
+    #[error("{0} is not valid hex of the expected length")]
     Field(&'static str),
     /// A public chain's name with another fork version.
-    #[error("the chain called {0} has another genesis fork version")]
+    #[error("the genesis fork version does not match network {0}")]
     Chain(String),
     /// No point of the group.
-    #[error("the validator's key is no BLS public key")]
+    #[error("the validator key is not a valid BLS public key")]
     Key,
     /// No point of the curve.
-    #[error("the signature is no BLS signature")]
+    #[error("the signature is not a valid BLS signature")]
     NotASignature,
     /// Roots that do not follow from the fields.
-    #[error("{0} does not follow from the other fields")]
+    #[error("{0} does not match the other fields")]
     Root(&'static str),
     /// Signed by somebody else, or for something else.
-    #[error("the signature is not the validator's, or not for this deposit")]
+    #[error("the deposit signature is invalid for this validator and deposit")]
     Signature,
     /// Cannot be deposited.
     #[error(transparent)]

@@ -199,7 +199,10 @@ fn new_shares_are_not_made_of_other_old_ones() {
             deal_again(operator, &answer, &|deals| deals.commitments[0] = deals.commitments[1])
         };
         let failure = world.reshare(&[&before], &to, 1, &deals).unwrap_err();
-        assert_eq!(failure.faults, [(OperatorId(bad), Fault::Deals("not of the share that it has"))]);
+        assert_eq!(
+            failure.faults,
+            [(OperatorId(bad), Fault::Deals("the deals do not match the operator's existing share"))]
+        );
     }
 }
 
