@@ -17,26 +17,26 @@ pub use source::{LEAST_AGREEMENT, MAX_SOURCES, Source, Sources, SourcesError};
 /// `GET /v1/checkpoints`.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Offers {
-    /// The node's peer id, by which two addresses of one node are told to be one.
+    /// The node's peer id, used to detect two URLs of the same node.
     pub node: String,
-    /// Newest first. All nodes offer those of the same blocks.
+    /// Newest first. All nodes offer checkpoints at the same blocks.
     pub checkpoints: Vec<Offer>,
 }
 
 /// A checkpoint, without its content.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Offer {
-    /// Its chain.
+    /// The chain id.
     pub chain_id: u64,
-    /// Its contract, 0x-hex.
+    /// The contract address, 0x-hex.
     pub contract: String,
-    /// It has the registry at the end of this block.
+    /// The checkpoint holds the registry as of the end of this block.
     pub block: u64,
     /// That block's hash, 0x-hex.
     pub block_hash: String,
-    /// The digest of all that is in it, 0x-hex.
+    /// The digest of the checkpoint's content, 0x-hex.
     pub digest: String,
-    /// Its size.
+    /// The file size in bytes.
     pub bytes: u64,
 }
 
@@ -70,6 +70,6 @@ impl std::fmt::Display for Offer {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         let Self { chain_id, contract, block, block_hash, digest, bytes } = self;
         writeln!(f, "digest      {digest}\nat block    {block} ({block_hash})")?;
-        write!(f, "of          contract {contract} on chain {chain_id}\nsize        {bytes} bytes")
+        write!(f, "contract    {contract} on chain {chain_id}\nsize        {bytes} bytes")
     }
 }

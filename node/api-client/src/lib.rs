@@ -32,11 +32,11 @@ const MAX_REFUSAL: usize = 1_000;
 pub enum Error {
     #[error("no node answers at {node}: {why}")]
     Unreachable { node: String, why: String },
-    #[error("{node} answers {code}: {why}")]
+    #[error("{node} returned {code}: {why}")]
     Refused { node: String, code: reqwest::StatusCode, why: String },
-    #[error("the answer of {node} is too large to be a node's")]
+    #[error("response from {node} is too large: is this a Capstan node?")]
     TooLarge { node: String },
-    #[error("{node} does not answer like a Capstan node of this version: is it another program?")]
+    #[error("unexpected response from {node}: is this a Capstan node of the same version?")]
     Unreadable { node: String, source: serde_json::Error },
 }
 
@@ -56,7 +56,7 @@ pub fn parse_url(text: &str) -> Result<Url, &'static str> {
     Url::parse(&common::urls::only(text)?)
         .ok()
         .filter(|url| matches!(url.scheme(), "http" | "https"))
-        .ok_or("give it as http://HOST:PORT")
+        .ok_or("expected http://HOST:PORT")
 }
 
 /// The way to one node.

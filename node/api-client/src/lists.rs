@@ -6,38 +6,38 @@ use serde::{Deserialize, Serialize};
 /// One validator.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Validator {
-    /// Its key, 0x-hex.
+    /// The validator's public key, 0x-hex.
     pub public_key: String,
-    /// Its number on the beacon chain; none before that knows it.
+    /// The validator index; null until the beacon chain has assigned one.
     pub index: Option<u64>,
-    /// Whether the beacon chain has its key; none where this node has not found out.
+    /// Whether the beacon chain knows the key; null if this node has not checked yet.
     #[serde(default)]
     pub on_beacon_chain: Option<bool>,
-    /// Who runs it, 0x-hex.
+    /// The id of the validator's committee, 0x-hex.
     pub committee_id: String,
     /// `ready`, `share_unusable`, `liquidated`, `not_yet_active`, `exiting` or `removed`.
     pub state: String,
-    /// Why, in words.
+    /// The reason for the state, as text.
     pub because: String,
-    /// The account that registered it, 0x-hex; none after its removal.
+    /// The account that registered the validator, 0x-hex; null after removal.
     #[serde(default)]
     pub owner: Option<String>,
-    /// Its operators; none after its removal.
+    /// The validator's operators; none after removal.
     #[serde(default)]
     pub operators: Vec<u64>,
-    /// Whether its cluster is liquidated.
+    /// Whether the validator's cluster is liquidated.
     #[serde(default)]
     pub liquidated: bool,
-    /// Whether the beacon chain has slashed it; no longer once its stake can be withdrawn.
+    /// Whether the validator is slashed; false again once its stake is withdrawable.
     #[serde(default)]
     pub slashed: bool,
-    /// The block in which its owner asked for its exit, while the beacon chain does not have that exit.
+    /// The block in which the owner requested an exit, until the beacon chain has that exit.
     #[serde(default)]
     pub exit_requested_at_block: Option<u64>,
-    /// Its effective balance on the beacon chain, in ETH; none until that was read.
+    /// The effective balance on the beacon chain, in ETH; null until fetched.
     #[serde(default)]
     pub effective_balance: Option<u64>,
-    /// Where it withdraws to, 0x-hex. The first byte is the kind: 0x02 compounds.
+    /// The withdrawal credentials, 0x-hex. The first byte is the type: 0x02 is compounding.
     #[serde(default)]
     pub withdrawal_credentials: Option<String>,
 }
@@ -53,11 +53,11 @@ impl Validator {
 /// `GET /v1/validators`.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Validators {
-    /// In the order of their keys.
+    /// Sorted by public key.
     pub validators: Vec<Validator>,
-    /// How many fit the question, on all pages.
+    /// The number of matching validators, across all pages.
     pub total: usize,
-    /// `after` of the question for the next page; none on the last one.
+    /// The `after` value for the next page; null on the last page.
     pub next: Option<String>,
 }
 
@@ -66,33 +66,33 @@ pub struct Validators {
 pub struct Operators {
     /// The current slot.
     pub slot: u64,
-    /// Slots of an epoch.
+    /// Slots per epoch.
     pub slots_per_epoch: u64,
-    /// By id.
+    /// Sorted by id.
     pub operators: Vec<Operator>,
 }
 
 /// One operator.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Operator {
-    /// Its id.
+    /// The operator id.
     pub id: u64,
-    /// The account that registered it, 0x-hex.
+    /// The account that registered the operator, 0x-hex.
     pub owner: String,
-    /// Its validators in clusters that are not liquidated.
+    /// The operator's validators in clusters that are not liquidated.
     pub validators: usize,
-    /// Its fee for a validator and block: a decimal string, in wei or the token's smallest unit. None until it is read.
+    /// The fee per validator and block: a decimal string, in wei or the token's smallest unit. Null until fetched.
     pub fee: Option<String>,
-    /// What that fee is paid in, `ETH` or `SSV`.
+    /// The fee's currency, `ETH` or `SSV`.
     pub asset: Option<String>,
-    /// Whether only whitelisted owners may use it.
+    /// Whether only whitelisted owners may use the operator.
     pub is_private: Option<bool>,
     /// The block at which fee and privacy were read.
     pub block: Option<u64>,
-    /// The newest slot that it was heard about. A node hears its own subnets only, and an operator without duties says nothing.
+    /// The latest slot with a message from the operator. A node sees only its own subnets, and an operator without duties sends nothing.
     pub last_heard_slot: Option<u64>,
-    /// Its duties in this node's committees in the last 64 slots.
+    /// The operator's duties in this node's committees in the last 64 slots.
     pub duties: u64,
-    /// Those in which it was heard.
+    /// The duties in which the operator took part.
     pub took_part: u64,
 }

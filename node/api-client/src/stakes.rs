@@ -24,34 +24,34 @@ pub const fn max_ether(credentials: &Root) -> u64 {
 /// `GET /v1/stakes`.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Stakes {
-    /// One for each key, in the order asked for.
+    /// One entry per key, in request order.
     pub stakes: Vec<Stake>,
 }
 
 /// What the beacon chain holds for one key.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Stake {
-    /// The key, 0x-hex.
+    /// The validator's public key, 0x-hex.
     #[schemars(with = "String")]
     pub public_key: PublicKeyBytes,
-    /// None before its first deposit has passed the queue.
+    /// Null until the first deposit has left the queue.
     pub validator: Option<StakedValidator>,
-    /// Its deposits in the queue, first to last, without those that the chain will drop for their signature.
+    /// Queued deposits, oldest first, excluding deposits that the chain will drop for an invalid signature.
     pub pending_deposits: Vec<QueuedDeposit>,
-    /// Gwei that consolidations will bring.
+    /// Gwei incoming from pending consolidations.
     pub consolidating_in: u64,
-    /// The index of the validator that its own stake will go to.
+    /// The index of the target validator, if this validator is being consolidated.
     pub consolidating_into: Option<u64>,
-    /// Gwei that partial withdrawals will take.
+    /// Gwei in pending partial withdrawals.
     pub pending_withdrawals: u64,
 }
 
 /// A validator of the beacon chain.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct StakedValidator {
-    /// Its number.
+    /// The validator index.
     pub index: u64,
-    /// As the Beacon API names it, such as `active_ongoing`.
+    /// The Beacon API status, such as `active_ongoing`.
     pub status: String,
     /// 0x-hex.
     #[schemars(with = "String")]

@@ -18,129 +18,129 @@ pub struct Status {
     pub network: String,
     /// Whether the node can do its duties now.
     pub ready: bool,
-    /// Why it cannot, in words; empty if it can.
+    /// Why the node is not ready, as text; empty if it is ready.
     pub not_ready_because: Vec<String>,
-    /// What deserves a look and does not count against readiness: single validators, other operators' failures, a spare beacon node.
+    /// Notices that do not affect readiness: single validators, other operators' failures, a fallback beacon node.
     #[serde(default)]
     pub notes: Vec<String>,
-    /// Whether it is an observer: it has no operator, and its validators are those that it follows.
+    /// Whether the node is an observer: it has no operator, and its validators are the ones it follows.
     #[serde(default)]
     pub is_observer: bool,
     /// This operator.
     pub operator: OperatorStatus,
-    /// The registry contract as this node knows it.
+    /// The sync state of the registry contract.
     pub registry: RegistryStatus,
-    /// The beacon node that would be asked now.
+    /// The beacon node currently in use.
     pub beacon: BeaconStatus,
     /// The other operators' nodes.
     pub peers: PeersStatus,
     /// Validators.
     pub validators: ValidatorsStatus,
-    /// The sums of the ledger since the node started.
+    /// Duty totals since the node started.
     pub duties: Balance,
-    /// How the latest votes went.
+    /// Results of recent attestation and sync committee duties.
     #[serde(default)]
     pub results: Results,
     /// Proposals that failed at this node since it started.
     #[serde(default)]
     pub failed_proposals: u64,
-    /// Whether the process gets the processor.
+    /// Whether the process gets enough CPU time.
     #[serde(default)]
     pub lag: Lag,
-    /// Why the signing history takes no writes, so that no vote and no block is signed; none if it takes them.
+    /// Why writes to the slashing protection database fail, which stops attestations and proposals; null if writes succeed.
     #[serde(default)]
     pub history_failure: Option<String>,
-    /// Why the journal takes no writes, so that duty records and events wait; none if it takes them.
+    /// Why writes to the journal fail, which delays duty records and events; null if writes succeed.
     #[serde(default)]
     pub journal_failure: Option<String>,
-    /// Gossip messages refused since the node started, by the name of the rule.
+    /// Gossip messages refused since the node started, by validation rule.
     #[serde(default)]
     pub refused: BTreeMap<String, u64>,
-    /// What was dropped at a bound since the node started, by room and reason.
+    /// Items dropped at a queue or cache limit since the node started, by component (room) and reason.
     #[serde(default)]
     pub dropped: BTreeMap<String, u64>,
-    /// What protects the validators beside the signing history.
+    /// Safety checks in addition to slashing protection.
     #[serde(default)]
     pub safety: Safety,
     /// This machine in its standby group; absent if it runs alone.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub standby: Option<Standby>,
-    /// The remote signer; absent if the node signs by itself, and until a beacon node has answered.
+    /// The remote signer; absent if the node signs locally, and until a beacon node has answered.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub signer: Option<Signer>,
-    /// Forks of the beacon chain that this node cannot follow as things are.
+    /// Beacon chain forks that this node cannot currently follow.
     #[serde(default)]
     pub forks: Vec<Fork>,
     /// The current slot.
     pub slot: u64,
-    /// Slots of an epoch on this network.
+    /// Slots per epoch on this network.
     #[serde(default)]
     pub slots_per_epoch: u64,
 }
 
-/// Who the node is.
+/// The node's operator identity.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct OperatorStatus {
-    /// Its number; none before it is registered.
+    /// The operator id; null until registered.
     pub id: Option<u64>,
-    /// SHA-256 of its public key (DER), 0x-hex.
+    /// SHA-256 of the operator's public key (DER), 0x-hex.
     pub public_key_sha256: String,
 }
 
-/// How far the contract is read.
+/// Registry sync progress.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct RegistryStatus {
-    /// The last block read.
+    /// The last synced block.
     pub block: Option<u64>,
-    /// Its hash, 0x-hex.
+    /// That block's hash, 0x-hex.
     pub block_hash: Option<String>,
-    /// When it was made, in Unix seconds; none until the contract was read to its head.
+    /// That block's timestamp, in Unix seconds; null until the first sync is complete.
     #[serde(default)]
     pub block_time: Option<u64>,
-    /// The execution client's head. The registry stays the network's follow distance behind it.
+    /// The execution client's head. The registry trails the head by the network's follow distance.
     pub head_block: Option<u64>,
-    /// Blocks that should have been read by now and are not; estimated by the time where no client tells.
+    /// Blocks that the sync is behind; estimated from the time if no client reports a head.
     #[serde(default)]
     pub blocks_behind: u64,
     /// The execution client in use.
     #[serde(default)]
     pub client: Option<String>,
-    /// The digest of the state after the last block read, 0x-hex.
+    /// The digest of the registry state at the last synced block, 0x-hex.
     pub digest: Option<String>,
-    /// How complete what was read is.
+    /// Whether the synced events are verified to be complete.
     #[serde(default)]
     pub completeness: Completeness,
 }
 
-/// Whether the registry's history is proven, and what was found missing.
+/// Whether the registry's history is verified, and which gaps were found.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Completeness {
-    /// Whether every block up to the last one read was held against its header: then nothing is missing.
+    /// Whether the logs of every synced block were verified against the block header, so that no event is missing.
     pub is_proven: bool,
-    /// Up to this block it was; none before the first.
+    /// The last verified block; null before the first.
     pub proven_block: Option<u64>,
-    /// Blocks since the node started whose events an execution client had left out of an answer. They were read from the block itself.
+    /// Blocks whose events an execution client omitted since the node started. The events were recovered from the blocks.
     pub holes: u64,
-    /// Times since the node started that something was found missing in what had been stored, and put right.
+    /// Repairs of missing events in the stored registry since the node started.
     pub repaired: u64,
-    /// The snapshot that the registry began from, if it did.
+    /// The snapshot that the registry started from, if any.
     #[serde(default)]
     pub snapshot: Option<Snapshot>,
-    /// The checkpoint that the registry began or caught up from, if it did.
+    /// The checkpoint that the registry started or caught up from, if any.
     #[serde(default)]
     pub checkpoint: Option<Basis>,
 }
 
-/// The checkpoint that a registry began or caught up from.
+/// The checkpoint that a registry started or caught up from.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Basis {
-    /// Its block.
+    /// The checkpoint's block.
     pub block: u64,
-    /// Its digest, 0x-hex.
+    /// The checkpoint's digest, 0x-hex.
     pub digest: String,
-    /// What the audit of the contract's history says of it: `unread` (the registry rests on it), `same`, `other_block` or `other_state`.
+    /// The audit result: `unread` (the registry still relies on the checkpoint), `same`, `other_block` or `other_state`.
     pub finding: String,
-    /// How much of the history before it the audit has read.
+    /// The percentage of the history before the checkpoint that has been audited.
     pub audited_percent: u64,
     /// Whether the operator has chosen to sign with shares that only the checkpoint vouches for.
     pub trusts_shares: bool,
@@ -165,47 +165,44 @@ impl std::fmt::Display for Basis {
         let Self { block, digest, audited_percent, .. } = self;
         let checkpoint = format!("the checkpoint of block {block} ({digest})");
         if self.is_in_use() {
-            write!(
-                f,
-                "rests on {checkpoint}; the audit has read {audited_percent} % of the history before it"
-            )
+            write!(f, "based on {checkpoint}; the audit has read {audited_percent} % of the earlier history")
         } else if self.is_wrong() {
             write!(
                 f,
-                "rests on the contract's history: {checkpoint} was WRONG and is not used. Remove its sources"
+                "based on the contract's history: {checkpoint} was WRONG and is not used. Remove the sources of that checkpoint"
             )
         } else {
-            write!(f, "rests on the contract's history, which confirms {checkpoint}")
+            write!(f, "based on the contract's history, which confirms {checkpoint}")
         }
     }
 }
 
-/// The snapshot that a registry began from.
+/// The snapshot that a registry started from.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Snapshot {
-    /// Its block.
+    /// The snapshot's block.
     pub block: u64,
-    /// Its digest, 0x-hex.
+    /// The snapshot's digest, 0x-hex.
     pub digest: String,
-    /// What the contract's history says of it: `unread` (nothing is signed yet), `same`, `other_block` or `other_state`.
+    /// The result of comparing with the contract's history: `unread` (nothing is signed yet), `same`, `other_block` or `other_state`.
     pub finding: String,
 }
 
 /// The beacon node.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct BeaconStatus {
-    /// The newest head seen.
+    /// The latest head slot seen.
     pub head_slot: Option<u64>,
-    /// Whether it says that it is syncing.
+    /// Whether the beacon node reports that it is syncing.
     pub syncing: Option<bool>,
-    /// Whether its execution client is offline or has not verified its head.
+    /// Whether the beacon node is optimistic, or its execution client is offline.
     #[serde(default)]
     pub optimistic: Option<bool>,
-    /// The chain, 0x-hex.
+    /// The genesis validators root, 0x-hex.
     pub genesis_validators_root: Option<String>,
-    /// Which node it is.
+    /// The beacon node in use.
     pub node: Option<String>,
-    /// Every configured node, that one first.
+    /// All configured beacon nodes, starting with the one in use.
     #[serde(default)]
     pub nodes: Vec<BeaconNode>,
 }
@@ -213,15 +210,15 @@ pub struct BeaconStatus {
 /// The other operators' nodes.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct PeersStatus {
-    /// How many have finished the handshake.
+    /// Peers that completed the handshake.
     pub connected: usize,
-    /// This node as others list it in `p2p.trusted_peers`: by its host names, and by the addresses in its record.
+    /// This node's addresses for other nodes' `p2p.trusted_peers`: by host name, and by the addresses in its ENR.
     #[serde(default)]
     pub addresses: Vec<String>,
-    /// Its node record, as others list it in `p2p.bootnodes`.
+    /// This node's ENR, for other nodes' `p2p.bootnodes`.
     #[serde(default)]
     pub enr: Option<String>,
-    /// Those of its own `p2p.trusted_peers`.
+    /// The peers in this node's `p2p.trusted_peers`.
     #[serde(default)]
     pub trusted: Vec<TrustedPeer>,
 }
@@ -229,52 +226,52 @@ pub struct PeersStatus {
 /// A peer that is always dialled.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct TrustedPeer {
-    /// Its libp2p id.
+    /// The libp2p peer id.
     pub id: String,
-    /// Whether it has finished the handshake.
+    /// Whether the peer completed the handshake.
     pub is_connected: bool,
-    /// Why not; none before the first attempt has ended.
+    /// Why the peer is not connected; null until the first attempt has ended.
     pub problem: Option<String>,
 }
 
 /// Validators.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct ValidatorsStatus {
-    /// On the network.
+    /// Validators on the SSV network.
     pub known: usize,
-    /// Of those, with a share of this operator.
+    /// Validators assigned to this operator.
     pub mine: usize,
     /// Shares that can sign.
     pub ready: usize,
-    /// Shares that cannot be armed yet.
+    /// Shares that cannot be activated yet.
     #[serde(default)]
     pub waiting_shares: usize,
-    /// Shares whose marks are above the chain, so that they refuse to vote.
+    /// Shares that cannot attest because their slashing protection watermarks are ahead of the chain.
     #[serde(default)]
     pub blocked_shares: usize,
-    /// Validators that no beacon node has told about. Their state is `not_yet_active`, though they may be active.
+    /// Validators whose status no beacon node has reported. Their state is `not_yet_active`, though they may be active.
     #[serde(default)]
     pub unknown: usize,
     /// Validators that the beacon chain has slashed.
     #[serde(default)]
     pub slashed: usize,
-    /// How many are in each state; `/v1/validators` names them.
+    /// Validator counts by state; `/v1/validators` lists the validators.
     #[serde(default)]
     pub by_state: BTreeMap<String, usize>,
 }
 
-/// The sums of the ledger: scheduled = submitted + failed + running, over the duties that were to be done.
+/// Duty totals: scheduled = submitted + failed + running.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Balance {
-    /// Duties that were to be done.
+    /// Scheduled duties.
     pub scheduled: u64,
-    /// Of those, submitted.
+    /// Submitted duties.
     pub submitted: u64,
-    /// Of those, failed.
+    /// Failed duties.
     pub failed: u64,
-    /// Of those, not ended yet.
+    /// Duties still running.
     pub running: u64,
-    /// Duties of which nothing was to be done: the validator was not selected to aggregate.
+    /// Duties with nothing to do: the validator was not selected to aggregate.
     #[serde(default)]
     pub not_selected: u64,
 }

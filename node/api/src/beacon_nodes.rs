@@ -27,15 +27,15 @@ pub(crate) fn register(registry: &mut Registry, nodes: &[BeaconNode]) {
     flag("beacon_node_ready", "Whether a beacon node can serve duties", |node| {
         Some(node.not_ready_because.is_none())
     });
-    flag("beacon_node_optimistic", "Whether the head of a beacon node is not verified", |node| {
-        node.optimistic
-    });
-    flag("beacon_node_wrong_date", "Whether blocks contradict the Date of a beacon node's answers", |node| {
-        Some(node.wrong_date_millis.is_some())
-    });
+    flag("beacon_node_optimistic", "Whether a beacon node's head is optimistic", |node| node.optimistic);
+    flag(
+        "beacon_node_wrong_date",
+        "Whether a beacon node's Date header disagrees with block arrival times",
+        |node| Some(node.wrong_date_millis.is_some()),
+    );
     flag(
         "beacon_node_left_out",
-        "Whether a beacon node lacks a fork, and is not asked from that fork on",
+        "Whether a beacon node lacks a scheduled fork and is excluded from that fork on",
         |node| Some(node.is_left_out_at_fork),
     );
 }

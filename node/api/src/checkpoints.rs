@@ -86,7 +86,7 @@ fn unavailable(why: impl Into<String>) -> Refusal {
 
 async fn turn(turns: &Arc<Semaphore>) -> Result<OwnedSemaphorePermit, Refusal> {
     let turn = timeout(PATIENCE, Arc::clone(turns).acquire_owned()).await.ok().and_then(Result::ok);
-    turn.ok_or_else(|| unavailable("this node is busy with other checkpoints: ask again"))
+    turn.ok_or_else(|| unavailable("too many checkpoint requests: try again"))
 }
 
 fn rest(turn: OwnedSemaphorePermit, work: Duration) {
@@ -97,7 +97,7 @@ fn rest(turn: OwnedSemaphorePermit, work: Duration) {
 }
 
 fn served<V: NodeView>(node: &Node<V>) -> Result<Arc<dyn Checkpoints>, Refusal> {
-    let off = "this node serves no checkpoints: set checkpoint.serve in its configuration, and restart it";
+    let off = "checkpoint serving is disabled: set checkpoint.serve and restart the node";
     node.view.checkpoints().map_err(unavailable)?.ok_or_else(|| Refusal::new(StatusCode::NOT_FOUND, off))
 }
 
@@ -117,12 +117,12 @@ pub(crate) async fn list<V: NodeView>(node: Node<V>, _: NoParams) -> Result<Json
 #[derive(Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct CheckpointQuery {
-    /// One of the blocks of `/v1/checkpoints`; the newest if left out.
+    /// One of the blocks listed by `/v1/checkpoints`; defaults to the latest.
     block: Option<u64>,
 }
 
 impl Params for CheckpointQuery {
-    const HINT: &'static str = "there is block, one of those that /v1/checkpoints lists";
+    const HINT: &'static str = "parameter: block, one of the blocks listed by /v1/checkpoints";
 }
 
 pub(crate) struct Download {
@@ -140,7 +140,7 @@ impl IntoResponse for Download {
 
 impl Answer for Download {
     fn responses(_: &mut SchemaGenerator) -> Vec<(&'static str, Value)> {
-        vec![("200", json!({ "description": "The checkpoint's file", "content": { CONTENT_TYPE: {} } }))]
+        vec![("200", json!({ "description": "The checkpoint file", "content": { CONTENT_TYPE: {} } }))]
     }
 }
 
@@ -150,7 +150,7 @@ pub(crate) async fn download<V: NodeView>(
 ) -> Result<Download, Refusal> {
     let Json(offers) = list(node.clone(), NoParams {}).await?;
     let absent =
-        || Refusal::new(StatusCode::NOT_FOUND, "there is no such checkpoint: /v1/checkpoints lists them");
+        || Refusal::new(StatusCode::NOT_FOUND, "checkpoint not found: see /v1/checkpoints for the list");
     let mut offers = offers.checkpoints.into_iter();
     let offer =
         offers.find(|offer| query.block.is_none_or(|block| block == offer.block)).ok_or_else(absent)?;
@@ -262,7 +262,14 @@ mod tests {
         let ask =
             async |view, block| download(Node::new(Arc::new(View(view))), CheckpointQuery { block }).await;
         assert!(ask(None, None).await.err().unwrap().to_string().contains("checkpoint.serve"));
-        assert!(ask(Some(Arc::default()), Some(8)).await.err().unwrap().to_string().contains("no such"));
+        assert!(
+            ask(Some(Arc::default()), Some(8))
+                .await
+                .err()
+                .unwrap()
+                .to_string()
+                .contains("checkpoint not found")
+        );
         let Download { bytes, body } = ask(Some(Arc::default()), Some(7)).await.unwrap();
         assert_eq!(to_bytes(body, usize::MAX).await.unwrap().len() as u64, bytes);
     }

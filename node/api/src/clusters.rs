@@ -21,54 +21,54 @@ const NAMED: usize = 200;
 /// `GET /v1/clusters`.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Clusters {
-    /// Those of this node's validators, by owner and operators.
+    /// The clusters of this node's validators, sorted by owner and operators.
     pub clusters: Vec<Cluster>,
 }
 
 /// The validators of one owner with one set of operators. Amounts are decimal strings, in wei or the token's smallest unit.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Cluster {
-    /// Its id on the contract, 0x-hex.
+    /// The cluster id on the contract, 0x-hex.
     pub cluster_id: String,
-    /// Its owner, 0x-hex.
+    /// The owner, 0x-hex.
     pub owner: String,
-    /// Its operators.
+    /// The operator ids.
     pub operators: Vec<u64>,
-    /// The id of their committee, 0x-hex.
+    /// The committee id, 0x-hex.
     pub committee_id: String,
-    /// How many validators it has.
+    /// The number of validators.
     pub validators: usize,
-    /// Whether it is liquidated.
+    /// Whether the cluster is liquidated.
     pub liquidated: bool,
-    /// What it pays in, `ETH` or `SSV`; none while its funds are not known.
+    /// The cluster's currency, `ETH` or `SSV`; null while its funds are unknown.
     pub asset: Option<String>,
-    /// Its balance at `block`.
+    /// The balance at `block`.
     pub balance: Option<String>,
-    /// The effective balance that the contract charges for, in ETH; none if it does not tell.
+    /// The effective balance that the contract charges for, in ETH; null if the contract does not report it.
     pub effective_balance: Option<u64>,
-    /// What the oracles will report once the beacon chain's deposits and consolidations are through, in ETH; none until that was read.
+    /// The effective balance after pending deposits and consolidations, which the oracles will report, in ETH; null until fetched.
     pub expected_effective_balance: Option<u64>,
-    /// What it pays for each block, at the larger of those two.
+    /// Fees per block, at the larger of `effective_balance` and `expected_effective_balance`.
     pub burn_rate: Option<String>,
-    /// Whole days until anybody may liquidate it at that rate; none if it pays nothing, is liquidated, or its funds are not known.
+    /// Whole days until the cluster can be liquidated at `burn_rate`; null if it pays no fees, is liquidated, or its funds are unknown.
     pub runway_days: Option<u64>,
-    /// The same at `effective_balance` alone, as the contract has it until the oracles' next report.
+    /// The runway at `effective_balance` alone, as the contract sees it until the next oracle report.
     pub contract_runway_days: Option<u64>,
-    /// The higher fees that its operators have declared.
+    /// Fee increases that the cluster's operators have declared.
     #[serde(default)]
     pub declared_fees: Vec<DeclaredFee>,
-    /// `runway_days` if those applied from now on; none without any.
+    /// `runway_days` if the declared fees applied from now on; null if there are none.
     pub runway_days_at_declared_fees: Option<u64>,
-    /// Where the fees of its blocks go, 0x-hex.
+    /// The fee recipient, 0x-hex.
     #[serde(default)]
     pub fee_recipient: String,
-    /// The block at which its funds were read.
+    /// The block at which the funds were read.
     pub block: Option<u64>,
-    /// Why the last attempt to read them failed.
+    /// Why the last attempt to read the funds failed.
     pub problem: Option<String>,
-    /// Why the beacon chain could not be asked at the last attempt. The runway may then be much shorter.
+    /// Why the last beacon node query failed. The runway may then be much shorter than shown.
     pub stake_problem: Option<String>,
-    /// Each operator's part in the committee's recent duties; none if there were no duties.
+    /// Each operator's participation in the committee's recent duties; null if there were no duties.
     pub committee: Option<Committee>,
 }
 
@@ -83,27 +83,27 @@ impl Cluster {
 /// A higher fee that an operator has declared, and not executed yet.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct DeclaredFee {
-    /// Who.
+    /// The operator id.
     pub operator: u64,
-    /// For a block and a validator of 32 ETH.
+    /// The fee per block for a validator of 32 ETH.
     pub fee: String,
-    /// From when it can be executed, in Unix seconds.
+    /// The start of the execution window, in Unix seconds.
     pub from: u64,
-    /// Until when.
+    /// The end of the execution window, in Unix seconds.
     pub until: u64,
 }
 
 #[derive(Default, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 pub(crate) struct ClustersQuery {
-    /// Only those of these owners.
+    /// Only clusters of these owners.
     owners: AnyOf<[u8; 20]>,
-    /// Only those with one of these operators.
+    /// Only clusters with one of these operators.
     operators: AnyOf<u64>,
 }
 
 impl Params for ClustersQuery {
-    const HINT: &'static str = "there are owners and operators, lists separated by commas";
+    const HINT: &'static str = "parameters: owners and operators, as comma-separated lists";
 }
 
 pub(crate) async fn answer<V: NodeView>(
@@ -133,13 +133,12 @@ pub(crate) fn register(registry: &mut Registry, all: &[Cluster]) {
         vec![("owner", one.owner.clone()), ("operators", operators.join(","))]
     };
     let rows = paying.iter().filter_map(|(_, one)| Some((labels(one), one.unreported_ether()?)));
-    let help =
-        "Effective balance that a cluster has or will have, and that the contract does not charge for yet";
+    let help = "Current or pending effective balance of a cluster that the contract does not charge for yet";
     gauges(registry, "cluster_unreported_ether", help, rows);
     let rows = paying.iter().map(|(days, one)| (labels(one), *days));
-    gauges(registry, "cluster_runway_days", "Whole days until anybody may liquidate a cluster", rows);
+    gauges(registry, "cluster_runway_days", "Whole days until a cluster can be liquidated", rows);
     let liquidated = count(all.iter().filter(|one| one.liquidated).count());
-    gauge(registry, "clusters_liquidated", "Clusters that are liquidated", liquidated);
+    gauge(registry, "clusters_liquidated", "Liquidated clusters", liquidated);
     let unread = count(all.iter().filter(|one| one.problem.is_some() || one.stake_problem.is_some()).count());
     let help = "Clusters whose funds or effective balance could not be read at the last attempt";
     gauge(registry, "clusters_unread", help, unread);

@@ -16,46 +16,46 @@ pub(crate) const SLOTS: u64 = 64;
 /// `GET /v1/committees`.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Committees {
-    /// The first slot that was looked at.
+    /// The first slot covered.
     pub from_slot: u64,
-    /// The last one.
+    /// The last slot covered.
     pub to_slot: u64,
-    /// Those with duties in these slots, in the order of their ids.
+    /// Committees with duties in these slots, sorted by id.
     pub committees: Vec<Committee>,
 }
 
 /// One committee.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Committee {
-    /// Its id, 0x-hex.
+    /// The committee id, 0x-hex.
     pub committee_id: String,
-    /// Its validators that had duties.
+    /// The committee's validators that had duties.
     pub validators: usize,
-    /// Operators that every duty needs.
+    /// The number of operators that a duty needs.
     pub quorum: u64,
-    /// Operators that took part in at least half of the duties of the newer half of these slots, or of all where it had none; everybody where
-    /// nothing is known yet.
+    /// Operators that took part in at least half of the duties in the later half of the slot range (or in the whole range, if that half
+    /// had none). Counts all operators while there is no data.
     pub taking_part: u64,
-    /// Its operators, in its order.
+    /// The operators, in committee order.
     pub operators: Vec<Member>,
 }
 
 /// One operator of a committee.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Member {
-    /// Its number.
+    /// The operator id.
     pub operator: u64,
-    /// Whether it is this node.
+    /// Whether the operator is this node.
     pub own: bool,
-    /// Duties that ended, in which every operator has something to say.
+    /// Finished duties in which every operator is expected to send a message.
     pub duties: u64,
-    /// Those in which something of it was heard.
+    /// Duties in which a message from the operator was seen.
     pub took_part: u64,
-    /// Partial signatures of it that did not verify.
+    /// Invalid partial signatures from the operator.
     pub bad_signatures: u64,
-    /// The last slot in which it was heard.
+    /// The last slot with a message from the operator.
     pub last_slot: Option<u64>,
-    /// How long after the first operator its part came, in milliseconds: the median.
+    /// The operator's median delay behind the fastest operator, in milliseconds.
     pub lateness_ms: Option<u64>,
 }
 
@@ -92,7 +92,8 @@ pub(crate) fn register(registry: &mut Registry, all: &Committees) {
         let labels = vec![("committee", committee.committee_id.clone()), ("operators", members.join(","))];
         (labels, spare(committee))
     });
-    let help = "Operators that take part in a committee's duties beyond the quorum: at 0 no other may fail";
+    let help =
+        "Participating operators of a committee above the quorum; at 0, one more failure stops the committee";
     signed_gauges(registry, "committee_spare_operators", help, rows);
 
     let mut operators: BTreeMap<u64, (u64, u64)> = BTreeMap::new();
@@ -106,7 +107,8 @@ pub(crate) fn register(registry: &mut Registry, all: &Committees) {
         operators.into_iter().map(|(operator, counts)| (share(counts), operator)).collect();
     shares.sort_unstable();
     let rows = shares.into_iter().take(NAMED).map(|(percent, operator)| (operator, percent));
-    let help = "Of the duties shared with this operator in the last two epochs, the percentage in which it was heard";
+    let help =
+        "An operator's participation in duties shared with this node over the last two epochs, in percent";
     gauges(registry, "operator_participation_percent", help, by("operator", rows));
 }
 

@@ -95,33 +95,33 @@ pub(crate) fn register(registry: &mut Registry, all: &Counters) {
     histograms(registry, "ssv_el_request_duration", "Requests to execution clients", rows);
     let event = "ssv_event_syncer_event_name";
     let rows = by(event, all.events_applied.clone());
-    counters(
-        registry,
-        "ssv_event_syncer_handler_events_processed",
-        "Contract events that were applied",
-        rows,
-    );
+    counters(registry, "ssv_event_syncer_handler_events_processed", "Contract events applied", rows);
     // With a zero before it, `rate` sees the first failure too.
     let rows = by(event, all.events_applied.keys().map(|name| (*name, 0)).chain(all.events_skipped.clone()));
-    counters(registry, "ssv_event_syncer_handler_events_failed", "Contract events that were malformed", rows);
-    counter(
-        registry,
-        "ssv_validator_validators_removed",
-        "Validators that were removed",
-        all.validators_removed,
-    );
+    counters(registry, "ssv_event_syncer_handler_events_failed", "Malformed contract events", rows);
+    counter(registry, "ssv_validator_validators_removed", "Validators removed", all.validators_removed);
     counter(registry, "ssv_validator_errors", "Validators whose share cannot sign", all.shares_unusable);
 }
 
 fn register_network(registry: &mut Registry, all: &Counters) {
     let (direction, rule) = ("ssv_p2p_connection_direction", "ssv_p2p_message_validation_discard_reason");
     for (name, help, label, counts) in [
-        ("connections_connected", "Peers that finished the handshake", direction, &all.connected),
-        ("connections_disconnected", "Peers that left after it", direction, &all.disconnected),
-        ("connections_filtered", "Peers that left or were sent away before it", direction, &all.refused),
+        ("connections_connected", "Peers that completed the handshake", direction, &all.connected),
+        (
+            "connections_disconnected",
+            "Peers that disconnected after the handshake",
+            direction,
+            &all.disconnected,
+        ),
+        (
+            "connections_filtered",
+            "Peers that disconnected or were rejected before the handshake",
+            direction,
+            &all.refused,
+        ),
         (
             "discovery_peers_skipped",
-            "Node records of no use",
+            "Discovered node records (ENRs) that were skipped",
             "ssv_p2p_discovery_skip_reason",
             &all.records_skipped,
         ),
@@ -132,19 +132,23 @@ fn register_network(registry: &mut Registry, all: &Counters) {
     }
     let records = all.records_skipped.values().copied().fold(all.records_accepted, u64::saturating_add);
     for (name, help, value) in [
-        ("discovery_peers", "Node records found", records),
-        ("discovery_peers_accepted", "Node records worth dialling", all.records_accepted),
+        ("discovery_peers", "Node records (ENRs) discovered", records),
+        (
+            "discovery_peers_accepted",
+            "Discovered node records (ENRs) accepted for dialling",
+            all.records_accepted,
+        ),
         ("messages_in", "Gossip messages received", all.messages.received),
         ("messages_out", "Gossip messages published", all.messages.sent),
-        ("stream_requests_sent", "Handshakes that this node began", all.requests.sent),
-        ("stream_requests_received", "Handshakes that peers began", all.requests.received),
-        ("stream_responses_sent", "Handshakes that this node answered", all.responses.sent),
-        ("stream_responses_received", "Handshakes that peers answered", all.responses.received),
+        ("stream_requests_sent", "Outbound handshake requests", all.requests.sent),
+        ("stream_requests_received", "Inbound handshake requests", all.requests.received),
+        ("stream_responses_sent", "Handshake responses sent", all.responses.sent),
+        ("stream_responses_received", "Handshake responses received", all.responses.received),
     ] {
         counter(registry, name, help, value);
     }
     let rows = all.accepted.iter().map(|(runner, count)| (vec![role(*runner)], *count));
     counters(registry, "message_validations_accepted", "Gossip messages accepted", rows);
-    let help = "How long the validation of a gossip message took";
+    let help = "Gossip message validation time";
     histograms(registry, "message_validations_duration", help, [(Vec::new(), &all.validations)]);
 }

@@ -23,7 +23,7 @@ impl Value for DutyRole {
     fn read(text: &str) -> Result<Self, String> {
         let found = Self::ALL.into_iter().find(|role| role_name(*role) == text);
         found.ok_or_else(|| {
-            format!("there is no role {text:?}; there are {}", Self::ALL.map(role_name).join(", "))
+            format!("unknown role {text:?}; expected one of {}", Self::ALL.map(role_name).join(", "))
         })
     }
 }
@@ -35,7 +35,7 @@ pub(crate) struct Asked<Roles, Keys: Default, Indices: Default> {
     /// The first slot.
     #[serde(alias = "From")]
     from: u64,
-    /// The last one, included; not before `from`.
+    /// The last slot, inclusive; not before `from`.
     #[serde(alias = "To")]
     to: u64,
     /// Only these roles.
@@ -53,7 +53,8 @@ type InQuery = Asked<AnyOf<DutyRole>, AnyOf<[u8; 48]>, AnyOf<u64>>;
 type InBody = Asked<Vec<One<DutyRole>>, Vec<One<[u8; 48]>>, Vec<u64>>;
 
 impl Params for InQuery {
-    const HINT: &'static str = "from, to (slots) and roles are needed; there are also pubkeys and indices";
+    const HINT: &'static str =
+        "required parameters: from, to (slots) and roles; optional: pubkeys and indices";
 }
 
 impl Params for InBody {
@@ -94,7 +95,7 @@ pub(crate) async fn by_query<V: NodeView>(
     params: InQuery,
 ) -> Result<Streamed<Decideds>, Refusal> {
     if params.from > params.to {
-        return Err(Refusal::bad_request("from is after to"));
+        return Err(Refusal::bad_request("`from` must not be after `to`"));
     }
     // Any span may be asked for; the journal has nothing beyond these.
     let now = node.view.status().await.slot;

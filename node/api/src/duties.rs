@@ -23,38 +23,38 @@ pub const MAX_RECORDS: usize = 10_000;
 /// `GET /v1/duties`.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Duties {
-    /// In the order of slots.
+    /// Sorted by slot.
     pub duties: Vec<DutyRecord>,
-    /// The sums since the node started.
+    /// Totals since the node started.
     pub balance: Balance,
-    /// `after` of the question for the next page; none on the last one, or where no `limit` was asked for.
+    /// The `after` value for the next page; null on the last page, or without `limit`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub next: Option<String>,
 }
 
-/// What is asked for. Other parameters are ignored.
+/// Query parameters. Other parameters are ignored.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct DutiesQuery {
     /// The first slot.
     #[schemars(required)]
     pub from_slot: Option<u64>,
-    /// The last one, included: from `from_slot` to 63 slots later.
+    /// The last slot, inclusive; at most 63 slots after `from_slot`.
     #[schemars(required)]
     pub to_slot: Option<u64>,
-    /// Only those of this validator, by its number or its key.
+    /// Only duties of this validator, by index or public key.
     pub validator: Option<String>,
-    /// Only those of this kind, by the name that records have.
+    /// Only duties with this role, as named in duty records.
     #[schemars(extend("enum" = DutyRole::ALL))]
     pub role: Option<String>,
-    /// Only those with this outcome.
+    /// Only duties with this outcome.
     #[schemars(extend("enum" = Outcome::ALL))]
     pub outcome: Option<String>,
-    /// Only those of this committee, by its id.
+    /// Only duties of this committee, by id.
     pub committee: Option<String>,
-    /// How many at most; all if nothing is said.
+    /// The maximum number of duties; unlimited by default.
     #[schemars(range(min = 1, max = MAX_RECORDS))]
     pub limit: Option<usize>,
-    /// `next` of the page before.
+    /// The `next` value of the previous page.
     pub after: Option<String>,
 }
 
@@ -72,32 +72,32 @@ fn cursor((slot, validator, role): Place) -> String {
 /// The slots of a request, both ends included.
 pub(crate) fn span(from: Option<u64>, to: Option<u64>) -> Result<RangeInclusive<u64>, String> {
     let (Some(from), Some(to)) = (from, to) else {
-        return Err("from_slot and to_slot are needed, both inclusive".to_owned());
+        return Err("from_slot and to_slot are required, both inclusive".to_owned());
     };
     if from > to {
-        return Err("from_slot is after to_slot".to_owned());
+        return Err("from_slot must not be after to_slot".to_owned());
     }
     if to.saturating_sub(from) >= MAX_SLOTS {
-        return Err(format!("at most {MAX_SLOTS} slots a question: ask in parts"));
+        return Err(format!("at most {MAX_SLOTS} slots per request: split the range"));
     }
     Ok(from..=to)
 }
 
 impl Params for DutiesQuery {
-    const HINT: &'static str = "from_slot and to_slot are slot numbers, each given once; there are also validator, role, outcome, committee, \
-                                limit (a number) and after";
+    const HINT: &'static str = "parameters: from_slot and to_slot (slot numbers, each given once); optional: validator, role, outcome, committee, limit \
+                                (a number) and after";
 
     fn problem(&self) -> Option<String> {
         let roles = DutyRole::ALL.map(DutyRole::name);
         let outcomes = Outcome::ALL.map(Outcome::name);
         if let Some(role) = self.role.as_deref().filter(|role| !roles.contains(role)) {
-            return Some(format!("there is no role {role}; there are {}", roles.join(", ")));
+            return Some(format!("unknown role {role}; expected one of {}", roles.join(", ")));
         }
         if let Some(outcome) = self.outcome.as_deref().filter(|outcome| !outcomes.contains(outcome)) {
-            return Some(format!("there is no outcome {outcome}; there are {}", outcomes.join(", ")));
+            return Some(format!("unknown outcome {outcome}; expected one of {}", outcomes.join(", ")));
         }
         if self.after.is_some() && self.after_place().is_none() {
-            return Some("after is `next` of an earlier answer".to_owned());
+            return Some("`after` must be the `next` value of an earlier response".to_owned());
         }
         limit_problem(self.limit, MAX_RECORDS)
     }

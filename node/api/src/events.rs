@@ -64,17 +64,21 @@ impl<V: NodeView> RouteTable<V> {
         self.get("/v1/events", "Events after a cursor", reading::page)
             .get_with_headers(
                 "/v1/events/stream",
-                "Events as they happen; Last-Event-ID takes a cursor",
+                "Live event stream; Last-Event-ID takes a cursor",
                 reading::stream,
             )
             .get(
                 "/v1/events/schemas",
-                "The JSON Schema of each type of event",
+                "The JSON Schema of each event type",
                 async |node: Node<V>, NoParams {}| node.read(|_| Ok(Json(events::schemas()))).await,
             )
-            .get("/v1/events/subscribers", "How delivery to webhooks and NATS stands", subscribers::status)
-            .get("/v1/events/dead-letters", "Events that subscribers refused", subscribers::dead_letters)
-            .action("/v1/events/resend", "Send dead letters again", subscribers::resend)
+            .get("/v1/events/subscribers", "Delivery status of webhooks and NATS", subscribers::status)
+            .get(
+                "/v1/events/dead-letters",
+                "Dead letters: events that subscribers rejected",
+                subscribers::dead_letters,
+            )
+            .action("/v1/events/resend", "Resend dead letters", subscribers::resend)
             .action("/v1/events/test", "Append a test event", subscribers::test)
     }
 }

@@ -17,16 +17,20 @@ type Label = (&'static str, String);
 const RUNNER: &[(&str, &str, Interval)] = &[
     (
         "ssv_runner_pre_consensus_duration",
-        "From the start of a duty to a quorum of partial signatures before consensus",
+        "Time from the start of a duty to a quorum of pre-consensus partial signatures",
         Interval::PreConsensus,
     ),
-    ("ssv_runner_consensus_duration", "From the start of consensus to the decision", Interval::Consensus),
+    (
+        "ssv_runner_consensus_duration",
+        "Time from the start of consensus to the decision",
+        Interval::Consensus,
+    ),
     (
         "ssv_runner_post_consensus_duration",
-        "From the decision to a quorum of partial signatures",
+        "Time from the decision to a quorum of post-consensus partial signatures",
         Interval::PostConsensus,
     ),
-    ("ssv_runner_duty_duration", "From the start of a duty to its submission", Interval::Duty),
+    ("ssv_runner_duty_duration", "Time from the start of a duty to its submission", Interval::Duty),
 ];
 
 /// Parts of consensus that share a metric.
@@ -44,9 +48,14 @@ fn register_outcomes(registry: &mut Registry, figures: &Figures) {
         let role = ("role", end.role.name().to_owned());
         (vec![role, ("outcome", end.outcome.to_owned()), ("reason", end.reason.clone())], *count)
     });
-    counters(registry, "capstan_duties_ended", "Duties that ended, by role, outcome and reason", ended);
+    counters(registry, "capstan_duties_ended", "Finished duties, by role, outcome and reason", ended);
     let included = by("role", figures.included.iter().map(|(role, count)| (role.name(), *count)));
-    counters(registry, "capstan_duties_included", "Duties seen in a block, counted an epoch later", included);
+    counters(
+        registry,
+        "capstan_duties_included",
+        "Duties included in a block, counted an epoch later",
+        included,
+    );
     let warned = figures.warned.iter().map(|((role, warning), count)| {
         (vec![("role", role.name().to_owned()), ("warning", warning.clone())], *count)
     });
@@ -60,12 +69,12 @@ fn register_as_the_go_node_counts(registry: &mut Registry, figures: &Figures) {
     // The published alert rules ask for this older label. It counts every attester's selection, under either fork's rules.
     let selections = figures.ended.iter().filter(|(end, _)| end.role == DutyRole::Aggregator);
     let selections = by("ssv_runner_role", selections.map(|(_, count)| ("AGGREGATOR_RUNNER", *count)));
-    let help = "Duties that were started, by runner";
+    let help = "Duties started, by runner";
     counters(registry, "ssv_duty_scheduler_executions", help, started.chain(selections));
     let failed = figures.ended.iter().map(|(end, count)| {
         (role_name(end.role), if end.reason.starts_with("submission_") { *count } else { 0 })
     });
-    let help = "Submissions that no beacon node took";
+    let help = "Submissions that no beacon node accepted";
     counters(registry, "ssv_runner_submissions_failed", help, by("ssv_beacon_role", failed));
 }
 
@@ -73,10 +82,15 @@ fn register_times(registry: &mut Registry, figures: &Figures) {
     let rows = figures.stations.iter().map(|((station, runner), times)| {
         (vec![("station", station.name().to_owned()), role(*runner)], times)
     });
-    histograms(registry, "capstan_duty_station", "When in its slot a duty passed a station", rows);
+    histograms(
+        registry,
+        "capstan_duty_station",
+        "Time into the slot at which a duty reached each step (station)",
+        rows,
+    );
     let rows = figures.stations.iter().filter(|((station, _), _)| *station == Station::Scheduled);
     let rows = rows.map(|((_, runner), times)| (vec![role(*runner)], times));
-    let help = "From the start of a slot until a duty of it was scheduled";
+    let help = "Time from the start of a slot until its duty was scheduled";
     histograms(registry, "ssv_duty_scheduler_slot_ticker_delay_duration", help, rows);
     let of = |wanted: Interval| {
         let rows = figures.intervals.iter().filter(move |((interval, ..), _)| *interval == wanted);
@@ -90,7 +104,7 @@ fn register_times(registry: &mut Registry, figures: &Figures) {
             ([vec![("ssv_validator_stage", name.to_owned())], labels].concat(), times)
         })
     });
-    histograms(registry, "ssv_validator_stage_duration", "How long the parts of consensus took", rows);
+    histograms(registry, "ssv_validator_stage_duration", "Duration of each consensus phase", rows);
 }
 
 /// The reference's label: without the last word of the role's name.

@@ -10,7 +10,6 @@ pub(crate) fn register(registry: &mut Registry, forks: &[Fork]) {
     let rows = forks.iter().map(|fork| {
         (vec![("fork", fork.fork.clone()), ("problem", fork.problem.clone())], signed(fork.begins_at))
     });
-    let help =
-        "When a fork of the beacon chain begins that this node cannot follow as things are, in Unix seconds";
+    let help = "Start time of a beacon chain fork that this node cannot currently follow, in Unix seconds";
     signed_gauges(registry, "fork_problem_begins_seconds", help, rows);
 }

@@ -18,7 +18,7 @@ const VERSION_LENGTH: usize = 64;
 pub(crate) fn register(registry: &mut Registry, status: &Status, peers: &Peers, problems: &Problems) {
     // The published dashboard finds its nodes by this series.
     let rows = by("otel_scope_name", [("github.com/ssvlabs/ssv", 1)]);
-    gauges(registry, "otel_scope_info", "Whose definitions the ssv_ series follow", rows);
+    gauges(registry, "otel_scope_info", "The project whose definitions the ssv_ metrics follow", rows);
     register_peers(registry, peers);
     register_clients(registry, status, problems);
     register_validators(registry, status);
@@ -31,11 +31,11 @@ fn register_peers(registry: &mut Registry, peers: &Peers) {
     let outbound = connected().count().saturating_sub(inbound);
     let rows =
         by("ssv_p2p_connection_direction", [("inbound", count(inbound)), ("outbound", count(outbound))]);
-    gauges(registry, "ssv_p2p_connections_active", "Connections, by who opened them", rows);
+    gauges(registry, "ssv_p2p_connections_active", "Connections, by direction", rows);
     // A stranger wrote it.
     let label = |version: &str| printable(version, "", VERSION_LENGTH);
     let versions = connected().map(|peer| (label(peer.node_version.as_deref().unwrap_or("unknown")), 1));
-    let help = "Connected peers, by the version they state";
+    let help = "Connected peers, by reported version";
     gauges(registry, "ssv_p2p_peers_per_version", help, by("ssv_node_version", versions));
     let rows = by("ssv_p2p_topic_name", connected().flat_map(|peer| &peer.mesh).map(|subnet| (subnet, 1)));
     gauges(registry, "ssv_p2p_peers_per_topic", "Peers in the mesh of a subnet", rows);
@@ -61,16 +61,21 @@ fn register_clients(registry: &mut Registry, status: &Status, problems: &Problem
     rows.extend(states("ssv_cl_sync_status", None, &[("inactive", is_away)]));
     gauges(registry, "ssv_cl_sync_status", "The state of the beacon node", rows);
     let behind = status.beacon.head_slot.map_or(0, |head| status.slot.saturating_sub(head));
-    gauge(registry, "ssv_cl_sync_distance", "Slots from the beacon node's head to the current one", behind);
+    gauge(
+        registry,
+        "ssv_cl_sync_distance",
+        "Slots between the beacon node's head and the current slot",
+        behind,
+    );
     let contract = &status.registry;
     let has_failed = problems.execution.is_some();
     let is_syncing = !has_failed && problems.registry.is_some();
     let all = [("ready", !has_failed && !is_syncing), ("syncing", is_syncing), ("failure", has_failed)];
     let rows = states("ssv_el_status", contract.client.as_deref(), &all);
     gauges(registry, "ssv_el_sync_status", "The state of the execution client", rows);
-    let help = "Blocks of the contract's chain that should have been read and are not";
+    let help = "Execution blocks that the registry sync is behind";
     gauge(registry, "ssv_el_sync_distance", help, contract.blocks_behind);
-    let help = "The last block read of the contract's chain";
+    let help = "Last execution block processed by the registry sync";
     let block = contract.block.unwrap_or(0);
     gauge(registry, "ssv_el_sync_last_processed_block", help, block);
     gauge(registry, "ssv_event_syncer_handler_last_processed_block", help, block);
@@ -96,7 +101,7 @@ impl Submissions {
         let rows = by("ssv_beacon_role", rows.map(|(role, submitted)| (role_name(role), submitted)));
         // The dashboard reads the first name, the alert rules the second.
         for name in ["ssv_runner_submissions", "ssv_validator_submissions"] {
-            gauges(registry, name, "Submissions in the epoch before this one", rows.clone());
+            gauges(registry, name, "Submissions in the previous epoch", rows.clone());
         }
     }
 }
@@ -120,7 +125,7 @@ fn register_validators(registry: &mut Registry, status: &Status) {
         let safe = of("ready").saturating_sub(watched);
         let label = |is_unsafe: &str| vec![("ssv_doppelganger_validators_unsafe", is_unsafe.to_owned())];
         let rows = [(label("true"), watched), (label("false"), safe)];
-        let help = "Validators that may run elsewhere too, and the others";
+        let help = "Validators by doppelganger check state";
         gauges(registry, "ssv_doppelganger_validators_state", help, rows);
     }
 }

@@ -44,9 +44,9 @@ pub(crate) struct GoValidator {
     exit_epoch: String,
     owner: String,
     committee: Vec<u64>,
-    /// Always 0, as there.
+    /// Always 0, as in the Go node.
     quorum: u64,
-    /// Always 0, as there.
+    /// Always 0, as in the Go node.
     partial_quorum: u64,
     graffiti: String,
     liquidated: bool,

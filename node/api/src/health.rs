@@ -13,30 +13,38 @@ pub(crate) fn register(registry: &mut Registry, status: &Status) {
         ("failed_here", results.failed_here),
         ("failed_elsewhere", results.failed_elsewhere),
     ];
-    let help = "The latest votes, and of those the ones that failed through this node or through others";
+    let help = "Recent attestation and sync committee duties: the total, and failures caused by this node or by other operators";
     gauges(registry, "recent_duties", help, by("result", rows));
     for (name, help, value) in [
         (
             "duties_failing",
-            "Whether so many duties fail through this node that it is not ready",
+            "Whether the node is not ready because too many duties fail locally",
             results.is_failing.into(),
         ),
-        ("lag_milliseconds", "How late the work of the process has begun of late", lag.millis),
+        ("lag_milliseconds", "Recent scheduling delay of the process", lag.millis),
+        ("starved", "Whether CPU starvation is affecting duties", lag.is_starved.into()),
+        ("shares_waiting", "Shares that cannot be activated yet", count(validators.waiting_shares)),
         (
-            "starved",
-            "Whether the process gets so little of the processor that duties suffer",
-            lag.is_starved.into(),
+            "shares_blocked",
+            "Shares whose slashing protection watermarks are ahead of the chain",
+            count(validators.blocked_shares),
         ),
-        ("shares_waiting", "Shares that cannot be armed yet", count(validators.waiting_shares)),
-        ("shares_blocked", "Shares whose marks are above the chain", count(validators.blocked_shares)),
-        ("validators_unknown", "Validators that no beacon node has told about", count(validators.unknown)),
-        ("validators_slashed", "Validators that the beacon chain has slashed", count(validators.slashed)),
+        (
+            "validators_unknown",
+            "Validators whose status no beacon node has reported",
+            count(validators.unknown),
+        ),
+        ("validators_slashed", "Slashed validators", count(validators.slashed)),
         (
             "history_failed",
-            "Whether the signing history takes no writes",
+            "Whether writes to the slashing protection database are failing",
             status.history_failure.is_some().into(),
         ),
-        ("journal_failed", "Whether the journal takes no writes", status.journal_failure.is_some().into()),
+        (
+            "journal_failed",
+            "Whether writes to the journal are failing",
+            status.journal_failure.is_some().into(),
+        ),
     ] {
         gauge(registry, name, help, value);
     }

@@ -54,7 +54,7 @@ pub(crate) async fn answer<V: NodeView>(node: Node<V>) -> Result<Metrics, Refusa
         events::register(registry, view.events());
         committees::register(registry, &recent.committees);
         let mut text = String::new();
-        encode(&mut text, &all).map_err(|_| Refusal::internal("the metrics cannot be written"))?;
+        encode(&mut text, &all).map_err(|_| Refusal::internal("cannot encode the metrics"))?;
         Ok(Metrics(text))
     })
     .await
@@ -68,11 +68,15 @@ fn register_status(registry: &mut Registry, status: &Status) {
         ("running", status.duties.running),
         ("not_selected", status.duties.not_selected),
     ];
-    let help = "Duties since the node started; scheduled = submitted + failed + running, and not_selected beside them";
+    let help = "Duties since the node started; scheduled = submitted + failed + running, and not_selected is counted separately";
     gauges(registry, "duties", help, by("outcome", sums));
     let by_reason = [
-        ("gossip_refused", "Gossip messages refused, by the rule that refused them", &status.refused),
-        ("dropped", "What was dropped at a bound, by room and reason", &status.dropped),
+        ("gossip_refused", "Gossip messages refused, by validation rule", &status.refused),
+        (
+            "dropped",
+            "Items dropped at a queue or cache limit, by component (room) and reason",
+            &status.dropped,
+        ),
     ];
     for (name, help, counts) in by_reason {
         gauges(registry, name, help, by("reason", counts.clone()));
@@ -84,49 +88,49 @@ fn register_status(registry: &mut Registry, status: &Status) {
         ("ready", "Whether the node can do its duties", u64::from(status.ready)),
         (
             "registry_block",
-            "The last block read of the registry contract",
+            "Last execution block processed by the registry sync",
             status.registry.block.unwrap_or(0),
         ),
         (
             "registry_proven_block",
-            "Up to this block nothing is missing of what the registry contract said",
+            "Last block up to which the registry is verified to be complete",
             completeness.proven_block.unwrap_or(0),
         ),
         (
             "registry_holes",
-            "Blocks whose registry events an execution client had left out of an answer, since the node started",
+            "Blocks whose registry events an execution client omitted, since the node started",
             completeness.holes,
         ),
         (
             "registry_repaired",
-            "Times that the stored registry had a hole and was put right, since the node started",
+            "Repairs of missing events in the stored registry, since the node started",
             completeness.repaired,
         ),
         (
             "registry_checkpoint_block",
-            "The block of the checkpoint that the registry rests on; 0 if it rests on the contract's history",
+            "Block of the checkpoint that the registry is based on; 0 if synced from the contract's history",
             in_use.map_or(0, |basis| basis.block),
         ),
         (
             "registry_audited_percent",
-            "How much of the history before that checkpoint the audit has read; 100 without one",
+            "Percentage of the history before the checkpoint that has been audited; 100 without a checkpoint",
             in_use.map_or(100, |basis| basis.audited_percent),
         ),
         (
             "registry_checkpoint_wrong",
-            "Whether the audit has found the checkpoint to be false",
+            "Whether the audit found the checkpoint to be wrong",
             u64::from(basis.is_some_and(api_client::Basis::is_wrong)),
         ),
-        ("beacon_head_slot", "The newest head seen", status.beacon.head_slot.unwrap_or(0)),
-        ("peers_connected", "Peers that have finished the handshake", count(status.peers.connected)),
+        ("beacon_head_slot", "Latest head slot seen", status.beacon.head_slot.unwrap_or(0)),
+        ("peers_connected", "Peers that completed the handshake", count(status.peers.connected)),
         (
             "trusted_peers_missing",
             "Trusted peers that are not connected",
             count(status.peers.trusted.iter().filter(|peer| !peer.is_connected).count()),
         ),
-        ("validators_mine", "Validators with a share of this operator", count(status.validators.mine)),
+        ("validators_mine", "Validators assigned to this operator", count(status.validators.mine)),
         ("shares_ready", "Shares that can sign", count(status.validators.ready)),
-        ("observer", "Whether the node only observes", u64::from(status.is_observer)),
+        ("observer", "Whether the node runs as an observer", u64::from(status.is_observer)),
         ("slot", "The current slot", status.slot),
     ];
     for (name, help, value) in single {

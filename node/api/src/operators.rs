@@ -19,7 +19,7 @@ pub(crate) struct OperatorsQuery {
 }
 
 impl Params for OperatorsQuery {
-    const HINT: &'static str = "there is ids, numbers separated by commas";
+    const HINT: &'static str = "parameter: ids, as comma-separated numbers";
 }
 
 pub(crate) async fn answer<V: NodeView>(

@@ -6,39 +6,39 @@ use serde::{Deserialize, Serialize};
 /// `GET /v1/peers`.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct Peers {
-    /// Connected and recently seen ones.
+    /// Connected and recently seen peers.
     pub peers: Vec<Peer>,
 }
 
 /// One peer.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct Peer {
-    /// Its libp2p id.
+    /// The libp2p peer id.
     pub id: String,
-    /// Where it is.
+    /// The peer's address.
     pub address: Option<String>,
-    /// What it says it is.
+    /// The peer's agent string.
     pub agent: Option<String>,
-    /// What it told of itself in the handshake.
+    /// The node version from the peer's handshake.
     #[serde(default)]
     pub node_version: Option<String>,
-    /// `inbound` if it dialled us, else `outbound`.
+    /// `inbound` if the peer dialled this node, else `outbound`.
     #[serde(default)]
     pub direction: Option<String>,
     /// `connecting`, `connected`, or `disconnected: ` and the reason.
     pub state: String,
-    /// Its gossip score; at -16000 it is disconnected. The last one if it is gone.
+    /// The gossip score; a peer is disconnected at -16000. For a disconnected peer, the last score.
     pub score: Option<f64>,
-    /// Messages that it was the first to forward to us, and that broke a rule for which the forwarder answers.
+    /// Messages first delivered by this peer that broke a validation rule for which the forwarder is penalised.
     #[serde(default)]
     pub rejected: u64,
-    /// The rule that the last of them broke, by the name it has in `refused` of `/v1/status`.
+    /// The rule that the last rejected message broke, as named in `refused` of `/v1/status`.
     #[serde(default)]
     pub last_rejection: Option<String>,
-    /// The subnets it is on.
+    /// The peer's subnets.
     #[serde(default)]
     pub subnets: Vec<u8>,
-    /// Those of them in whose mesh it is with us.
+    /// The subnets in which the peer is in this node's mesh.
     #[serde(default)]
     pub mesh: Vec<u8>,
 }

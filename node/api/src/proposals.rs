@@ -36,10 +36,10 @@ impl MissedProposals {
             "Proposals of the last 64 slots that failed at this node",
             self.failed,
         );
-        let help = "Blocks of the last 64 slots that were handed in and are not in the chain";
+        let help = "Blocks of the last 64 slots that were submitted but are not in the chain";
         gauge(registry, "recent_proposals_lost", help, self.lost);
         counter(registry, "proposals_failed", "Proposals that failed at this node", status.failed_proposals);
-        let help = "Blocks that turned out to be lost only in the finalized chain";
+        let help = "Proposed blocks found to be orphaned only at finalization";
         counter(registry, "proposals_lost_at_finality", help, counted.lost_at_finality);
     }
 }

@@ -8,14 +8,14 @@ use serde::{Deserialize, Serialize};
 /// `GET /v1/reasons`.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Reasons {
-    /// By the name that records have.
+    /// Keyed by the reason's name in duty records.
     pub reasons: BTreeMap<String, Reason>,
 }
 
 /// Why a duty fails.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Reason {
-    /// The part of the duty in which it fails; records call it `room`.
+    /// The phase in which the duty fails; `room` in duty records.
     pub phase: String,
     /// What happened, in a sentence.
     pub meaning: String,

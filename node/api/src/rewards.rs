@@ -32,13 +32,13 @@ const NAMED: usize = 200;
 /// Epochs after which the rewards of one are known: its attestations count until the next has ended.
 pub const REWARDS_DELAY: u64 = 2;
 
-/// Which rewards are asked for.
+/// Query parameters for rewards.
 #[derive(Default, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct RewardsQuery {
-    /// The first epoch; without it, 32 epochs. An answer that begins later is a part: ask again for the epochs before it.
+    /// The first epoch; by default the range is 32 epochs. A response that starts later is partial: request the earlier epochs again.
     from_epoch: Option<u64>,
-    /// The last epoch; at most, and without it, the one before the previous.
+    /// The last epoch; the default and the maximum is the current epoch minus two.
     to_epoch: Option<u64>,
     /// Only validators of these owners.
     owners: AnyOf<[u8; 20]>,
@@ -51,11 +51,11 @@ pub struct RewardsQuery {
 }
 
 impl Params for RewardsQuery {
-    const HINT: &'static str = "there are from_epoch, to_epoch, owners, operators, indices and each_validator; lists are separated by commas";
+    const HINT: &'static str = "parameters: from_epoch, to_epoch, owners, operators, indices and each_validator; lists are comma-separated";
 
     fn problem(&self) -> Option<String> {
         let is_reversed = self.from_epoch.zip(self.to_epoch).is_some_and(|(from, to)| from > to);
-        is_reversed.then(|| "from_epoch is after to_epoch".to_owned())
+        is_reversed.then(|| "from_epoch must not be after to_epoch".to_owned())
     }
 }
 
@@ -112,20 +112,25 @@ pub(crate) async fn answer<V: NodeView>(
 /// The amounts are left out while they are not known: a zero would say that nothing was lost.
 pub(crate) fn register(registry: &mut Registry, newest: Option<(Epoch, Sums)>) {
     let Some((epoch, sums)) = newest else { return };
-    gauge(registry, "rewards_epoch", "The newest epoch whose rewards were asked for", epoch.get());
-    let help = "Whether the rewards of all validators in that epoch are known";
+    gauge(registry, "rewards_epoch", "Latest epoch for which rewards were fetched", epoch.get());
+    let help = "Whether the rewards of all validators are known for the latest rewards epoch";
     gauge(registry, "rewards_known", help, u64::from(sums.unknown == 0));
     let Some(mut gwei) = sums.gwei else { return };
-    signed_gauge(registry, "rewards_earned_gwei", "What the validators earned in that epoch", gwei.earned);
-    signed_gauge(registry, "rewards_ideal_gwei", "What they would have earned without a fault", gwei.ideal);
+    signed_gauge(registry, "rewards_earned_gwei", "Rewards earned in the latest rewards epoch", gwei.earned);
+    signed_gauge(registry, "rewards_ideal_gwei", "Ideal rewards in the latest rewards epoch", gwei.ideal);
     let causes = std::mem::take(&mut gwei.lost_by_cause);
-    signed_gauges(registry, "rewards_lost_gwei", "The difference, by cause", by("cause", causes));
+    signed_gauges(
+        registry,
+        "rewards_lost_gwei",
+        "Rewards lost in the latest rewards epoch, by cause",
+        by("cause", causes),
+    );
     let payloads = gwei.missed_payloads_by_cause.iter().filter_map(|(cause, one)| Some((cause, one.gwei?)));
-    let help = "Beside that: what the payloads of missed blocks would have paid, where that is known";
+    let help = "Known execution payload value of missed blocks, not included in lost rewards";
     signed_gauges(registry, "rewards_missed_payloads_gwei", help, by("cause", payloads));
     let mut operators: Vec<_> = gwei.lost_by_operator.into_iter().collect();
     operators.sort_by_key(|(_, lost)| Reverse(*lost));
     operators.truncate(NAMED);
-    let help = "The part of it that the ledger puts down to an operator";
+    let help = "Lost rewards that the duty ledger attributes to an operator";
     signed_gauges(registry, "rewards_lost_by_operator_gwei", help, by("operator", operators));
 }

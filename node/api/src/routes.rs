@@ -14,51 +14,51 @@ use crate::{
 /// What monitoring systems and service managers ask.
 pub(crate) fn monitoring<V: NodeView>() -> RouteTable<V> {
     RouteTable::new()
-        .get("/livez", "Whether the process answers", probes::liveness)
-        .get("/readyz", "Whether the node can do its duties, by status code", probes::readiness)
+        .get("/livez", "Liveness: whether the process responds", probes::liveness)
+        .get("/readyz", "Readiness: whether the node can do its duties, by status code", probes::readiness)
         .get("/metrics", "Metrics for Prometheus", |node, IgnoredParams {}| metrics::answer(node))
 }
 
 /// Those and all others.
 pub(crate) fn all<V: NodeView>() -> RouteTable<V> {
-    let decided = "Which operators signed each duty, as the Go node's exporter answers";
+    let decided = "Signers of each duty, in the format of the Go node's exporter";
     monitoring()
-        .get("/v1/status", "How the node is", async |node: Node<V>, IgnoredParams {}| {
+        .get("/v1/status", "Node status", async |node: Node<V>, IgnoredParams {}| {
             Ok(Json(node.view.status().await))
         })
-        .get("/v1/validators", "Validators with their state and its cause", validators::answer)
-        .get("/v1/clusters", "Clusters with balance, runway and each operator's part", clusters::answer)
+        .get("/v1/validators", "Validators with their state and the reason for it", validators::answer)
+        .get("/v1/clusters", "Clusters with balance, runway and operator participation", clusters::answer)
         .get("/v1/stakes", "Balances, credentials and queued deposits of up to 64 keys", stakes::answer)
         .get("/v1/operators", "Operators with fee, privacy and participation", operators::answer)
-        .get("/v1/checkpoints", "The checkpoints of the registry that this node serves", checkpoints::list)
-        .get("/v1/checkpoint", "One of them, as a file", checkpoints::download)
-        .get("/v1/committees", "Who takes part in each committee", async |node: Node<V>, NoParams {}| {
-            let slot = node.view.status().await.slot;
-            Ok(Json(node.recent(slot).await?.committees.clone()))
-        })
-        .get("/v1/duties", "The duties of up to 64 slots", duties::answer)
-        .get("/v1/slots", "How many duties of up to 64 slots ended how", slots::answer)
+        .get("/v1/checkpoints", "Registry checkpoints that this node serves", checkpoints::list)
+        .get("/v1/checkpoint", "Download a checkpoint file", checkpoints::download)
         .get(
-            "/v1/rewards",
-            "What validators earned against the ideal, and what was lost why",
-            rewards::answer,
+            "/v1/committees",
+            "Operator participation in each committee",
+            async |node: Node<V>, NoParams {}| {
+                let slot = node.view.status().await.slot;
+                Ok(Json(node.recent(slot).await?.committees.clone()))
+            },
         )
+        .get("/v1/duties", "The duties of up to 64 slots", duties::answer)
+        .get("/v1/slots", "Duty outcome counts for up to 64 slots", slots::answer)
+        .get("/v1/rewards", "Earned and ideal rewards, and losses by cause", rewards::answer)
         .get("/v1/reasons", "Why duties fail, and what to do", async |node: Node<V>, NoParams {}| {
             Ok(Json(node.view.reasons()))
         })
         .get("/v1/peers", "Connected and recent peers", async |node: Node<V>, IgnoredParams {}| {
             Ok(Json(node.view.peers().await))
         })
-        .get("/v1/node/identity", "Identity, as the Go node answers", async |node: Node<V>, NoParams {}| {
+        .get("/v1/node/identity", "Identity, in the Go node's format", async |node: Node<V>, NoParams {}| {
             Ok(Json(go_node::IdentityAnswer::from(node.view.identity())))
         })
-        .get("/v1/node/peers", "Peers, as the Go node answers", async |node: Node<V>, NoParams {}| {
+        .get("/v1/node/peers", "Peers, in the Go node's format", async |node: Node<V>, NoParams {}| {
             Ok(Json(go_node::peers(node.view.peers().await)))
         })
-        .get("/v1/node/topics", "Topics, as the Go node answers", async |node: Node<V>, NoParams {}| {
+        .get("/v1/node/topics", "Topics, in the Go node's format", async |node: Node<V>, NoParams {}| {
             Ok(Json(go_node::topics(&node.view.peers().await)))
         })
-        .get("/v1/node/health", "Health, as the Go node answers", async |node: Node<V>, NoParams {}| {
+        .get("/v1/node/health", "Health, in the Go node's format", async |node: Node<V>, NoParams {}| {
             let view = &node.view;
             Ok(Json(go_node::health(view.problems(), &view.peers().await, view.identity())))
         })

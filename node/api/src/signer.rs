@@ -11,8 +11,8 @@ use crate::series::{by, count, counters, gauge, gauges};
 /// A node that signs by itself has none of these metrics.
 pub(crate) fn register(registry: &mut Registry, signer: Option<&Signer>) {
     let Some(signer) = signer else { return };
-    gauge(registry, "signer_up", "Whether the remote signer answers and can be used", signer.is_up.into());
-    let help = "Whether a fork is scheduled whose duties the remote signer cannot sign";
+    gauge(registry, "signer_up", "Whether the remote signer is reachable and usable", signer.is_up.into());
+    let help = "Whether the remote signer lacks support for a scheduled fork";
     gauge(registry, "signer_fork_unsupported", help, signer.warning.is_some().into());
     let shares = [("loaded", count(signer.shares_loaded)), ("missing", count(signer.shares_missing))];
     gauges(registry, "signer_shares", "Shares that the remote signer should hold", by("state", shares));
@@ -21,14 +21,14 @@ pub(crate) fn register(registry: &mut Registry, signer: Option<&Signer>) {
     counters(
         registry,
         "signer_requests",
-        "Validator signatures asked of the remote signer",
+        "Validator signatures requested from the remote signer",
         by("outcome", requests),
     );
     if let Some(micros) = signer.round_trip_micros.filter(|_| signer.is_up) {
         let seconds = ConstGauge::new(Duration::from_micros(micros).as_secs_f64());
         registry.register_with_unit(
             "signer_round_trip",
-            "The last check of the remote signer",
+            "Round-trip time of the last remote signer check",
             Unit::Seconds,
             seconds,
         );

@@ -18,26 +18,26 @@ use crate::view::{NodeView, ViewError};
 /// `GET /v1/slots`.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Slots {
-    /// Every slot that was asked for, in order.
+    /// Every requested slot, in order.
     pub slots: Vec<SlotSummary>,
 }
 
 /// The duties of one slot.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct SlotSummary {
-    /// Its number.
+    /// The slot number.
     pub slot: u64,
-    /// Its epoch; none where there were no duties.
+    /// The slot's epoch; null if there were no duties.
     pub epoch: Option<u64>,
-    /// Duties that a beacon node took.
+    /// Duties that a beacon node accepted.
     pub submitted: u64,
     /// Duties that failed.
     pub failed: u64,
     /// Duties that have not ended yet.
     pub running: u64,
-    /// Duties of which nothing was to be done.
+    /// Duties with nothing to do: the validator was not selected to aggregate.
     pub not_selected: u64,
-    /// The failed ones by reason; `/v1/reasons` says what each means.
+    /// Failed duties by reason; `/v1/reasons` explains each reason.
     pub reasons: BTreeMap<String, u64>,
 }
 
@@ -70,13 +70,13 @@ pub(crate) struct SlotsQuery {
     /// The first slot.
     #[schemars(required)]
     from_slot: Option<u64>,
-    /// The last one, included: from `from_slot` to 63 slots later.
+    /// The last slot, inclusive; at most 63 slots after `from_slot`.
     #[schemars(required)]
     to_slot: Option<u64>,
 }
 
 impl Params for SlotsQuery {
-    const HINT: &'static str = "from_slot and to_slot are slot numbers, each given once";
+    const HINT: &'static str = "parameters: from_slot and to_slot (slot numbers, each given once)";
 }
 
 pub(crate) async fn answer<V: NodeView>(

@@ -35,13 +35,13 @@ pub(crate) struct StakesQuery {
 }
 
 impl Params for StakesQuery {
-    const HINT: &'static str = "there is pubkeys, validator keys separated by commas";
+    const HINT: &'static str = "parameter: pubkeys, as comma-separated validator public keys";
 }
 
 impl StakesQuery {
     fn keys(&self) -> Result<Vec<PublicKeyBytes>, String> {
         if self.pubkeys.split(',').count() > MAX_KEYS {
-            return Err(format!("at most {MAX_KEYS} keys a question: ask in parts"));
+            return Err(format!("at most {MAX_KEYS} keys per request: split the list"));
         }
         self.pubkeys.split(',').map(|text| Value::read(text).map(PublicKeyBytes)).collect()
     }
@@ -58,12 +58,11 @@ pub(crate) async fn answer<V: NodeView>(node: Node<V>, params: StakesQuery) -> R
         question.await.ok()?.ok()
     };
     let answer = timeout(PATIENCE, ask).await.ok().flatten();
-    match answer.unwrap_or_else(|| Err("the beacon node has not answered yet; ask again".to_owned())) {
+    match answer.unwrap_or_else(|| Err("the beacon node has not answered yet: try again".to_owned())) {
         Ok(stakes) => Ok(Json(Stakes { stakes })),
-        Err(why) => Err(Refusal::new(
-            StatusCode::SERVICE_UNAVAILABLE,
-            format!("the beacon chain cannot be asked: {why}"),
-        )),
+        Err(why) => {
+            Err(Refusal::new(StatusCode::SERVICE_UNAVAILABLE, format!("beacon node query failed: {why}")))
+        }
     }
 }
 
@@ -105,7 +104,7 @@ mod tests {
         let node = Node::new(Arc::new(Hanging::default()));
         let ask = || answer(node.clone(), StakesQuery { pubkeys: "01".repeat(48) });
         for _ in 0..BEACON_TURNS + 3 {
-            assert!(ask().await.unwrap_err().to_string().contains("ask again"));
+            assert!(ask().await.unwrap_err().to_string().contains("try again"));
         }
         assert_eq!(node.view.0.load(Ordering::SeqCst), BEACON_TURNS);
         tokio::time::sleep(LONGEST_QUESTION).await;

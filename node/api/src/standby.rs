@@ -12,27 +12,36 @@ pub(crate) fn register(registry: &mut Registry, standby: Option<&Standby>) {
     for (name, help, value) in [
         (
             "standby_active",
-            "Whether this machine is the one of its group that signs",
+            "Whether this machine is the active signer of its standby group",
             u64::from(standby.is_active),
         ),
-        ("standby_eligible", "Whether this machine is fit to be active", u64::from(standby.is_eligible)),
-        ("standby_lease_held", "Whether this machine sees a holder of the lease", u64::from(has_active)),
         (
-            "standby_spare_machines",
-            "Machines that could take over from the active one",
-            count(standby.spare()),
+            "standby_eligible",
+            "Whether this machine is eligible to become active",
+            u64::from(standby.is_eligible),
         ),
+        (
+            "standby_lease_held",
+            "Whether this machine sees a lease holder in its standby group",
+            u64::from(has_active),
+        ),
+        ("standby_spare_machines", "Standby machines available for failover", count(standby.spare())),
     ] {
         gauge(registry, name, help, value);
     }
     if let Some(number) = standby.fencing_number {
-        gauge(registry, "standby_fencing_number", "Raised by each takeover in the group", number);
+        gauge(
+            registry,
+            "standby_fencing_number",
+            "Fencing number of the standby group, incremented by each failover",
+            number,
+        );
     }
     counter(registry, "standby_takeovers", "Times that this machine has become active", standby.takeovers);
     counter(
         registry,
         "standby_fenced",
-        "Records and slots that the fence has refused to this machine",
+        "Slashing protection records and slots that fencing has denied to this machine",
         standby.fenced,
     );
 }

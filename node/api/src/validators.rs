@@ -28,41 +28,41 @@ const NAMED: usize = 100;
 pub const VALIDATOR_STATES: [&str; 6] =
     ["ready", "share_unusable", "liquidated", "not_yet_active", "exiting", "removed"];
 
-/// What is asked for; everything if nothing is said.
+/// Query parameters. Without filters, all validators match.
 #[derive(Default, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 pub(crate) struct ValidatorsQuery {
-    /// Only those in this state.
+    /// Only validators in this state.
     #[schemars(extend("enum" = VALIDATOR_STATES))]
     state: Option<String>,
-    /// Only this one, by its number or its key.
+    /// Only this validator, by index or public key.
     validator: Option<String>,
-    /// Only those with a greater key than this one.
+    /// Only validators whose public key sorts after this key.
     after: Option<String>,
-    /// How many at most.
+    /// The maximum number of validators.
     #[schemars(range(min = 1, max = MAX_VALIDATORS))]
     limit: Option<usize>,
-    /// Only those of these owners.
+    /// Only validators of these owners.
     owners: AnyOf<[u8; 20]>,
-    /// Only those that one of these operators runs.
+    /// Only validators that one of these operators runs.
     operators: AnyOf<u64>,
-    /// Only those whose committee is one of these, as in `1,2,3,4 5,6,7,8`.
+    /// Only validators whose committee is one of these, as in `1,2,3,4 5,6,7,8`.
     clusters: AnyOf<BTreeSet<u64>>,
-    /// Only those whose committee has all operators of one of these groups.
+    /// Only validators whose committee includes all operators of one of these groups.
     subclusters: AnyOf<BTreeSet<u64>>,
-    /// Only those with these keys.
+    /// Only validators with these public keys.
     pubkeys: AnyOf<[u8; 48]>,
-    /// Only those with these indices.
+    /// Only validators with these indices.
     indices: AnyOf<u64>,
 }
 
 impl Params for ValidatorsQuery {
-    const HINT: &'static str = "there are state, validator, after, limit, owners, operators, clusters, subclusters, pubkeys and indices, each \
-                                given once; lists are separated by commas";
+    const HINT: &'static str = "parameters: state, validator, after, limit, owners, operators, clusters, subclusters, pubkeys and indices, each given \
+                                once; lists are comma-separated";
 
     fn problem(&self) -> Option<String> {
         if let Some(state) = self.state.as_deref().filter(|state| !VALIDATOR_STATES.contains(state)) {
-            return Some(format!("there is no state {state}; there are {}", VALIDATOR_STATES.join(", ")));
+            return Some(format!("unknown state {state}; expected one of {}", VALIDATOR_STATES.join(", ")));
         }
         limit_problem(self.limit, MAX_VALIDATORS)
     }
@@ -113,12 +113,12 @@ impl ValidatorsQuery {
     }
 }
 
-/// This node's validators, and those of the whole contract in the Go node's form.
+/// This node's validators, and all validators on the contract in the Go node's format.
 #[derive(Serialize, JsonSchema)]
 pub(crate) struct ValidatorLists {
     #[serde(flatten)]
     own: Validators,
-    /// Every validator on the contract that fits. Left out when `state`, `validator`, `after` or `limit` is given.
+    /// Every matching validator on the contract. Omitted when `state`, `validator`, `after` or `limit` is given.
     #[serde(skip_serializing_if = "Option::is_none")]
     data: Option<Vec<GoValidator>>,
 }
@@ -166,9 +166,9 @@ pub(crate) fn register(registry: &mut Registry, all: &[Validator]) {
     let not_ready = all.iter().filter(|one| one.state != VALIDATOR_STATES[0]).take(NAMED);
     let rows =
         not_ready.map(|one| (vec![("validator", one.public_key.clone()), ("state", one.state.clone())], 1));
-    let help = "Validators of this operator that are not ready, the first hundred of them";
+    let help = "Validators of this operator that are not ready (first 100)";
     gauges(registry, "validator_not_ready", help, rows);
     let slashed = all.iter().filter(|one| one.is_slashed_here()).take(NAMED);
-    let help = "Validators of this operator that are slashed, the first hundred of them";
+    let help = "Validators of this operator that are slashed (first 100)";
     gauges(registry, "validator_slashed", help, by("validator", slashed.map(|one| (&one.public_key, 1))));
 }

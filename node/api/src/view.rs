@@ -71,7 +71,7 @@ pub trait NodeView: Send + Sync + 'static {
 
     /// What the beacon chain has of these keys now, in their order, or why it cannot be asked.
     fn stakes(&self, _: &[PublicKeyBytes]) -> impl Future<Output = Result<Vec<Stake>, String>> + Send {
-        async { Err("there is no beacon node".to_owned()) }
+        async { Err("no beacon node available".to_owned()) }
     }
 
     /// Every operator on the contract, by id, without `duties` and `took_part`.
@@ -89,7 +89,7 @@ pub trait NodeView: Send + Sync + 'static {
 
     /// The rewards of one epoch. Reads the disk.
     fn rewards(&self, epoch: Epoch, _: &RewardsQuery) -> Rewards {
-        Rewards::unknown(epoch, 0, "this node keeps no accounts".to_owned())
+        Rewards::unknown(epoch, 0, "this node does not track rewards".to_owned())
     }
 
     /// The newest epoch whose rewards were asked for since the start.
@@ -110,5 +110,5 @@ pub trait NodeView: Send + Sync + 'static {
 
 /// The node could not answer.
 #[derive(Debug, thiserror::Error)]
-#[error("the duty journal cannot be read: {0}")]
+#[error("cannot read the duty journal: {0}")]
 pub struct ViewError(#[source] pub Box<dyn std::error::Error + Send + Sync>);

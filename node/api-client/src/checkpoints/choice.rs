@@ -33,26 +33,27 @@ pub struct Found {
 #[non_exhaustive]
 pub enum FetchError {
     #[error(
-        "no source has the checkpoint with the given digest ({said}): check the digest, or give that of a checkpoint that they have"
+        "no source has a checkpoint with the given digest ({said}): check the digest, or use the digest of a checkpoint that \
+         the sources offer"
     )]
     OtherDigest { said: String },
     #[error(
-        "the checkpoint is too old: one after block {needed} is needed ({said}). Give newer sources, and with them a newer digest or none"
+        "the checkpoint is too old: need one after block {needed} ({said}). Use newer sources, and update or remove the digest"
     )]
     TooOld { needed: u64, said: String },
     #[error(
-        "too few sources agree on a checkpoint: {needed} must ({said}). Mend or add sources, or give the checkpoint's digest"
+        "too few sources agree on a checkpoint: {needed} required ({said}). Fix or add sources, or give the checkpoint's digest"
     )]
     TooFew { needed: usize, said: String },
-    #[error("the node gives no checkpoint ({said})")]
+    #[error("the node serves no checkpoint ({said})")]
     OwnNode { said: String },
     #[error(
         "the sources disagree on the checkpoint of block {block} ({said}): find out which are wrong and remove them"
     )]
     Disagreement { block: u64, said: String },
-    #[error("the checkpoint cannot be fetched ({said}): try again, or add a source")]
+    #[error("cannot fetch the checkpoint ({said}): try again, or add a source")]
     Download { said: String },
-    #[error("the checkpoint cannot be stored: {0}. Check the disk's free space")]
+    #[error("cannot store the checkpoint: {0}. Check free disk space")]
     Store(std::io::Error),
 }
 
@@ -93,13 +94,13 @@ pub(super) fn choose(
         return Err(FetchError::TooOld { needed, said: said(None) });
     }
     let warning = |answer: &Answer<'_>| match &answer.1 {
-        Err(_) => Some(format!("a checkpoint source fails: {}", words(answer, None))),
+        Err(_) => Some(format!("checkpoint source failed: {}", words(answer, None))),
         Ok(told) => {
             let differs = |one: &&Head| !vouched.contains(one) && is_contested(one);
             let other = told.heads.iter().find(differs)?;
             let theirs = words(answer, Some(other.block));
             Some(format!(
-                "a checkpoint source disagrees, and is not believed: {theirs}. Find out why, or remove it"
+                "checkpoint source disagrees and is ignored: {theirs}. Find out why, or remove the source"
             ))
         }
     };
@@ -119,7 +120,7 @@ fn words((source, told): &Answer<'_>, block: Option<u64>) -> String {
         .as_ref()
         .map(|told| told.heads.iter().max_by_key(|head| (Some(head.block) == block, head.block)))
     {
-        Ok(Some(head)) => format!("{source} has {} of block {}", head.digest, head.block),
+        Ok(Some(head)) => format!("{source} has {} at block {}", head.digest, head.block),
         Ok(None) => format!("{source} has none"),
         Err(why) => format!("{source}: {why}"),
     }

@@ -94,7 +94,7 @@ impl Sources {
                     Ok(()) => {
                         found
                             .warnings
-                            .extend(failures.iter().map(|why| format!("a checkpoint source fails: {why}")));
+                            .extend(failures.iter().map(|why| format!("checkpoint source failed: {why}")));
                         return Ok(Found { head, ..found });
                     }
                     Err(Failure::Store(error)) => return Err(FetchError::Store(error)),
@@ -141,9 +141,9 @@ impl Source {
         told.heads.sort_by_key(|head| std::cmp::Reverse(head.block));
         told.heads.dedup_by_key(|head| head.block);
         if told.heads.iter().any(|head| head.length > MAX_BYTES) {
-            return Err("its checkpoint is larger than any can be".to_owned());
+            return Err("checkpoint exceeds the maximum size".to_owned());
         }
-        if told.heads.is_empty() { Err("it has no checkpoint yet".to_owned()) } else { Ok(told) }
+        if told.heads.is_empty() { Err("no checkpoint available yet".to_owned()) } else { Ok(told) }
     }
 
     async fn ask(&self) -> Result<Told, Failure> {
@@ -164,7 +164,7 @@ impl Source {
             Self::Node(url) => {
                 let body =
                     http::body(get(route(url, "checkpoints")).await?, MAX_ANSWER).await.map_err(lasting)?;
-                let strange = || lasting("it does not answer like a Capstan node");
+                let strange = || lasting("not a Capstan API response");
                 let offers: Offers = serde_json::from_slice(&body).map_err(|_| strange())?;
                 let heads = offers.checkpoints.iter().map(super::Offer::head).collect::<Option<_>>();
                 return Ok(Told { node: Some(offers.node), heads: heads.ok_or_else(strange)? });
@@ -193,7 +193,7 @@ impl Source {
         if verify(to).await? == head {
             Ok(())
         } else {
-            Err(lasting("it brings another checkpoint than it has named"))
+            Err(lasting("the downloaded checkpoint differs from the advertised one"))
         }
     }
 }
@@ -208,7 +208,7 @@ fn route(node: &SafeUrl, name: &str) -> Url {
 /// A pipe is not opened: that could wait for ever.
 fn open(path: &Path) -> Result<File, Failure> {
     if !path.metadata().map_err(lasting)?.is_file() {
-        return Err(lasting("it is no file"));
+        return Err(lasting("not a regular file"));
     }
     File::open(path).map_err(lasting)
 }
@@ -244,13 +244,13 @@ async fn get(url: Url) -> Result<Response, Failure> {
         return Ok(answer);
     }
     if code.is_redirection() {
-        return Err(lasting(format!("it answers {code}: give the address that it leads to")));
+        return Err(lasting(format!("HTTP {code} redirect: use the target URL instead")));
     }
     // Only a node's refusal is repeated: a web server's page may quote the address with its key.
     let body = http::body(answer, MAX_ANSWER).await.unwrap_or_default();
     let why = serde_json::from_slice::<Refusal>(&body)
         .map(|why| format!(": {}", printable(&why.error, "", MAX_REFUSAL)));
-    let why = format!("it answers {code}{}", why.unwrap_or_default());
+    let why = format!("HTTP {code}{}", why.unwrap_or_default());
     Err(if matches!(code.as_u16(), 429 | 500..) { Failure::Passing(why) } else { Failure::Lasting(why) })
 }
 
@@ -260,11 +260,11 @@ async fn download(url: Url, length: u64, pace: u64, to: &Path) -> Result<(), Fai
     let (began, mut got) = (Instant::now(), 0_u64);
     loop {
         let piece = timeout_at(due(began, got, pace), answer.chunk()).await;
-        let piece = piece.map_err(|_| Failure::Passing("it is too slow".to_owned()))?;
+        let piece = piece.map_err(|_| Failure::Passing("download too slow".to_owned()))?;
         let Some(piece) = piece.map_err(|error| broken(&error))? else { break };
         got = got.saturating_add(u64::try_from(piece.len()).unwrap_or(u64::MAX));
         if got > length {
-            return Err(lasting("it sends more than it has named"));
+            return Err(lasting("download exceeds the advertised size"));
         }
         file.write_all(&piece).await.map_err(Failure::Store)?;
     }

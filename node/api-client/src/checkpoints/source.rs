@@ -62,7 +62,7 @@ impl FromStr for Source {
     type Err = &'static str;
 
     fn from_str(text: &str) -> Result<Self, Self::Err> {
-        const FORM: &str = "a source is a file, or an address that begins with http:// or https://";
+        const FORM: &str = "a source must be a file, or a URL that starts with http:// or https://";
         let text = text.trim();
         if !text.contains("://") {
             // An address without its scheme may hold a password, and paths are printed.
@@ -108,12 +108,12 @@ pub struct Sources {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum SourcesError {
     /// There is none, or more than [`MAX_SOURCES`].
-    #[error("from 1 to {MAX_SOURCES} sources can be used")]
+    #[error("expected 1 to {MAX_SOURCES} checkpoint sources")]
     Count,
     /// There is no digest, and the sources are too few.
     #[error(
-        "without a digest {needed} different sources must agree, and {different} can: add sources, or give the checkpoint's digest. Addresses \
-         of one host and port are one source"
+        "too few checkpoint sources: without a digest {needed} distinct sources must agree, found {different}. Add sources, or \
+         give the checkpoint's digest. URLs with the same host and port count as one source"
     )]
     TooFew {
         /// How many must agree.
@@ -155,7 +155,7 @@ impl Sources {
     pub(super) fn unprotected(&self) -> impl Iterator<Item = String> {
         let is_by_word = matches!(self.trust, Trust::Agreement(LEAST_AGREEMENT..));
         self.all.iter().filter(move |source| is_by_word && source.is_unprotected()).map(|source| {
-            format!("a checkpoint source has no TLS, so anybody on the way can speak for {source}: use https, or give the digest")
+            format!("checkpoint source without TLS: anyone on the network path can impersonate {source}; use https, or give the digest")
         })
     }
 }

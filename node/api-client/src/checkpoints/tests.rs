@@ -86,8 +86,8 @@ async fn a_node_a_download_and_a_file_agree_and_a_dead_or_lying_source_is_named(
         assert_eq!(folder.fetch(&pair, None).await.unwrap(), "");
     }
     let said = folder.fetch(&[&liar, &dead, &one, &file], None).await.unwrap();
-    has(&said, &format!("disagrees, and is not believed: {liar} has {}", forged().0.digest));
-    has(&said, &format!("fails: {dead}"));
+    has(&said, &format!("disagrees and is ignored: {liar} has {}", forged().0.digest));
+    has(&said, &format!("failed: {dead}"));
     has(&folder.fetch(&[&liar, &one], None).await.unwrap_err(), "too few sources agree");
     let second = having("c", forged()).await;
     has(
@@ -113,11 +113,11 @@ async fn a_source_that_is_ahead_or_names_a_block_twice_changes_nothing() {
 async fn a_source_that_brings_something_else_than_it_names_is_passed_over() {
     let (folder, (head, bytes), good) = (Folder::new(), honest(), having("a", honest()).await);
     for (named, brought, why) in [
-        (head, forged().1, "another checkpoint than it has named"),
-        (head, [bytes.clone(), vec![0]].concat(), "sends more"),
-        (head, bytes[..bytes.len() - 1].to_vec(), "source fails"),
-        (Head { block: 512, ..head }, bytes.clone(), "another checkpoint than it has named"),
-        (Head { length: u64::MAX, ..head }, bytes.clone(), "larger than any"),
+        (head, forged().1, "differs from the advertised one"),
+        (head, [bytes.clone(), vec![0]].concat(), "exceeds the advertised size"),
+        (head, bytes[..bytes.len() - 1].to_vec(), "source failed"),
+        (Head { block: 512, ..head }, bytes.clone(), "differs from the advertised one"),
+        (Head { length: u64::MAX, ..head }, bytes.clone(), "exceeds the maximum size"),
     ] {
         let bad = node("b", &[named], brought).await;
         has(&folder.fetch(&[&bad, &good], Some(head.digest)).await.unwrap(), why);

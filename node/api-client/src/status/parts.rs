@@ -8,122 +8,122 @@ use serde::{Deserialize, Serialize};
 pub struct BeaconNode {
     /// Scheme, host and port.
     pub name: String,
-    /// Why it cannot serve duties; none if it can.
+    /// Why the beacon node cannot serve duties; null if it can.
     pub not_ready_because: Option<String>,
-    /// Whether its execution client is offline or has not verified its head; none until it has told.
+    /// Whether the beacon node is optimistic, or its execution client is offline; null until reported.
     pub optimistic: Option<bool>,
-    /// How far the `Date` of its answers is behind this machine's clock while blocks show that clock to be right, in milliseconds;
-    /// negative when it is ahead. None if the date is right.
+    /// How far the beacon node's `Date` header is behind the local clock, in milliseconds, when block times confirm the local clock;
+    /// negative if ahead. Null if the header is correct.
     pub wrong_date_millis: Option<i64>,
-    /// Whether it lacks a fork that the others follow, and is not asked from that fork on.
+    /// Whether the beacon node lacks a fork that the others follow, and is excluded from that fork on.
     pub is_left_out_at_fork: bool,
 }
 
 /// A fork that the node cannot follow: nothing is signed from its first epoch on.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Fork {
-    /// Its name.
+    /// The fork's name.
     pub fork: String,
-    /// Its first epoch.
+    /// The fork epoch.
     pub epoch: u64,
-    /// When that begins, in Unix seconds.
+    /// The fork's start time, in Unix seconds.
     pub begins_at: u64,
-    /// The same as a date.
+    /// The fork's start time, as a date.
     pub date: String,
-    /// `unknown` to this version, `nodes_differ` about it, or `changed` since the node started.
+    /// `unknown` to this version, `nodes_differ` (the beacon nodes disagree), or `changed` since the node started.
     pub problem: String,
-    /// What is wrong and what to do, in words.
+    /// What is wrong and what to do, as text.
     pub detail: String,
-    /// Whether the node is not ready because of it.
+    /// Whether this fork makes the node not ready.
     pub is_urgent: bool,
 }
 
-/// How the latest votes went. A vote is the attestations and sync committee messages of one committee in one slot.
+/// Results of recent committee duties. One such duty covers a committee's attestations and sync committee messages in one slot.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Results {
-    /// The votes of the last eight slots that had any, within two epochs.
+    /// Committee duties in the last eight slots that had any, within two epochs.
     pub judged: u64,
-    /// Of those, failed or late for a cause of this node: its clients, its machine or its marks.
+    /// Duties that failed or were late for a local cause: this node's clients, machine or watermarks.
     pub failed_here: u64,
-    /// Of those, failed or late through other operators.
+    /// Duties that failed or were late because of other operators.
     pub failed_elsewhere: u64,
-    /// The commonest reason of its own failures while it is failing, as `/v1/reasons` names it.
+    /// The most common reason for local failures while the node is failing, as named in `/v1/reasons`.
     pub reason: Option<String>,
-    /// Whether so many fail here that the node is not ready.
+    /// Whether the node is not ready because too many duties fail locally.
     pub is_failing: bool,
 }
 
-/// Whether the process gets the processor when it needs it.
+/// Whether the process gets enough CPU time.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Lag {
-    /// How late its work has begun of late, in milliseconds.
+    /// The recent scheduling delay, in milliseconds.
     pub millis: u64,
-    /// Whether that is so late that duties suffer.
+    /// Whether the delay is large enough to affect duties.
     pub is_starved: bool,
 }
 
-/// What the guards have found.
+/// Results of the safety checks.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Safety {
-    /// Our clock against that of the beacon nodes.
+    /// The local clock compared with the beacon nodes' clocks.
     pub clock: Clock,
     /// The registry's age.
     #[serde(default)]
     pub registry: RegistryAge,
     /// Doppelganger protection; none when it is off.
     pub doppelganger: Option<Doppelganger>,
-    /// Operators that register our validators with builders in another way than we do.
+    /// Operators whose builder registrations differ from this node's.
     pub registrations_differ: Vec<RegistrationDifference>,
-    /// Blocks that our beacon node made and whose fees go to another address than the owner's.
+    /// Blocks from this node's beacon node whose fee recipient is not the owner's.
     #[serde(default)]
     pub blocks_with_other_fee_recipient: u64,
 }
 
-/// Our clock.
+/// The local clock.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Clock {
-    /// How far it is ahead of the beacon nodes' clocks, in milliseconds; negative when it is behind. None while too little is known.
+    /// The offset ahead of the beacon nodes' clocks, in milliseconds; negative if behind. Null until there are enough samples.
     pub ahead_millis: Option<i64>,
-    /// How far off that may be.
+    /// The uncertainty of the offset, in milliseconds.
     pub error_millis: u64,
-    /// Whether it is so far off that duties suffer.
+    /// Whether the offset is large enough to affect duties.
     pub is_off: bool,
 }
 
-/// How old the registry is: a validator may have moved to other operators since.
+/// The registry's age. With a stale registry, a validator may have moved to other operators unnoticed.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct RegistryAge {
-    /// Seconds since the last block that was read; none until the contract was read to its head.
+    /// Seconds since the last synced block; null until the first sync is complete.
     pub seconds: Option<u64>,
-    /// Beyond this no vote and no block is signed.
+    /// The age above which no attestation or block is signed.
     pub limit_seconds: u64,
-    /// Whether that is so.
+    /// Whether the age exceeds the limit.
     pub is_too_old: bool,
 }
 
 /// Doppelganger protection.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Doppelganger {
-    /// Validators that sign nothing slashable yet.
+    /// Validators in the doppelganger check, which sign nothing slashable yet.
     pub under_observation: usize,
-    /// Of those, seen alive in the last epoch that was asked about.
+    /// Validators in the check that were seen live in the last queried epoch.
     pub alive: usize,
 }
 
-/// An operator whose registrations have another root than ours.
+/// An operator whose builder registrations differ from this node's.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct RegistrationDifference {
-    /// Who.
+    /// The operator id.
     pub operator: u64,
     /// `fee_recipient`, `gas_limit`, `timestamp`, `several` or `unknown`.
     pub differs: String,
-    /// Theirs, in words, the last time.
+    /// The other operator's latest value, as text.
     pub theirs: String,
-    /// The validator's key the last time, 0x-hex.
+    /// The validator's public key in the latest mismatch, 0x-hex.
     pub validator: String,
-    /// The slot the last time.
+    /// The slot of the latest mismatch.
     pub slot: u64,
-    /// How often since the node started.
+    /// Mismatches since the node started.
     pub count: u64,
 }
 
@@ -132,27 +132,27 @@ pub struct RegistrationDifference {
 pub struct Signer {
     /// `capstan` or `web3signer`.
     pub kind: String,
-    /// Where it is.
+    /// The signer's address.
     pub address: String,
-    /// Its version, if it has told one.
+    /// The signer's version, if reported.
     pub version: Option<String>,
-    /// Whether it answers and can be used.
+    /// Whether the signer is reachable and usable.
     pub is_up: bool,
-    /// Why it is not up.
+    /// Why the signer is down.
     pub problem: Option<String>,
-    /// A scheduled fork whose duties it cannot sign.
+    /// A scheduled fork that the signer does not support.
     pub warning: Option<String>,
-    /// How long its last answer to a check took.
+    /// The round-trip time of the last check, in microseconds.
     pub round_trip_micros: Option<u64>,
-    /// Shares that it holds for this node.
+    /// Shares that the signer has loaded for this node.
     pub shares_loaded: usize,
-    /// Shares that it should hold and does not.
+    /// Shares that are missing from the signer.
     pub shares_missing: usize,
-    /// Validator signatures that it has made since the node's start.
+    /// Validator signatures made since the node started.
     pub signed: u64,
-    /// Those that it has refused.
+    /// Signing requests that the signer refused.
     pub refused: u64,
-    /// Those that got no answer.
+    /// Signing requests without a response.
     pub unanswered: u64,
 }
 
@@ -161,17 +161,17 @@ pub struct Signer {
 pub struct Standby {
     /// This machine's name.
     pub name: String,
-    /// Whether it is the one that signs.
+    /// Whether this machine is the active signer.
     pub is_active: bool,
-    /// Whether it is fit to be active. `not_ready_because` says why not.
+    /// Whether this machine is eligible to become active; if not, see `not_ready_because`.
     pub is_eligible: bool,
-    /// Raised by each takeover; none while the group cannot be read.
+    /// Incremented by each failover; null while the group cannot be read.
     pub fencing_number: Option<u64>,
     /// The running machines, this one included; empty while etcd does not answer.
     pub machines: Vec<StandbyMachine>,
     /// How often this machine has become active since its start.
     pub takeovers: u64,
-    /// Records and slots that the fence has refused to this machine since its start.
+    /// Slashing protection records and slots that fencing has denied to this machine since its start.
     pub fenced: u64,
 }
 
@@ -186,12 +186,12 @@ impl Standby {
 /// A running machine of a standby group, as it reports to etcd.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct StandbyMachine {
-    /// Its name.
+    /// The machine's name.
     pub name: String,
-    /// Its version of Capstan.
+    /// The machine's Capstan version.
     pub version: String,
-    /// Whether it holds the lease.
+    /// Whether the machine holds the lease.
     pub is_active: bool,
-    /// Empty if it is fit to be active.
+    /// Why the machine cannot become active; empty if it is eligible.
     pub not_eligible_because: Vec<String>,
 }

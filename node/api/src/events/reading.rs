@@ -38,24 +38,25 @@ pub(super) struct EventsQuery {
     operator: String,
     /// Only events that name one of these owners.
     owner: String,
-    /// Only final events; later ones wait behind one that is not final yet.
+    /// Only finalized events; an event that is not final yet holds back later events.
     #[serde(rename = "final")]
     final_only: bool,
-    /// Events of one page, 100 by default. A stream ignores it.
+    /// Events per page, 100 by default. Ignored for streams.
     #[schemars(range(min = 1, max = MAX_PAGE))]
     limit: Option<usize>,
-    /// Seconds to wait for an event if there is none. A stream ignores it.
+    /// Seconds to wait if there is no event yet. Ignored for streams.
     #[schemars(range(max = MAX_WAIT_SECONDS))]
     wait: u64,
 }
 
 impl Params for EventsQuery {
-    const HINT: &'static str = "there are after, type, validator, operator, owner, final, limit and wait, each given once; lists are separated by commas";
+    const HINT: &'static str = "parameters: after, type, validator, operator, owner, final, limit and wait, each given once; lists are comma-separated";
 
     fn problem(&self) -> Option<String> {
         let is_within =
             self.limit.is_none_or(|limit| (1..=MAX_PAGE).contains(&limit)) && self.wait <= MAX_WAIT_SECONDS;
-        (!is_within).then(|| format!("limit is 1 to {MAX_PAGE}, and wait is 0 to {MAX_WAIT_SECONDS} seconds"))
+        (!is_within)
+            .then(|| format!("limit must be 1 to {MAX_PAGE}, and wait 0 to {MAX_WAIT_SECONDS} seconds"))
     }
 }
 
@@ -75,7 +76,7 @@ impl Events {
         self.followers.clone().try_acquire_owned().map_err(|_| {
             Refusal::new(
                 StatusCode::TOO_MANY_REQUESTS,
-                format!("{MAX_FOLLOWERS} readers stream or wait already: read pages without `wait`"),
+                format!("too many streaming or waiting readers (limit {MAX_FOLLOWERS}): poll without `wait`"),
             )
         })
     }
@@ -109,7 +110,7 @@ impl IntoResponse for EventStream {
 
 impl Answer for EventStream {
     fn responses(_: &mut SchemaGenerator) -> Vec<(&'static str, Value)> {
-        let description = "Without end: `data` is an Event, `id` its cursor";
+        let description = "Endless stream: `data` is an Event, `id` is the event's cursor";
         vec![("200", json!({ "description": description, "content": { "text/event-stream": {} } }))]
     }
 }

@@ -23,7 +23,7 @@ pub struct DeadLetters {
 /// `POST /v1/events/resend`.
 #[derive(Debug, Serialize, Deserialize, JsonSchema)]
 pub struct Resent {
-    /// Dead letters that will be offered once more.
+    /// Dead letters queued for redelivery.
     pub queued: usize,
 }
 
@@ -37,25 +37,25 @@ pub struct TestEvent {
 #[derive(Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub(super) struct SubscriberQuery {
-    /// Only for the subscriber of this name.
+    /// Only for the subscriber with this name.
     subscriber: Option<String>,
 }
 
 impl Params for SubscriberQuery {
-    const HINT: &'static str = "there is subscriber";
+    const HINT: &'static str = "parameter: subscriber";
 }
 
 #[derive(Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub(super) struct ResendQuery {
-    /// Only those of this subscriber.
+    /// Only dead letters of this subscriber.
     subscriber: Option<String>,
     /// Only the event with this id.
     id: Option<String>,
 }
 
 impl Params for ResendQuery {
-    const HINT: &'static str = "there are subscriber and id";
+    const HINT: &'static str = "parameters: subscriber and id";
 }
 
 pub(super) async fn status<V: NodeView>(node: Node<V>, _: NoParams) -> Result<Json<EventsStatus>, Refusal> {
@@ -95,14 +95,24 @@ pub(crate) fn register(registry: &mut Registry, events: Option<&Events>) {
         by("subscriber", subscribers.iter().map(|one| (&one.name, value(one))))
     };
     counter(registry, "events_written", "Events written to the log", log.written);
-    counter(registry, "events_expired", "Events removed from the log for age or size", log.expired);
+    counter(registry, "events_expired", "Events pruned from the log by age or size", log.expired);
     counters(registry, "events_delivered", "Events that a subscriber accepted", each(|one| one.delivered));
     counters(
         registry,
         "events_left_out",
-        "Events that a subscriber will never get",
+        "Events that a subscriber will never receive",
         each(|one| one.left_out),
     );
-    gauges(registry, "events_backlog", "Events after a subscriber's cursor", each(|one| one.backlog));
-    gauges(registry, "events_dead_letters", "Events that a subscriber refused", each(|one| one.dead_letters));
+    gauges(
+        registry,
+        "events_backlog",
+        "Events waiting for delivery to a subscriber",
+        each(|one| one.backlog),
+    );
+    gauges(
+        registry,
+        "events_dead_letters",
+        "Events that a subscriber rejected",
+        each(|one| one.dead_letters),
+    );
 }

@@ -22,7 +22,7 @@ impl Token {
             let has_token = headers.contains_key(header::AUTHORIZATION);
             return Err(Refusal::new(
                 if has_token { StatusCode::FORBIDDEN } else { StatusCode::UNAUTHORIZED },
-                "this route is off: set api.token_file and restart the node",
+                "this route is disabled: set api.token_file and restart the node",
             ));
         };
         let given = headers.get(header::AUTHORIZATION).and_then(|value| value.to_str().ok()?.split_once(' '));
@@ -34,7 +34,7 @@ impl Token {
             }
             _ => Err(Refusal::new(
                 StatusCode::UNAUTHORIZED,
-                "this route needs the token of api.token_file, as `Authorization: Bearer TOKEN`",
+                "this route requires the token from api.token_file, as `Authorization: Bearer TOKEN`",
             )),
         }
     }

@@ -17,7 +17,7 @@ pub(crate) trait Answer: IntoResponse + Send + 'static {
 
 impl<T: Serialize + JsonSchema + Send + 'static> Answer for Json<T> {
     fn responses(schemas: &mut SchemaGenerator) -> Vec<(&'static str, Value)> {
-        vec![("200", json_response::<T>("The answer", schemas))]
+        vec![("200", json_response::<T>("Success", schemas))]
     }
 }
 
@@ -27,7 +27,7 @@ pub(crate) fn json_response<T: JsonSchema>(description: &str, schemas: &mut Sche
     json!({ "description": description, "content": { "application/json": { "schema": schema } } })
 }
 
-/// Why a request is not answered.
+/// An error response.
 #[derive(Debug, Serialize, JsonSchema, thiserror::Error)]
 #[error("{error}")]
 pub(crate) struct Refusal {

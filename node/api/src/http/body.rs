@@ -7,7 +7,8 @@ use crate::http::params::{Params, checked};
 
 /// The parameters of query and body together. The body's are read as if they stood in the query.
 pub(crate) fn with_query<Q: Params>(query: &str, body: &[u8]) -> Result<Q, Refusal> {
-    let unusable = || Refusal::bad_request(format!("the body is no JSON object of parameters; {}", Q::HINT));
+    let unusable =
+        || Refusal::bad_request(format!("the body must be a JSON object of parameters; {}", Q::HINT));
     let fields: Map<String, Value> = serde_json::from_slice(body).map_err(|_| unusable())?;
     // Go writes null for a list that was never filled, and takes names in any letter case.
     let given = fields.iter().filter(|(_, value)| !value.is_null());

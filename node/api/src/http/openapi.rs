@@ -45,7 +45,7 @@ impl Document {
         (field, input): (&str, Value),
     ) -> &mut Value {
         let mut responses: BTreeMap<_, _> = A::responses(&mut self.answers).into_iter().collect();
-        responses.insert("default", json_response::<Refusal>("A refusal", &mut self.answers));
+        responses.insert("default", json_response::<Refusal>("An error", &mut self.answers));
         let id = format!("{method}{}", path.trim_start_matches("/v1").replace(['/', '-'], "_"));
         let operation =
             json!({ "operationId": id, "summary": summary, field: input, "responses": responses });

@@ -34,7 +34,7 @@ pub(crate) fn checked<Q: Params>(read: Result<Q, impl Error>) -> Result<Q, Refus
 /// What is wrong with the `limit` of a page that may have `max` entries.
 pub(crate) fn limit_problem(limit: Option<usize>, max: usize) -> Option<String> {
     let is_out_of_range = limit.is_some_and(|limit| limit == 0 || limit > max);
-    is_out_of_range.then(|| format!("limit is 1 to {max}; `next` leads to the next page"))
+    is_out_of_range.then(|| format!("limit must be 1 to {max}; use `next` for the next page"))
 }
 
 /// No parameters.

@@ -110,6 +110,6 @@ impl<T> IntoResponse for Streamed<T> {
 
 impl<T: JsonSchema + 'static> Answer for Streamed<T> {
     fn responses(schemas: &mut SchemaGenerator) -> Vec<(&'static str, Value)> {
-        vec![("200", json_response::<T>("The answer, streamed if it is long", schemas))]
+        vec![("200", json_response::<T>("Success; long responses are streamed", schemas))]
     }
 }

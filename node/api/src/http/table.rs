@@ -106,8 +106,8 @@ impl<V: NodeView> RouteTable<V> {
     }
 
     pub(crate) fn into_router(self, view: Arc<V>) -> Router {
-        let known = format!("there is no such route; there are {}", self.document.paths().join(", "));
-        let wrong_method = "routes are read with GET; the Allow header has the methods of this one";
+        let known = format!("unknown route; available routes: {}", self.document.paths().join(", "));
+        let wrong_method = "method not allowed: the Allow header lists this route's methods";
         self.router
             .fallback(move || async move { Refusal::new(StatusCode::NOT_FOUND, known) })
             .method_not_allowed_fallback(move || async move {
@@ -121,7 +121,7 @@ impl<V: NodeView> RouteTable<V> {
 /// A filter in the body must not be taken for no filter.
 async fn params_of_get<Q: Params>(uri: &Uri, body: Body) -> Result<Q, Refusal> {
     let unread = |error| {
-        Refusal::bad_request(format!("the body cannot be read: {error}; it may have {MAX_BODY} bytes"))
+        Refusal::bad_request(format!("cannot read the request body: {error}; the limit is {MAX_BODY} bytes"))
     };
     let bytes = if Q::READS_BODY { to_bytes(body, MAX_BODY).await.map_err(unread)? } else { Bytes::new() };
     if matches!(bytes.trim_ascii(), b"" | b"null") {

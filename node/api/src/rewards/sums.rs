@@ -10,9 +10,9 @@ use types::Epoch;
 /// `GET /v1/rewards`.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Rewards {
-    /// Of all epochs that have sums.
+    /// Totals over all epochs with known rewards.
     pub total: Sums,
-    /// The epochs of this answer, oldest first.
+    /// The epochs in this response, oldest first.
     pub epochs: Vec<EpochRewards>,
     /// By owner and operators.
     pub clusters: Vec<ClusterRewards>,
@@ -25,41 +25,41 @@ pub struct Rewards {
 /// The rewards of some validators in some epochs.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Sums {
-    /// Validators that are in `gwei`, each counted once an epoch.
+    /// Validators included in `gwei`, each counted once per epoch.
     pub known: u64,
-    /// Those that are not, because the beacon node did not tell all about them.
+    /// Validators excluded from `gwei` because the beacon node's data was incomplete.
     pub unknown: u64,
     /// The amounts; null if none is known.
     pub gwei: Option<Amounts>,
 }
 
-/// Amounts in gwei. All but the missed payloads are of the beacon chain, and have nothing of what payloads pay to fee recipients.
+/// Amounts in gwei. Except for missed payloads, these are consensus layer amounts and exclude fees and MEV paid to fee recipients.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Amounts {
-    /// Rewards less penalties: the sum of the next three.
+    /// Rewards minus penalties: the sum of `attestations`, `sync_committee` and `blocks`.
     pub earned: i64,
-    /// For attestations, less inactivity penalties.
+    /// Attestation rewards, minus inactivity penalties.
     pub attestations: i64,
-    /// In the sync committee.
+    /// Sync committee rewards.
     pub sync_committee: i64,
-    /// For blocks.
+    /// Block proposal rewards.
     pub blocks: i64,
-    /// What would have been earned without a fault; for a missed block that is an estimate.
+    /// Rewards with perfect performance; an estimate for missed blocks.
     pub ideal: i64,
-    /// The difference, by the ledger's reason or warning, or `no_record` or `unexplained`.
+    /// Lost rewards (`ideal` minus `earned`), by failure reason or warning, or `no_record` or `unexplained`.
     pub lost_by_cause: BTreeMap<String, i64>,
-    /// The part of it that is put down to operators.
+    /// Lost rewards attributed to operators.
     pub lost_by_operator: BTreeMap<u64, i64>,
-    /// Beside that loss: what the payloads of missed blocks would have paid, by cause.
+    /// The payload value of missed blocks, by cause; not included in lost rewards.
     pub missed_payloads_by_cause: BTreeMap<String, Payloads>,
-    /// The part of that which is put down to operators.
+    /// The payload value of missed blocks attributed to operators.
     pub missed_payloads_by_operator: BTreeMap<u64, Payloads>,
 }
 
-/// What the payloads of missed blocks would have paid, by what this node's beacon nodes offered.
+/// The payload value of missed blocks, based on the blocks that this node's beacon nodes offered.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Payloads {
-    /// Of those whose value is known; null if there is none.
+    /// The total of the known values; null if no value is known.
     pub gwei: Option<i64>,
     /// Missed blocks whose value is not known.
     pub unknown: u64,
@@ -88,15 +88,15 @@ impl Payloads {
 /// One epoch.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct EpochRewards {
-    /// Its number.
+    /// The epoch number.
     pub epoch: u64,
-    /// When it began, in seconds since 1970.
+    /// The epoch's start time, in Unix seconds.
     pub time: u64,
-    /// Whether the blocks that its rewards depend on are finalized; until then a reorganisation may change them.
+    /// Whether the blocks that the rewards depend on are finalized; until then a reorg may change the rewards.
     pub is_final: bool,
-    /// Its rewards; null if they are not known.
+    /// The epoch's rewards; null if unknown.
     pub sums: Option<Sums>,
-    /// Why they are not.
+    /// Why the rewards are unknown.
     pub unknown_because: Option<String>,
 }
 
@@ -107,38 +107,38 @@ pub struct ClusterRewards {
     pub owner: String,
     /// The operators.
     pub operators: Vec<u64>,
-    /// Their rewards.
+    /// The cluster's rewards.
     pub sums: Sums,
 }
 
 /// One validator.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct ValidatorRewards {
-    /// Its number on the beacon chain.
+    /// The validator index.
     pub index: u64,
-    /// Its rewards.
+    /// The validator's rewards.
     pub sums: Sums,
 }
 
 /// One block that a validator proposed or missed.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct BlockRewards {
-    /// Its slot.
+    /// The block's slot.
     pub slot: u64,
     /// The proposer.
     pub validator_index: u64,
-    /// Why the chain does not have it; null if it does.
+    /// Why the block was missed; null if it is in the chain.
     pub missed_because: Option<String>,
-    /// The beacon chain's reward in gwei; of a missed block an estimate, or null.
+    /// The consensus layer reward in gwei; for a missed block, an estimate or null.
     pub reward_gwei: Option<i64>,
-    /// What its payload paid; null where this node cannot know that. Of a builder's bid, what the protocol pays. Of a missed block, what was
-    /// offered, promises included.
+    /// The payload value; null if unknown. For a builder's bid, the amount that the protocol pays. For a missed block, the offered value,
+    /// including promised payments.
     pub value_wei: Option<Wei>,
-    /// What a builder's bid promised beyond that: nobody has checked that it was paid. Null for a missed block, and where the bid is not known.
+    /// Additional payment promised by a builder's bid; not verified as paid. Null for a missed block, or if the bid is unknown.
     pub promised_wei: Option<Wei>,
-    /// Who built the payload; null where this node cannot know that.
+    /// Who built the payload; null if unknown.
     pub origin: Option<Origin>,
-    /// The fee recipient that the block names, 0x-hex; null likewise.
+    /// The block's fee recipient, 0x-hex; null if unknown.
     pub fee_recipient: Option<String>,
 }
 

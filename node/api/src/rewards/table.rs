@@ -98,7 +98,7 @@ impl RewardTable {
             let time = iso8601(one.time.min(u32::MAX.into()) * 1_000);
             let state = if one.is_final { "final" } else { "not final yet" };
             let state = if one.sums.as_ref().is_some_and(|sums| sums.unknown > 0) {
-                text(&format!("{state}, but the beacon node did not tell all about every validator"))
+                text(&format!("{state}, but the beacon node's data is incomplete for some validators"))
             } else {
                 text(one.unknown_because.as_deref().unwrap_or(state))
             };

@@ -28,6 +28,6 @@ pub(super) fn check(request: &Request, allowed: &[String]) -> Result<(), Refusal
     if Authority::try_from(host.as_bytes()).is_ok_and(|authority| is_allowed(authority.host())) {
         return Ok(());
     }
-    let why = "this host name is not allowed: use the node's address, or add the name to api.allowed_hosts";
+    let why = "host name not allowed: use the node's IP address, or add the name to api.allowed_hosts";
     Err(Refusal::new(StatusCode::FORBIDDEN, why))
 }

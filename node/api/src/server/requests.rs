@@ -83,8 +83,9 @@ impl Requests {
 fn in_time(body: Body) -> Body {
     let deadline = Instant::now() + BODY_TIMEOUT;
     Body::from_stream(stream::try_unfold(body.into_data_stream(), move |mut pieces| async move {
-        let late =
-            |_| axum::Error::new(io::Error::new(io::ErrorKind::TimedOut, "the body did not come in time"));
+        let late = |_| {
+            axum::Error::new(io::Error::new(io::ErrorKind::TimedOut, "timed out reading the request body"))
+        };
         let piece = timeout_at(deadline, pieces.next()).await.map_err(late)?.transpose()?;
         Ok::<_, axum::Error>(piece.map(|piece| (piece, pieces)))
     }))
@@ -107,6 +108,6 @@ mod tests {
             })))
         };
         assert_eq!(to_bytes(body(29), 100).await.unwrap().len(), 29);
-        assert!(to_bytes(body(31), 100).await.unwrap_err().to_string().contains("in time"));
+        assert!(to_bytes(body(31), 100).await.unwrap_err().to_string().contains("timed out"));
     }
 }

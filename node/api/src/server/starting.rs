@@ -9,7 +9,7 @@ use axum::response::{IntoResponse, Response};
 use crate::http::answer::Refusal;
 use crate::probes::{Liveness, Readiness};
 
-const STARTING: &str = "the node is starting: it opens its keys and databases; ask again in a moment";
+const STARTING: &str = "the node is starting (opening keys and databases): try again in a moment";
 
 /// How long a request waits for the node. Most starts are over by then, so that a script which finds the port open gets its answer.
 pub(super) fn patience(path: &str) -> Duration {

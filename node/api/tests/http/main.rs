@@ -320,7 +320,7 @@ async fn duties_are_filtered_and_come_in_pages() {
         ("&outcome=well", "submitted"),
         ("&after=x", "next"),
         ("&limit=0", "1 to"),
-        ("&limit=many", "there are also"),
+        ("&limit=many", "optional: validator"),
     ] {
         let (code, body) = get(format!("{base}/v1/duties?from_slot=40&to_slot=44{query}")).await;
         assert!(code == 400 && body.contains(words), "{query}: {body}");
@@ -366,7 +366,7 @@ async fn validators_come_in_pages_and_by_state_key_or_number() {
         ("?limit=0", "1 to 1000"),
         ("?limit=1001", "next"),
         ("?state=well", "share_unusable"),
-        ("?sate=ready", "there are"),
+        ("?sate=ready", "parameters: state"),
     ] {
         let (code, body) = get(format!("{base}/v1/validators{query}")).await;
         assert!(code == 400 && body.contains(words), "{query}: {body}");
@@ -467,14 +467,14 @@ async fn a_service_manager_reads_the_code_alone() {
 async fn a_bad_question_is_told_what_is_wrong() {
     let base = start().await;
     for (query, words) in [
-        ("", "are needed"),
-        ("?from_slot=1", "are needed"),
-        ("?from_slot=9&to_slot=8", "is after"),
+        ("", "are required"),
+        ("?from_slot=1", "are required"),
+        ("?from_slot=9&to_slot=8", "must not be after"),
         ("?from_slot=0&to_slot=64", "at most 64"),
         ("?from_slot=0&to_slot=18446744073709551615", "at most 64"),
-        ("?from_slot=x&to_slot=1", "are slot numbers"),
-        ("?from_slot=-1&to_slot=1", "are slot numbers"),
-        ("?from_slot=1&from_slot=2&to_slot=3", "are slot numbers"),
+        ("?from_slot=x&to_slot=1", "(slot numbers, each given once)"),
+        ("?from_slot=-1&to_slot=1", "(slot numbers, each given once)"),
+        ("?from_slot=1&from_slot=2&to_slot=3", "(slot numbers, each given once)"),
     ] {
         let (code, body) = get(format!("{base}/v1/duties{query}")).await;
         assert_eq!(code, 400);
@@ -486,7 +486,7 @@ async fn a_bad_question_is_told_what_is_wrong() {
     assert_eq!(get(format!("{base}/v2/status")).await.0, 404);
     let posted = reqwest::Client::new().post(format!("{base}/v1/status")).send().await.unwrap();
     assert_eq!(posted.status().as_u16(), 405);
-    assert!(posted.text().await.unwrap().contains("read with GET"));
+    assert!(posted.text().await.unwrap().contains("method not allowed"));
 }
 
 #[tokio::test]
